@@ -11,6 +11,7 @@ import tempfile
 import threading
 
 from harness import Server, becomes_true, children_of, counters, example_lines, is_running, preloaded, problem, send_all, truth, view_table, wait_for
+from test_sql import DEAF
 
 # Stops the server's apply thread where it looks at the disk's free space: it opens the FIFO that WEIR_TEST_GATE names,
 # which blocks until somebody opens it for writing. Without the FIFO it goes on.
@@ -368,14 +369,12 @@ def test_rule_user_sql_runs_in_worker_processes():
         nice = [os.getpriority(os.PRIO_PROCESS, pid) for pid in (server.process.pid, workers[0])]
         assert nice[1] == min(19, nice[0] + 5), nice
         assert "unlimited" not in re.search(r"Max address space.*", open(f"/proc/{workers[0]}/limits").read()).group(0).split()[3]
-        # One comparison of millions times millions of bytes: nothing in the engine looks up for hours.
-        deaf = "SELECT instr(printf('%.*c', 10000000, 'a'), printf('%.*c', 5000000, 'a') || 'b')"
-        assert server.sql_answer(deaf, timeout_ms=300)[0] == 408
+        assert server.sql_answer(DEAF, timeout_ms=300)[0] == 408
         assert server.sql("SELECT count(*) FROM t") == [[1]]
 
         def ask():
             try:
-                server.sql_answer(deaf, timeout_ms=120000)
+                server.sql_answer(DEAF, timeout_ms=120000)
             except (OSError, http.client.HTTPException):
                 pass                                         # its server died
 

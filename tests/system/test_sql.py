@@ -9,8 +9,9 @@ from urllib.parse import quote
 from harness import Server, children_of, is_running, peak_memory, wait_for, wait_live
 
 ENDLESS = "WITH RECURSIVE c(x) AS (SELECT 1 UNION ALL SELECT x + 1 FROM c) SELECT count(*) FROM c"
-# One comparison of millions times millions of bytes: nothing in the engine looks up for hours.
-DEAF = "SELECT instr(printf('%.*c', 10000000, 'a'), printf('%.*c', 5000000, 'a') || 'b')"
+# One function call that looks up each of 300,000 members among as many: SQLite checks no deadline for minutes.
+MEMBERS = "'{' || replace(printf('%.*c', 300000, 'x'), 'x', '\"NAME\":1,') || '\"z\":1}'"
+DEAF = f"SELECT length(json_patch({MEMBERS.replace('NAME', 'a')}, {MEMBERS.replace('NAME', 'z')}))"
 RUNS_OUT = {408: {"deadline"}, 413: {"too_large"}}   # which comes first is the machine's affair
 
 HOSTILE = [
@@ -174,7 +175,7 @@ def test_sql_system_tables_show_windows_nodes_and_metrics():
         assert server.sql("SELECT * FROM sys.open_windows") == []
         assert server.sql_answer("EXPLAIN VIEW access_1h")[0] == 404
 
-        name, address, role, version, started = server.sql("SELECT * FROM sys.nodes")[0]
+        name, address, role, version, started = server.sql("SELECT * FROM sys.nodes")[0][:5]
         assert (name, address, role) == ("n1", f"127.0.0.1:{server.port}", "leader") and version and started > "2025", started
 
         # What /metrics shows: the same names and labels, one row a line.
@@ -296,8 +297,9 @@ def test_sql_an_event_is_found_by_its_id():
         asks("SELECT total FROM orders WHERE ?shop = 'a' AND ?number = 2001", [], "by the dedup index")
         asks("SELECT o.total FROM web w JOIN orders o ON ?o.shop = 'a' AND ?o.number = w.payload ->> '$.n' WHERE ?w.event_id = 'e8'",
              [[2.0]], "SCAN o BY THE DEDUP INDEX")
-        server.post("web", '{"event_id":"e1234","n":0}\n{"event_id":"late","n":1}')
-        asks("SELECT payload ->> '$.n' FROM web WHERE ?event_id IN ('e1234', 'late')", [[1], [1234]], "by the dedup index")
+        # A resend is a duplicate; an event that only shares its id is stored, and the id finds both.
+        server.post("web", '{"event_id": "e1234", "n": 1234}\n{"event_id":"e1234","n":0}\n{"event_id":"late","n":1}')
+        asks("SELECT payload ->> '$.n' FROM web WHERE ?event_id IN ('e1234', 'late')", [[0], [1], [1234]], "by the dedup index")
 
 
 def test_sql_views_are_joined_on_a_part_of_their_key():

@@ -321,7 +321,7 @@ def test_view_sums_of_reals_equal_the_querys_to_the_last_bit():
         assert server.sql("SELECT k, sum(x), avg(x) FROM s GROUP BY k ORDER BY k") == view
         assert server.sql("SELECT k, sum(x + 0), avg(x + 0) FROM s GROUP BY k ORDER BY k") == view
         assert server.sql("SELECT k, sum(x * 3) FROM s GROUP BY k ORDER BY k") == server.sql("SELECT k, more FROM v ORDER BY k")
-        assert server.sql("SELECT typeof(sum(k)), total(k), sum(x) FILTER (WHERE k = 0) FROM s") == [["integer", 9005.0, 1.0]]
+        assert server.sql("SELECT typeof(sum(k)), total(k), sum(x) FILTER (WHERE k = 0) FROM s") == [["integer", float(sum(k * len(x) for k, x in numbers.items())), 1.0]]
 
 
 def test_view_keep_removes_rows_for_good():

@@ -149,7 +149,7 @@ class StreamParser {
         if (column.type != record::ColumnType::timestamp)
             return cursor_.error(first, "FORMAT and ZONE say how a TIMESTAMP is written, and column " + column.name +
                                             " is " + std::string(record::type_name(column.type)));
-        auto rule = record::TimeRule::make(std::move(format), std::move(zone), std::move(table));
+        auto rule = record::TimeRule::make(std::move(format), zone, std::move(table));
         if (!rule) return cursor_.error(first, "column " + column.name + ": " + rule.error().detail);
         column.time_rule = std::move(rule).value();
         return {};

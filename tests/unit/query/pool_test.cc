@@ -115,10 +115,9 @@ TEST_CASE("pool: a row of many MB comes in parts") {
     PoolShard s;
     auto pool = Pool::make(options_for(s.shard.dir()));
     Sink sink;
-    const auto summary =
-        pool->run(request_for("SELECT 1, NULL, replace(printf('%.*c', 700000, 'x'), 'x', '\U0001F980') "
-                              "AS crab, 0.5, zeroblob(2000000), '' UNION ALL SELECT 2, 3, 4, 5, 6, 7"),
-                  sink);
+    const auto summary = pool->run(request_for("SELECT 1, NULL, printf('%.*c', 700000, '\U0001F980') "
+                                               "AS crab, 0.5, zeroblob(2000000), '' UNION ALL SELECT 2, 3, 4, 5, 6, 7"),
+                                   sink);
     CHECK(summary.value().rows == 2);
     std::string crabs;
     for (int i = 0; i < 700'000; ++i)
