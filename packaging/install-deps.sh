@@ -9,7 +9,8 @@ build_packages=(g++ cmake ninja-build ccache pkg-config libuv1-dev liblmdb-dev l
   libspdlog-dev libcli11-dev libssl-dev libtomlplusplus-dev libedit-dev ca-certificates)
 backports_packages=(libraft-dev)
 run_packages=(curl jq)
-test_packages=(clang-14 lld-14 clang-format-14 clang-tidy-14 libclang-rt-14-dev libhttp-parser-dev python3 strace)
+test_packages=(clang-14 lld-14 clang-format-14 clang-tidy-14 libclang-rt-14-dev libhttp-parser-dev python3 strace
+  flake8 mypy shellcheck git)
 test_backports_packages=(catch2)
 package_packages=(dpkg-dev git python3)
 

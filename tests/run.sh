@@ -101,6 +101,7 @@ export CCACHE_BASEDIR=$PWD CCACHE_NOHASHDIR=1
 say "install what is missing"
 packaging/install-deps.sh --tests || { echo "0 passed, 1 failed"; exit 1; }
 script "tidy" python3 tests/tidy/tidy.py
+script "lint" python3 tests/tidy/lint.py
 
 if [ "$quick" = 1 ]; then
   build release all && ctest_run release

@@ -25,6 +25,10 @@ from test_manual import MANUAL, blocks  # noqa: E402
 PACKAGES = None
 
 
+def output(*command):
+    return subprocess.run(command, stdout=subprocess.PIPE, text=True, check=True).stdout.strip()
+
+
 def package(pattern):
     found = glob.glob(os.path.join(PACKAGES, pattern))
     assert len(found) == 1, f"{pattern} in {PACKAGES}: {found}"
@@ -40,14 +44,14 @@ def needs(*programs):
 
 
 def test_the_package_depends_on_what_debian_12_and_13_both_have():
-    fields = subprocess.run(["dpkg-deb", "-f", package("*.deb"), "Depends"], capture_output=True, text=True, check=True).stdout
-    assert fields.strip() == "libc6 (>= 2.34), libgcc-s1, libssl3, passwd", fields
+    fields = output("dpkg-deb", "-f", package("*.deb"), "Depends")
+    assert fields == "libc6 (>= 2.34), libgcc-s1, libssl3, passwd", fields
 
 
 def test_the_portable_program_answers_sql_in_a_root_without_anything_else():
     needs("unshare", "chroot")
     with tempfile.TemporaryDirectory(prefix="weir-root-") as root:
-        subprocess.run(["tar", "-xzf", package("*.tar.gz"), "-C", root, "--strip-components=1", "--wildcards", "*/weir"], check=True)
+        output("tar", "-xzf", package("*.tar.gz"), "-C", root, "--strip-components=1", "--wildcards", "*/weir")
         os.mkdir(f"{root}/proc")
         os.mkdir(f"{root}/dev")
         os.mknod(f"{root}/dev/null", 0o666 | 0o020000, os.makedev(1, 3))
@@ -61,7 +65,8 @@ def test_the_portable_program_answers_sql_in_a_root_without_anything_else():
             assert server.stop() == 0
         finally:
             server.close()
-        done = subprocess.run([*into, "/weir", "doctor", "--data", "/d", "-o", "json"], env={"TMPDIR": "/"}, capture_output=True, text=True)
+        done = subprocess.run([*into, "/weir", "doctor", "--data", "/d", "-o", "json"], env={"TMPDIR": "/"},
+                              capture_output=True, text=True)
         assert done.returncode == 0, done
 
 
@@ -71,14 +76,14 @@ class Machine:
     def __init__(self, suite, folder):
         self.root = os.path.join(folder, "root")
         self.log = open(os.path.join(folder, "log"), "w+")
-        mirror = subprocess.run([f"{ROOT}/packaging/install-deps.sh", "--debian-uri"], capture_output=True, text=True).stdout.strip()
-        made = subprocess.run(["debootstrap", "--variant=minbase", "--include=systemd-sysv,openssl", suite, self.root, *filter(None, [mirror])],
-                              stdout=self.log, stderr=self.log)
+        mirror = output(f"{ROOT}/packaging/install-deps.sh", "--debian-uri")
+        made = subprocess.run(["debootstrap", "--variant=minbase", "--include=systemd-sysv,openssl", suite, self.root,
+                               *filter(None, [mirror])], stdout=self.log, stderr=self.log)
         if made.returncode != 0:
             raise Skip("debootstrap cannot make a root here: " + self.last_words())
-        self.process = subprocess.Popen(["systemd-nspawn", "--quiet", "--private-network", "--register=no", "--keep-unit", "-D", self.root, "-b"],
-                                        stdin=subprocess.DEVNULL, stdout=self.log, stderr=self.log)
-        wait_for(lambda: self.process.poll() is not None or self.leader() is not None, "the machine's first process", 30)
+        boot = ["systemd-nspawn", "--quiet", "--private-network", "--register=no", "--keep-unit", "-D", self.root, "-b"]
+        self.process = subprocess.Popen(boot, stdin=subprocess.DEVNULL, stdout=self.log, stderr=self.log)
+        wait_for(lambda: self.process.poll() is not None or self.leader() is not None, "the machine's init", 30)
         if self.process.poll() is not None or not harness.becomes_true(self.is_up, 60):
             self.close()
             raise Skip("systemd-nspawn cannot boot here: " + self.last_words())
@@ -93,15 +98,17 @@ class Machine:
             for inner in (pid, *harness.children_of(pid)):
                 try:
                     status = open(f"/proc/{inner}/status").read()
-                    if re.search(r"^NSpid:.*\t1$", status, re.M) and os.readlink(f"/proc/{inner}/exe").endswith("/systemd"):
+                    program = os.readlink(f"/proc/{inner}/exe")
+                    if re.search(r"^NSpid:.*\t1$", status, re.M) and program.endswith("/systemd"):
                         return inner
                 except OSError:
                     continue
         return None
 
     def run(self, script, check=True, **more):
-        command = ["nsenter", "--target", str(self.leader()), "--all", "env", "-i", "HOME=/root", "DEBIAN_FRONTEND=noninteractive",
-                   "PATH=/usr/sbin:/usr/bin:/sbin:/bin", "sh", "-ec", "cd /root\n" + script]
+        command = ["nsenter", "--target", str(self.leader()), "--all", "env", "-i", "HOME=/root",
+                   "DEBIAN_FRONTEND=noninteractive", "PATH=/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin",
+                   "sh", "-ec", "cd /root\n" + script]
         done = subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=300, **more)
         if check and done.returncode != 0:
             journal = self.run("journalctl -u weir --no-pager -n 30", check=False).stdout
@@ -116,9 +123,9 @@ class Machine:
 
     def files(self):
         """What there is on disk, apart from what apt, dpkg and systemd note for themselves."""
-        script = ("find / -xdev -not -path '/proc*' -not -path '/sys*' -not -path '/run*' -not -path '/dev*' -not -path '/tmp*' -not -path '/root/*' "
-                  "-not -path '/var/lib/dpkg*' -not -path '/var/lib/apt*' -not -path '/var/cache*' -not -path '/var/log*' -not -path '/var/tmp*'")
-        return set(self.run(script).split("\n"))
+        others = ("/proc", "/sys", "/run", "/dev", "/tmp", "/root/", "/var/lib/dpkg", "/var/lib/apt", "/var/cache",
+                  "/var/log", "/var/tmp")
+        return {path for path in self.run("find / -xdev").split("\n") if not path.startswith(others)}
 
     def close(self):
         if self.process.poll() is None:
@@ -133,7 +140,7 @@ def next_version(deb, folder):
     control = open(f"{tree}/DEBIAN/control").read()
     with open(f"{tree}/DEBIAN/control", "w") as f:
         f.write(re.sub(r"^Version: .*$", "Version: 999.0", control, flags=re.M))
-    subprocess.run(["dpkg-deb", "--root-owner-group", "-Zgzip", "--build", tree, f"{folder}/weir_999.0_amd64.deb"], check=True, stdout=subprocess.DEVNULL)
+    output("dpkg-deb", "--root-owner-group", "-Znone", "--build", tree, f"{folder}/weir_999.0_amd64.deb")
     return f"{folder}/weir_999.0_amd64.deb"
 
 
@@ -187,9 +194,10 @@ def follow(machine, steps, folder):
 
     # A server that hangs is started again. The watchdog waits for two minutes; here it gets less time.
     machine.run("mkdir -p /run/systemd/system/weir.service.d\n"
-                "printf '[Service]\\nWatchdogSec=2\\nTimeoutAbortSec=1\\nRestartSec=0\\n' > /run/systemd/system/weir.service.d/test.conf\n"
+                "printf '[Service]\\nWatchdogSec=2\\nTimeoutAbortSec=1\\nRestartSec=0\\n' "
+                "> /run/systemd/system/weir.service.d/test.conf\n"
                 "systemctl daemon-reload; systemctl restart weir; kill -STOP $(systemctl show weir -P MainPID)")
-    wait_for(lambda: shown("NRestarts") == "1" and shown("ActiveState") == "active", "the watchdog to start the server again", 60)
+    wait_for(lambda: shown("NRestarts") == "1" and shown("ActiveState") == "active", "a restart by the watchdog", 60)
     machine.run("rm -r /run/systemd/system/weir.service.d; systemctl daemon-reload; systemctl restart weir")
 
     old = shown("MainPID")

@@ -63,12 +63,15 @@ class Page:
             return self.start(where, text)
         command = ["weir", "sql", "-"] if how == "sql" else ["bash", "-eo", "pipefail", "-c", text]
         want = re.search(r"# exit code (\d+)[^\n]*\n\Z", text)
-        done = subprocess.run(command, input=text if how == "sql" else "", cwd=self.folder, env=self.env, capture_output=True, text=True, timeout=60)
-        assert done.returncode == int(want.group(1) if want else 0), f"{where}: exit code {done.returncode}\n{text}\n{done.stdout[-2000:]}\n{done.stderr[-2000:]}"
+        done = subprocess.run(command, input=text if how == "sql" else "", cwd=self.folder, env=self.env,
+                              capture_output=True, text=True, timeout=60)
+        assert done.returncode == int(want.group(1) if want else 0), \
+            f"{where}: exit code {done.returncode}\n{text}\n{done.stdout[-2000:]}\n{done.stderr[-2000:]}"
 
     def start(self, where, text):
         out = tempfile.TemporaryFile(mode="w+")
-        child = subprocess.Popen(["bash", "-ec", text], cwd=self.folder, env=self.env, stdin=subprocess.DEVNULL, stdout=out, stderr=out, start_new_session=True)
+        child = subprocess.Popen(["bash", "-ec", text], cwd=self.folder, env=self.env, stdin=subprocess.DEVNULL,
+                                 stdout=out, stderr=out, start_new_session=True)
         self.running.append((where, child, out))
 
     def end(self):
@@ -104,7 +107,8 @@ for _path in pages():
 def anchors(path):
     """As GitHub and the built-in page make them: web-ui/build.mjs has the same rule."""
     text = re.sub(r"^ *```.*?^ *```", "", open(path).read(), flags=re.M | re.S)
-    return {re.sub(r"[^\w\- ]", "", title.lower()).replace(" ", "-") for title in re.findall(r"^#+ (.*?)\s*$", text, re.M)}
+    titles = re.findall(r"^#+ (.*?)\s*$", text, re.M)
+    return {re.sub(r"[^\w\- ]", "", title.lower()).replace(" ", "-") for title in titles}
 
 
 def test_manual_every_link_leads_somewhere():

@@ -1,10 +1,10 @@
 #!/usr/bin/env python3
-"""clang-tidy over every source of src/: what .clang-tidy asks for, as a test. Prints each finding with its place.
+"""clang-tidy over src/ and over the C++ tests that exempt.txt does not list: what .clang-tidy asks for, as a test. Prints each finding with its place.
 
   tests/tidy/clang_tidy.py [--build DIR] [--all] [FILE ...]
 
 Needs a configured build (compile_commands.json), not a built one. A file that passed is not looked at again until one of its
-inputs changes: the file, what it includes of src/, its flags, the checks, the tool, or the packages of this machine. As a
+inputs changes: the file, the headers of this project that it includes, its flags, the checks, the tool, or the packages of this machine. As a
 compiler cache it serves every checkout of this user (~/.cache/weirhouse). --all looks again at everything.
 
 All files of a room are read as one: most of the time goes into what they include, the checks over the system's headers above all.
@@ -22,8 +22,12 @@ import sys
 import tempfile
 import time
 
+from lint import exempt_files, project_files
+
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 SRC = os.path.join(ROOT, "src")
+TESTS = os.path.join(ROOT, "tests")
+EXEMPT = exempt_files()
 TOOL = "clang-tidy-14"
 TIMEOUT_S = 600
 
@@ -33,11 +37,18 @@ def read(path):
         return f.read()
 
 
-def sources():
-    found = []
-    for where, _, names in os.walk(SRC):
-        found += [os.path.join(where, n) for n in names if n.endswith((".cc", ".c"))]
-    return sorted(found)
+def sources(endings=(".cc", ".c")):
+    return [os.path.join(ROOT, name) for name in project_files() if name.startswith(("src/", "tests/")) and name.endswith(endings)]
+
+
+def wanted(inputs, commands):
+    """The sources that are not exempt, and an exempt one for each header that none of those includes."""
+    files = [p for p in sources() if shown(p) not in EXEMPT]
+    reached = set().union(*map(inputs.reached, files))
+    for header in sources((".h",)):
+        if shown(header) not in EXEMPT and header not in reached:
+            files += [p for p in sources() if p in commands and header in inputs.reached(p)][:1]
+    return sorted(set(files))
 
 
 def own_flags(command):
@@ -56,7 +67,7 @@ def own_flags(command):
 
 
 def compile_commands(build):
-    """file -> (folder, flags) that the build compiles it with, by itself or included with its neighbours"""
+    """file -> (folder, flags, unit) that the build compiles it with, by itself or included with its neighbours"""
     with open(os.path.join(build, "compile_commands.json"), encoding="utf-8") as f:
         entries = json.load(f)
     found = {}
@@ -66,7 +77,7 @@ def compile_commands(build):
         if os.path.basename(os.path.dirname(unit)) == "Unity":
             members = [os.path.realpath(m.decode()) for m in re.findall(rb'#include "([^"]+)"', read(unit))]
         for file in members:
-            found.setdefault(file, (entry["directory"], own_flags(entry["command"])))
+            found.setdefault(file, (entry["directory"], own_flags(entry["command"]), unit))
     return found
 
 
@@ -74,7 +85,7 @@ class Inputs:
     """The key of a file: a hash over everything that the tool's answer depends on."""
 
     def __init__(self):
-        self.includes = {}  # file of src/ -> its own includes within src/
+        self.includes = {}  # file -> the files of this project that it includes
         self.digests = {}
         version = subprocess.run([TOOL, "--version"], capture_output=True).stdout
         packages = "/var/lib/dpkg/status"  # stands for the headers outside of src/
@@ -88,13 +99,13 @@ class Inputs:
         found = []
         for name in re.findall(rb'^\s*#\s*include\s*"([^"]+)"', text, re.M):
             name = name.decode()
-            for candidate in (os.path.join(SRC, name), os.path.join(here, name)):
+            for candidate in (os.path.join(SRC, name), os.path.join(here, name), os.path.join(TESTS, name)):
                 if os.path.exists(candidate):
                     found.append(os.path.realpath(candidate))
                     break
         self.includes[path] = found
 
-    def key(self, path, flags):
+    def reached(self, path):
         seen = set()
         waiting = [path]
         while waiting:
@@ -105,11 +116,14 @@ class Inputs:
             if file not in self.includes:
                 self.look(file)
             waiting += self.includes[file]
+        return seen
+
+    def key(self, path, flags):
         total = hashlib.sha256()
         for part in self.common + [repr(flags).encode()]:
             total.update(hashlib.sha256(part).digest())
-        for file in sorted(seen):
-            total.update(shown(file).encode() + b"\0" + self.digests[file])
+        for file in sorted(self.reached(path)):
+            total.update(f"{shown(file)}\0{shown(file) in EXEMPT}".encode() + self.digests[file])
         return total.hexdigest()
 
 
@@ -147,6 +161,8 @@ def check(paths, database):
             findings.append(f"{shown(path)}:1: {line[:300]}")
     if done.returncode != 0 and not findings:
         findings.append(f"{shown(path)}:1: {TOOL} ended with {done.returncode}: {(done.stderr or done.stdout).strip()[-300:]}")
+    # An error of the compiler counts in an exempt file too: the checks may not have seen the rest.
+    findings = [f for f in findings if f.split(":", 1)[0] not in EXEMPT or "clang-diagnostic-error" in f]
     return findings, time.monotonic() - started
 
 
@@ -174,13 +190,15 @@ def save(record, passed):
 def check_all(todo, commands, jobs, on_result):
     units = {}
     for path in todo:
-        units.setdefault(tuple(commands[path][1]), []).append(path)  # the include paths are a room's own, the compiler a language's
+        _, flags, unit = commands[path]
+        # The include paths are a room's own, and the compiler a language's. Tests are read together only if they are compiled together.
+        units.setdefault(unit if path.startswith(TESTS) else tuple(flags), []).append(path)
     # The longest first: no core waits for the last one.
     units = sorted(units.values(), key=lambda paths: sum(map(os.path.getsize, paths)), reverse=True)
     with tempfile.TemporaryDirectory() as database, concurrent.futures.ThreadPoolExecutor(jobs) as pool:
         entries = []
         for paths in units:
-            folder, flags = commands[paths[0]]
+            folder, flags, _ = commands[paths[0]]
             file = unit_file(paths, database)
             if len(paths) > 1:
                 with open(file, "w", encoding="utf-8") as f:
@@ -218,12 +236,12 @@ def main():
         return 1
 
     commands = compile_commands(build)
-    files = [os.path.realpath(f) for f in arguments.files] or sources()
+    inputs = Inputs()
+    files = [os.path.realpath(f) for f in arguments.files] or wanted(inputs, commands)
     absent = [f for f in files if not os.path.isfile(f)]
     if absent:
         print(f"no such file: {', '.join(absent)}", file=sys.stderr)
         return 2
-    inputs = Inputs()
     # Which build it was does not matter, what its flags say does.
     keys = {p: inputs.key(p, [flag.replace(os.path.abspath(build), "BUILD").replace(ROOT, "ROOT") for flag in commands[p][1]])
             for p in files if p in commands}

@@ -55,6 +55,13 @@ def fail(where, what):
     failures.append(f"{where}: {what}")
 
 
+def walk(top):
+    """Like os.walk, without what npm has installed."""
+    for where, folders, names in os.walk(top):
+        folders[:] = [folder for folder in folders if folder != "node_modules"]
+        yield where, folders, names
+
+
 def read(path):
     with open(path, encoding="utf-8") as f:
         return f.read()
@@ -205,7 +212,7 @@ def check_tests_mirror(cmake):
     for room in cmake:
         if not os.path.isdir(os.path.join(ROOT, "tests", "unit", room)):
             fail(f"tests/unit/{room}", "a room without tests")
-    for where, _, names in os.walk(os.path.join(ROOT, "tests")):
+    for where, _, names in walk(os.path.join(ROOT, "tests")):
         for name in names:
             if not name.endswith((".cc", ".py", ".sh")):
                 continue
@@ -224,7 +231,7 @@ def rule_tests():
     """(file:line, folder of tests/, full name, tags or None) of every test whose name begins with 'rule:'."""
     found = []
     literal = r'"(?:[^"\\\n]|\\.)*"'
-    for where, _, names in os.walk(os.path.join(ROOT, "tests")):
+    for where, _, names in walk(os.path.join(ROOT, "tests")):
         folder = os.path.relpath(where, os.path.join(ROOT, "tests"))
         for name in sorted(names):
             path = os.path.join(where, name)
@@ -284,7 +291,7 @@ def check_format():
         return 1
     files = []
     for top in ("src", "tests"):
-        for where, _, names in os.walk(os.path.join(ROOT, top)):
+        for where, _, names in walk(os.path.join(ROOT, top)):
             files += [os.path.join(where, n) for n in names if n.endswith((".h", ".cc", ".c"))]
     done = subprocess.run([tool, "--dry-run", "-Werror"] + sorted(files), cwd=ROOT, capture_output=True, text=True)
     if done.returncode != 0:
