@@ -13,7 +13,7 @@ SRC = os.path.join(ROOT, "src")
 
 # Which rooms a third-party header belongs to, and that it stays out of other rooms and out of every room header.
 THIRD_PARTY = {
-    r"uv\.h": {"http"},
+    r"uv\.h": {"http", "tcp"},
     r"sqlite3\.h": {"store"},
     r"lmdb\.h": {"stream"},
     r"simdjson\.h": {"record"},
@@ -26,7 +26,7 @@ THIRD_PARTY = {
     r"spdlog/.*": {"obs"},
     r"CLI/.*": {"node"},
     r"toml\+\+/.*": {"node"},
-    r"openssl/.*": {"os"},
+    r"openssl/.*": {"os", "tls"},
     r"histedit\.h": {"node"},
     r"raft\.h": {"consensus"},
 }
