@@ -1,7 +1,7 @@
-set(node_uses base record obs os log dedup consensus store sql stream replica apply query shard catalog cluster http)
+include(doors.cmake)
 
 room(node LEVEL 9
-  SOURCES exit_code.cc console.cc text_file.cc config_file.cc setting_values.cc setting_records.cc file_settings.cc root_key.cc settings.cc current_settings.cc reloader.cc
+  SOURCES exit_code.cc console.cc text_file.cc config_file.cc setting_values.cc setting_records.cc file_settings.cc root_key.cc settings.cc current_settings.cc ${door_sources}
           config_command.cc key_command.cc client.cc pipe.cc rows.cc raw_json.cc sql_command.cc
           sql_completion.cc statement_history.cc line_editor.cc sql_shell.cc access_log.cc event_lines.cc json_events.cc event_format.cc event_input.cc stream_columns.cc
           produce.cc query_command.cc event_stream.cc tail_page.cc tail.cc inspect.cc histogram.cc load.cc load_run.cc own_server.cc

@@ -100,7 +100,7 @@ def cmake_rooms():
         if not os.path.exists(path):
             fail(f"src/{room}", "has no CMakeLists.txt")
             continue
-        text = read(path)
+        text = re.sub(r"^include\((\S+)\)", lambda m: read(os.path.join(SRC, room, m.group(1))), read(path), flags=re.M)
         variables = {m.group(1): m.group(2) for m in re.finditer(r"set\((\w+)\s+([^)]*)\)", text)}
         text = re.sub(r"\$\{(\w+)\}", lambda m: variables.get(m.group(1), ""), text)
         call = re.search(r"\broom\(\s*(\w+)\s+LEVEL\s+(\d+)(.*?)\)", text, re.S)
