@@ -111,7 +111,7 @@ else
   build release weir
   # Where threads meet; the other rooms have none of their own. The preset leaves out tests that are [one-thread], or [large]:
   # megabytes take minutes there, and smaller tests go the same ways.
-  threads=(os_test obs_test query_test cluster_test shard_test http_test)
+  threads=(os_test tls_test obs_test query_test cluster_test shard_test http_test)
   build tsan "${threads[@]}" && ctest_run tsan -R "^($(IFS='|'; echo "${threads[*]}"))\$"
   [ -f build/fuzz/compile_commands.json ] && script "clang-tidy" python3 tests/tidy/clang_tidy.py --build build/fuzz
 fi
