@@ -7,9 +7,8 @@
 //   arrives after a new one has begun.
 // - A call is a request with an answer. Long frames are cut into segments of 64 KiB that take turns on the socket, so
 //   neither messages nor short calls wait for a long call (detail/frames.h).
-// - Both sides prove that they know the cluster's secret (detail/handshake.h). After that, frames have checksums but
-// are
-//   neither encrypted nor signed: the network between the nodes must be trusted.
+// - With a secret, a link is TLS 1.3 with a key made from the secret, so only nodes that know it can connect or read.
+//   Without one, which is allowed only on loopback, it is not encrypted.
 // - Of two nodes, the one whose name sorts first makes the connection. The other one also dials, but only to announce
 //   itself, so a node that comes up is connected at once.
 //

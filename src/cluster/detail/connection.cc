@@ -4,6 +4,7 @@
 #include "cluster/links.h"
 #include "os/clock.h"
 
+#include <algorithm>
 #include <array>
 #include <cctype>
 #include <cerrno>
@@ -21,6 +22,8 @@ namespace {
 constexpr int unsent_bytes = 256 * 1024;
 // Writes per call. Then other peers get their turn; epoll reports the socket again at once.
 constexpr int turns_max = 4;
+// Encrypted or read at once. A short frame waits behind at most this much more.
+constexpr std::size_t tls_piece_bytes = 128 * 1024;
 
 Error failed(const std::string& address, int number) {
     std::string why = std::strerror(number);
@@ -58,7 +61,15 @@ Connection::Connection(int socket, bool is_dialed, std::string address, const Te
                  random_nonce()),
       reader_(link_bytes_max) {
     tune(socket, terms.silence_ms);
-    greeting_out_ = handshake_.output();
+    if (terms.tls == nullptr) {
+        out_ = handshake_.output();
+    } else if (is_dialed) {
+        tls_ = tls::Session::connect(terms.tls, {});
+        (void)tls_->handshake();  // greet() would report an error
+        out_ = tls_->take_output();
+    } else {
+        tls_ = tls::Session::accept(terms.tls);
+    }
 }
 Connection::~Connection() {
     ::close(socket_);
@@ -89,22 +100,50 @@ Status Connection::finish_connect() {
 
 Result<bool> Connection::receive() {
     std::array<char, 4096> greeting;
-    const std::span<char> room = is_greeting_ ? std::span<char>(greeting) : reader_.room();
+    if (tls_ && !is_greeting_) ciphertext_.resize(tls_piece_bytes);
+    const std::span<char> room = is_greeting_ ? std::span<char>(greeting)
+                                 : tls_       ? std::span<char>(ciphertext_)
+                                              : reader_.room();
     CHECK(!room.empty());
     const ssize_t got = ::recv(socket_, room.data(), room.size(), 0);
     if (got == 0) return Error{Errc::io, address_ + ", the other node closed the connection"};
     if (got < 0 && (errno == EAGAIN || errno == EINTR)) return false;
     if (got < 0) return failed(address_, errno);
+    const std::string_view bytes(room.data(), static_cast<std::size_t>(got));
     if (is_greeting_)
-        greeting_in_.append(room.data(), static_cast<std::size_t>(got));
+        (tls_ ? ciphertext_ : greeting_in_) += bytes;
+    else if (tls_)
+        tls_->feed(bytes);
     else
-        reader_.received(static_cast<std::size_t>(got));
+        reader_.received(bytes.size());
+    return true;
+}
+
+Result<bool> Connection::greet_in_tls() {
+    const std::string bytes = std::exchange(ciphertext_, {});
+    if (bytes.empty()) return is_tls_ready_;
+    // A node without a secret does not use TLS.
+    if (!std::exchange(is_tls_begun_, true) && bytes.front() == link_magic.front()) return different_secrets();
+    tls_->feed(bytes);
+    if (!is_tls_ready_) {
+        const Result<bool> is_ready = tls_->handshake();
+        out_ += tls_->take_output();
+        if (!is_ready && is_ready.error().code == Errc::unauthorised) return different_secrets();
+        if (!is_ready) return not_a_node(is_ready.error().detail);
+        is_tls_ready_ = is_ready.value();
+        if (!is_tls_ready_) return false;
+    }
+    std::array<char, 4096> plain;
+    while (const std::size_t size = TRY(tls_->read(plain)))
+        greeting_in_.append(plain.data(), size);
     return true;
 }
 
 Result<bool> Connection::greet() {
+    if (tls_ && !TRY(greet_in_tls())) return false;
     Result<bool> is_over = handshake_.feed(greeting_in_);
-    greeting_out_ += handshake_.output();
+    if (tls_) TRY(tls_->write(handshake_.output()));
+    out_ += tls_ ? tls_->take_output() : handshake_.output();
     if (!is_over || !is_over.value()) return is_over;
     is_greeting_ = false;
     // The rest of the last read already belongs to the frames.
@@ -117,19 +156,48 @@ Result<bool> Connection::greet() {
 }
 
 Result<std::optional<Frame>> Connection::next() {
-    return reader_.next();
+    while (true) {
+        Result<std::optional<Frame>> frame = reader_.next();
+        if (!tls_ || !frame || frame.value()) return frame;
+        const Result<std::size_t> size = tls_->read(reader_.room());
+        if (!size) return Error{Errc::io, address_ + ", " + size.error().detail};
+        if (size.value() == 0) return frame;
+        reader_.received(size.value());
+    }
+}
+
+Result<bool> Connection::send_out() {
+    while (!out_.empty()) {
+        const ssize_t sent = ::send(socket_, out_.data(), out_.size(), MSG_NOSIGNAL);
+        if (sent < 0 && errno == EINTR) continue;
+        if (sent < 0 && errno == EAGAIN) return false;
+        if (sent < 0) return failed(address_, errno);
+        out_.erase(0, static_cast<std::size_t>(sent));
+    }
+    return true;
+}
+
+// The pieces are joined first, or each head of 9 bytes would become a TLS record.
+Result<FrameWriter::Weight> Connection::encrypt_frames() {
+    std::string plain;
+    for (const iovec& piece : writer_.next())
+        plain.append(static_cast<const char*>(piece.iov_base), std::min(piece.iov_len, tls_piece_bytes - plain.size()));
+    TRY(tls_->write(plain));
+    out_ = tls_->take_output();
+    return writer_.sent(plain.size());
 }
 
 Result<FrameWriter::Weight> Connection::flush() {
     FrameWriter::Weight left;
-    while (!greeting_out_.empty()) {
-        const ssize_t sent = ::send(socket_, greeting_out_.data(), greeting_out_.size(), MSG_NOSIGNAL);
-        if (sent < 0 && errno == EINTR) continue;
-        if (sent < 0 && errno == EAGAIN) return left;
-        if (sent < 0) return failed(address_, errno);
-        greeting_out_.erase(0, static_cast<std::size_t>(sent));
-    }
+    if (!TRY(send_out())) return left;
     for (int turn = 0; turn < turns_max && !writer_.is_empty(); ++turn) {
+        if (tls_) {
+            const FrameWriter::Weight now = TRY(encrypt_frames());
+            left.messages += now.messages;
+            left.answers += now.answers;
+            if (!TRY(send_out())) return left;
+            continue;
+        }
         const std::span<const iovec> pieces = writer_.next();
         msghdr message{};
         message.msg_iov = const_cast<iovec*>(pieces.data());

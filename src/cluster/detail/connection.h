@@ -1,4 +1,5 @@
-// One TCP connection to another node: first the handshake, then frames in both directions. Owner: weir-links.
+// One TCP connection to another node: first the handshake, then frames in both directions; all of it inside TLS if
+// the nodes have a secret. Owner: weir-links.
 #pragma once
 
 #include "base/result.h"
@@ -6,6 +7,7 @@
 #include "cluster/detail/handshake.h"
 #include "cluster/hello.h"
 #include "os/address.h"
+#include "tls/session.h"
 
 #include <cstdint>
 #include <memory>
@@ -24,6 +26,7 @@ class Connection {
         std::string_view wanted;  // the node that is dialed; "" if the connection was accepted
         std::string_view secret;
         std::int64_t silence_ms = 0;
+        tls::ContextPtr tls = nullptr;  // made from `secret`; null: no encryption
     };
 
     // Starts to connect. Errors: io.
@@ -47,17 +50,22 @@ class Connection {
     Result<bool> receive();
     // Continues the handshake. True: complete. Errors: those of Handshake::feed().
     Result<bool> greet();
-    // After the handshake: the next frame received. Errors: corrupt.
+    // After the handshake: the next frame received. Call it until it returns nullopt before the next receive(): the
+    // socket does not signal what the connection has already read. Errors: corrupt, io.
     Result<std::optional<Frame>> next();
     FrameWriter& writer() { return writer_; }
     // Writes what the socket accepts, up to a few MiB. Returns the weight of the frames that were sent. Errors: io.
     Result<FrameWriter::Weight> flush();
     // Remembers which events epoll watches for. False: no change.
     bool watch_changes(std::uint32_t events) { return std::exchange(watched_, events) != events; }
-    bool wants_to_write() const { return is_connecting_ || !greeting_out_.empty() || !writer_.is_empty(); }
+    bool wants_to_write() const { return is_connecting_ || !out_.empty() || !writer_.is_empty(); }
 
   private:
     Connection(int socket, bool is_dialed, std::string address, const Terms& terms);
+
+    Result<bool> greet_in_tls();  // true: plaintext flows
+    Result<bool> send_out();      // true: all of out_ is sent
+    Result<FrameWriter::Weight> encrypt_frames();
 
     const int socket_;
     const bool is_dialed_;
@@ -67,7 +75,11 @@ class Connection {
     const std::string address_;
     const std::shared_ptr<const Hello> own_;
     Handshake handshake_;
-    std::string greeting_in_, greeting_out_;
+    std::unique_ptr<tls::Session> tls_;  // null: no encryption
+    bool is_tls_begun_ = false, is_tls_ready_ = false;
+    std::string ciphertext_;  // the last read, which tls_ borrows
+    std::string greeting_in_;
+    std::string out_;  // goes to the socket before anything in writer_
     FrameReader reader_;
     FrameWriter writer_;
 };

@@ -2,6 +2,7 @@
 
 #include "base/wire.h"
 #include "os/hmac.h"
+#include "tls/session.h"
 
 #include <algorithm>
 #include <cstring>
@@ -9,9 +10,8 @@
 namespace weir::cluster {
 namespace {
 
-constexpr std::string_view magic = "weirlink";
 constexpr std::size_t nonce_bytes = 32;
-constexpr std::size_t opening_bytes = magic.size() + 4 + nonce_bytes;
+constexpr std::size_t opening_bytes = link_magic.size() + 4 + nonce_bytes;
 constexpr std::size_t greeting_bytes_max = hello_bytes_max + 128;  // the hello and the name of the dialed node
 
 enum class Verdict : std::uint8_t { welcome = 0, other_secret = 1 };
@@ -26,22 +26,22 @@ std::string_view text_of(const os::Digest& digest) {
     return {reinterpret_cast<const char*>(digest.data()), digest.size()};
 }
 
-Error other_secret() {
+}  // namespace
+
+Error different_secrets() {
     return Error{Errc::unauthorised,
                  "the two nodes have different secrets: cluster.secret_file must contain the same text on all nodes"};
 }
 
-Error no_node(const char* what) {
-    return Error{Errc::corrupt, std::string("the program at the other end is not a Weirhouse node (") + what + ')'};
+Error not_a_node(const std::string& what) {
+    return Error{Errc::corrupt, "the program at the other end is not a Weirhouse node (" + what + ')'};
 }
-
-}  // namespace
 
 Handshake::Handshake(Role role, const Hello& own, std::string_view wanted, std::string_view secret,
                      const os::Digest& nonce)
     : role_(role), own_(own), wanted_(wanted), secret_(secret), nonce_(text_of(nonce)) {
     WireWriter opening(output_);
-    opening.raw(magic);
+    opening.raw(link_magic);
     opening.u32(link_protocol_version);
     opening.raw(nonce_);
 }
@@ -53,9 +53,11 @@ Result<bool> Handshake::feed(std::string& input) {
 }
 
 Status Handshake::take_opening(std::string& input) {
-    if (std::string_view(input).substr(0, magic.size()) != magic.substr(0, input.size())) return no_node("its opening");
+    if (secret_.empty() && tls::begins_handshake(input)) return different_secrets();
+    if (std::string_view(input).substr(0, link_magic.size()) != link_magic.substr(0, input.size()))
+        return not_a_node("its opening");
     if (input.size() < opening_bytes) return {};
-    WireReader opening(std::string_view(input).substr(magic.size()));
+    WireReader opening(std::string_view(input).substr(link_magic.size()));
     const std::uint32_t version = opening.u32();
     if (version != link_protocol_version)
         return Error{Errc::unsupported, "the other node uses version " + std::to_string(version) +
@@ -72,10 +74,10 @@ Status Handshake::take_opening(std::string& input) {
 Status Handshake::take_greeting(std::string& input) {
     GreetingHead head;
     if (input.empty()) return {};
-    if (static_cast<Verdict>(input.front()) != Verdict::welcome) return other_secret();
+    if (static_cast<Verdict>(input.front()) != Verdict::welcome) return different_secrets();
     if (input.size() < sizeof head) return {};
     std::memcpy(&head, input.data(), sizeof head);
-    if (head.length > greeting_bytes_max) return no_node("its greeting");
+    if (head.length > greeting_bytes_max) return not_a_node("its greeting");
     if (input.size() < sizeof head + head.length + sizeof(os::Digest)) return {};
     const std::string_view greeting = std::string_view(input).substr(sizeof head, head.length);
     os::Digest theirs{};
@@ -83,12 +85,12 @@ Status Handshake::take_greeting(std::string& input) {
     const Role their_role = role_ == Role::dialer ? Role::acceptor : Role::dialer;
     if (!os::same_digest(theirs, proof(their_role, greeting))) {
         if (role_ == Role::acceptor) output_ += static_cast<char>(Verdict::other_secret);
-        return other_secret();
+        return different_secrets();
     }
     WireReader reader(greeting);
     const std::string_view wanted = reader.bytes();
     const std::string_view hello = reader.bytes();
-    if (!reader.ok() || !reader.at_end()) return no_node("its greeting");
+    if (!reader.ok() || !reader.at_end()) return not_a_node("its greeting");
     peer_ = TRY(Hello::decode(hello));
     if (role_ == Role::acceptor) {
         greet();

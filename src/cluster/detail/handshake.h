@@ -25,6 +25,10 @@
 namespace weir::cluster {
 
 constexpr std::uint32_t link_protocol_version = 1;
+constexpr std::string_view link_magic = "weirlink";
+
+Error different_secrets();                  // unauthorised
+Error not_a_node(const std::string& what);  // corrupt; `what` gave it away
 
 class Handshake {
   public:

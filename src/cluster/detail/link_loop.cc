@@ -34,6 +34,7 @@ Errc errc_from(std::uint8_t code) {
 
 LinkLoop::LinkLoop(LinksOptions options, int listener, LinkEvents events, Clock& clock)
     : options_(std::move(options)),
+      tls_(options_.secret.empty() ? nullptr : tls::Context::shared_secret(options_.secret)),
       events_(std::move(events)),
       clock_(clock),
       listener_(listener),
@@ -87,7 +88,7 @@ void LinkLoop::set_hello(Hello hello) {
 }
 
 Connection::Terms LinkLoop::terms(std::string_view wanted) const {
-    return {said_, wanted, options_.secret, options_.silence_ms};
+    return {said_, wanted, options_.secret, options_.silence_ms, tls_};
 }
 
 LinkLoop::Peer* LinkLoop::peer_of(std::string_view name) {

@@ -130,6 +130,7 @@ class LinkLoop {
     Peer* peer_of(std::string_view name);
 
     const LinksOptions options_;
+    const tls::ContextPtr tls_;  // null without a secret
     const LinkEvents events_;
     Clock& clock_;
     const int listener_;

@@ -174,8 +174,9 @@ class HandNode {
         : own_(std::make_shared<const Hello>(hello_of(as.name, cluster.members))) {
         os::SocketAddress address;
         REQUIRE(os::parse_literal(os::parse_host_port(to.address).value(), address));
-        Result<std::unique_ptr<Connection>> dialed =
-            Connection::dial(address, {own_, to.name, cluster.options.secret, long_ms});
+        Result<std::unique_ptr<Connection>> dialed = Connection::dial(
+            address,
+            {own_, to.name, cluster.options.secret, long_ms, tls::Context::shared_secret(cluster.options.secret)});
         REQUIRE(dialed);
         connection_ = std::move(dialed).value();
         wait(POLLOUT);
@@ -457,6 +458,35 @@ TEST_CASE("nodes that cannot work together are not connected, and both know why"
                "limits.dedup_memory is 128 MiB on n1 and 64 MiB here", true);
 }
 
+TEST_CASE("links without a secret carry frames in both directions") {
+    TestCluster t;
+    t.options.secret.clear();
+    t.start_all();
+    const std::string bytes(300'000, 'x');
+    REQUIRE(t.n1.links->call("n2", {1, ShardId(), bytes}, long_ms, t.n1.heard.answer()));
+    REQUIRE(t.n1.heard.wait([](const Told& now) { return !now.answers.empty(); }));
+    CHECK(t.n1.heard->answers[0].value() == bytes);
+}
+
+TEST_CASE("a node with a secret begins with TLS, and tells why it refuses one without") {
+    TestCluster t;
+    t.start(t.n1);
+    const int listener = t.n3.listener->release();
+    pollfd waits{listener, POLLIN, 0};
+    REQUIRE(::poll(&waits, 1, 60'000) == 1);
+    const int socket = ::accept4(listener, nullptr, nullptr, SOCK_CLOEXEC);
+    char first = 0;
+    CHECK(::recv(socket, &first, 1, 0) == 1);
+    CHECK(tls::begins_handshake({&first, 1}));
+    ::close(socket);
+    ::close(listener);
+
+    t.start(t.n2, [](LinksOptions& options) { options.secret.clear(); });
+    while (status_of(t.n1, "n2").last_error.find("have different secrets") == std::string::npos)
+        std::this_thread::yield();
+    CHECK(t.n1.heard->story.empty());
+}
+
 TEST_CASE("a node that says something new of itself is heard at once") {
     TestCluster t;
     t.start_all();
@@ -493,7 +523,7 @@ TEST_CASE("strangers neither learn nor disturb anything") {
         char byte = 0;
         while (heard.size() < 100 && ::recv(stranger, &byte, 1, MSG_DONTWAIT) == 1)
             heard += byte;
-        CHECK(heard.size() <= 44);  // an opening
+        CHECK(heard.size() <= 7);  // a TLS alert
         ::close(stranger);
     }
 }
