@@ -4,7 +4,7 @@
 #include "node/detail/bench_parts.h"
 #include "node/detail/json.h"
 #include "node/load_run.h"
-#include "node/own_server.h"
+#include "node/own_nodes.h"
 #include "node/rows.h"
 #include "node/sql_command.h"
 #include "record/time.h"
@@ -47,7 +47,12 @@ struct Context {
     const BenchOptions& options;
     const Load& load;
     double fdatasync_ms = 0;
+    std::size_t nodes = 1;  // how many to start
 };
+
+std::string groups_sql(const std::string& stream) {
+    return "SELECT window_start, status, n, bytes FROM " + stream + "_1h";
+}
 
 void compare(const Context& context, const LoadRunResult& run, const GroupSums& view, std::vector<std::string>& out) {
     const auto check = [&](const std::string& what, std::int64_t got, std::int64_t want) {
@@ -66,7 +71,7 @@ void compare(const Context& context, const LoadRunResult& run, const GroupSums& 
           static_cast<std::int64_t>(context.load.groups.size()));
     check("the view's events", got.count, want.count);
     check("the view's sum of bytes", got.bytes, want.bytes);
-    if (got == want) out.push_back("the view's sums agree in total and differ by window and status");
+    if (got == want) out.push_back("the view's totals are right, but its sums per window and status are not");
 }
 
 // One line that is written over, for whoever waits.
@@ -87,22 +92,44 @@ Result<std::int64_t> find_out_of_order(Client& client, const Load& load, const L
     const RowSet rows = TRY(parse_sql_answer(TRY(bench_query(client, load_followed_sql(stream), run.applied_index))));
     std::vector<StoredEvent> stored;
     for (const std::vector<Cell>& row : rows.rows) {
-        if (row.size() != 2) return Error{Errc::corrupt, "the stream's rows have other columns"};
+        if (row.size() != 2) return Error{Errc::corrupt, "the stream's rows have unexpected columns"};
         stored.push_back({row[0].text, row[1].text});
     }
     return out_of_order(load, run, stored);
 }
 
+// Every node of a cluster must hold what the leader acknowledged. Waits until each has applied it.
+Status compare_nodes(const Context& context, const OwnNodes& nodes, const LoadRunResult& run, const std::string& stream,
+                     std::vector<std::string>& out) {
+    for (std::size_t i = 0; i < nodes.size(); ++i) {
+        Client client({nodes[i].address(), ""});
+        client.set_read_timeout_ms(bench_deadline_ms + 10'000);
+        const std::string name = OwnNodes::name_of(i);
+        if (TRY(parse_groups(TRY(bench_query(client, groups_sql(stream), run.applied_index)))) != context.load.groups)
+            out.push_back(name + ": the view's rows differ from what was sent");
+        const RowSet count =
+            TRY(parse_sql_answer(TRY(bench_query(client, "SELECT count(*) FROM " + stream, run.applied_index))));
+        const std::int64_t stored = count.rows.empty() ? 0 : std::strtoll(count.rows[0][0].text.c_str(), nullptr, 10);
+        if (stored != context.load.distinct)
+            out.push_back(name + ": " + people_count_of(stored, "event") + " instead of " +
+                          people_count(context.load.distinct));
+    }
+    return {};
+}
+
 Result<Figures> one_run(const Context& context, std::int64_t number) {
     const BenchOptions& options = context.options;
     Clock& clock = *context.console.clock;
-    std::optional<OwnServer> own;
+    std::optional<OwnNodes> own;
+    std::size_t leader = 0;
     ServerChoice server;
     if (options.server) {
         server = *options.server;
     } else {
-        own.emplace(TRY(bench_server(context.console, options.program, options.dir)));
-        server.address = own->address();
+        own.emplace(
+            TRY(OwnNodes::start(bench_server_options(context.console, options.program, options.dir), context.nodes)));
+        leader = TRY(own->wait_for_leader());
+        server.address = (*own)[leader].address();
     }
     // On a server that goes on living each run needs a stream of its own.
     std::string stream = "bench";
@@ -127,28 +154,29 @@ Result<Figures> one_run(const Context& context, std::int64_t number) {
         };
     }
     std::vector<ProcessUse> before;
-    if (own) before = processes_of(own->pid());
+    if (own) before = own->processes();
     const std::int64_t own_before = own_cpu_ns();
     Result<LoadRunResult> ran = run_load(server, context.load, run_options, clock);
     if (run_options.progress) std::fputs("\r\033[K", context.console.err);
     if (!ran) {
         Error error = std::move(ran).error();
-        if (own && error.code != Errc::cancelled) error.detail += "\nthe server's last lines:\n" + own->log_tail();
+        if (own && error.code != Errc::cancelled)
+            error.detail += "\nthe end of the server's log:\n" + (*own)[leader].log_tail();
         return error;
     }
     LoadRunResult run = std::move(ran).value();
     const std::int64_t own_cpu = own_cpu_ns() - own_before;
     const std::int64_t loaded_us = clock.monotonic_us();
-    const std::string rows =
-        TRY(bench_query(client, "SELECT window_start, status, n, bytes FROM " + stream + "_1h", run.applied_index));
+    const std::string rows = TRY(bench_query(client, groups_sql(stream), run.applied_index));
 
     Figures figures;
     figures.view_caught_up_ms = static_cast<double>(clock.monotonic_us() - loaded_us) / 1000;
     if (own) {
-        figures.processes = processes_of(own->pid());
+        figures.processes = own->processes();
         subtract_cpu(figures.processes, before);
     }
     compare(context, run, TRY(parse_groups(rows)), figures.differences);
+    if (own && own->size() > 1) TRY(compare_nodes(context, *own, run, stream, figures.differences));
     std::vector<double> queries;
     for (int i = 0; i < query_samples; ++i) {
         const std::int64_t start_us = clock.monotonic_us();
@@ -160,7 +188,7 @@ Result<Figures> one_run(const Context& context, std::int64_t number) {
     if (figures.out_of_order > 0)
         figures.differences.push_back(people_count_of(figures.out_of_order, "event") + " out of order, of " +
                                       people_count(static_cast<std::int64_t>(context.load.followed.size())) +
-                                      " whose order was looked at");
+                                      " checked");
     for (std::vector<double>* values : {&run.ack_ms, &run.lag_ms, &queries})
         std::ranges::sort(*values);
 
@@ -222,10 +250,10 @@ Json process_list(const Context& context, const Figures& figures) {
     return list;
 }
 
-std::string document(const Context& context, const Figures& figures, const std::vector<double>& rates) {
+Json document(const Context& context, const Figures& figures, const std::vector<double>& rates) {
     const BenchOptions& options = context.options;
     Json out = Json::object();
-    out["bench"] = options.kind == BenchKind::ingest ? "ingest" : "e2e";
+    out["bench"] = options.kind == BenchKind::e2e ? "e2e" : context.nodes > 1 ? "cluster" : "ingest";
     out["ok"] = figures.differences.empty();
     out["events_per_s"] = std::llround(figures.events_per_s);
     out["mb_per_s"] = rounded(figures.mb_per_s);
@@ -255,6 +283,7 @@ std::string document(const Context& context, const Figures& figures, const std::
     out["out_of_order"] = figures.out_of_order;
     out["differences"] = figures.differences;
     Json conditions = bench_conditions();
+    if (!options.server) conditions["nodes"] = context.nodes;
     conditions["events"] = context.load.events;
     conditions["distinct"] = context.load.distinct;
     const auto body_bytes = static_cast<double>(context.load.bodies.size());
@@ -268,7 +297,7 @@ std::string document(const Context& context, const Figures& figures, const std::
     conditions["runs_events_per_s"] = rates;
     out["conditions"] = std::move(conditions);
     out["bound_by"] = bound_by(context, figures);
-    return to_text(out);
+    return out;
 }
 
 std::string table(const Context& context, const Figures& figures) {
@@ -283,7 +312,7 @@ std::string table(const Context& context, const Figures& figures) {
         people_count(std::llround(figures.events_per_s)) + " ev/s   " + milliseconds(figures.mb_per_s) + " MB/s   " +
         people_count_of(context.load.events, "event") + " of about " +
         std::to_string(per_event(context, static_cast<std::int64_t>(context.load.bodies.size()))) + " B in " +
-        people_duration_ms(figures.seconds * 1000) + "\n" + people_count(options.load.batch) + " a request, " +
+        people_duration_ms(figures.seconds * 1000) + "\n" + people_count(options.load.batch) + " per request, " +
         people_count_of(options.connections, "connection") + ", " +
         (options.events_per_s > 0 ? "open loop at " + people_count(std::llround(options.events_per_s)) + " ev/s"
                                   : std::string("closed loop")) +
@@ -306,8 +335,7 @@ std::string table(const Context& context, const Figures& figures) {
                      people_count_of(context.load.events - context.load.distinct, "duplicate") + ", " +
                      people_count_of(static_cast<std::int64_t>(context.load.groups.size()), "row") +
                      " of the view;\n0 out of order, of " +
-                     people_count_of(static_cast<std::int64_t>(context.load.followed.size()), "event") +
-                     " whose order was looked at\n"
+                     people_count_of(static_cast<std::int64_t>(context.load.followed.size()), "event") + " checked\n"
                : std::string();
     return out;
 }
@@ -318,7 +346,7 @@ Result<GroupSums> parse_groups(std::string_view answer_body) {
     const RowSet rows = TRY(parse_sql_answer(answer_body));
     GroupSums groups;
     for (const std::vector<Cell>& row : rows.rows) {
-        if (row.size() != 4) return Error{Errc::corrupt, "the view's rows have other columns"};
+        if (row.size() != 4) return Error{Errc::corrupt, "the view's rows have unexpected columns"};
         const auto number = [&](std::size_t column) { return std::strtoll(row[column].text.c_str(), nullptr, 10); };
         const std::optional<std::int64_t> start = row[0].kind == Cell::Kind::number
                                                       ? std::optional<std::int64_t>(number(0))
@@ -331,6 +359,44 @@ Result<GroupSums> parse_groups(std::string_view answer_body) {
 
 namespace {
 
+// The runs against one number of nodes.
+struct RunSeries {
+    Context context;
+    std::vector<Figures> runs;
+
+    bool is_wrong() const { return !runs.empty() && !runs.back().differences.empty(); }
+    // The median, or of two in the middle the slower. A wrong run is shown instead: it is the news.
+    Figures shown() const {
+        if (is_wrong()) return runs.back();
+        std::vector<Figures> sorted = runs;
+        std::ranges::sort(sorted, {}, &Figures::events_per_s);
+        return sorted[(sorted.size() - 1) / 2];
+    }
+    Json as_json() const {
+        std::vector<double> rates;
+        rates.reserve(runs.size());
+        for (const Figures& run : runs)
+            rates.push_back(static_cast<double>(std::llround(run.events_per_s)));
+        return document(context, shown(), rates);
+    }
+};
+
+std::string cluster_comparison(const RunSeries& one, const RunSeries& three, bool as_json) {
+    const double ratio = three.shown().events_per_s / one.shown().events_per_s;
+    if (as_json) {
+        Json out = three.as_json();
+        out["ok"] = !one.is_wrong() && !three.is_wrong();
+        out["ratio"] = rounded(ratio);
+        out["single_node"] = one.as_json();
+        return to_text(out) + "\n";
+    }
+    return "ONE NODE: an acknowledgement waits for its disk\n" + table(one.context, one.shown()) +
+           "\nTHREE NODES: an acknowledgement waits for the disks of two\n" + table(three.context, three.shown()) +
+           (three.is_wrong() ? "" : "n1, n2 and n3 each hold all events and the same view\n") + "\nthree nodes reach " +
+           milliseconds(ratio) + " of one node's throughput; all share this machine's " +
+           people_count_of(core_count(), "core") + " and one disk\n";
+}
+
 Exit run_load_bench(const Console& console, const BenchOptions& options) {
     if (options.server) {
         // Before the events are made, which takes seconds.
@@ -340,7 +406,7 @@ Exit run_load_bench(const Console& console, const BenchOptions& options) {
             return there.problem.exit;
         }
     }
-    console.say("making " + people_count_of(options.load.events, "event") + " ...");
+    console.say("generating " + people_count_of(options.load.events, "event") + " ...");
     const Load load = make_load(options.load);
     if (is_stopped(options.stop_fd)) return bench_failed(console, Error{Errc::cancelled, "interrupted"}, options);
     Context context{console, options, load};
@@ -352,34 +418,36 @@ Exit run_load_bench(const Console& console, const BenchOptions& options) {
         }
         context.fdatasync_ms = percentile(floor.value(), 0.5);
     }
-    std::vector<Figures> runs;
-    for (std::int64_t i = 0; i < options.runs; ++i) {
-        Result<Figures> run = one_run(context, i);
-        if (!run) {
-            return bench_failed(console, run.error(), options);
-        }
-        if (options.runs > 1) {
-            console.say("run " + std::to_string(i + 1) + ": " + people_count(std::llround(run.value().events_per_s)) +
-                        " ev/s, p99 " + people_duration_ms(run.value().p99_ms));
-        }
-        runs.push_back(std::move(run).value());
-        if (!runs.back().differences.empty()) break;
+    std::vector<RunSeries> all{{context, {}}};
+    if (options.kind == BenchKind::cluster) {
+        context.nodes = 3;
+        all.push_back({context, {}});
     }
-    std::vector<double> rates;
-    rates.reserve(runs.size());
-    for (const Figures& run : runs)
-        rates.push_back(static_cast<double>(std::llround(run.events_per_s)));
-    // A wrong run is shown instead of the median: it is the news.
-    Figures shown = runs.back();
-    if (shown.differences.empty()) {
-        std::ranges::sort(runs, {}, &Figures::events_per_s);
-        shown = runs[(runs.size() - 1) / 2];  // of two in the middle the slower
+    // In turn, so that a machine that gets busier slows both alike.
+    for (std::int64_t i = 0; i < options.runs && std::ranges::none_of(all, &RunSeries::is_wrong); ++i) {
+        for (RunSeries& series : all) {
+            const Result<Figures> run = one_run(series.context, i);
+            if (!run) return bench_failed(console, run.error(), options);
+            const auto nodes = static_cast<std::int64_t>(series.context.nodes);
+            if (options.runs > 1 || all.size() > 1) {
+                console.say("run " + std::to_string(i + 1) +
+                            (all.size() > 1 ? ", " + people_count_of(nodes, "node") : "") + ": " +
+                            people_count(std::llround(run.value().events_per_s)) + " ev/s, p99 " +
+                            people_duration_ms(run.value().p99_ms));
+            }
+            series.runs.push_back(run.value());
+        }
     }
-    console.write(options.json ? document(context, shown, rates) + "\n" : table(context, shown));
+    if (all.size() > 1) {
+        console.write(cluster_comparison(all[0], all[1], options.json));
+    } else {
+        console.write(options.json ? to_text(all[0].as_json()) + "\n" : table(context, all[0].shown()));
+    }
     console.flush();
-    for (const std::string& difference : shown.differences)
-        console.error(difference);
-    return shown.differences.empty() ? Exit::ok : Exit::failed;
+    for (const RunSeries& series : all)
+        for (const std::string& difference : series.runs.back().differences)
+            console.error(difference);
+    return std::ranges::any_of(all, &RunSeries::is_wrong) ? Exit::failed : Exit::ok;
 }
 
 // What the user did not say. Of wal, events are appends.
@@ -390,6 +458,7 @@ void put_defaults(BenchOptions& options) {
     switch (options.kind) {
         case BenchKind::ingest:
         case BenchKind::e2e:
+        case BenchKind::cluster:
         case BenchKind::nexmark:
             load.events = 1'000'000;
             return;
@@ -414,13 +483,14 @@ Exit run_bench(const Console& console, const BenchOptions& chosen) {
     if (!options.server) {
         // Before the events are made, which takes seconds.
         if (const auto wrote = fdatasync_ms(options.dir, 4096, 1, *console.clock); !wrote) {
-            console.error(wrote.error().detail + "; --dir names another folder");
+            console.error(wrote.error().detail + "; choose another folder with --dir");
             return Exit::disk;
         }
     }
     switch (options.kind) {
         case BenchKind::ingest:
         case BenchKind::e2e:
+        case BenchKind::cluster:
             return run_load_bench(console, options);
         case BenchKind::sql:
             return run_sql_bench(console, options);

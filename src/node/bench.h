@@ -1,5 +1,6 @@
 // `weir bench`: a load against a server, compared with what the generator knows, and the figures of the run.
 //   ingest, e2e  how fast events are taken, how soon they are visible
+//   cluster      the same load against one node and against three
 //   sql          scans of a stream and pages of a view
 //   dedup        a large index of ids, restarted, then duplicates of all of them
 //   wal          the write-ahead log alone, beside the bare disk
@@ -19,7 +20,7 @@
 
 namespace weir::node {
 
-enum class BenchKind : std::uint8_t { ingest, e2e, sql, dedup, wal, nexmark };
+enum class BenchKind : std::uint8_t { ingest, e2e, sql, dedup, wal, nexmark, cluster };
 
 struct BenchOptions {
     BenchKind kind = BenchKind::ingest;

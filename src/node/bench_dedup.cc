@@ -62,7 +62,8 @@ class Folder {
     static Result<Folder> make(const std::string& parent) {
         std::string path = parent + "/weir-bench-XXXXXX";
         if (mkdtemp(path.data()) == nullptr)
-            return Error{Errc::io, "cannot make a folder in " + parent + ": " + std::generic_category().message(errno)};
+            return Error{Errc::io,
+                         "cannot create a folder in " + parent + ": " + std::generic_category().message(errno)};
         return Folder(std::move(path));
     }
     Folder(Folder&& other) noexcept : path_(std::exchange(other.path_, "")) {}
@@ -128,7 +129,7 @@ Result<DedupFigures> measure(const Console& console, const BenchOptions& options
     console.say("restarting ...");
     server.reset();  // SIGTERM, and its end
     TRY(start_it());
-    console.say("sending " + people_count_of(again.events, "event") + ", some of them again ...");
+    console.say("sending " + people_count_of(again.events, "event") + ", including duplicates ...");
     std::vector<ProcessUse> before = processes_of(server->pid());
     LoadRunResult sent = TRY(send(again));
     figures.processes = processes_of(server->pid());
@@ -173,7 +174,7 @@ std::string document(const BenchOptions& options, const Load& ids, const Load& a
 
 std::string table(const Load& ids, const Load& again, const DedupFigures& figures) {
     std::string out = people_count(std::llround(figures.events_per_s)) + " ev/s with " + people_count(ids.events) +
-                      " live ids behind a restart; " + people_count_of(again.events - again.distinct, "duplicate") +
+                      " live ids after a restart; " + people_count_of(again.events - again.distinct, "duplicate") +
                       " of " + people_count(again.events) + " drawn from all of them\n\n";
     out += latency_table({"p50 ms", "p99 ms"}, {{"acknowledged", {figures.p50_ms, figures.p99_ms}}}) + "\n";
     out += "filled at " + people_count(std::llround(figures.filled_per_s)) + " ev/s, ready again in " +

@@ -105,7 +105,7 @@ class NexmarkBench {
     }
 
     Status compare(const NexmarkQuery& query, const RowSet& answer, const NexmarkRows& want) {
-        if (answer.truncated) figures_.differences.push_back(std::string(query.name) + ": the answer was cut");
+        if (answer.truncated) figures_.differences.push_back(std::string(query.name) + ": the result was truncated");
         const NexmarkRows got = nexmark_rows(answer);
         if (got != want) figures_.differences.push_back(difference_of(query.name, got, want));
         return {};
@@ -188,7 +188,7 @@ double median_of(const NexmarkFigures& figures, double (*of)(const ViewFigures&)
 
 const char* bound_by(const NexmarkFigures& figures, const ViewFigures& view) {
     if (view.cpu_share >= cpu_bound_share) return "cpu";
-    if (view.visible_s > behind_share * view.acknowledged_s) return "apply, one thread a shard";
+    if (view.visible_s > behind_share * view.acknowledged_s) return "apply, one thread per shard";
     return percentile(view.ack_ms, 0.5) < flushes_max * figures.fdatasync_ms ? "fdatasync" : "latency";
 }
 
@@ -249,7 +249,7 @@ std::string document(const BenchOptions& options, const NexmarkLoad& made, const
     conditions["seed"] = options.load.seed;
     conditions["samples_a_scan"] = nexmark_scan_samples;
     out["conditions"] = std::move(conditions);
-    out["bound_by"] = "of each view: its own bound_by; of scans: cpu, one core a scan";
+    out["bound_by"] = "views: see each view's bound_by; scans: cpu, one core per scan";
     return to_text(out);
 }
 
@@ -286,7 +286,7 @@ std::string table(const BenchOptions& options, const NexmarkLoad& made, const Ne
             out += query.rewritten[0] == '\0' ? "\n" : std::string("; here: ") + query.rewritten + "\n";
         }
     }
-    if (figures.differences.empty()) out += "\nevery view and every scan equals the oracle\n";
+    if (figures.differences.empty()) out += "\nall views and scans have the expected rows\n";
     return out;
 }
 

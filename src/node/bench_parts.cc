@@ -46,12 +46,16 @@ Result<std::string> bench_query(Client& client, const std::string& statement, co
     return outcome.answer.body;
 }
 
-Result<OwnServer> bench_server(const Console& console, const std::string& program, const std::string& dir) {
+OwnServer::Options bench_server_options(const Console& console, const std::string& program, const std::string& dir) {
     OwnServer::Options start;
     start.program = program;
     start.parent_dir = dir;
     start.clock = console.clock;
-    return OwnServer::start(start);
+    return start;
+}
+
+Result<OwnServer> bench_server(const Console& console, const std::string& program, const std::string& dir) {
+    return OwnServer::start(bench_server_options(console, program, dir));
 }
 
 void subtract_cpu(std::vector<ProcessUse>& after, const std::vector<ProcessUse>& before) {

@@ -93,7 +93,7 @@ Status check_page(std::string_view answer, const std::string& window, std::strin
         if (answer.substr(at).starts_with(",")) ++at;
     }
     if (answer.substr(at).starts_with("]")) return {};
-    return Error{Errc::corrupt, "a page of the view is out of order behind user " + printable(last)};
+    return Error{Errc::corrupt, "a page of the view is out of order after user " + printable(last)};
 }
 
 // One page after the other. Head and body leave in one segment: from a client that sends them apart the server reads
@@ -163,7 +163,7 @@ class SqlBench {
                 const std::string body = TRY(bench_query(client_, sql, sent.applied_index));
                 scan.ms.push_back(static_cast<double>(console_.clock->monotonic_us() - begin_us) / 1000);
                 if (cells_of(TRY(parse_sql_answer(body))) == wanted) continue;
-                figures.differences.push_back(sql + " does not answer what was sent");
+                figures.differences.push_back(sql + ": the result differs from what was sent");
                 return figures;
             }
             std::ranges::sort(scan.ms);
@@ -213,7 +213,7 @@ class SqlBench {
         to_send.events_per_s = options_.events_per_s > 0 ? options_.events_per_s : page_ingest_per_s;
         to_send.stop_fd = options_.stop_fd;
         console_.say("reading pages while " + people_count(std::llround(to_send.events_per_s)) +
-                     " events/s come in ...");
+                     " events/s arrive ...");
         PageReader reader = TRY(PageReader::open(choice()));
         std::optional<Result<LoadRunResult>> sent;
         std::atomic<bool> over{false};
@@ -292,7 +292,7 @@ std::string document(const BenchOptions& options, const Load& load, const SqlFig
     conditions["seed"] = options.load.seed;
     conditions["samples_a_scan"] = scan_samples;
     out["conditions"] = std::move(conditions);
-    out["bound_by"] = "cpu: one core a scan";
+    out["bound_by"] = "cpu: one core per scan";
     return to_text(out);
 }
 
@@ -314,7 +314,7 @@ std::string table(const Load& load, const SqlFigures& figures) {
     out +=
         latency_table({"p50 ms", "p99 ms", "max ms"},
                       {{"a page", {percentile(pages.ms, 0.5), percentile(pages.ms, 0.99), percentile(pages.ms, 1)}}});
-    return out + "\nbound by cpu: one core a scan\n";
+    return out + "\nbound by cpu: one core per scan\n";
 }
 
 }  // namespace

@@ -39,7 +39,7 @@ Result<WalFigures> measure(const Console& console, const BenchOptions& options, 
     std::string folder = options.dir + "/weir-bench-XXXXXX";
     if (mkdtemp(folder.data()) == nullptr)
         return Error{Errc::io,
-                     "cannot make a folder in " + options.dir + ": " + std::generic_category().message(errno)};
+                     "cannot create a folder in " + options.dir + ": " + std::generic_category().message(errno)};
     const auto run = [&]() -> Status {
         const auto disk = os::make_real_disk();
         log::WalOptions wal_options;
@@ -120,7 +120,7 @@ std::string table(const std::vector<WalFigures>& all) {
                              {Cell::Kind::number, milliseconds(ratio(figures))}});
     }
     return format_table(rows, 0) +
-           "\nbare: pwrite and fdatasync of as many bytes in a file that is there\n"
+           "\nbare: pwrite and fdatasync of the same number of bytes in a preallocated file\n"
            "bound by fdatasync\n";
 }
 

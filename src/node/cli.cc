@@ -41,7 +41,8 @@ int do_settings(const Console& console, const Tree& tree, const Words& words, co
             const auto facts = std::filesystem::status(file, ignored);
             if (file == "-" || (std::filesystem::exists(facts) && !std::filesystem::is_regular_file(facts)))
                 return Result<LoadedSettings>(
-                    Error{Errc::invalid_argument, file + " is no file that can be read again; restart the node"});
+                    Error{Errc::invalid_argument,
+                          file + " is not a regular file and cannot be read again; restart the server"});
         }
         return read();
     };
@@ -91,7 +92,7 @@ int do_help(const Console& console, const Words& words) {
         std::vector<std::string> topics = command_names();
         topics.emplace_back("exit-codes");
         const std::string meant = did_you_mean(topic, topics);
-        return code_of(usage_error(console, "there is no help on \"" + printable(topic) + "\"" + meant, ""));
+        return code_of(usage_error(console, "no help for \"" + printable(topic) + "\"" + meant, ""));
     }
     write_help(console, text);
     return 0;
@@ -101,7 +102,7 @@ int do_help_option(const Console& console, const Tree& tree) {
     const std::string wanted = wanted_help(tree);
     if (!wanted.empty() && wanted != "all" && wanted != "json")
         return code_of(
-            usage_error(console, "--help takes nothing, =all or =json, not \"" + printable(wanted) + "\"", ""));
+            usage_error(console, "expected --help, --help=all or --help=json, not \"" + printable(wanted) + "\"", ""));
     if (wanted == "json") {
         console.write(help_as_json());
         console.flush();

@@ -32,7 +32,7 @@ std::string why_of(httplib::Error error) {
         case httplib::Error::Connection:
             return "no such host, connection refused, or no route";
         case httplib::Error::ConnectionTimeout:
-            return "no answer to the connection";
+            return "the connection attempt timed out";
         case httplib::Error::Read:
             return "the connection was lost, or the answer took too long";
         case httplib::Error::Write:
@@ -247,9 +247,9 @@ Problem not_weir(const ServerAddress& address, const Answer& answer) {
     problem.status = answer.status;
     const std::string status = std::to_string(answer.status);
     const bool is_proxy = answer.status == 502 || answer.status == 504;
-    problem.detail = is_proxy
-                         ? "a proxy answers at " + address.text() + " (" + status + "), and the node behind it does not"
-                         : address.text() + " answered " + status + " and is not weir";
+    problem.detail =
+        is_proxy ? "a proxy answers at " + address.text() + " (" + status + "), but the server behind it does not"
+                 : address.text() + " answered " + status + " and is not weir";
     problem.exit = answer.status == 404 ? Exit::failed : exit_of_http(answer.status, "");
     return problem;
 }
@@ -414,8 +414,8 @@ Client::Outcome Client::post_streamed(const std::string& path, const std::string
     out.answer.body = std::move(refusal);
     out.answered = static_cast<bool>(taken);
     if (!taken) {
-        const char* why = is_good ? "the answer broke off, what came is not all of it: the query failed on its way or "
-                                    "ran out of time, or the connection was lost"
+        const char* why = is_good ? "the result is incomplete: the query failed or timed out while it was being sent, "
+                                    "or the connection was lost"
                                   : "the connection was lost, or the answer took too long";
         out.problem = unanswered(taken.error(), {Exit::timeout, 0, "", address.text() + ": " + why, -1});
     } else if (!is_good) {

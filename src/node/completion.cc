@@ -13,7 +13,7 @@ constexpr const char* bash_names = R"sh(_weir_names() {
     local option pattern
     local -a server=()
     for option in --server --api-key --api-key-file; do
-        pattern=" $option[= ] *([^ ]+)"  # of the whole line: bash cuts words at ':' and '='
+        pattern=" $option[= ] *([^ ]+)"  # match the whole line: bash splits words at ':' and '='
         [[ $COMP_LINE =~ $pattern ]] && server+=("$option" "${BASH_REMATCH[1]}")
     done
     weir sql -o csv --timeout 2s "${server[@]}" "$1" 2>/dev/null | tail -n +2
@@ -87,6 +87,8 @@ std::string names_for(const CommandInfo& command) {
                                    [&](const OptionInfo& o) { return o.is_positional && o.names.front() == argument; });
     };
     if (takes("STREAM")) return "_weir_names 'SELECT name FROM sys.streams ORDER BY 1'";
+    if (command.name.starts_with("node ") && takes("NAME"))
+        return "_weir_names 'SELECT name FROM sys.nodes ORDER BY 1'";
     const bool is_query = command.name.starts_with("query ") && takes("NAME");
     return is_query ? "_weir_names 'SELECT name FROM sys.queries ORDER BY 1'" : "";
 }
@@ -130,7 +132,7 @@ std::string option_case(const CommandInfo& command, const OptionInfo& option) {
 
 std::string bash_script(const std::vector<CommandInfo>& commands) {
     std::string text =
-        "# Completion of weir for bash: source it, or put it into /usr/share/bash-completion/completions/weir\n" +
+        "# weir completion for bash: source it, or put it into /usr/share/bash-completion/completions/weir\n" +
         std::string(bash_names) +
         "_weir() {\n"
         "    local current=${COMP_WORDS[COMP_CWORD]} previous=${COMP_WORDS[COMP_CWORD-1]} path= words=\n"
@@ -178,7 +180,7 @@ std::string zsh_item(const std::string& name, std::string text) {
 std::string zsh_script(const std::vector<CommandInfo>& commands) {
     std::string text =
         "#compdef weir\n"
-        "# Completion of weir for zsh: source it behind compinit, or put it as _weir into a folder of $fpath\n" +
+        "# weir completion for zsh: source it after compinit, or save it as _weir in a folder of $fpath\n" +
         std::string(zsh_names) +
         "_weir() {\n"
         "    local first='' second='' where previous=${words[CURRENT-1]}\n"
@@ -239,7 +241,7 @@ std::string zsh_script(const std::vector<CommandInfo>& commands) {
 }
 
 std::string fish_script(const std::vector<CommandInfo>& commands) {
-    std::string text = "# Completion of weir for fish: put it into ~/.config/fish/completions/weir.fish\n" +
+    std::string text = "# weir completion for fish: put it into ~/.config/fish/completions/weir.fish\n" +
                        std::string(fish_names) + "complete -c weir -f\n";
     for (const CommandInfo& command : commands) {
         // A command's options stand behind its words, its parts where none of them stands yet.
@@ -289,7 +291,7 @@ Result<std::string> completion_script(std::string_view shell) {
     if (shell == "bash") return bash_script(commands);
     if (shell == "zsh") return zsh_script(commands);
     if (shell == "fish") return fish_script(commands);
-    return Error{Errc::invalid_argument, "SHELL is bash, zsh or fish, not \"" + std::string(shell) + "\""};
+    return Error{Errc::invalid_argument, "expected bash, zsh or fish, not \"" + std::string(shell) + "\""};
 }
 
 }  // namespace weir::node

@@ -1,8 +1,9 @@
 #include "node/demo.h"
 
+#include "node/demo_failover.h"
 #include "node/demo_traffic.h"
 #include "node/detail/json.h"
-#include "node/own_server.h"
+#include "node/own_nodes.h"
 #include "node/rows.h"
 
 #include <algorithm>
@@ -10,6 +11,7 @@
 #include <array>
 #include <cstdlib>
 #include <netinet/in.h>
+#include <optional>
 #include <poll.h>
 #include <sys/socket.h>
 #include <sys/wait.h>
@@ -21,6 +23,7 @@ namespace {
 constexpr std::uint16_t usual_port = 8080;
 constexpr std::int64_t tick_ms = 100;
 constexpr std::int64_t retry_ms = 200;
+constexpr std::int64_t next_node_after_ms = 5'000;  // of silence: a node may be suspended instead of killed
 constexpr std::int64_t show_every_us = 1'000'000;
 // The shop is a quarter of an hour old when the demo begins: windows that are final, and a view that has rows, at first
 // sight. At 40 events a second, so that live traffic does not look like an incident beside it.
@@ -35,16 +38,16 @@ struct Question {
     const char* sql;
 };
 constexpr std::array<Question, 6> questions{{
-    {"requests_by_minute", "requests of the last minutes, and the slowest one",
+    {"requests_by_minute", "requests per minute, and the highest latency",
      "SELECT window_start, sum(n) AS n, max(max_ms) AS worst FROM requests_1m GROUP BY 1 ORDER BY 1 DESC LIMIT 5"},
-    {"busiest_paths", "what is asked for most",
+    {"busiest_paths", "the most requested paths",
      "SELECT path, sum(n) AS n FROM paths_10m GROUP BY path ORDER BY n DESC LIMIT 10"},
-    {"revenue_by_country", "where the orders come from",
+    {"revenue_by_country", "revenue per country",
      "SELECT country, sum(cents) / 100 AS total FROM revenue_1m GROUP BY country ORDER BY 2 DESC"},
     {"dead_letters_by_reason", "why requests became dead letters",
      "SELECT reason, count(*) FROM requests_dead_letters GROUP BY reason"},
-    {"late_requests", "requests that came after their minute was closed", "SELECT * FROM requests_1m_late LIMIT 5"},
-    {"what_came_of_it", "each event is stored, a duplicate, a dead letter or refused", "SELECT * FROM sys.counters"},
+    {"late_requests", "requests that arrived after their window was closed", "SELECT * FROM requests_1m_late LIMIT 5"},
+    {"what_came_of_it", "events by outcome: stored, duplicate, dead letter or refused", "SELECT * FROM sys.counters"},
 }};
 
 bool usual_port_is_free() {
@@ -88,21 +91,25 @@ struct Counts {
 
 class Demo {
   public:
-    Demo(const Console& console, const DemoOptions& options, OwnServer server)
+    Demo(const Console& console, const DemoOptions& options, OwnNodes nodes)
         : console_(console),
           options_(options),
           clock_(*console.clock),
-          server_(std::move(server)),
-          client_(ServerChoice{server_.address(), ""}),
+          nodes_(std::move(nodes)),
+          asked_(nodes_.size() - 1),
+          client_(ServerChoice{nodes_[asked_].address(), ""}),
           traffic_(options.seed, 0) {}
 
     Exit run();
 
   private:
-    // An answer's rows, or nothing; then said_ has told why.
     Result<RowSet> ask(const std::string& statement);
     Result<Exit> prepare();
-    void print_banner() const;
+    Status show_around();
+    void print_banner(const std::string& url, std::size_t leader) const;
+    void say_between_counts(const std::string& line) const;
+    void turn_to(std::size_t node);
+    Status look_at_nodes();
     void show_counts(bool last);
     bool stopped(std::int64_t within_ms) const;
     // Sends until it is stored; ok also when it was told to stop.
@@ -115,8 +122,11 @@ class Demo {
     const Console& console_;
     const DemoOptions& options_;
     Clock& clock_;
-    OwnServer server_;
+    OwnNodes nodes_;
+    std::size_t asked_;  // the node that client_ talks to
     Client client_;
+    std::optional<DemoFailover> failover_;  // of a cluster, once its traffic is live
+    DemoAcknowledged acknowledged_;
     DemoTraffic traffic_;
     Counts counts_;
     std::int64_t shown_us_ = 0;
@@ -142,7 +152,7 @@ Result<Exit> Demo::prepare() {
         const std::string& name = row.front().text;
         if (std::ranges::find(demo_streams, name) != demo_streams.end()) continue;
         console_.error(options_.data_dir + " holds the stream " + printable(name) +
-                           ", which is not of a demo: its traffic would mix with yours",
+                           ", which no demo created: the demo would mix its events with yours",
                        "weir demo --data ./weir-demo");
         return Exit::conflict;
     }
@@ -152,23 +162,54 @@ Result<Exit> Demo::prepare() {
     if (!counters.rows.empty()) {
         traffic_ = DemoTraffic(options_.seed, std::strtoull(counters.rows[0][0].text.c_str(), nullptr, 10));
     }
+    const RowSet stored = TRY(ask("SELECT coalesce(sum(stored), 0) FROM sys.counters"));
+    if (!stored.rows.empty()) acknowledged_.stored = std::strtoll(stored.rows[0][0].text.c_str(), nullptr, 10);
     return Exit::ok;
 }
 
-void Demo::print_banner() const {
-    const std::string url = server_.address().text();
+void Demo::print_banner(const std::string& url, std::size_t leader) const {
     const std::string server = url == default_server ? "" : " --server " + url;
+    const std::string fresh = failover_ ? "in " + options_.parent_dir : nodes_[0].folder() + "/data";
     const std::string data =
-        options_.data_dir.empty() ? server_.folder() + "/data (removed at the end)" : options_.data_dir + " (stays)";
+        options_.data_dir.empty() ? fresh + " (removed at the end)" : options_.data_dir + " (kept)";
     console_.say("weir " WEIR_VERSION "  demo  " + people_count(options_.events_per_s) + " events/s  seed " +
                  std::to_string(options_.seed) + "  data " + data + "\n");
-    console_.say("  Page       " + url + "/\n  HTTP       " + url +
+    console_.say("  Page       " + url + (failover_ ? "/cluster" : "/") + "\n  HTTP       " + url +
                  "/v1/streams/requests/events\n  Streams    requests, orders\n" +
                  "  Views      requests_1m, paths_10m, revenue_1m\n\n  Try, in another terminal:");
     for (const Question& question : questions)
         console_.say("    weir sql" + server + " \"" + question.sql + "\"");
-    console_.say("    weir tail requests -f" + server + " --where 'status >= 500'\n    weir status" + server +
-                 "\n  Ctrl-C to stop\n");
+    console_.say("    weir tail requests -f" + server + " --where 'status >= 500'\n    weir status" + server);
+    if (failover_) {
+        console_.say("\n  Nodes (each accepts any request):");
+        for (std::size_t i = 0; i < nodes_.size(); ++i) {
+            console_.say("    " + OwnNodes::name_of(i) + "  " + nodes_[i].address().text() + "  pid " +
+                         std::to_string(nodes_[i].pid()) + (i == leader ? "  leader" : "  follower"));
+        }
+        console_.say("\n  Now kill the leader, " + OwnNodes::name_of(leader) + ":\n    " + failover_->kill_command() +
+                     "\n  The other two elect a new leader. Writes pause for about a second, and no event is lost.\n"
+                     "  After " +
+                     std::to_string(demo_restart_after_s) +
+                     " seconds the demo starts the node again, and it catches up.\n");
+    }
+    console_.say("  Ctrl-C to stop\n");
+}
+
+void Demo::say_between_counts(const std::string& line) const {
+    console_.say((console_.err_is_terminal ? "\r\x1b[K" : "") + line);
+}
+
+void Demo::turn_to(std::size_t node) {
+    asked_ = node;
+    client_ = Client({nodes_[node].address(), ""});
+    client_.set_read_timeout_ms(next_node_after_ms);
+}
+
+Status Demo::look_at_nodes() {
+    if (failover_) return failover_->look(acknowledged_);
+    for (std::size_t i = 0; i < nodes_.size(); ++i)
+        if (nodes_[i].has_ended()) return Error{Errc::io, "the server has ended:\n" + nodes_[i].log_tail()};
+    return {};
 }
 
 void Demo::show_counts(bool last) {
@@ -189,7 +230,7 @@ void Demo::show_counts(bool last) {
 Status Demo::send(const std::string& stream, const std::string& body) {
     if (body.empty()) return {};
     for (;;) {
-        if (server_.has_ended()) return Error{Errc::io, "the server has ended:\n" + server_.log_tail()};
+        TRY(look_at_nodes());
         const Client::Outcome outcome = client_.post("/v1/streams/" + stream + "/events", "application/x-ndjson", body);
         const Result<Json> answer = parse_json(outcome.answer.body);
         // A batch of which every line is bad is answered 400, with counts.
@@ -197,12 +238,18 @@ Status Demo::send(const std::string& stream, const std::string& body) {
             counts_.accepted += integer_of(member(answer.value(), "accepted"));
             counts_.duplicates += integer_of(member(answer.value(), "duplicates"));
             counts_.rejected += integer_of(member(answer.value(), "rejected"));
+            acknowledged_.stored += integer_of(member(answer.value(), "accepted"));
+            acknowledged_.at_us = clock_.monotonic_us();
+            if (outcome.ok()) acknowledged_.index = string_of(member(answer.value(), "applied_index"));
             return {};
         }
-        // Its fate may be unknown: the streams have keys, so it goes again.
+        // The outcome may be unknown. The streams have dedup keys, so sending it again is safe.
         const bool transient = !outcome.answered || outcome.answer.status == 503 || outcome.answer.status == 504;
         if (!transient) return Error{Errc::io, outcome.problem.detail};
-        if (stopped(retry_ms)) return {};
+        if (failover_) turn_to((asked_ + 1) % nodes_.size());
+        // A living node is tried at once: the pause that the demo reports is to be the cluster's.
+        const bool is_elsewhere = failover_ && !outcome.answered && !nodes_[asked_].has_ended();
+        if (stopped(is_elsewhere ? 1 : retry_ms)) return {};
     }
 }
 
@@ -247,10 +294,25 @@ Status Demo::send_live() {
     return {};
 }
 
+Status Demo::show_around() {
+    const std::size_t leader = TRY(nodes_.wait_for_leader());
+    if (nodes_.size() > 1) {
+        // The page and the suggested commands must outlive the leader.
+        turn_to(asked_ == leader ? 0 : asked_);
+        failover_.emplace(nodes_, leader, clock_, [this](const std::string& line) { say_between_counts(line); });
+        acknowledged_.at_us = clock_.monotonic_us();
+    }
+    const std::string url = nodes_[asked_].address().text();
+    print_banner(url, leader);
+    const bool has_screen = std::getenv("DISPLAY") != nullptr || std::getenv("WAYLAND_DISPLAY") != nullptr;
+    if (options_.open && console_.err_is_terminal && has_screen) show_in_browser(url + (failover_ ? "/cluster" : "/"));
+    return send_live();
+}
+
 Exit Demo::run() {
     const Result<Exit> prepared = prepare();
     if (!prepared) {
-        console_.error("the demo's streams cannot be made: " + printable(prepared.error().detail));
+        console_.error("cannot create the demo's streams: " + printable(prepared.error().detail));
         return Exit::failed;
     }
     if (prepared.value() != Exit::ok) return prepared.value();
@@ -259,16 +321,9 @@ Exit Demo::run() {
         sent = save_questions();
         if (sent) sent = send_history();
         // All of it within one second: beside that peak the page's charts would show the live traffic as a flat line.
-        if (sent && !stopped(0)) sent = server_.restart();
+        if (sent && !stopped(0)) sent = nodes_.restart();
     }
-    if (sent) {
-        print_banner();
-        const bool has_screen = std::getenv("DISPLAY") != nullptr || std::getenv("WAYLAND_DISPLAY") != nullptr;
-        if (options_.open && console_.err_is_terminal && has_screen) {
-            show_in_browser(server_.address().text() + "/");
-        }
-        sent = send_live();
-    }
+    if (sent && !stopped(0)) sent = show_around();
     show_counts(true);
     if (!sent) {
         console_.error(sent.error().detail);
@@ -299,12 +354,12 @@ Exit run_demo(const Console& console, const DemoOptions& options) {
     if (start.http_listen.empty()) {
         start.http_listen = "127.0.0.1:" + std::to_string(usual_port_is_free() ? usual_port : 0);
     }
-    Result<OwnServer> server = OwnServer::start(start);
-    if (!server) {
-        console.error(server.error().detail);
+    Result<OwnNodes> nodes = OwnNodes::start(start, options.nodes);
+    if (!nodes) {
+        console.error(nodes.error().detail);
         return Exit::failed;
     }
-    Demo demo(console, options, std::move(server).value());
+    Demo demo(console, options, std::move(nodes).value());
     return demo.run();
 }
 

@@ -1,9 +1,10 @@
-// `weir demo`: a server of its own with a shop's live traffic, for somebody who wants to see what weir does.
+// `weir demo`: a server, or a cluster of three, with the live traffic of a web shop.
 #pragma once
 
 #include "node/client.h"
 #include "node/console.h"
 
+#include <cstddef>
 #include <cstdint>
 #include <string>
 
@@ -12,6 +13,7 @@ namespace weir::node {
 constexpr std::int64_t demo_rate_max = 100'000;
 
 struct DemoOptions {
+    std::size_t nodes = 1;  // or 3
     std::int64_t events_per_s = 200;
     std::uint64_t seed = 42;
     std::string data_dir{};     // "": a fresh folder below `parent_dir`, removed at the end
@@ -22,8 +24,8 @@ struct DemoOptions {
     int stop_fd = -1;  // readable: end
 };
 
-// Ends when `stop_fd` is readable: 0. 1 when the server does not start or ends, or refuses what is sent; 6 when the
-// data directory holds other streams than the demo's.
+// Ends when `stop_fd` is readable: 0. 1 when a server does not start, when the only one ends, or when events are
+// refused; 6 when the data directory holds other streams than the demo's.
 Exit run_demo(const Console& console, const DemoOptions& options);
 
 // How many events are due, at a steady rate. What a machine that was asleep or slow owes is dropped, not made up for.

@@ -6,6 +6,7 @@
 
 #include <algorithm>
 #include <array>
+#include <utility>
 
 namespace weir::node {
 namespace {
@@ -20,9 +21,9 @@ struct CommandWords {
 
 constexpr std::array command_words{
     CommandWords{"", "",
-                 "  weir serve                      start a node on 127.0.0.1:8080\n"
+                 "  weir serve                      start a server on 127.0.0.1:8080\n"
                  "  curl -d '{\"hello\":\"world\"}' http://127.0.0.1:8080/v1/streams/test/events\n"
-                 "  weir sql 'SELECT * FROM test'   read it back\n",
+                 "  weir sql 'SELECT * FROM test'   read the event back\n",
                  ""},
     CommandWords{"serve", "",
                  "  weir serve --config /etc/weir.toml --http 127.0.0.1:9000\n"
@@ -30,54 +31,55 @@ constexpr std::array command_words{
                  ""},
     CommandWords{"demo", "",
                  "  weir demo\n"
+                 "  weir demo --nodes 3                         a cluster: kill the leader and watch the failover\n"
                  "  weir demo --rate 5000 --seed 7\n"
-                 "  weir demo --data ./weir-demo                kept, and gone on from the next time\n",
-                 "A web shop's requests and orders, some sent twice, some late, some broken. The same seed sends\n"
-                 "the same. It says what to try; Ctrl-C ends it and its node.\n"},
+                 "  weir demo --data ./weir-demo                keep the data for the next run\n",
+                 "Sends the requests and orders of a web shop, including duplicates, late events and invalid events.\n"
+                 "The same seed generates the same events. Ctrl-C stops the demo and its servers.\n"},
     CommandWords{
         "config", "check | print | schema | reload",
         "  weir config check --config /etc/weir.toml\n"
-        "  weir config print --origin                  each setting, and where its value comes from\n"
-        "  weir config print > weir.toml               a file to begin with\n"
-        "  weir config schema > weir.schema.json       for an editor that completes TOML by it\n"
-        "  weir config reload                          new API keys, without a restart\n",
-        "It reads what `weir serve` would read. Exit code 2: something is wrong; each mistake is told with its line.\n"
-        "Settings under [auth] and [ui], http.hosts and http.origins change while a node runs: `reload` or SIGHUP.\n"},
-    CommandWords{"key", "create NAME --role ROLE",
-                 "  weir key create ops --role admin\n"
-                 "  weir key create shop --role writer -o json | jq -r .[0].key\n",
-                 "It prints the key, which is stored nowhere, and a line for `keys` under [auth] in the configuration\n"
-                 "file. The server accepts the key once it has that line: weir config reload, or a restart.\n"},
+        "  weir config print --origin                  show where each value comes from\n"
+        "  weir config print > weir.toml               write a file to start from\n"
+        "  weir config schema > weir.schema.json       for completion in a TOML editor\n"
+        "  weir config reload                          apply new API keys without a restart\n",
+        "check and print read the same settings as `weir serve`. Errors are listed with their line; exit code 2.\n"
+        "reload, like SIGHUP, applies [auth], [ui], http.hosts and http.origins to a running server.\n"},
     CommandWords{
-        "sql", "['STATEMENT' | -f FILE | -]",
-        "  weir sql                                    on a terminal: type statements; Tab completes, \\? helps\n"
-        "  weir sql 'SHOW STREAMS'\n"
-        "  weir sql \"SELECT status, count(*) FROM access GROUP BY 1\" -o csv > status.csv\n"
-        "  weir sql -f examples/access.sql\n"
-        "  echo 'SELECT 1' | weir sql -\n",
-        ""},
-    CommandWords{"produce", "STREAM [FILE...|-]",
-                 "  weir produce access events.ndjson.gz\n"
-                 "  weir produce orders export.csv --format csv\n"
-                 "  tail -f app.log | weir produce app --format raw\n",
-                 "Exit code 7: all was sent, some lines were rejected; 1: all were, or FILE is broken; 3: the server "
-                 "went away.\n"
-                 "What a lost connection left unanswered is sent again; without DEDUP it may be stored twice.\n"},
+        "key", "create NAME --role ROLE",
+        "  weir key create ops --role admin\n"
+        "  weir key create shop --role writer -o json | jq -r .[0].key\n",
+        "Prints the key, which is not stored anywhere, and a line for `keys` under [auth] in the configuration\n"
+        "file. Add the line, then run `weir config reload` or restart the server.\n"},
+    CommandWords{"sql", "['STATEMENT' | -f FILE | -]",
+                 "  weir sql                                    open a prompt; Tab completes, \\? shows help\n"
+                 "  weir sql 'SHOW STREAMS'\n"
+                 "  weir sql \"SELECT status, count(*) FROM access GROUP BY 1\" -o csv > status.csv\n"
+                 "  weir sql -f examples/access.sql\n"
+                 "  echo 'SELECT 1' | weir sql -\n",
+                 ""},
+    CommandWords{
+        "produce", "STREAM [FILE...|-]",
+        "  weir produce access events.ndjson.gz\n"
+        "  weir produce orders export.csv --format csv\n"
+        "  tail -f app.log | weir produce app --format raw\n",
+        "Exit code 7: some lines were rejected. Retries can store an event twice if the stream has no DEDUP KEY.\n"},
     CommandWords{
         "tail", "STREAM...",
-        "  weir tail access                            the last 10\n"
-        "  weir tail access --follow                   and what comes\n"
-        "  weir tail access --from 5m -o pretty        of the last five minutes\n"
+        "  weir tail access                            the last 10 events\n"
+        "  weir tail access --follow                   then wait for new ones\n"
+        "  weir tail access --from 5m -o pretty        the last five minutes\n"
         "  weir tail access --where 'status >= 500' -n 3\n"
-        "  weir tail access orders --follow -o pretty  several at once, each line with its stream\n"
+        "  weir tail access orders --follow -o pretty  two streams; each line names its stream\n"
         "  weir tail access --from beginning -n 100 | jq .user_id\n",
-        "Several streams are printed in the order in which their events were stored; with --follow as they come.\n"
-        "ndjson: one object a line, with stream, cursor, partition, offset, append_time and value; json: an array.\n"},
+        "Several streams are merged in the order in which the events were stored; with --follow, as they arrive.\n"
+        "ndjson: one object per line, with stream, cursor, partition, offset, append_time and value; json: an "
+        "array.\n"},
     CommandWords{"stream", "ls | info STREAM | histogram STREAM | event STREAM PLACE",
                  "  weir stream ls\n"
                  "  weir stream info access\n"
                  "  weir stream histogram access --from 1h\n"
-                 "  weir stream event access 0:41 > event.json  the 42nd of partition 0\n"
+                 "  weir stream event access 0:41 > event.json  partition 0, offset 41\n"
                  "  weir stream ls --prefix shop. -o json\n",
                  ""},
     CommandWords{
@@ -86,45 +88,56 @@ constexpr std::array command_words{
         "  weir query run by_status -o csv\n"
         "  weir query save top -f top.sql --description 'the busiest paths'\n"
         "  weir query show top > top.sql\n",
-        "They only read. They are kept on the server: the page and everybody who may read see the same ones.\n"},
+        "Saved queries are read-only. They are stored on the server, so the web UI and all users see the same ones.\n"},
     CommandWords{"status", "",
                  "  weir status\n"
-                 "  weir status -o json | jq .ready\n",
-                 "Rates are measured over one second. Exit code 0 healthy, 1 not ready, 3 no answer.\n"},
+                 "  weir status -o json | jq .ready\n"
+                 "  weir status -o json | jq .cluster.highly_available\n",
+                 "Rates are measured over one second. Exit code 0: healthy; 1: not ready; 3: the server cannot be\n"
+                 "reached; 6: its cluster has no leader or no majority, so writes fail.\n"},
+    CommandWords{
+        "node", "ls | replace NAME | transfer-leader [NAME]",
+        "  weir node ls                    roles, lag, and what another failure would do\n"
+        "  weir node replace n3            after n3 lost its disk or was reinstalled\n"
+        "  weir node transfer-leader       before maintenance on the leader's machine\n"
+        "  weir node transfer-leader n2\n",
+        "Run these against any node that is up. replace and transfer-leader need an admin key if the server has\n"
+        "keys. After replace, the node copies all data from the others. Exit code 5: no node has that name;\n"
+        "6: the cluster has no majority, or the change is not possible now.\n"},
     CommandWords{
         "doctor", "",
         "  weir doctor\n"
         "  weir doctor --data /var/lib/weir -o json | jq .healthy\n",
-        "No server may hold the directory: stop it first. It looks at the write-ahead log, the checkpoint, segments\n"
-        "and their indexes, journals, dedup runs and the database, and makes the rows of each view again from the\n"
-        "events to compare them. It repairs nothing; what fails is told with what to do. Exit code 0 all is well,\n"
-        "1 something is not, 5 no data directory, 6 a server holds it.\n"},
+        "Stop the server first. Checks the write-ahead log, the checkpoint, segments and their indexes, journals,\n"
+        "dedup runs and the database. It also recomputes each view from its events and compares the rows. It repairs\n"
+        "nothing, but says what to do about each problem. Exit code 0: no problems; 1: problems found; 5: no data\n"
+        "directory; 6: a server is using the directory.\n"},
     CommandWords{
         "inspect", "wal | segment FILE | checkpoint | state",
         "  weir inspect wal --data ./weir-data\n"
         "  weir inspect segment weir-data/shards/0/streams/0_2/p0/00000000000000000000.log\n"
         "  weir inspect checkpoint -o ndjson | jq .holds\n",
-        "No server may hold the directory; a segment may be looked at beside one. Exit code 1: something cannot be\n"
-        "read; what could be is shown before. Whether all is well is asked by: weir doctor\n"},
-    CommandWords{"bench", "ingest | e2e | sql | dedup | wal | nexmark",
-                 "  weir bench ingest                       a fresh node on this disk, as fast as it goes\n"
-                 "  weir bench e2e --rate 100000            at 100,000 events a second: how soon are they visible?\n"
-                 "  weir bench ingest --runs 5 --json       the median of five, one JSON object\n"
-                 "  weir bench sql                          scans of 4,000,000 events, pages of a large view\n"
-                 "  weir bench dedup                        10,000,000 live ids, restarted\n"
-                 "  weir bench nexmark                      each view on a fresh node, compared row by row\n",
-                 "Exit code 1 when a count differs.\n"},
-    CommandWords{"completion", "bash | zsh | fish",
-                 "  source <(weir completion bash)              for this shell\n"
-                 "  weir completion fish > ~/.config/fish/completions/weir.fish\n",
-                 "It completes commands, options, files, and the names of the server's streams.\n"},
+        "Stop the server first, except for `inspect segment`. If part of a file cannot be read, the part before it\n"
+        "is printed and the exit code is 1. To check all data for corruption, use `weir doctor`.\n"},
+    CommandWords{"bench", "ingest | e2e | sql | dedup | wal | cluster | nexmark",
+                 "  weir bench ingest --runs 5 --json       throughput of a new server on this disk, median of five\n"
+                 "  weir bench e2e --rate 100000            time until events are visible, at 100,000 per second\n"
+                 "  weir bench sql                          scans of 4,000,000 events, queries on a large view\n"
+                 "  weir bench dedup                        deduplication against 10,000,000 ids\n"
+                 "  weir bench cluster                      three nodes compared with one\n",
+                 "The exit code is 1 if a count differs from what was sent.\n"},
+    CommandWords{
+        "completion", "bash | zsh | fish",
+        "  source <(weir completion bash)              for the current shell\n"
+        "  weir completion fish > ~/.config/fish/completions/weir.fish\n",
+        "Completes commands, options, files, and the names of the server's streams, saved queries and nodes.\n"},
     CommandWords{"man", "", "  weir man | man -l -\n", ""},
     CommandWords{"version", "", "  weir version\n", ""},
     CommandWords{"help", "[COMMAND | exit-codes]",
                  "  weir help sql\n"
                  "  weir help exit-codes\n"
-                 "  weir --help=all | less                      the help of every command\n"
-                 "  weir --help=json | jq '.commands[].usage'   the same, for programs\n",
+                 "  weir --help=all | less                      help for all commands\n"
+                 "  weir --help=json | jq '.commands[].usage'   the same as JSON\n",
                  ""},
 };
 
@@ -137,6 +150,8 @@ constexpr auto effects = std::to_array<std::pair<std::string_view, const char*>>
     {"produce", "write"},
     {"query save", "write"},
     {"query rm", "destroy"},
+    {"node replace", "write"},
+    {"node transfer-leader", "write"},
     {"bench", "write"},
 });
 
@@ -182,11 +197,11 @@ OptionInfo describe(const CLI::Option& option) {
     for (const std::string& name : option.get_lnames())
         info.names.push_back("--" + name);
     if (option.get_items_expected_max() > 0) info.argument = option.get_type_name();
-    if (info.argument == "WHAT" || info.argument == "ROLE") info.choices = choices_in(info.text);
+    if (info.argument == "FORMAT" || info.argument == "ROLE") info.choices = choices_in(info.text);
     return info;
 }
 
-// "  -o, --output WHAT"
+// "  -o, --output FORMAT"
 std::string left_of(const OptionInfo& option) {
     std::string left = "  ";
     for (const std::string& name : option.names)
@@ -221,22 +236,18 @@ std::vector<Line> option_lines(const std::vector<OptionInfo>& options) {
     return lines;
 }
 
-// The keys that only the file and the environment have.
-std::vector<Line> key_lines() {
-    std::vector<Line> lines;
+// The settings without an option, by name only: the help must fit into 24 lines.
+std::string settings_without_option() {
+    constexpr std::size_t width = 80;
+    std::string text = "Settings without an option (`weir config schema` describes them):\n";
+    std::string line = " ";
     for (const SettingRecord& record : setting_records()) {
-        // The help must fit into 24 lines: http and ui have one line each, and fsync has none, as it has one value.
-        const std::string_view section = record.section, key = record.key;
-        if (record.flag[0] != '\0' || section == "ui" || section == "http" || key == "fsync") continue;
-        std::string text = record.help;
-        if (record.default_text[0] != '\0' && record.type != SettingType::boolean) {
-            text += "; default " + std::string(record.default_text);
-        }
-        lines.push_back({"  " + setting_name(record), text});
+        if (record.flag[0] != '\0') continue;
+        const std::string name = setting_name(record);
+        if (line.size() + 1 + name.size() > width) text += std::exchange(line, " ") + "\n";
+        line += " " + name;
     }
-    lines.push_back({"  http.hosts, ...", "host names, origins and path for browsers"});
-    lines.push_back({"  ui.label, ui.colour, ...", "what tells its page from other servers' pages"});
-    return lines;
+    return text + line + "\n";
 }
 
 // Options of the parts of a command, each once; said behind a part's name where not all have it. A part with --help
@@ -266,13 +277,19 @@ std::vector<OptionInfo> options_of_parts(const std::vector<CommandInfo>& command
 }
 
 std::string command_list(const std::vector<CommandInfo>& commands) {
+    // These share a line, so that the list fits into 24.
+    constexpr auto minor = std::to_array<std::string_view>({"completion", "man", "version", "help"});
     std::vector<Line> lines;
+    std::string others;
     for (const CommandInfo& command : commands) {
-        if (!command.name.empty() && command.name.find(' ') == std::string::npos) {
+        if (command.name.empty() || command.name.find(' ') != std::string::npos) continue;
+        if (std::ranges::find(minor, command.name) == minor.end()) {
             lines.push_back({"  " + command.name, command.summary});
+        } else {
+            others += (others.empty() ? "  " : ", ") + command.name;
         }
     }
-    return "Commands; weir COMMAND --help shows examples and options, --help=all of all\n" + aligned(lines, 0);
+    return "Commands (`weir COMMAND --help` shows examples and options)\n" + aligned(lines, 0) + others + "\n";
 }
 
 void describe_below(const CLI::App& app, const std::string& path, std::vector<CommandInfo>& into) {
@@ -369,12 +386,10 @@ std::string help_text(std::string_view command) {
     }
     std::string text = info.usage + "     " + info.summary + "\n\n" + info.examples;
     if (first == "serve") {
-        std::vector<Line> lines = option_lines(info.options);
-        std::ranges::move(key_lines(), std::back_inserter(lines));
         return text +
-               "\nOptions. Each is a variable too (http.listen: WEIR_HTTP_LISTEN), and a key of the file: the first "
-               "wins.\n" +
-               aligned(lines, 28);
+               "\nOptions. An option overrides its variable (http.listen: WEIR_HTTP_LISTEN), which overrides the "
+               "file.\n" +
+               aligned(option_lines(info.options), 0) + "\n" + settings_without_option();
     }
     const std::vector<Line> lines = option_lines(info.has_children ? options_of_parts(commands, first) : info.options);
     if (!lines.empty()) text += "\nOptions\n" + aligned(lines, 0);

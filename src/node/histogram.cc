@@ -79,15 +79,16 @@ Exit run_histogram(const Console& console, Client& client, const HistogramOption
     if (rows.value().rows.empty()) {
         console.say("no event there");
     } else if (is_table) {
-        console.say(people_count(integer_of(member(said, "events"))) + " events by time of arrival, " +
-                    people_duration_ms(static_cast<double>(integer_of(member(said, "bucket_ms")))) + " a line");
+        console.say(people_count(integer_of(member(said, "events"))) + " events by arrival time, " +
+                    people_duration_ms(static_cast<double>(integer_of(member(said, "bucket_ms")))) + " per line");
     }
     const std::int64_t granularity_ms = integer_of(member(said, "granularity_ms"));
     if (granularity_ms > 0)
-        console.say("not exact: read from places up to " + people_duration_ms(static_cast<double>(granularity_ms)) +
-                    " apart, evenly spread between them; a shorter range is counted exactly");
+        console.say("approximate: interpolated between index points up to " +
+                    people_duration_ms(static_cast<double>(granularity_ms)) +
+                    " apart; a shorter range is counted exactly");
     if (untimed > 0)
-        console.say(people_count(untimed) + " older events are not shown: RETAIN took what knew their time first");
+        console.say(people_count(untimed) + " older events are not shown: RETAIN has removed their arrival times");
     return Exit::ok;
 }
 

@@ -1,6 +1,7 @@
 #include "node/inspect.h"
 
 #include "node/detail/json.h"
+#include "node/node_command.h"
 
 #include <algorithm>
 #include <poll.h>
@@ -85,8 +86,9 @@ void add_members(const std::string& path, const Json& value, RowSet& rows) {
 
 void say_there_are_more(const Console& console, const RowSet& streams) {
     if (streams.truncated)
-        console.say("note: the first " + people_count_of(static_cast<std::int64_t>(streams.rows.size()), "stream") +
-                    "; weir stream ls --prefix TEXT shows others");
+        console.say("note: only the first " +
+                    people_count_of(static_cast<std::int64_t>(streams.rows.size()), "stream") +
+                    " are listed; use weir stream ls --prefix TEXT for the others");
 }
 
 }  // namespace
@@ -137,9 +139,9 @@ Exit run_stream_list(const Console& console, Client& client, const std::string& 
     console.flush();
     say_there_are_more(console, rows.value());
     if (rows.value().rows.empty() && !prefix.empty() && format == OutputFormat::table) {
-        console.say("no stream begins with \"" + printable(prefix) + "\"");
+        console.say("no stream name starts with \"" + printable(prefix) + "\"");
     } else if (rows.value().rows.empty() && format == OutputFormat::table) {
-        console.say("there is no stream yet; the first event makes one:");
+        console.say("there are no streams yet; the first event creates one:");
         console.say("  curl -d '{\"hello\":\"world\"}' " + client.choice().address.text() + "/v1/streams/test/events");
     }
     return Exit::ok;
@@ -210,38 +212,6 @@ Exit run_stream_event(const Console& console, Client& client, const std::string&
     return Exit::ok;
 }
 
-namespace {
-
-// A line a node and what another failure would do; "" where the server is alone.
-std::string nodes_of_cluster(Client& client) {
-    const Client::Outcome answer = client.get("/v1/cluster");
-    const Result<Json> parsed = answer.ok() ? parse_json(answer.answer.body) : Result<Json>(Json());
-    if (!parsed) return {};
-    const Json nodes = member(parsed.value(), "nodes");
-    if (!nodes.is_array() || nodes.size() < 2) return {};
-    RowSet rows;
-    rows.names = {"node", "role", "address", "applied", "problem"};
-    std::size_t present = 0;
-    for (const Json& node : nodes) {
-        std::vector<Cell> row;
-        for (const char* name : {"name", "role", "address", "applied", "problem"})
-            row.push_back(cell_of(member(node, name)));
-        present += member(node, "role") != "away" ? 1 : 0;
-        rows.rows.push_back(std::move(row));
-    }
-    const std::size_t needed = nodes.size() / 2 + 1;
-    std::string text = "cluster: " + std::to_string(present) + " of " + std::to_string(nodes.size()) + " nodes   ";
-    if (present > needed)
-        text += "one more can fail";
-    else if (present == needed)
-        text += "if one more fails, writes stop";
-    else
-        text += "writes have stopped: start the missing nodes";
-    return text + "\n\n" + format_table(rows, 0);
-}
-
-}  // namespace
-
 Exit run_status(const Console& console, Client& client, OutputFormat format, int stop_fd) {
     client.set_read_timeout_ms(status_timeout_ms);
     const Client::Outcome ready = client.get("/readyz");
@@ -271,7 +241,11 @@ Exit run_status(const Console& console, Client& client, OutputFormat format, int
     const double dead = rate_of("dead_lettered");
     const std::int64_t stream_count = count_streams(client, streams);
     const std::string address = client.choice().address.text();
-    const Exit exit = ready.ok() ? Exit::ok : Exit::failed;
+    const std::string cluster_body = client.get("/v1/cluster").answer.body;
+    const Result<ClusterReport> cluster = parse_cluster(cluster_body);
+    const bool is_cluster = cluster && cluster.value().nodes.size() > 1;
+    const bool only_reads = is_cluster && !cluster.value().accepts_writes();
+    const Exit exit = only_reads ? Exit::conflict : ready.ok() ? Exit::ok : Exit::failed;
     if (format != OutputFormat::table) {
         RowSet node;
         const auto add = [&node](const char* name, Cell cell) {
@@ -293,6 +267,7 @@ Exit run_status(const Console& console, Client& client, OutputFormat format, int
         };
         add("streams", all_of(streams, stream_count));
         add("views", all_of(views, static_cast<std::int64_t>(views.rows.size())));
+        if (cluster && format != OutputFormat::csv) add("cluster", cell_of(parse_json(cluster_body).value()));
         console.write(format == OutputFormat::csv ? format_csv(node) : format_ndjson(node));
         console.flush();
         return exit;
@@ -300,7 +275,8 @@ Exit run_status(const Console& console, Client& client, OutputFormat format, int
     const std::string how_many = stream_count < 0
                                      ? people_count(static_cast<std::int64_t>(streams.rows.size())) + " or more streams"
                                      : people_count_of(stream_count, "stream");
-    std::string head = address + "   " + (ready.ok() ? "ready" : "not ready: " + printable(ready.problem.detail)) +
+    const std::string ready_for = only_reads ? "queries only" : "ready";
+    std::string head = address + "   " + (ready.ok() ? ready_for : "not ready: " + printable(ready.problem.detail)) +
                        "   " + how_many + "   " +
                        people_count_of(static_cast<std::int64_t>(views.rows.size()), "view") + "\n";
     if (stored >= 0) {
@@ -309,7 +285,7 @@ Exit run_status(const Console& console, Client& client, OutputFormat format, int
         if (dead >= 0) head += "   dead letters " + people_count(static_cast<std::int64_t>(dead)) + " ev/s";
         head += "\n";
     }
-    head += nodes_of_cluster(client);
+    if (is_cluster) head += format_cluster(cluster.value(), console.line_width_max());
     console.write(head);
     if (!streams.rows.empty()) console.write("\n" + format_table(streams, 40, console.line_width_max()));
     if (!views.rows.empty()) console.write("\n" + format_table(views, 40, console.line_width_max()));

@@ -9,9 +9,9 @@
 
 namespace weir::node {
 
-// Exit codes of status: 0 healthy, 1 it answers and is not ready, 3 nothing answers. Rates are measured over one
-// second; `stop_fd` readable ends that second early. json, ndjson: one document on one line, with all streams and
-// views; csv: one row, with their numbers.
+// Exit codes of status: 0 healthy, 1 it answers and is not ready, 3 nothing answers, 6 its cluster accepts no writes.
+// Rates are measured over one second; `stop_fd` readable ends that second early. json, ndjson: one document on one
+// line, with all streams and views and the answer of /v1/cluster; csv: one row, with their numbers.
 Exit run_status(const Console& console, Client& client, OutputFormat format, int stop_fd);
 Exit run_stream_list(const Console& console, Client& client, const std::string& prefix, OutputFormat format);
 // csv: a row a member, by its path.

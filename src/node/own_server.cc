@@ -22,7 +22,6 @@ namespace weir::node {
 namespace {
 
 constexpr int stop_within_ms = 10'000;
-constexpr int look_every_ms = 5;
 constexpr std::size_t log_tail_bytes = 2000;
 
 std::string read_whole(const std::string& path, std::size_t bytes_max) {
@@ -95,11 +94,14 @@ ProcessUse use_of(int pid) {
     return use;
 }
 
-// This process's, without what would give the server another file of settings, or API keys that nobody here knows.
+// This process's, without what would give the server another settings file, API keys that nobody here knows, a
+// certificate or a cluster.
 std::vector<std::string> environment_of_own_server() {
     std::vector<std::string> variables;
     for (const auto& [name, value] : process_environment()) {
-        if (name != "WEIR_CONFIG" && !name.starts_with("WEIR_AUTH_")) variables.push_back(name + "=" + value);
+        const bool is_foreign = name == "WEIR_CONFIG" || name.starts_with("WEIR_AUTH_") ||
+                                name.starts_with("WEIR_TLS_") || name.starts_with("WEIR_CLUSTER_");
+        if (!is_foreign) variables.push_back(name + "=" + value);
     }
     return variables;
 }
@@ -163,7 +165,9 @@ OwnServer::OwnServer(OwnServer&& other) noexcept
     : options_(std::move(other.options_)),
       dir_(std::exchange(other.dir_, {})),
       pid_(std::exchange(other.pid_, -1)),
-      address_(std::move(other.address_)) {}
+      address_(std::move(other.address_)),
+      give_up_us_(other.give_up_us_),
+      is_stopping_(other.is_stopping_) {}
 
 OwnServer::~OwnServer() {
     stop();
@@ -171,9 +175,13 @@ OwnServer::~OwnServer() {
     if (!dir_.empty()) std::filesystem::remove_all(dir_, ignored);
 }
 
+void OwnServer::ask_to_stop() {
+    if (pid_ > 0 && !std::exchange(is_stopping_, true)) kill(pid_, SIGTERM);
+}
+
 void OwnServer::stop() {
     if (pid_ <= 0) return;
-    kill(pid_, SIGTERM);
+    ask_to_stop();
     bool gone = false;
     for (int waited = 0; waited < stop_within_ms && !gone; waited += look_every_ms) {
         gone = waitpid(pid_, nullptr, WNOHANG) == pid_;
@@ -187,6 +195,11 @@ void OwnServer::stop() {
 }
 
 Status OwnServer::restart() {
+    TRY(begin_again());
+    return wait_until_ready();
+}
+
+Status OwnServer::begin_again() {
     stop();
     options_.http_listen = address_.text().substr(std::string_view("http://").size());
     return launch();
@@ -203,10 +216,16 @@ std::string OwnServer::log_tail() const {
 }
 
 Result<OwnServer> OwnServer::start(const Options& options) {
+    OwnServer server = TRY(begin(options));
+    TRY(server.wait_until_ready());
+    return server;
+}
+
+Result<OwnServer> OwnServer::begin(const Options& options) {
     OwnServer server(options);
     std::string pattern = options.parent_dir + "/weir-" + options.name + "-XXXXXX";
     if (mkdtemp(pattern.data()) == nullptr) {
-        return Error{Errc::io, "cannot make a folder in " + options.parent_dir + ": " + std::strerror(errno), errno};
+        return Error{Errc::io, "cannot create a folder in " + options.parent_dir + ": " + std::strerror(errno), errno};
     }
     server.dir_ = pattern;
     TRY(server.launch());
@@ -219,6 +238,7 @@ Status OwnServer::launch() {
     if (log < 0) return Error{Errc::io, log_path + ": " + std::strerror(errno), errno};
     const std::string data = options_.data_dir.empty() ? dir_ + "/data" : options_.data_dir;
     std::vector<std::string> words{"weir", "serve", "--data", data, "--http", options_.http_listen};
+    words.insert(words.end(), options_.arguments.begin(), options_.arguments.end());
     std::vector<std::string> variables = environment_of_own_server();
     const int parent = getpid();
     std::vector<char*> arguments = pointers_to(words);
@@ -228,25 +248,32 @@ Status OwnServer::launch() {
     ::close(log);
     if (pid < 0) return Error{Errc::io, std::string("fork: ") + std::strerror(errno), errno};
     pid_ = pid;
+    is_stopping_ = false;
+    give_up_us_ = options_.clock->monotonic_us() + options_.ready_within_ms * 1000;
+    return {};
+}
 
-    const std::int64_t give_up_us = options_.clock->monotonic_us() + options_.ready_within_ms * 1000;
-    for (;;) {
-        const std::string address = ready_address(read_whole(log_path, 1 << 20));
-        if (!address.empty()) {
-            address_ = TRY(parse_server(address));
-            return {};
-        }
-        int status = 0;
-        if (waitpid(pid, &status, WNOHANG) == pid) {
-            pid_ = -1;
-            const bool is_disk = WIFEXITED(status) && WEXITSTATUS(status) == code_of(Exit::disk);
-            return Error{is_disk ? Errc::disk_full : Errc::io, "the server ended before it was ready:\n" + log_tail()};
-        }
-        if (options_.clock->monotonic_us() > give_up_us) {
-            return Error{Errc::timed_out, "the server is not ready:\n" + log_tail()};
-        }
-        ::poll(nullptr, 0, look_every_ms);
+Result<bool> OwnServer::is_ready() {
+    const std::string address = ready_address(read_whole(dir_ + "/server.log", 1 << 20));
+    if (!address.empty()) {
+        address_ = TRY(parse_server(address));
+        return true;
     }
+    int status = 0;
+    if (pid_ < 0 || waitpid(pid_, &status, WNOHANG) == pid_) {
+        pid_ = -1;
+        const bool is_disk = WIFEXITED(status) && WEXITSTATUS(status) == code_of(Exit::disk);
+        return Error{is_disk ? Errc::disk_full : Errc::io, "the server ended before it was ready:\n" + log_tail()};
+    }
+    if (options_.clock->monotonic_us() > give_up_us_)
+        return Error{Errc::timed_out, "the server is not ready:\n" + log_tail()};
+    return false;
+}
+
+Status OwnServer::wait_until_ready() {
+    while (!TRY(is_ready()))
+        ::poll(nullptr, 0, look_every_ms);
+    return {};
 }
 
 }  // namespace weir::node

@@ -31,18 +31,27 @@ class OwnServer {
         std::string parent_dir = ".";  // where the fresh folder is made: the disk that is measured
         std::string data_dir;          // kept at the end; "" in the fresh folder
         std::string http_listen = "127.0.0.1:0";
+        std::vector<std::string> arguments;  // of `weir serve`, beside --data and --http
         std::int64_t ready_within_ms = 30'000;
         Clock* clock = nullptr;  // borrowed, not null
     };
-    // Returns when it says that it is ready. It gets this process's environment, but for WEIR_CONFIG and WEIR_AUTH_*:
-    // no key is needed whatever the user has set up. Errors: io (no folder, no process; it ended: with the last lines
-    // that it wrote), disk_full (it ended with the exit code of that), timed_out (never ready).
+    // Returns when it says that it is ready. It gets this process's environment, except WEIR_CONFIG and the variables
+    // for keys, TLS and clusters: it needs no key and joins nothing, whatever the user has set up. Errors: io (no
+    // folder, no process; it ended: with the last lines that it wrote), disk_full (it ended with the exit code of
+    // that), timed_out (never ready).
     static Result<OwnServer> start(const Options& options);
+    // The same without waiting: is_ready() says when it is, and has the errors of start().
+    static Result<OwnServer> begin(const Options& options);
+    Result<bool> is_ready();
+    static constexpr int look_every_ms = 5;
     OwnServer(OwnServer&& other) noexcept;
     OwnServer& operator=(OwnServer&&) = delete;
     ~OwnServer();  // SIGTERM, after 10 s SIGKILL; removes the fresh folder
     // The same again, on the data that is there and at the same address. Errors: those of start().
     Status restart();
+    Status begin_again();  // the same without waiting
+    void ask_to_stop();    // SIGTERM, once
+    void stop();           // and waits for its end
 
     const ServerAddress& address() const { return address_; }
     int pid() const { return pid_; }
@@ -53,12 +62,14 @@ class OwnServer {
   private:
     explicit OwnServer(const Options& options) : options_(options) {}
     Status launch();
-    void stop();
+    Status wait_until_ready();
 
     Options options_;
     std::string dir_;
     int pid_ = -1;
     ServerAddress address_;
+    std::int64_t give_up_us_ = 0;  // of the wait for "ready"
+    bool is_stopping_ = false;
 };
 
 // `pid` and every process below it, itself first.

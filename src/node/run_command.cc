@@ -7,6 +7,7 @@
 #include "node/histogram.h"
 #include "node/inspect.h"
 #include "node/key_command.h"
+#include "node/node_command.h"
 #include "node/produce.h"
 #include "node/query_command.h"
 #include "node/root_key.h"
@@ -60,7 +61,7 @@ Result<ServerChoice> choose_server(const Words& words, const TextMap& environmen
         words.api_key.empty() && (!words.api_key_file.empty() || !environment.contains("WEIR_API_KEY"));
     choice.api_key = by_file && !file.empty() ? TRY(read_key_file(file)) : value_of(words.api_key, "WEIR_API_KEY", "");
     if (std::ranges::any_of(choice.api_key, [](char c) { return c <= ' ' || c > '~'; })) {
-        return Error{Errc::invalid_argument, "an API key has printable ASCII letters only"};
+        return Error{Errc::invalid_argument, "the API key may only contain printable ASCII characters, without spaces"};
     }
     return choice;
 }
@@ -69,7 +70,7 @@ Result<std::int64_t> duration_of(const std::string& text, const char* option) {
     const std::optional<std::int64_t> ms = record::parse_duration_ms(text);
     if (!ms || *ms == 0)
         return Error{Errc::invalid_argument,
-                     std::string(option) + " takes a time such as 30s, not \"" + printable(text) + "\""};
+                     std::string(option) + " takes a duration such as 30s, not \"" + printable(text) + "\""};
     return *ms;
 }
 
@@ -91,7 +92,7 @@ Result<Exit> do_sql(const Console& console, const Words& words, const ServerChoi
                              stop);
     }
     if (options.statement.empty() == options.file.empty()) {
-        return Error{Errc::invalid_argument, "one of 'STATEMENT', -f FILE or - is needed where there is no terminal"};
+        return Error{Errc::invalid_argument, "expected either 'STATEMENT', -f FILE or -; the prompt needs a terminal"};
     }
     Client client(server);
     return run_sql(console, client, options);
@@ -107,7 +108,7 @@ Result<Exit> do_query(const Console& console, const Tree& tree, const Words& wor
     if (tree.query_rm->parsed()) return run_query_remove(console, client, words.query);
     if (tree.query_save->parsed()) {
         if (words.statement.empty() == words.file.empty())
-            return Error{Errc::invalid_argument, "one of 'STATEMENT', -f FILE or - is needed"};
+            return Error{Errc::invalid_argument, "expected either 'STATEMENT', -f FILE or -"};
         options.statement = words.statement;
         options.file = words.file;
         return run_query_save(console, client, words.query, words.description, options);
@@ -129,7 +130,7 @@ Result<InputOptions> produce_input(const Words& words) {
     }
     const bool is_about_tables = !words.separator.empty() || !words.decimal_mark.empty() || words.title_rows >= 0;
     if (is_about_tables && input.format != EventFormat::csv)
-        return Error{Errc::invalid_argument, "--separator, --decimal and --title-rows are for --format csv"};
+        return Error{Errc::invalid_argument, "--separator, --decimal and --title-rows need --format csv"};
     if (words.separator == "tab" || words.separator == "\\t") {
         input.table.separator = '\t';
     } else if (!words.separator.empty()) {
@@ -168,7 +169,7 @@ Result<Exit> do_produce(const Console& console, const Words& words, const Server
     }
     EventInput input = TRY(EventInput::open(files, reading));
     if (std::ranges::count(files, "-") > 0 && isatty(STDIN_FILENO) != 0) {
-        console.say("reading from the terminal; Ctrl-D ends");
+        console.say("reading from the terminal; press Ctrl-D to finish");
     }
     os::StopSignals stop = TRY(os::StopSignals::take());
     options.stop_fd = stop.fd();
@@ -181,7 +182,7 @@ Result<Exit> do_tail(const Console& console, const Words& words, const ServerCho
         for (const auto& [suffix, what] :
              {std::pair{"_dead_letters", "dead letters"}, std::pair{"_late", "late events"}}) {
             if (!stream.ends_with(suffix)) continue;
-            console.error(std::string(what) + " are a table",
+            console.error(std::string(what) + " are a table, not a stream",
                           "weir sql 'SELECT * FROM " + sql_name(printable(stream)) + "'");
             return Exit::usage;
         }
@@ -189,12 +190,13 @@ Result<Exit> do_tail(const Console& console, const Words& words, const ServerCho
     }
     options.streams = words.streams;
     if (options.streams.size() > tail_streams_max)
-        return Error{Errc::invalid_argument, "a tail is of " + std::to_string(tail_streams_max) + " streams at most"};
+        return Error{Errc::invalid_argument, "tail takes at most " + std::to_string(tail_streams_max) + " streams"};
     options.from = words.from;
     if (options.from.find_first_not_of("0123456789") == std::string::npos && !options.from.empty()) {
-        return Error{Errc::invalid_argument, "--from " + options.from +
-                                                 ": an offset is of one partition, and a tail is of all; take a cursor "
-                                                 "from -o json, a time, or an age such as 5m"};
+        return Error{Errc::invalid_argument,
+                     "--from " + options.from +
+                         ": an offset belongs to one partition, but tail reads all; use a cursor "
+                         "from -o json, a time, or an age such as 5m"};
     }
     if (!options.from.empty() && !is_from(options.from)) {
         return Error{Errc::invalid_argument,
@@ -206,12 +208,12 @@ Result<Exit> do_tail(const Console& console, const Words& words, const ServerCho
     options.follow = words.follow;
     options.where = words.where;
     if (options.from.empty() && options.count > tail_last_max) {
-        return Error{Errc::invalid_argument, "-n of more than 10000 needs --from: the server looks back no further"};
+        return Error{Errc::invalid_argument, "-n above 10000 needs --from: the server looks back at most 10000 events"};
     }
     options.format = TRY(parse_tail_format(words.output.empty() ? "raw" : words.output));
     if (options.follow && options.format == TailFormat::json) {
         return Error{Errc::invalid_argument,
-                     "-o json is one document, which --follow never ends: -o ndjson gives an object a line"};
+                     "-o json cannot be combined with --follow; use -o ndjson for one object per line"};
     }
     os::StopSignals stop = TRY(os::StopSignals::take());
     options.stop_fd = stop.fd();
@@ -289,6 +291,9 @@ Result<Exit> run_one_command(const Console& console, const Tree& tree, const Wor
     const OutputFormat format = TRY(parse_output_format(words.output.empty() ? "table" : words.output));
     Client client(server);
     if (tree.config_reload->parsed()) return run_config_reload(console, client, format);
+    if (tree.node_ls->parsed()) return run_node_list(console, client, format);
+    if (tree.node_replace->parsed()) return run_node_replace(console, client, words.node_name);
+    if (tree.node_transfer_leader->parsed()) return run_node_transfer_leader(console, client, words.node_name);
     if (tree.stream_ls->parsed()) return run_stream_list(console, client, words.prefix, format);
     if (tree.stream_info->parsed()) {
         TRY(sql::check_name(words.stream));
@@ -302,7 +307,7 @@ Result<Exit> run_one_command(const Console& console, const Tree& tree, const Wor
         TRY(sql::check_name(words.stream));
         if (!is_event_place(words.place))
             return Error{Errc::invalid_argument,
-                         "a place is partition:offset, as 0:41, not \"" + printable(words.place) + "\""};
+                         "expected partition:offset, such as 0:41, not \"" + printable(words.place) + "\""};
         return run_stream_event(console, client, words.stream, words.place);
     }
     os::StopSignals stop = TRY(os::StopSignals::take());

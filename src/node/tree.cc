@@ -9,7 +9,7 @@
 namespace weir::node {
 namespace {
 
-constexpr const char* data_dir_text = "the data directory, default ./weir-data (WEIR_NODE_DATA_DIR)";
+constexpr const char* data_dir_text = "data directory; default ./weir-data (WEIR_NODE_DATA_DIR)";
 constexpr const char* output_text = "table (default), json, ndjson, csv";
 
 // A value the command takes: `argument` is its name in the help.
@@ -23,9 +23,10 @@ CLI::Option* value(CLI::App* command, const char* names, T& into, const char* ar
 template <typename T>
 CLI::Validator between(T least, T most) {
     std::ostringstream wanted;
-    wanted << (std::is_integral_v<T> ? "a whole number" : "a number") << " from " << least << " to " << most;
+    wanted << "expected " << (std::is_integral_v<T> ? "a whole number" : "a number") << " from " << least << " to "
+           << most;
     const auto check = [range = CLI::Range(least, most), wanted = wanted.str()](std::string& said) {
-        return range(said).empty() ? std::string() : wanted + " is needed, not \"" + said + "\"";
+        return range(said).empty() ? std::string() : wanted + ", not \"" + said + "\"";
     };
     return CLI::Validator(check, "");
 }
@@ -34,13 +35,13 @@ CLI::Validator from_1_to(std::int64_t most) {
 }
 
 void add_client_options(CLI::App* command, Words& words) {
-    value(command, "--server", words.server, "URL", "the server, default http://127.0.0.1:8080 (WEIR_SERVER)");
-    value(command, "--api-key", words.api_key, "KEY", "sent as a bearer token (WEIR_API_KEY)");
-    value(command, "--api-key-file", words.api_key_file, "FILE", "holds the API key (WEIR_API_KEY_FILE)");
+    value(command, "--server", words.server, "URL", "server address; default http://127.0.0.1:8080 (WEIR_SERVER)");
+    value(command, "--api-key", words.api_key, "KEY", "API key, sent as a bearer token (WEIR_API_KEY)");
+    value(command, "--api-key-file", words.api_key_file, "FILE", "read the API key from FILE (WEIR_API_KEY_FILE)");
 }
 
 void add_setting_options(CLI::App* command, Words& words) {
-    value(command, "--config", words.config_file, "FILE", "settings as TOML (WEIR_CONFIG)");
+    value(command, "--config", words.config_file, "FILE", "configuration file in TOML (WEIR_CONFIG)");
     for (const SettingRecord& record : setting_records()) {
         if (record.flag[0] == '\0') continue;
         const std::string flag = record.flag;
@@ -62,26 +63,27 @@ void add_setting_options(CLI::App* command, Words& words) {
 // What every measurement takes; `events` says what one is and how many by default.
 void add_bench_options(CLI::App* command, Words& words, const std::string& events) {
     value(command, "--events", words.bench.load.events, "N", events)->check(from_1_to(load_events_max));
-    value(command, "--dir", words.bench.dir, "DIR", "the disk to measure, default .");
-    command->add_flag("--json", words.bench.json, "one JSON object on stdout");
+    value(command, "--dir", words.bench.dir, "DIR", "folder on the disk to measure; default .");
+    command->add_flag("--json", words.bench.json, "print the result as one JSON object");
 }
 
 void add_load_options(CLI::App* command, Words& words) {
     BenchOptions& bench = words.bench;
-    value(command, "--batch", bench.load.batch, "N", "events a request, default 1000")->check(from_1_to(100'000));
-    value(command, "--connections", bench.connections, "N", "default 8")->check(from_1_to(10'000));
-    value(command, "--seed", bench.load.seed, "N", "other events, default 42");
+    value(command, "--batch", bench.load.batch, "N", "events per request; default 1000")->check(from_1_to(100'000));
+    value(command, "--connections", bench.connections, "N", "parallel connections; default 8")
+        ->check(from_1_to(10'000));
+    value(command, "--seed", bench.load.seed, "N", "seed for the generated events; default 42");
 }
 
 void add_duplicates_option(CLI::App* command, Words& words, const std::string& by_default) {
     value(command, "--duplicates", words.bench.load.duplicates_percent, "P",
-          "percent of events that repeat an earlier one, default " + by_default)
+          "percentage of duplicate events; default " + by_default)
         ->check(between(0.0, 99.0));
 }
 
 void plant_bench_commands(Tree& tree, Words& words) {
     BenchOptions& bench = words.bench;
-    tree.bench = tree.app.add_subcommand("bench", "measure a node; each count must be what was sent");
+    tree.bench = tree.app.add_subcommand("bench", "benchmark a server and verify the counts");
     tree.bench->require_subcommand(1);
     const auto plant = [&](BenchKind kind, const char* name, const char* what, const std::string& events) {
         CLI::App* command = tree.bench->add_subcommand(name, what);
@@ -89,29 +91,34 @@ void plant_bench_commands(Tree& tree, Words& words) {
         add_bench_options(command, words, events);
         return command;
     };
-    CLI::App* ingest = plant(BenchKind::ingest, "ingest", "as fast as it goes",
-                             "default 1000000 (about 264 bytes each, made before, in memory)");
-    CLI::App* e2e = plant(BenchKind::e2e, "e2e", "how soon is an event visible in a view?",
-                          "default 1000000 (about 264 bytes each, made before, in memory)");
-    CLI::App* sql = plant(BenchKind::sql, "sql", "scans of a stream; pages of a view while events come in",
-                          "default 4000000 (about 264 bytes each, made before, in memory)");
-    CLI::App* dedup = plant(BenchKind::dedup, "dedup", "many live ids, a restart, then duplicates of all of them",
-                            "live ids, default 10000000; a fifth as many events follow");
-    CLI::App* nexmark = plant(BenchKind::nexmark, "nexmark", "views and scans of the Nexmark benchmark that run here",
-                              "bids, default 1000000 (about 260 bytes each, made before, in memory)");
-    plant(BenchKind::wal, "wal", "the write-ahead log alone, beside the bare disk", "appends a size, default 2000");
-    for (CLI::App* command : {ingest, e2e}) {
+    CLI::App* ingest = plant(BenchKind::ingest, "ingest", "measure ingest throughput and latency",
+                             "events to send (about 264 bytes each, held in memory); default 1000000");
+    CLI::App* e2e = plant(BenchKind::e2e, "e2e", "measure the time until an event is visible in a view",
+                          "events to send (about 264 bytes each, held in memory); default 1000000");
+    CLI::App* sql = plant(BenchKind::sql, "sql", "measure stream scans, and view queries during ingest",
+                          "events to send (about 264 bytes each, held in memory); default 4000000");
+    CLI::App* dedup = plant(BenchKind::dedup, "dedup", "measure deduplication against many ids, after a restart",
+                            "ids to store first (a fifth as many events follow); default 10000000");
+    CLI::App* nexmark = plant(BenchKind::nexmark, "nexmark", "run the supported queries of the Nexmark benchmark",
+                              "bids to send (about 260 bytes each, held in memory); default 1000000");
+    plant(BenchKind::wal, "wal", "compare the write-ahead log with plain disk writes",
+          "appends per size; default 2000");
+    CLI::App* cluster = plant(BenchKind::cluster, "cluster", "compare ingest on three nodes with ingest on one",
+                              "events to send (about 264 bytes each, held in memory); default 1000000");
+    for (CLI::App* command : {ingest, e2e, cluster}) {
         add_load_options(command, words);
         add_duplicates_option(command, words, "2");
-        value(command, "--rate", bench.events_per_s, "N", "events a second, open loop; 0 (default): closed loop")
+        value(command, "--rate", bench.events_per_s, "N", "events per second; default unlimited")
             ->check(between(0.0, 1e9));
-        value(command, "--runs", bench.runs, "N", "show the median of N runs, default 1")->check(from_1_to(100));
-        value(command, "--server", words.server, "URL", "measure this node; a bench_ stream stays there");
-        value(command, "--api-key", words.api_key, "KEY", "its key (WEIR_API_KEY)");
-        value(command, "--api-key-file", words.api_key_file, "FILE", "holds its key (WEIR_API_KEY_FILE)");
+        value(command, "--runs", bench.runs, "N", "report the median of N runs; default 1")->check(from_1_to(100));
+    }
+    for (CLI::App* command : {ingest, e2e}) {
+        value(command, "--server", words.server, "URL", "use this server; a bench_ stream remains on it");
+        value(command, "--api-key", words.api_key, "KEY", "API key for --server (WEIR_API_KEY)");
+        value(command, "--api-key-file", words.api_key_file, "FILE", "read that key from FILE (WEIR_API_KEY_FILE)");
     }
     add_load_options(sql, words);
-    value(sql, "--rate", bench.events_per_s, "N", "events a second while pages are read, default 200000")
+    value(sql, "--rate", bench.events_per_s, "N", "events per second during the view queries; default 200000")
         ->check(between(1.0, 1e9));
     add_load_options(dedup, words);
     add_load_options(nexmark, words);
@@ -119,150 +126,167 @@ void plant_bench_commands(Tree& tree, Words& words) {
 }
 
 void plant_server_commands(Tree& tree, Words& words) {
-    tree.serve =
-        tree.app.add_subcommand("serve", "run a node, in the foreground; SIGTERM or Ctrl-C drains and stops it");
-    tree.demo = tree.app.add_subcommand("demo", "a node with live traffic of its own, to look around in");
-    value(tree.demo, "--nodes", words.nodes, "N", "nodes to start; this version has one")
+    tree.serve = tree.app.add_subcommand("serve", "run a server in the foreground; SIGTERM or Ctrl-C stops it cleanly");
+    tree.demo = tree.app.add_subcommand("demo", "run a server with generated live traffic");
+    value(tree.demo, "--nodes", words.demo.nodes, "N", "1 (default), or 3 for a cluster")
         ->check(CLI::Validator(
             [](const std::string& said) {
-                return said == "1" ? std::string() : "this version starts one node, not \"" + said + "\"";
+                return said == "1" || said == "3" ? std::string() : "expected 1 or 3, not \"" + said + "\"";
             },
             ""));
-    value(tree.demo, "--rate", words.demo.events_per_s, "N", "events a second, default 200")
+    value(tree.demo, "--rate", words.demo.events_per_s, "N", "events per second; default 200")
         ->check(from_1_to(demo_rate_max));
-    value(tree.demo, "--seed", words.demo.seed, "N", "another story, default 42");
+    value(tree.demo, "--seed", words.demo.seed, "N", "seed for the generated events; default 42");
     value(tree.demo, "--data", words.demo.data_dir, "DIR",
-          "keep the data there, go on from it the next time; default: a fresh folder, removed");
+          "keep the data in DIR and reuse it next time; default: a temporary folder");
     value(tree.demo, "--http", words.demo.http_listen, "HOST:PORT",
-          "default 127.0.0.1:8080, or another port where that is in use");
-    tree.demo->add_flag("--no-open", words.no_open, "do not show the page in a browser");
-    tree.config = tree.app.add_subcommand("config", "the settings of a node, and where each comes from");
+          "HTTP address; default 127.0.0.1:8080, or a free port if that is in use");
+    tree.demo->add_flag("--no-open", words.no_open, "do not open the web UI in a browser");
+    tree.config = tree.app.add_subcommand("config", "check, print or reload the settings");
     tree.config->require_subcommand(1);
-    tree.config_check = tree.config->add_subcommand("check", "tell every mistake in the settings");
-    tree.config_print = tree.config->add_subcommand("print", "the settings in effect");
-    tree.config_schema = tree.config->add_subcommand("schema", "the file's keys as a JSON Schema, for editors");
-    tree.config_reload = tree.config->add_subcommand("reload", "have a running node read its settings again");
-    value(tree.config_reload, "-o,--output", words.output, "WHAT", output_text);
+    tree.config_check = tree.config->add_subcommand("check", "report all errors in the settings");
+    tree.config_print = tree.config->add_subcommand("print", "print the effective settings");
+    tree.config_schema =
+        tree.config->add_subcommand("schema", "print a JSON Schema of the configuration file, for editors");
+    tree.config_reload = tree.config->add_subcommand("reload", "make a running server read its settings again");
+    value(tree.config_reload, "-o,--output", words.output, "FORMAT", output_text);
     add_client_options(tree.config_reload, words);
     for (CLI::App* command : {tree.serve, tree.config_check, tree.config_print})
         add_setting_options(command, words);
-    tree.config_print->add_flag("--origin", words.origin, "say where each value comes from");
-    value(tree.config_print, "-o,--output", words.output, "WHAT", "toml (default), table, json, ndjson, csv");
-    tree.key = tree.app.add_subcommand("key", "API keys");
+    tree.config_print->add_flag("--origin", words.origin, "show where each value comes from");
+    value(tree.config_print, "-o,--output", words.output, "FORMAT", "toml (default), table, json, ndjson, csv");
+    tree.key = tree.app.add_subcommand("key", "create API keys");
     tree.key->require_subcommand(1);
-    tree.key_create = tree.key->add_subcommand("create", "make a key, and its line for the configuration file");
+    tree.key_create = tree.key->add_subcommand("create", "create a key and print its line for the configuration file");
     value(tree.key_create, "NAME", words.key_name, "", "who or what uses it; appears in logs")->required();
     value(tree.key_create, "--role", words.key_role, "ROLE", "reader, writer or admin")->required();
-    value(tree.key_create, "-o,--output", words.output, "WHAT",
+    value(tree.key_create, "-o,--output", words.output, "FORMAT",
           "table (default); json, ndjson, csv: name, role, key and sha256");
 }
 
 void plant_client_commands(Tree& tree, Words& words) {
     CLI::App& app = tree.app;
-    tree.sql = app.add_subcommand("sql", "run statements: DDL and queries");
-    value(tree.sql, "STATEMENT", words.statement, "", "several with ';'; - reads them from stdin");
+    tree.sql = app.add_subcommand("sql", "run SQL statements and queries");
+    value(tree.sql, "STATEMENT", words.statement, "", "SQL, with ';' between statements; - reads from stdin");
     value(tree.sql, "-f,--file", words.file, "FILE", "read the statements from FILE");
-    value(tree.sql, "-o,--output", words.output, "WHAT", output_text);
+    value(tree.sql, "-o,--output", words.output, "FORMAT", output_text);
     value(tree.sql, "--min-index", words.min_index, "INDEX",
           "wait until the node has applied shard:index (read your writes)");
-    value(tree.sql, "--timeout", words.timeout, "TIME", "give up after, as 30s; default 10s");
-    value(tree.sql, "--max-rows", words.rows_max, "N", "rows to return at most; default 10000")
+    value(tree.sql, "--timeout", words.timeout, "TIME", "time limit, such as 30s; default 10s");
+    value(tree.sql, "--max-rows", words.rows_max, "N", "maximum number of rows; default 10000")
         ->check(from_1_to(std::int64_t{1} << 40));
 
-    tree.produce =
-        app.add_subcommand("produce", "send JSON, CSV, access logs or text, packed or not, to a stream, in order");
-    value(tree.produce, "STREAM", words.stream, "", "made by its first event where nobody declared it")->required();
-    value(tree.produce, "FILE", words.files, "", "one or several; default -, stdin");
-    value(tree.produce, "--format", words.input_format, "WHAT",
-          "ndjson (default): JSON of any layout; csv: a table; combined: an access log; raw: lines");
+    tree.produce = app.add_subcommand("produce", "send JSON, CSV, access logs or text to a stream, in order");
+    value(tree.produce, "STREAM", words.stream, "", "target stream; the first event creates it if it does not exist")
+        ->required();
+    value(tree.produce, "FILE", words.files, "", "one or more files, also compressed; default - (stdin)");
+    value(tree.produce, "--format", words.input_format, "FORMAT",
+          "ndjson (default; any JSON), csv, combined (access log) or raw (text lines)");
     value(tree.produce, "--encoding", words.encoding, "NAME",
           "utf-8, utf-16, windows-1252 or macintosh; default: detected");
     value(tree.produce, "--separator", words.separator, "CHAR",
-          "csv: what separates fields, or tab; default: detected");
-    value(tree.produce, "--decimal", words.decimal_mark, "MARK", "csv: , or . in front of decimals; default: detected");
+          "csv: field separator, a character or tab; default: detected");
+    value(tree.produce, "--decimal", words.decimal_mark, "MARK", "csv: decimal mark, ',' or '.'; default: detected");
     value(tree.produce, "--title-rows", words.title_rows, "N", "csv: rows above the header; default: detected")
         ->check(between(0, 1'000'000));
-    value(tree.produce, "--rate", words.rate, "N", "events a second at most; default as fast as it goes")
+    value(tree.produce, "--rate", words.rate, "N", "maximum events per second; default unlimited")
         ->check(between(0.001, 1e9));
-    value(tree.produce, "--batch", words.batch, "N", "lines a request, default 1000; 1 MiB at most")
+    value(tree.produce, "--batch", words.batch, "N", "lines per request, up to 1 MiB; default 1000")
         ->check(from_1_to(100'000));
-    value(tree.produce, "--in-flight", words.in_flight, "N", "requests on their way at once, default 8")
+    value(tree.produce, "--in-flight", words.in_flight, "N", "maximum unanswered requests; default 8")
         ->check(from_1_to(256));
     value(tree.produce, "--retry-for", words.retry_for, "TIME",
-          "after the first connection: keep trying so long without progress, default 30s");
-    tree.produce->add_flag("--dry-run", words.dry_run, "store nothing: say what would become of the events");
-    value(tree.produce, "-o,--output", words.output, "WHAT",
+          "once connected, how long to retry without progress; default 30s");
+    tree.produce->add_flag("--dry-run", words.dry_run, "check the events and report the outcome without storing them");
+    value(tree.produce, "-o,--output", words.output, "FORMAT",
           "table (default); json, ndjson, csv: one row with the counts");
 
-    tree.tail = app.add_subcommand("tail", "print the events of streams, as they were sent");
-    value(tree.tail, "STREAM", words.streams, "", "one or several")->required();
+    tree.tail = app.add_subcommand("tail", "print the events of one or more streams");
+    value(tree.tail, "STREAM", words.streams, "", "one or more streams")->required();
     value(tree.tail, "--from", words.from, "WHERE",
           "beginning, end, a cursor (shard:index:ordinal), a time, or an age such as 5m");
-    value(tree.tail, "-n", words.count, "N", "so many events of each stream")
+    value(tree.tail, "-n", words.count, "N", "number of events per stream")
         ->check(between(std::int64_t{0}, std::int64_t{1} << 60));
     value(tree.tail, "--where", words.where, "SQL",
-          "those for which this holds: an expression over the stream's columns");
-    tree.tail->add_flag("-f,-F,--follow", words.follow, "wait for more; Ctrl-C ends");
-    value(tree.tail, "-o,--output", words.output, "WHAT", "raw (default), pretty, table, json, ndjson, csv");
+          "only events that match this SQL condition on the stream's columns");
+    tree.tail->add_flag("-f,-F,--follow", words.follow, "keep printing new events until Ctrl-C");
+    value(tree.tail, "-o,--output", words.output, "FORMAT", "raw (default), pretty, table, json, ndjson, csv");
 
-    tree.stream = app.add_subcommand("stream", "the streams there are");
+    tree.stream = app.add_subcommand("stream", "list and inspect streams");
     tree.stream->require_subcommand(1);
-    tree.stream_ls = tree.stream->add_subcommand("ls", "all of them, with their counters");
-    value(tree.stream_ls, "--prefix", words.prefix, "TEXT", "only names that begin so");
-    value(tree.stream_ls, "-o,--output", words.output, "WHAT", output_text);
-    tree.stream_info = tree.stream->add_subcommand("info", "one: columns, settings, partitions, counters");
-    value(tree.stream_info, "STREAM", words.stream, "", "its name")->required();
-    value(tree.stream_info, "-o,--output", words.output, "WHAT", output_text);
-    tree.stream_histogram = tree.stream->add_subcommand("histogram", "when its events came: bars by time of arrival");
-    value(tree.stream_histogram, "STREAM", words.stream, "", "its name")->required();
+    tree.stream_ls = tree.stream->add_subcommand("ls", "list the streams with their counters");
+    value(tree.stream_ls, "--prefix", words.prefix, "TEXT", "only names that start with TEXT");
+    value(tree.stream_ls, "-o,--output", words.output, "FORMAT", output_text);
+    tree.stream_info =
+        tree.stream->add_subcommand("info", "show a stream's columns, settings, partitions and counters");
+    value(tree.stream_info, "STREAM", words.stream, "", "name of the stream")->required();
+    value(tree.stream_info, "-o,--output", words.output, "FORMAT", output_text);
+    tree.stream_histogram = tree.stream->add_subcommand("histogram", "chart a stream's events by arrival time");
+    value(tree.stream_histogram, "STREAM", words.stream, "", "name of the stream")->required();
     value(tree.stream_histogram, "--from", words.from, "TIME",
-          "a time, or an age such as 15m; default its first event");
-    value(tree.stream_histogram, "--to", words.to, "TIME", "likewise; default its last event");
-    value(tree.stream_histogram, "--buckets", words.buckets, "N", "lines at most, default 20")->check(from_1_to(1000));
-    value(tree.stream_histogram, "-o,--output", words.output, "WHAT", output_text);
-    tree.stream_event = tree.stream->add_subcommand("event", "the bytes of one event, as they were sent");
-    value(tree.stream_event, "STREAM", words.stream, "", "its name")->required();
-    value(tree.stream_event, "PLACE", words.place, "", "partition and offset, as 0:41")->required();
+          "start, as a time or an age such as 15m; default: first event");
+    value(tree.stream_histogram, "--to", words.to, "TIME", "end, as a time or an age; default: last event");
+    value(tree.stream_histogram, "--buckets", words.buckets, "N", "maximum number of bars; default 20")
+        ->check(from_1_to(1000));
+    value(tree.stream_histogram, "-o,--output", words.output, "FORMAT", output_text);
+    tree.stream_event = tree.stream->add_subcommand("event", "print one event exactly as it was sent");
+    value(tree.stream_event, "STREAM", words.stream, "", "name of the stream")->required();
+    value(tree.stream_event, "PLACE", words.place, "", "partition and offset, such as 0:41")->required();
 
-    tree.query = app.add_subcommand("query", "queries that are saved under a name");
+    tree.query = app.add_subcommand("query", "save queries and run them by name");
     tree.query->require_subcommand(1);
-    tree.query_ls = tree.query->add_subcommand("ls", "all of them");
-    tree.query_show = tree.query->add_subcommand("show", "the SQL of one");
-    tree.query_save = tree.query->add_subcommand("save", "keep SQL under a name; in the place of what has it");
-    tree.query_rm = tree.query->add_subcommand("rm", "forget one");
-    tree.query_run = tree.query->add_subcommand("run", "run one, as weir sql does");
+    tree.query_ls = tree.query->add_subcommand("ls", "list the saved queries");
+    tree.query_show = tree.query->add_subcommand("show", "print the SQL of a saved query");
+    tree.query_save = tree.query->add_subcommand("save", "save a query, replacing any with the same name");
+    tree.query_rm = tree.query->add_subcommand("rm", "delete a saved query");
+    tree.query_run = tree.query->add_subcommand("run", "run a saved query");
     for (CLI::App* command : {tree.query_show, tree.query_save, tree.query_rm, tree.query_run})
-        value(command, "NAME", words.query, "", "its name")->required();
+        value(command, "NAME", words.query, "", "name of the query")->required();
     value(tree.query_save, "STATEMENT", words.statement, "", "the SQL; - reads it from stdin");
     value(tree.query_save, "-f,--file", words.file, "FILE", "read the SQL from FILE");
-    value(tree.query_save, "--description", words.description, "TEXT", "what it is for");
-    value(tree.query_run, "--timeout", words.timeout, "TIME", "give up after, as 30s; default 10s");
-    value(tree.query_run, "--max-rows", words.rows_max, "N", "rows to return at most; default 10000")
+    value(tree.query_save, "--description", words.description, "TEXT", "what the query is for");
+    value(tree.query_run, "--timeout", words.timeout, "TIME", "time limit, such as 30s; default 10s");
+    value(tree.query_run, "--max-rows", words.rows_max, "N", "maximum number of rows; default 10000")
         ->check(from_1_to(std::int64_t{1} << 40));
     for (CLI::App* command : {tree.query_ls, tree.query_show, tree.query_run})
-        value(command, "-o,--output", words.output, "WHAT", output_text);
+        value(command, "-o,--output", words.output, "FORMAT", output_text);
     for (CLI::App* command : {tree.query_ls, tree.query_show, tree.query_save, tree.query_rm, tree.query_run})
         add_client_options(command, words);
 
-    tree.status = app.add_subcommand("status", "is the node healthy, which streams and views, how fast");
-    value(tree.status, "-o,--output", words.output, "WHAT", output_text);
+    tree.status = app.add_subcommand("status", "show a server's health, cluster, streams, views and ingest rate");
+    value(tree.status, "-o,--output", words.output, "FORMAT", output_text);
     for (CLI::App* command : {tree.sql, tree.produce, tree.tail, tree.stream_ls, tree.stream_info,
                               tree.stream_histogram, tree.stream_event, tree.status})
         add_client_options(command, words);
 }
 
+void plant_node_commands(Tree& tree, Words& words) {
+    tree.node = tree.app.add_subcommand("node", "list and manage the nodes of a cluster");
+    tree.node->require_subcommand(1);
+    tree.node_ls = tree.node->add_subcommand("ls", "list the nodes with their roles and lag");
+    value(tree.node_ls, "-o,--output", words.output, "FORMAT", output_text);
+    tree.node_replace = tree.node->add_subcommand("replace", "readmit a node whose data was lost");
+    value(tree.node_replace, "NAME", words.node_name, "", "name of the node")->required();
+    tree.node_transfer_leader = tree.node->add_subcommand("transfer-leader", "make another node the leader");
+    value(tree.node_transfer_leader, "NAME", words.node_name, "", "new leader; default: the most up-to-date follower");
+    for (CLI::App* command : {tree.node_ls, tree.node_replace, tree.node_transfer_leader})
+        add_client_options(command, words);
+}
+
 void plant_inspect(Tree& tree, Words& words) {
-    tree.inspect = tree.app.add_subcommand("inspect", "what is inside of a data directory's files, offline");
+    tree.inspect = tree.app.add_subcommand("inspect", "show the contents of a stopped server's files");
     tree.inspect->require_subcommand(1);
-    tree.inspect_wal = tree.inspect->add_subcommand("wal", "the entries of the write-ahead log behind the checkpoint");
-    tree.inspect_segment = tree.inspect->add_subcommand("segment", "the batches of one segment file");
+    tree.inspect_wal =
+        tree.inspect->add_subcommand("wal", "list the write-ahead log entries after the last checkpoint");
+    tree.inspect_segment = tree.inspect->add_subcommand("segment", "list the batches in a segment file");
     value(tree.inspect_segment, "FILE", words.file, "", "DIR/shards/0/streams/ID/pN/OFFSET.log")->required();
-    tree.inspect_checkpoint = tree.inspect->add_subcommand("checkpoint", "streams, views, partitions, journals, runs");
-    tree.inspect_state = tree.inspect->add_subcommand("state", "how many values the state store has, by kind");
+    tree.inspect_checkpoint = tree.inspect->add_subcommand(
+        "checkpoint", "show the checkpoint's streams, views, partitions, journals and dedup runs");
+    tree.inspect_state = tree.inspect->add_subcommand("state", "count the values in the state store by kind");
     for (CLI::App* command : {tree.inspect_wal, tree.inspect_checkpoint, tree.inspect_state})
         value(command, "--data", words.data_dir, "DIR", data_dir_text);
     for (CLI::App* command : {tree.inspect_wal, tree.inspect_segment, tree.inspect_checkpoint, tree.inspect_state})
-        value(command, "-o,--output", words.output, "WHAT", output_text);
+        value(command, "-o,--output", words.output, "FORMAT", output_text);
 }
 
 // The commands right below, but for those that no help tells of.
@@ -282,21 +306,22 @@ std::string did_you_mean(std::string_view word, const std::vector<std::string>& 
 
 void plant(Tree& tree, Words& words) {
     CLI::App& app = tree.app;
-    app.set_help_flag("-h,--help", "examples and options");
-    app.set_version_flag("--version", "weir " WEIR_VERSION, "the version");
+    app.set_help_flag("-h,--help", "show examples and options");
+    app.set_version_flag("--version", "weir " WEIR_VERSION, "print the version");
     app.require_subcommand(0, 1);
     plant_server_commands(tree, words);
     plant_client_commands(tree, words);
-    tree.doctor = app.add_subcommand("doctor", "is what a data directory holds whole? every checksum, offline");
+    plant_node_commands(tree, words);
+    tree.doctor = app.add_subcommand("doctor", "check a stopped server's data for corruption");
     value(tree.doctor, "--data", words.data_dir, "DIR", data_dir_text);
-    value(tree.doctor, "-o,--output", words.output, "WHAT", output_text);
+    value(tree.doctor, "-o,--output", words.output, "FORMAT", output_text);
     plant_inspect(tree, words);
     plant_bench_commands(tree, words);
     tree.completion = app.add_subcommand("completion", "print a shell's completion script");
     value(tree.completion, "SHELL", words.topic, "", "bash, zsh, fish")->required();
     tree.man = app.add_subcommand("man", "print the man page");
     tree.version = app.add_subcommand("version", "print the version");
-    tree.help = app.add_subcommand("help", "help on a command");
+    tree.help = app.add_subcommand("help", "show help for a command");
     value(tree.help, "TOPIC", words.topics, "", "a command, or exit-codes");
     tree.worker = app.add_subcommand("sql-worker", "")->group("");
     value(tree.worker, "--fd", words.worker_fd, "N", "")->required();
@@ -331,7 +356,7 @@ WrongCommand wrong_command(const Tree& tree, const std::vector<std::string>& wor
         if (parts.empty() || word.starts_with('-')) return {};
         const auto found = std::ranges::find(parts, word, [](const CLI::App* part) { return part->get_name(); });
         if (found == parts.end()) {
-            return {"there is no command \"" + path + printable(word) + "\"" + did_you_mean(word, names_of(*at)),
+            return {"unknown command \"" + path + printable(word) + "\"" + did_you_mean(word, names_of(*at)),
                     path.substr(0, path.size() - (path.empty() ? 0 : 1))};
         }
         at = *found;
@@ -349,7 +374,7 @@ std::string explain(const CLI::ParseError& failure, const Tree& tree) {
             std::string text;
             for (std::size_t i = 0; i < parts.size(); ++i)
                 text += (i == 0 ? "" : i + 1 == parts.size() ? " or " : ", ") + parts[i];
-            return text + " is needed";
+            return "expected a subcommand: " + text;
         }
     }
     if (failure.get_exit_code() != static_cast<int>(CLI::ExitCodes::ExtrasError)) return failure.what();
@@ -357,13 +382,13 @@ std::string explain(const CLI::ParseError& failure, const Tree& tree) {
     const std::vector<std::string> extra = at->remaining();
     if (extra.empty()) return failure.what();
     const std::string word = extra.front().substr(0, extra.front().find('='));
-    if (!word.starts_with('-')) return "one word too many: \"" + printable(word) + "\"";
+    if (!word.starts_with('-')) return "unexpected argument \"" + printable(word) + "\"";
     std::vector<std::string> known{"--help"};
     for (const CLI::Option* option : at->get_options()) {
         for (const std::string& name : option->get_lnames())
             known.push_back("--" + name);
     }
-    return "there is no option " + printable(word) + did_you_mean(word, known);
+    return "unknown option " + printable(word) + did_you_mean(word, known);
 }
 
 }  // namespace weir::node

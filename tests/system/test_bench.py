@@ -15,6 +15,7 @@ KINDS = {
     "sql": (EVERY | {"scans", "pages", "rss_mb"}, ["--events", "3000"]),
     "dedup": (LOAD | {"index_mb", "restart_ms"}, ["--events", "5000", "--batch", "500"]),
     "wal": (EVERY | {"sizes"}, ["--events", "5"]),
+    "cluster": (LOAD | {"single_node", "ratio"}, ["--events", "3000", "--batch", "100"]),
     "nexmark": (LOAD | {"views", "scans"}, ["--events", "3000"]),
 }
 
@@ -28,6 +29,10 @@ def test_bench_of_each_kind_is_one_json_object_and_leaves_nothing():
             assert read["bench"] == kind and read["ok"] is True, read
             assert members <= read.keys(), f"{kind} lacks {members - read.keys()}"
             assert read["conditions"]["cores"] == os.cpu_count(), read["conditions"]
+            if kind == "cluster":
+                assert (read["conditions"]["nodes"], read["single_node"]["conditions"]["nodes"]) == (3, 1), read
+                assert abs(read["ratio"] - read["events_per_s"] / read["single_node"]["events_per_s"]) < 0.01, read
+                assert {process["name"][:2] for process in read["processes"]} == {"n1", "n2", "n3"}, read
             assert os.listdir(folder) == [], f"{kind} left {os.listdir(folder)}"
 
 

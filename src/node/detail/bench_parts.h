@@ -28,7 +28,9 @@ std::int64_t core_count();
 // invalid_argument (refused; says why).
 Result<std::string> bench_query(Client& client, const std::string& statement, const std::string& min_index);
 
-// A fresh server of this binary, on the disk that is measured. Errors: of OwnServer::start.
+// For a fresh server of this binary, on the disk that is measured.
+OwnServer::Options bench_server_options(const Console& console, const std::string& program, const std::string& dir);
+// Errors: of OwnServer::start.
 Result<OwnServer> bench_server(const Console& console, const std::string& program, const std::string& dir);
 
 // Milliseconds, sorted, of writing and fdatasyncing a block of `bytes` in a file that is there in `dir`: the floor of a

@@ -56,7 +56,7 @@ struct Words {
     DemoOptions demo;
     std::string data_dir;
     bool no_open = false;
-    std::int64_t nodes = 1;
+    std::string node_name;
     std::string topic;
     std::vector<std::string> topics;
     int worker_fd = -1;
@@ -64,7 +64,7 @@ struct Words {
 };
 
 struct Tree {
-    CLI::App app{"weir: events in over HTTP, deduplicated, logged, windowed, out through SQL.", "weir"};
+    CLI::App app{"weir: ingest events over HTTP, deduplicate and aggregate them, and query them with SQL.", "weir"};
     CLI::App* serve = nullptr;
     CLI::App* demo = nullptr;
     CLI::App* sql = nullptr;
@@ -82,6 +82,10 @@ struct Tree {
     CLI::App* query_rm = nullptr;
     CLI::App* query_run = nullptr;
     CLI::App* status = nullptr;
+    CLI::App* node = nullptr;
+    CLI::App* node_ls = nullptr;
+    CLI::App* node_replace = nullptr;
+    CLI::App* node_transfer_leader = nullptr;
     CLI::App* doctor = nullptr;
     CLI::App* inspect = nullptr;
     CLI::App* inspect_wal = nullptr;

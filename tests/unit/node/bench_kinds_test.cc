@@ -177,10 +177,10 @@ TEST_CASE("bench sql compares every scan, the order of every page, and what came
                 "\"bound_by\":"});
     const RanBench wrong = ran_bench(sql_model(load, 1, {"w A 1 "}), options);
     CHECK(wrong.exit == Exit::failed);
-    CHECK(wrong.err.find("sum(bytes) FROM bench does not answer what was sent") != std::string::npos);
+    CHECK(wrong.err.find("sum(bytes) FROM bench: the result differs from what was sent") != std::string::npos);
     const RanBench mixed = ran_bench(sql_model(load, 0, {"w B 1 ", "w A 1 "}), options);
     CHECK(mixed.exit == Exit::failed);
-    CHECK(mixed.err.find("out of order behind user B") != std::string::npos);
+    CHECK(mixed.err.find("out of order after user B") != std::string::npos);
     const RanBench late = ran_bench(sql_model(load, 0, {"w A 1 "}, 7), options);
     CHECK(late.exit == Exit::failed);
     CHECK(late.err.find("the view has 1993 events instead of 2000") != std::string::npos);

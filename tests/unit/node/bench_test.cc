@@ -160,7 +160,7 @@ TEST_CASE("a view that is wrong is found, also where its totals agree") {
     shifted.rbegin()->second.count += 1;
     r = ran_load(model(shifted, 0), BenchKind::ingest, true);
     CHECK(r.exit == Exit::failed);
-    CHECK(r.err.find("differ by window and status") != std::string::npos);
+    CHECK(r.err.find("its sums per window and status are not") != std::string::npos);
 }
 
 TEST_CASE("a key that may not create the stream is told by the exit code") {
@@ -204,7 +204,7 @@ TEST_CASE("a folder that cannot be written in is told before any event is made")
         options.dir = "/nonexistent";
         CHECK(run_bench(capture.console, options) == Exit::disk);
         CHECK(capture.err() ==
-              "error: cannot write in /nonexistent: No such file or directory; --dir names another folder\n");
+              "error: cannot write in /nonexistent: No such file or directory; choose another folder with --dir\n");
     }
 }
 

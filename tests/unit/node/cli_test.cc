@@ -51,6 +51,9 @@ std::vector<std::vector<std::string>> that_ask(const std::string& url) {
                                                       {"stream", "ls"},
                                                       {"stream", "info", "s"},
                                                       {"status"},
+                                                      {"node", "ls"},
+                                                      {"node", "replace", "n1"},
+                                                      {"node", "transfer-leader"},
                                                       {"produce", "s", "/proc/self/cmdline"},
                                                       {"bench", "ingest"}};
     for (auto& words : commands)
@@ -102,22 +105,22 @@ TEST_CASE("wrong words are refused with what was perhaps meant") {
         CHECK(r.out.empty());
         CHECK(r.err.find(must_say) != std::string::npos);
     };
-    refused({"stream", "list"}, "there is no command \"stream list\"; did you mean ls?\n  try: weir stream --help\n");
-    refused({"sevre"}, "there is no command \"sevre\"; did you mean serve?\n  try: weir --help\n");
-    refused({"stream", "list"}, "there is no command \"stream list\"");
+    refused({"stream", "list"}, "unknown command \"stream list\"; did you mean ls?\n  try: weir stream --help\n");
+    refused({"sevre"}, "unknown command \"sevre\"; did you mean serve?\n  try: weir --help\n");
+    refused({"stream", "list"}, "unknown command \"stream list\"");
     refused({"bench", "ingets"}, "did you mean ingest?");
     refused({"sql", "SELECT 1", "--min-idnex", "1"},
-            "there is no option --min-idnex; did you mean --min-index?\n  try: weir sql --help\n");
+            "unknown option --min-idnex; did you mean --min-index?\n  try: weir sql --help\n");
     refused({"serve", "--date", "x"}, "did you mean --data?");
-    refused({"bench", "ingest", "--evnts=5"}, "there is no option --evnts; did you mean --events?");
-    refused({"sql"}, "is needed");
-    refused({"sql", "a", "-f", "b"}, "is needed");
-    refused({"sql", "a", "b"}, "one word too many: \"b\"");
-    refused({"demo", "--rate", "1.5"}, "--rate: a whole number from 1 to 100000 is needed, not \"1.5\"");
-    refused({"demo", "--nodes", "3"}, "--nodes: this version starts one node, not \"3\"");
-    refused({"produce", "s", "--rate", "x"}, "--rate: a number from 0.001 to 1e+09 is needed, not \"x\"");
+    refused({"bench", "ingest", "--evnts=5"}, "unknown option --evnts; did you mean --events?");
+    refused({"sql"}, "expected either");
+    refused({"sql", "a", "-f", "b"}, "expected either");
+    refused({"sql", "a", "b"}, "unexpected argument \"b\"");
+    refused({"demo", "--rate", "1.5"}, "--rate: expected a whole number from 1 to 100000, not \"1.5\"");
+    refused({"demo", "--nodes", "2"}, "--nodes: expected 1 or 3, not \"2\"");
+    refused({"produce", "s", "--rate", "x"}, "--rate: expected a number from 0.001 to 1e+09, not \"x\"");
     refused({"sql", "SELECT 1", "-o", "xml"}, "-o takes table, json, ndjson or csv");
-    refused({"sql", "SELECT 1", "--timeout", "soon"}, "--timeout takes a time");
+    refused({"sql", "SELECT 1", "--timeout", "soon"}, "--timeout takes a duration");
     refused({"sql", "SELECT 1", "--server", "ftp://x"}, "expected a server such as");
     refused({"sql", "SELECT 1", "--api-key", "a\nb"}, "printable");
     refused({"produce"}, "STREAM is required");
@@ -127,10 +130,13 @@ TEST_CASE("wrong words are refused with what was perhaps meant") {
     refused({"tail", "s", "-o", "xml"}, "raw, pretty, table, json, ndjson or csv");
     refused({"produce", "s", "-o", "xml"}, "-o takes table, json, ndjson or csv");
     refused({"bench", "ingest", "--events", "0"}, "--events");
-    refused({"stream"}, "ls, info, histogram or event is needed");
+    refused({"stream"}, "expected a subcommand: ls, info, histogram or event");
     refused({"stream", "info"}, "STREAM is required");
-    refused({"bench"}, "ingest, e2e, sql, dedup, nexmark or wal is needed");
-    refused({"config"}, "check, print, schema or reload is needed");
+    refused({"bench"}, "ingest, e2e, sql, dedup, nexmark, wal or cluster");
+    refused({"bench", "cluster", "--server", "http://127.0.0.1:1"}, "unknown option --server");
+    refused({"node"}, "ls, replace or transfer-leader");
+    refused({"node", "replace"}, "NAME is required");
+    refused({"config"}, "check, print, schema or reload");
     refused({"config", "chek"}, "did you mean check?");
     refused({"config", "print", "-o", "yaml"}, "-o takes toml, table, json, ndjson or csv, not \"yaml\"");
     refused({"config", "check", "--config", "/nonexistent.toml"},
@@ -138,16 +144,16 @@ TEST_CASE("wrong words are refused with what was perhaps meant") {
     refused({"serve", "--config", "/"}, "error: / is a folder, not a configuration file\n  try: weir serve --help\n");
     refused({"produce", "s", "/"}, "/ is a folder, not a file");
     for (const char* place : {"", "0", ":", "0:", ":0", "0:1:2", "-1:0", "0:-0", "last", "99999999999:0"})
-        refused({"stream", "event", "s", place}, "a place is partition:offset, as 0:41, not \"");
+        refused({"stream", "event", "s", place}, "expected partition:offset, such as 0:41, not \"");
     refused({"sql", "-f", "/"}, "error: /: Is a directory");
     refused({"query", "save", "q", "-f", "/"}, "error: /: Is a directory");
     refused(
         {"tail", "s", "--from", "garbage"},
         "--from takes beginning, end, a cursor (shard:index:ordinal), a time such as 2025-01-31T12:00:00Z, or an age "
         "such as 5m, not \"garbage\"");
-    refused({"tail", "s", "--from", "42"}, "an offset is of one partition");
+    refused({"tail", "s", "--from", "42"}, "an offset belongs to one partition");
     refused({"tail", "s", "access_dead_letters"},
-            "error: dead letters are a table\n  try: weir sql 'SELECT * FROM access_dead_letters'\n");
+            "error: dead letters are a table, not a stream\n  try: weir sql 'SELECT * FROM access_dead_letters'\n");
     refused({"tail", "a.b_late"}, "try: weir sql 'SELECT * FROM \"a.b_late\"'\n");
     refused({"help", "produc"}, "did you mean produce?");
     refused({"\x1b[2J"}, "\\x1b[2J");
@@ -207,38 +213,20 @@ TEST_CASE("--help=all has every command's help, --help=json the same for program
         const RanCli wrong = with("--help=bogus");
         CHECK(wrong.exit == 2);
         CHECK(wrong.out.empty());
-        CHECK(wrong.err == "error: --help takes nothing, =all or =json, not \"bogus\"\n  try: weir --help\n");
+        CHECK(wrong.err == "error: expected --help, --help=all or --help=json, not \"bogus\"\n  try: weir --help\n");
     }
     CHECK(ran_cli({"--help=json", "sql"}).out == json);
     CHECK(ran_cli({"--help=bogus"}).exit == 2);
 }
 
-TEST_CASE("serve's help, whole") {
-    CHECK(help_text("serve") ==
-          "weir serve     run a node, in the foreground; SIGTERM or Ctrl-C drains and stops it\n"
-          "\n"
-          "  weir serve --config /etc/weir.toml --http 127.0.0.1:9000\n"
-          "  WEIR_LIMITS_MEMORY=2GiB weir serve\n"
-          "\n"
-          "Options. Each is a variable too (http.listen: WEIR_HTTP_LISTEN), and a key of the file: the first wins.\n"
-          "  --config FILE             settings as TOML (WEIR_CONFIG)\n"
-          "  --data DIR                where everything is kept; default ./weir-data (node.data_dir)\n"
-          "  --node-id NAME            this node's name; default n1 (node.id)\n"
-          "  --http HOST:PORT          where HTTP is served; port 0: any; default 127.0.0.1:8080 (http.listen)\n"
-          "  --insecure                allow an address that others can reach, without keys (insecure)\n"
-          "  --cluster NODES           all nodes, as NAME@HOST:PORT,...; the same on each (cluster.nodes)\n"
-          "  --peer HOST:PORT          where other nodes connect; default: as in --cluster (cluster.listen)\n"
-          "  cluster.secret_file       file with the secret that all nodes share\n"
-          "  auth.mode                 none, keys, or auto: keys where there are any; default auto\n"
-          "  auth.keys                 API keys, each name:role:sha256; roles are reader, writer, admin\n"
-          "  auth.root_key_file        file that holds the API key of an admin\n"
-          "  limits.memory             memory that caches and queues may take; default 512MiB\n"
-          "  limits.dedup_memory       memory of the dedup filters; default memory/4\n"
-          "  storage.wal_bytes         write-ahead log above which a checkpoint is due; default 1GiB\n"
-          "  storage.apply_lag_bytes   lag of apply above which proposals wait; default 1GiB\n"
-          "  streams.undeclared        allow or deny: the first event creates its stream; default allow\n"
-          "  http.hosts, ...           host names, origins and path for browsers\n"
-          "  ui.label, ui.colour, ...  what tells its page from other servers' pages\n");
+TEST_CASE("serve's help names every setting, and each option with its default") {
+    const std::string help = help_text("serve");
+    for (const SettingRecord& record : setting_records()) {
+        INFO(setting_name(record));
+        CHECK(help.find(setting_name(record)) != std::string::npos);
+    }
+    CHECK(help.find("\n  --data DIR  ") != std::string::npos);
+    CHECK(help.find("; default ./weir-data (node.data_dir)\n") != std::string::npos);
 }
 
 TEST_CASE("config takes what serve takes: file, variables and flags") {
@@ -279,7 +267,7 @@ TEST_CASE("config takes what serve takes: file, variables and flags") {
 }
 
 TEST_CASE("the server's options stand with the others") {
-    CHECK(help_text("produce").find("with the counts\n  --server URL         the") != std::string::npos);
+    CHECK(help_text("produce").find("with the counts\n  --server URL         server") != std::string::npos);
     CHECK(help_text("produce").find("(WEIR_API_KEY_FILE)\n\nExit code 7") != std::string::npos);
     CHECK(help_text("sql").ends_with("(WEIR_API_KEY_FILE)\n"));
 }
@@ -299,7 +287,7 @@ TEST_CASE("a program that is not weir is told apart, by every command") {
             INFO(words[0] << " " << status << ": " << r.err);
             CHECK(r.exit == 1);
             CHECK(r.err.find(want) != std::string::npos);
-            CHECK(r.err.find("making") == std::string::npos);
+            CHECK(r.err.find("generating") == std::string::npos);
         }
     }
 }

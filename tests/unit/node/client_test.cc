@@ -54,7 +54,7 @@ TEST_CASE("problems are read, and other bodies are not weir's") {
     CHECK(problem_of(at, {401, "<html>", -1}).exit == Exit::unauthorised);  // a proxy's
     CHECK(problem_of(at, {502, "<html>", -1}).exit == Exit::unreachable);
     CHECK(problem_of(at, {502, "<html>", -1}).detail ==
-          "a proxy answers at http://h:1 (502), and the node behind it does not");
+          "a proxy answers at http://h:1 (502), but the server behind it does not");
     CHECK(problem_of(at, {500, std::string(100'000, '['), -1}).detail.size() < 400);
 }
 

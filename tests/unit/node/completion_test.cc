@@ -72,7 +72,7 @@ TEST_CASE("what an option may be is completed too") {
 }
 
 TEST_CASE("shells that there are not") {
-    CHECK(completion_script("tcsh").error().detail == "SHELL is bash, zsh or fish, not \"tcsh\"");
+    CHECK(completion_script("tcsh").error().detail == "expected bash, zsh or fish, not \"tcsh\"");
     CHECK_FALSE(completion_script(""));
 }
 

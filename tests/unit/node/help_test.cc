@@ -44,7 +44,7 @@ TEST_CASE("a command is described with its parts, options and arguments") {
         return o.names == std::vector<std::string>{"-o", "--output"};
     });
     REQUIRE(output != sql.options.end());
-    CHECK(output->argument == "WHAT");
+    CHECK(output->argument == "FORMAT");
     const auto rows = std::ranges::find_if(
         sql.options, [](const OptionInfo& o) { return o.names == std::vector<std::string>{"--max-rows"}; });
     REQUIRE(rows != sql.options.end());
@@ -61,22 +61,24 @@ TEST_CASE("programs read what a command can do, and its options") {
     }
     CHECK(beyond_reading ==
           "serve: write\ndemo: write\nconfig reload: write\nsql: destroy\nproduce: write\nquery save: write\n"
-          "query rm: destroy\nbench ingest: write\nbench e2e: write\nbench sql: write\n"
-          "bench dedup: write\nbench nexmark: write\nbench wal: write\n");
+          "query rm: destroy\nnode replace: write\nnode transfer-leader: write\nbench ingest: write\nbench e2e: "
+          "write\nbench sql: write\n"
+          "bench dedup: write\nbench nexmark: write\nbench wal: write\nbench cluster: write\n");
     const auto tail =
         std::ranges::find_if(document["commands"], [](const Json& info) { return info["name"] == "tail"; });
     REQUIRE(tail != document["commands"].end());
     CHECK((*tail)["effect"] == "read");
     CHECK((*tail)["options"].size() == command(describe_commands(), "tail").options.size());
     CHECK((*tail)["options"][0] ==
-          Json::parse(R"({"names":["STREAM"],"positional":true,"argument":"","text":"one or several","choices":[]})"));
+          Json::parse(
+              R"({"names":["STREAM"],"positional":true,"argument":"","text":"one or more streams","choices":[]})"));
 }
 
 TEST_CASE("help of a command with parts tells each option once, and of which part it is") {
     const std::string text = help_text("config print");
     CHECK(text == help_text("config"));
-    CHECK(text.find("--origin             print: say where") != std::string::npos);
-    CHECK(text.find("--config FILE        check, print: settings as TOML") != std::string::npos);
+    CHECK(text.find("--origin             print: show where") != std::string::npos);
+    CHECK(text.find("--config FILE        check, print: configuration file") != std::string::npos);
     CHECK(text.find("--config FILE", text.find("--config FILE        check") + 10) == std::string::npos);
 }
 

@@ -44,9 +44,9 @@ TEST_CASE("a histogram is bars: what is not nothing is seen") {
           "1970-01-01T00:00:01.000Z  2,000  #####################\n"
           "1970-01-01T00:00:02.000Z      0\n"
           "1970-01-01T00:00:03.000Z      1  #\n");
-    CHECK(r.err == "2,001 events by time of arrival, 1.0 s a line\n");
+    CHECK(r.err == "2,001 events by arrival time, 1.0 s per line\n");
     const Run odd = run({}, R"({"buckets":[{"from_ms":1,"events":1}],"events":1,"bucket_ms":179990,"untimed":0})");
-    CHECK(odd.err == "1 events by time of arrival, 2 m 59 s a line\n");
+    CHECK(odd.err == "1 events by arrival time, 2 m 59 s per line\n");
 }
 
 TEST_CASE("a histogram for programs, and what it was asked for") {
@@ -68,7 +68,7 @@ TEST_CASE("a histogram for programs, and what it was asked for") {
 TEST_CASE("a histogram says where it is not exact, and where there is nothing") {
     const Run rough = run(
         {}, R"({"buckets":[{"from_ms":1,"events":1}],"events":1,"bucket_ms":5,"granularity_ms":60000,"untimed":7})");
-    CHECK(rough.err.find("not exact: read from places up to 1 m 00 s apart") != std::string::npos);
+    CHECK(rough.err.find("approximate: interpolated between index points up to 1 m 00 s apart") != std::string::npos);
     CHECK(rough.err.find("7 older events are not shown") != std::string::npos);
     CHECK(run({}, R"({"buckets":[]})").err == "no event there\n");
     CHECK(run({}, R"({"buckets":3})").exit == Exit::failed);

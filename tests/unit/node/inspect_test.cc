@@ -55,10 +55,10 @@ TEST_CASE("no stream with that prefix is not the same as no stream") {
     test::Capture capture;
     Client client(server.choice());
     CHECK(run_stream_list(capture.console, client, "zzz", OutputFormat::table) == Exit::ok);
-    CHECK(capture.err() == "no stream begins with \"zzz\"\n");
+    CHECK(capture.err() == "no stream name starts with \"zzz\"\n");
     test::Capture none;
     CHECK(run_stream_list(none.console, client, "", OutputFormat::table) == Exit::ok);
-    CHECK(none.err().starts_with("there is no stream yet"));
+    CHECK(none.err().starts_with("there are no streams yet"));
 }
 
 TEST_CASE("one stream, and none of that name") {
