@@ -1,13 +1,13 @@
 #!/usr/bin/env bash
-# From nothing to an answer: installs what the build needs, builds, starts a node, takes in a file of events, asks SQL.
+# From nothing to an answer: installs what the build needs, builds, starts a server, sends a file of events, runs queries.
 set -euo pipefail
 
 usage() {
   cat <<'TEXT'
 usage: examples/quickstart.sh [EVENTS.ndjson[.gz]] [--keep] [--deps-only]
 
-  EVENTS       a file of events, one JSON object a line; default: the ones that ship in examples/
-  --keep       leave the node running and its data in place; says where
+  EVENTS       a file of events, one JSON object per line; default: the ones that ship in examples/
+  --keep       leave the server running and keep its data
   --deps-only  install what the build needs, then stop
 TEXT
 }
@@ -33,12 +33,12 @@ events=$(realpath "$events" 2>/dev/null || echo "$events")
 trap 'echo "error: ${BASH_SOURCE[0]}:$LINENO: a command failed" >&2' ERR
 step() { printf '\n== %s\n' "$*" >&2; }
 
-step "1/5 what the build needs (Debian packages)"
+step "1/5 install what the build needs (Debian packages)"
 "$root/packaging/install-deps.sh" >&2
 [ "$deps_only" = 0 ] || exit 0
 
-[ -x build/release/weir ] && step "2/5 build" || step "2/5 build (the first time takes about four minutes on two cores)"
 cd "$root"
+if [ -x build/release/weir ]; then step "2/5 build"; else step "2/5 build (the first time takes about four minutes on two cores)"; fi
 log=$(mktemp)
 if ! { cmake --preset release -DWEIR_TESTS=OFF && cmake --build --preset release --target weir; } >"$log" 2>&1; then
   tail -n 40 "$log" >&2
@@ -48,7 +48,7 @@ fi
 rm -f "$log"
 weir=$root/build/release/weir
 
-step "3/5 start a node"
+step "3/5 start a server"
 work=$(mktemp -d "${TMPDIR:-/tmp}/weir-quickstart.XXXXXX")
 server_log=$work/server.log
 server=""
@@ -75,10 +75,10 @@ start_node() {
 if ! start_node; then
   if grep -qi 'in use' "$server_log"; then
     echo "port 8080 is taken: using a free one" >&2
-    start_node --http 127.0.0.1:0 || { cat "$server_log" >&2; echo "error: the node did not start" >&2; exit 1; }
+    start_node --http 127.0.0.1:0 || { cat "$server_log" >&2; echo "error: the server did not start" >&2; exit 1; }
   else
     cat "$server_log" >&2
-    echo "error: the node did not start" >&2
+    echo "error: the server did not start" >&2
     exit 1
   fi
 fi
@@ -97,10 +97,10 @@ if [ "$fits" = true ]; then
   echo "declared stream access and view access_1h (examples/access.sql)" >&2
 else
   stream=events
-  echo "these are not events of the shape of examples/access.sql: stream events takes them undeclared" >&2
+  echo "these events do not match examples/access.sql, so they go to the undeclared stream 'events'" >&2
 fi
 
-step "4/5 take in $(basename "$events") as stream $stream"
+step "4/5 send $(basename "$events") to the stream $stream"
 result=$work/result.json
 code=0
 "$weir" produce "$stream" "$events" -o json >"$result" || code=$?
@@ -110,7 +110,7 @@ code=0
 index=$(jq -r .applied_index "$result")
 jq -r '"accepted   \(.accepted)\nduplicates \(.duplicates)\nrejected   \(.rejected)"' "$result"
 
-step "5/5 ask"
+step "5/5 query"
 query() { printf '\nweir> %s\n' "$1"; "$weir" sql --min-index "$index" "$1"; }
 query "SELECT reason, count(*) AS n FROM ${stream}_dead_letters GROUP BY 1 ORDER BY 2 DESC, 1"
 if [ "$stream" = access ]; then
@@ -125,10 +125,10 @@ fi
 printf '\nnode       %s\n' "$address"
 if [ "$keep" = 1 ]; then
   printf 'data       %s\n' "$work/weir-data"
-  printf 'ask it     %s sql --server %s '"'SELECT * FROM $stream LIMIT 5'"'\n' "$weir" "$address"
+  printf 'query it   %s sql --server %s '"'SELECT * FROM $stream LIMIT 5'"'\n' "$weir" "$address"
   printf 'stop it    kill %s\n' "$server"
   printf 'remove it  rm -rf %s\n' "$work"
   disown "$server"
 else
-  printf 'It stops now and its data goes; --keep leaves it running.\n'
+  printf 'The server stops now and its data is deleted; --keep leaves it running.\n'
 fi

@@ -2,6 +2,7 @@
 # Builds what people install: weir_VERSION_amd64.deb for Debian 12 and 13, and weir-VERSION-linux-x86_64.tar.gz with a
 # program that needs no library at all.
 set -euo pipefail
+umask 022  # the packages must not inherit a stricter one
 
 usage() {
   cat <<'TEXT'
@@ -91,14 +92,17 @@ export SOURCE_DATE_EPOCH
 # The licences of everything that is linked into the programs.
 third_party() {
   local package file
-  for package in libc6-dev libstdc++-12-dev libssl-dev libuv1-dev libsqlite3-dev liblmdb-dev libsimdjson-dev libzstd-dev liblz4-dev zlib1g-dev libsnappy-dev \
-    libxxhash-dev libcpp-httplib-dev libbrotli-dev libraft-dev libedit-dev libbsd-dev libmd-dev libncurses-dev prometheus-cpp-dev \
+  for package in libc6-dev "libstdc++-$(g++ -dumpversion)-dev" libssl-dev libuv1-dev libsqlite3-dev liblmdb-dev libsimdjson-dev \
+    libzstd-dev liblz4-dev zlib1g-dev libsnappy-dev libxxhash-dev libcpp-httplib-dev libbrotli-dev libraft-dev \
+    libedit-dev libbsd-dev libmd-dev libncurses-dev prometheus-cpp-dev \
     libspdlog-dev libfmt-dev nlohmann-json3-dev libtomlplusplus-dev libcli11-dev libboost-dev; do
     file=/usr/share/doc/$package/copyright
-    [ -f "$file" ] || continue
+    [ -f "$file" ] || { echo "error: $file is missing; the packages must contain it. Reinstall $package with its documentation" >&2; return 1; }
     printf '\n======== %s\n\n' "$(dpkg-query -W -f '${source:Package} ${source:Version}' "$package")"
     cat "$file"
   done
+  printf '\n======== the web page\n\n'
+  cat web-ui/dist/LICENSES.txt
 }
 
 # --- the portable program

@@ -20,8 +20,9 @@ sys.path.insert(0, os.path.join(ROOT, "tests", "system"))
 import harness  # noqa: E402
 import run as runner  # noqa: E402
 from harness import Skip, wait_for  # noqa: E402
-from test_manual import MANUAL, blocks  # noqa: E402
+from test_manual import MANUAL, README, blocks, pages  # noqa: E402
 
+INSTALL = os.path.join(MANUAL, "install.md")
 PACKAGES = None
 
 
@@ -105,11 +106,11 @@ class Machine:
                     continue
         return None
 
-    def run(self, script, check=True, **more):
+    def run(self, script, check=True, given=""):
         command = ["nsenter", "--target", str(self.leader()), "--all", "env", "-i", "HOME=/root",
                    "DEBIAN_FRONTEND=noninteractive", "PATH=/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin",
                    "sh", "-ec", "cd /root\n" + script]
-        done = subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=300, **more)
+        done = subprocess.run(command, input=given, capture_output=True, text=True, timeout=300)
         if check and done.returncode != 0:
             journal = self.run("journalctl -u weir --no-pager -n 30", check=False).stdout
             raise AssertionError(f"exit code {done.returncode}\n{script}\n{done.stdout}\n{done.stderr}\n{journal}")
@@ -157,7 +158,7 @@ def sections(path):
 
 def run_on(suite):
     needs("debootstrap", "systemd-nspawn", "nsenter")
-    steps = sections(os.path.join(MANUAL, "install.md"))
+    steps = sections(INSTALL)
     steps.pop("Installation")  # how the packages are built: by now they are
     with tempfile.TemporaryDirectory(prefix="weir-machine-") as folder:
         machine = Machine(suite, folder)
@@ -169,6 +170,24 @@ def run_on(suite):
 
 for _name, _suite in (("12", "bookworm"), ("13", "trixie")):
     globals()[f"test_a_fresh_debian_{_name}_does_what_the_manual_says"] = functools.partial(run_on, _suite)
+
+
+def follow_other_pages(machine):
+    """Runs the root blocks of each page on the installed service, and undoes what they did to the machine."""
+    for path in pages():
+        # The README's block compiles the program, which needs a network: tests/system/test_main_job.py runs it.
+        texts = [text for _, how, text in blocks(path) if how == "sh root"]
+        if path in (README, INSTALL) or not texts:
+            continue
+        before = machine.files()
+        machine.run("cp /etc/weir/weir.toml saved.toml")
+        for text in texts:
+            machine.run(text)
+        machine.run("systemctl is-active weir; systemctl stop weir; cat saved.toml > /etc/weir/weir.toml")
+        added = [name for name in machine.files() - before if not name.startswith("/var/lib/weir/")]
+        machine.run("xargs -0r rm -rf", given="\0".join(added))
+        machine.run("systemctl daemon-reload; systemctl start weir")
+        assert "hello" in machine.run("weir sql 'SELECT * FROM test'"), f"after {path}"
 
 
 def follow(machine, steps, folder):
@@ -187,6 +206,8 @@ def follow(machine, steps, folder):
     assert time.monotonic() - begin < 60, "from the package to the first answer"
     assert len(machine.run("systemd-analyze security --no-pager weir.service --threshold=15")) > 0
     assert shown("StatusText").startswith("serving http://127.0.0.1:8080"), shown("StatusText")
+
+    follow_other_pages(machine)
 
     do("API keys")
     refused = machine.run("weir sql 'SELECT 1' || echo exit code $?")

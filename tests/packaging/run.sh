@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # What people install, installed: builds both packages from a clone, makes fresh machines with Debian 12 and 13, boots them and does
-# there what the manual's page install.md says. Run it before a release: it takes some minutes. Ends with 'N passed, N failed'.
+# there what the manual says for root. Run it before a release: it takes some minutes. Ends with 'N passed, N failed'.
 #
 #   tests/packaging/run.sh [--quick]     --quick, as tests/run.sh does: builds this checkout, and makes no machines
 set -euo pipefail
