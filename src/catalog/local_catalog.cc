@@ -124,7 +124,7 @@ Status settle_defaults(sql::CreateStream& statement) {
             const bool reads = value.error().detail.starts_with("no such column");
             return wrong(
                 value.error().code,
-                value.error().detail + (reads ? " (a DEFAULT is the same for every event: it reads no column)" : ""),
+                value.error().detail + (reads ? " (a DEFAULT must be a constant and cannot read a column)" : ""),
                 value.error().position);
         }
         column.default_sql = value.value() == "NULL" ? std::string() : value.value();
@@ -174,8 +174,9 @@ Error takes_no_events(const CatalogSnapshot& present, const ViewDefinition& view
 }
 
 Error differs_in_case(std::string_view name) {
-    return {Errc::conflict, "the name " + std::string(name) +
-                                " is taken by one that differs only in case: SQL does not tell such names apart"};
+    return {Errc::conflict,
+            "the name " + std::string(name) +
+                " is taken by one that differs only in case; names in SQL are case-insensitive, so choose another"};
 }
 
 // What FROM TUMBLE names is no stream.
@@ -283,9 +284,9 @@ void Local::on_definitions(std::shared_ptr<const apply::Definitions> definitions
 Result<Changed> Local::wait(const Promise& promise) {
     auto future = promise->get_future();
     if (future.wait_for(statement_wait) != std::future_status::ready) {
-        return Error{
-            Errc::timed_out,
-            "the statement was not applied within 30 s and may still be; look with SHOW STREAMS before you repeat it"};
+        return Error{Errc::timed_out,
+                     "the statement did not finish within 30 s and may still take effect; check SHOW STREAMS before "
+                     "you repeat it"};
     }
     auto outcome = future.get();
     if (!outcome.status) {
@@ -365,7 +366,7 @@ Status Local::wait_settled(std::string_view name) const {
         if (std::ranges::none_of(snapshot()->loose, is_about)) return {};
         if (!changes_.wait_for(change + 1, statement_wait))
             return Error{Errc::timed_out, "another statement about " + std::string(name) +
-                                              " has been under way for 30 s; look with SHOW STREAMS before you go on"};
+                                              " has been running for 30 s; check SHOW STREAMS before you continue"};
     }
 }
 
@@ -398,9 +399,9 @@ Result<Changed> Local::redefine(const record::Stream& stream, sql::CreateStream 
     for (std::size_t c = stream.schema.columns.size(); c < next.schema.columns.size(); ++c) {
         const std::string& name = next.schema.columns[c].name;
         if (std::ranges::any_of(known, [&](std::string_view word) { return sql::same_word(name, word); }))
-            return Error{Errc::invalid_argument, "a column that is added cannot be called " + name +
-                                                     ", which SQL reads as something else where there is none: give "
-                                                     "it another name, and FROM '$." +
+            return Error{Errc::invalid_argument, "a new column cannot be called " + name +
+                                                     ", because existing views and CHECKs may use that word in its SQL "
+                                                     "meaning: choose another name and add FROM '$." +
                                                      name + "'"};
     }
     std::string statement = sql::definition(std::move(next));
@@ -419,8 +420,8 @@ Result<Changed> Local::replace(const record::Stream& stream, const sql::CreateSt
     auto present = TRY(stream_of(stream));
     TRY(sql::check_change(present, statement));
     if (const std::string loss = sql::loss_text(present, statement); !loss.empty())
-        return Error{Errc::conflict, "OR REPLACE loses nothing, and " + loss + ". ALTER STREAM " + stream.name +
-                                         " SET ... does it, if events may go"};
+        return Error{Errc::conflict, "OR REPLACE never removes events, but " + loss +
+                                         ". If that is intended, use ALTER STREAM " + stream.name + " SET ..."};
     TRY(check_checks(statement));
     return redefine(stream, statement);
 }
@@ -434,7 +435,7 @@ Result<Changed> Local::alter(const sql::AlterStream& as_written) {
         const bool is_view = present->view(as_written.name) != nullptr;
         return Error{Errc::not_found,
                      "there is no stream named " + as_written.name +
-                         (is_view ? ", but a view: CREATE OR REPLACE MATERIALIZED VIEW changes one" : "")};
+                         (is_view ? "; it is a view, so use CREATE OR REPLACE MATERIALIZED VIEW" : "")};
     }
     auto next = TRY(sql::altered(TRY(stream_of(*stream)), as_written));
     TRY(settle_defaults(next));
@@ -489,8 +490,8 @@ Result<Changed> Local::drop(const sql::DropObject& statement) {
         if (statement.if_exists) return Changed{false, {}, shard_->visible()};
         std::string text =
             std::string("there is no ") + (statement.is_view ? "view" : "stream") + " named " + statement.name;
-        if (statement.is_view && stream) text += ", but a stream: DROP STREAM " + statement.name;
-        if (!statement.is_view && view) text += ", but a view: DROP MATERIALIZED VIEW " + statement.name;
+        if (statement.is_view && stream) text += "; it is a stream, so use DROP STREAM " + statement.name;
+        if (!statement.is_view && view) text += "; it is a view, so use DROP MATERIALIZED VIEW " + statement.name;
         return Error{Errc::not_found, text};
     }
     if (!statement.is_view && !statement.cascade) {
@@ -523,7 +524,7 @@ Result<Changed> Local::flush(const sql::FlushView& statement) {
     const auto view = snapshot()->view(statement.name);
     if (view == nullptr) {
         std::string text = "there is no view named " + statement.name;
-        if (snapshot()->stream(statement.name)) text += ", but a stream: FLUSH closes windows of a view";
+        if (snapshot()->stream(statement.name)) text += "; it is a stream, and FLUSH needs the name of a view";
         return Error{Errc::not_found, text};
     }
     auto promise = std::make_shared<std::promise<Outcome>>();
@@ -548,8 +549,8 @@ Result<Changed> Local::change(const log::Section& section) {
 Result<Changed> Local::save_query(const log::SaveQuery& query) {
     TRY(sql::check_name(query.name));
     const auto limit = [](std::string_view what, std::size_t bytes) {
-        return Error{Errc::too_large,
-                     std::string(what) + " of a saved query may have " + std::to_string(bytes / limits::kib) + " KiB"};
+        return Error{Errc::too_large, std::string(what) + " of a saved query is limited to " +
+                                          std::to_string(bytes / limits::kib) + " KiB"};
     };
     if (query.sql.size() > limits::saved_query_sql_bytes_max)
         return limit("the SQL", limits::saved_query_sql_bytes_max);
@@ -571,8 +572,9 @@ Result<record::StreamPtr> Local::ensure_stream(std::string_view name, Undeclared
     // Its events would be turned away, and making it may have to wait for room.
     if (shard_->disk_full()) return Error{Errc::disk_full, replica::disk_full_detail};
     if (!undeclared_) {
-        return Error{Errc::not_found, "there is no stream named " + std::string(name) +
-                                          ", and this server does not make undeclared ones: CREATE STREAM first"};
+        return Error{Errc::not_found,
+                     "there is no stream named " + std::string(name) +
+                         ", and this server does not create undeclared streams: run CREATE STREAM first"};
     }
     auto statement = undeclared_stream(name, kind);
     statement.if_not_exists = true;
@@ -641,19 +643,19 @@ Result<record::StreamPtr> stream_to_be(const CatalogSnapshot& present, std::stri
 Error no_stream(const CatalogSnapshot& present, std::string_view name) {
     std::string text = "there is no stream " + std::string(name);
     if (present.view(name) != nullptr)
-        text = std::string(name) + " is a view, not a stream: SQL reads its rows, and /v1/views/" + std::string(name) +
-               "/tail follows them";
+        text = std::string(name) + " is a view, not a stream: read its rows with SQL, or follow them at /v1/views/" +
+               std::string(name) + "/tail";
     else if (const auto* other = present.streams.find(name); other != nullptr)
-        text += ", but " + other->name + ": write it as it was made";
+        text += "; did you mean " + other->name + "? The name is case-sensitive here";
     return {Errc::not_found, text};
 }
 
 Error no_view(const CatalogSnapshot& present, std::string_view name) {
     std::string text = "there is no view " + std::string(name);
     if (present.stream(name) != nullptr)
-        text = std::string(name) + " is a stream, not a view: /v1/streams/" + std::string(name) + "/tail follows it";
+        text = std::string(name) + " is a stream, not a view: follow it at /v1/streams/" + std::string(name) + "/tail";
     else if (const auto* other = present.views.find(name); other != nullptr)
-        text += ", but " + other->name + ": write it as it was made";
+        text += "; did you mean " + other->name + "? The name is case-sensitive here";
     return {Errc::not_found, text};
 }
 

@@ -66,7 +66,7 @@ std::string KnownIds::encode() const {
 }
 
 Result<KnownIds> KnownIds::decode(std::string_view bytes) {
-    const Error bad{Errc::corrupt, "a list of known ids does not decode"};
+    const Error bad{Errc::corrupt, "cannot decode a list of known ids"};
     WireReader r(bytes);
     KnownIds known;
     known.runs = TRY(decode_runs(r.bytes()));

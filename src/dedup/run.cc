@@ -401,24 +401,24 @@ Status FileRun::load(bool with_filter) {
     Footer footer;
     TRY(read_exactly(*file, bytes - sizeof footer, std::span(reinterpret_cast<char*>(&footer), sizeof footer)));
     if (footer.crc != footer.computed_crc()) return damaged(path_, "its footer's checksum is wrong");
-    if (footer.magic_number != magic) return damaged(path_, "is not a run");
+    if (footer.magic_number != magic) return damaged(path_, "is not a dedup run");
     if (footer.format_version != version || footer.page_bytes != sizeof(Page))
-        return damaged(path_, "is of format version " + std::to_string(footer.format_version) + ", known is " +
-                                  std::to_string(version));
+        return damaged(path_, "has format version " + std::to_string(footer.format_version) +
+                                  ", but this program reads version " + std::to_string(version));
     if (footer.count != state_.count)
         return damaged(path_, "holds " + std::to_string(footer.count) + " ids, the checkpoint lists " +
                                   std::to_string(state_.count));
-    if (state_.count > count_max) return damaged(path_, "has an absurd count");
+    if (state_.count > count_max) return damaged(path_, "has an impossible number of ids");
     const Layout layout(state_.count);
     if (footer.pages != layout.pages || footer.lines != layout.lines || bytes != layout.footer_at + sizeof footer)
-        return damaged(path_, "its length does not fit its count");
+        return damaged(path_, "its size does not match its number of ids");
 
     // The file is as long as the counts say, so that the memory taken here is bounded by what is on disk.
     fences_.resize(static_cast<std::size_t>(layout.pages));
     std::span<char> fences(reinterpret_cast<char*>(fences_.data()), fences_.size() * 8);
     TRY(read_exactly(*file, layout.fences_at, fences));
     if (crc32c(0, {fences.data(), fences.size()}) != footer.fences_crc || !std::ranges::is_sorted(fences_))
-        return damaged(path_, "its fences' checksum is wrong");
+        return damaged(path_, "the checksum of its page index is wrong");
     if (!with_filter) return {};
     detail::HugeArray<std::uint64_t> words(static_cast<std::size_t>(layout.lines * 8));
     std::span<char> all(reinterpret_cast<char*>(words.data()), words.size() * 8);
@@ -441,7 +441,7 @@ Status FileRun::check_page(const Page& page, std::uint64_t number) const {
     const std::uint64_t expected =
         number + 1 < fences_.size() ? page_entries_max : state_.count - number * page_entries_max;
     if (page.count != expected || page.entries[0].hi != fences_[static_cast<std::size_t>(number)])
-        return damaged_page(path_, number, "it is not the page that the fences know");
+        return damaged_page(path_, number, "it does not match the page index");
     return {};
 }
 
@@ -601,7 +601,7 @@ Result<std::shared_ptr<const Run>> open_or_lose(os::Disk& disk, const std::strin
     auto run = Run::open(disk, path, state, with_filter);
     if (run || !is_damage(run.error())) return run;
     if (run.error().code == Errc::not_found)
-        return lost_run(path, state, damaged(path, "is missing, the checkpoint lists it"));
+        return lost_run(path, state, damaged(path, "is missing, but the checkpoint lists it"));
     return lost_run(path, state, std::move(run).error());
 }
 
@@ -768,7 +768,7 @@ std::string encode_runs(const std::vector<RunState>& runs) {
 }
 
 Result<std::vector<RunState>> decode_runs(std::string_view bytes) {
-    const Error bad{Errc::corrupt, "a checkpoint's list of dedup runs does not decode"};
+    const Error bad{Errc::corrupt, "cannot decode the checkpoint's list of dedup runs"};
     WireReader r(bytes);
     if (r.u8() != 1) return bad;
     const std::uint32_t count = r.u32();

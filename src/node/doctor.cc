@@ -33,6 +33,8 @@ constexpr std::size_t index_entry_bytes = 40;
 constexpr std::size_t index_block_bytes = index_entry_bytes * 1024;
 
 constexpr const char* restore = apply::lost_part_advice;
+// Starts the detail of a not_found error which means that a check has nothing to look at.
+constexpr std::string_view skip_mark = "nothing: ";
 
 class Doctor {
   public:
@@ -52,8 +54,8 @@ class Doctor {
         Result<std::string> found = check();
         if (found) {
             checks_.push_back({name, CheckResult::ok, std::move(found).value(), ""});
-        } else if (found.error().code == Errc::not_found && found.error().detail.starts_with("nothing")) {
-            checks_.push_back({name, CheckResult::skipped, found.error().detail, ""});
+        } else if (found.error().code == Errc::not_found && found.error().detail.starts_with(skip_mark)) {
+            checks_.push_back({name, CheckResult::skipped, found.error().detail.substr(skip_mark.size()), ""});
         } else {
             const std::string to_look = advice_to_look(found.error());
             const bool is_gone = found.error().code == Errc::not_found && !when_gone.empty();
@@ -106,7 +108,7 @@ class Doctor {
 };
 
 Error nothing(const std::string& what) {
-    return Error{Errc::not_found, "nothing: " + what};
+    return Error{Errc::not_found, std::string(skip_mark) + what};
 }
 
 Error corrupt(const std::string& what) {
@@ -146,8 +148,8 @@ Result<std::string> Doctor::check_wal() {
     parts_.log_end = recovered.last_index();
     parts_.log_checkpoint = recovered.start.checkpoint_index;
     return people_count(static_cast<std::int64_t>(recovered.entries.size())) +
-           (recovered.entries.size() == 1 ? " entry" : " entries") + " behind the checkpoint, " + people_bytes(bytes) +
-           "; the last is " + std::to_string(parts_.log_end.value);
+           (recovered.entries.size() == 1 ? " entry" : " entries") + " after the checkpoint, " + people_bytes(bytes) +
+           "; the last index is " + std::to_string(parts_.log_end.value);
 }
 
 Result<std::string> Doctor::check_checkpoint() {
@@ -278,9 +280,10 @@ Result<std::string> Doctor::check_indexes(ObjectId id, const apply::StreamRecord
             ++(is_missing ? missing : files);
         }
     }
-    if (files + missing == 0) return nothing("segments as small as these have none");
+    if (files + missing == 0) return nothing("the segments are too small to have indexes");
     const std::string whole = people_count_of(files, "file");
-    return missing == 0 ? whole : whole + ", and " + std::to_string(missing) + " missing: reads take longer, no more";
+    return missing == 0 ? whole
+                        : whole + ", and " + std::to_string(missing) + " missing, which only makes reads slower";
 }
 
 Result<std::string> Doctor::check_journal(ObjectId id, const apply::StreamRecord& stream) {
@@ -291,7 +294,8 @@ Result<std::string> Doctor::check_journal(ObjectId id, const apply::StreamRecord
     for (;;) {
         const std::optional<log::JournalRecord> record = TRY(reader->next());
         if (!record) break;
-        if (record->index < last) return corrupt(dir + ": index " + std::to_string(record->index.value) + " goes back");
+        if (record->index < last)
+            return corrupt(dir + ": index " + std::to_string(record->index.value) + " is out of order");
         last = record->index;
         ++records;
     }
@@ -317,7 +321,7 @@ Result<std::string> Doctor::check_runs(ObjectId id, const apply::StreamRecord& s
             TRY(run->read_pages(page, std::min(pages_at_once, run->page_count() - page), entries));
             for (const dedup::RunEntry& entry : entries) {
                 if (!run->may_hold(entry.id))
-                    return corrupt(run->path() + ": the filter denies an id that the run holds");
+                    return corrupt(run->path() + ": the filter lacks an id that the run contains");
             }
             count += entries.size();
         }
@@ -358,19 +362,20 @@ bool Doctor::has_failed(const std::string& check) const {
 // Whether a server would start on them. A part that is not there stands at 0, as it would at a start.
 Result<std::string> Doctor::check_parts() {
     for (const char* part : {"write-ahead log", "checkpoint", "database"})
-        if (has_failed(part)) return nothing(std::string("where the ") + part + " stands is not known");
+        if (has_failed(part)) return nothing(std::string("the ") + part + " could not be read");
     TRY(apply::check_parts_agree(parts_));
     if (parts_.log_end == LogIndex(0)) return nothing("nothing was ever written");
-    return "the log ends at index " + std::to_string(parts_.log_end.value) + ", the checkpoint stands at " +
+    return "the log ends at index " + std::to_string(parts_.log_end.value) + ", the checkpoint is at " +
            std::to_string(parts_.checkpoint.value) + ", the rows at " + std::to_string(parts_.rows.value);
 }
 
 Result<std::string> Doctor::check_engine() {
     if (!state_) return nothing("there is no checkpoint");
     TRY(apply::check_engine(parts_));
-    return parts_.engine + (parts_.engine == store::Database::engine_version()
-                                ? " made the rows, and reads them"
-                                : " made the rows, " + store::Database::engine_version() + " may go on");
+    return parts_.engine +
+           (parts_.engine == store::Database::engine_version()
+                ? " computed the rows and is the current version"
+                : " computed the rows; " + store::Database::engine_version() + " can continue from them");
 }
 
 std::string parts_listed(const std::vector<std::string>& parts) {
@@ -385,7 +390,8 @@ std::string Doctor::other_time() const {
     const std::uint64_t ahead = parts_.rows.value - std::min(parts_.rows, parts_.checkpoint).value;
     if (ahead == 0) return "view.db is behind the checkpoint";
     return "view.db is " + people_count(static_cast<std::int64_t>(ahead)) + (ahead == 1 ? " entry" : " entries") +
-           " ahead of the checkpoint, as behind a crash: start the server, stop it, ask again";
+           " ahead of the checkpoint, which is normal after a crash: start the server, stop it, and run weir doctor "
+           "again";
 }
 
 // What view.db says twice must be the same both times: it was written in one transaction. And it says what the
@@ -399,7 +405,7 @@ Result<std::string> Doctor::check_tables() {
         "e "
         "WHERE e.stream = c.stream AND e.partition = -1)"));
     if (wrong > 0) {
-        return corrupt(people_count_of(wrong, "stream") + " whose counters are not what its partitions hold");
+        return corrupt(people_count_of(wrong, "stream") + " whose counters do not match the partitions");
     }
     const std::int64_t uneven = TRY(number_of("SELECT count(*) FROM _views WHERE seen <> filtered + windowed + late"));
     if (uneven > 0) return corrupt(people_count_of(uneven, "view") + " whose counters do not add up");
@@ -415,7 +421,7 @@ Result<std::string> Doctor::check_tables() {
         const std::string table = apply::view_table(id);
         const std::int64_t found = TRY(number_of("SELECT count(*) FROM " + store::quote_name(table)));
         if (found != count) {
-            return corrupt("view " + table + " has " + std::to_string(found) + " rows and counts " +
+            return corrupt("view " + table + " has " + std::to_string(found) + " rows, but its counter says " +
                            std::to_string(count));
         }
         rows += found;
@@ -427,26 +433,27 @@ Result<std::string> Doctor::check_tables() {
     if (parts_.rows != parts_.checkpoint) return whole + "; not compared with the checkpoint: " + other_time();
     const apply::TableDifferences found = TRY(apply::compare_tables(*database_, *state_, records_, stopped_in_peace_));
     if (found.count > 0) {
-        return corrupt(people_count_of(static_cast<std::int64_t>(found.count), "row") + " of view.db's own tables " +
-                       (found.count == 1 ? "is" : "are") + " not what the checkpoint says: " +
-                       parts_listed(found.told) + (found.count > found.told.size() ? "; ..." : ""));
+        return corrupt(people_count_of(static_cast<std::int64_t>(found.count), "row") +
+                       " of view.db's internal tables " + (found.count == 1 ? "does" : "do") +
+                       " not match the checkpoint: " + parts_listed(found.told) +
+                       (found.count > found.told.size() ? "; ..." : ""));
     }
-    return whole + ", as the checkpoint has them";
+    return whole + ", matching the checkpoint";
 }
 
 // The rows of a view, made again from the log and compared one by one.
 Result<std::string> Doctor::check_view(ObjectId id, const apply::ViewRecord& view) {
     if (!database_ || !state_) return nothing("no database");
     const auto stream = records_.streams.find(view.stream);
-    if (stream == records_.streams.end()) return corrupt("the checkpoint has no stream of it");
+    if (stream == records_.streams.end()) return corrupt("its stream is missing from the checkpoint");
     const std::string name = printable(stream->second.name);
     for (const std::string& needed : {std::string("database"), "segments of " + name, "journal of " + name})
-        if (has_failed(needed)) return nothing(needed + " cannot be relied on");
+        if (has_failed(needed)) return nothing(needed + " failed its check");
     if (parts_.rows != parts_.checkpoint) return nothing(other_time());
     const std::string engines = view.engines.empty() ? parts_.engine : view.engines;
     if (engines != store::Database::engine_version())
-        return nothing("its rows were made by SQLite " + printable(engines) + ", and this is " +
-                       store::Database::engine_version() + ", which may compute others");
+        return nothing("its rows were computed by SQLite " + printable(engines) + ", and this program has " +
+                       store::Database::engine_version() + ", which may give different results");
     Heir heir;
     const apply::TempFolder spill = TRY(apply::TempFolder::make());
     heir.watch(spill);
@@ -459,8 +466,8 @@ Result<std::string> Doctor::check_view(ObjectId id, const apply::ViewRecord& vie
     };
     std::string unchecked;
     if (found.unchecked > 0)
-        unchecked =
-            "; " + count(found.unchecked, "row") + " not compared: their events are gone, or EVERY holds them back";
+        unchecked = "; " + count(found.unchecked, "row") +
+                    " not compared: their events were removed, or EMIT CHANGES EVERY has not written them yet";
     std::string wrong;
     if (found.differences > 0) {
         wrong = count(found.differences, "row") + " of " + people_count(static_cast<std::int64_t>(found.rows)) +
@@ -469,8 +476,7 @@ Result<std::string> Doctor::check_view(ObjectId id, const apply::ViewRecord& vie
     }
     if (!found.beside.empty()) wrong += (wrong.empty() ? "" : "; ") + parts_listed(found.beside);
     if (!wrong.empty()) return corrupt(wrong + unchecked);
-    return count(found.rows, "row") + " as " + count(found.events, "event") +
-           (found.events == 1 ? " makes them" : " make them") + unchecked;
+    return count(found.rows, "row") + " recomputed from " + count(found.events, "event") + unchecked;
 }
 
 std::vector<DoctorCheck> Doctor::examine() {
@@ -479,28 +485,27 @@ std::vector<DoctorCheck> Doctor::examine() {
     // No fault for sure: a first start that ended early leaves the same.
     if (const Result<bool> is_bare = has_only_identity(disk_, data_dir_); is_bare && is_bare.value()) {
         checks_.back().advice =
-            "nor are there shards; if events were ever stored here, restore the folder from a backup before a server "
-            "starts, which would begin without them";
+            "there are no shards either; if events were ever stored here, restore the folder from a backup, because a "
+            "server would start empty";
     }
     // Nearly always what a kill left, which a start puts right: no fault of its own. An entry that is applied already
     // and cannot be read is one, and "parts" finds it.
     if (!broken_at_.empty()) {
         checks_.push_back({"end of the log", CheckResult::ok,
-                           broken_at_ +
-                               ": behind the last whole record stands one that was not written to its end, or is "
-                               "damaged; nobody was told that it is stored if a kill or a power cut came then",
-                           "if there was none, keep a copy of " + parts_.wal_dir +
-                               " before a server starts, which writes over that place"});
+                           broken_at_ + ": the last record is incomplete or damaged. This is normal after a crash or a "
+                                        "power cut, and then it was never acknowledged",
+                           "if there was no crash, keep a copy of " + parts_.wal_dir +
+                               " before you start a server, because it overwrites that record"});
     }
     for (const std::string& path : damaged_headers_) {
-        checks_.push_back({"header of the log", CheckResult::ok,
-                           path + ": of the two copies of its header one is damaged, or was not written to its end; "
-                                  "the other is whole, and is read",
-                           "nothing is lost: the next start writes both again"});
+        checks_.push_back(
+            {"header of the log", CheckResult::ok,
+             path + ": one of the two copies of its header is damaged or incomplete; the intact copy is used",
+             "nothing is lost: the next start writes both again"});
     }
     for (const std::string& path : damaged_spares_) {
         checks_.push_back({"header of the log", CheckResult::ok,
-                           path + ": neither copy of its header is whole, and nothing in it is needed any more",
+                           path + ": both copies of its header are damaged, but the file is no longer needed",
                            "nothing is lost: the next start removes the file"});
     }
     note("checkpoint", restore, [this] { return in_file(shard_dir_ + "/state/data.mdb", check_checkpoint()); });
@@ -509,35 +514,33 @@ std::vector<DoctorCheck> Doctor::examine() {
         const apply::StreamRecord& stream = item.second;
         const std::string name = printable(stream.name);
         note("segments of " + name, restore, [&] { return check_segments(id, stream); });
-        note("indexes of " + name, "remove that file before the next start: reads do without it, and take longer",
+        note("indexes of " + name, "remove that file before the next start: reads work without it, but are slower",
              [&] { return check_indexes(id, stream); });
         note("journal of " + name, restore, [&] { return check_journal(id, stream); });
-        // Whether the server can make ids again hangs on WITHIN, too, and on when it is started (apply/mend.cc).
+        // Whether the server can rebuild ids also depends on WITHIN and on when it starts (apply/mend.cc).
         const bool cut_by_max = stream.cut_by_max_ms != INT64_MIN;
         note(
             "dedup runs of " + name,
-            cut_by_max
-                ? "leave that file: MAX has removed events, so the server may not be able to make its ids again. As "
-                  "it is, only requests that need what is damaged are answered 503 until WITHIN is over; without "
-                  "it, all with new ids would be"
-                : "leave that file: a server makes its ids again from the stream's events, as soon as a request "
-                  "needs what is damaged",
+            cut_by_max ? "leave that file: MAX has removed events, so the server may not be able to rebuild its ids. "
+                         "With the file, only requests that need the damaged part get a 503 until WITHIN is over. "
+                         "Without it, every request with a new id would"
+                       : "leave that file: the server rebuilds its ids from the stream's events when a request needs "
+                         "the damaged part",
             [&] { return check_runs(id, stream); },
-            cut_by_max
-                ? "put that file back from a backup: MAX has removed events, so the server may not be able to make "
-                  "its ids again, and then answers requests with new ids 503 until WITHIN is over"
-                : "start a server: it makes those ids again from the stream's events");
+            cut_by_max ? "restore that file from a backup: MAX has removed events, so the server may not be able to "
+                         "rebuild its ids. Requests with new ids would then get a 503 until WITHIN is over"
+                       : "start a server: it rebuilds those ids from the stream's events");
     }
     note("database", restore, [this] { return check_database(); });
     note("parts", restore, [this] { return check_parts(); });
     note("SQLite", apply::other_engine_advice, [this] { return check_engine(); });
     note("tables",
-         "DROP and CREATE a view that is concerned: it is built from the log again; for a stream, restore the data "
+         "if a view is affected, DROP and CREATE it to rebuild it from the log; for a stream, restore the data "
          "directory from a backup",
          [this] { return check_tables(); });
     for (const auto& item : records_.views) {
         const std::string name = printable(item.second.name);
-        note("view " + name, "DROP and CREATE it: it is built from the log again, as far as that reaches",
+        note("view " + name, "DROP and CREATE it: it is rebuilt from the events that are still retained",
              [&] { return check_view(item.first, item.second); });
     }
     return std::move(checks_);
@@ -564,7 +567,7 @@ const char* check_result_name(CheckResult result) {
 Result<os::DirLock> share_data_dir(os::Disk& disk, const std::string& data_dir) {
     if (!TRY(disk.exists(data_dir + "/weir.identity")) && !TRY(disk.exists(data_dir + "/wal"))) {
         return Error{Errc::not_found,
-                     data_dir + " is no data directory of weir: neither weir.identity nor wal is in it"};
+                     data_dir + " is not a Weirhouse data directory: it contains neither weir.identity nor wal"};
     }
     return os::DirLock::share(data_dir);
 }

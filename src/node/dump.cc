@@ -122,10 +122,10 @@ struct SectionWords {
     }
     std::string operator()(const log::DropQuery& s) const { return "drop query " + printable(s.name); }
     std::string operator()(const log::Leap& s) const {
-        return "append time leaps to " + record::format_rfc3339(s.to_ms) + ", by " + std::to_string(s.by_ms) + " ms";
+        return "append time jumps to " + record::format_rfc3339(s.to_ms) + ", by " + std::to_string(s.by_ms) + " ms";
     }
     std::string operator()(const log::Relayed& s) const {
-        return "request " + std::to_string(s.number) + " of another node's start " + std::to_string(s.start);
+        return "request " + std::to_string(s.number) + " relayed by another node, run " + std::to_string(s.start);
     }
     std::string operator()(const log::ViewLive& s) const { return "view live " + s.view.file_text(); }
 };
@@ -137,7 +137,7 @@ Status dump_wal(os::Disk& disk, const std::string& data_dir, Output& out) {
     for (const auto& [shard, recovered] : wal.shards) {
         for (const log::RecoveredEntry& entry : recovered.entries) {
             const std::string payload = TRY(log::read_entry(disk, dir, entry.place));
-            std::string what = "of consensus";
+            std::string what = "Raft entry";
             Cell when{Cell::Kind::null, ""};
             if (entry.entry_type == static_cast<std::uint8_t>(consensus::EntryType::command)) {
                 const Result<log::Entry> decoded = log::decode_entry(payload);
@@ -174,8 +174,7 @@ Status with_state(os::Disk& disk, const std::string& data_dir, const std::functi
 }
 
 std::string partition_words(const log::PartitionState& state) {
-    if (state.start_offset == state.end_offset)
-        return "nothing; the next offset is " + std::to_string(state.end_offset);
+    if (state.start_offset == state.end_offset) return "empty; the next offset is " + std::to_string(state.end_offset);
     return "offsets " + std::to_string(state.start_offset) + " to " + std::to_string(state.end_offset - 1) + " in " +
            people_count_of(static_cast<std::int64_t>(state.segments.size()), "segment");
 }
@@ -267,21 +266,21 @@ Status dump_segment(os::Disk& disk, const std::string& path, Output& out) {
         };
         bytes.resize(std::min<std::uint64_t>(record::batch_header_bytes, size - at));
         if (TRY(file->read_aside(at, std::span<char>(bytes.data(), bytes.size()))) < record::batch_header_bytes) {
-            return wrong("the rest is shorter than a batch's header");
+            return wrong("the file ends inside a batch header");
         }
         record::BatchHeader header;
         std::memcpy(&header, bytes.data(), sizeof header);
         const std::int64_t length = std::int64_t{header.batch_length} + 12;
         if (header.magic != 2 || length < static_cast<std::int64_t>(record::batch_header_bytes)) {
-            return wrong("here is no batch");
+            return wrong("no batch starts here");
         }
         if (static_cast<std::uint64_t>(length) > size - at ||
             static_cast<std::uint64_t>(length) > limits::entry_bytes_max) {
-            return wrong("the batch says that it has " + std::to_string(length) + " bytes");
+            return wrong("the batch has an impossible length of " + std::to_string(length) + " bytes");
         }
         bytes.resize(static_cast<std::size_t>(length));
         if (TRY(file->read_aside(at, std::span<char>(bytes.data(), bytes.size()))) < bytes.size()) {
-            return wrong("the file became shorter");
+            return wrong("the file was truncated while it was being read");
         }
         const Result<record::BatchView> batch = record::read_batch(bytes);
         if (!batch) return wrong(batch.error().detail);

@@ -38,14 +38,15 @@ namespace {
 Exit tell_unlocked(const Console& console, const Error& why) {
     std::string next = advice_to_look(why);
     if (next.empty()) next = "--data DIR";
-    if (why.code == Errc::conflict) next = "stop the server first (SIGTERM); a running one is asked by: weir status";
+    if (why.code == Errc::conflict)
+        next = "stop the server first (SIGTERM); to check a running server, use: weir status";
     if (console.wants_json) console.write(error_document(problem_of(why)) + '\n');
     console.error(printable(why.detail), next);
     return exit_of(why.code);
 }
 
 std::string advice_to_look(const Error& why) {
-    if (why.code == Errc::disk_full) return "set TMPDIR to a folder that has more room";
+    if (why.code == Errc::disk_full) return "set TMPDIR to a folder with more free space";
     if (why.detail.ends_with(apply::elsewhere_advice)) return "set TMPDIR to a folder that can be written to";
     if (why.os_errno == EACCES || why.os_errno == EPERM) return "run this as the user that owns the data directory";
     return {};
@@ -74,7 +75,7 @@ Status take_lock_room(os::Disk& disk, const std::string& dir) {
     const Error& why = taken.error();
     return Error{
         why.code,
-        std::string("make room for the state store's locks: ") + std::strerror(why.os_errno) + apply::elsewhere_advice,
+        std::string("allocate the state store's lock file: ") + std::strerror(why.os_errno) + apply::elsewhere_advice,
         why.os_errno};
 }
 
@@ -96,7 +97,7 @@ Status try_state(os::Disk& disk, const std::string& dir) {
     while (waitpid(child, &status, 0) < 0 && errno == EINTR) {
     }
     if (WIFEXITED(status) && WEXITSTATUS(status) == 0) return {};
-    return Error{Errc::corrupt, dir + "/data.mdb is damaged: reading it ends a process"};
+    return Error{Errc::corrupt, dir + "/data.mdb is damaged: reading it crashes the reader"};
 }
 
 }  // namespace weir::node

@@ -20,14 +20,14 @@ constexpr std::size_t catalog_bytes_max = 16 * limits::mib;
 constexpr std::size_t statement_bytes_max = std::size_t{16} << 20;
 
 constexpr const char* shell_help =
-    "  statements end with ';' and may have several lines\n"
-    "  \\d               streams, views and system tables\n"
-    "  \\d NAME          the columns of one\n"
-    "  \\f WHAT          show results as table, json, ndjson or csv\n"
-    "  \\c               drop what was typed of a statement, as Ctrl-C does\n"
-    "  \\?               this\n"
-    "  \\q               leave; Ctrl-D too\n"
-    "  Tab completes, the arrow keys bring back earlier statements, Ctrl-R searches them, Ctrl-C ends a query.\n";
+    "  statements end with ';' and can span several lines\n"
+    "  \\d               list streams, views and system tables\n"
+    "  \\d NAME          show the columns of a table\n"
+    "  \\f FORMAT        show results as table, json, ndjson or csv\n"
+    "  \\c               discard the current statement (also Ctrl-C)\n"
+    "  \\?               show this help\n"
+    "  \\q               quit (also Ctrl-D)\n"
+    "  Tab completes, the arrow keys recall earlier statements, Ctrl-R searches them, Ctrl-C cancels a query.\n";
 
 // No table of the server lists these; a test compares them with the manual's.
 constexpr auto system_tables = std::to_array<std::string_view>(
@@ -190,7 +190,7 @@ bool Shell::obey(const std::string& words) {
         std::string tables;
         for (const std::string_view table : system_tables)
             tables += (tables.empty() ? "" : ", ") + std::string(table);
-        console_.say("and the tables " + tables);
+        console_.say("system tables: " + tables);
     } else if (word == "\\d") {
         const Client::Outcome answered =
             ask("SELECT * FROM " + sql::quoted_if_needed(rest) + " LIMIT 0", silence_max_ms(options_));
@@ -226,7 +226,8 @@ bool Shell::obey(const std::string& words) {
 void Shell::keep(LineEditor& editor, const std::string& text) {
     editor.remember(text);
     const Status kept = history_.add(text);
-    if (!kept && !std::exchange(history_failed_, true)) console_.say("warning: no history: " + kept.error().detail);
+    if (!kept && !std::exchange(history_failed_, true))
+        console_.say("warning: cannot save the history: " + kept.error().detail);
 }
 
 bool Shell::take_line(LineEditor& editor, const std::string& line) {
@@ -246,7 +247,7 @@ bool Shell::take_line(LineEditor& editor, const std::string& line) {
     }
     if (typed_.size() + line.size() > statement_bytes_max) {
         typed_.clear();
-        console_.error("a statement may have 16 MiB", "weir sql -f FILE");
+        console_.error("a statement is limited to 16 MiB", "weir sql -f FILE");
         return true;
     }
     typed_ += line + '\n';
@@ -270,7 +271,7 @@ Exit Shell::run() {
     LineEditor editor = std::move(opened).value();
     for (const std::string& entry : history_.entries())
         editor.remember(entry);
-    console_.say("weir " WEIR_VERSION " at " + client_.choice().address.text() + "   \\? for help, Ctrl-D to leave");
+    console_.say("weir " WEIR_VERSION " at " + client_.choice().address.text() + "   \\? for help, Ctrl-D to quit");
     for (;;) {
         std::string line;
         switch (editor.read(typed_.empty() ? "weir> " : "  ... ", line)) {

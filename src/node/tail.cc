@@ -371,13 +371,13 @@ class TailRun {
         console_.flush();
         console_.say("weir: " + (name_width_ > 0 ? source.stream + ": " : std::string()) +
                      (events < 0 ? std::string("events") : people_count_of(events, "event")) +
-                     " behind this place were removed by retention before they could be read");
+                     " after this position were removed by retention before they could be read");
     }
 
     Exit refused(const Source& source, Problem problem) {
         std::string next = problem.exit == Exit::unreachable ? "weir serve" : "";
         if (problem.exit == Exit::not_found && is_view(client_, source.stream)) {
-            problem.detail = source.stream + " is a view, not a stream: it has rows, which change, and no events";
+            problem.detail = source.stream + " is a view, not a stream: it has rows instead of events";
             next = "weir sql 'SELECT * FROM " + sql_name(source.stream) + "'";
         }
         return fail(std::move(problem), next);

@@ -51,7 +51,7 @@ Result<TailFormat> parse_tail_format(std::string_view text) {
 
 Result<TailEvent> parse_tail_event(std::string_view text) {
     const auto members = raw_members(text);
-    if (!members) return Error{Errc::corrupt, "the server's answer holds what is no event"};
+    if (!members) return Error{Errc::corrupt, "the server's response contains something that is not an event"};
     const auto number = [&](const char* key) {
         const Result<Json> value = parse_json(raw_member(members.value(), key));
         return value ? integer_of(value.value(), -1) : -1;
@@ -62,7 +62,7 @@ Result<TailEvent> parse_tail_event(std::string_view text) {
 }
 
 Result<TailPage> parse_tail_page(std::string_view body) {
-    const Error wrong{Errc::corrupt, "the server's answer is not a page of events"};
+    const Error wrong{Errc::corrupt, "the server's response is not a page of events"};
     const auto page = raw_members(body);
     if (!page) return wrong;
     const auto items = raw_items(raw_member(page.value(), "events"));

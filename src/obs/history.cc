@@ -174,7 +174,7 @@ Result<History::Answer> History::read(const Query& query) const {
     const auto refused = [](std::string why) { return Error{Errc::invalid_argument, std::move(why)}; };
     std::lock_guard lock(state_->mutex);
     const State& s = *state_;
-    if (query.from_ms < 0 || query.to_ms < query.from_ms) return refused("`from` lies behind `to`");
+    if (query.from_ms < 0 || query.to_ms < query.from_ms) return refused("`from` is later than `to`");
     Answer answer;
     // Seconds where they reach back far enough; while they are not full nothing is older.
     const bool recent = !s.seconds.full() || query.from_ms >= s.seconds.first() * second_ms;
@@ -186,13 +186,13 @@ Result<History::Answer> History::read(const Query& query) const {
         answer.step_ms = std::max<std::int64_t>(1, (least + resolution - 1) / resolution) * resolution;
     }
     if (answer.step_ms < resolution || answer.step_ms % resolution != 0)
-        return refused("so far back there is a point every " + std::to_string(resolution / 1000) +
+        return refused("this range has one point every " + std::to_string(resolution / 1000) +
                        " s: `step` must be a multiple of that");
     answer.from_ms = query.from_ms - query.from_ms % answer.step_ms;
     const std::int64_t steps = (query.to_ms - answer.from_ms + answer.step_ms - 1) / answer.step_ms;
     if (steps > static_cast<std::int64_t>(points_max))
-        return refused("that is " + std::to_string(steps) + " points a series, " + std::to_string(points_max) +
-                       " come at once: a larger `step` or a shorter time");
+        return refused("the range has " + std::to_string(steps) + " points per series, and the limit is " +
+                       std::to_string(points_max) + ": use a larger `step` or a shorter range");
     const Ring& ring = resolution == second_ms ? s.seconds : s.halves;
     const std::int64_t rows = answer.step_ms / resolution;
     answer.values.assign(query.series.size(), std::vector<float>(static_cast<std::size_t>(steps), missing));
@@ -224,23 +224,20 @@ std::vector<SeriesSpec> node_series() {
     const auto events = [](const char* result) {
         return SeriesSpec{"events_" + std::string(result),
                           "events/s",
-                          "Events that were " + std::string(result),
+                          "Events with the result " + std::string(result),
                           rate,
                           "weir_events_total",
                           {{"result", result}}};
     };
     const auto requests = [](const char* route) {
-        return SeriesSpec{std::string(route) + "_requests",
-                          "requests/s",
-                          "Requests answered at the route " + std::string(route),
-                          rate,
-                          "weir_http_requests_total",
-                          {{"route", route}}};
+        return SeriesSpec{
+            std::string(route) + "_requests", "requests/s",      "Requests to the route " + std::string(route), rate,
+            "weir_http_requests_total",       {{"route", route}}};
     };
     const auto seconds = [](const char* route, double q, const char* suffix) {
         return SeriesSpec{std::string(route) + "_seconds_" + suffix,
                           "seconds",
-                          "Time to answer at the route " + std::string(route),
+                          "Latency of the route " + std::string(route),
                           quantile,
                           "weir_http_request_duration_seconds",
                           {{"route", route}},
@@ -251,35 +248,40 @@ std::vector<SeriesSpec> node_series() {
         events("duplicate"),
         events("dead_lettered"),
         events("refused"),
-        {"late_events", "events/s", "Events late for a window", rate, "weir_late_events_total"},
-        {"ingest_bytes", "bytes/s", "Bytes of ingest bodies as received", rate, "weir_ingest_bytes_total"},
+        {"late_events", "events/s", "Events that arrived too late for their window", rate, "weir_late_events_total"},
+        {"ingest_bytes", "bytes/s", "Ingest throughput, before decompression", rate, "weir_ingest_bytes_total"},
         requests("ingest"),
         seconds("ingest", 0.5, "p50"),
         seconds("ingest", 0.99, "p99"),
         requests("sql"),
         seconds("sql", 0.5, "p50"),
         seconds("sql", 0.99, "p99"),
-        {"flushes", "flushes/s", "fdatasync calls of the write-ahead log", rate, "weir_wal_flushes_total"},
-        {"flush_seconds_mean", "seconds", "Time of one such call", mean, "weir_wal_flush_seconds"},
-        {"flush_seconds_p99", "seconds", "Time of one such call", quantile, "weir_wal_flush_seconds", {}, 0.99},
+        {"flushes", "flushes/s", "Disk syncs of the write-ahead log", rate, "weir_wal_flushes_total"},
+        {"flush_seconds_mean", "seconds", "Disk sync latency", mean, "weir_wal_flush_seconds"},
+        {"flush_seconds_p99", "seconds", "Disk sync latency", quantile, "weir_wal_flush_seconds", {}, 0.99},
         {"wal_bytes", "bytes/s", "Bytes written to the write-ahead log", rate, "weir_wal_bytes_total"},
-        {"wal_bytes_in_use", "bytes", "Write-ahead log that may not be reused yet", gauge, "weir_wal_bytes_in_use"},
-        {"admission_queue_bytes", "bytes", "Waiting in queue 1", gauge, "weir_admission_queue_bytes"},
-        {"apply_queue_bytes", "bytes", "Waiting in queue 2", gauge, "weir_apply_queue_bytes"},
-        {"apply_lag_entries", "entries", "Committed and not visible to readers yet", gauge, "weir_apply_lag_entries"},
-        {"applied_records", "records/s", "Records applied, dead letters included", rate, "weir_applied_records_total"},
-        {"view_rows_written", "rows/s", "Rows of views written", rate, "weir_view_rows_written_total"},
-        {"row_commits", "commits/s", "SQLite transactions of view rows", rate, "weir_row_commits_total"},
-        {"dedup_memory_bytes", "bytes", "Memory of the dedup index", gauge, "weir_dedup_memory_bytes"},
+        {"wal_bytes_in_use", "bytes", "Size of the write-ahead log that is not yet reclaimable", gauge,
+         "weir_wal_bytes_in_use"},
+        {"admission_queue_bytes", "bytes", "Ingest requests waiting to be written", gauge,
+         "weir_admission_queue_bytes"},
+        {"apply_queue_bytes", "bytes", "Stored events waiting to be applied to tables", gauge,
+         "weir_apply_queue_bytes"},
+        {"apply_lag_entries", "entries", "Query lag: log entries that are stored but not queryable yet", gauge,
+         "weir_apply_lag_entries"},
+        {"applied_records", "records/s", "Records applied to tables, including dead letters", rate,
+         "weir_applied_records_total"},
+        {"view_rows_written", "rows/s", "View rows written", rate, "weir_view_rows_written_total"},
+        {"row_commits", "commits/s", "SQLite transactions that wrote view rows", rate, "weir_row_commits_total"},
+        {"dedup_memory_bytes", "bytes", "Memory used by the dedup index", gauge, "weir_dedup_memory_bytes"},
         {"connections", "connections", "Open HTTP connections", gauge, "weir_http_connections"},
-        {"body_bytes_in_flight", "bytes", "Bodies being received or waiting", gauge, "weir_http_body_bytes_in_flight"},
+        {"body_bytes_in_flight", "bytes", "Request bodies being received or waiting in memory", gauge,
+         "weir_http_body_bytes_in_flight"},
         {"tails", "tails", "Open tails", gauge, "weir_tails"},
         {"tail_events", "events/s", "Events and rows sent to tails", rate, "weir_tail_events_total"},
-        {"requests_turned_away", "requests/s", "Ingest requests turned away", rate, "weir_requests_turned_away_total"},
-        {"memory_bytes", "bytes", "Resident memory of the server's process", gauge, "process_resident_memory_bytes"},
-        {"cpu_cores", "cores", "Time of the processors that the server's process takes", rate,
-         "process_cpu_seconds_total"},
-        {"disk_free_bytes", "bytes", "Free on the disk of the data directory", gauge, "weir_disk_free_bytes"},
+        {"requests_turned_away", "requests/s", "Ingest requests refused", rate, "weir_requests_turned_away_total"},
+        {"memory_bytes", "bytes", "Resident memory of the server process", gauge, "process_resident_memory_bytes"},
+        {"cpu_cores", "cores", "CPU used by the server process", rate, "process_cpu_seconds_total"},
+        {"disk_free_bytes", "bytes", "Free space on the disk of the data directory", gauge, "weir_disk_free_bytes"},
     };
 }
 

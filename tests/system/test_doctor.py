@@ -60,7 +60,7 @@ def test_doctor_finds_a_whole_directory_whole_and_leaves_it_so():
                               "view v"}, list(found)
         assert found["segments of s"]["found"].startswith("2,800 events, 3 dead letters"), found
         assert found["dedup runs of s"]["found"].startswith("2,800 ids"), found
-        assert found["view v"]["found"] == "24 rows as 2,800 events make them", found
+        assert found["view v"]["found"] == "24 rows recomputed from 2,800 events", found
         ran = doctor(data)
         assert ran.returncode == 0 and ran.stderr == "all is well\n" and "segments of s" in ran.stdout, ran
         with Server(data=folder) as server:
@@ -162,8 +162,8 @@ def test_a_full_folder_for_copies_is_told_from_damage():
         # copied database and SQLite's index, when a view is recomputed.
         for room in (4096, 2 * 4096 + os.path.getsize(data + "/shards/0/view.db") + 32768):
             ran = subprocess.run([*mount, str(room), harness.WEIR, "doctor", "--data", data], capture_output=True, text=True, timeout=120, env=environment)
-            assert ran.returncode == 1 and "the state store's locks: No space left on device" in ran.stderr, ran
-            assert set(re.findall("^  try: (.*)", ran.stderr, re.M)) == {"set TMPDIR to a folder that has more room"}, ran
+            assert ran.returncode == 1 and "the state store's lock file: No space left on device" in ran.stderr, ran
+            assert set(re.findall("^  try: (.*)", ran.stderr, re.M)) == {"set TMPDIR to a folder with more free space"}, ran
 
 
 def test_doctor_that_is_ended_leaves_no_copy():
@@ -289,7 +289,7 @@ def test_advice_about_a_damaged_dedup_run_mends_it():
     with tempfile.TemporaryDirectory(prefix="weir-test-") as folder:
         data = filled(folder)
         resent = "".join('{"id":"%d","ts":"2025-01-01T00:00:00Z"}\n' % n for n in range(2800))
-        for advice in ("leave that file: a server makes its ids again", "start a server"):
+        for advice in ("leave that file: the server rebuilds its ids", "start a server"):
             for run in glob.glob(data + "/shards/0/streams/*/dedup/*.dd"):     # those that are not in use any more, too
                 if advice == "start a server":
                     os.remove(run)
@@ -357,7 +357,7 @@ def test_doctor_recomputes_views_and_names_the_row_that_differs():
         found = diagnosis(data)
         assert all(check["result"] == "ok" for name, check in found.items() if name != "view now"), found
         assert found["view now"]["result"] == "skipped" and "FROM NOW" in found["view now"]["found"], found
-        assert " rows as " in found["view late"]["found"], found["view late"]
+        assert " rows recomputed from " in found["view late"]["found"], found["view late"]
         database = sqlite3.connect(data + "/shards/0/view.db")
         tables = {name: "v%d_%d" % (id >> 48, id & (1 << 48) - 1) for id, name in database.execute("SELECT id, name FROM _objects WHERE kind = 'view'")}
         for name, change, want in (("plain", "UPDATE {} SET c2 = c2 + 1 WHERE _k = (SELECT max(_k) FROM {})", "n is"),
@@ -385,10 +385,10 @@ def test_doctor_compares_views_of_an_altered_stream():
                 assert server.stop() == 0
             return {name: (check["result"], check["found"]) for name, check in diagnosis(os.path.join(folder, "d")).items() if name.startswith("view ")}
 
-        assert after("ALTER STREAM s ADD COLUMN more TEXT", "ALTER STREAM s SET RETAIN 90d") == {"view v": ("ok", "24 rows as 2,802 events make them")}
+        assert after("ALTER STREAM s ADD COLUMN more TEXT", "ALTER STREAM s SET RETAIN 90d") == {"view v": ("ok", "24 rows recomputed from 2,802 events")}
         found = after("ALTER STREAM s SET DELAY 1d", VIEW.replace("VIEW v", "VIEW w"), "ALTER STREAM s ADD COLUMN most TEXT")
         assert found["view v"][0] == "skipped" and "by which DELAY" in found["view v"][1], found
-        assert found["view w"] == ("ok", "24 rows as 2,805 events make them"), found
+        assert found["view w"] == ("ok", "24 rows recomputed from 2,805 events"), found
 
 
 def test_a_server_that_damage_ends_says_who_knows_more():
@@ -501,7 +501,7 @@ def test_doctor_without_a_data_directory():
     with tempfile.TemporaryDirectory(prefix="weir-test-") as folder:
         for data in (folder, folder + "/none"):
             ran = doctor(data)
-            assert ran.returncode == 5 and "is no data directory of weir" in ran.stderr, ran
+            assert ran.returncode == 5 and "is not a Weirhouse data directory" in ran.stderr, ran
         assert os.listdir(folder) == []
 
 

@@ -482,7 +482,7 @@ TEST_CASE("CREATE STREAM: a DEFAULT is evaluated once, and the log has its value
         CHECK(bad.shard.proposed.empty());
     };
     refused("CREATE STREAM s (a TEXT, b INTEGER DEFAULT (a + 1))", Errc::invalid_argument, "a + 1",
-            "DEFAULT of column b: no such column: a (a DEFAULT is the same for every event: it reads no column)");
+            "DEFAULT of column b: no such column: a (a DEFAULT must be a constant and cannot read a column)");
     refused("CREATE STREAM s (b INTEGER DEFAULT (random()))", Errc::forbidden, "random", "random()");
     refused("CREATE STREAM s (b INTEGER DEFAULT 'x')", Errc::invalid_argument, "'x'", "'x' is no INTEGER");
     refused("CREATE STREAM s (d TEXT DEFAULT (date('now')))", Errc::forbidden, "'now'", "asks the machine's clock");

@@ -25,7 +25,7 @@ TEST_CASE("a folder without data is no data directory, and nothing is made in it
     const ::weir::test::TempDir dir;
     test::Capture capture;
     CHECK(run_doctor(capture.console, dir.path(), OutputFormat::table) == Exit::not_found);
-    CHECK(capture.err().find("is no data directory of weir") != std::string::npos);
+    CHECK(capture.err().find("is not a Weirhouse data directory") != std::string::npos);
     CHECK(std::filesystem::is_empty(dir.path()));
 }
 
@@ -45,8 +45,7 @@ TEST_CASE("a directory whose server never got beyond its identity has nothing to
     CHECK(run_doctor(capture.console, dir.path(), OutputFormat::json) == Exit::ok);
     CHECK(capture.out().find("\"healthy\":true") != std::string::npos);
     // Or somebody removed the rest, which looks the same.
-    CHECK(
-        capture.err().starts_with("note: write-ahead log: nothing: there is no log; nor are there shards; if events"));
+    CHECK(capture.err().starts_with("note: write-ahead log: there is no log; there are no shards either; if events"));
     CHECK_FALSE(std::filesystem::exists(dir.path() + "/wal"));
     CHECK_FALSE(std::filesystem::exists(dir.path() + "/shards"));
     test::Capture narrow;
@@ -72,7 +71,7 @@ TEST_CASE("a damaged copy of a header of the log is told as what the next start 
     CHECK(notes() == 1);
     test::Capture capture;
     (void)run_doctor(capture.console, dir.path(), OutputFormat::json);
-    CHECK(capture.err().find("note: header of the log: " + dir.path() + "/wal/0.wal: of the two copies") !=
+    CHECK(capture.err().find("note: header of the log: " + dir.path() + "/wal/0.wal: one of the two copies") !=
           std::string::npos);
     CHECK(capture.err().find("the next start writes both again") != std::string::npos);
     REQUIRE(open());
@@ -103,7 +102,7 @@ TEST_CASE("a spare file of the log that has lost its header is told as what the 
         std::fstream(spare, std::ios::in | std::ios::out).seekp(copy + 8) << "rot";
     test::Capture capture;
     (void)run_doctor(capture.console, dir.path(), OutputFormat::json);
-    CHECK(capture.err().find("note: header of the log: " + spare + ": neither copy") != std::string::npos);
+    CHECK(capture.err().find("note: header of the log: " + spare + ": both copies") != std::string::npos);
     REQUIRE(open());
     CHECK_FALSE(std::filesystem::exists(spare));
 }
@@ -133,10 +132,10 @@ TEST_CASE("a dedup run that is lost is to be put back where MAX has removed even
         REQUIRE(found != checks.value().end());
         return found->advice;
     };
-    CHECK(advice(INT64_MIN).starts_with("start a server: it makes those ids again"));
-    CHECK(advice(7).starts_with("put that file back from a backup: MAX has removed events"));
+    CHECK(advice(INT64_MIN).starts_with("start a server: it rebuilds those ids"));
+    CHECK(advice(7).starts_with("restore that file from a backup: MAX has removed events"));
     std::ofstream(dedup::run_path(dedup_dir, 1)) << "not a run";
-    CHECK(advice(INT64_MIN).starts_with("leave that file: a server makes its ids again"));
+    CHECK(advice(INT64_MIN).starts_with("leave that file: the server rebuilds its ids"));
     CHECK(advice(7).starts_with("leave that file: MAX has removed events"));
 }
 

@@ -83,7 +83,7 @@ TEST_CASE("a folder that is no data directory is not made one") {
     for (const DumpWhat what : {DumpWhat::wal, DumpWhat::checkpoint, DumpWhat::state}) {
         test::Capture capture;
         CHECK(run_dump(capture.console, dir.path(), what, OutputFormat::table) == Exit::not_found);
-        CHECK(capture.err().find("is no data directory of weir") != std::string::npos);
+        CHECK(capture.err().find("is not a Weirhouse data directory") != std::string::npos);
     }
 }
 

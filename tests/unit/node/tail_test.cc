@@ -234,8 +234,8 @@ TEST_CASE("what a followed stream says beside events is told; its end by the ser
     CHECK(run_tail(capture.console, client, {.streams = {"s"}, .from = "end", .follow = true}) == Exit::not_found);
     CHECK(asked == 2);
     CHECK(capture.err() ==
-          "weir: 3 events behind this place were removed by retention before they could be read\n"
-          "weir: events behind this place were removed by retention before they could be read\n"
+          "weir: 3 events after this position were removed by retention before they could be read\n"
+          "weir: events after this position were removed by retention before they could be read\n"
           "error: the stream s was dropped\n");
 }
 
@@ -362,7 +362,7 @@ TEST_CASE("a view is told from a stream that is not there") {
         return capture.err();
     };
     CHECK(said("s_1h") ==
-          "error: s_1h is a view, not a stream: it has rows, which change, and no events\n"
+          "error: s_1h is a view, not a stream: it has rows instead of events\n"
           "  try: weir sql 'SELECT * FROM s_1h'\n");
     CHECK(said("s_2h") == "error: there is no such stream\n");
 }
