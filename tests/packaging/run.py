@@ -112,7 +112,7 @@ class Machine:
                    "sh", "-ec", "cd /root\n" + script]
         done = subprocess.run(command, input=given, capture_output=True, text=True, timeout=300)
         if check and done.returncode != 0:
-            journal = self.run("journalctl -u weir --no-pager -n 30", check=False).stdout
+            journal = self.run("journalctl -u weir --no-pager -n 30", check=False)
             raise AssertionError(f"exit code {done.returncode}\n{script}\n{done.stdout}\n{done.stderr}\n{journal}")
         return done.stdout
 
