@@ -314,7 +314,7 @@ def test_settings_are_read_again_by_a_command_and_by_a_signal():
             # A mistake, a file without its keys, or what is no file, changes nothing.
             os.unlink(path)
             os.mkfifo(path)
-            assert reload("admin") == (2, "", f"error: {path} is no file that can be read again; restart the node\n")
+            assert reload("admin") == (2, "", f"error: {path} is not a regular file and cannot be read again; restart the server\n")
             os.unlink(path)
             for wrong, why in (("[auth]\nkeyz = 1\n", f"{path}:2: unknown key auth.keyz"), ("", "there is no API key in the settings any more")):
                 open(path, "w").write(wrong)

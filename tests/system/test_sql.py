@@ -268,7 +268,7 @@ def test_sql_the_command_line_prints_rows_as_they_come():
             rows = told.stdout.split(b'],"truncated":true')[0]
             assert told.returncode == 7 and whole.startswith(rows) and rows.count(b"a b") == 140_000 and b"--max-rows" in told.stderr, told.stderr
             told = server.cli("sql", many("CASE n WHEN 149000 THEN abs(n - 149001 - 9223372036854775807) ELSE n END"), "-o", kind, "--max-rows", "1000000")
-            assert told.returncode == 124 and whole.startswith(told.stdout) and told.stdout and b"broke off" in told.stderr, told.stderr
+            assert told.returncode == 124 and whole.startswith(told.stdout) and told.stdout and b"result is incomplete" in told.stderr, told.stderr
         table = server.cli("sql", many("n"), "--max-rows", "1000000")
         lines = table.stdout.splitlines()
         assert table.returncode == 0 and len(lines) == 150_002 and lines[-1].split() == [b"150000", b"a", b"b"], lines[-1]

@@ -380,7 +380,7 @@ TEST_CASE("a proxy whose node is away: waited for once there was a good answer, 
         CHECK(says(r.out, "maybe_twice", 10));
     }
     const RanProduce never = ran_produce(lines(30), options, [&](const test::FakeRequest&) { return away(502); });
-    const std::string why = " (502), and the node behind it does not\n";
+    const std::string why = " (502), but the server behind it does not\n";
     CHECK(never.exit == Exit::unreachable);
     CHECK(never.seen.size() == 1);
     CHECK(never.err.find(why) != std::string::npos);

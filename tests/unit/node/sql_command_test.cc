@@ -168,7 +168,7 @@ TEST_CASE("a streamed result that breaks off is told and no success") {
         const RanSql broken = ran_streamed("{\"n\":1}\n", rest);
         CHECK(broken.exit == Exit::timeout);
         CHECK(broken.out.starts_with("{\"n\":1}\n"));
-        CHECK(broken.err.find("the answer broke off") != std::string::npos);
+        CHECK(broken.err.find("the result is incomplete") != std::string::npos);
     }
     const RanSql other = ran_streamed("<html>", "0\r\n\r\n", false, "text/html");
     CHECK(other.exit == Exit::failed);
@@ -187,7 +187,7 @@ TEST_CASE("a JSON document that breaks off is not closed, wherever that is") {
         const RanSql broken = ran(whole.substr(0, size), "");
         INFO(broken.out);
         CHECK(broken.exit == Exit::timeout);
-        CHECK(broken.err.find("the answer broke off") != std::string::npos);
+        CHECK(broken.err.find("the result is incomplete") != std::string::npos);
         if (size <= head_end) CHECK(broken.out.starts_with("{\"error\":"));
         if (size > head_end) CHECK(whole.substr(0, whole.rfind(']')).starts_with(broken.out));
         if (size > whole.rfind(']')) CHECK(broken.out.ends_with("[[42]"));
