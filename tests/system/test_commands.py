@@ -214,8 +214,8 @@ def test_json_is_one_document_also_of_what_fails():
             told = json.loads(out.stdout)["error"]
             assert out.returncode != 0 and told["code"] and "nope" in told["detail"] and out.stderr.count(b"error: ") == 1, (words, out)
             assert server.cli(*words, "-o", "csv").stdout == b""
-    for words, code, detail in ((("doctor", "--data", "/nope"), "not_found", "/nope is no data directory"),
-                                (("inspect", "wal", "--data", "/nope"), "not_found", "/nope is no data directory"),
+    for words, code, detail in ((("doctor", "--data", "/nope"), "not_found", "/nope is not a Weirhouse data"),
+                                (("inspect", "wal", "--data", "/nope"), "not_found", "/nope is not a Weirhouse data"),
                                 (("inspect", "segment", "/nope"), "not_found", "/nope"),
                                 (("config", "print", "--http", "nope"), "invalid_argument", "--http = ")):
         ran = subprocess.run([WEIR, *words, "-o", "json"], capture_output=True, text=True, timeout=60)

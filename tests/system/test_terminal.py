@@ -142,7 +142,7 @@ def test_the_shell_knows_every_system_table():
     with tempfile.TemporaryDirectory(prefix="weir-test-") as state, Server() as server:
         with shell(server, state) as terminal:
             terminal.ask("\\d\r")
-            terminal.expect("and the tables ")
+            terminal.expect("system tables: ")
             listed = re.findall(r"sys\.[a-z_]+", terminal.expect("weir>").removesuffix("weir>"))
             assert sorted(listed) == sorted(tables), listed
             terminal.type("SELECT count(*) AS n FROM sys.open\t;\r")
@@ -245,7 +245,7 @@ def test_a_terminal_without_a_server():
     with Server() as server:
         with shell(server, "/proc/nothing") as terminal:
             terminal.ask("SELECT 1 AS one;\r")
-            terminal.expect("warning: no history")
+            terminal.expect("warning: cannot save the history")
             terminal.ask("SELECT 2 AS two;\r")
             assert "warning" not in terminal.expect("two")
             terminal.ask("\x04")

@@ -25,7 +25,7 @@ def test_time_flush_closes_windows_and_what_comes_after_is_late():
         assert server.sql("SELECT watermark FROM sys.watermarks WHERE view = 'v'") == marks
         assert server.sql("SELECT * FROM v ORDER BY 1") == before
         status, _, body = server.sql_answer("FLUSH s")
-        assert status == 404 and b"but a stream" in body, (status, body)
+        assert status == 404 and b"it is a stream" in body, (status, body)
 
 
 def test_time_flush_is_named_only_where_it_closes_a_window():
