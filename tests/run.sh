@@ -99,7 +99,7 @@ script() { # name command...
 export CCACHE_BASEDIR=$PWD CCACHE_NOHASHDIR=1
 
 say "install what is missing"
-packaging/install-deps.sh --tests || { echo "0 passed, 1 failed"; exit 1; }
+packaging/install-deps.sh --tests --package || { echo "0 passed, 1 failed"; exit 1; }
 script "tidy" python3 tests/tidy/tidy.py
 script "lint" python3 tests/tidy/lint.py
 
@@ -113,7 +113,15 @@ else
   # megabytes take minutes there, and smaller tests go the same ways.
   threads=(os_test tls_test obs_test query_test cluster_test shard_test http_test)
   build tsan "${threads[@]}" && ctest_run tsan -R "^($(IFS='|'; echo "${threads[*]}"))\$"
-  [ -f build/fuzz/compile_commands.json ] && script "clang-tidy" python3 tests/tidy/clang_tidy.py --build build/fuzz
+  # The tests below leave cores unused. At idle priority, this work takes those and does not delay the tests.
+  # The packages are linked from the objects of the release build.
+  idle=(chrt --idle 0)
+  "${idle[@]}" true 2>/dev/null || idle=(nice -n 19)  # some containers do not allow the former
+  {
+    "${idle[@]}" python3 tests/tidy/clang_tidy.py --build build/fuzz >"$logs/clang-tidy.out" 2>&1
+    "${idle[@]}" packaging/build.sh --out "$logs/packages" >"$logs/packages.out" 2>&1
+  } &
+  idle_work=$!
 fi
 page_tests() {
   (cd web-ui && npm ci --ignore-scripts --no-audit --no-fund --loglevel=error) || return 1
@@ -127,8 +135,15 @@ if [ -x build/release/weir ]; then
   say "page, the rest"
   wait "$page"
   script "page" bash -c "cat '$logs/page.out'; exit $?"
-  # Linked from the objects of the build above. The long tests of them are for a release: tests/packaging/run.sh.
-  [ "$quick" = 1 ] || script "packages" tests/packaging/run.sh --quick
+fi
+if [ "$quick" = 0 ]; then
+  say "clang-tidy and packages, the rest"
+  wait "$idle_work"
+  built=$?
+  script "clang-tidy" cat "$logs/clang-tidy.out"
+  cat "$logs/packages.out"
+  # The tests that boot a machine are for a release: tests/packaging/run.sh.
+  if [ "$built" = 0 ]; then script "packages" python3 tests/packaging/run.py "$logs/packages" package portable; else fail "packaging/build.sh"; fi
 fi
 
 end_part

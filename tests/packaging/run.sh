@@ -1,23 +1,12 @@
 #!/usr/bin/env bash
 # What people install, installed: builds both packages from a clone, makes fresh machines with Debian 12 and 13, boots them and does
 # there what the manual says for root. Run it before a release: it takes some minutes. Ends with 'N passed, N failed'.
-#
-#   tests/packaging/run.sh [--quick]     --quick, as tests/run.sh does: builds this checkout, and makes no machines
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
+[ $# = 0 ] || { echo "usage: tests/packaging/run.sh" >&2; exit 2; }
 
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
-
-case "${1:-}" in
-  "") ;;
-  --quick)
-    packaging/build.sh --out "$work/out"
-    python3 tests/packaging/run.py "$work/out" package portable
-    exit
-    ;;
-  *) echo "usage: tests/packaging/run.sh [--quick]" >&2; exit 2 ;;
-esac
 
 if [ "$(id -u)" = 0 ]; then
   missing=()

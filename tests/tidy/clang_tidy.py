@@ -4,7 +4,7 @@
   tests/tidy/clang_tidy.py [--build DIR] [--all] [FILE ...]
 
 Needs a configured build (compile_commands.json), not a built one. A file that passed is not looked at again until one of its
-inputs changes: the file, the headers of this project that it includes, its flags, the checks, the tool, or the packages of this machine. As a
+inputs changes: the file, the headers of this project that it includes, its flags, the checks, the tool, or the libraries of this machine. As a
 compiler cache it serves every checkout of this user (~/.cache/weirhouse). --all looks again at everything.
 
 All files of a room are read as one: most of the time goes into what they include, the checks over the system's headers above all.
@@ -29,7 +29,7 @@ SRC = os.path.join(ROOT, "src")
 TESTS = os.path.join(ROOT, "tests")
 EXEMPT = exempt_files()
 TOOL = "clang-tidy-14"
-TIMEOUT_S = 600
+CPU_SECONDS_MAX = 600  # not wall-clock time: tests/run.sh runs this at idle priority
 
 
 def read(path):
@@ -88,9 +88,10 @@ class Inputs:
         self.includes = {}  # file -> the files of this project that it includes
         self.digests = {}
         version = subprocess.run([TOOL, "--version"], capture_output=True).stdout
-        packages = "/var/lib/dpkg/status"  # stands for the headers outside of src/
-        self.common = [version, read(os.path.join(ROOT, ".clang-tidy")), read(os.path.abspath(__file__)),
-                       read(packages) if os.path.exists(packages) else b""]
+        # These stand for the headers of libraries. Installing any other package must not make every file be checked again.
+        packages = subprocess.run(["dpkg-query", "-W", "-f", "${Package} ${Version}\n", "*-dev", "catch2", TOOL], capture_output=True).stdout
+        packages = b"\n".join(line for line in packages.split(b"\n") if not line.endswith(b" "))  # without a version: not installed
+        self.common = [version, read(os.path.join(ROOT, ".clang-tidy")), read(os.path.abspath(__file__)), packages]
 
     def look(self, path):
         text = read(path)
@@ -143,13 +144,10 @@ def unit_file(paths, database):
 def check(paths, database):
     """-> (findings, seconds) of files that are read together. A finding is 'file:line: what'; a tool that stumbles is one as well."""
     started = time.monotonic()
-    words = [TOOL, "-p", database, "--quiet", f"--config-file={os.path.join(ROOT, '.clang-tidy')}"]
+    words = ["prlimit", f"--cpu={CPU_SECONDS_MAX}", TOOL, "-p", database, "--quiet", f"--config-file={os.path.join(ROOT, '.clang-tidy')}"]
     if len(paths) > 1:
         words.append("--checks=-bugprone-suspicious-include")
-    try:
-        done = subprocess.run([*words, unit_file(paths, database)], capture_output=True, text=True, errors="replace", timeout=TIMEOUT_S)
-    except subprocess.TimeoutExpired:
-        return [f"{shown(p)}:1: {TOOL} took more than {TIMEOUT_S} s" for p in paths], TIMEOUT_S
+    done = subprocess.run([*words, unit_file(paths, database)], capture_output=True, text=True, errors="replace")
     path = paths[0]
     findings = []
     for line in done.stdout.split("\n"):
