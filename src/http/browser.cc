@@ -35,6 +35,21 @@ bool is_attribute_field(std::string_view name) {
            });
 }
 
+// "host:port" of an origin; "" if it is not of HTTP.
+std::string_view authority_of(std::string_view origin) {
+    for (const std::string_view scheme : {"http://", "https://"})
+        if (origin.starts_with(scheme)) return origin.substr(scheme.size());
+    return {};
+}
+
+std::string name_of(std::string_view host) {
+    return std::string(host.substr(0, std::min<std::size_t>(host.find(':'), 253)));
+}
+
+std::string hosts_entry(std::string_view host) {
+    return "`[http] hosts = [\"" + name_of(host) + "\"]`";
+}
+
 }  // namespace
 
 std::string cors_fields(std::string_view origin) {
@@ -84,29 +99,29 @@ std::optional<Problem> BrowserRules::check(const RequestHead& head, bool is_page
         Problem p;
         p.status = 421;
         p.code = "misdirected";
-        p.detail =
-            "this server does not go by the name in Host; add it to [http] hosts, or use its IP address or localhost";
+        p.detail = "this server does not accept the host name " + name_of(head.host) +
+                   "; add it to the configuration: " + hosts_entry(head.host) + ", or use the server's IP address";
         return p;
     }
     if (allows_origin(head.origin)) return std::nullopt;
-    bool crosses = false;
-    if (!head.origin.empty()) {
-        std::string_view authority = head.origin;
-        if (authority.starts_with("http://"))
-            authority.remove_prefix(7);
-        else if (authority.starts_with("https://"))
-            authority.remove_prefix(8);
-        else
-            authority = {};
-        crosses = authority.empty() || !same_text(authority, head.host);
-    }
+    // No page can forge this header. It is true even behind a proxy that replaces Host.
+    if (same_text(head.sec_fetch_site, "same-origin")) return std::nullopt;
+    const std::string_view authority = authority_of(head.origin);
+    const bool is_other_host = !head.origin.empty() && (authority.empty() || !same_text(authority, head.host));
     const bool other_site = same_text(head.sec_fetch_site, "cross-site") || same_text(head.sec_fetch_site, "same-site");
-    if (other_site && !(is_page && same_text(head.sec_fetch_mode, "navigate"))) crosses = true;
-    if (!crosses) return std::nullopt;
+    const bool is_link = is_page && same_text(head.sec_fetch_mode, "navigate");
+    if (!is_other_host && (!other_site || is_link)) return std::nullopt;
     Problem p;
     p.status = 403;
     p.code = "cross_origin";
-    p.detail = "a web page of another origin may not use this server; add that origin to [http] origins to allow it";
+    p.detail = "a web page of another origin may not use this server; to allow it, add its origin to [http] origins";
+    // Browsers send no Sec-Fetch-Site over plain HTTP, so this may also be the server's own page behind a proxy.
+    if (head.sec_fetch_site.empty() && !authority.empty()) {
+        p.detail +=
+            ". If this is the server's own page behind a proxy, the proxy must pass on the Host header "
+            "(nginx: `proxy_set_header Host $http_host;`)";
+        if (!allows_host(authority)) p.detail += ", and the server's configuration needs " + hosts_entry(authority);
+    }
     return p;
 }
 

@@ -163,6 +163,7 @@ bool Loop::hold(Connection& c) {
     if (c.state == ConnectionState::closed) return true;
     if (c.pending.empty() && c.pending.capacity() > held_bytes_free) c.pending.shrink_to_fit();
     std::size_t bytes = c.head_bytes + c.pending.capacity();
+    if (c.tls && c.state == ConnectionState::handshake) bytes += tls::handshake_bytes;
     if (c.socket) bytes += c.socket->decoder.held_bytes();
     bytes -= std::min(bytes, held_bytes_free);
     held_bytes_ += bytes;
@@ -173,6 +174,9 @@ bool Loop::hold(Connection& c) {
 // Over the budget of what is held beside bodies.
 void Loop::turn_away(Connection& c) {
     switch (c.state) {
+        case ConnectionState::handshake:
+            metrics_.refused(Refusal::head_memory);
+            return close(c);
         case ConnectionState::idle:
         case ConnectionState::head:
         case ConnectionState::body:
@@ -469,10 +473,11 @@ void Loop::probe(Connection& c) {
     } else if (c.route->id == RouteId::home) {
         reply.headers = "Vary: Accept\r\n";
         reply.body = home_text;
-        const std::string_view placeholder = "HOST";
+        const std::string_view placeholder = "http://HOST";
+        const std::string url = (c.tls ? "https://" : "http://") + address_;
         for (std::size_t at = reply.body.find(placeholder); at != std::string::npos;
              at = reply.body.find(placeholder, at))
-            reply.body.replace(at, placeholder.size(), address_);
+            reply.body.replace(at, placeholder.size(), url);
     } else if (c.route->id == RouteId::livez) {
         reply.body = "ok\n";
     } else if (draining_) {

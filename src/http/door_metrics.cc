@@ -14,12 +14,12 @@ constexpr std::array<const char*, 25> route_names{
     "history", "livez",      "readyz",     "home",    "shell",  "asset",   "none"};
 // In the order of Refusal.
 constexpr std::array<const char*, refusals> refusal_names{
-    "connections", "bad_request", "header_time",   "body_time",    "write_time",   "idle_time",
-    "body_memory", "head_memory", "answer_memory", "pool_queue",   "too_large",    "media_type",
-    "method",      "route",       "host",          "cross_origin", "unauthorised", "forbidden"};
+    "connections", "bad_request",   "header_time",  "body_time", "write_time", "idle_time", "body_memory",
+    "head_memory", "answer_memory", "pool_queue",   "too_large", "media_type", "method",    "route",
+    "host",        "cross_origin",  "unauthorised", "forbidden", "tls"};
 
 constexpr const char* requests_name = "weir_http_requests_total";
-constexpr const char* requests_help = "Requests answered, by route and status";
+constexpr const char* requests_help = "HTTP requests completed, by route and status code.";
 
 }  // namespace
 
@@ -28,16 +28,23 @@ DoorMetrics::DoorMetrics(obs::Metrics& metrics) : metrics_(metrics) {
     const std::vector<double> bounds{0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10};
     for (std::size_t r = 0; r < route_count; ++r) {
         seconds_[r] =
-            metrics.histogram("weir_http_request_duration_seconds", "From a request's head to the end of its answer",
-                              bounds, {{"route", route_names[r]}});
+            metrics.histogram("weir_http_request_duration_seconds",
+                              "Request latency, from receiving the headers to sending the end of the response.", bounds,
+                              {{"route", route_names[r]}});
     }
     for (std::size_t i = 0; i < refusals; ++i)
         refused_[i] =
-            metrics.counter("weir_http_refused_total", "Requests and connections refused at a limit or a rule",
+            metrics.counter("weir_http_refused_total", "Requests and connections refused or closed, by reason.",
                             {{"reason", refusal_names[i]}});
-    connections_ = metrics.gauge("weir_http_connections", "Open connections");
-    in_flight_ =
-        metrics.gauge("weir_http_body_bytes_in_flight", "Bytes of bodies being received or waiting for their answer");
+    connections_ = metrics.gauge("weir_http_connections", "Open HTTP connections.");
+    in_flight_ = metrics.gauge("weir_http_body_bytes_in_flight",
+                               "Bytes of request bodies that are being received or processed.");
+}
+
+void DoorMetrics::certificate_expires(std::int64_t at_ms) {
+    metrics_
+        .gauge("weir_tls_certificate_expiry_timestamp_seconds", "When the server's certificate expires, in Unix time.")
+        .set(static_cast<double>(at_ms) / 1000);
 }
 
 void DoorMetrics::answered(RouteId route, int status, double seconds) {

@@ -3,9 +3,14 @@
 
 #include "http/auth.h"
 
+#include <memory>
 #include <string>
 #include <string_view>
 #include <vector>
+
+namespace weir::tls {
+class Context;
+}
 
 namespace weir::http {
 
@@ -18,6 +23,8 @@ struct DoorRules {
     std::string label;                 // whose server this is, as its page tells; "" nothing
     std::string colour;                // of the label's band; "" none
     bool page_reads_only = false;      // what this server's page sends changes nothing
+    // The certificate for new connections; null: plain HTTP. It is null either always or never.
+    std::shared_ptr<const tls::Context> tls;
 };
 
 // What it did to read the settings again, by their names in sys.config.

@@ -124,7 +124,7 @@ IngestDoor::IngestDoor(const ServerOptions& options, ServerParts parts, std::sha
       mailbox_(std::move(mailbox)),
       here_bytes_max_(here_bytes_max),
       decoder_(pause),
-      bytes_(parts.metrics.counter("weir_ingest_bytes_total", "Bytes of ingest bodies as received")) {}
+      bytes_(parts.metrics.counter("weir_ingest_bytes_total", "Bytes of events received, before decompression.")) {}
 
 IngestStep IngestDoor::begin(IngestOperation& op, Answer& answer) {
     if (!std::exchange(op.counted, true) && !op.plan.dry_run) bytes_.add(static_cast<double>(op.body.size()));

@@ -109,7 +109,10 @@ Loop::Loop(const ServerOptions& options, ServerParts parts, Authenticator& auth,
       short_sql_(parts),
       metrics_(parts.metrics),
       buffer_(read_bytes),
-      room_(options.memory_bytes, parts.clock) {}
+      plaintext_(options.rules.tls ? read_bytes : 0),
+      room_(options.memory_bytes, parts.clock) {
+    if (rules_->tls) metrics_.certificate_expires(rules_->tls->certificate().valid_until_ms);
+}
 
 Status Loop::listen() {
     sockaddr_storage where{};
@@ -159,7 +162,9 @@ void Loop::run(Workers& workers) {
     uv_prepare_start(&before_sleep_, [](uv_prepare_t* p) { static_cast<Loop*>(p->data)->ingest_.wake_shard(); });
     batch_decoder_ = std::make_unique<DecodeThread>("weir-decode", batch_bytes_max, options_, parts_, mailbox_);
     large_decoder_ = std::make_unique<DecodeThread>("weir-large", SIZE_MAX, options_, parts_, mailbox_);
+    if (rules_->tls) handshakes_ = std::make_unique<tls::HandshakeThread>();
     uv_run(&loop_, UV_RUN_DEFAULT);
+    handshakes_.reset();
     batch_decoder_.reset();
     large_decoder_.reset();
     owned_.release();
@@ -175,8 +180,10 @@ void Loop::on_connection() {
     connections_.emplace(c.id.value, std::move(made));
     const bool accepted =
         uv_accept(reinterpret_cast<uv_stream_t*>(&listener_), reinterpret_cast<uv_stream_t*>(&c.tcp)) == 0;
-    if (accepted && connections_.size() > options_.connections_max) metrics_.refused(Refusal::connections);
-    if (!accepted || connections_.size() > options_.connections_max) return close(c);
+    const std::size_t most = std::min(options_.connections_max, rules_->tls ? tls_connections_max : SIZE_MAX);
+    if (accepted && connections_.size() > most) metrics_.refused(Refusal::connections);
+    if (!accepted || connections_.size() > most) return close(c);
+    if (rules_->tls) c.state = ConnectionState::handshake;
     uv_tcp_nodelay(&c.tcp, 1);
     uv_os_fd_t fd = -1;
     if (uv_fileno(reinterpret_cast<uv_handle_t*>(&c.tcp), &fd) == 0)
@@ -193,22 +200,22 @@ void Loop::on_connection() {
     read_on(c);
 }
 
+// The rest of a body goes right to where it stays.
+std::span<char> Loop::space_for(Connection& c, std::vector<char>& buffer) {
+    if (c.state != ConnectionState::body || !c.pending.empty()) return buffer;
+    const std::span<char> space = c.parser->body_space();
+    return space.empty() ? buffer : space;
+}
+
 void Loop::read_on(Connection& c) {
     if (c.reading || c.half_closed || c.state == ConnectionState::closed) return;
     const int started = uv_read_start(
         reinterpret_cast<uv_stream_t*>(&c.tcp),
         [](uv_handle_t* handle, std::size_t, uv_buf_t* out) {
             Connection& connection = of(handle);
-            // The rest of a body goes right to where it stays.
-            if (connection.state == ConnectionState::body && connection.pending.empty()) {
-                const std::span<char> space = connection.parser->body_space();
-                if (!space.empty()) {
-                    *out = uv_buf_init(space.data(), static_cast<unsigned>(space.size()));
-                    return;
-                }
-            }
-            auto& buffer = connection.loop->buffer_;
-            *out = uv_buf_init(buffer.data(), static_cast<unsigned>(buffer.size()));
+            std::vector<char>& buffer = connection.loop->buffer_;
+            const std::span<char> space = connection.tls ? buffer : space_for(connection, buffer);
+            *out = uv_buf_init(space.data(), static_cast<unsigned>(space.size()));
         },
         [](uv_stream_t* stream, ssize_t size, const uv_buf_t* in) {
             Connection& connection = of(reinterpret_cast<uv_handle_t*>(stream));
@@ -228,15 +235,7 @@ void Loop::pause(Connection& c) {
 
 void Loop::on_read(Connection& c, const char* data, ssize_t size) {
     if (c.state == ConnectionState::closed) return;
-    if (size == UV_EOF) {
-        pause(c);
-        c.half_closed = true;
-        if (c.flow) c.flow->hung_up.store(true);
-        // A request that is whole still gets its answer. Of a tail there is no whole one: nobody hears it any more.
-        if (c.is_live) return close(c);
-        if (c.state != ConnectionState::busy && c.state != ConnectionState::sending) close(c);
-        return;
-    }
+    if (size == UV_EOF) return on_end_of_input(c);
     if (size < 0) return close(c);
     const std::string_view bytes(data, static_cast<std::size_t>(size));
     if (c.state == ConnectionState::lingering) {
@@ -244,6 +243,22 @@ void Loop::on_read(Connection& c, const char* data, ssize_t size) {
         if (c.lingered_bytes > linger_bytes_max) close(c);
         return;
     }
+    if (c.state == ConnectionState::handshake) return on_handshake_bytes(c, bytes);
+    if (c.tls == nullptr) return on_bytes(c, bytes);
+    c.tls->feed(bytes);
+    decrypt(c);
+}
+
+void Loop::on_end_of_input(Connection& c) {
+    pause(c);
+    c.half_closed = true;
+    if (c.flow) c.flow->hung_up.store(true);
+    // A complete request still gets its answer. A tail never completes, so it ends when the client closes its side.
+    if (c.is_live) return close(c);
+    if (c.state != ConnectionState::busy && c.state != ConnectionState::sending) close(c);
+}
+
+void Loop::on_bytes(Connection& c, std::string_view bytes) {
     if (c.state == ConnectionState::upgraded) {
         on_socket_bytes(c, bytes);
     } else if (c.state == ConnectionState::busy || c.state == ConnectionState::sending) {
@@ -271,6 +286,15 @@ void Loop::on_request_bytes(Connection& c, std::string_view bytes) {
 
 void Loop::write(Connection& c, std::string&& bytes, bool counts) {
     if (c.state == ConnectionState::closed || bytes.empty()) return;
+    const std::size_t size = bytes.size();
+    if (c.tls) {
+        if (!c.tls->write(bytes)) return close(c);
+        bytes = c.tls->take_output();
+    }
+    send(c, std::move(bytes), size, counts);
+}
+
+void Loop::send(Connection& c, std::string&& bytes, std::size_t size, bool counts) {
     std::size_t sent = 0, credited = 0;
     if (c.unsent_bytes == 0) {
         const uv_buf_t all = uv_buf_init(bytes.data(), static_cast<unsigned>(bytes.size()));
@@ -278,7 +302,7 @@ void Loop::write(Connection& c, std::string&& bytes, bool counts) {
         if (n < 0 && n != UV_EAGAIN) return close(c);
         sent = n > 0 ? static_cast<std::size_t>(n) : 0;
         // A tail's text may be large, and is in memory until the last byte has left: as long all of it is unsent.
-        credited = c.is_live && sent < bytes.size() ? 0 : sent;
+        credited = sent == bytes.size() ? size : c.is_live || c.tls ? 0 : sent;
         if (counts && c.flow && credited > 0) c.flow->credits.post(static_cast<std::int64_t>(credited));
         if (sent == bytes.size()) return;
         c.mark_us = parts_.clock.monotonic_us();
@@ -291,7 +315,7 @@ void Loop::write(Connection& c, std::string&& bytes, bool counts) {
     auto* write = new Write;  // libuv's until its callback
     write->bytes = std::move(bytes);
     write->connection = &c;
-    write->rest = write->bytes.size() - credited;
+    write->rest = size - credited;
     write->counts = counts;
     write->answer_bytes = c.is_live ? 0 : write->bytes.capacity();
     unsent_bytes_ += write->rest;
@@ -343,6 +367,11 @@ void Loop::on_written(Connection& c, std::size_t bytes, bool counts, bool ok) {
 void Loop::linger(Connection& c) {
     c.state = ConnectionState::lingering;
     c.mark_us = parts_.clock.monotonic_us();
+    if (c.tls) {
+        c.tls->close();
+        send_tls_output(c);
+        if (c.state == ConnectionState::closed) return;
+    }
     c.pending.clear();
     c.parser.reset();  // and the body that it may hold
     c.head_bytes = 0;
@@ -360,6 +389,12 @@ void Loop::close(Connection& c) {
     if (c.state == ConnectionState::closed) return;
     // In HTTP/1.0 the end of the connection ends the answer: one that is not whole must not look so.
     const bool is_torn = c.http10 && c.state == ConnectionState::sending && (!c.answered || c.unsent_bytes > 0);
+    if (c.tls && c.state != ConnectionState::handshake && !is_torn && c.unsent_bytes == 0) {
+        c.tls->close();
+        std::string last = c.tls->take_output();
+        const uv_buf_t all = uv_buf_init(last.data(), static_cast<unsigned>(last.size()));
+        if (!last.empty()) uv_try_write(reinterpret_cast<uv_stream_t*>(&c.tcp), &all, 1);
+    }
     c.state = ConnectionState::closed;
     if (c.flow) {
         c.flow->hung_up.store(true);
@@ -426,6 +461,10 @@ void Loop::check_deadlines(Connection& c, std::int64_t now_us) {
         return;
     }
     switch (c.state) {
+        case ConnectionState::handshake:
+            if (since <= head_us_max) return;
+            metrics_.refused(Refusal::header_time);
+            return close(c);
         case ConnectionState::idle:
             if (since > idle_us_max) {
                 metrics_.refused(Refusal::idle_time);
@@ -542,6 +581,7 @@ void Loop::on(TailsWait&& mail) {
 void Loop::on(RulesChanged&& mail) {
     const auto before = std::exchange(rules_, std::move(mail.rules));
     auth_.change(rules_->keys);
+    if (rules_->tls) metrics_.certificate_expires(rules_->tls->certificate().valid_until_ms);
     browsers_ = BrowserRules(rules_->hosts, rules_->origins);
     for (auto& [id, connection] : connections_) {
         Connection& c = *connection;
@@ -575,7 +615,8 @@ void Loop::on(StopRequested&& mail) {
     uv_close(reinterpret_cast<uv_handle_t*>(&listener_), nullptr);
     for (auto& [id, connection] : connections_) {
         connection->keep_alive = false;
-        if (connection->state == ConnectionState::idle) close(*connection);
+        if (connection->state == ConnectionState::idle || connection->state == ConnectionState::handshake)
+            close(*connection);
     }
     if (connections_.empty()) return end_run();
     uv_timer_start(

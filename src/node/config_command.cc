@@ -186,7 +186,9 @@ Exit run_config_print(const Console& console, const LoadedSettings& loaded, cons
     console.write(text);
     console.flush();
     if (options.format == PrintFormat::toml && !console.out_is_terminal && !loaded.settings.auth_keys.empty())
-        console.say("warning: API keys are a comment there: put them in, or a node that has no others is open");
+        console.say(
+            "warning: the API keys are only a comment in this output; add them, or a server that uses it will not "
+            "require a key");
     return Exit::ok;
 }
 
@@ -219,14 +221,14 @@ Exit run_config_reload(const Console& console, Client& client, OutputFormat form
     for (const auto& [list, counts] :
          {std::pair{"changed", "now"}, std::pair{"at_next_start", "from the next start"}}) {
         if (!parsed || !member(parsed.value(), list).is_array()) {
-            console.error("the server's answer does not tell what has changed");
+            console.error("the server's response does not list the changed settings");
             return Exit::failed;
         }
         for (const Json& name : member(parsed.value(), list))
             rows.rows.push_back({{Cell::Kind::text, string_of(name)}, {Cell::Kind::text, counts}});
     }
     if (rows.rows.empty() && format == OutputFormat::table)
-        console.say("read again; nothing has changed");
+        console.say("settings reloaded; nothing has changed");
     else
         console.write(format_rows(rows, format, console.line_width_max()));
     console.flush();

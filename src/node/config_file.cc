@@ -97,7 +97,7 @@ struct Stray {
 // __builtin_unreachable() for an e with an accent). And the dot of a key with too many parts: the library calls itself
 // for each.
 std::optional<Stray> stray_byte(std::string_view text) {
-    constexpr const char* not_ascii = "only strings and comments may hold letters outside of ASCII";
+    constexpr const char* not_ascii = "only strings and comments may contain non-ASCII characters";
     constexpr std::string_view before_string = " \t\r\n=,[{";
     const auto is_ascii = [](char c) { return static_cast<unsigned char>(c) < 0x80; };
     std::size_t at = 0;

@@ -7,6 +7,7 @@
 #include "node/settings.h"
 #include "os/snapshot.h"
 
+#include <cstdint>
 #include <memory>
 
 namespace weir::node {
@@ -17,8 +18,9 @@ class CurrentSettings {
 
     std::shared_ptr<const LoadedSettings> now() const { return now_.get(); }
     // Takes over what may change while a node runs (SettingRecord::reloads), all of it or nothing. Errors:
-    // invalid_argument: `read` has no API key, and without one the node would be open.
-    Result<http::Reloaded> take(const LoadedSettings& read);
+    // invalid_argument: `read` has no API key, and without one the node would be open; or it has a new
+    // certificate that is not valid at `now_ms`.
+    Result<http::Reloaded> take(const LoadedSettings& read, std::int64_t now_ms);
 
   private:
     os::Snapshot<LoadedSettings> now_;

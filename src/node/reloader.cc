@@ -2,6 +2,7 @@
 
 #include "node/setting_values.h"
 #include "obs/log.h"
+#include "os/clock.h"
 #include "os/thread.h"
 
 #include <chrono>
@@ -33,7 +34,8 @@ Result<http::Reloaded> Reloader::reload() {
     answer->wait_for(patience);
     answer->drain(came);
     if (came.empty())
-        return Error{Errc::deadline, "the settings are still being read: is their disk slow? See the log"};
+        return Error{Errc::deadline,
+                     "reading the settings takes longer than 30 s; the server's log will show the result"};
     return std::move(came.front());
 }
 
@@ -54,8 +56,8 @@ void Reloader::run() {
 Result<http::Reloaded> Reloader::read() {
     const Result<LoadedSettings> read = read_again_();
     // invalid_argument also where a file is gone or cannot be read: it is not the door that lacks something.
-    Result<http::Reloaded> done =
-        read ? settings_.take(read.value()) : Error{Errc::invalid_argument, read.error().detail};
+    Result<http::Reloaded> done = read ? settings_.take(read.value(), os::RealClock().wall_ms())
+                                       : Error{Errc::invalid_argument, read.error().detail};
     if (!done) {
         obs::log(obs::Level::warning, "settings_not_reloaded", {{"why", done.error().detail}});
         return done;

@@ -26,7 +26,7 @@ namespace {
 constexpr int stop_look_every_ms = 2;
 
 void print_banner(const Settings& settings, const std::string& http) {
-    const std::string url = "http://" + http;
+    const std::string url = (settings.door.tls ? "https://" : "http://") + http;
     const std::string server = url == default_server ? "" : " --server " + url;
     const bool wants_key = !settings.door.keys.empty();
     const char* const bearer = wants_key ? "-H \"Authorization: Bearer $WEIR_API_KEY\" " : "";
@@ -38,15 +38,15 @@ void print_banner(const Settings& settings, const std::string& http) {
         nodes > 1 ? "one of " + std::to_string(nodes) + " nodes, replicated" : "single node, durable";
     std::fprintf(stderr,
                  "weir %s  node %s  data %s  (%s)\n\n"
-                 "  Page       http://%s/\n"
-                 "  HTTP       http://%s/v1/streams/{name}/events\n"
-                 "  SQL        http://%s/v1/sql\n"
-                 "  Metrics    http://%s/metrics\n%s\n"
-                 "  Try:  curl %s-d '{\"hello\":\"world\"}' http://%s/v1/streams/test/events\n"
+                 "  Page       %s/\n"
+                 "  HTTP       %s/v1/streams/{name}/events\n"
+                 "  SQL        %s/v1/sql\n"
+                 "  Metrics    %s/metrics\n%s\n"
+                 "  Try:  curl %s-d '{\"hello\":\"world\"}' %s/v1/streams/test/events\n"
                  "        weir sql 'SELECT * FROM test'%s\n\n"
                  "  Ctrl-C to stop\n",
-                 WEIR_VERSION, settings.node_id.c_str(), settings.data_dir.c_str(), kind.c_str(), http.c_str(),
-                 http.c_str(), http.c_str(), http.c_str(), keys.c_str(), bearer, http.c_str(), server.c_str());
+                 WEIR_VERSION, settings.node_id.c_str(), settings.data_dir.c_str(), kind.c_str(), url.c_str(),
+                 url.c_str(), url.c_str(), url.c_str(), keys.c_str(), bearer, url.c_str(), server.c_str());
 }
 
 // What named the folder, for an error about it.
@@ -149,7 +149,8 @@ int serve(const LoadedSettings& loaded, const ReadSettings& read_again) {
             told = true;
             std::fprintf(stderr, "ready in %lld ms\n",
                          static_cast<long long>((clock.monotonic_us() - started_us) / 1000));
-            manager.tell("READY=1\nSTATUS=serving http://" + node->http_address());
+            manager.tell("READY=1\nSTATUS=serving http" + std::string(loaded.settings.door.tls ? "s://" : "://") +
+                         node->http_address());
         }
         if (signal.value() == SIGHUP)
             node->reload();

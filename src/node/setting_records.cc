@@ -85,19 +85,14 @@ Status apply_peer_listen(const SettingInput& input, Settings& settings) {
     return {};
 }
 
-Status apply_cluster_secret_file(const SettingInput& input, Settings& settings) {
-    if (!is_path(input.text)) return not_allowed();
-    settings.cluster_secret_file = input.text;
-    return {};
-}
-
 Status apply_hosts(const SettingInput& input, Settings& settings) {
     for (std::size_t i = 0; i < input.items.size(); ++i) {
         const std::string& host = input.items[i];
         if (is_host(host)) continue;
         const bool is_quoted = host.find_first_of("\"'") != std::string::npos;  // as the file has them
-        return not_allowed(is_quoted ? "; a variable has them without brackets and quotes: a.example,b.example" : "",
-                           static_cast<std::int64_t>(i));
+        return not_allowed(
+            is_quoted ? "; in a variable, write them without brackets and quotes: a.example,b.example" : "",
+            static_cast<std::int64_t>(i));
     }
     settings.door.hosts = input.items;
     return {};
@@ -171,9 +166,10 @@ std::string show_keys(const Settings& settings) {
     return list_text(keys);
 }
 
-Status apply_root_key_file(const SettingInput& input, Settings& settings) {
+template <std::string Settings::*Path>
+Status apply_path(const SettingInput& input, Settings& settings) {
     if (!is_path(input.text)) return not_allowed();
-    settings.root_key_file = input.text;
+    settings.*Path = input.text;
     return {};
 }
 
@@ -187,7 +183,7 @@ static_assert(wal_bytes_min == 256 * limits::mib && limits::entry_bytes_max == 8
 
 Status apply_memory(const SettingInput& input, Settings& settings) {
     TRY(apply_size(input, memory_min, settings.memory_bytes));
-    return settings.memory_bytes <= memory_max ? Status() : not_allowed(", 128TiB at most");
+    return settings.memory_bytes <= memory_max ? Status() : not_allowed(" and at most 128TiB");
 }
 
 Status apply_dedup_memory(const SettingInput& input, Settings& settings) {
@@ -201,6 +197,10 @@ Status apply_wal_bytes(const SettingInput& input, Settings& settings) {
 
 Status apply_lag_bytes(const SettingInput& input, Settings& settings) {
     return apply_size(input, limits::entry_bytes_max, settings.apply_lag_bytes);
+}
+
+Status apply_wal_keep(const SettingInput& input, Settings& settings) {
+    return apply_size(input, limits::mib, settings.wal_keep_bytes);
 }
 
 Status apply_fsync(const SettingInput& input, Settings& /*settings*/) {
@@ -239,72 +239,88 @@ Status apply_insecure(const SettingInput& input, Settings& settings) {
 
 // In the order of --help, `weir config print` and sys.config.
 constexpr std::array records{
-    SettingRecord{"node", "data_dir", SettingType::text, "--data", "DIR", "./weir-data", "where everything is kept",
+    SettingRecord{"node", "data_dir", SettingType::text, "--data", "DIR", "./weir-data", "directory for all data",
                   "a folder", apply_data_dir, [](const Settings& s) { return s.data_dir; }},
-    SettingRecord{"node", "id", SettingType::text, "--node-id", "NAME", "n1", "this node's name",
-                  "1 to 64 of the letters A-Z a-z 0-9 - _ .", apply_node_id,
+    SettingRecord{"node", "id", SettingType::text, "--node-id", "NAME", "n1", "name of this node",
+                  "1 to 64 of the characters A-Z a-z 0-9 - _ .", apply_node_id,
                   [](const Settings& s) { return s.node_id; }},
     SettingRecord{"http", "listen", SettingType::address, "--http", "HOST:PORT", "127.0.0.1:8080",
-                  "where HTTP is served; port 0: any", "an address such as 127.0.0.1:8080 or [::1]:8080",
+                  "HTTP address; port 0 picks one", "an address such as 127.0.0.1:8080 or [::1]:8080",
                   apply_http_listen, [](const Settings& s) { return s.http_listen; }},
     SettingRecord{"", "insecure", SettingType::boolean, "--insecure", "", "false",
-                  "allow an address that others can reach, without keys", "true or false", apply_insecure,
+                  "allow a non-loopback address without API keys", "true or false", apply_insecure,
                   [](const Settings& s) { return std::string(s.insecure ? "true" : "false"); }},
-    SettingRecord{"http", "hosts", SettingType::list, "", "", "", "further host names that browsers may use",
-                  "host names, without http://", apply_hosts, [](const Settings& s) { return list_text(s.door.hosts); },
-                  true},
-    SettingRecord{"http", "origins", SettingType::list, "", "", "", "further origins that browsers may come from",
+    SettingRecord{"http", "hosts", SettingType::list, "", "", "",
+                  "host names that clients may use, besides localhost and IP addresses", "host names, without http://",
+                  apply_hosts, [](const Settings& s) { return list_text(s.door.hosts); }, true},
+    SettingRecord{"http", "origins", SettingType::list, "", "", "", "origins of other web pages that may use the API",
                   "origins such as https://app.example.com, without a path", apply_origins,
                   [](const Settings& s) { return list_text(s.door.origins); }, true},
-    SettingRecord{"http", "base_path", SettingType::text, "", "", "", "path that a proxy leaves in front of all others",
-                  "a path such as /weir, of the letters A-Z a-z 0-9 - _ . ~ /, without one at its end", apply_base_path,
-                  [](const Settings& s) { return s.door.base_path; }, true},
+    SettingRecord{"http", "base_path", SettingType::text, "", "", "", "path prefix that a proxy forwards unchanged",
+                  "a path such as /weir, of the characters A-Z a-z 0-9 - _ . ~ /, without a trailing slash",
+                  apply_base_path, [](const Settings& s) { return s.door.base_path; }, true},
+    SettingRecord{"tls", "cert_file", SettingType::text, "", "", "",
+                  "certificate chain of the server; switches HTTP to HTTPS", "a PEM file",
+                  apply_path<&Settings::tls_cert_file>, [](const Settings& s) { return s.tls_cert_file; }, true},
+    SettingRecord{"tls", "key_file", SettingType::text, "", "", "", "private key of the certificate",
+                  "a PEM file without a passphrase", apply_path<&Settings::tls_key_file>,
+                  [](const Settings& s) { return s.tls_key_file; }, true},
     SettingRecord{"cluster", "nodes", SettingType::list, "--cluster", "NODES", "",
-                  "all nodes, as NAME@HOST:PORT,...; the same on each",
+                  "all nodes of the cluster, as NAME@HOST:PORT,...",
                   "three nodes such as n1@10.0.0.1:7400,n2@10.0.0.2:7400,n3@10.0.0.3:7400", apply_cluster_nodes,
                   show_cluster_nodes},
     SettingRecord{"cluster", "listen", SettingType::address, "--peer", "HOST:PORT", "",
-                  "where other nodes connect; default: as in --cluster", "an address such as 0.0.0.0:7400 or [::]:7400",
+                  "address for other nodes; default from --cluster", "an address such as 0.0.0.0:7400 or [::]:7400",
                   apply_peer_listen, [](const Settings& s) { return s.peer_listen; }},
     SettingRecord{"cluster", "secret_file", SettingType::text, "", "", "", "file with the secret that all nodes share",
-                  "a file that only its owner can read", apply_cluster_secret_file,
+                  "a file that only its owner can read", apply_path<&Settings::cluster_secret_file>,
                   [](const Settings& s) { return s.cluster_secret_file; }},
-    SettingRecord{"auth", "mode", SettingType::choice, "", "", "auto", "none, keys, or auto: keys where there are any",
-                  "none, keys or auto", apply_auth_mode, show_auth_mode, true},
+    SettingRecord{"auth", "mode", SettingType::choice, "", "", "auto",
+                  "whether API keys are required; auto requires them if any are configured", "none, keys or auto",
+                  apply_auth_mode, show_auth_mode, true},
     SettingRecord{"auth", "keys", SettingType::keys, "", "", "",
                   "API keys, each name:role:sha256; roles are reader, writer, admin",
                   "keys with a name (of A-Z a-z 0-9 - _ .), a role (reader, writer or admin) and a sha256 (64 hex "
                   "digits)",
                   apply_keys, show_keys, true},
-    SettingRecord{"auth", "root_key_file", SettingType::text, "", "", "", "file that holds the API key of an admin",
-                  "a file that only its owner can read", apply_root_key_file,
-                  [](const Settings& s) { return s.root_key_file; }, true},
-    SettingRecord{"limits", "memory", SettingType::size, "", "", "512MiB", "memory that caches and queues may take",
-                  "a size such as 512MiB, 64MiB at least", apply_memory,
+    SettingRecord{"auth", "root_key_file", SettingType::text, "", "", "",
+                  "file with the API key of one more admin, in plain text", "a file that only its owner can read",
+                  apply_path<&Settings::root_key_file>, [](const Settings& s) { return s.root_key_file; }, true},
+    SettingRecord{"limits", "memory", SettingType::size, "", "", "512MiB", "memory budget for caches and queues",
+                  "a size such as 512MiB, at least 64MiB", apply_memory,
                   [](const Settings& s) { return size_text(s.memory_bytes); }},
-    SettingRecord{"limits", "dedup_memory", SettingType::size, "", "", "memory/4", "memory of the dedup filters",
-                  "memory/4, or a size such as 128MiB, 4MiB at least", apply_dedup_memory,
+    SettingRecord{"limits", "dedup_memory", SettingType::size, "", "", "memory/4",
+                  "part of the memory budget for finding duplicates",
+                  "memory/4, or a size such as 128MiB, at least 4MiB", apply_dedup_memory,
                   [](const Settings& s) { return size_text(s.dedup_memory_bytes); }},
     SettingRecord{"storage", "wal_bytes", SettingType::size, "", "", "1GiB",
-                  "write-ahead log above which a checkpoint is due", "a size such as 1GiB, 256MiB at least",
-                  apply_wal_bytes, [](const Settings& s) { return size_text(s.wal_bytes); }},
+                  "start a checkpoint when the write-ahead log reaches this size",
+                  "a size such as 1GiB, at least 256MiB", apply_wal_bytes,
+                  [](const Settings& s) { return size_text(s.wal_bytes); }},
     SettingRecord{"storage", "apply_lag_bytes", SettingType::size, "", "", "1GiB",
-                  "lag of apply above which proposals wait", "a size such as 1GiB, 80MiB at least", apply_lag_bytes,
+                  "pause ingest when tables lag behind the log by more than this",
+                  "a size such as 1GiB, at least 80MiB", apply_lag_bytes,
                   [](const Settings& s) { return size_text(s.apply_lag_bytes); }},
+    SettingRecord{
+        "storage", "wal_keep", SettingType::size, "", "", "4GiB",
+        "recent log that each node of a cluster keeps, so that a node that was away can catch up without a copy",
+        "a size such as 4GiB, at least 1MiB", apply_wal_keep,
+        [](const Settings& s) { return size_text(s.wal_keep_bytes); }},
     SettingRecord{"storage", "fsync", SettingType::choice, "", "", "quorum",
-                  "quorum: answered once it is on the disks of a majority",
+                  "when events are acknowledged; quorum: once a majority of the nodes have them on disk",
                   "quorum: nothing is acknowledged before it is on the disks of a majority", apply_fsync,
                   [](const Settings&) { return std::string("quorum"); }},
     SettingRecord{"streams", "undeclared", SettingType::choice, "", "", "allow",
-                  "allow or deny: the first event creates its stream", "allow or deny", apply_undeclared,
+                  "whether the first event for an unknown stream creates it", "allow or deny", apply_undeclared,
                   [](const Settings& s) { return std::string(s.undeclared_streams ? "allow" : "deny"); }},
-    SettingRecord{"ui", "label", SettingType::text, "", "", "", "whose server it is, on each page: prod, test, a shop",
-                  "up to 40 letters, on one line", apply_label, [](const Settings& s) { return s.door.label; }, true},
-    SettingRecord{"ui", "colour", SettingType::choice, "", "", "none",
-                  "of the band over each page that tells it from others", "none, red, orange, green, blue or violet",
-                  apply_colour, [](const Settings& s) { return s.door.colour.empty() ? "none" : s.door.colour; }, true},
+    SettingRecord{"ui", "label", SettingType::text, "", "", "",
+                  "name shown on every screen of the web UI, such as prod or test", "up to 40 characters on one line",
+                  apply_label, [](const Settings& s) { return s.door.label; }, true},
+    SettingRecord{"ui", "colour", SettingType::choice, "", "", "none", "colour of the band at the top of the web UI",
+                  "none, red, orange, green, blue or violet", apply_colour,
+                  [](const Settings& s) { return s.door.colour.empty() ? "none" : s.door.colour; }, true},
     SettingRecord{"ui", "read_only", SettingType::boolean, "", "", "false",
-                  "the page changes nothing, whatever a key may", "true or false", apply_read_only,
+                  "make the web UI read-only, even for admin keys", "true or false", apply_read_only,
                   [](const Settings& s) { return std::string(s.door.page_reads_only ? "true" : "false"); }, true},
 };
 

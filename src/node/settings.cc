@@ -6,7 +6,9 @@
 #include "node/root_key.h"
 #include "node/text_file.h"
 #include "os/address.h"
+#include "os/clock.h"
 #include "os/usage.h"
+#include "tls/context.h"
 
 #include <algorithm>
 #include <array>
@@ -119,7 +121,7 @@ class Loader {
     // An empty variable, as a script with a slip gives it, must not take away the keys of the configuration file.
     bool names_a_key(std::string_view value, const std::string& where) {
         if (!parse_list(value).empty()) return true;
-        add(where + " names no key; without any the node would be open");
+        add(where + " contains no API key; without keys, anybody could use the server");
         return false;
     }
 
@@ -134,7 +136,7 @@ class Loader {
             return is_secret && !names_a_key(variable->second, variable->first) ? nullptr : &*variable;
         }
         if (variable != environment_.end()) {
-            add(variable->first + " and " + by_file + " are both set: which one counts? Take one away");
+            add(variable->first + " and " + by_file + " are both set; unset one of them");
             return nullptr;
         }
         Result<std::string> text = read_text_file(file->second, config_bytes_max, "a setting");
@@ -170,8 +172,8 @@ class Loader {
             apply_file(record, *entry, effective.origin == Origin::file ? loaded_.settings : other);
             const bool names_root = setting_name(record) == "auth.root_key_file" && !entry->value.text.empty();
             if (names_root && effective.origin == Origin::environment && trimmed(text).empty())  // as names_a_key()
-                add(effective.source + " names no file, and " + place_in(file_, entry->value.line) +
-                    " does; take the variable away, or the key there");
+                add(effective.source + " is empty, but " + place_in(file_, entry->value.line) +
+                    " names a file; unset the variable, or remove that line");
         }
         if (effective.origin != Origin::file) apply_text(record, text, effective);
         loaded_.effective.push_back(std::move(effective));
@@ -218,17 +220,17 @@ class Loader {
         if (settings.dedup_memory_bytes == 0)
             settings.dedup_memory_bytes = std::max<std::uint64_t>(settings.memory_bytes / 4, limits::dedup_memory_min);
         if (settings.dedup_memory_bytes > settings.memory_bytes)
-            add(place_of("limits.dedup_memory") + " is larger than limits.memory, of which it is a part");
+            add(place_of("limits.dedup_memory") + " is larger than limits.memory, which includes it");
         if (const std::uint64_t there = os::memory_of_this_machine(); there > 0 && settings.memory_bytes > there)
-            loaded_.warnings.push_back(place_of("limits.memory") + " is more than this machine has, which is " +
+            loaded_.warnings.push_back(place_of("limits.memory") + " is more than this machine's memory of " +
                                        people_bytes(static_cast<double>(there)));
         if (settings.memory_bytes < large_requests_bytes)
-            loaded_.warnings.push_back(place_of("limits.memory") +
-                                       " bounds what is kept in memory, and large requests may take another " +
-                                       people_bytes(static_cast<double>(large_requests_bytes)) +
-                                       " for a moment: let the server's process have " +
-                                       people_bytes(static_cast<double>(settings.memory_bytes + large_requests_bytes)));
+            loaded_.warnings.push_back(
+                place_of("limits.memory") + " limits caches and queues, but large requests can briefly need another " +
+                people_bytes(static_cast<double>(large_requests_bytes)) + "; allow the server's process at least " +
+                people_bytes(static_cast<double>(settings.memory_bytes + large_requests_bytes)));
         settle_keys();
+        settle_tls();
         settle_listener();
         settle_cluster();
     }
@@ -238,7 +240,7 @@ class Loader {
         if (settings.auth_mode == AuthMode::none) {
             if (!settings.auth_keys.empty() || !settings.root_key_file.empty())
                 loaded_.warnings.push_back(place_of("auth.mode") +
-                                           " is none: there are API keys, and nobody needs one");
+                                           " is none, so the configured API keys are not required");
             return;
         }
         settings.door.keys = settings.auth_keys;
@@ -248,7 +250,24 @@ class Loader {
             settings.door.keys.push_back(std::move(root).value());
         }
         if (settings.auth_mode == AuthMode::keys && settings.door.keys.empty())
-            add(place_of("auth.mode") + " is keys, and there are none: set auth.keys or auth.root_key_file");
+            add(place_of("auth.mode") + " is keys, but no key is configured: set auth.keys or auth.root_key_file");
+    }
+
+    void settle_tls() {
+        Settings& settings = loaded_.settings;
+        if (settings.tls_cert_file.empty() && settings.tls_key_file.empty()) return;
+        if (settings.tls_key_file.empty()) return add(place_of("tls.cert_file") + " needs tls.key_file as well");
+        if (settings.tls_cert_file.empty()) return add(place_of("tls.key_file") + " needs tls.cert_file as well");
+        const Result<tls::ContextPtr> context = tls::Context::server(settings.tls_cert_file, settings.tls_key_file);
+        if (!context) {
+            const bool is_key = context.error().detail.starts_with(settings.tls_key_file + ' ');
+            return add(place_of(is_key ? "tls.key_file" : "tls.cert_file") + ": " + printable(context.error().detail));
+        }
+        settings.door.tls = context.value();
+        const std::string_view fault = context.value()->certificate().fault_at(os::RealClock().wall_ms());
+        if (!fault.empty())
+            loaded_.warnings.push_back(place_of("tls.cert_file") + ": the certificate " + std::string(fault) +
+                                       ", so clients will refuse it");
     }
 
     void settle_listener() {
@@ -257,15 +276,16 @@ class Loader {
         if (!http || os::is_loopback(http.value().host)) return;
         const std::string where = place_of("http.listen") + " = " + settings.http_listen;
         if (!settings.door.keys.empty()) {
+            if (!settings.tls_cert_file.empty()) return;
             loaded_.warnings.push_back(where +
-                                       ": API keys travel there unencrypted; where the network is not trusted, "
-                                       "put a proxy with TLS in front");
+                                       ": API keys are sent to this address unencrypted; unless the network is "
+                                       "trusted, set tls.cert_file and tls.key_file");
         } else if (!settings.insecure && mistakes_.empty()) {
             add(where +
-                ": other machines can reach this address and there are no API keys: anybody could read and drop "
+                ": other machines can reach this address and there are no API keys, so anybody could read and drop "
                 "everything. Set auth.keys ([auth] keys in the file of --config, or WEIR_AUTH_KEYS), listen on "
-                "127.0.0.1 (behind a proxy that authenticates), or say insecure = true (--insecure, "
-                "WEIR_INSECURE=true) where the network itself is trusted");
+                "127.0.0.1 (behind a proxy that authenticates), or set insecure = true (--insecure, "
+                "WEIR_INSECURE=true) if the network is trusted");
         }
     }
 

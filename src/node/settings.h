@@ -33,11 +33,13 @@ struct Settings {
     // Its keys are those that count: auth_keys, and the root key's. None: everybody is an admin.
     http::DoorRules door;
     AuthMode auth_mode = AuthMode::automatic;
-    std::vector<http::ApiKey> auth_keys;  // as configured
-    std::string root_key_file;            // "" none
+    std::vector<http::ApiKey> auth_keys;      // as configured
+    std::string root_key_file;                // "" none
+    std::string tls_cert_file, tls_key_file;  // "" none; door.tls is loaded from them
     std::uint64_t memory_bytes = 0;
     std::uint64_t dedup_memory_bytes = 0;  // a quarter of memory_bytes unless told
     std::uint64_t wal_bytes = 0;
+    std::uint64_t wal_keep_bytes = 0;
     std::uint64_t apply_lag_bytes = 0;
     bool undeclared_streams = true;
     bool insecure = false;

@@ -18,6 +18,11 @@ struct Certificate {
     std::string subject;  // "CN=weir.example.com"
     std::string sha256;   // in hex
     std::int64_t valid_from_ms = 0, valid_until_ms = 0;
+
+    // Why clients refuse it at this time; "" if they do not.
+    std::string_view fault_at(std::int64_t now_ms) const {
+        return now_ms < valid_from_ms ? "is not valid yet" : now_ms > valid_until_ms ? "has expired" : "";
+    }
 };
 
 class Context;

@@ -79,8 +79,8 @@ def test_config_a_mistake_stops_the_start_and_is_told_with_its_line():
                 ('[htp]\nlisten = "127.0.0.1:1"\n', ":2: unknown key htp.listen; did you mean http.listen?"),
                 ('[kafka]\nlisten = "127.0.0.1:9092"\n', ":2: unknown key kafka.listen; this version has the sections"),
                 ("[limits]\n\nmemory = 512\n", ":3: limits.memory = 512: expected a size in quotes, with its unit"),
-                ('[limits]\nmemory = "512 mb"\n', ':2: limits.memory = "512 mb": expected a size such as 512MiB, 64MiB at least'),
-                ('[limits]\nmemory = "1MiB"\n', ":2: limits.memory = \"1MiB\": expected a size such as 512MiB, 64MiB at least"),
+                ('[limits]\nmemory = "512 mb"\n', ':2: limits.memory = "512 mb": expected a size such as 512MiB, at least 64MiB'),
+                ('[limits]\nmemory = "1MiB"\n', ":2: limits.memory = \"1MiB\": expected a size such as 512MiB, at least 64MiB"),
                 ('insecure = "no"\n', ":1: insecure = no: expected a boolean (true or false), not a string"),
                 ("[http\n", ":1:6: not TOML: "),
                 ('[auth]\nkeys = [\n{ name = "a", role = "god", sha256 = "00" }]\n', ":3: auth.keys: expected keys with")):
@@ -288,7 +288,7 @@ def test_settings_are_read_again_by_a_command_and_by_a_signal():
                 return weir("config", "reload", WEIR_API_KEY=KEYS[role], **at)
 
             assert server.request("POST", "/v1/sql", "CREATE STREAM s (a TEXT)", bearer("admin"))[0] == 200
-            assert reload("admin") == (0, "", "read again; nothing has changed\n")
+            assert reload("admin") == (0, "", "settings reloaded; nothing has changed\n")
             assert reload("writer")[0] == 4
             # Who tails with a key that goes is cut off, and the others stay.
             tails = {role: subprocess.Popen([WEIR, "tail", "s", "--follow"], stdout=subprocess.PIPE, stderr=subprocess.PIPE,

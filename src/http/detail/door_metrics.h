@@ -32,8 +32,9 @@ enum class Refusal : std::uint8_t {
     cross_origin,
     unauthorised,
     forbidden,
+    tls,
 };
-inline constexpr std::size_t refusals = 18;
+inline constexpr std::size_t refusals = 19;
 
 class DoorMetrics {
   public:
@@ -42,6 +43,7 @@ class DoorMetrics {
     void refused(Refusal reason) { refused_[static_cast<std::size_t>(reason)].add(); }
     void connections(std::size_t now) { connections_.set(static_cast<double>(now)); }
     void body_bytes_in_flight(std::size_t now) { in_flight_.set(static_cast<double>(now)); }
+    void certificate_expires(std::int64_t at_ms);  // only a server with TLS has this metric
 
   private:
     static constexpr std::size_t route_count = static_cast<std::size_t>(RouteId::none) + 1;

@@ -3,6 +3,7 @@
 // A connection is in one state at a time and handles one request at a time; what arrives behind it is kept,
 // bounded, and reading stops at the bound. States:
 //
+//   handshake -> idle                                                  (HTTPS only)
 //   idle -> head -> body | discarding -> busy -> sending -> idle        (sending: the answer waits for the socket)
 //                         body -> upgraded                              (a WebSocket: frames both ways, until its end)
 //     any -> lingering -> closed       the last answer is out; what the client still sends is thrown away for a
@@ -28,6 +29,7 @@
 #include "http/detail/workers.h"
 #include "http/server.h"
 #include "os/memory_room.h"
+#include "tls/handshake_thread.h"
 
 #include <uv.h>
 
@@ -35,6 +37,7 @@
 #include <deque>
 #include <functional>
 #include <memory>
+#include <span>
 #include <string>
 #include <string_view>
 #include <unordered_map>
@@ -53,6 +56,9 @@ inline constexpr std::size_t pending_bytes_max = 64 * limits::kib;
 inline constexpr std::size_t held_bytes_free = 4 * limits::kib;
 inline constexpr std::size_t held_bytes_max = 48 * limits::mib;
 
+// A TLS session takes several times the memory of a plain connection (tls::session_bytes).
+inline constexpr std::size_t tls_connections_max = 4'096;
+
 // Large bodies that are being decoded and stored, until their answer. Each costs several times its size (columns,
 // batch, entry), so beyond this they take turns.
 inline constexpr std::size_t large_bytes_max = limits::body_bytes_max;
@@ -64,13 +70,25 @@ inline constexpr std::size_t answer_bytes_free = 4 * limits::kib;
 // A socket takes as much at once from whoever has read what came before; who has not is closed where there is no room.
 inline constexpr std::size_t answer_bytes_tried = 64 * limits::kib;
 
-enum class ConnectionState : std::uint8_t { idle, head, body, discarding, busy, sending, upgraded, lingering, closed };
+enum class ConnectionState : std::uint8_t {
+    handshake,
+    idle,
+    head,
+    body,
+    discarding,
+    busy,
+    sending,
+    upgraded,
+    lingering,
+    closed
+};
 
 struct Connection {
     uv_tcp_t tcp{};
     Loop* loop = nullptr;
     ConnectionId id;
     ConnectionState state = ConnectionState::idle;
+    std::shared_ptr<tls::Session> tls;      // null: plain HTTP. In the state handshake, weir-tls may be using it
     std::unique_ptr<RequestParser> parser;  // made with the first byte
     std::string pending;                    // arrived behind the present request, not looked at
     std::size_t head_bytes = 0;             // of the present request, with the parser
@@ -126,11 +144,16 @@ class Loop {
     // Sockets
     void on_connection();
     void on_read(Connection& c, const char* data, ssize_t size);
+    static std::span<char> space_for(Connection& c, std::vector<char>& buffer);  // for its next plaintext
+    void on_bytes(Connection& c, std::string_view bytes);                        // plaintext
+    void on_end_of_input(Connection& c);
     void on_request_bytes(Connection& c, std::string_view bytes);
     void read_on(Connection& c);
     void pause(Connection& c);
     // `counts`: the worker or the live thread that sent it hears of it through c.flow.
     void write(Connection& c, std::string&& bytes, bool counts = true);
+    // `bytes` go to the socket as they are, and count as `size`, which is less if they were encrypted.
+    void send(Connection& c, std::string&& bytes, std::size_t size, bool counts);
     void on_written(Connection& c, std::size_t bytes, bool counts, bool ok);
     bool may_wait(std::size_t answer_bytes);  // for its client to take it
     void let_go(std::size_t answer_bytes);    // that waited
@@ -141,6 +164,11 @@ class Loop {
     void look_around();  // at what changes slowly: the date, how many streams there are
     void check_deadlines(Connection& c, std::int64_t now_us);
     std::int64_t stall_us_max(const Connection& c, std::int64_t now_us) const;
+
+    // TLS (https.cc)
+    void on_handshake_bytes(Connection& c, std::string_view bytes);
+    void decrypt(Connection& c);
+    void send_tls_output(Connection& c);
 
     // Requests
     std::size_t drive(Connection& c, std::string_view bytes);
@@ -195,6 +223,7 @@ class Loop {
     void on(WorkerFree&& mail);
     void on(SocketRoom&& mail);
     void on(TailsWait&& mail);
+    void on(HandshakeStep&& mail);
     void on(RulesChanged&& mail);
     void on(StopRequested&& mail);
     void on_drained();
@@ -213,6 +242,7 @@ class Loop {
     IngestDoor ingest_;
     ShortSql short_sql_;
     std::unique_ptr<DecodeThread> batch_decoder_, large_decoder_;  // while run() runs
+    std::unique_ptr<tls::HandshakeThread> handshakes_;             // while run() runs with HTTPS
     DoorMetrics metrics_;
 
     uv_loop_t loop_{};
@@ -225,7 +255,8 @@ class Loop {
     bool loop_open_ = false, draining_ = false, ended_ = false, ticking_ = false;
     std::string address_;
     std::string date_;
-    std::vector<char> buffer_;  // what libuv reads into; used up within the read callback
+    std::vector<char> buffer_;     // what libuv reads into; used up within the read callback
+    std::vector<char> plaintext_;  // what `buffer_` is decrypted into
     std::vector<Mail> mail_;
     std::unordered_map<std::uint64_t, std::unique_ptr<Connection>> connections_;
     std::uint64_t next_id_ = 1;

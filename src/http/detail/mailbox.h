@@ -60,6 +60,10 @@ struct SocketRoom {  // from the live thread: it has looked at so much that read
 struct TailsWait {            // from the live thread: a tail finds no room for its next page
     std::size_t holders = 0;  // who has more than so many bytes on their way keeps it from that
 };
+struct HandshakeStep {  // from weir-tls
+    ConnectionId connection;
+    Result<bool> is_complete;
+};
 struct RulesChanged {  // from any thread
     std::shared_ptr<const DoorRules> rules;
 };
@@ -67,7 +71,7 @@ struct StopRequested {
     std::int64_t drain_ms = 0;
 };
 using Mail = std::variant<IngestDone, StreamEnsured, AnswerRead, DecodeDone, ReplyPart, QueryFound, WorkerFree,
-                          SocketRoom, TailsWait, RulesChanged, StopRequested>;
+                          SocketRoom, TailsWait, HandshakeStep, RulesChanged, StopRequested>;
 
 class Mailbox {
   public:

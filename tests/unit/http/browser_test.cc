@@ -72,3 +72,19 @@ TEST_CASE("A page of another origin is refused") {
     f("http://evil.example", "cross-site", "navigate", true, 403);
     f("https://app.example", "cross-site", "cors", false, 200);
 }
+
+TEST_CASE("Behind a proxy that replaces Host, the page is recognised or told what to configure") {
+    const BrowserRules rules({"known.example"}, {});
+    auto f = [&](std::string_view origin, std::string_view site) {
+        RequestHead head;
+        head.host = "127.0.0.1:8080";
+        head.origin = origin;
+        head.sec_fetch_site = site;
+        const auto problem = rules.check(head, false);
+        return problem ? problem->detail : "";
+    };
+    CHECK(f("https://weir.example", "same-origin").empty());
+    CHECK(f("https://weir.example", "same-site").ends_with("[http] origins"));
+    CHECK(f("http://known.example", "").ends_with("(nginx: `proxy_set_header Host $http_host;`)"));
+    CHECK(f("http://weir.example:81", "").ends_with("needs `[http] hosts = [\"weir.example\"]`"));
+}

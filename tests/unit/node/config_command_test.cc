@@ -27,7 +27,8 @@ std::string printed(const ConfigPrintOptions& options) {
     test::Capture capture;
     CHECK(run_config_print(capture.console, some_settings(), options) == Exit::ok);
     const std::string warning =
-        "warning: API keys are a comment there: put them in, or a node that has no others is open\n";
+        "warning: the API keys are only a comment in this output; add them, or a server that uses it will not require "
+        "a key\n";
     CHECK(capture.err() == (options.format == PrintFormat::toml ? warning : ""));
     return capture.out();
 }
@@ -41,6 +42,8 @@ TEST_CASE("print, whole") {
           "http.hosts = [\"a\", \"b\"]\n"
           "http.origins = []\n"
           "http.base_path = \"\"\n"
+          "tls.cert_file = \"\"\n"
+          "tls.key_file = \"\"\n"
           "cluster.nodes = []\n"
           "cluster.listen = \"\"\n"
           "cluster.secret_file = \"\"\n"
@@ -51,6 +54,7 @@ TEST_CASE("print, whole") {
           "limits.dedup_memory = \"256MiB\"\n"
           "storage.wal_bytes = \"1GiB\"\n"
           "storage.apply_lag_bytes = \"1GiB\"\n"
+          "storage.wal_keep = \"4GiB\"\n"
           "storage.fsync = \"quorum\"\n"
           "streams.undeclared = \"allow\"\n"
           "ui.label = \"\"\n"
@@ -132,7 +136,8 @@ TEST_CASE("check says that all is well") {
     test::Capture capture;
     CHECK(run_config_check(capture.console, some_settings(), "w.toml") == Exit::ok);
     CHECK(capture.out().empty());
-    CHECK(capture.err() == "good: 2 settings from w.toml, 2 from the environment, 2 from flags, 16 by default\n");
+    CHECK(capture.err() == "good: 2 settings from w.toml, 2 from the environment, 2 from flags, " +
+                               std::to_string(setting_records().size() - 6) + " by default\n");
 }
 
 TEST_CASE("reload tells what counts now and what waits") {
@@ -158,7 +163,7 @@ TEST_CASE("reload tells what counts now and what waits") {
           "node.id    from the next start\n");
     CHECK(run(OutputFormat::csv, Exit::ok) == "key,counts\nauth.keys,now\nnode.id,from the next start\n");
     reply.body = R"({"changed":[],"at_next_start":[]})";
-    CHECK(run(OutputFormat::table, Exit::ok) == "read again; nothing has changed\n");
+    CHECK(run(OutputFormat::table, Exit::ok) == "settings reloaded; nothing has changed\n");
     CHECK(run(OutputFormat::ndjson, Exit::ok).empty());
     reply.status = 400;
     reply.body = R"({"code":"invalid_argument","detail":"weir.toml:3: unknown key a\nweir.toml:4: unknown key b"})";

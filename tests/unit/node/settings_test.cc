@@ -47,6 +47,7 @@ TEST_CASE("defaults hold without a word") {
     CHECK(s.dedup_memory_bytes == 128ull << 20);
     CHECK(s.wal_bytes == 1ull << 30);
     CHECK(s.apply_lag_bytes == 1ull << 30);
+    CHECK(s.wal_keep_bytes == 4ull << 30);
     CHECK(s.undeclared_streams);
     CHECK_FALSE(s.insecure);
     CHECK(s.door.keys.empty());
@@ -137,6 +138,7 @@ TEST_CASE("every setting can be said in the file and by its variable, and shows 
              {"storage.wal_bytes = \"2GiB\"", "WEIR_STORAGE_WAL_BYTES", "2GiB", "storage.wal_bytes", "2GiB"},
              {"storage.apply_lag_bytes = \"80MiB\"", "WEIR_STORAGE_APPLY_LAG_BYTES", "83886080",
               "storage.apply_lag_bytes", "80MiB"},
+             {"storage.wal_keep = \"1MiB\"", "WEIR_STORAGE_WAL_KEEP", "1MiB", "storage.wal_keep", "1MiB"},
              {"storage.fsync = \"quorum\"", "WEIR_STORAGE_FSYNC", "quorum", "storage.fsync", "quorum"},
              {"streams.undeclared = \"deny\"", "WEIR_STREAMS_UNDECLARED", "deny", "streams.undeclared", "deny"},
              {"ui.label = \"Läden 1\"", "WEIR_UI_LABEL", "Läden 1", "ui.label", "Läden 1"},
@@ -171,16 +173,17 @@ TEST_CASE("an unknown key is an error with its line, and what was perhaps meant"
     says("unsecure = true", "w.toml:1: unknown key unsecure; did you mean insecure?");
     says("zzzzzzzzzzzzzzz = 1", "w.toml:1: unknown key zzzzzzzzzzzzzzz");
     // A door that is not built has no key.
-    says(
-        "[kafka]\nlisten = \"127.0.0.1:9092\"",
-        "w.toml:2: unknown key kafka.listen; this version has the sections node, http, cluster, auth, limits, storage, "
-        "streams, ui");
+    says("[kafka]\nlisten = \"127.0.0.1:9092\"",
+         "w.toml:2: unknown key kafka.listen; this version has the sections node, http, tls, cluster, auth, limits, "
+         "storage, "
+         "streams, ui");
     says("[kafka]\n",
-         "w.toml:1: unknown section [kafka]; there are node, http, cluster, auth, limits, storage, streams, ui");
+         "w.toml:1: unknown section [kafka]; there are node, http, tls, cluster, auth, limits, storage, streams, ui");
     says("[nodes]\n", "w.toml:1: unknown section [nodes]; did you mean [node]?");
     says("[[streams]]\nname = \"orders\"", "w.toml:1: streams is a section: write [streams], once");
     says("[\"a\\u001b\"]\nb = 1",
-         "w.toml:2: unknown key a\\x1b.b; this version has the sections node, http, cluster, auth, limits, storage, "
+         "w.toml:2: unknown key a\\x1b.b; this version has the sections node, http, tls, cluster, auth, limits, "
+         "storage, "
          "streams, ui");
     says("[http]\nlisten.port = 1",
          "w.toml:2: http.listen: expected a string (an address such as 127.0.0.1:8080 or [::1]:8080), not a table");
@@ -192,21 +195,23 @@ TEST_CASE("a wrong type, unit or range in the file says file:line, the key and w
         CHECK(mistakes({}, {}, file) == want);
     };
     says("[limits]\nmemory = 512",
-         "w.toml:2: limits.memory = 512: expected a size in quotes, with its unit (a size such as 512MiB, 64MiB at "
-         "least), not an integer");
+         "w.toml:2: limits.memory = 512: expected a size in quotes, with its unit (a size such as 512MiB, at least "
+         "64MiB), not an integer");
     says("[limits]\nmemory = true",
-         "w.toml:2: limits.memory = true: expected a size in quotes, with its unit (a size such as 512MiB, 64MiB at "
-         "least), not a boolean");
+         "w.toml:2: limits.memory = true: expected a size in quotes, with its unit (a size such as 512MiB, at least "
+         "64MiB), not a boolean");
     says("limits.memory = \"512mb\"",
-         "w.toml:1: limits.memory = \"512mb\": expected a size such as 512MiB, 64MiB at least");
+         "w.toml:1: limits.memory = \"512mb\": expected a size such as 512MiB, at least 64MiB");
     says("limits.memory = \"63MiB\"",
-         "w.toml:1: limits.memory = \"63MiB\": expected a size such as 512MiB, 64MiB at least");
+         "w.toml:1: limits.memory = \"63MiB\": expected a size such as 512MiB, at least 64MiB");
     says("limits.dedup_memory = \"1MiB\"",
-         "w.toml:1: limits.dedup_memory = \"1MiB\": expected memory/4, or a size such as 128MiB, 4MiB at least");
+         "w.toml:1: limits.dedup_memory = \"1MiB\": expected memory/4, or a size such as 128MiB, at least 4MiB");
     says("storage.wal_bytes = \"255MiB\"",
-         "w.toml:1: storage.wal_bytes = \"255MiB\": expected a size such as 1GiB, 256MiB at least");
+         "w.toml:1: storage.wal_bytes = \"255MiB\": expected a size such as 1GiB, at least 256MiB");
     says("storage.apply_lag_bytes = \"1KiB\"",
-         "w.toml:1: storage.apply_lag_bytes = \"1KiB\": expected a size such as 1GiB, 80MiB at least");
+         "w.toml:1: storage.apply_lag_bytes = \"1KiB\": expected a size such as 1GiB, at least 80MiB");
+    says("storage.wal_keep = \"1MB\"",
+         "w.toml:1: storage.wal_keep = \"1MB\": expected a size such as 4GiB, at least 1MiB");
     says("storage.fsync = \"never\"",
          "w.toml:1: storage.fsync = \"never\": expected quorum: nothing is acknowledged before it is on the disks of a "
          "majority");
@@ -214,13 +219,14 @@ TEST_CASE("a wrong type, unit or range in the file says file:line, the key and w
     for (const std::string path : {"weir", "/", "/weir/", "//weir", "/a b", "/\u00e9"}) {
         says("http.base_path = \"" + path + "\"",
              ("w.toml:1: http.base_path = \"" + path +
-              "\": expected a path such as /weir, of the letters A-Z a-z 0-9 - " + "_ . ~ /, without one at its end")
+              "\": expected a path such as /weir, of the characters A-Z a-z 0-9 - " +
+              "_ . ~ /, without a trailing slash")
                  .c_str());
     }
     says("ui.colour = \"pink\"", "w.toml:1: ui.colour = \"pink\": expected none, red, orange, green, blue or violet");
-    says("ui.label = \"a\\nb\"", "w.toml:1: ui.label = \"a\\nb\": expected up to 40 letters, on one line");
+    says("ui.label = \"a\\nb\"", "w.toml:1: ui.label = \"a\\nb\": expected up to 40 characters on one line");
     says("ui.label = \"" + std::string(41, 'x') + "\"",
-         ("w.toml:1: ui.label = \"" + std::string(41, 'x') + "\": expected up to 40 letters, on one line").c_str());
+         ("w.toml:1: ui.label = \"" + std::string(41, 'x') + "\": expected up to 40 characters on one line").c_str());
     says("streams.undeclared = \"maybe\"", "w.toml:1: streams.undeclared = \"maybe\": expected allow or deny");
     says("http.listen = \"8080\"",
          "w.toml:1: http.listen = \"8080\": expected an address such as 127.0.0.1:8080 or [::1]:8080");
@@ -241,11 +247,11 @@ TEST_CASE("a wrong type, unit or range in the file says file:line, the key and w
     says("auth.root_key_file = \"a\\u0000b\"",
          "w.toml:1: auth.root_key_file = \"a\\x00b\": expected a file that only its owner can read");
     says("limits.memory = \"9999TiB\"",
-         "w.toml:1: limits.memory = \"9999TiB\": expected a size such as 512MiB, 64MiB at least, 128TiB at most");
+         "w.toml:1: limits.memory = \"9999TiB\": expected a size such as 512MiB, at least 64MiB and at most 128TiB");
     says("http.origins = [\"a.example\"]",
          "w.toml:1: http.origins = \"a.example\": expected origins such as https://app.example.com, without a path");
     says("auth.mode = \"key\"", "w.toml:1: auth.mode = \"key\": expected none, keys or auto");
-    says("node.id = \"\"", "w.toml:1: node.id = \"\": expected 1 to 64 of the letters A-Z a-z 0-9 - _ .");
+    says("node.id = \"\"", "w.toml:1: node.id = \"\": expected 1 to 64 of the characters A-Z a-z 0-9 - _ .");
     says("node.data_dir = 2024-01-02",
          "w.toml:1: node.data_dir = 2024-01-02: expected a string (a folder), not a date or time");
 }
@@ -253,15 +259,15 @@ TEST_CASE("a wrong type, unit or range in the file says file:line, the key and w
 TEST_CASE("a list as the file has it is no value of a variable") {
     CHECK(
         mistakes({}, {{"WEIR_HTTP_HOSTS", R"(["a","b"])"}}) ==
-        R"(WEIR_HTTP_HOSTS = "["a","b"]": expected host names, without http://; a variable has them without brackets )"
+        R"(WEIR_HTTP_HOSTS = "["a","b"]": expected host names, without http://; in a variable, write them without brackets )"
         "and quotes: a.example,b.example");
 }
 
 TEST_CASE("all mistakes are told at once, in the file's order; also of what a flag overrides") {
     CHECK(mistakes({{"--node-id", "good"}}, {{"WEIR_LIMITS_MEMORY", "lots"}},
                    "[node]\nid = \"b d\"\n[http]\nlisten = 1\nhots = []\n") ==
-          "WEIR_LIMITS_MEMORY = \"lots\": expected a size such as 512MiB, 64MiB at least\n"
-          "w.toml:2: node.id = \"b d\": expected 1 to 64 of the letters A-Z a-z 0-9 - _ .\n"
+          "WEIR_LIMITS_MEMORY = \"lots\": expected a size such as 512MiB, at least 64MiB\n"
+          "w.toml:2: node.id = \"b d\": expected 1 to 64 of the characters A-Z a-z 0-9 - _ .\n"
           "w.toml:4: http.listen = 1: expected a string (an address such as 127.0.0.1:8080 or [::1]:8080), not an "
           "integer\n"
           "w.toml:5: unknown key http.hots; did you mean http.hosts?");
@@ -286,14 +292,14 @@ TEST_CASE("all mistakes are told at once, in the file's order; also of what a fl
 
 TEST_CASE("a wrong value of a flag or variable is refused, and the refusal names its source") {
     CHECK(mistakes({}, {{"WEIR_LIMITS_MEMORY", "lots"}}) ==
-          "WEIR_LIMITS_MEMORY = \"lots\": expected a size such as 512MiB, 64MiB at least");
+          "WEIR_LIMITS_MEMORY = \"lots\": expected a size such as 512MiB, at least 64MiB");
     CHECK(mistakes({{"--http", "x"}}) == "--http = \"x\": expected an address such as 127.0.0.1:8080 or [::1]:8080");
     CHECK(mistakes({}, {{"WEIR_HTTP_ORIGINS", "https://a/b"}}) ==
           "WEIR_HTTP_ORIGINS = \"https://a/b\": expected origins such as https://app.example.com, without a path");
     CHECK(mistakes({}, {{"WEIR_INSECURE", "\x1b[2J"}}) == "WEIR_INSECURE = \"\\x1b[2J\": expected true or false");
     CHECK(mistakes({}, {{"WEIR_NODE_ID", std::string(300, 'x')}}).size() < 200);
     CHECK(mistakes({}, {{"WEIR_LIMITS_MEMORY", "64MiB"}, {"WEIR_LIMITS_DEDUP_MEMORY", "65MiB"}}) ==
-          "WEIR_LIMITS_DEDUP_MEMORY is larger than limits.memory, of which it is a part");
+          "WEIR_LIMITS_DEDUP_MEMORY is larger than limits.memory, which includes it");
 }
 
 TEST_CASE("API keys from the file and from the variable") {
@@ -315,9 +321,9 @@ TEST_CASE("API keys from the file and from the variable") {
     CHECK(off.settings.door.keys.empty());
     CHECK(setting(off, "auth.mode").value == "none");
     REQUIRE(off.warnings.size() == 1);
-    CHECK(off.warnings[0] == "WEIR_AUTH_MODE is none: there are API keys, and nobody needs one");
+    CHECK(off.warnings[0] == "WEIR_AUTH_MODE is none, so the configured API keys are not required");
     CHECK(mistakes({}, {}, "auth.mode = \"keys\"") ==
-          "w.toml:1: auth.mode is keys, and there are none: set auth.keys or auth.root_key_file");
+          "w.toml:1: auth.mode is keys, but no key is configured: set auth.keys or auth.root_key_file");
 }
 
 TEST_CASE("a variable without a key takes none away") {
@@ -326,10 +332,10 @@ TEST_CASE("a variable without a key takes none away") {
     for (const char* empty : {"", " ", " , "}) {
         for (const std::string& text : {file, std::string()})
             CHECK(mistakes({}, {{"WEIR_AUTH_KEYS", empty}}, text) ==
-                  "WEIR_AUTH_KEYS names no key; without any the node would be open");
+                  "WEIR_AUTH_KEYS contains no API key; without keys, anybody could use the server");
     }
     CHECK(mistakes({}, {{"WEIR_AUTH_ROOT_KEY_FILE", " "}}, "\nauth.root_key_file = \"/k\"") ==
-          "WEIR_AUTH_ROOT_KEY_FILE names no file, and w.toml:2 does; take the variable away, or the key there");
+          "WEIR_AUTH_ROOT_KEY_FILE is empty, but w.toml:2 names a file; unset the variable, or remove that line");
 }
 
 TEST_CASE("a key that is wrong is told by its line and name, never by its digest") {
@@ -440,8 +446,8 @@ TEST_CASE("less memory than large requests take: what the process needs is said"
     const LoadedSettings little = loaded({}, {{"WEIR_LIMITS_MEMORY", "64MiB"}});
     REQUIRE(little.warnings.size() == 1);
     CHECK(little.warnings[0] ==
-          "WEIR_LIMITS_MEMORY bounds what is kept in memory, and large requests may take another 320 MiB for a moment: "
-          "let the server's process have 384 MiB");
+          "WEIR_LIMITS_MEMORY limits caches and queues, but large requests can briefly need another 320 MiB; allow the "
+          "server's process at least 384 MiB");
 }
 
 TEST_CASE("unknown WEIR_ variables are told, never fatal; foreign ones are not looked at") {
@@ -489,7 +495,7 @@ TEST_CASE("API keys from a file that a variable names") {
     }
     std::ofstream(path) << key;
     CHECK(mistakes({}, {{"WEIR_AUTH_KEYS_FILE", path}, {"WEIR_AUTH_KEYS", key}}) ==
-          "WEIR_AUTH_KEYS and WEIR_AUTH_KEYS_FILE are both set: which one counts? Take one away");
+          "WEIR_AUTH_KEYS and WEIR_AUTH_KEYS_FILE are both set; unset one of them");
     std::ofstream(path) << "ops:admin:secret\n";
     const std::string told = mistakes({}, environment);
     CHECK(told.starts_with("WEIR_AUTH_KEYS_FILE: expected keys with a name"));
@@ -497,7 +503,7 @@ TEST_CASE("API keys from a file that a variable names") {
     for (const char* empty : {"", "\n", " , \n"}) {
         std::ofstream(path) << empty;
         CHECK(mistakes({}, environment) ==
-              "WEIR_AUTH_KEYS_FILE: " + path + " names no key; without any the node would be open");
+              "WEIR_AUTH_KEYS_FILE: " + path + " contains no API key; without keys, anybody could use the server");
     }
     std::filesystem::remove(path);
     CHECK(mistakes({}, environment) == "WEIR_AUTH_KEYS_FILE: " + path + ": No such file or directory");
