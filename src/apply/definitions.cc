@@ -67,7 +67,7 @@ Status Applier::put_catalog(const log::CatalogPut& put) {
     if (named == names_.end() && count >= (stream ? limits::streams_max : limits::views_max)) {
         return Error{Errc::too_large, std::string("there are ") + std::to_string(count) +
                                           (stream ? " streams" : " views") +
-                                          ", the most that one server takes: drop some first"};
+                                          ", which is the limit for one server: drop some first"};
     }
     if (stream) TRY(check_definition_bytes(put.statement.size(), 0));
     const ObjectId id{options_.shard, applied_};
@@ -105,7 +105,7 @@ void Applier::drop_catalog(ObjectId id) {
 Status Applier::define_stream(const log::DefineStream& define, std::int64_t append_ms) {
     if (const auto it = streams_.find(define.id); it != streams_.end()) return alter_stream(*it->second, define);
     if (define.version > 1) {  // an ALTER that was decided before the DROP; the folder may be in the checkpoint still
-        return Error{Errc::conflict, "stream " + define.name + " was dropped by somebody else in the same moment"};
+        return Error{Errc::conflict, "stream " + define.name + " was dropped concurrently"};
     }
     const auto create = TRY(stream_statement(define));
     const auto def = stream_of(define, create, append_ms);
@@ -163,10 +163,8 @@ Status Applier::alter_stream(Stream& stream, const log::DefineStream& define) {
     // CREATE proposed twice, as after a crash; or this very ALTER.
     if (define.version == 1 || (define.version == old.version && define.statement == old.statement)) return {};
     if (define.version != old.version + 1) {
-        return Error{Errc::conflict,
-                     "the definition of " + old.name +
-                         " was changed by somebody else in the same moment: look at it, and repeat what "
-                         "is still to do"};
+        return Error{Errc::conflict, "the definition of " + old.name +
+                                         " was changed concurrently: check it, then repeat the statement if needed"};
     }
     const auto create = TRY(stream_statement(define));
     TRY(sql::check_change(TRY(stream_statement({old.id, old.version, old.name, old.statement})), create));
@@ -240,18 +238,19 @@ Applier::View* Applier::view_named(const std::string& name) const {
 
 // OR REPLACE makes the rows again from the log. Where the log no longer holds what rows were made of, they would go.
 Status Applier::check_replaceable(const View& view, const Stream& stream, const sql::CreateView& create) const {
-    const std::string what_to_do = ". DROP MATERIALIZED VIEW " + view.name + " and CREATE it, if they may go";
+    const std::string what_to_do =
+        ". DROP MATERIALIZED VIEW " + view.name + " and create it again if you no longer need them";
     for (std::size_t p = 0; p < stream.partitions.size(); p++) {
         const auto& log = *stream.partitions[p];
         if (log.start_offset() > 0) {
-            return Error{Errc::conflict, "OR REPLACE makes the rows of view " + view.name +
-                                             " anew from the events, and RETAIN has removed some of them (partition " +
+            return Error{Errc::conflict, "OR REPLACE recomputes the rows of view " + view.name +
+                                             " from the events, and RETAIN has removed some of them (partition " +
                                              std::to_string(p) + " of " + stream.def->name + " begins at offset " +
                                              std::to_string(log.start_offset()) + "): rows would be lost" + what_to_do};
         }
         if (create.from_now && log.end_offset() > 0) {
-            return Error{Errc::conflict, "OR REPLACE with FROM NOW: the rows of what " + stream.def->name +
-                                             " holds already would be lost" + what_to_do};
+            return Error{Errc::conflict, "OR REPLACE with FROM NOW: the rows of the events in " + stream.def->name +
+                                             " would be lost" + what_to_do};
         }
     }
     return {};

@@ -171,7 +171,7 @@ Status Recompute::plan() {
     } else if (recorded.from_now) {
         found_.why_not = "it began FROM NOW, in the middle of the log";
     } else if (input_.stream.version > 1 && !input_.view.has_one_delay) {
-        found_.why_not = "its stream was altered: by which DELAY its events were late is nowhere to be read";
+        found_.why_not = "its stream was altered: the DELAY that applied to each event is unknown";
     }
     arrivals_.last_ms.assign(input_.stream.partitions.size(), INT64_MIN);
     arrivals_.leaps = input_.leaps;
@@ -328,7 +328,7 @@ Status Recompute::look_up_late(const std::vector<stream::LateRow>& late, std::st
             find_late_->bind(2, Value::of(row.offset));
             find_late_->bind(3, Value::of(row.window_start_ms));
             if (!TRY(find_late_->step())) {
-                late_rows_.note(where, "there is no such row in the view, the events make one");
+                late_rows_.note(where, "the row is missing in the view, but the events produce it");
                 continue;
             }
             ++late_found_;
@@ -431,8 +431,8 @@ void Recompute::note(std::string_view key, const store::Statement* view, const s
         what += (what.empty() ? "" : ", ") + column.name + " is " + shown(view->column(at), is_time) +
                 " in the view, " + shown(made->column(at), is_time) + " from the events";
     }
-    if (view == nullptr) what = "there is no such row in the view, the events make one";
-    if (made == nullptr) what = "the view has the row, the events make none";
+    if (view == nullptr) what = "the row is missing in the view, but the events produce it";
+    if (made == nullptr) what = "the view has the row, but the events do not produce it";
     if (what.empty()) return;
     if (found_.differences++ < differences_told_max) found_.told.push_back(where + ": " + what);
 }
@@ -468,7 +468,7 @@ Status Recompute::compare_beside() {
     const auto late = TRY(view_db_.prepare("SELECT count(*) FROM " + store::quote_name(late_table(input_.view_id))));
     if (TRY(late->step())) {
         const std::uint64_t extra = static_cast<std::uint64_t>(late->column(0).integer) - late_found_;
-        if (extra > 0) late_rows_.note(std::to_string(extra) + " in the view", "the events make no such row");
+        if (extra > 0) late_rows_.note(std::to_string(extra) + " in the view", "the events do not produce this row");
     }
     late_rows_.tell(found_.beside);
 
@@ -482,7 +482,7 @@ Status Recompute::compare_beside() {
         std::int64_t end_ms = 0;
         if (__builtin_add_overflow(start_ms, plan_.tumble.size_ms, &end_ms)) end_ms = INT64_MAX;
         if (made.empty())
-            windows_.note(where, "it is open in the view, not from the events");
+            windows_.note(where, "it is open in the view, but should not be");
         else if (static_cast<std::int64_t>(made.mapped()) != windows->column(2).integer)
             windows_.note(where, std::to_string(windows->column(2).integer) + " groups in the view, " +
                                      std::to_string(made.mapped()) + " from the events");
@@ -490,7 +490,7 @@ Status Recompute::compare_beside() {
             windows_.note(where, "its end is " + record::format_rfc3339(windows->column(1).integer));
     }
     for (const auto& window : open_windows_)
-        windows_.note(record::format_rfc3339(window.first), "it is not open in the view, the events make it so");
+        windows_.note(record::format_rfc3339(window.first), "it is not open in the view, but should be");
     windows_.tell(found_.beside);
 
     const stream::ViewCounts counts = tumble_->counts();

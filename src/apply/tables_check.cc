@@ -235,7 +235,7 @@ class Comparison {
             const auto* create = parsed ? std::get_if<sql::CreateStream>(&parsed.value()) : nullptr;
             if (id.is_null() || create == nullptr || create->schema.dedup_key.empty()) continue;
             if (row.empty())
-                note("_known_ids, " + stream.name + ": there is no such row, the checkpoint makes one");
+                note("_known_ids, " + stream.name + ": the row is missing, but the checkpoint has it");
             else if (!is_known(row.mapped(), stream))
                 note("_known_ids, " + stream.name + ": they are not those of the checkpoint's runs");
         }
@@ -277,7 +277,7 @@ class Comparison {
                 (i < table.keys ? key : values).push_back(field(read->column(static_cast<int>(i))));
             const auto wanted = table.rows.extract(key);
             if (wanted.empty()) {
-                note(table, key, "the checkpoint makes no such row");
+                note(table, key, "the checkpoint has no such row");
                 continue;
             }
             std::string what;
@@ -289,7 +289,7 @@ class Comparison {
             if (!what.empty()) note(table, key, what);
         }
         for (const auto& [key, values] : table.rows)
-            note(table, key, "there is no such row, the checkpoint makes one");
+            note(table, key, "the row is missing, but the checkpoint has it");
         return {};
     }
 

@@ -98,7 +98,8 @@ Result<Placed> rewritten(const std::string& text, const sql::Places& places, con
 void explain_window_bound(Error& error) {
     for (const std::string_view bound : {"window_start", "window_end"}) {
         if (!sql::same_word(error.detail, "no such column: " + std::string(bound))) continue;
-        error.detail = std::string(bound) + " stands by itself in a view: compute with it when you query the view";
+        error.detail =
+            std::string(bound) + " cannot be part of an expression in a view: compute with it when you query the view";
     }
 }
 
@@ -123,11 +124,26 @@ Status check_expressions(const record::Schema& schema, const std::vector<Placed>
     return std::move(compiled).error();
 }
 
+// For the keys, then for all aggregates: the types that their expressions tell.
+std::vector<std::string> expression_types(const sql::CreateView& statement, const sql::TableShape& shape) {
+    std::vector<std::string> types;
+    for (const sql::ViewKey& key : statement.keys)
+        types.push_back(key.kind == sql::ViewKey::Kind::expression ? sql::expression_type(key.sql, shape) : "");
+    for (const auto* items : {&statement.items, &statement.having_aggregates}) {
+        for (const sql::ViewItem& item : *items) {
+            if (item.is_aggregate)
+                types.push_back(aggregate_type(item.aggregate, sql::expression_type(item.argument_sql, shape)));
+        }
+    }
+    return types;
+}
+
 // HAVING as an expression over the operator's row; times are compared in time.
 Result<Placed> having_of(const record::Schema& schema, const stream::TumblePlan& plan, const sql::CreateView& statement,
                          const std::vector<std::string>& slot_types) {
     sql::TableShape row;
     Placed having;
+    const std::vector<std::string> told = expression_types(statement, sql::stream_shape(statement.stream, schema));
     for (const auto& piece : statement.having) {
         having.sql += having.sql.empty() ? "" : " ";
         for (const auto& [at, origin] : piece.places)
@@ -140,7 +156,10 @@ Result<Placed> having_of(const record::Schema& schema, const stream::TumblePlan&
                                          : plan.keys.size() + static_cast<std::size_t>(piece.aggregate);
         const std::string term = stream::row_term(schema, plan, slot);
         row.columns.emplace_back(term, slot_types.at(slot));
-        having.sql += term;
+        // The call changes no value. It marks the term as one from JSON, which is compared as it is in a query.
+        const bool is_json = told.at(slot) == sql::some_json || told.at(slot) == "JSON";
+        having.sql +=
+            is_json && plan.semantics != store::Semantics::first ? "weir_json_like(" + term + ", NULL)" : term;
     }
     return rewritten(having.sql, having.places, row, plan.semantics);
 }

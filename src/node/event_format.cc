@@ -91,7 +91,12 @@ Status FormatReader::take(const record::CsvRow& row) {
 
 void FormatReader::take_lines(std::string_view text) {
     while (!text.empty()) {
-        const std::size_t feed = text.find('\n');
+        if (std::exchange(is_behind_cr_, false) && text[0] == '\n') {
+            text.remove_prefix(1);
+            continue;
+        }
+        // An access log escapes a CR within a line, so a bare one ends the line.
+        const std::size_t feed = format_ == EventFormat::combined ? text.find_first_of("\r\n") : text.find('\n');
         const std::string_view part = text.substr(0, feed);
         is_too_long_ = is_too_long_ || line_.size() + part.size() > EventLines::event_bytes_max;
         if (is_too_long_)
@@ -100,6 +105,7 @@ void FormatReader::take_lines(std::string_view text) {
             line_ += part;
         if (feed == std::string_view::npos) return;
         end_line();
+        is_behind_cr_ = text[feed] == '\r';
         text.remove_prefix(feed + 1);
     }
 }
@@ -145,12 +151,12 @@ std::vector<std::string> FormatReader::take_notes() {
         has_told_encoding_ = has_told_encoding_ || is_other;
         const auto known = encoding.value_or(record::TextEncoding::utf8);
         notes.push_back(std::string(record::encoding_name(known)) + ", " + layout_text(*layout));
-        const std::vector<std::string>& more = table_.notes();
-        notes.insert(notes.end(), more.begin(), more.end());
     } else if (is_other && (format_ != EventFormat::csv || has_told_layout_)) {
         has_told_encoding_ = true;
         notes.push_back("read as " + std::string(record::encoding_name(*encoding)) + "; --encoding overrides that");
     }
+    for (; table_notes_told_ < table_.notes().size(); ++table_notes_told_)
+        notes.push_back(table_.notes()[table_notes_told_]);
     return notes;
 }
 

@@ -67,9 +67,10 @@ class FormatReader : private record::CsvSink {
     JsonEvents json_;
     record::CsvReader table_;
     std::string line_;  // raw, combined: begun and not ended
-    bool is_too_long_ = false;
+    bool is_too_long_ = false, is_behind_cr_ = false;
     std::int64_t line_number_ = 1;
     bool has_told_layout_ = false, has_told_encoding_ = false;
+    std::size_t table_notes_told_ = 0;
 };
 
 }  // namespace weir::node

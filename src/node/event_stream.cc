@@ -55,7 +55,7 @@ Result<std::optional<ServerEvent>> ServerEventParser::next() {
         const std::size_t end = buffer_.find('\n', at);
         if (end == std::string::npos) {
             if (buffer_.size() - at_ > event_bytes_max)
-                return Error{Errc::too_large, "an event of the server has no end"};
+                return Error{Errc::too_large, "the server sent an unterminated event"};
             // What was read goes once it is the larger part, so that each byte moves at most about once.
             if (at_ > 0 && at_ >= buffer_.size() / 2) {
                 buffer_.erase(0, at_);

@@ -24,6 +24,7 @@ constexpr std::int64_t retry_after_max_ms = 30'000;
 constexpr std::int64_t progress_every_ms = 200;
 constexpr std::int64_t stop_grace_ms = 5'000;  // for the answers that are still coming after Ctrl-C
 constexpr std::int64_t rejections_shown_max = 10;
+constexpr std::size_t warning_codes_max = 32;
 // What --rate may have been late with and makes up for: more would be a burst behind a pause.
 constexpr std::int64_t rate_late_us_max = 100'000;
 constexpr double batches_per_s_least = 10;  // of --rate: so that it is no rate of bursts
@@ -73,6 +74,7 @@ class Producer {
     void on_answer(PipeAnswer& answer);
     void stop();
     void count(Request& request, const PipeAnswer& answer);
+    void count_warnings(const Json& warnings);
     void refuse(Request request, const PipeAnswer& answer, bool fate_unknown);
     void count_missing(const Request& request);
     void doubt(Request& request);
@@ -248,7 +250,7 @@ void Producer::on_answer(PipeAnswer& answer) {
     if (sent_.empty()) {
         // An answer to a request that is not whole yet (413, 408): it is the front one's.
         if (written_ == 0) {
-            hinder(Exit::failed, "the server spoke without being asked");
+            hinder(Exit::failed, "the server sent a response without a request");
             leave_connection(backoff_ms_);
             return;
         }
@@ -316,9 +318,22 @@ void Producer::count(Request& request, const PipeAnswer& answer) {
         }
     }
     report_.rejected_unlisted += std::max<std::int64_t>(0, rejected - listed);
+    count_warnings(member(body, "warnings"));
     progress_ms_ = now_ms();
     backoff_ms_ = backoff_first_ms;
     if (refused_.empty()) hinder(Exit::failed, {});
+}
+
+// Each kind is shown when it first occurs, because a pipe may never end. The summary has the totals.
+void Producer::count_warnings(const Json& warnings) {
+    if (!warnings.is_array()) return;
+    for (const Json& warning : warnings) {
+        const std::string code = string_of(member(warning, "code"));
+        if (report_.warnings.size() == warning_codes_max && !report_.warnings.contains(code)) continue;
+        const auto [known, is_new] = report_.warnings.try_emplace(code, 0);
+        known->second += integer_of(member(warning, "count"));
+        if (is_new) say("warning: " + printable(code) + ": " + printable(string_of(member(warning, "message"))));
+    }
 }
 
 void Producer::refuse(Request request, const PipeAnswer& answer, bool fate_unknown) {
@@ -466,7 +481,7 @@ Exit Producer::run() {
         if (!has_unanswered() || holds_back) progress_ms_ = now_ms();
         if (now_ms() - progress_ms_ > options_.retry_for_ms && !(sent_.size() > 0 && is_connected())) {
             give_up(hindered_as_, "no progress for " + people_duration_ms(static_cast<double>(options_.retry_for_ms)) +
-                                      ": " + (hindrance_.empty() ? "the server takes no more bytes" : hindrance_));
+                                      ": " + (hindrance_.empty() ? "the server has stopped reading" : hindrance_));
             break;
         }
         if (const Status connected = connect_if_due(); !connected) {
@@ -528,14 +543,18 @@ Exit Producer::finish() {
     if (report_.rejected_unlisted > 0) {
         console_.say("  " + people_count(report_.rejected_unlisted) + " more, reasons not listed here" +
                      (options_.dry_run ? ""
-                                       : "; ask: weir sql 'SELECT reason, count(*) FROM \"" + options_.stream +
+                                       : "; see: weir sql 'SELECT reason, count(*) FROM \"" + options_.stream +
                                              "_dead_letters\" GROUP BY 1'"));
     }
+    for (const auto& [code, events] : report_.warnings) {
+        if (events > 0) console_.say("  " + people_count(events) + " accepted with the warning " + printable(code));
+    }
+    if (report_.accepted + report_.duplicates == 0 && report_.rejected_by_reason.contains("malformed_json"))
+        console_.say("note: if the input is not JSON, name its format: --format csv, combined or raw");
     if (report_.maybe_twice > 0 && !options_.dry_run) {
         console_.say("note: " + people_count_of(report_.maybe_twice, "event") +
                      (report_.maybe_twice == 1 ? " was" : " were") +
-                     " sent again with their fate unknown; "
-                     "they may be stored twice where the stream has no DEDUP");
+                     " resent without a known outcome; they may be stored twice if the stream has no DEDUP KEY");
     }
     if (report_.out_of_order > 0 && !options_.dry_run) {
         console_.say("note: " + people_count_of(report_.out_of_order, "request") +
@@ -587,6 +606,7 @@ std::string report_document(const ProduceReport& report) {
     out["resent_batches"] = report.resent_batches;
     out["maybe_twice"] = report.maybe_twice;
     out["out_of_order"] = report.out_of_order;
+    if (!report.warnings.empty()) out["warnings"] = report.warnings;
     if (report.dry_run) out["dry_run"] = true;
     return to_text(out);
 }

@@ -45,6 +45,7 @@ struct ProduceReport {
     std::string applied_index;  // pass it to `weir sql --min-index` to read what was written
     std::map<std::string, std::int64_t> rejected_by_reason;
     std::int64_t rejected_unlisted = 0;  // rejected beyond the lists of the answers, whose reasons are not known here
+    std::map<std::string, std::int64_t> warnings;  // stored events by code; 0: the warning is about the stream
     std::int64_t resent_batches = 0;
     std::int64_t maybe_twice = 0;  // events of requests that were sent again with their fate unknown
     bool dry_run = false;

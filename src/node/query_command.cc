@@ -137,7 +137,7 @@ Exit run_query(const Console& console, Client& client, const std::string& name, 
     // Servers before this version kept any statement, and it would run with the key of who asks.
     if (const Status reads = sql::check_reads(options.statement); !reads) {
         return report(console, problem_of(Error{Errc::invalid_argument,
-                                                "nothing was run, for a saved query may only read: " +
+                                                "nothing was run, because a saved query must be read-only: " +
                                                     reads.error().detail + "; weir query show " + name + " shows it"}));
     }
     return run_sql(console, client, options);

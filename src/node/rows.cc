@@ -129,12 +129,12 @@ Result<RowSet> parse_sql_answer(std::string_view body) {
     out.rows.reserve(rows.value().size());
     for (const std::string_view row : rows.value()) {
         const auto values = raw_items(row);
-        if (!values || values.value().size() != out.names.size()) return not_an_answer("a row of another length");
+        if (!values || values.value().size() != out.names.size()) return not_an_answer("a row has the wrong length");
         std::vector<Cell>& cells = out.rows.emplace_back();
         cells.reserve(out.names.size());
         for (const std::string_view value : values.value()) {
             std::optional<Cell> cell = cell_of_token(value, out.types[cells.size()] == "JSON");
-            if (!cell) return not_an_answer("a value that is no JSON");
+            if (!cell) return not_an_answer("a value is not valid JSON");
             cells.push_back(*std::move(cell));
         }
     }

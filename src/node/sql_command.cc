@@ -138,7 +138,9 @@ Exit say_outcome(const Console& console, const Client::Outcome& outcome, const s
     if (outcome.answer.truncated)
         console.say("the result has more rows than were returned; --max-rows N raises the limit");
     if (outcome.answer.behind)
-        console.say("the result lacks events that were stored last: the server's tables lag behind; ask again later");
+        console.say(
+            "the result misses the most recent events, because the server's tables lag behind the log; run the query "
+            "again later");
     return Exit::partial;
 }
 

@@ -310,9 +310,9 @@ class ShardEventReader final : public EventReader {
   private:
     Result<LogSnapshot> snapshot_of(const EventQuery& query) {
         if (query.from == EventQuery::From::cursor && query.cursor.shard != query.stream.shard) {
-            return Error{Errc::invalid_argument, "the cursor is of shard " + std::to_string(query.cursor.shard.value) +
-                                                     ", the stream of shard " +
-                                                     std::to_string(query.stream.shard.value)};
+            return Error{Errc::invalid_argument,
+                         "the cursor belongs to shard " + std::to_string(query.cursor.shard.value) +
+                             ", but the stream to shard " + std::to_string(query.stream.shard.value)};
         }
         TRY(reader_->begin_snapshot());
         auto snapshot = read_log_snapshot(*reader_, query.stream);
@@ -381,7 +381,7 @@ Result<PlacedEvent> read_event(os::Disk& disk, const EventPlace& place, std::uin
     if (bound == snapshot.bounds.end() || place.offset >= bound->second.end_offset)
         return Error{Errc::not_found, "there is no event " + name + " yet"};
     if (place.offset < bound->second.start_offset)
-        return Error{Errc::not_found, "event " + name + " is gone: RETAIN took it"};
+        return Error{Errc::not_found, "event " + name + " was removed by RETAIN"};
     const std::string partition = apply::partition_dir(place.shard_dir, place.stream, place.partition);
     auto events = TRY(PartitionEvents::open(disk, partition, bound->second, place.offset));
     const std::string_view value = TRY(events.at(place.offset));

@@ -115,8 +115,8 @@ Result<std::vector<std::string>> CatalogReader::explain_view(std::string_view na
     }
     const std::string delay = record::format_duration(schema.delay_ms);
     const auto shown = [](const std::optional<std::int64_t>& ms) { return ms ? record::format_rfc3339(*ms) : "none"; };
-    lines.push_back("watermark: " + (least->at_ms ? shown(least->at_ms) : std::string("none yet")) + ", the least of " +
-                    counted(static_cast<std::int64_t>(watermarks.size()), "partition") +
+    lines.push_back("watermark: " + (least->at_ms ? shown(least->at_ms) : std::string("none yet")) +
+                    ", the lowest of " + counted(static_cast<std::int64_t>(watermarks.size()), "partition") +
                     " (highest event time - DELAY " + delay + ")");
     for (const Watermark& watermark : watermarks) {
         lines.push_back("  partition " + std::to_string(watermark.partition) + ": watermark " + shown(watermark.at_ms) +
@@ -149,7 +149,7 @@ Result<std::vector<std::string>> CatalogReader::explain_view(std::string_view na
                         (is_past ? ", or with FLUSH " + view.name : "") +
                         (schema.idle_after_ms > 0 ? ", or as time goes by once that is idle (IDLE AFTER " +
                                                         record::format_duration(schema.idle_after_ms) + ")"
-                                                  : "; without IDLE AFTER a partition without events waits for ever"));
+                                                  : "; without IDLE AFTER a partition without events waits forever"));
     }
     return lines;
 }

@@ -70,6 +70,8 @@ std::optional<std::vector<Fingerprint>> IdLookUp::ids_of(const std::vector<store
             bound->op == store::Comparison::eq ? std::vector<store::Value>{bound->value} : bound->values;
         if (keys.size() * values.size() > ids_max) return std::nullopt;
         const record::ColumnType type = parts_.stream->schema.columns[static_cast<std::size_t>(column)].type;
+        const auto is_empty = [](const store::Value& value) { return value.text.empty(); };
+        if (parts_.stream->schema.lenient && std::ranges::any_of(values, is_empty)) return std::nullopt;  // no id
         std::vector<std::string> longer;
         for (const std::string& key : keys) {
             for (const store::Value& value : values) {

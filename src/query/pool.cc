@@ -357,7 +357,7 @@ class WorkerPool final : public Pool {
         }
     }
 
-    static Error unexpected() { return {Errc::corrupt, "the query's process sent what it should not"}; }
+    static Error unexpected() { return {Errc::corrupt, "the query's process sent an unexpected message"}; }
     static Error cancelled() { return {Errc::cancelled, "the caller stopped reading the result"}; }
 
     // The worker is of no more use: it still computes, or cannot be trusted.
@@ -394,12 +394,11 @@ class WorkerPool final : public Pool {
         const bool memory = !status.signalled && status.code == exit_out_of_memory;
         // A SIGKILL that is not ours is the kernel's, for memory.
         if (memory || (status.signalled && status.code == SIGKILL))
-            return {Errc::too_large, "the query needed more memory than it may have"};
+            return {Errc::too_large, "the query exceeded its memory limit"};
         if (status.signalled && status.code == SIGXCPU)
-            return {Errc::deadline, "the query used more processor time than it may have and was killed"};
+            return {Errc::deadline, "the query exceeded its CPU time limit and was killed"};
         if (status.signalled && status.code == SIGSYS)
-            return {Errc::forbidden,
-                    "the query's process asked the kernel for something that no query may, and was killed"};
+            return {Errc::forbidden, "the query's process made a forbidden system call and was killed"};
         return {Errc::io, std::string("the query's process ended by ") +
                               (status.signalled ? "signal " : "itself with code ") + std::to_string(status.code)};
     }

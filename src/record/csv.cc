@@ -8,6 +8,7 @@
 #include "record/json_syntax.h"
 
 #include <algorithm>
+#include <array>
 #include <map>
 #include <unordered_map>
 #include <unordered_set>
@@ -19,8 +20,11 @@ namespace {
 constexpr std::size_t sample_bytes = 64 * limits::kib;
 constexpr std::size_t listed_max = 10;  // of columns in a note
 
+// How databases write a missing value.
+constexpr std::array<std::string_view, 3> missing_words{"NULL", "null", "\\N"};
+
 // How a field's text becomes a value.
-enum class ValueKind : std::uint8_t { open, text, number, json, other };
+enum class ValueKind : std::uint8_t { open, text, number, json, blob, other };
 
 ValueKind kind_of(ColumnType type) {
     switch (type) {
@@ -33,8 +37,9 @@ ValueKind kind_of(ColumnType type) {
             return ValueKind::json;
         case ColumnType::boolean:
         case ColumnType::timestamp:
-        case ColumnType::blob:
             return ValueKind::other;
+        case ColumnType::blob:
+            return ValueKind::blob;
     }
     return ValueKind::open;
 }
@@ -112,6 +117,7 @@ struct CsvReader::State {
     std::optional<CsvSplitter> splitter;
     std::optional<CsvLayout> layout;
     std::vector<std::string> notes;
+    bool has_noted_mark = false;
 
     std::int64_t rows = 0;  // that were read, those above the header too
     bool has_header = false;
@@ -130,9 +136,11 @@ struct CsvReader::State {
     Status take_header();
     bool name_member(std::size_t field, std::string_view header, std::unordered_set<std::string>& leaves,
                      std::unordered_set<std::string>& objects);
+    void note_unmatched();
     bool is_too_long() const;
     void make_event();
     void make_array();
+    std::optional<std::string> number_in(const Member& member, std::string_view text);
     bool append_value(const Member& member, const CsvSplitter::Field& field);
 };
 
@@ -214,7 +222,7 @@ Status CsvReader::State::end_row() {
         if (is_too_long()) {
             fault = "the event is longer than a request may be";
         } else if (splitter->has_stray_text()) {
-            fault = "text behind a closing quote; a quote within a field is written twice (\"\")";
+            fault = "text after a closing quote; a quote within a field is written twice (\"\")";
             make_array();
         } else if (fields > header_fields) {
             fault = std::to_string(splitter->size()) + " fields, and the header has " + std::to_string(header_fields);
@@ -295,16 +303,32 @@ Status CsvReader::State::take_header() {
         notes.push_back((fields.size() == 1 ? "column " : "columns ") + listed(fields) + why);
     };
     note(unnamed, " of the table left out: no name in the header");
-    note(repeated, " of the table left out: the name was there before");
-    const bool names_any = std::any_of(members.begin(), members.end(),
-                                       [](const Member& member) { return member.kind != ValueKind::open; });
-    if (!columns.empty() && !names_any) {
-        std::vector<std::string> wanted;
-        for (const CsvColumn& column : columns)
-            wanted.push_back(column.name);
-        notes.push_back("the header names no column of the stream (" + listed(wanted) + ")");
-    }
+    note(repeated, " of the table left out: the name is repeated in the header");
+    note_unmatched();
     return {};
+}
+
+// A column that the header spells in another way would be NULL in every row, and a table without a header would lose
+// its first row.
+void CsvReader::State::note_unmatched() {
+    std::vector<std::string> unknown, unnamed;
+    std::unordered_set<const CsvColumn*> named;
+    for (const Member& member : members) {
+        const std::string_view header = splitter->field(member.field).text;
+        named.insert(column_of(header, columns));
+        if (member.kind == ValueKind::open) unknown.emplace_back(header);
+    }
+    for (const CsvColumn& column : columns)
+        if (!named.contains(&column) && !column.path.empty()) unnamed.push_back(column.name);
+    if (unknown.size() == members.size() && !unnamed.empty()) {
+        notes.push_back("the header names no column of the stream (" + listed(unnamed) + ")");
+    } else if (!unknown.empty() && !unnamed.empty()) {
+        notes.push_back("the header lacks the stream's " + listed(unnamed) + ", and the stream has no column for " +
+                        listed(unknown));
+    } else if (!unknown.empty() && is_plain_number(splitter->field(members.front().field).text)) {
+        notes.push_back("line " + std::to_string(splitter->line()) +
+                        " is used as the header, but starts with a number; if it is data, add a header row");
+    }
 }
 
 bool CsvReader::State::is_too_long() const {
@@ -314,6 +338,24 @@ bool CsvReader::State::is_too_long() const {
     for (std::size_t i = 0; i < splitter->size(); ++i)
         bytes += json_string_bytes(splitter->field(i).text);
     return bytes > event_bytes_max;
+}
+
+std::optional<std::string> CsvReader::State::number_in(const Member& member, std::string_view text) {
+    const bool is_number = member.kind == ValueKind::number;
+    // Between commas, a point is a decimal point.
+    const bool is_plain = layout->separator == ',' && text.find(',') == std::string_view::npos;
+    if (layout->number_mark == 0 && !has_noted_mark && !is_plain && has_unclear_mark(text)) {
+        has_noted_mark = true;
+        notes.push_back(
+            "line " + std::to_string(splitter->line()) + ": " + std::string(text) +
+            " is ambiguous, and the first rows do not show the decimal mark. Such a value is read as a "
+            "decimal fraction if it has a point, and as text if it has a comma; weir produce --decimal sets the mark");
+    }
+    if (!is_number) return number_of(text, layout->decimal_mark, false);
+    auto number = column_number_of(text, layout->number_mark);
+    // A detected mark settles only what is ambiguous: it may come from another column, such as one of versions.
+    if (!number && !options.decimal_mark && layout->number_mark != 0) number = column_number_of(text, 0);
+    return number;
 }
 
 // False: the field is absent, and nothing was appended.
@@ -331,9 +373,11 @@ bool CsvReader::State::append_value(const Member& member, const CsvSplitter::Fie
         std::replace(json.begin() + static_cast<std::ptrdiff_t>(begin), json.end(), '\n', ' ');
         return true;
     }
+    const bool is_typed = member.kind == ValueKind::number || member.kind == ValueKind::other;
+    if (is_typed && std::ranges::find(missing_words, text) != missing_words.end()) return false;
     if (text == "true" || text == "false") {
         json += text;
-    } else if (const auto number = number_of(text, layout->decimal_mark, member.kind == ValueKind::number)) {
+    } else if (const auto number = number_in(member, text)) {
         json += *number;
     } else {
         append_json_string(text, json);

@@ -10,7 +10,8 @@
 //   0042, 5E10, all else    text, as it stands
 //   1234,5                  1234.5, where the table has decimal commas
 //   1.234,50  12 500        for INTEGER and REAL columns without the marks between thousands, where it is clear which
-//                           mark is which
+//                           mark is which; for these columns also +2, .5 and 1,5E-05
+//   NULL, \N                absent, in an INTEGER, REAL, BOOLEAN or TIMESTAMP column
 //
 // Owner of a reader: one thread.
 #pragma once
@@ -38,6 +39,7 @@ struct CsvOptions {
 struct CsvLayout {
     char separator = ',';
     char decimal_mark = 0;  // 0: no number shows it; then it is a point
+    char number_mark = 0;   // the same for INTEGER and REAL columns, for which it is detected in any case
     bool has_cr_ends = false;
     std::int32_t header_row = 0;  // how many rows are above it, blank ones included
     std::int64_t header_line = 1;
@@ -83,7 +85,7 @@ class CsvReader {
 
     // nullopt: not known yet, or there is no header.
     std::optional<CsvLayout> layout() const;
-    // What of the table is not read, for people: a sentence each. Complete once the layout is known.
+    // What is left out or may be misread, for people: a sentence each. Later ones are appended.
     const std::vector<std::string>& notes() const;
 
     static constexpr std::size_t event_bytes_max = std::size_t{60} << 20;  // as JSON

@@ -32,6 +32,7 @@ bool typed_key(const Schema& schema, const ColumnBatch& batch, std::size_t row, 
         const auto c = static_cast<std::size_t>(key_column);
         const ColumnType type = schema.columns[c].type;
         if (batch.columns[c].present[row] == 0) return false;
+        if (schema.lenient && is_sliced(type) && batch.text(c, row).empty()) return false;  // an empty id is no id
         if (is_sliced(type))
             append_key(typed_key_bytes, type, batch.text(c, row));
         else

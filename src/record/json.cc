@@ -276,19 +276,19 @@ std::string default_fault(ColumnType type, std::string_view literal) {
     const detail::DefaultValue value = detail::literal_default(type, literal);
     const std::string what = std::string(literal.substr(0, 60));
     if (!value.present) {
-        std::string fault = what + " is no " + std::string(type_name(type));
-        if (type == ColumnType::timestamp) fault += ": write '2026-01-31T12:00:00Z', or milliseconds of the epoch";
+        std::string fault = what + " is not a valid " + std::string(type_name(type));
+        if (type == ColumnType::timestamp) fault += ": write '2026-01-31T12:00:00Z', or epoch milliseconds";
         if (type == ColumnType::blob) fault += ": write x'00ff'";
         return fault;
     }
     constexpr std::int64_t epoch_ms_min = 100'000'000'000;  // March 1973
     if (type == ColumnType::timestamp && literal.find('\'') == std::string_view::npos && value.number < epoch_ms_min &&
         value.number > -epoch_ms_min)
-        return what + " is no TIMESTAMP: milliseconds of the epoch are meant; seconds?";
+        return what + " is too small for a TIMESTAMP: write epoch milliseconds, not seconds";
     if (type == ColumnType::json) {
         const std::string padded = value.text + std::string(JsonDecoder::padding_bytes, '\0');
         if (const auto fault = json_fault(std::string_view(padded).substr(0, value.text.size())))
-            return what + " is no JSON: " + fault->message + " (a JSON string is '\"text\"')";
+            return what + " is not valid JSON: " + fault->message + " (a JSON string is '\"text\"')";
     }
     return {};
 }

@@ -45,7 +45,7 @@ class PathParser {
         for (; at_ < text_.size() && text_[at_] != '.' && text_[at_] != '['; ++at_) {
             const unsigned char c = static_cast<unsigned char>(text_[at_]);
             if (c <= ' ' || c == 0x7f || std::string_view("*?\"'`()]@,:\\").find(text_[at_]) != std::string_view::npos)
-                return fail("this character must stand in double quotes: .\"name\"");
+                return fail("this character needs double quotes: .\"name\"");
         }
         if (at_ == begin) return fail("expected a member name after '.'");
         return PathStep{std::string(text_.substr(begin, at_ - begin)), -1};

@@ -37,7 +37,7 @@ Result<std::string> expanded(std::string_view format) {
         const char letter = ++i < format.size() ? format[i] : '\0';
         if (letter == '\0') return bad("FORMAT ends with a %: a percent sign is %%");
         if (known_letters.find(letter) == std::string_view::npos)
-            return bad(std::string("FORMAT does not know %") + letter +
+            return bad(std::string("FORMAT does not support %") + letter +
                        ": it takes %Y %y %m %b %d %e %j %a %H %I %p %M %S %f %z %Z %s %F %T %D %R and %%");
         const auto* const shorthand = std::ranges::find(shorthands, letter, &Shorthand::letter);
         if (shorthand == std::end(shorthands))

@@ -19,14 +19,14 @@ struct NotAltered {
     std::string_view why;
 };
 constexpr std::array<NotAltered, 4> not_altered = {{
-    {"DROP", "DROP COLUMN: the events hold what they hold; leave the column out of your queries"},
-    {"RENAME", "RENAME: views and senders know the name; CREATE another stream"},
+    {"DROP", "DROP COLUMN is not supported, because stored events never change; leave the column out of your queries"},
+    {"RENAME", "RENAME is not supported, because views and clients use the name; create another stream"},
     {"ALTER",
-     "ALTER COLUMN: the events were accepted by the column as it is; ADD a column of another name that reads the "
-     "same path"},
+     "ALTER COLUMN is not supported, because stored events were checked against this column; add a column with another "
+     "name that reads the same path"},
     {"MODIFY",
-     "MODIFY: the events were accepted by the column as it is; ADD a column of another name that reads the same "
-     "path"},
+     "MODIFY is not supported, because stored events were checked against this column; add a column with another name "
+     "that reads the same path"},
 }};
 
 class AlterParser {
@@ -87,8 +87,8 @@ class AlterParser {
         if (cursor_.accept({"DEDUP"})) {
             if (cursor_.sees({"KEY"}))
                 return cursor_.unsupported(cursor_.peek(),
-                                           "DEDUP KEY: the events that are there were not compared by "
-                                           "another key; CREATE another stream. DEDUP WITHIN can be set");
+                                           "DEDUP KEY cannot be changed, because stored events were deduplicated by "
+                                           "the current key; create another stream. DEDUP WITHIN can be changed");
             TRY(cursor_.expect({"WITHIN"}));
             TRY(set_duration(alter_.dedup_within_ms, where, "DEDUP WITHIN"));
             if (alter_.dedup_within_ms->value == 0)
@@ -97,11 +97,11 @@ class AlterParser {
         }
         for (const std::string_view fixed : {"PARTITIONS", "EVENT", "ON", "KEY"}) {
             if (!where.is_word(fixed)) continue;
-            return cursor_.unsupported(where, std::string(fixed) +
-                                                  ": what decides where, when and whether an event is "
-                                                  "stored is part of the stream; CREATE another one");
+            return cursor_.unsupported(
+                where, std::string(fixed) +
+                           " cannot be changed, because it decides how events are stored; create another stream");
         }
-        if (where.is_word("ADD")) return cursor_.error(where, "ADD COLUMN stands without SET");
+        if (where.is_word("ADD")) return cursor_.error(where, "write ADD COLUMN without SET");
         return cursor_.unexpected({"ADD", "RETAIN", "MAX", "DELAY", "MAX FUTURE", "IDLE AFTER", "DEDUP"});
     }
 
@@ -121,7 +121,7 @@ class AlterParser {
 
     Status set(std::optional<AlterStream::Setting>& setting, const Token& where, std::string_view what,
                std::int64_t value, std::int64_t position) {
-        if (setting) return cursor_.error(where, std::string(what) + " stands twice");
+        if (setting) return cursor_.error(where, std::string(what) + " is given twice");
         setting = AlterStream::Setting{value, position};
         return {};
     }
@@ -147,8 +147,8 @@ Status add(CreateStream& stream, const AlterStream::NewColumn& added) {
     }
     if (column.not_null && column.default_sql.empty()) {
         return at(added.position, "column " + column.name +
-                                      " is NOT NULL and has no DEFAULT: the events that are there "
-                                      "have none of it; add DEFAULT ..., or leave NOT NULL out");
+                                      " is NOT NULL and has no DEFAULT, so stored events would have no value; add "
+                                      "DEFAULT ..., or leave NOT NULL out");
     }
     if (stream.schema.columns.size() == limits::columns_max)
         return at(added.position, "a stream has at most " + std::to_string(limits::columns_max) + " columns");
@@ -195,8 +195,7 @@ Result<CreateStream> altered(CreateStream stream, const AlterStream& statement) 
     for (const auto* of_time : {&statement.delay_ms, &statement.max_future_ms, &statement.idle_after_ms}) {
         if (*of_time && schema.event_time < 0)
             return at((*of_time)->position, "DELAY, MAX FUTURE and IDLE AFTER belong to EVENT TIME, which " +
-                                                stream.name +
-                                                " does not have: its events have the time of their append");
+                                                stream.name + " does not have: its events use their arrival time");
     }
     if (statement.delay_ms) schema.delay_ms = statement.delay_ms->value;
     if (statement.max_future_ms) schema.max_future_ms = statement.max_future_ms->value;
@@ -205,12 +204,11 @@ Result<CreateStream> altered(CreateStream stream, const AlterStream& statement) 
         if (schema.dedup_key.empty())
             return at(statement.dedup_within_ms->position,
                       stream.name +
-                          " has no DEDUP KEY, and the events that are there were not compared by one; CREATE "
-                          "another stream");
+                          " has no DEDUP KEY, and one cannot be added to an existing stream; create another stream");
         if (statement.dedup_within_ms->value < schema.dedup_within_ms)
             return at(statement.dedup_within_ms->position,
-                      "DEDUP WITHIN can become wider only: it is " + record::format_duration(schema.dedup_within_ms) +
-                          ", and who sends an event again in that time relies on it; CREATE another stream");
+                      "DEDUP WITHIN can only be increased: it is " + record::format_duration(schema.dedup_within_ms) +
+                          ", and clients that resend events rely on it; create another stream");
         schema.dedup_within_ms = statement.dedup_within_ms->value;
     }
     if (!schema.dedup_key.empty() && schema.dedup_within_ms > stream.retain_ms) {
@@ -219,7 +217,7 @@ Result<CreateStream> altered(CreateStream stream, const AlterStream& statement) 
         return at(setting ? setting->position : -1,
                   "DEDUP WITHIN " + record::format_duration(schema.dedup_within_ms) + " may not exceed RETAIN " +
                       record::format_duration(stream.retain_ms) +
-                      (by_retain ? ": RETAIN can be no shorter than that" : ": SET RETAIN too"));
+                      (by_retain ? ": RETAIN must be at least as long" : ": also set RETAIN"));
     }
     if (canonical(stream).size() > limits::sql_bytes_max)
         return Error{Errc::too_large,
@@ -231,35 +229,33 @@ Status check_change(const CreateStream& from, const CreateStream& to) {
     const record::Schema& old = from.schema;
     const record::Schema& now = to.schema;
     const auto refuse = [&](const std::string& why) {
-        return Error{Errc::conflict, "stream " + from.name + " cannot become this: " + why +
-                                         ". CREATE another stream, or DROP this one if its events may go"};
+        return Error{Errc::conflict, "stream " + from.name + " cannot be changed this way: " + why +
+                                         ". Create another stream, or drop this one if you no longer need its events"};
     };
     for (std::size_t c = 0; c < old.columns.size(); ++c) {
         const std::string& name = old.columns[c].name;
-        if (now.column(name) < 0) return refuse("column " + name + " is missing, and the events have it");
+        if (now.column(name) < 0) return refuse("column " + name + " is missing, and columns cannot be removed");
         if (c >= now.columns.size() || !same_column(old.columns[c], now.columns[c]))
-            return refuse("column " + name +
-                          " must stay as it is and where it is; new columns stand behind the others");
+            return refuse("column " + name + " must keep its definition and position; new columns go at the end");
     }
     for (std::size_t c = old.columns.size(); c < now.columns.size(); ++c) {
         if (now.columns[c].not_null && now.columns[c].default_sql.empty())
             return refuse("column " + now.columns[c].name +
-                          " is new and NOT NULL without a DEFAULT, and the events have none of it");
+                          " is new and NOT NULL without a DEFAULT, so stored events would have no value");
     }
     if (old.event_time != now.event_time)
-        return refuse("EVENT TIME stays " + name_of(old, old.event_time) + ": windows were made by it");
+        return refuse("EVENT TIME must remain " + name_of(old, old.event_time) + ", because windows depend on it");
     if (old.dedup_key != now.dedup_key)
-        return refuse("DEDUP KEY stays " + keys_of(old) + ": the events that are there were not compared by another");
+        return refuse("DEDUP KEY must remain " + keys_of(old) + ", because stored events were deduplicated by it");
     if (!old.dedup_key.empty() && now.dedup_within_ms < old.dedup_within_ms)
-        return refuse("DEDUP WITHIN can become wider than " + record::format_duration(old.dedup_within_ms) +
-                      " only: who sends an event again in that time relies on it");
+        return refuse("DEDUP WITHIN must be at least " + record::format_duration(old.dedup_within_ms) +
+                      ", because clients that resend events rely on it");
     if (old.partitions != now.partitions || old.partition_by != now.partition_by)
         return refuse("PARTITIONS " + std::to_string(old.partitions) +
                       (old.partition_by < 0 ? "" : " BY " + name_of(old, old.partition_by)) +
-                      " stays: offsets and orders hang on it");
-    if (old.on_error != now.on_error) return refuse("ON ERROR stays as it is");
-    if (old.lenient != now.lenient)
-        return refuse("a stream that nobody declared stays lenient, and no other becomes it");
+                      " cannot be changed, because offsets and the order of events depend on it");
+    if (old.on_error != now.on_error) return refuse("ON ERROR cannot be changed");
+    if (old.lenient != now.lenient) return refuse("an undeclared stream cannot become a declared one, or the reverse");
     return {};
 }
 

@@ -21,23 +21,23 @@ struct Refused {
     std::string_view why;
 };
 constexpr std::array<Refused, 17> refused = {{
-    {"INSERT", "INSERT: events come in over POST /v1/streams/{stream}/events"},
-    {"REPLACE", "REPLACE: events come in over POST /v1/streams/{stream}/events"},
-    {"UPDATE", "UPDATE: a stream is a log and a view follows it; neither is changed by hand"},
-    {"DELETE", "DELETE: events leave by RETAIN only"},
-    {"TRUNCATE", "TRUNCATE: events leave by RETAIN only; DROP removes a stream"},
-    {"BEGIN", "BEGIN: each query reads one snapshot by itself"},
-    {"COMMIT", "COMMIT: each query reads one snapshot by itself"},
-    {"ROLLBACK", "ROLLBACK: each query reads one snapshot by itself"},
-    {"SAVEPOINT", "SAVEPOINT: each query reads one snapshot by itself"},
-    {"PRAGMA", "PRAGMA is not offered"},
-    {"ATTACH", "ATTACH is not offered"},
-    {"DETACH", "DETACH is not offered"},
-    {"VACUUM", "VACUUM is not offered"},
-    {"ANALYZE", "ANALYZE is not offered"},
-    {"REINDEX", "REINDEX is not offered"},
+    {"INSERT", "INSERT: send events with POST /v1/streams/{stream}/events"},
+    {"REPLACE", "REPLACE: send events with POST /v1/streams/{stream}/events"},
+    {"UPDATE", "UPDATE: streams are append-only, and views are computed from them"},
+    {"DELETE", "DELETE: only RETAIN removes events"},
+    {"TRUNCATE", "TRUNCATE: only RETAIN removes events; DROP removes a stream"},
+    {"BEGIN", "BEGIN: there are no transactions; each query reads its own snapshot"},
+    {"COMMIT", "COMMIT: there are no transactions; each query reads its own snapshot"},
+    {"ROLLBACK", "ROLLBACK: there are no transactions; each query reads its own snapshot"},
+    {"SAVEPOINT", "SAVEPOINT: there are no transactions; each query reads its own snapshot"},
+    {"PRAGMA", "PRAGMA is not supported"},
+    {"ATTACH", "ATTACH is not supported"},
+    {"DETACH", "DETACH is not supported"},
+    {"VACUUM", "VACUUM is not supported"},
+    {"ANALYZE", "ANALYZE is not supported"},
+    {"REINDEX", "REINDEX is not supported"},
     {"TEST", "TEST MATERIALIZED VIEW is not built yet"},
-    {"SET", "SET: what changes a meaning stands in its statement"},
+    {"SET", "SET: there are no session settings; options are part of each statement"},
 }};
 
 constexpr std::array<std::string_view, 12> created_elsewhere = {
@@ -51,9 +51,7 @@ Result<Statement> parse_create(Cursor& cursor) {
     const auto check_both = [&]() -> Status {
         const Token& second = cursor.peek();
         if (!or_replace || !second.is_word("IF")) return {};
-        return cursor.error(second,
-                            "OR REPLACE and IF NOT EXISTS exclude each other: the one changes what is there, "
-                            "the other leaves it");
+        return cursor.error(second, "OR REPLACE and IF NOT EXISTS cannot be combined");
     };
     if (cursor.accept({"STREAM"})) {
         TRY(check_both());
@@ -73,9 +71,9 @@ Result<Statement> parse_create(Cursor& cursor) {
     }
     for (const std::string_view word : created_elsewhere) {
         if (!where.is_word(word)) continue;
-        const std::string hint =
-            where.is_word("VIEW") ? "write CREATE MATERIALIZED VIEW" : "there are streams and materialized views";
-        return cursor.unsupported(where, "CREATE " + std::string(word) + " is not offered: " + hint);
+        const std::string hint = where.is_word("VIEW") ? "write CREATE MATERIALIZED VIEW"
+                                                       : "only streams and materialized views can be created";
+        return cursor.unsupported(where, "CREATE " + std::string(word) + " is not supported: " + hint);
     }
     return cursor.unexpected({"STREAM", "MATERIALIZED"});
 }
@@ -103,7 +101,8 @@ Result<Statement> parse_alter(Cursor& cursor) {
     const Token& what = cursor.peek();
     if (cursor.accept({"STREAM"})) return Statement(TRY(parse_alter_stream(cursor)));
     if (what.is_word("MATERIALIZED") || what.is_word("VIEW"))
-        return cursor.unsupported(what, "ALTER of a view: CREATE OR REPLACE MATERIALIZED VIEW makes its rows anew");
+        return cursor.unsupported(
+            what, "ALTER of a view: use CREATE OR REPLACE MATERIALIZED VIEW, which recomputes its rows");
     return cursor.unexpected({"STREAM"});
 }
 
@@ -161,7 +160,7 @@ Status check_nesting(const Cursor& cursor) {
     for (std::size_t i = 0; cursor.token(i).kind != TokenKind::end; ++i) {
         const Token& token = cursor.token(i);
         if (token.is("(") && ++depth > nesting_max)
-            return cursor.error(token, "more than " + std::to_string(nesting_max) + " parentheses within each other");
+            return cursor.error(token, "more than " + std::to_string(nesting_max) + " levels of nested parentheses");
         if (token.is(")") && depth > 0) --depth;
     }
     return {};
@@ -182,7 +181,7 @@ struct IsRead {
 
 Status check_length(std::string_view canonical_text, std::string_view because) {
     if (canonical_text.size() <= limits::sql_bytes_max) return {};
-    return Error{Errc::too_large, "the statement has, " + std::string(because) + ", more than " +
+    return Error{Errc::too_large, std::string(because) + ", the statement has more than " +
                                       std::to_string(limits::sql_bytes_max) + " bytes"};
 }
 
@@ -226,7 +225,8 @@ Status check_reads(std::string_view script) {
         const Result<Statement> statement = parse(text);
         if (!statement) return Error{Errc::invalid_argument, statement.error().detail};
         if (!is_read(statement.value()))
-            return Error{Errc::invalid_argument, std::string(next_token(text, 0).text) + " changes something"};
+            return Error{Errc::invalid_argument,
+                         std::string(next_token(text, 0).text) + " is not a read-only statement"};
     }
     return {};
 }
@@ -266,7 +266,7 @@ Status check_name(std::string_view name) {
     if (!is_letter(name[0])) return refuse("it must begin with a letter or _");
     for (const char c : name) {
         if (!is_letter(c) && !(c >= '0' && c <= '9') && c != '.' && c != '-') {
-            return refuse("it may hold letters, digits, '_', '.' and '-' only");
+            return refuse("it can only contain letters, digits, '_', '.' and '-'");
         }
     }
     if (same_word(name, "sys") || same_word(name.substr(0, 4), "sys."))
@@ -313,7 +313,7 @@ Status parse_new_name(Cursor& cursor, std::string_view what, std::string& name, 
     }
     if (cursor.peek().is("-") || cursor.peek().is(".")) {
         return cursor.error(cursor.peek(),
-                            place_of(cursor.peek()) + ": a name that holds '-' or '.' is written in double quotes");
+                            place_of(cursor.peek()) + ": a name that contains '-' or '.' needs double quotes");
     }
     return {};
 }

@@ -20,12 +20,11 @@ namespace {
 struct HiddenColumn {
     std::string_view name, type, instead;
 };
-constexpr std::string_view ask_the_stream = "ask for it where you query the stream";
+constexpr std::string_view ask_the_stream = "select it in a query on the stream";
 constexpr std::array<HiddenColumn, 6> hidden_columns = {{
     {"_partition", "INTEGER", ask_the_stream},
     {"_offset", "INTEGER", ask_the_stream},
-    {"_append_time", "TIMESTAMP",
-     "a stream without EVENT TIME has it as its events' time, and so in window_start and window_end"},
+    {"_append_time", "TIMESTAMP", "in a stream without EVENT TIME, window_start and window_end are based on it"},
     {"_key", "TEXT", "name the column that PARTITIONS BY or DEDUP KEY names"},
     {"_headers", "JSON", ask_the_stream},
     {"_value", "TEXT", "give the stream a column for the whole event: ALTER STREAM ... ADD COLUMN event JSON FROM '$'"},
@@ -213,11 +212,9 @@ void explain_hidden_column(Error& error) {
     if (hidden == nullptr) return;
     error.detail.replace(at, std::string::npos,
                          std::string(hidden->name) +
-                             " cannot be read here, for it tells how the event is stored and not what it says; " +
+                             " cannot be read here, because it describes how the event is stored, not its content; " +
                              std::string(hidden->instead));
 }
-
-namespace {
 
 std::string expression_type(const std::string& text, const TableShape& shape) {
     auto tokens = tokenize(text);
@@ -228,8 +225,6 @@ std::string expression_type(const std::string& text, const TableShape& shape) {
     const Operands operands(cursor, scopes.value());
     return operands.count() > 0 ? operands.type_of({0, operands.count()}) : std::string();
 }
-
-}  // namespace
 
 TableShape view_shape(const CreateView& view, const record::Schema& schema) {
     const TableShape stream = stream_shape(view.stream, schema);
@@ -248,7 +243,7 @@ TableShape view_shape(const CreateView& view, const record::Schema& schema) {
         } else {
             type = expression_type(item.argument_sql, stream);
             const bool number = type == "INTEGER" || type == "REAL";
-            if (item.aggregate == AggregateKind::sum && !number) type.clear();
+            if (item.aggregate == AggregateKind::sum && !number) type = some_number;
         }
         shape.columns.emplace_back(item.name, std::move(type));
     }

@@ -22,9 +22,11 @@ inline constexpr std::string_view some_time = "TIMESTAMP?";
 
 // The type of a column that was read out of JSON: text or a number as it came. Shown as a column without a type.
 inline constexpr std::string_view some_json = "JSON?";
-// What people are told: a column of either has no one type.
+// The type of a column that is computed and always a number: INTEGER or REAL, row by row.
+inline constexpr std::string_view some_number = "NUMBER?";
+// What people are told: a column of these three has no single type.
 inline std::string shown_type(std::string_view type) {
-    return type == some_time || type == some_json ? std::string() : std::string(type);
+    return type == some_time || type == some_json || type == some_number ? std::string() : std::string(type);
 }
 
 // What the catalog knows of a name: its columns and their types ("TIMESTAMP", ...). Empty: no such table.
@@ -39,6 +41,8 @@ struct TableShape {
 // where an expression's type is only known row by row).
 TableShape stream_shape(const std::string& name, const record::Schema& schema);
 TableShape view_shape(const CreateView& view, const record::Schema& schema);
+// The type of an expression over one table's columns, as far as its text tells; else "".
+std::string expression_type(const std::string& text, const TableShape& shape);
 bool is_hidden_column(std::string_view name);
 // What SQLite says of an expression over events (a view's, a CHECK) that names a hidden column is "no such column":
 // from here on why there is none, and what to do. Other errors stay as they are.

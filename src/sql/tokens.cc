@@ -252,7 +252,8 @@ Result<std::vector<Token>> tokenize(std::string_view text) {
     }
     // SQLite would stop reading there, quoted or not, and run half a statement.
     if (const std::size_t zero = text.find('\0'); zero != std::string_view::npos) {
-        return Error{Errc::invalid_argument, "a statement holds no zero byte", 0, static_cast<std::int64_t>(zero)};
+        return Error{Errc::invalid_argument, "a statement cannot contain a zero byte", 0,
+                     static_cast<std::int64_t>(zero)};
     }
     std::vector<Token> tokens;
     std::size_t at = 0;

@@ -186,9 +186,9 @@ Status check_shape(std::string_view sql) {
         };
         if (t.kind == TokenKind::broken) return fail("a quote or comment is not closed");
         if (t.kind != TokenKind::symbol) continue;
-        if (t.text == ";") return fail("an expression holds no ';'");
+        if (t.text == ";") return fail("an expression cannot contain ';'");
         if (t.text == "?" || t.text == ":" || t.text == "@" || t.text == "#" || t.text == "$") {
-            return fail("an expression holds no parameters");
+            return fail("an expression cannot contain parameters");
         }
         if (t.text == "(") ++open;
         if (t.text == ")" && --open < 0) return fail("')' without '('");
@@ -296,7 +296,7 @@ class SqliteExpression final : public Expression {
             if (row > 0 && row < count && out.bytes.size() > bounds_.batch_bytes) {
                 sqlite3_reset(all_.get());
                 source_.batch = nullptr;
-                return Error{Errc::overloaded, "the results of so many rows are too much at once"};
+                return Error{Errc::overloaded, "the results for these rows are too large together"};
             }
             const int code = sqlite3_step(all_.get());
             if (code == SQLITE_ROW) {
@@ -312,7 +312,7 @@ class SqliteExpression final : public Expression {
             if (code == SQLITE_DONE) break;
             if ((code & 0xff) == SQLITE_TOOBIG && bounds_.made_bytes < result_bytes_max) {
                 source_.batch = nullptr;
-                return Error{Errc::overloaded, "a function would make too long a text"};
+                return Error{Errc::overloaded, "a function's result would be too long"};
             }
             // This row fails in one of its expressions: find out in which, then go on behind it.
             CHECK(row < count && (code & 0xff) != SQLITE_NOMEM);
@@ -390,7 +390,7 @@ class SqliteExpression final : public Expression {
                                             SQLITE_PREPARE_PERSISTENT, &raw, nullptr);
         Prepared statement(raw);
         if (code == SQLITE_OK && statement != nullptr && sqlite3_bind_parameter_count(raw) > 0) {
-            return Error{Errc::invalid_argument, "an expression holds no parameters"};
+            return Error{Errc::invalid_argument, "an expression cannot contain parameters"};
         }
         if (code == SQLITE_OK && statement != nullptr) return statement;
         Error error = detail::error_of(db_.get(), code, "");
@@ -403,7 +403,7 @@ class SqliteExpression final : public Expression {
             error.position = position_of_word(expression, refused_word_);
         } else if (error.detail == "no such function: now" || error.detail == "no such function: ago") {
             error.code = Errc::forbidden;
-            error.detail += " (here the clock may not decide; now() and ago() are for queries)";
+            error.detail += " (now() and ago() can only be used in queries)";
         }
         return error;
     }
@@ -535,8 +535,7 @@ Result<std::string> constant_literal(const std::string& sql) {
         return Error{Errc::too_large, "its value has more than " + std::to_string(limits::sql_bytes_max) + " bytes", 0,
                      0};
     if (value.type == ValueType::text && (!record::is_utf8(value.text) || value.text.find('\0') != std::string::npos))
-        return Error{Errc::invalid_argument, "its text is not UTF-8 or holds a zero byte, which no statement may", 0,
-                     0};
+        return Error{Errc::invalid_argument, "its text is not UTF-8 or contains a zero byte", 0, 0};
     switch (value.type) {
         case ValueType::null:
             break;

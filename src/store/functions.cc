@@ -88,7 +88,7 @@ void weir_time(sqlite3_context* context, int, sqlite3_value** arguments) {
         if (bad_is_null) return;
         const std::string shown(cut_utf8(value.text, 40));
         const std::string message =
-            "a TIMESTAMP is compared with '" + shown + "', which is no time (such as '2015-05-18T00:00:00Z')";
+            "a TIMESTAMP is compared with '" + shown + "', which is not a time (such as '2015-05-18T00:00:00Z')";
         sqlite3_result_error(context, message.data(), static_cast<int>(message.size()));
         return;
     }

@@ -25,8 +25,8 @@ struct ClockWord {
     std::string_view word;
     std::string_view why;
 };
-constexpr std::string_view reads_clock = " asks the machine's clock; give a time, as text or from a column";
-constexpr std::string_view reads_zone = " asks for the machine's time zone; write the difference, such as '+2 hours'";
+constexpr std::string_view reads_clock = " depends on the machine's clock; pass a time as text or from a column";
+constexpr std::string_view reads_zone = " depends on the machine's time zone; write the offset, such as '+2 hours'";
 constexpr ClockWord clock_words[] = {
     {Guard::moment, "now", reads_clock},       {Guard::moment, "subsec", reads_clock},
     {Guard::moment, "subsecond", reads_clock}, {Guard::modifier, "localtime", reads_zone},

@@ -527,12 +527,11 @@ class Walk {
                 if (arguments.size() == 1 && arguments[0].literal.kind == TokenKind::number) {
                     if (is_small(arguments[0].literal.text)) return {};
                     return refused(std::string(function.name) + "() of more than " + std::to_string(made_bytes_max) +
-                                       " bytes, for every event, is refused here",
+                                       " bytes is not allowed here, because it runs for every event",
                                    arguments[0]);
                 }
                 return refused(
-                    std::string(function.name) +
-                        "() takes a plain number here: by a value of its own an event could ask for megabytes",
+                    std::string(function.name) + "() needs a constant size here, or an event could request megabytes",
                     arguments.empty() ? call : arguments[0]);
         }
         return {};
@@ -564,7 +563,7 @@ class Walk {
                      const Operand& call) {
         if (arguments.size() <= first)
             return refused(std::string(function.name) +
-                               "() without a time asks the machine's clock; give one, as text or from a column",
+                               "() without a time depends on the machine's clock; pass a time as text or from a column",
                            call);
         for (std::size_t i = first; i < arguments.size(); ++i)
             TRY(check(i == first ? Guard::moment : Guard::modifier, arguments[i]));
@@ -575,9 +574,9 @@ class Walk {
     Status take_format(const KnownFunction& function, const std::vector<Operand>& arguments) {
         if (arguments.empty() || columns_.empty()) return {};
         const std::string name = std::string(function.name) + "()";
-        const std::string megabytes = ": by a width of its own an event could ask for megabytes";
+        const std::string megabytes = ", or an event could request megabytes";
         if (arguments[0].literal.kind != TokenKind::string)
-            return refused(name + " takes its format as a text in quotes here" + megabytes, arguments[0]);
+            return refused(name + " needs a constant format here" + megabytes, arguments[0]);
         const std::string format = unquote(arguments[0].literal);
         std::size_t next = 1;
         for (std::size_t at = format.find('%'); at != std::string::npos; at = format.find('%', at + 1)) {
@@ -586,10 +585,10 @@ class Walk {
             if (at == std::string::npos) break;
             if (!is_small(std::string_view(format).substr(flags, at - flags)))
                 return refused(name + " with a width above " + std::to_string(made_bytes_max) +
-                                   ", for every event, is refused here",
+                                   " is not allowed here, because it runs for every event",
                                arguments[0]);
             const std::string_view conversion = std::string_view(format).substr(at, 1);
-            if (conversion == "*") return refused(name + " takes no '*' here" + megabytes, arguments[0]);
+            if (conversion == "*") return refused(name + " cannot use '*' here" + megabytes, arguments[0]);
             if (conversion == "%" || conversion == "n") continue;
             if (std::string_view("feEgG").find(conversion) != std::string_view::npos && use_ == Use::again) {
                 return refused("%" + std::string(conversion) + " of " + name +

@@ -120,7 +120,10 @@ void number_or_null(sqlite3_context* context, sqlite3_value* value) {
     const int type = sqlite3_value_type(value);
     if (type == SQLITE_INTEGER || type == SQLITE_FLOAT) return sqlite3_result_value(context, value);
     if (type != SQLITE_TEXT) return;
-    const auto number = record::number_of_text(text_of_value(value));
+    std::string_view text = text_of_value(value);
+    // A JSON column and `->` give a string with its quotes.
+    if (text.size() > 2 && text.front() == '"' && text.back() == '"') text = text.substr(1, text.size() - 2);
+    const auto number = record::number_of_text(text);
     if (!number) return;
     if (number->is_integer)
         sqlite3_result_int64(context, number->integer);

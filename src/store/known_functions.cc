@@ -131,12 +131,13 @@ std::string why_refused(std::string_view name, Use use) {
                "could differ; a CHECK or a DEFAULT may call it";
     }
     if (is_one_of(clocks, name))
-        return std::string(name) + " is not allowed here: it asks the clock, and an event must mean the same later";
-    if (is_one_of(chances, name)) return call + " is not allowed here: it gives something else each time";
+        return std::string(name) +
+               " is not allowed here: it depends on the clock, and a replay must give the same result";
+    if (is_one_of(chances, name)) return call + " is not allowed here: it is not deterministic";
     if (is_one_of(aggregates, name))
-        return call + " is not allowed here: it is an aggregate, and this is about one row";
+        return call + " is not allowed here: it is an aggregate, and this expression sees only one row";
     if (is_one_of(window_functions, name))
-        return call + " is not allowed here: it is a window function, and this is about one row";
+        return call + " is not allowed here: it is a window function, and this expression sees only one row";
     return call + " is not allowed here: its result may depend on more than its arguments";
 }
 

@@ -317,7 +317,7 @@ class SqliteReader final : public Reader {
         const int wanted = sqlite3_bind_parameter_count(statement.get());
         if (static_cast<std::size_t>(wanted) != parameters.size()) {
             return Error{Errc::invalid_argument, "the statement has " + std::to_string(wanted) + " parameters, but " +
-                                                     std::to_string(parameters.size()) + " values came with it"};
+                                                     std::to_string(parameters.size()) + " values were given"};
         }
         for (int i = 0; i < wanted; ++i) {
             const int code = detail::bind_value(statement.get(), i + 1, parameters[static_cast<std::size_t>(i)]);
@@ -397,10 +397,9 @@ class SqliteReader final : public Reader {
             from_source.position = -1;
             // The table was found: what is missing now was removed while the query read it.
             if (from_source.code == Errc::not_found)
-                return Error{
-                    Errc::deadline,
-                    "retention removed a part of the log while the query read it; ask for less at once, or for "
-                    "newer events"};
+                return Error{Errc::deadline,
+                             "retention removed a part of the log while the query read it; query a smaller range, or "
+                             "newer events"};
             return from_source;
         }
         for (const std::string_view missing : {"no such table", "no such column", "no such function"}) {

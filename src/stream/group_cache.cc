@@ -41,13 +41,8 @@ Status GroupCache::load() {
         Window& window = window_at(key_window_start(key));
         window.groups = reader.u64();
         window.is_stored = true;
-        if (reader.at_end()) {
-            // Of an earlier version, which did not weigh its state: a guess that is too low closes windows later.
-            window.bytes = window.groups * (overhead_bytes + std::uint64_t{options_.words} * 8);
-        } else {
-            window.bytes = reader.u64();
-            window.last_epoch = reader.u64();
-        }
+        window.bytes = reader.u64();
+        window.last_epoch = reader.u64();
         count_ += window.groups;
         state_bytes_ += window.bytes;
         is_sound = reader.ok() && reader.at_end();
@@ -76,7 +71,7 @@ Result<std::uint32_t> GroupCache::load_or_create(std::uint64_t hash, std::string
         if (!table_.decode(*stored, index) ||
             (options_.is_sound && !options_.is_sound(table_.words(index), table_.group(index).texts.get()))) {
             release(index);
-            return Error{Errc::corrupt, "a group's state is not of this view's shape"};
+            return Error{Errc::corrupt, "a group's state does not match the view's definition"};
         }
         if (options_.tells_loaded) loaded_.push_back(index);
     } else {
@@ -158,7 +153,7 @@ Status GroupCache::for_each_stored(const Window& window,
         if (table_.find(hash_key(key), key) != no_group) return true;
         if (!table_.decode(value, words, texts) ||
             (options_.is_sound && !options_.is_sound(words.data(), texts.data()))) {
-            status = Error{Errc::corrupt, "a group's state is not of this view's shape"};
+            status = Error{Errc::corrupt, "a group's state does not match the view's definition"};
             return false;
         }
         status = on_group(key, words, texts);

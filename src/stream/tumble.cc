@@ -45,7 +45,7 @@ Status check_plan(const TumblePlan& plan) {
     if (plan.lateness_ms < 0 || plan.delay_ms < 0) return refuse("LATENESS and DELAY cannot be negative");
     if (plan.partitions < 1 || plan.partitions > limits::partitions_max) return refuse("a bad number of partitions");
     if (plan.emit_every_ms < 0) return refuse("EVERY cannot be negative");
-    if (plan.emit_every_ms > 0 && plan.emit != Emit::changes) return refuse("EVERY is of EMIT CHANGES");
+    if (plan.emit_every_ms > 0 && plan.emit != Emit::changes) return refuse("EVERY needs EMIT CHANGES");
     return {};
 }
 
@@ -158,7 +158,7 @@ class TumbleView final : public Tumble {
         for (std::string too_much = excess(); !too_much.empty(); too_much = excess()) {
             if (groups_.windows().size() < 2) {
                 return Error{Errc::too_large, "its newest window alone has more than " + too_much +
-                                                  ": make fewer groups with WHERE, or smaller windows"};
+                                                  ": reduce the groups with WHERE, or use smaller windows"};
             }
             if (had.empty()) had = too_much;
             close_before(std::next(groups_.windows().begin())->first);
@@ -283,7 +283,7 @@ class TumbleView final : public Tumble {
         if (!meta) return {};
         detail::ViewMeta loaded;
         if (!decode_meta(*meta, shape(), has_epochs(), loaded, watermarks_)) {
-            return Error{Errc::corrupt, "the state of a view is not of this view's shape"};
+            return Error{Errc::corrupt, "the state of a view does not match the view's definition"};
         }
         counts_ = loaded.counts;
         groups_created_ = loaded.groups_created;

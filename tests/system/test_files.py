@@ -82,6 +82,20 @@ def test_files_json_of_any_layout_and_access_logs():
         told = server.cli("produce", "requests", "--format", "combined", input=log)
         assert told.returncode == 0, told
         assert server.sql("SELECT payload->>'$.path', payload->>'$.status' FROM requests ORDER BY 2") == [["/a?b=c", 200], [None, 400]]
+        for name, end in ("cr", b"\r"), ("crlf", b"\r\n"):
+            told = server.cli("produce", name, "--format", "combined", input=(log + b"no log\n").replace(b"\n", end))
+            assert b"2 accepted" in told.stderr and b"line 3: bad_line" in told.stderr, told.stderr
+
+
+def test_files_produce_shows_the_servers_warnings():
+    with Server() as server:
+        events = b'{"id":1,"timestamp":"3/5/2026"}\n' * 3 + b'{"id":2,"timestamp":"2999-01-01"}\n'
+        told = server.cli("produce", "s", "--batch", "1", "-o", "json", input=events)
+        assert told.returncode == 0 and json.loads(told.stdout)["warnings"] == {"no_event_id": 0, "unreadable_time": 3, "future_time": 1}, told
+        assert told.stderr.count(b"warning: unreadable_time") == 1 and b"DEDUP KEY (id)" in told.stderr, told.stderr
+        assert b"3 accepted with the warning unreadable_time" in told.stderr, told.stderr
+        told = server.cli("produce", "t", input=b"a,b\n1,2\n")
+        assert told.returncode == 1 and b"--format csv" in told.stderr, told
 
 
 def test_files_a_quote_after_a_backslash_is_an_error_that_names_the_line():

@@ -56,6 +56,8 @@ def test_identity_of_a_cloudevent_is_its_source_and_id():
         for change, accepted in (({}, 1), ({"data": 2}, 0), ({"source": "/other"}, 1)):
             status, answer = server.post("ce", json.dumps({**event, **change}), "application/cloudevents+json")
             assert (status, answer["accepted"], answer["duplicates"]) == (200, accepted, 1 - accepted), answer
+        assert send(server, "ce", {"source": "/s", "id": "", "n": 1}, {"source": "/s", "id": "", "n": 2}) == (2, 0, [])
+        assert server.sql("SELECT count(*) FROM ce WHERE event_source = '/s' AND event_id = ''") == [[2]]
 
 
 def test_identity_by_a_dedup_key_is_the_key_alone():

@@ -300,7 +300,7 @@ def test_rule_alter_stream():
         assert server.sql("SELECT place, sum(c) FROM w GROUP BY 1 ORDER BY 1") == before[0]
         status, _, described = server.request("GET", "/v1/streams/s")
         assert status == 200 and json.loads(described)["version"] == 3
-        for statement, why in (("ALTER STREAM s ADD COLUMN z INTEGER DEFAULT 3 CHECK (z < 2)", "3 fails the CHECK"), ("ALTER STREAM s SET DEDUP WITHIN 1h", "wider only"), ("ALTER STREAM s ADD COLUMN z TEXT NOT NULL", "has no DEFAULT"),
+        for statement, why in (("ALTER STREAM s ADD COLUMN z INTEGER DEFAULT 3 CHECK (z < 2)", "3 fails the CHECK"), ("ALTER STREAM s SET DEDUP WITHIN 1h", "can only be increased"), ("ALTER STREAM s ADD COLUMN z TEXT NOT NULL", "has no DEFAULT"),
                                ("ALTER STREAM s SET RETAIN 1d", "may not exceed RETAIN"), ("ALTER STREAM s ADD COLUMN z TEXT CHECK (zz > 1)", "no such column: zz")):
             status, _, answer = server.sql_answer(statement)
             problem = json.loads(answer)

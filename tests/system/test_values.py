@@ -1,7 +1,7 @@
 """Values: times and numbers as people and programs write them, wherever the product reads them."""
 import json
 
-from harness import Server
+from harness import Server, wait_live
 
 AT = "2025-03-05T08:15:00.000Z"
 # What stands in the event, and the time that it is. None: it is refused, as it may mean several.
@@ -104,3 +104,25 @@ def test_values_times_stay_times_and_a_default_stands_for_what_is_absent():
             assert server.sql(f"SELECT {item} FROM s ORDER BY id") == [[AT], ["2025-03-05T08:15:00.250Z"], [None]], item
         server.sql("ALTER STREAM s ADD COLUMN seats INTEGER DEFAULT 1")
         assert server.sql("SELECT seats FROM s ORDER BY id") == [[250], [1], [None]]
+
+
+def test_values_text_from_json_is_a_number_beside_any_number():
+    with Server() as server:
+        server.sql("CREATE STREAM s (status JSON, e JSON FROM '$')")
+        server.post("s", "\n".join(json.dumps({"status": status, "all": [status]}) for status in ("200", "503", "none", 500)))
+        for rest in ("WHERE e->>'status' >= (SELECT count(*) * 100 FROM s)", "WHERE e->>'status' >= coalesce(NULL, 500)", "WHERE status >= 500",
+                     "WHERE e->'status' >= 500", ", json_each(e->'all') WHERE value >= 500", ", json_each(e->'all') AS j WHERE j.value >= 500"):
+            assert server.sql(f"SELECT e->>'status' FROM s {rest} ORDER BY 1") == [[500], ["503"]], rest
+        for n, having in enumerate(("code >= 500", "max(e->>'status') >= 500", "last(status) >= 500")):
+            server.sql(f"CREATE MATERIALIZED VIEW v{n} AS SELECT window_start, e->>'status' AS code, count(*) AS n FROM TUMBLE(s, 1h) GROUP BY 1, 2 HAVING {having}")
+            wait_live(server, f"v{n}")
+            assert server.sql(f"SELECT code FROM v{n} ORDER BY 1") == [[500], ["503"]], having
+
+
+def test_values_a_long_id_and_an_escaped_name_are_found_exactly():
+    with Server() as server:
+        server.post("s", "\n".join(json.dumps({"id": id, "größen": [1, 2]}) for id in (7, 16995394648344596114, 16995394648344596115)))
+        assert server.sql("SELECT payload->>'id' FROM s WHERE payload->>'id' = 16995394648344596114") == [["16995394648344596114"]]
+        assert server.sql("SELECT payload->>'id' FROM s WHERE payload->>'id' IN (7, 16995394648344596115) ORDER BY 1") == [[7], ["16995394648344596115"]]
+        assert server.sql("SELECT DISTINCT json_type(payload, '$.größen'), json_array_length(payload, '$.größen') FROM s") == [["array", 2]]
+        assert server.sql("SELECT sum(value) FROM s, json_each(payload, '$.größen')") == [[9]]

@@ -67,6 +67,14 @@ std::size_t first_row(const std::vector<SampleRow>& rows, std::size_t from = 0) 
     return static_cast<std::size_t>(found - rows.begin());
 }
 
+// Whether the rows above this one can be titles: they are narrower, or a blank row sets them apart. Rows above the
+// header are not sent, so a row of data must never be taken for it.
+bool is_below_titles(const std::vector<SampleRow>& rows, std::size_t at) {
+    if (at == 0 || rows[at - 1].is_blank) return true;
+    return std::all_of(rows.begin(), rows.begin() + static_cast<std::ptrdiff_t>(at),
+                       [&](const SampleRow& row) { return row.is_blank || width_of(row) < width_of(rows[at]); });
+}
+
 // The row that names the most columns of the stream. Where none does: the first one that is about as wide as the table.
 std::size_t header_of(const std::vector<SampleRow>& rows, const std::vector<std::string>& names) {
     std::size_t best = rows.size(), most = 0;
@@ -75,8 +83,11 @@ std::size_t header_of(const std::vector<SampleRow>& rows, const std::vector<std:
         if (rows[i].is_blank) continue;
         widths.push_back(width_of(rows[i]));
         const std::size_t matches = i < title_rows_max ? matches_of(rows[i], names) : 0;
-        if (matches > most) best = i;
-        most = std::max(most, matches);
+        // One value that equals a column's name can be chance.
+        const bool is_sure = matches > 1 || matches == rows[i].fields.size();
+        if (matches <= most || !(is_sure || is_below_titles(rows, i))) continue;
+        best = i;
+        most = matches;
     }
     if (most > 0 || widths.empty()) return best;
     // The median: some rows may have separators too many, and some hardly any field.
@@ -86,18 +97,23 @@ std::size_t header_of(const std::vector<SampleRow>& rows, const std::vector<std:
     for (const bool may_have_numbers : {false, true}) {
         for (std::size_t i = first; i < std::min(rows.size(), title_rows_max); ++i) {
             const auto& fields = rows[i].fields;
-            const bool has_number = std::any_of(fields.begin(), fields.end(), is_plain_number);
-            if (!rows[i].is_blank && width_of(rows[i]) * 2 > width && (may_have_numbers || !has_number)) return i;
+            if (rows[i].is_blank || width_of(rows[i]) * 2 <= width) continue;
+            if (may_have_numbers) return i;
+            if (std::none_of(fields.begin(), fields.end(), is_plain_number) && is_below_titles(rows, i)) return i;
         }
     }
     return first;
 }
 
-char mark_of_rows(const std::vector<SampleRow>& rows, std::size_t header, char separator) {
+// `names`: only the columns with these headers count; null: all do.
+char mark_of_rows(const std::vector<SampleRow>& rows, std::size_t header, char separator,
+                  const std::vector<std::string>* names) {
     std::size_t points = 0, commas = 0;
-    for (std::size_t i = header + 1; i < rows.size(); ++i) {
-        for (const std::string& field : rows[i].fields) {
-            const char mark = decimal_mark_of(field);
+    for (std::size_t f = 0; header < rows.size() && f < rows[header].fields.size(); ++f) {
+        if (names != nullptr && std::ranges::find(*names, folded_name(rows[header].fields[f])) == names->end())
+            continue;
+        for (std::size_t i = header + 1; i < rows.size(); ++i) {
+            const char mark = f < rows[i].fields.size() ? decimal_mark_of(rows[i].fields[f]) : '\0';
             points += mark == '.' ? 1 : 0;
             commas += mark == ',' ? 1 : 0;
         }
@@ -111,8 +127,12 @@ char mark_of_rows(const std::vector<SampleRow>& rows, std::size_t header, char s
 
 std::string folded_name(std::string_view name) {
     std::string out;
-    for (const char c : name)
-        if (c != ' ' && c != '_') out += c >= 'A' && c <= 'Z' ? static_cast<char>(c + 32) : c;
+    for (const char c : name) {
+        // In UTF-8, the capitals of Latin-1 are C3 80 to C3 9E.
+        const bool is_capital =
+            (c >= 'A' && c <= 'Z') || (out.ends_with('\xC3') && static_cast<unsigned char>(c) < 0x9F);
+        if (c != ' ' && c != '_') out += is_capital ? static_cast<char>(c + 32) : c;
+    }
     return out;
 }
 
@@ -124,10 +144,15 @@ std::string_view separator_line(std::string_view text) {
 }
 
 CsvLayout layout_of(std::string_view sample, bool is_whole, const CsvOptions& options, const CsvColumns& columns) {
-    std::vector<std::string> names;
+    std::vector<std::string> names, number_names;
     for (const CsvColumn& column : columns) {
-        names.push_back(folded_name(column.name));
-        if (column.path.size() == 1) names.push_back(folded_name(column.path[0].name));
+        const auto add = [&](std::string_view name) {
+            names.push_back(folded_name(name));
+            if (column.type == ColumnType::integer || column.type == ColumnType::real)
+                number_names.push_back(names.back());
+        };
+        add(column.name);
+        if (column.path.size() == 1) add(column.path[0].name);
     }
     CsvLayout best;
     best.has_cr_ends = has_cr_ends(sample);
@@ -153,9 +178,10 @@ CsvLayout layout_of(std::string_view sample, bool is_whole, const CsvOptions& op
         best.separator = tried;
         best.header_row = static_cast<std::int32_t>(header);
         best.header_line = is_there ? rows[header].line : 1;
-        best.decimal_mark = options.decimal_mark  ? *options.decimal_mark
-                            : options.detects_all ? mark_of_rows(rows, header, tried)
-                                                  : '\0';
+        best.number_mark =
+            options.decimal_mark ? *options.decimal_mark : mark_of_rows(rows, header, tried, &number_names);
+        if (best.number_mark == 0 && options.detects_all) best.number_mark = mark_of_rows(rows, header, tried, nullptr);
+        best.decimal_mark = options.decimal_mark || options.detects_all ? best.number_mark : '\0';
     }
     return best;
 }

@@ -1,5 +1,7 @@
 #include "record/detail/csv_number.h"
 
+#include "record/json_syntax.h"
+
 #include <algorithm>
 #include <array>
 #include <cmath>
@@ -120,6 +122,32 @@ std::optional<std::string> number_of(std::string_view text, char decimal_mark, b
     if (marks->decimal != 0) out += '.' + number.substr(end + 1);
     if (!is_plain_number(out)) return std::nullopt;
     return out;
+}
+
+std::optional<std::string> column_number_of(std::string_view text, char decimal_mark) {
+    if (auto number = number_of(text, decimal_mark, true)) return number;
+    const bool is_negative = text.starts_with('-');
+    if (is_negative || text.starts_with('+')) text.remove_prefix(1);
+    if (text.empty() || text[0] == '-' || text.size() > number_bytes_max) return std::nullopt;
+    const std::string sign = is_negative ? "-" : "";
+    const std::size_t exponent = text.find_first_of("eE");
+    if (exponent == std::string_view::npos) {
+        const char* const zero = text[0] == '.' || text[0] == ',' ? "0" : "";
+        return number_of(sign + zero + std::string(text), decimal_mark, true);
+    }
+    // Without a comma it stays text, which a REAL column reads and an INTEGER column refuses: 5E10 may be a name.
+    std::string number = sign + std::string(text);
+    const std::size_t comma = number.find(',');
+    if (comma == std::string::npos || !is_digit(text[0])) return std::nullopt;
+    number[comma] = '.';
+    return is_json(number) ? std::optional(number) : std::nullopt;
+}
+
+bool has_unclear_mark(std::string_view text) {
+    if (text.starts_with('-')) text.remove_prefix(1);
+    const std::size_t whole = digits_at(text, 0);
+    return whole > 0 && whole <= group_digits && text[0] != '0' && text.size() == whole + 1 + group_digits &&
+           (text[whole] == '.' || text[whole] == ',') && digits_at(text, whole + 1) == group_digits;
 }
 
 char decimal_mark_of(std::string_view text) {

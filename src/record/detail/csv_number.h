@@ -14,6 +14,12 @@ bool is_plain_number(std::string_view text);
 // taken, too, where they can be nothing else. nullopt: no number, or one that can be read in two ways.
 std::optional<std::string> number_of(std::string_view text, char decimal_mark, bool has_groups);
 
+// The same for a column of numbers, where a value can be nothing else: also +2, .5 and 1,5E-05.
+std::optional<std::string> column_number_of(std::string_view text, char decimal_mark);
+
+// Whether the one mark in this number may stand before decimals or between thousands: 1.234 and 1,234.
+bool has_unclear_mark(std::string_view text);
+
 // Which mark this number shows to be the decimal one: 12,5 and 1.234,50 a comma, 12.5 a point. 0: neither.
 char decimal_mark_of(std::string_view text);
 

@@ -60,7 +60,7 @@ std::string_view fault_text(Fault fault) {
         case Fault::key_expected:
             return "expected a member name in double quotes";
         case Fault::colon_expected:
-            return "expected ':' behind a member name";
+            return "expected ':' after a member name";
         case Fault::comma_or_brace_expected:
             return "expected ',' or '}'";
         case Fault::comma_or_bracket_expected:
@@ -72,13 +72,13 @@ std::string_view fault_text(Fault fault) {
         case Fault::control_character:
             return "a control character in a string must be escaped";
         case Fault::bad_escape:
-            return "an escape that JSON does not have";
+            return "invalid escape sequence";
         case Fault::lone_surrogate:
             return "half of a surrogate pair";
         case Fault::unclosed_string:
             return "a string is not closed";
         case Fault::text_behind:
-            return "there is more behind the value";
+            return "unexpected text after the value";
         case Fault::bad_utf8:
             return "not UTF-8";
         case Fault::too_deep:
@@ -106,8 +106,8 @@ std::string fault_message(Fault fault, std::string_view text, const char* at) {
 }
 
 std::string too_large_message(std::size_t bytes, std::string_view what) {
-    return std::string(what) + " has " + std::to_string(bytes) + " bytes, at most " +
-           std::to_string(limits::event_bytes_max) + " are taken";
+    return std::string(what) + " has " + std::to_string(bytes) + " bytes, and the limit is " +
+           std::to_string(limits::event_bytes_max);
 }
 
 std::string not_an_object_message(const Token& token) {
@@ -115,8 +115,7 @@ std::string not_an_object_message(const Token& token) {
 }
 
 std::string missing_attribute_message(std::string_view name, const Token& token) {
-    return cut("$." + std::string(name) + ": a CloudEvent needs it as a string that is not empty, got " +
-               what_is_there(token));
+    return cut("$." + std::string(name) + ": a CloudEvent needs a non-empty string here, got " + what_is_there(token));
 }
 
 std::string other_version_message(const Token& version) {

@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <array>
 #include <charconv>
+#include <cstdint>
 #include <map>
 #include <set>
 #include <utility>
@@ -20,6 +21,7 @@ constexpr std::array<std::string_view, 6> date_functions = {"date",      "time",
                                                             "julianday", "unixepoch", "strftime"};
 constexpr std::array<std::string_view, 9> text_functions = {"substr", "substring", "instr", "replace", "trim",
                                                             "ltrim",  "rtrim",     "lower", "upper"};
+constexpr std::array<std::string_view, 3> path_functions = {"json_type", "json_array_length", "json_each"};
 constexpr std::array<std::string_view, 4> pattern_words = {"like", "glob", "regexp", "match"};
 
 class Converter {
@@ -32,6 +34,7 @@ class Converter {
             if (token(i).is_word("case")) TRY(case_of(i));
             if (is_word(token(i), date_functions) && token(i + 1).is("(")) date_call(i);
             if (is_word(token(i), text_functions) && token(i + 1).is("(")) text_call(i);
+            if (reads_json_ && is_word(token(i), path_functions) && token(i + 1).is("(")) path_call(i);
             if (!begins_operand(i)) continue;
             const TokenSpan left{i, operands_.operand_end(i)};
             if (left.empty()) continue;
@@ -73,8 +76,9 @@ class Converter {
         const Token& first = token(span.first);
         if (is_text(span) && !record::parse_time(token_value(first))) {
             return cursor_.error(
-                first, place_of(first) +
-                           ": a TIMESTAMP is compared with a time, such as '2015-05-18T00:00:00Z' or '2015-05-18'");
+                first,
+                place_of(first) +
+                    ": a TIMESTAMP can only be compared with a time, such as '2015-05-18T00:00:00Z' or '2015-05-18'");
         }
         const TimeKind kind = operands_.kind_of(span);
         if (kind == TimeKind::mixed || (kind == TimeKind::no && operands_.may_be_text(span))) wrap(span, "weir_time");
@@ -146,6 +150,31 @@ class Converter {
             edits_.push_back({Edit::Order::opens, token(at).position, token(at).end(), "?" + std::to_string(number)});
     }
 
+    // An integer that SQLite would round to a REAL.
+    bool is_beyond_64_bits(TokenSpan value) const {
+        const Token& literal = token(value.first);
+        if (value.last != value.first + 1 || literal.kind != TokenKind::number) return false;
+        std::int64_t number = 0;
+        const char* const end = literal.text.data() + literal.text.size();
+        const auto [stop, fault] = std::from_chars(literal.text.data(), end, number);
+        return stop == end && fault == std::errc::result_out_of_range;
+    }
+
+    // Ids beyond 64 bits are equal if their digits are. False: no such id is compared with JSON here.
+    bool long_ids(const std::vector<TokenSpan>& parts) {
+        const auto is_long = [this](TokenSpan part) { return is_beyond_64_bits(operands_.bare(part)); };
+        const auto is_json = [this](TokenSpan part) { return operands_.is_json(part); };
+        if (std::ranges::none_of(parts, is_long) || std::ranges::none_of(parts, is_json)) return false;
+        for (const TokenSpan part : parts) {
+            if (is_json(part)) wrap(part, "CAST", " AS TEXT");
+            if (!is_long(part)) continue;
+            const Token& literal = token(operands_.bare(part).first);
+            edits_.push_back(
+                {Edit::Order::opens, literal.position, literal.end(), "'" + std::string(literal.text) + "'"});
+        }
+        return true;
+    }
+
     // What stands in one place of the rows that are compared, none of them a time. `set`: the last is a query behind
     // IN, whose values SQLite converts as the left side asks.
     void numbers(const std::vector<TokenSpan>& parts, bool set) {
@@ -171,8 +200,11 @@ class Converter {
         }
     }
 
-    // Operands that are compared with each other. `set`: the last is what stands behind IN, and a query.
-    Status compared(const std::vector<TokenSpan>& operands, bool set = false) {
+    enum class Asks : std::uint8_t { order, equality, set };  // set: the last operand is a query behind IN
+
+    // Operands that are compared with each other.
+    Status compared(const std::vector<TokenSpan>& operands, Asks asks) {
+        const bool set = asks == Asks::set;
         std::vector<Row> rows;
         std::vector<bool> times;
         for (const TokenSpan operand : operands) {
@@ -201,7 +233,8 @@ class Converter {
             std::vector<TokenSpan> parts;
             for (const Row& row : rows)
                 if (c < row.parts.size()) parts.push_back(row.parts[c]);
-            if (!times[c]) numbers(parts, set && c < rows.back().parts.size());
+            if (times[c] || (asks == Asks::equality && long_ids(parts))) continue;
+            numbers(parts, set && c < rows.back().parts.size());
         }
         return {};
     }
@@ -228,7 +261,7 @@ class Converter {
             if (low == at + 1 || !token(low).is_word("and")) return {};
             const std::size_t high = operands_.operand_end(low + 1);
             if (high == low + 1) return {};
-            return compared({left, {at + 1, low}, {low + 1, high}});
+            return compared({left, {at + 1, low}, {low + 1, high}}, Asks::order);
         }
         return token(at).is_word("in") ? in(left, at + 1) : Status();
     }
@@ -236,7 +269,7 @@ class Converter {
     Status with(TokenSpan left, std::size_t at, bool equality) {
         const std::size_t end = operands_.operand_end(at);
         if (end == at || (equality && is_op(token(end), order_comparisons))) return {};
-        return compared({left, {at, end}});
+        return compared({left, {at, end}}, equality ? Asks::equality : Asks::order);
     }
 
     Status in(TokenSpan left, std::size_t at) {
@@ -246,16 +279,16 @@ class Converter {
                 row.columns, [](const Operands::Column& column) { return column.kind != TimeKind::no; });
             if (!time || !token(at).is_name()) return {};
             return cursor_.unsupported(token(at), place_of(token(at)) +
-                                                      ": a TIMESTAMP is looked for in a list or a query: "
+                                                      ": IN with a TIMESTAMP needs a list or a query: "
                                                       "IN (SELECT column FROM ...)");
         }
         const TokenSpan list{at, scopes_.closing(at) + 1};
-        if (operands_.is_query(list)) return compared({left, list}, true);
+        if (operands_.is_query(list)) return compared({left, list}, Asks::set);
         std::vector<TokenSpan> operands = {left};
         for (const TokenSpan item : operands_.split({list.first + 1, list.last - 1})) {
             if (operands_.is_operand(item)) operands.push_back(item);
         }
-        return compared(operands);
+        return compared(operands, Asks::equality);
     }
 
     // CASE base WHEN value: the base is compared with each.
@@ -271,7 +304,7 @@ class Converter {
             const std::size_t end = operands_.operand_end(i + 1);
             if (end > i + 1 && token(end).is_word("then")) operands.push_back({i + 1, end});
         }
-        return compared(operands);
+        return compared(operands, Asks::equality);
     }
 
     // ts - '2015-05-18': a span between two times, not the number that the text begins with. ts || 'x' is a text.
@@ -299,6 +332,18 @@ class Converter {
     void text_call(std::size_t at) {
         for (const TokenSpan argument : operands_.split({at + 2, scopes_.closing(at + 1)}))
             show(argument);
+    }
+
+    // SQLite's own functions miss a member whose name the sender escaped, as Python does with non-ASCII letters and PHP
+    // with slashes. `->` finds it: json_each(x, '$.a/b') becomes json_each((x) -> '$.a/b').
+    void path_call(std::size_t at) {
+        const auto arguments = operands_.split({at + 2, scopes_.closing(at + 1)});
+        if (arguments.size() != 2 || arguments[0].empty() || !is_text(arguments[1])) return;
+        const auto may_be_escaped = [](char c) { return c == '/' || static_cast<unsigned char>(c) >= 0x80; };
+        if (std::ranges::none_of(token(arguments[1].first).text, may_be_escaped)) return;
+        const Token& comma = token(arguments[0].last);
+        edits_.push_back({Edit::Order::opens, token(at + 1).position, token(at + 1).end(), "(("});
+        edits_.push_back({Edit::Order::names, comma.position, comma.end(), ") ->"});
     }
 
     bool has_time(const std::vector<Operands::Term>& terms) const {

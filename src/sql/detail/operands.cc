@@ -18,9 +18,10 @@ constexpr std::array<std::string_view, 9> first_passes = {
 constexpr std::array<std::string_view, 2> time_numbers = {"epoch_ms", "weir_time"};
 constexpr std::array<std::string_view, 4> bit_operators = {"&", "|", "<<", ">>"};
 constexpr std::array<std::string_view, 2> from_json = {"->", "->>"};
-constexpr std::array<std::string_view, 13> number_functions = {"abs",   "ceil", "floor",      "instr",   "julianday",
-                                                               "round", "sum",  "total",      "unicode", "unixepoch",
-                                                               "trunc", "sqrt", "weir_number"};
+constexpr auto number_functions = std::to_array<std::string_view>(
+    {"abs",       "avg",  "ceil", "ceiling", "count", "exp",     "floor",     "instr",      "json_array_length",
+     "julianday", "ln",   "log",  "log10",   "log2",  "mod",     "pow",       "power",      "round",
+     "sign",      "sqrt", "sum",  "total",   "trunc", "unicode", "unixepoch", "weir_number"});
 constexpr std::array<std::string_view, 4> number_types = {"integer", "int", "real", "numeric"};
 constexpr std::array<std::string_view, 3> behind_value = {"when", "else", "end"};  // of a CASE
 constexpr int layers_max = 32;  // functions and parentheses around a TIMESTAMP that are looked through
@@ -38,6 +39,10 @@ bool type_may_be_text(std::string_view type) {
 
 bool is_op(const Token& token, Words ops) {
     return token.kind == TokenKind::op && std::ranges::find(ops, token.text) != ops.end();
+}
+
+bool is_number_type(std::string_view type) {
+    return type == "INTEGER" || type == "REAL" || type == "BOOLEAN" || type == some_number;
 }
 
 bool is_word(const Token& token, Words words) {
@@ -100,6 +105,10 @@ bool Operands::is_query(TokenSpan span) const {
 
 bool Operands::is_converted(TokenSpan span) const {
     return token(span.first).is_word("weir_time") && is_call(span);
+}
+
+bool Operands::is_null(TokenSpan span) const {
+    return span.last == span.first + 1 && token(span.first).is_word("null");
 }
 
 bool Operands::is_call(TokenSpan span) const {
@@ -234,9 +243,6 @@ bool Operands::chooses_time(TokenSpan span, int layer) const {
     if (layer > layers_max || !is_operand(span) || !operators(span).empty()) return false;
     if (scopes_.type_of(span) == "TIMESTAMP") return true;
     const std::vector<TokenSpan> values = choices(span);
-    const auto is_null = [this](TokenSpan value) {
-        return value.last == value.first + 1 && token(value.first).is_word("null");
-    };
     return std::ranges::any_of(values, [&](TokenSpan value) { return !is_null(value); }) &&
            std::ranges::all_of(values,
                                [&](TokenSpan value) { return is_null(value) || chooses_time(value, layer + 1); });
@@ -248,31 +254,34 @@ bool Operands::is_json(TokenSpan span, int layer) const {
     const std::vector<std::size_t> between = operators(span);
     if (!between.empty())
         return std::ranges::all_of(between, [&](std::size_t at) { return is_op(token(at), from_json); });
-    if (scopes_.type_of(span) == some_json) return true;
+    if (const std::string type = scopes_.type_of(span); type == some_json || type == "JSON") return true;
     if (token(span.first).is_word("json_extract") && is_call(span)) return true;
+    if (token(span.first).is_word("weir_json_like") && is_call(span)) return token(span.last - 2).is_word("null");
     return std::ranges::any_of(choices(span), [&](TokenSpan value) { return is_json(value, layer + 1); });
 }
 
-bool Operands::is_number(TokenSpan span) const {
+bool Operands::is_number(TokenSpan span, int layer) const {
     span = bare(span);
-    if (!is_operand(span)) return false;
+    if (layer > layers_max || !is_operand(span)) return false;
     const std::vector<std::size_t> between = operators(span);
     if (!between.empty())
         return std::ranges::none_of(between, [&](std::size_t at) { return is_op(token(at), gives_text); });
     const Token& first = token(span.first);
     if (first.kind == TokenKind::number || first.is("-") || first.is("~")) return true;
     const std::string type = scopes_.type_of(span);
-    if (type == "INTEGER" || type == "REAL" || type == "BOOLEAN") return true;
-    if (!is_call(span)) return false;
-    if (first.is_word("cast")) return is_word(token(span.last - 2), number_types);
-    return is_word(first, number_functions);
+    if (is_number_type(type)) return true;
+    if (first.is_word("cast") && is_call(span)) return is_word(token(span.last - 2), number_types);
+    if (is_word(first, number_functions) && token(span.first + 1).is("(")) return true;  // also with OVER or FILTER
+    std::vector<TokenSpan> values = choices(span);
+    std::erase_if(values, [this](TokenSpan value) { return is_null(value); });
+    return !values.empty() && std::ranges::all_of(values, [&](TokenSpan value) { return is_number(value, layer + 1); });
 }
 
 std::string Operands::type_of(TokenSpan span) const {
     std::string type = scopes_.type_of(span);
     if (!type.empty()) return type;
     if (kind_of(span) != TimeKind::no) return chooses_time(span, 0) ? "TIMESTAMP" : std::string(some_time);
-    return is_json(span) ? std::string(some_json) : type;
+    return std::string(is_json(span) ? some_json : is_number(span) ? some_number : "");
 }
 
 std::vector<TokenSpan> Operands::case_values(std::size_t at) const {

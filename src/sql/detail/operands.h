@@ -18,6 +18,7 @@ namespace weir::sql {
 using Words = std::span<const std::string_view>;
 bool is_op(const Token& token, Words ops);
 bool is_word(const Token& token, Words words);
+bool is_number_type(std::string_view type);
 
 // What binds tighter than a comparison: an operand beside one of these is part of a larger one.
 inline constexpr std::array<std::string_view, 13> tighter = {"+", "-",  "*",  "/",  "%",   "||", "&",
@@ -63,11 +64,13 @@ class Operands {
 
     // Recursion ends 32 layers deep: what stands there is not taken for a time.
     TimeKind kind_of(TokenSpan span, int layer = 0) const;
-    // Whether it is read out of JSON, and so a text or a number as it comes: `payload ->> '$.a'`, json_extract(), and
-    // what chooses among such. What has an operator other than these is not.
+    // Whether it is read out of JSON, and so a text or a number as it comes: `payload ->> '$.a'`, json_extract(), a
+    // JSON column, `weir_json_like(x, NULL)`, and what chooses among such. What has an operator other than these is
+    // not.
     bool is_json(TokenSpan span, int layer = 0) const;
-    // Whether it is a number whatever comes: a literal, a column, arithmetic, a function that gives one.
-    bool is_number(TokenSpan span) const;
+    // Whether it is a number whatever comes: a literal, a column, arithmetic, a function that gives one, or a
+    // choice among such.
+    bool is_number(TokenSpan span, int layer = 0) const;
     // Scopes::type_of; "TIMESTAMP" where something chooses among times, and some_time where kind_of() knows more.
     std::string type_of(TokenSpan span) const;
     // Everything that is not known to be something else.
@@ -84,6 +87,7 @@ class Operands {
     // A time and a number are a time. A time less a time is a number: one more must be added than is taken away.
     bool adds_up_to_time(TokenSpan sum, int layer) const;
     std::size_t primary_end(std::size_t at) const;  // 0: none
+    bool is_null(TokenSpan span) const;
     bool is_call(TokenSpan span) const;
     std::vector<TokenSpan> case_values(std::size_t at) const;
     // The values that a CASE or a function such as coalesce() answers with one of; empty: it is something else.

@@ -29,7 +29,7 @@ class HavingResolver {
             }
             if (cursor_.token(i + 1).is(".") || (i > span.first && cursor_.token(i - 1).is("."))) {
                 return cursor_.error(token, place_of(token) +
-                                                ": HAVING knows a view's values by their plain names: GROUP BY terms, "
+                                                ": HAVING in a view takes only unqualified names: GROUP BY terms, "
                                                 "names given with AS, aggregates");
             }
             i = cursor_.token(i + 1).is("(") ? TRY(call(i)) : TRY(name(i));
@@ -101,7 +101,8 @@ class HavingResolver {
             names_.keys.push_back(cursor_.key({i, i + 1}));
         }
         if (key < 0 && aggregate < 0) {
-            return cursor_.error(token, place_of(token) + ": HAVING knows GROUP BY terms, names given with AS and " +
+            return cursor_.error(token, place_of(token) +
+                                            ": HAVING can only use GROUP BY terms, names given with AS and " +
                                             "aggregates (" + std::string(aggregate_names()) + ")");
         }
         add(key, aggregate, i);

@@ -105,7 +105,7 @@ class StreamParser {
                 if (!check_places.empty())
                     return cursor_.error(at, "column " + column.name + " has a second CHECK; join them with AND");
                 const TokenSpan span = TRY(cursor_.parenthesised("CHECK"));
-                if (span.empty()) return cursor_.error(at, "CHECK () holds no expression");
+                if (span.empty()) return cursor_.error(at, "CHECK () needs an expression");
                 column.check_sql = cursor_.text(span);
                 check_places = cursor_.places(span);
             } else if (cursor_.accept({"DEFAULT"})) {
@@ -143,11 +143,11 @@ class StreamParser {
         if (cursor_.accept({"ZONE"})) {
             zone = TRY(text_behind("ZONE", "'Europe/Berlin'"));
             if (cursor_.accept({"VERSION"})) table = TRY(text_behind("VERSION", "'2025b'"));
-            if (cursor_.sees({"FORMAT"})) return cursor_.error(cursor_.peek(), "FORMAT stands before ZONE");
+            if (cursor_.sees({"FORMAT"})) return cursor_.error(cursor_.peek(), "FORMAT must come before ZONE");
         }
         if (format.empty() && zone.empty()) return {};
         if (column.type != record::ColumnType::timestamp)
-            return cursor_.error(first, "FORMAT and ZONE say how a TIMESTAMP is written, and column " + column.name +
+            return cursor_.error(first, "FORMAT and ZONE only apply to a TIMESTAMP, and column " + column.name +
                                             " is " + std::string(record::type_name(column.type)));
         auto rule = record::TimeRule::make(std::move(format), zone, std::move(table));
         if (!rule) return cursor_.error(first, "column " + column.name + ": " + rule.error().detail);
@@ -169,7 +169,7 @@ class StreamParser {
         const Token& first = cursor_.peek();
         if (first.is("(")) {
             const TokenSpan span = TRY(cursor_.parenthesised("DEFAULT"));
-            if (span.empty()) return cursor_.error(first, "DEFAULT () holds no expression");
+            if (span.empty()) return cursor_.error(first, "DEFAULT () needs an expression");
             return span;
         }
         TokenSpan span{cursor_.at(), cursor_.at()};
@@ -267,7 +267,7 @@ class StreamParser {
     }
 
     Status once(const Token& where, bool& has, std::string_view name) {
-        if (has) return cursor_.error(where, std::string(name) + " stands twice");
+        if (has) return cursor_.error(where, std::string(name) + " is given twice");
         has = true;
         return {};
     }
@@ -405,7 +405,7 @@ class StreamParser {
             }
         } else if (has_delay_ || has_future_ || has_idle_) {
             return cursor_.error(cursor_.token(time_option_token_),
-                                 "DELAY, MAX FUTURE and IDLE AFTER are of the events' own time: say EVENT TIME column");
+                                 "DELAY, MAX FUTURE and IDLE AFTER need an event time: add EVENT TIME column");
         }
         for (const ColumnReference& key : dedup_key_) {
             const int index = TRY(index_of(key));
@@ -437,7 +437,7 @@ class StreamParser {
             return Error{Errc::invalid_argument,
                          std::string("DEFAULT of column ") + stream_.schema.columns[c].name +
                              ": an event without its " + (is_time ? "EVENT TIME" : "DEDUP KEY") +
-                             " is refused, whatever the DEFAULT; leave it out",
+                             " is always rejected; remove the DEFAULT",
                          0, origin_of(places, 0)};
         }
         return {};

@@ -109,13 +109,13 @@ class ViewParser {
         view_.stream_position = static_cast<std::int64_t>(cursor_.peek().position);
         view_.stream = TRY(cursor_.name("a stream after TUMBLE("));
         if (cursor_.peek().is("-") || cursor_.peek().is(".")) {
-            return cursor_.error(cursor_.peek(), place_of(cursor_.peek()) +
-                                                     ": a name that holds '-' or '.' is written in double quotes");
+            return cursor_.error(cursor_.peek(),
+                                 place_of(cursor_.peek()) + ": a name that contains '-' or '.' needs double quotes");
         }
         TRY(cursor_.expect_op(",", "the stream in TUMBLE"));
         const Token& size = cursor_.peek();
         view_.window_ms = TRY(cursor_.duration("the stream in TUMBLE"));
-        if (view_.window_ms == 0) return cursor_.error(size, "a window has a size above zero, such as 1h");
+        if (view_.window_ms == 0) return cursor_.error(size, "a window's size must be above zero, such as 1h");
         TRY(cursor_.expect_op(")", "the window's size"));
         return more_sources();
     }
@@ -137,7 +137,7 @@ class ViewParser {
     }
 
     Status offset(const Token& where) {
-        if (has_offset_) return cursor_.error(where, "OFFSET stands twice");
+        if (has_offset_) return cursor_.error(where, "OFFSET is given twice");
         has_offset_ = true;
         const bool negative = cursor_.accept_op("-");
         const Token& token = cursor_.peek();
@@ -155,7 +155,7 @@ class ViewParser {
                 return cursor_.unexpected({"GROUP", view_.where_sql.empty() ? "WHERE" : "LATENESS", "OFFSET", "EMIT"});
             }
             return cursor_.error(where.kind == TokenKind::end ? select : where,
-                                 "a windowed view needs GROUP BY window_start: each row is one window's");
+                                 "a windowed view needs GROUP BY window_start: each row belongs to one window");
         }
         const Token& where = cursor_.peek();
         TRY(cursor_.expect({"GROUP", "BY"}));
@@ -166,8 +166,7 @@ class ViewParser {
             std::ranges::any_of(view_.keys, [](const ViewKey& key) { return key.kind != ViewKey::Kind::expression; });
         if (!windowed) {
             return cursor_.error(where,
-                                 "GROUP BY must hold window_start or window_end: without it the groups would have no "
-                                 "end and grow for ever");
+                                 "GROUP BY must contain window_start or window_end, or the groups would grow forever");
         }
         return {};
     }
@@ -239,7 +238,7 @@ class ViewParser {
 
     Status refuse_clause() {
         const Token& where = cursor_.peek();
-        if (cursor_.sees({"HAVING"})) return cursor_.error(where, "HAVING stands behind GROUP BY");
+        if (cursor_.sees({"HAVING"})) return cursor_.error(where, "HAVING must come after GROUP BY");
         if (cursor_.sees({"ORDER"}) || cursor_.sees({"LIMIT"})) {
             return cursor_.unsupported(
                 where, "ORDER BY and LIMIT in a view are not built yet: use them when you query the view");
@@ -249,7 +248,7 @@ class ViewParser {
         if (cursor_.sees({"ZONE"}))
             return cursor_.unsupported(where, "ZONE is not built yet: windows are cut in UTC; OFFSET shifts them");
         if (cursor_.sees({"FROM"}))
-            return cursor_.unsupported(where, "a view begins at the log's start, or with FROM NOW at this statement");
+            return cursor_.unsupported(where, "a view starts with the first event, or with FROM NOW at its creation");
         if (cursor_.sees({"UNION"}) || cursor_.sees({"WINDOW"}))
             return cursor_.unsupported(where, std::string(where.text) + " in a view is not built yet");
         return {};
@@ -260,29 +259,29 @@ class ViewParser {
         while (cursor_.peek().kind != TokenKind::end && !cursor_.peek().is(";")) {
             const Token& where = cursor_.peek();
             if (cursor_.accept({"LATENESS"})) {
-                if (has_lateness) return cursor_.error(where, "LATENESS stands twice");
+                if (has_lateness) return cursor_.error(where, "LATENESS is given twice");
                 has_lateness = true;
                 view_.lateness_ms = TRY(cursor_.duration("LATENESS"));
             } else if (cursor_.accept({"KEEP"})) {
-                if (view_.keep_ms >= 0) return cursor_.error(where, "KEEP stands twice");
+                if (view_.keep_ms >= 0) return cursor_.error(where, "KEEP is given twice");
                 const Token& duration = cursor_.peek();
                 view_.keep_ms = TRY(cursor_.duration("KEEP"));
                 if (view_.keep_ms == 0) return cursor_.error(duration, "KEEP needs a duration above zero");
             } else if (cursor_.accept({"HAVING"})) {
-                if (!having_.empty()) return cursor_.error(where, "HAVING stands twice");
+                if (!having_.empty()) return cursor_.error(where, "HAVING is given twice");
                 having_ = TRY(cursor_.expression("the condition after HAVING"));
                 view_.having_sql = cursor_.text(having_);
             } else if (cursor_.accept({"EMIT"})) {
-                if (has_emit) return cursor_.error(where, "EMIT stands twice");
+                if (has_emit) return cursor_.error(where, "EMIT is given twice");
                 has_emit = true;
                 TRY(emit());
             } else if (cursor_.accept({"OFFSET"})) {
                 TRY(offset(where));
             } else if (cursor_.accept({"FROM", "NOW"})) {
-                if (view_.from_now) return cursor_.error(where, "FROM NOW stands twice");
+                if (view_.from_now) return cursor_.error(where, "FROM NOW is given twice");
                 view_.from_now = true;
             } else if (cursor_.accept({"SEMANTICS"})) {
-                if (view_.semantics != 0) return cursor_.error(where, "SEMANTICS stands twice");
+                if (view_.semantics != 0) return cursor_.error(where, "SEMANTICS is given twice");
                 view_.semantics = static_cast<int>(TRY(cursor_.integer("SEMANTICS", 1, view_semantics)));
             } else {
                 TRY(refuse_clause());
@@ -338,7 +337,7 @@ class ViewParser {
                 view_.keys[static_cast<std::size_t>(out.key)].name = out.name;
             }
             if (out.name.size() > limits::name_bytes_max)
-                return cursor_.error(where, "this column needs a name: write AS name behind it");
+                return cursor_.error(where, "this column needs a name: add AS name");
             for (const ViewItem& other : view_.items) {
                 if (same_word(other.name, out.name))
                     return cursor_.error(

@@ -238,6 +238,7 @@ class Scopes::Builder {
                        "give both as epoch_ms(x), or use UNION ALL");
             }
             if (type != other && (is_time(type) || is_time(other))) type = some_time;
+            if (type == some_number && !is_number_type(other)) type.clear();
         }
     }
 
@@ -474,10 +475,9 @@ class Scopes::Builder {
         if (cursor_.token(at + 1).is("(")) {
             for (const std::string_view window : {"tumble", "hop", "session"}) {
                 if (token.is_word(window)) {
-                    return cursor_.unsupported(
-                        token,
-                        std::string(token.text) +
-                            "() stands in CREATE MATERIALIZED VIEW only: query the view, or GROUP BY bucket(ts, '1h')");
+                    return cursor_.unsupported(token, std::string(token.text) +
+                                                          "() can only be used in CREATE MATERIALIZED VIEW: query the "
+                                                          "view, or GROUP BY bucket(ts, '1h')");
                 }
             }
             return after_table_function(frame, at);
@@ -516,8 +516,11 @@ class Scopes::Builder {
     }
 
     std::size_t after_table_function(Frame& frame, std::size_t at) {
-        out_.scopes_[static_cast<std::size_t>(frame.scope)].tables.push_back(
-            {lower_ascii(token_value(cursor_.token(at))), {}, nullptr});
+        Table table{lower_ascii(token_value(cursor_.token(at))), {}, nullptr};
+        if (table.qualifier == "json_each" || table.qualifier == "json_tree")
+            table.types = {{"value", std::string(some_json)}, {"atom", std::string(some_json)}};
+        (void)alias(out_.partner_[at + 1] + 1, table.qualifier);
+        out_.scopes_[static_cast<std::size_t>(frame.scope)].tables.push_back(std::move(table));
         return at + 1;
     }
 
@@ -562,7 +565,7 @@ Status Scopes::match_parentheses() {
         if (token.kind == TokenKind::end) break;
         if (token.is("(")) open.push_back(i);
         if (!token.is(")")) continue;
-        if (open.empty()) return cursor_->error(token, "this ')' closes nothing");
+        if (open.empty()) return cursor_->error(token, "this ')' has no '('");
         partner_[i] = open.back();
         partner_[open.back()] = i;
         open.pop_back();

@@ -57,7 +57,7 @@ Status split_arguments(const Cursor& cursor, AggregateCall& call) {
         const char* how = is_quantile                           ? "approx_quantile(x, 0.99)"
                           : call.kind == AggregateKind::arg_max ? "arg_max(x, y) is the x where y is greatest"
                                                                 : "arg_min(x, y) is the x where y is least";
-        return cursor.error(where, std::string("two arguments are wanted: ") + how);
+        return cursor.error(where, std::string("expected two arguments: ") + how);
     }
     if (!is_quantile) return refuse_aggregates(cursor, call.second);
     const Token& q = cursor.token(call.second.first);
@@ -66,7 +66,7 @@ Status split_arguments(const Cursor& cursor, AggregateCall& call) {
     const bool is_number = q.kind == TokenKind::number && call.second.last == call.second.first + 1 &&
                            failed == std::errc() && read_to == end;
     if (!is_number || call.quantile > 1)
-        return cursor.error(q, "approx_quantile(x, q) wants a number from 0 to 1 as q, such as 0.99");
+        return cursor.error(q, "approx_quantile(x, q) needs a number from 0 to 1 as q, such as 0.99");
     return {};
 }
 

@@ -2,7 +2,7 @@
 // last checkpoint. Private to stream/. Owner: the apply thread.
 //
 // State store keys: the view's prefix, then
-//   <window letter> + window (8 bytes)    groups u64 | bytes u64 | last epoch u64       (earlier versions: groups only)
+//   <window letter> + window (8 bytes)    groups u64 | bytes u64 | last epoch u64
 //   <group letter> + encoded key          the group's state, GroupTable::encode
 //
 // A batch makes its groups first and counts them when nothing can fail any more: keep_created() or forget_created().

@@ -97,9 +97,9 @@ TEST_CASE("tables: a row that is another, one too many and one that is missing a
     CHECK(after("UPDATE _objects SET name = 'z' WHERE name = 's'") ==
           "1 _objects of s: name is 'z', the checkpoint says 's'");
     CHECK(after("INSERT INTO _counters VALUES (99, 1, 1, 1, 1)") ==
-          "1 _counters of stream 99: the checkpoint makes no such row");
+          "1 _counters of stream 99: the checkpoint has no such row");
     CHECK(after("DELETE FROM _ends WHERE partition = 1") ==
-          "1 _ends of s, partition 1: there is no such row, the checkpoint makes one");
+          "1 _ends of s, partition 1: the row is missing, but the checkpoint has it");
     CHECK(after("UPDATE _applied SET append_time = 0").starts_with("1 _applied of one 1: append_time is 0, "));
     CHECK(after("UPDATE _known_ids SET state = x'00'") ==
           "1 _known_ids, s: they are not those of the checkpoint's runs");

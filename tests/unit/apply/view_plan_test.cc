@@ -135,8 +135,9 @@ TEST_CASE("view plan: what is wrong is shown where it stands in the statement") 
     refused("count(*) AS n", "WHERE abs(status)  >  random()" + by, "random", "random()");
     refused("count(*) AS n", "WHERE status IN   (SELECT 1)" + by, "SELECT 1", "subquery");
     refused("count(*) AS n", "WHERE s._offset > 3" + by, "s._offset", "_offset cannot be read here");
-    refused("max(window_end - ts) AS n", by, "window_end", "window_end stands by itself in a view");
-    refused("count(*) AS n", "WHERE Window_Start > 3" + by, "Window_Start", "window_start stands by itself in a view");
+    refused("max(window_end - ts) AS n", by, "window_end", "window_end cannot be part of an expression");
+    refused("count(*) AS n", "WHERE Window_Start > 3" + by, "Window_Start",
+            "window_start cannot be part of an expression");
     refused("count(*) AS n", "WHERE printf(  '%g', size) = ''" + by, "'%g'", "writes a REAL");
     refused("sum(status) AS a, sum( status +  nowhere) AS n", by, "nowhere", "no such column: nowhere");
     refused("arg_max(status, size +  nowhere) AS n", by, "nowhere", "no such column: nowhere");

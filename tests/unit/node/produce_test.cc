@@ -130,7 +130,7 @@ TEST_CASE("a gzip file that is cut off is a failure, whatever arrived, and half 
         return reply;
     });
     CHECK(rejected.exit == Exit::failed);
-    CHECK(rejected.err.find("more, reasons not listed here; ask: weir sql 'SELECT") != std::string::npos);
+    CHECK(rejected.err.find("more, reasons not listed here; see: weir sql 'SELECT") != std::string::npos);
 }
 
 TEST_CASE("with a rate, requests are small enough to be one, and none is sent before its time") {
@@ -308,7 +308,7 @@ TEST_CASE("a cut connection: what is unanswered is sent again, and may be there 
     CHECK(r.stored == lines(60));
     CHECK(says(r.out, "accepted", 60));
     CHECK_FALSE(says(r.out, "maybe_twice", 0));
-    CHECK(r.err.find("may be stored twice where the stream has no DEDUP") != std::string::npos);
+    CHECK(r.err.find("may be stored twice if the stream has no DEDUP KEY") != std::string::npos);
 }
 
 TEST_CASE("Connection: close promises that nothing behind was looked at") {

@@ -84,7 +84,8 @@ TEST_CASE("a saved query that an older server kept changes nothing with the key 
     CHECK(r.exit == Exit::failed);
     CHECK(r.seen.size() == 1);
     CHECK(r.err ==
-          "error: nothing was run, for a saved query may only read: drop changes something; weir query show old shows "
+          "error: nothing was run, because a saved query must be read-only: drop is not a read-only statement; weir "
+          "query show old shows "
           "it\n");
 }
 

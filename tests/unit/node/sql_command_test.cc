@@ -84,7 +84,7 @@ TEST_CASE("a result that lacks acknowledged events is a partial success and says
     test::Capture capture;
     Client client(server.choice());
     CHECK(run_sql(capture.console, client, {.statement = "SELECT n"}) == Exit::partial);
-    CHECK(capture.err().find("lacks events that were stored last") != std::string::npos);
+    CHECK(capture.err().find("misses the most recent events") != std::string::npos);
 }
 
 TEST_CASE("a script runs statement by statement and stops at the first error") {

@@ -129,14 +129,14 @@ TEST_CASE("EXPLAIN VIEW: state, watermarks, and why a window is not final") {
     const std::string waits = e.explain("EXPLAIN VIEW v");
     INFO(waits);
     CHECK(waits.starts_with(head + "state: 7 groups in 2 windows, 0 of them final and kept for late events\n"));
-    CHECK(waits.find("watermark: none yet, the least of 2 partitions") != std::string::npos);
+    CHECK(waits.find("watermark: none yet, the lowest of 2 partitions") != std::string::npos);
     CHECK(waits.find("  partition 1: watermark none, highest event time none, idle\n") != std::string::npos);
     CHECK(waits.find("not final: partition 1 has no record yet") != std::string::npos);
     e.shard.exec("UPDATE _watermarks SET watermark = 3600000, max_event_time = 5400000 WHERE partition = 1");
     const std::string slow = e.explain("EXPLAIN VIEW V");
     INFO(slow);
     CHECK(slow.starts_with(head + "state: 7 groups in 2 windows, 1 of them final and kept for late events\n"));
-    CHECK(slow.find("watermark: 1970-01-01T01:00:00.000Z, the least of 2 partitions") != std::string::npos);
+    CHECK(slow.find("watermark: 1970-01-01T01:00:00.000Z, the lowest of 2 partitions") != std::string::npos);
     CHECK(
         slow.find("the window 1970-01-01T01:00:00.000Z to 1970-01-01T02:00:00.000Z is not final: partition 1 holds the "
                   "watermark back, 1h before its end\n") != std::string::npos);

@@ -59,8 +59,7 @@ std::string rows_of(const std::string& table, const CsvOptions& options = {}, co
 TEST_CASE("a header names the members; a plain number is a number, and all else is text as it stands") {
     CHECK(rows_of("id,n\nx,1\ny,-2.5\n") == "2: {\"id\":\"x\",\"n\":1}\n3: {\"id\":\"y\",\"n\":-2.5}\n");
     CHECK(rows_of("a,b,c\n\"7\",\"true\",false") == "2: {\"a\":7,\"b\":true,\"c\":false}\n");
-    for (const std::string text :
-         {"0042", "5E10", "1e3", "+1", "1.", ".5", "0x10", "NaN", "TRUE", "null", "1,5", "1,234"})
+    for (const std::string text : {"0042", "5E10", "1e3", "+1", "1.", ".5", "0x10", "NaN", "TRUE", "null", "1,5"})
         CHECK(rows_of("a;b\n" + text + ";1") == "2: {\"a\":\"" + text + "\",\"b\":1}\n");
     CHECK(rows_of("a\n16995394648344596114") == "2: {\"a\":16995394648344596114}\n");
 }
@@ -95,7 +94,7 @@ TEST_CASE("a quote after a backslash is an error that names the line") {
 TEST_CASE("a row whose fields cannot be told is no event, and keeps its text") {
     CHECK(rows_of("a,b\n1,2,3\n4,5,\n\"x\"y,1\n") ==
           "2: [\"1\",\"2\",\"3\"] [3 fields, and the header has 2]\n3: {\"a\":4,\"b\":5}\n"
-          "4: [\"xy\",\"1\"] [text behind a closing quote; a quote within a field is written twice (\"\")]\n");
+          "4: [\"xy\",\"1\"] [text after a closing quote; a quote within a field is written twice (\"\")]\n");
     CHECK(rows_of("a\n1\n\"open\n2\n") == "2: {\"a\":1}\n!line 3: a quote that is never closed\n");
 }
 
@@ -114,7 +113,7 @@ TEST_CASE("the rows tell what separates fields") {
 TEST_CASE("columns without a name and repeated ones are left out and named") {
     CHECK(rows_of(",a,b,a\n0,1,2,3\n") ==
           "2: {\"a\":1,\"b\":2}\n# column 1 of the table left out: no name in the header\n"
-          "# column 4 (a) of the table left out: the name was there before\n");
+          "# column 4 (a) of the table left out: the name is repeated in the header\n");
     CHECK(rows_of("\"\",\"\"\n1,2\n") == "!line 1: no column of the header has a name\n");
     CHECK(rows_of(std::string(3000, 'a') + std::string(3000, ',') + "b\n") ==
           "!line 1: the header has more than 2000 columns\n");
@@ -122,8 +121,11 @@ TEST_CASE("columns without a name and repeated ones are left out and named") {
 
 TEST_CASE("headers mean columns: to the letter, else without letter case, spaces and underscores") {
     CHECK(rows_of("Order ID,PlacedAt,extra\nA,2026-03-05,1\n", {}, orders) ==
-          "2: {\"order_id\":\"A\",\"placed_at\":\"2026-03-05\",\"extra\":1}\n");
-    CHECK(rows_of("Order ID,order_id\nx,A\n", {}, orders) == "2: {\"Order ID\":\"x\",\"order_id\":\"A\"}\n");
+          "2: {\"order_id\":\"A\",\"placed_at\":\"2026-03-05\",\"extra\":1}\n"
+          "# the header lacks the stream's customer, total, paid, note, and the stream has no column for extra\n");
+    CHECK(rows_of("Order ID,order_id\nx,A\n", {}, {orders[0]}) == "2: {\"Order ID\":\"x\",\"order_id\":\"A\"}\n");
+    CHECK(rows_of("ÄNDERUNG\n1\n", {}, {column_at("änderung", ColumnType::text, "$.change")}) ==
+          "2: {\"change\":\"1\"}\n");
     const CsvColumns nested{column_at("method", ColumnType::text, "$.properties.method"),
                             column_at("ts", ColumnType::timestamp, "$.timestamp"),
                             column_at("status", ColumnType::integer, "$.properties.status")};
@@ -140,17 +142,32 @@ TEST_CASE("columns say what a value is") {
     const auto total = [](const std::string& text, char mark) {
         CsvOptions options{.separator = ';', .decimal_mark = {}, .title_rows = {}};
         if (mark != 0) options.decimal_mark = mark;
-        const std::string row = rows_of("total;note\n" + text + ";1,5\n", options, orders);
-        return row.substr(12, row.find(",\"note\":\"1,5\"") - 12);
+        const std::string row = rows_of("total;note\n" + text + ";x\n", options, orders);
+        return row.substr(12, row.find(",\"note\":\"x\"") - 12);
     };
     using Case = std::tuple<std::string, char, std::string>;
-    for (const auto& [text, mark, want] :
-         {Case{"1234,50", ',', "1234.50"}, Case{"1.234,50", ',', "1234.50"}, Case{"1.234", ',', "1234"},
-          Case{"12.5", ',', "\"12.5\""}, Case{"-1 234,5", ',', "-1234.5"}, Case{"1\u00A0234,5", ',', "1234.5"},
-          Case{"1,234.50", 0, "1234.50"}, Case{"1,234", 0, "\"1,234\""}, Case{"1,234", '.', "1234"},
-          Case{"1,234,567", 0, "1234567"}, Case{"12,34,567", 0, "\"12,34,567\""}, Case{"7,00", 0, "7.00"},
-          Case{"1'234.50", 0, "1234.50"}, Case{"0,234", 0, "0.234"}, Case{"1.234", 0, "1.234"},
-          Case{"12 EUR", 0, "\"12 EUR\""}}) {
+    for (const auto& [text, mark, want] : {Case{"1234,50", ',', "1234.50"},
+                                           Case{"1.234,50", ',', "1234.50"},
+                                           Case{"1.234", ',', "1234"},
+                                           Case{"12.5", ',', "\"12.5\""},
+                                           Case{"-1 234,5", ',', "-1234.5"},
+                                           Case{"1\u00A0234,5", ',', "1234.5"},
+                                           Case{"1,234.50", 0, "1234.50"},
+                                           Case{"1,234", 0, "\"1,234\""},
+                                           Case{"1,234", '.', "1234"},
+                                           Case{"1,234,567", 0, "1234567"},
+                                           Case{"12,34,567", 0, "\"12,34,567\""},
+                                           Case{"7,00", 0, "7.00"},
+                                           Case{"1'234.50", 0, "1234.50"},
+                                           Case{"0,234", 0, "0.234"},
+                                           Case{"1.234", 0, "1.234"},
+                                           Case{".5", 0, "0.5"},
+                                           Case{"-,5", ',', "-0.5"},
+                                           Case{"+2", 0, "2"},
+                                           Case{"+-2", 0, "\"+-2\""},
+                                           Case{"1,5E-05", ',', "1.5E-05"},
+                                           Case{"5E10", 0, "\"5E10\""},
+                                           Case{"12 EUR", 0, "\"12 EUR\""}}) {
         INFO(text << " " << mark);
         CHECK(total(text, mark) == want);
     }
@@ -173,6 +190,27 @@ TEST_CASE("title rows and the decimal mark are found where that is asked for") {
     CHECK(rows_of("id,n\nx,1\ny,a,b,c,d\n", all_detected).starts_with("2: {\"id\":\"x\",\"n\":1}\n3: ["));
     CHECK(rows_of("t\nu,v\na,b\n1,2\n", {.separator = {}, .decimal_mark = {}, .title_rows = 2}) ==
           "4: {\"a\":1,\"b\":2}\n");
+}
+
+TEST_CASE("a row of data is not taken for the header, which would lose the rows above it") {
+    CHECK(rows_of("id,2024,2025\nx,1,2\ny,n/a,n/a\n", all_detected).starts_with("2: {\"id\":\"x\","));
+    CHECK(rows_of("field,count\ncity,1\nnote,3\nzip,4\n", all_detected, orders).starts_with("2: {\"field\":\"city\","));
+    CHECK(rows_of("Orders\norder_id\nA\n", all_detected, orders) == "3: {\"order_id\":\"A\"}\n");
+    CHECK(rows_of("1,x\n2,y\n", all_detected).ends_with("but starts with a number; if it is data, add a header row\n"));
+}
+
+TEST_CASE("1.000 is read by the decimal mark that other rows show, and named where none does") {
+    CHECK(rows_of("total;note\n1.000;a\n3,5;b\n", {}, orders) ==
+          "2: {\"total\":1000,\"note\":\"a\"}\n3: {\"total\":3.5,\"note\":\"b\"}\n");
+    CHECK(rows_of("total;note\n1.250;1,2\n3.5;3,4\n", {}, orders).starts_with("2: {\"total\":1.250,"));
+    const std::string unclear = rows_of("total;note\n12;a\n1.000;b\n2.500;c\n", all_detected, orders);
+    CHECK(unclear.find("\n# line 3: 1.000 is ambiguous") != std::string::npos);
+    CHECK(unclear.find("2.500 is ambiguous") == std::string::npos);
+    CHECK(rows_of("total,note\n1.000,a\n", all_detected, orders) == "2: {\"total\":1.000,\"note\":\"a\"}\n");
+}
+
+TEST_CASE("a database's NULL is a missing value, except in text") {
+    CHECK(rows_of("total,placed_at,note\nNULL,\\N,NULL\n", {}, orders) == "2: {\"note\":\"NULL\"}\n");
 }
 
 TEST_CASE("the layout that was found is told") {

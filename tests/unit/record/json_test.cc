@@ -463,12 +463,12 @@ TEST_CASE("a DEFAULT suits its column, or says why not") {
     CHECK(fault(ColumnType::timestamp, "1577836800000").empty());
     CHECK(fault(ColumnType::json, R"('{"a":[1,2]}')").empty());
     CHECK(fault(ColumnType::blob, "x'00ff'").empty());
-    CHECK(fault(ColumnType::integer, "'7'") == "'7' is no INTEGER");
-    CHECK(fault(ColumnType::integer, "1.5") == "1.5 is no INTEGER");
-    CHECK(fault(ColumnType::boolean, "2") == "2 is no BOOLEAN");
+    CHECK(fault(ColumnType::integer, "'7'") == "'7' is not a valid INTEGER");
+    CHECK(fault(ColumnType::integer, "1.5") == "1.5 is not a valid INTEGER");
+    CHECK(fault(ColumnType::boolean, "2") == "2 is not a valid BOOLEAN");
     CHECK(fault(ColumnType::timestamp, "'yesterday'").find("write '2026-01-31T12:00:00Z'") != std::string::npos);
-    CHECK(fault(ColumnType::timestamp, "1577836800").find("seconds?") != std::string::npos);
-    CHECK(fault(ColumnType::json, "'{'").find("is no JSON: ") != std::string::npos);
+    CHECK(fault(ColumnType::timestamp, "1577836800").find("not seconds") != std::string::npos);
+    CHECK(fault(ColumnType::json, "'{'").find("is not valid JSON: ") != std::string::npos);
     CHECK(fault(ColumnType::blob, "'a'").find("write x'00ff'") != std::string::npos);
 }
 
@@ -623,7 +623,7 @@ TEST_CASE("a DEDUP KEY has no more text than an event may") {
     CHECK(out.index == std::vector<std::uint32_t>{0, 2});
     REQUIRE(out.rejected.size() == 1);
     CHECK(out.rejected[0].reason == Reject::too_large);
-    CHECK(out.rejected[0].message == "the DEDUP KEY has 10000002 bytes, at most 10000000 are taken");
+    CHECK(out.rejected[0].message == "the DEDUP KEY has 10000002 bytes, and the limit is 10000000");
 }
 
 TEST_CASE("the checks run in their order") {
@@ -669,13 +669,14 @@ TEST_CASE("messages say where, what was expected and what stood there") {
     CHECK(message(schema, "{}") == "$.event_id: a column of the DEDUP KEY is absent");
     CHECK(message(schema, R"({"event_id":"a"})") == "$.timestamp: the EVENT TIME is absent");
     CHECK(message(schema, R"({"event_id":"a","timestamp":12})") ==
-          "$.timestamp: expected TIMESTAMP, got 12: a date, or seconds? Say it with FORMAT");
+          "$.timestamp: expected TIMESTAMP, got 12: it could be a date or a number of seconds; declare the column with "
+          "FORMAT");
     CHECK(
         message(schema, R"({"event_id":"a","timestamp":1600000000000})") ==
         "$.timestamp: 2020-09-13T12:26:40.000Z is more than 1h ahead of the server's clock (2017-07-14T02:40:00.000Z); "
         "local times need an offset, or ZONE 'Region/City' at the column");
     CHECK(message(schema, "[1]") == "expected a JSON object, got an array");
-    CHECK(message(schema, R"({"a" 1})") == "byte 5: expected ':' behind a member name, got '1'");
+    CHECK(message(schema, R"({"a" 1})") == "byte 5: expected ':' after a member name, got '1'");
     CHECK(message(schema, R"({"a":1)") == "byte 6: expected ',' or '}', got the end");
     CHECK(message(schema, "{\"a\":\"\xFF\"}") == "byte 6: not UTF-8, got byte 0xff");
     CHECK(message(schema, nested(65)) == "byte 64: nested too deeply, at most 64 levels");

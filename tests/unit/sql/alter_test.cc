@@ -77,21 +77,21 @@ TEST_CASE("ALTER STREAM adds columns behind the others and sets what may change"
 
 TEST_CASE("ALTER STREAM refuses what would change the events that are there, and says why") {
     refuses_change("ADD COLUMN n TEXT", "n TEXT", "there is a column n already");
-    refuses_change("ADD x TEXT NOT NULL", "x TEXT", "has no DEFAULT: the events that are there have none of it");
+    refuses_change("ADD x TEXT NOT NULL", "x TEXT", "has no DEFAULT, so stored events would have no value");
     refuses_change("ADD x TEXT, ADD X TEXT", "X TEXT", "added twice");
     refuses_change("ADD x TIMESTAMP CHECK (x > 'soon')", "'soon'", "soon");
     refuses_change("ADD IF x TEXT", "x TEXT", "expected NOT EXISTS");
-    refuses_change("SET DEDUP WITHIN 30m", "30m", "DEDUP WITHIN can become wider only: it is 1h");
-    refuses_change("SET DEDUP WITHIN 8d", "8d", "may not exceed RETAIN 7d: SET RETAIN too");
-    refuses_change("SET RETAIN 30m", "30m", "DEDUP WITHIN 1h may not exceed RETAIN 30m: RETAIN can be no shorter");
-    refuses_change("SET DEDUP KEY (n) WITHIN 1h", "KEY", "not compared by another key");
+    refuses_change("SET DEDUP WITHIN 30m", "30m", "DEDUP WITHIN can only be increased: it is 1h");
+    refuses_change("SET DEDUP WITHIN 8d", "8d", "may not exceed RETAIN 7d: also set RETAIN");
+    refuses_change("SET RETAIN 30m", "30m", "DEDUP WITHIN 1h may not exceed RETAIN 30m: RETAIN must be at least");
+    refuses_change("SET DEDUP KEY (n) WITHIN 1h", "KEY", "deduplicated by the current key");
     refuses_change("SET DEDUP WITHIN 1h", "1h", "has no DEDUP KEY", "CREATE STREAM s (id TEXT)");
     refuses_change("SET DELAY 1h", "1h", "belong to EVENT TIME", "CREATE STREAM s (id TEXT)");
-    refuses_change("SET PARTITIONS 5", "PARTITIONS", "CREATE another one");
+    refuses_change("SET PARTITIONS 5", "PARTITIONS", "create another stream");
     refuses_change("DROP COLUMN n", "DROP", "leave the column out of your queries");
-    refuses_change("RENAME TO t", "RENAME", "views and senders know the name");
+    refuses_change("RENAME TO t", "RENAME", "views and clients use the name");
     refuses_change("ALTER COLUMN n TEXT", "ALTER", "reads the same path");
-    refuses_change("SET RETAIN 1d, SET RETAIN 2d", "RETAIN", "stands twice");
+    refuses_change("SET RETAIN 1d, SET RETAIN 2d", "RETAIN", "is given twice");
     refuses_change("SET MAX 5", "5", "expected a size after MAX");
     refuses_change("SET RETAIN 0s", "0s", "would keep nothing");
     refuses_change("SET DELAI 5s", "DELAI", "did you mean DELAY?");
@@ -118,14 +118,15 @@ TEST_CASE("one definition may follow another where the events read alike, their 
     CHECK(change(columns + rest + " MAX 1GB") == "MAX would become 1GB, from none");
     says(columns + ", EVENT TIME ts, DEDUP KEY (id) WITHIN 1h) PARTITIONS 2 BY id RETAIN 1d",
          "RETAIN would become shorter");
-    says("CREATE STREAM s (id TEXT, ts TIMESTAMP, n INTEGER CHECK (n >= 0)" + rest, "column n must stay");
+    says("CREATE STREAM s (id TEXT, ts TIMESTAMP, n INTEGER CHECK (n >= 0)" + rest, "column n must keep");
     says("CREATE STREAM s (id TEXT, ts TIMESTAMP" + rest, "column n is missing");
-    says("CREATE STREAM s (id TEXT, n REAL CHECK (n >= 0), ts TIMESTAMP" + rest, "column n must stay");
+    says("CREATE STREAM s (id TEXT, n REAL CHECK (n >= 0), ts TIMESTAMP" + rest, "column n must keep");
     says(columns + ", x TEXT NOT NULL" + rest, "NOT NULL without a DEFAULT");
-    says(columns + ", DEDUP KEY (id) WITHIN 1h) PARTITIONS 2 BY id", "EVENT TIME stays ts");
-    says(columns + ", EVENT TIME ts, DEDUP KEY (n) WITHIN 1h) PARTITIONS 2 BY id", "DEDUP KEY stays id");
-    says(columns + ", EVENT TIME ts, DEDUP KEY (id) WITHIN 1m) PARTITIONS 2 BY id", "wider than 1h only");
-    says(columns + ", EVENT TIME ts, DEDUP KEY (id) WITHIN 1h) PARTITIONS 3 BY id", "PARTITIONS 2 BY id stays");
+    says(columns + ", DEDUP KEY (id) WITHIN 1h) PARTITIONS 2 BY id", "EVENT TIME must remain ts");
+    says(columns + ", EVENT TIME ts, DEDUP KEY (n) WITHIN 1h) PARTITIONS 2 BY id", "DEDUP KEY must remain id");
+    says(columns + ", EVENT TIME ts, DEDUP KEY (id) WITHIN 1m) PARTITIONS 2 BY id", "must be at least 1h");
+    says(columns + ", EVENT TIME ts, DEDUP KEY (id) WITHIN 1h) PARTITIONS 3 BY id",
+         "PARTITIONS 2 BY id cannot be changed");
     says(columns + rest + " ON ERROR REJECT", "ON ERROR");
 }
 

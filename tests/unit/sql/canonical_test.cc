@@ -106,7 +106,8 @@ class Generator {
             c.name = column_name(i);
             c.type = static_cast<record::ColumnType>(below(7));
             c.not_null = coin();
-            if (coin()) c.check_sql = expression(c.name);
+            // Parsing rewrites a comparison of a JSON column with a number.
+            if (coin() && c.type != record::ColumnType::json) c.check_sql = expression(c.name);
             c.path_text = "$.p.\"a.b\"[" + std::to_string(i) + "]";
             c.path = {{"p", -1}, {"a.b", -1}, {"", i}};
             s.schema.columns.push_back(std::move(c));

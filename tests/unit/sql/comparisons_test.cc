@@ -40,8 +40,15 @@ TEST_CASE("text from JSON is read as a number beside one") {
     is("payload ->> 'x' > length(path)", "weir_json_number(payload ->> 'x') > length(path)");
     is("payload ->> 'x' = CAST(path AS INTEGER)", "weir_json_number(payload ->> 'x') = CAST(path AS INTEGER)");
     is("payload ->> 'x' IN (SELECT n FROM s)", "weir_json_number(payload ->> 'x') IN (SELECT n FROM s)");
+    for (const std::string number :
+         {"(SELECT 400)", "(SELECT count(*) * 2 FROM s)", "coalesce(n, NULL, 4)", "max(n, 1)", "iif(path = '', 1, 2)",
+          "CASE WHEN n THEN 1 ELSE 2 END", "power(n, 2)"})
+        is("payload ->> 'x' > " + number, "weir_json_number(payload ->> 'x') > " + number);
+    is("payload >= 500", "weir_json_number(payload) >= 500");
+    is("payload ->> 'x' IN (5, 16995394648344596114)", "CAST(payload ->> 'x' AS TEXT) IN (5, '16995394648344596114')");
     for (const char* same :
-         {"payload ->> 'x' = 'GET'", "payload ->> 'x' IN ('a', 5)", "path > 500", "payload ->> 'x' = payload ->> 'y'",
+         {"payload ->> 'x' = coalesce(path, 4)", "payload ->> 'x' IN (SELECT 1 UNION ALL SELECT 'a')",
+          "payload ->> 'x' = 'GET'", "payload ->> 'x' IN ('a', 5)", "path > 500", "payload ->> 'x' = payload ->> 'y'",
           "payload ->> 'x' || '' = 5", "payload ->> 'x' IS NULL", "payload ->> 'x' LIKE '5%'",
           "n IN (SELECT payload ->> 'x' FROM s)", "payload ->> 'x' + 1 > 5"})
         is(same, same);

@@ -142,7 +142,7 @@ TEST_CASE("CREATE STREAM: what is wrong, and where") {
     invalid("CREATE STREAM", "", "at the end: expected a name after STREAM");
     invalid("CREATE STREAM 1s (a TEXT)", "1s", "near '1s'");
     invalid("CREATE\u00A0STREAM s (a TEXT)", "CREATE\u00A0STREAM",
-            "near 'CREATE\u00A0STREAM', which holds a no-break space: expected");
+            "near 'CREATE\u00A0STREAM', which contains a no-break space: expected");
     invalid("CREATE STREAM IF EXISTS s (a TEXT)", "EXISTS", "expected NOT EXISTS");
     invalid("CREATE STREAM s", "", "expected '('");
     invalid("CREATE STREAM my-stream (a TEXT)", "-", "double quotes");
@@ -164,7 +164,7 @@ TEST_CASE("CREATE STREAM: what is wrong, and where") {
     invalid_columns("a TEXT CHECK (t = 'never'), t TIMESTAMP CHECK (t > '2015-01-01'))", "'never'", "with a time");
     invalid_columns("\"check\" TEXT CHECK (a = 'x'), a TIMESTAMP)", "'x'", "with a time");
     invalid_columns("a TEXT CHECK a > 1)", "a > 1", "expected '(' after CHECK");
-    invalid_columns("a TEXT CHECK ())", "CHECK", "no expression");
+    invalid_columns("a TEXT CHECK ())", "CHECK", "needs an expression");
     invalid_columns("a TEXT CHECK (a", "(a", "'(' after CHECK has no ')'");
     invalid_columns("a TEXT, b TEXT, A TEXT)", "A TEXT", "there is a column a already");
     invalid_columns("_offset INTEGER)", "_offset", "reserved");
@@ -174,7 +174,7 @@ TEST_CASE("CREATE STREAM: what is wrong, and where") {
     invalid_columns("ts TEXT, EVENT TIME ts)", "ts)", "needs a TIMESTAMP column; ts is TEXT");
     invalid_columns("ts TIMESTAMP, EVENT TIME ts DELAY 30)", "30", "expected a duration after DELAY");
     invalid_columns("ts TIMESTAMP, EVENT TIME ts DELAI 30m)", "DELAI", "did you mean DELAY?");
-    invalid_columns("ts TIMESTAMP, EVENT TIME ts DELAY 1m DELAY 2m)", "DELAY 2m", "DELAY stands twice");
+    invalid_columns("ts TIMESTAMP, EVENT TIME ts DELAY 1m DELAY 2m)", "DELAY 2m", "DELAY is given twice");
     invalid_columns("ts TIMESTAMP, EVENT TIME ts DELAY 36501d)", "36501d", "may not exceed 36500d");
     invalid_columns("a TEXT(3))", "(3", "expected ',' or ')' after a column, FROM, NOT NULL, DEFAULT, CHECK");
     invalid_columns("ts TIMESTAMP, EVENT TIME ts MAX PAST 1h)", "PAST", "expected FUTURE");
@@ -189,28 +189,28 @@ TEST_CASE("CREATE STREAM: what is wrong, and where") {
     invalid_columns("a TEXT) PARTITIONS 257", "257", "from 1 to 256");
     invalid_columns("a TEXT) PARTITIONS 4 BY b", "b", "there is no column b");
     invalid_columns("a TEXT) PARTITION 4", "PARTITION", "did you mean PARTITIONS?");
-    invalid_columns("a TEXT) PARTITIONS 4 PARTITIONS 5", "PARTITIONS 5", "PARTITIONS stands twice");
+    invalid_columns("a TEXT) PARTITIONS 4 PARTITIONS 5", "PARTITIONS 5", "PARTITIONS is given twice");
     invalid_columns("a TEXT) RETAIN 7x", "7x", "neither a number nor a duration");
     invalid_columns("a TEXT) RETAIN 7d MAX 5", "5",
                     "expected a size after MAX: a number above zero and its unit (B, KB");
-    invalid_columns("a TEXT) MAX 5GB RETAIN 7d MAX 6GB", "MAX 6GB", "MAX stands twice");
+    invalid_columns("a TEXT) MAX 5GB RETAIN 7d MAX 6GB", "MAX 6GB", "MAX is given twice");
     invalid_columns("a TEXT) MAX PAST 1h", "PAST", "expected a size after MAX");
     invalid_columns("a TEXT) RETAIN 0", "0", "would keep nothing");
     invalid_columns("a TEXT) RETAIN 7", "7", "a number and its unit (ms, s, m, h, d or w)");
-    invalid_columns("a TEXT, t TIMESTAMP) PARTITIONS 2 DELAY 5m", "DELAY", "say EVENT TIME column");
+    invalid_columns("a TEXT, t TIMESTAMP) PARTITIONS 2 DELAY 5m", "DELAY", "add EVENT TIME column");
     invalid_columns("a TEXT) ON ERROR DEAD", "DEAD", "expected DEAD LETTER or REJECT");
     invalid_columns("a TEXT) ON EROR REJECT", "EROR", "did you mean ERROR?");
     invalid_columns("a TEXT); SELECT 1", "SELECT", "expected the end of the statement");
     invalid_columns("a TEXT DEFAULT b)", "b)", "expected a value after DEFAULT");
     invalid_columns("a TEXT DEFAULT -'x')", "'x'", "expected a value after DEFAULT");
     invalid_columns("a TEXT DEFAULT)", ")", "expected a value after DEFAULT");
-    invalid_columns("a TEXT DEFAULT ())", "()", "holds no expression");
+    invalid_columns("a TEXT DEFAULT ())", "()", "needs an expression");
     invalid_columns("a TEXT DEFAULT 'x' DEFAULT 'y')", "DEFAULT 'y'", "a second DEFAULT");
-    invalid_columns("a TEXT DEFAULT 'x', DEDUP KEY (a) WITHIN 1h)", "'x'", "DEDUP KEY is refused, whatever");
-    invalid_columns("ts TIMESTAMP DEFAULT '2020-01-01', EVENT TIME ts)", "'2020", "EVENT TIME is refused, whatever");
+    invalid_columns("a TEXT DEFAULT 'x', DEDUP KEY (a) WITHIN 1h)", "'x'", "DEDUP KEY is always rejected");
+    invalid_columns("ts TIMESTAMP DEFAULT '2020-01-01', EVENT TIME ts)", "'2020", "EVENT TIME is always rejected");
     unbuilt("CREATE STREAM s (a TEXT PRIMARY KEY)", "PRIMARY", "DEDUP KEY");
     invalid("CREATE OR STREAM s (a TEXT)", "STREAM", "expected REPLACE");
-    invalid("CREATE OR REPLACE STREAM IF NOT EXISTS s (a TEXT)", "IF", "exclude each other");
+    invalid("CREATE OR REPLACE STREAM IF NOT EXISTS s (a TEXT)", "IF", "cannot be combined");
 }
 
 TEST_CASE("CREATE STREAM: 200 columns, not 201") {
@@ -299,7 +299,7 @@ TEST_CASE("CREATE MATERIALIZED VIEW: what is wrong, and where") {
     invalid(start + "a FROM TUMBLE(a-b, 1h)", "-b", "double quotes");
     invalid(view_of("window_start", "OFFSET 1h GROUP BY 1"), "1h GROUP", "shorter than the window");
     invalid(view_of("count(*)", ""), "SELECT", "needs GROUP BY window_start");
-    invalid(view_of("status, count(*)", "GROUP BY status"), "GROUP", "must hold window_start or window_end");
+    invalid(view_of("status, count(*)", "GROUP BY status"), "GROUP", "must contain window_start or window_end");
     invalid(view_of("window_start, status", "GROUP BY window_start"), "status", "'status' is neither an aggregate");
     invalid(view_of("window_start, count(*)", "GROUP BY 1, 2"), "2", "is an aggregate");
     invalid(view_of("window_start, count(*)", "GROUP BY 3"), "3", "there are 2 items");
@@ -355,9 +355,9 @@ TEST_CASE("CREATE MATERIALIZED VIEW: aggregates of two arguments") {
     CHECK(v.having_aggregates[0].quantile == 1);
     invalid(view_of("window_start, arg_max(a)", "GROUP BY 1"), "a) FROM", "arg_max(x, y) is the x where y is greatest");
     invalid(view_of("window_start, arg_min(a, )", "GROUP BY 1"), "a, )", "arg_min(x, y) is the x where y is least");
-    invalid(view_of("window_start, arg_max(a, b, c)", "GROUP BY 1"), "a, b, c", "two arguments are wanted");
-    invalid(view_of("window_start, arg_max(a, *)", "GROUP BY 1"), "a, *", "two arguments are wanted");
-    invalid(view_of("window_start, approx_quantile(a)", "GROUP BY 1"), "a) FROM", "two arguments are wanted");
+    invalid(view_of("window_start, arg_max(a, b, c)", "GROUP BY 1"), "a, b, c", "expected two arguments");
+    invalid(view_of("window_start, arg_max(a, *)", "GROUP BY 1"), "a, *", "expected two arguments");
+    invalid(view_of("window_start, approx_quantile(a)", "GROUP BY 1"), "a) FROM", "expected two arguments");
     invalid(view_of("window_start, arg_max(, b)", "GROUP BY 1"), ", b)", "arg_max() needs an expression");
     invalid(view_of("window_start, arg_max(*, b)", "GROUP BY 1"), "*, b)", "arg_max() needs an expression");
     for (const char* q : {"-0.5", "1.01", "'0.5'", "a", "0.5 + 0.1", "1e999", "50", "0x1"})
@@ -401,7 +401,7 @@ std::string having_of(const CreateView& v) {
     return out;
 }
 
-TEST_CASE("CREATE MATERIALIZED VIEW: HAVING knows GROUP BY terms, items and aggregates") {
+TEST_CASE("CREATE MATERIALIZED VIEW: HAVING can only use GROUP BY terms, items and aggregates") {
     const auto having = [](const std::string& items, const std::string& condition) {
         return view(view_of(items, "GROUP BY window_start, status, lower(path) HAVING " + condition + " EMIT CHANGES"));
     };
@@ -431,13 +431,13 @@ TEST_CASE("CREATE MATERIALIZED VIEW: HAVING knows GROUP BY terms, items and aggr
     const auto wrong = [&](const std::string& condition, std::string_view at, std::string_view why) {
         invalid(view_of(items, "GROUP BY window_start, status, lower(path) HAVING " + condition), at, why);
     };
-    wrong("user > 3", "user", "HAVING knows GROUP BY terms");
-    wrong("s.status > 3", "s.status", "plain names");
+    wrong("user > 3", "user", "HAVING can only use GROUP BY terms");
+    wrong("s.status > 3", "s.status", "unqualified names");
     wrong("n >", "", "the rest of the condition after HAVING");
-    wrong("path = 'x'", "path =", "HAVING knows");
+    wrong("path = 'x'", "path =", "HAVING can only use");
     wrong("sum(a, b) > 1", "a, b", "one argument");
     wrong("n > 1 HAVING n > 2", "HAVING n > 2", "twice");
-    invalid(view_of("window_start", "HAVING 1 GROUP BY 1"), "HAVING", "HAVING stands behind GROUP BY");
+    invalid(view_of("window_start", "HAVING 1 GROUP BY 1"), "HAVING", "HAVING must come after GROUP BY");
     unbuilt(view_of(items, "GROUP BY window_start, status, lower(path) HAVING median(n) > 1"), "median", "median()");
     unbuilt(view_of(items, "GROUP BY window_start, status, lower(path) HAVING sum(count(*)) > 1"), "count(*)) >",
             "an expression over aggregates");
@@ -460,7 +460,7 @@ TEST_CASE("a definition has 200 parentheses within each other, not 201") {
                              "GROUP BY window_start HAVING " + calls + "n" + std::string(depth, ')')));
     };
     CHECK(nested(200).has_value());
-    CHECK(nested(201).error().detail.starts_with("more than 200 parentheses"));
+    CHECK(nested(201).error().detail.starts_with("more than 200 levels"));
     CHECK(nested(30'000).error().code == Errc::invalid_argument);  // was read for minutes
 }
 
@@ -552,11 +552,11 @@ TEST_CASE("scripts that only read, and others") {
     f("SELECT 1; WITH a AS (SELECT 1) SELECT * FROM a; VALUES (1); SHOW VIEWS; EXPLAIN VIEW v;", "");
     f("EXPLAIN QUERY PLAN SELECT 'drop stream m; --'", "");
     f(" -- nothing", "");
-    f("drop stream m", "drop changes something");
-    f("SELECT 1; ALTER STREAM m SET RETAIN 1h", "ALTER changes something");
-    f("CREATE STREAM m (a TEXT)", "CREATE changes something");
+    f("drop stream m", "drop is not a read-only statement");
+    f("SELECT 1; ALTER STREAM m SET RETAIN 1h", "ALTER is not a read-only statement");
+    f("CREATE STREAM m (a TEXT)", "CREATE is not a read-only statement");
     f("CREATE MATERIALIZED VIEW v AS SELECT window_start, count(*) FROM TUMBLE(s, 1m) GROUP BY window_start", "CREATE");
-    f("FLUSH v", "FLUSH changes something");
+    f("FLUSH v", "FLUSH is not a read-only statement");
     f("EXPLAIN DROP STREAM m", "SELECT");
     f("PURGE STREAM m", "PURGE");
     f("SELECT 1; 'DROP STREAM m", "no closing");

@@ -513,10 +513,10 @@ TEST_CASE("rewrite: what is wrong, and where") {
     refuses_query("DROP STREAM access", "DROP", "expected SELECT");
     refuses_query("SELECT 1; SELECT 2", ";", "one statement");
     refuses_query("SELECT (1", "(1", "has no ')'");
-    refuses_query("SELECT 1)", ")", "closes nothing");
+    refuses_query("SELECT 1)", ")", "has no '('");
     refuses_query("SELECT * FROM access WHERE ts > 'yesterday'", "'yesterday'", "compared with a time");
     refuses_query("SELECT * FROM access WHERE ts BETWEEN '2015-05-18' AND 'x'", "'x'", "compared with a time");
-    refuses_query("SELECT * FROM TUMBLE(access, 1h)", "TUMBLE", "CREATE MATERIALIZED VIEW only");
+    refuses_query("SELECT * FROM TUMBLE(access, 1h)", "TUMBLE", "only be used in CREATE MATERIALIZED VIEW");
     refuses_query("SELECT 'a", "'a", "no closing");
     refuses_query("", "", "expected SELECT");
     refuses_query("SELECT ago('x')", "'x'", "near ''x'': expected a duration");
@@ -632,7 +632,8 @@ TEST_CASE("shapes of streams and views") {
     for (const auto& [name, type] : view_shape(std::get<CreateView>(view), schema).columns)
         got += name + ":" + type + " ";
     CHECK(got ==
-          "window_end:TIMESTAMP c:TEXT l: m:TIMESTAMP n:INTEGER sum(a):INTEGER sum(b):REAL sum(c): min(t):TIMESTAMP "
+          "window_end:TIMESTAMP c:TEXT l: m:TIMESTAMP n:INTEGER sum(a):INTEGER sum(b):REAL sum(c):NUMBER? "
+          "min(t):TIMESTAMP "
           "max(c):TEXT avg(a):REAL o:TIMESTAMP p:REAL ");
     CHECK(view_shape(std::get<CreateView>(view), schema).hidden == 0);
 }

@@ -233,17 +233,17 @@ TEST_CASE("rule: a derived row is the log's alone: no clock, chance, locale or l
         return expression.error().detail;
     };
     for (const auto& [sql, reason] : std::vector<std::pair<const char*, const char*>>{
-             {"date('now')", "'now' asks the machine's clock"},
-             {"date(' NOW')", "'now' asks the machine's clock"},
-             {"strftime('%H', ('Now'))", "'now' asks the machine's clock"},
-             {"datetime('2024-01-01', 'localtime')", "'localtime' asks for the machine's time zone"},
-             {"time(ts, 'UTC')", "'utc' asks for the machine's time zone"},
-             {"unixepoch()", "unixepoch() without a time asks the machine's clock"},
-             {"strftime('%Y')", "strftime() without a time asks the machine's clock"},
-             {"CURRENT_TIMESTAMP", "current_timestamp is not allowed here: it asks the clock"},
-             {"current_date", "it asks the clock"},
-             {"random()", "it gives something else each time"},
-             {"randomblob(4)", "it gives something else each time"},
+             {"date('now')", "'now' depends on the machine's clock"},
+             {"date(' NOW')", "'now' depends on the machine's clock"},
+             {"strftime('%H', ('Now'))", "'now' depends on the machine's clock"},
+             {"datetime('2024-01-01', 'localtime')", "'localtime' depends on the machine's time zone"},
+             {"time(ts, 'UTC')", "'utc' depends on the machine's time zone"},
+             {"unixepoch()", "unixepoch() without a time depends on the machine's clock"},
+             {"strftime('%Y')", "strftime() without a time depends on the machine's clock"},
+             {"CURRENT_TIMESTAMP", "current_timestamp is not allowed here: it depends on the clock"},
+             {"current_date", "it depends on the clock"},
+             {"random()", "it is not deterministic"},
+             {"randomblob(4)", "it is not deterministic"},
              {"sqlite_version()", "may depend on more than its arguments"},
              {"changes()", "may depend on more than its arguments"},
              {"last_insert_rowid()", "may depend on more than its arguments"},
@@ -253,17 +253,17 @@ TEST_CASE("rule: a derived row is the log's alone: no clock, chance, locale or l
              {"status IN (SELECT 1)", "a subquery is not allowed here"},
              {"(SELECT 1) IS NULL OR 1", "a subquery is not allowed here"},
              {"EXISTS (SELECT 1) OR 1", "a subquery is not allowed here"},
-             {"random() OR 1", "it gives something else each time"},
-             {"CURRENT_TIME OR 1", "it asks the clock"},
+             {"random() OR 1", "it is not deterministic"},
+             {"CURRENT_TIME OR 1", "it depends on the clock"},
              {"sum(status)", "it is an aggregate"},
              {"count(*)", "it is an aggregate"},
              {"group_concat(path)", "it is an aggregate"},
              {"row_number() OVER ()", "it is a window function"},
-             {"printf(path, 1)", "an event could ask for megabytes"},
-             {"printf('%*d', status, 1)", "an event could ask for megabytes"},
-             {"zeroblob(status)", "an event could ask for megabytes"},
-             {"zeroblob(4097)", "of more than 4096 bytes, for every event"},
-             {"printf('%-15000000d', status)", "with a width above 4096, for every event"}}) {
+             {"printf(path, 1)", "an event could request megabytes"},
+             {"printf('%*d', status, 1)", "an event could request megabytes"},
+             {"zeroblob(status)", "an event could request megabytes"},
+             {"zeroblob(4097)", "of more than 4096 bytes is not allowed"},
+             {"printf('%-15000000d', status)", "with a width above 4096 is not allowed"}}) {
         INFO(sql);
         CHECK(why(sql, Use::again).find(reason) != std::string::npos);
         CHECK(why(sql, Use::once).find(reason) != std::string::npos);
@@ -386,7 +386,7 @@ TEST_CASE("rule: a derived row is the log's alone: a time that asks the machine 
         REQUIRE(once);
         REQUIRE(once.value()->evaluate(batch, {}, out));
         CHECK(show(out.values[0]) == "null");
-        CHECK(out.failure.find("asks") != std::string::npos);
+        CHECK(out.failure.find("depends on the machine") != std::string::npos);
     }
 }
 
@@ -699,7 +699,7 @@ TEST_CASE("a constant is evaluated to a literal that reads as the same value") {
     };
     refused("a + 1", Errc::invalid_argument, "no such column: a");
     refused("random()", Errc::forbidden, "random()");
-    refused("date(lower('NOW'))", Errc::invalid_argument, "asks the machine's clock");
+    refused("date(lower('NOW'))", Errc::invalid_argument, "depends on the machine's clock");
     refused("json_extract('{', '$')", Errc::invalid_argument, "malformed JSON");
     refused("(SELECT 1)", Errc::forbidden, "subquery");
     refused("1 +", Errc::invalid_argument, "");

@@ -75,7 +75,7 @@ TEST_CASE("weir_number is what SQLite's sum() adds") {
 TEST_CASE("weir_time changes text alone, and fails on what is no time") {
     CHECK(result_of("weir_time('2015-05-18T00:00:00Z')") == "1431907200000");
     CHECK(result_of("weir_time('hello')") ==
-          "error: a TIMESTAMP is compared with 'hello', which is no time (such as '2015-05-18T00:00:00Z')");
+          "error: a TIMESTAMP is compared with 'hello', which is not a time (such as '2015-05-18T00:00:00Z')");
     CHECK(result_of("weir_time('')").rfind("error: a TIMESTAMP is compared with ''", 0) == 0);
     CHECK(result_of("weir_time(substr('éééééééééééééééééééééééééééééééééééééé', 1, 30) || 'x')").find("é'") !=
           std::string::npos);
