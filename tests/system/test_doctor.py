@@ -241,17 +241,17 @@ def test_doctor_compares_the_tables_of_the_database_with_the_checkpoint():
         data = os.path.join(folder, "damaged")
         for change, wants in ((f"UPDATE _objects SET statement = 'garbage' WHERE id = {ids['s']}", {"tables": "_objects of s: statement is 'garbage', the checkpoint says 'CREATE STREAM"}),
                               (f"UPDATE _objects SET name = 'bccess' WHERE id = {ids['s']}", {"tables": "_objects of s: name is 'bccess', the checkpoint says 's'"}),
-                              (f"DELETE FROM _objects WHERE id = {ids['v']}", {"tables": "_objects of v: there is no such row"}),
-                              (f"INSERT INTO {late_table} VALUES (0, 1, 0, 0, '{{}}')", {"view v": "1 late row differs from the events: 1 in the view: the events make no such row"}),
+                              (f"DELETE FROM _objects WHERE id = {ids['v']}", {"tables": "_objects of v: the row is missing"}),
+                              (f"INSERT INTO {late_table} VALUES (0, 1, 0, 0, '{{}}')", {"view v": "1 late row differs from the events: 1 in the view: the events do not produce this row"}),
                               (f"UPDATE {late_table} SET raw = '{{}}' WHERE \"offset\" = 3", {"view v": "partition 0, offset 3: its time or its bytes are not the event's"}),
-                              (f"DELETE FROM {late_table}", {"view v": "2 late rows differ from the events: partition 0, offset 3: there is no such row in the view"}),
+                              (f"DELETE FROM {late_table}", {"view v": "2 late rows differ from the events: partition 0, offset 3: the row is missing in the view"}),
                               ("UPDATE _views SET seen = 1, windowed = 1, late = 0", {"tables": "_views of v: seen is 1, the checkpoint says 5", "view v": "counters: seen is 1 in the view, 5 from the events"}),
                               ("UPDATE _counters SET duplicate = 5 WHERE stream > 0", {"tables": "_counters of s: duplicate is 5, the checkpoint says 0"}),
-                              ("DELETE FROM _windows", {"view v": "it is not open in the view, the events make it so"}),
+                              ("DELETE FROM _windows", {"view v": "it is not open in the view, but should be"}),
                               ("UPDATE _windows SET groups = 7", {"view v": "7 groups in the view, 1 from the events"}),
                               ("UPDATE _watermarks SET watermark = 7", {"tables": "_watermarks of v, partition 0: watermark is 7"}),
-                              ("DELETE FROM _known_ids", {"tables": "_known_ids, s: there is no such row"}),
-                              ("DELETE FROM _queries", {"tables": "_queries of name 'q': there is no such row"}),
+                              ("DELETE FROM _known_ids", {"tables": "_known_ids, s: the row is missing"}),
+                              ("DELETE FROM _queries", {"tables": "_queries of name 'q': the row is missing"}),
                               ("UPDATE _journals SET state = x'00' WHERE stream > 0", {"tables": "_journals of s: state is 1 bytes"}),
                               ("UPDATE _ends SET start_offset = 100 WHERE partition = 0", {"tables": "start_offset is 100, the checkpoint says 0"})):
             shutil.copytree(whole, data)
@@ -362,8 +362,8 @@ def test_doctor_recomputes_views_and_names_the_row_that_differs():
         tables = {name: "v%d_%d" % (id >> 48, id & (1 << 48) - 1) for id, name in database.execute("SELECT id, name FROM _objects WHERE kind = 'view'")}
         for name, change, want in (("plain", "UPDATE {} SET c2 = c2 + 1 WHERE _k = (SELECT max(_k) FROM {})", "n is"),
                                    ("final", "UPDATE {} SET c2 = NULL WHERE _k = (SELECT min(_k) FROM {})", "p is NULL in the view"),
-                                   ("late", "DELETE FROM {} WHERE _k = (SELECT min(_k) FROM {})", "there is no such row in the view, the events make one"),
-                                   ("access_1h", "INSERT INTO {} SELECT CAST(_k || x'00' AS BLOB), c0, 999, c2, c3 FROM {} LIMIT 1", "status = 999: the view has the row, the events make none")):
+                                   ("late", "DELETE FROM {} WHERE _k = (SELECT min(_k) FROM {})", "the row is missing in the view, but the events produce it"),
+                                   ("access_1h", "INSERT INTO {} SELECT CAST(_k || x'00' AS BLOB), c0, 999, c2, c3 FROM {} LIMIT 1", "status = 999: the view has the row, but the events do not produce it")):
             database.execute(change.replace("{}", tables[name]))
             database.commit()
             check = diagnosis(data)["view " + name]
@@ -387,7 +387,7 @@ def test_doctor_compares_views_of_an_altered_stream():
 
         assert after("ALTER STREAM s ADD COLUMN more TEXT", "ALTER STREAM s SET RETAIN 90d") == {"view v": ("ok", "24 rows recomputed from 2,802 events")}
         found = after("ALTER STREAM s SET DELAY 1d", VIEW.replace("VIEW v", "VIEW w"), "ALTER STREAM s ADD COLUMN most TEXT")
-        assert found["view v"][0] == "skipped" and "by which DELAY" in found["view v"][1], found
+        assert found["view v"][0] == "skipped" and "the DELAY that applied" in found["view v"][1], found
         assert found["view w"] == ("ok", "24 rows recomputed from 2,805 events"), found
 
 

@@ -484,9 +484,10 @@ TEST_CASE("CREATE STREAM: a DEFAULT is evaluated once, and the log has its value
     refused("CREATE STREAM s (a TEXT, b INTEGER DEFAULT (a + 1))", Errc::invalid_argument, "a + 1",
             "DEFAULT of column b: no such column: a (a DEFAULT must be a constant and cannot read a column)");
     refused("CREATE STREAM s (b INTEGER DEFAULT (random()))", Errc::forbidden, "random", "random()");
-    refused("CREATE STREAM s (b INTEGER DEFAULT 'x')", Errc::invalid_argument, "'x'", "'x' is no INTEGER");
-    refused("CREATE STREAM s (d TEXT DEFAULT (date('now')))", Errc::forbidden, "'now'", "asks the machine's clock");
-    refused("CREATE STREAM s (d TEXT DEFAULT (date('NO' || 'W')))", Errc::invalid_argument, "date", "'now' asks");
+    refused("CREATE STREAM s (b INTEGER DEFAULT 'x')", Errc::invalid_argument, "'x'", "'x' is not a valid INTEGER");
+    refused("CREATE STREAM s (d TEXT DEFAULT (date('now')))", Errc::forbidden, "'now'",
+            "depends on the machine's clock");
+    refused("CREATE STREAM s (d TEXT DEFAULT (date('NO' || 'W')))", Errc::invalid_argument, "date", "'now' depends");
     // An entry that is larger than the log takes would end all intake.
     refused("CREATE STREAM s (d TEXT DEFAULT (hex(zeroblob(50001))))", Errc::too_large, "hex",
             "its value has more than 100000 bytes");

@@ -77,8 +77,8 @@ TEST_CASE("What a request to save or drop a query may say") {
     f(put("{\"sql\":\"" + std::string(600'000, 'x') + "\"}"), 413, "too_large");
     // An admin who runs it by its name would run it as an admin.
     f(put(R"({"sql":"drop stream m"})"), 400, "may only read (SELECT, WITH, VALUES, EXPLAIN, SHOW): drop changes");
-    f(put(R"({"sql":"SELECT 1; /* ; */ FLUSH v"})"), 400, "FLUSH changes something");
-    f(put(R"({"sql":"DELETE FROM m"})"), 400, "events leave by RETAIN only");
+    f(put(R"({"sql":"SELECT 1; /* ; */ FLUSH v"})"), 400, "FLUSH is not a read-only statement");
+    f(put(R"({"sql":"DELETE FROM m"})"), 400, "only RETAIN removes events");
     f(put(R"({"sql":"SELEKT 1"})"), 400, "SELEKT");
     CHECK(door.catalog.saved.size() == 2);
     f(put(R"({"sql":"SHOW STREAMS; EXPLAIN SELECT 1;"})"), 200, "0:25");
