@@ -1045,7 +1045,7 @@ void Applier::checkpoint_done(CheckpointDone&& done) {
 
 // What SQLite's log holds goes to view.db, as far as readers let it. Without room that waits for a later settle().
 void Applier::copy_log() {
-    log_waits_ = !may_copy_log();
+    log_waits_ = in_transaction_ || !may_copy_log();
     if (log_waits_) return;
     const auto wal = database_->checkpoint_passive();
     if (!wal) obs::log(obs::Level::warning, "sqlite_checkpoint", {{"error", wal.error().detail}});

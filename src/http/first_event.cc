@@ -1,7 +1,9 @@
 #include "http/detail/first_event.h"
 
+#include "base/limits.h"
 #include "http/detail/ingest_plan.h"
 #include "http/detail/json_object.h"
+#include "record/csv.h"
 
 #include <algorithm>
 #include <utility>
@@ -42,6 +44,14 @@ bool looks_like_id(std::string_view name) {
     return name == "id" || name == "ID" || name.ends_with("_id") || name.ends_with("Id") || name.ends_with("ID");
 }
 
+struct FirstRow final : record::CsvSink {
+    std::string json;
+    Status take(const record::CsvRow& row) override {
+        if (row.fault.empty()) json = row.json;
+        return json.empty() ? Status() : Error{Errc::cancelled, "the first row is enough"};
+    }
+};
+
 }  // namespace
 
 FirstEvent look_at_first_event(record::BodyShape shape, std::string_view body) {
@@ -61,6 +71,18 @@ FirstEvent look_at_first_event(record::BodyShape shape, std::string_view body) {
         if (is_better && looks_like_id(name) && is_id(members, name.c_str())) first.maybe_id = name;
     }
     return first;
+}
+
+FirstEvent look_at_first_row(record::TextEncoding encoding, std::string_view body) {
+    constexpr std::size_t looked_at_max = 32 * limits::kib;  // this runs on the loop
+    record::TextDecoder decoder(record::marked_encoding(body).value_or(encoding));
+    std::string text;
+    FirstRow first;
+    record::CsvReader reader({}, {}, first);
+    // A table that cannot be read is reported when all of it is decoded.
+    if (decoder.decode(body.substr(0, looked_at_max), text) && decoder.settle(text) && reader.feed(text))
+        (void)reader.finish();
+    return look_at_first_event(record::BodyShape::ndjson, first.json);
 }
 
 std::string no_id_warning(std::string_view stream, const FirstEvent& first) {

@@ -195,6 +195,7 @@ IngestStep IngestDoor::find_stream(IngestOperation& op, Answer& answer) {
         return IngestStep::answered;
     }
     op.first = op.plan.is_cloud_event() ? FirstEvent{catalog::Undeclared::cloudevents, {}}
+               : op.plan.table          ? look_at_first_row(*op.plan.table, op.body)
                                         : look_at_first_event(op.shape, op.body);
     if (!op.plan.dry_run && !is_view) return IngestStep::wants_stream;
     if (!names_known) {

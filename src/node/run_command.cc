@@ -192,7 +192,9 @@ Result<Exit> do_tail(const Console& console, const Words& words, const ServerCho
     if (options.streams.size() > tail_streams_max)
         return Error{Errc::invalid_argument, "tail takes at most " + std::to_string(tail_streams_max) + " streams"};
     options.from = words.from;
-    if (options.from.find_first_not_of("0123456789") == std::string::npos && !options.from.empty()) {
+    const bool is_number = !options.from.empty() && options.from.find_first_not_of("0123456789") == std::string::npos;
+    constexpr std::size_t epoch_digits_min = 10;  // seconds since 2001; a shorter number is more likely an offset
+    if (is_number && options.from.size() < epoch_digits_min) {
         return Error{Errc::invalid_argument,
                      "--from " + options.from +
                          ": an offset belongs to one partition, but tail reads all; use a cursor "

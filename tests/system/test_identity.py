@@ -67,3 +67,10 @@ def test_identity_by_a_dedup_key_is_the_key_alone():
         for event in {"a": "1"}, {"a": "1", "b": None}, {"a": "", "b": ""}:
             status, answer = server.post("s", json.dumps(event))
             assert (status, answer["errors"][0]["code"]) == (400, "missing_dedup_key"), answer
+
+
+def test_identity_of_a_table_over_http_is_found_as_that_of_json_is():
+    with Server() as server:
+        assert [server.post("a", "uuid,n\nx,1\n", "text/csv")[1]["duplicates"] for _ in range(2)] == [0, 1]
+        warnings = server.post("b", "id;n\nx;1\n".encode("utf-16"), "text/csv")[1]["warnings"]
+        assert "DEDUP KEY (id)" in warnings[0]["message"], warnings

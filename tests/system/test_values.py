@@ -126,3 +126,10 @@ def test_values_a_long_id_and_an_escaped_name_are_found_exactly():
         assert server.sql("SELECT payload->>'id' FROM s WHERE payload->>'id' IN (7, 16995394648344596115) ORDER BY 1") == [[7], ["16995394648344596115"]]
         assert server.sql("SELECT DISTINCT json_type(payload, '$.größen'), json_array_length(payload, '$.größen') FROM s") == [["array", 2]]
         assert server.sql("SELECT sum(value) FROM s, json_each(payload, '$.größen')") == [[9]]
+
+
+def test_values_a_tail_starts_at_epoch_seconds():
+    with Server() as server:
+        server.post("s", '{"n":1}')
+        assert server.cli("tail", "s", "--from", "1700000000", "-n", "1").stdout == b'{"n":1}\n'
+        assert server.cli("tail", "s", "--from", "1700").returncode == 2

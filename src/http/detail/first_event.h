@@ -3,6 +3,7 @@
 
 #include "catalog/catalog.h"
 #include "record/json.h"
+#include "record/text_encoding.h"
 
 #include <string>
 #include <string_view>
@@ -17,6 +18,9 @@ struct FirstEvent {
 // Of a body that holds no CloudEvents. One whose first event is no JSON object has an id: its answer says what is
 // wrong.
 FirstEvent look_at_first_event(record::BodyShape shape, std::string_view body);
+
+// The same for a table (text/csv), by its first row.
+FirstEvent look_at_first_row(record::TextEncoding encoding, std::string_view body);
 
 // To be told with the answer that makes the stream; empty: its events have an id.
 std::string no_id_warning(std::string_view stream, const FirstEvent& first);
