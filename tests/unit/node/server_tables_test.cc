@@ -45,8 +45,8 @@ TEST_CASE("sys.config has every setting with where it came from") {
     loaded.effective.push_back({"node.id", "n7", Origin::flag, "--node-id"});
     loaded.effective.push_back({"streams.undeclared", "allow", Origin::built_in});
     CHECK(shown(config_table([&] { return loaded.effective; })) ==
-          "node.id|n7|flag|--node-id|n1|this node's name|\n"
-          "streams.undeclared|allow|default|NULL|allow|allow or deny: the first event creates its stream|\n");
+          "node.id|n7|flag|--node-id|n1|name of this node|\n"
+          "streams.undeclared|allow|default|NULL|allow|whether the first event for an unknown stream creates it|\n");
 }
 
 TEST_CASE("sys.nodes has the nodes as this one sees them now") {
