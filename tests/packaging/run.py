@@ -190,6 +190,23 @@ def follow_other_pages(machine):
         assert "hello" in machine.run("weir sql 'SELECT * FROM test'"), f"after {path}"
 
 
+def serves_https(machine, program):
+    """One program has the machine's OpenSSL and the other has its own. Both must work under the unit's restrictions."""
+    answer = machine.run(f"""
+        mkdir -p /run/tls /run/systemd/system/weir.service.d
+        openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=localhost \\
+            -out /run/tls/crt -keyout /run/tls/key
+        chown weir /run/tls/key
+        printf '%s\\n' [Service] ExecStart= 'ExecStart={program} serve --config /etc/weir/weir.toml' \\
+            'Environment=WEIR_TLS_CERT_FILE=/run/tls/crt WEIR_TLS_KEY_FILE=/run/tls/key' \\
+            > /run/systemd/system/weir.service.d/test.conf
+        systemctl daemon-reload; systemctl restart weir
+        printf 'GET /readyz HTTP/1.1\\r\\nHost: localhost\\r\\nConnection: close\\r\\n\\r\\n' |
+            openssl s_client -quiet -verify_return_error -CAfile /run/tls/crt 127.0.0.1:8080
+        rm -r /run/tls /run/systemd/system/weir.service.d; systemctl daemon-reload; systemctl restart weir""")
+    assert answer.startswith("HTTP/1.1 200"), answer
+
+
 def follow(machine, steps, folder):
     def do(heading):
         return "".join(machine.run(text) for text in steps.pop(heading))
@@ -231,6 +248,8 @@ def follow(machine, steps, folder):
     assert "ops" in machine.run("cat /etc/weir/weir.toml"), "an upgrade keeps the settings"
 
     do("Portable program")
+    serves_https(machine, "/usr/bin/weir")
+    serves_https(machine, "/usr/local/bin/weir")
     machine.run("rm /usr/local/bin/weir")
     machine.run("cp /usr/share/weir/weir.toml /etc/weir/weir.toml")  # as installed
     do("Removal")
