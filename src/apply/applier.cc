@@ -101,7 +101,12 @@ Status Applier::apply(log::Committed&& committed) {
     }
     applied_ = index;
     applied_term_ = committed.term;
-    if (is_new_term && outputs_.term_began) outputs_.term_began(applied_term_);
+    if (is_new_term && recovered_ && outputs_.term_began) {  // in line with the answers to statements
+        const log::ControlDone tell = [this, term = applied_term_](LogIndex, const Status&) {
+            outputs_.term_began(term);
+        };
+        answers_.push_back({applied_, {{tell, Status()}}});
+    }
     unsettled_ = true;
     if (applied_ == rows_index_) {
         // SQLite holds everything up to here already.
@@ -558,6 +563,7 @@ Result<std::int64_t> Applier::run_builds() {
 Result<bool> Applier::feed_build(View& view, Stream& stream, std::int64_t until_us) {
     auto all = view.build->feed(*this, view, stream, until_us);
     if (all || (all.error().code != Errc::corrupt && all.error().os_errno != EIO)) return all;
+    if (options_.can_get_copy) return Error{Errc::corrupt, all.error().detail};
     stop_view(view, all.error().detail + "; DROP it, and CREATE it again FROM NOW, or when the file is whole");
     return true;
 }
@@ -803,9 +809,9 @@ Result<std::int64_t> Applier::settle(bool force) {
             before_us + took_us + std::clamp<std::int64_t>(took_us * 2 - options_.rows_every_us, 0, rows_pause_us_max);
     }
     TRY(begin_mend());
-    if (recovered_ && !checkpoint_running_ && !checkpoint_is_current()) {
-        if (checkpoint_wanted_ || recent_ids_ >= recent_ids_max() || dirty_bytes() >= options_.checkpoint_dirty_bytes ||
-            log_bytes_ >= options_.checkpoint_log_bytes ||
+    if (recovered_ && !checkpoint_running_ && (!checkpoint_is_current() || is_copy_due())) {
+        if (checkpoint_wanted_ || is_copy_due() || recent_ids_ >= recent_ids_max() ||
+            dirty_bytes() >= options_.checkpoint_dirty_bytes || log_bytes_ >= options_.checkpoint_log_bytes ||
             now_us - last_checkpoint_us_ >= options_.checkpoint_every_us) {
             TRY(begin_checkpoint());
         }
@@ -983,8 +989,22 @@ Status Applier::begin_checkpoint() {
     removed_.clear();
     job.changes = changes.take_rest();
     job.drafts = drafts_.seal();
+    if (is_copy_due()) begin_copy(job);
     outputs_.run_checkpoint(std::move(job));
     return {};
+}
+
+// view.db is pinned here, where it stands at the checkpoint's index.
+void Applier::begin_copy(CheckpointJob& job) {
+    CopyOrder order = std::move(copy_orders_.front());
+    copy_orders_.pop_front();
+    auto write_rows = database_->pin_copy(order.dir + "/view.db");
+    if (!write_rows) return order.done(write_rows.error());
+    job.afterwards = [order, write_rows = std::move(write_rows).value(), dir = options_.dir,
+                      point = CopyPoint{applied_, applied_term_, last_append_ms_}] {
+        const Status laid_out = lay_out_copy(order, dir, write_rows);
+        order.done(laid_out ? Result<CopyPoint>(point) : laid_out.error());
+    };
 }
 
 // What admission lets a stream's runs keep, as it reckons too.

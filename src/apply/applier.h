@@ -11,6 +11,7 @@
 
 #include "apply/change_notes.h"
 #include "apply/checkpoint.h"
+#include "apply/copy.h"
 #include "apply/definitions.h"
 #include "apply/mend.h"
 #include "apply/parts.h"
@@ -79,11 +80,11 @@ struct ApplyOptions {
         512u << 20;  // a start has so much to apply again at most, beside what comes meanwhile
     std::int64_t unlink_after_us = 15'000'000;  // the longest read deadline: readers may still hold the list of files
     LogIndex last_at_start;                     // the log's end at the start
-    // Until this is applied nobody may read. Where a leader decides what is committed: allow_reads_from() says it.
-    LogIndex readable_from;
-    std::uint64_t start = 0;                          // of this process, in log::Relayed; 0: no other node
-    bool may_lead_later = false;                      // another node leads now and then: see StreamFacts::recent
-    std::uint64_t disk_min_bytes = 0;                 // less free: rows and checkpoints wait
+    LogIndex readable_from;                     // until this is applied nobody may read
+    bool can_get_copy = false;                  // from another node: damaged events end apply, instead of one view
+    std::uint64_t start = 0;                    // of this process, in log::Relayed; 0: no other node
+    bool may_lead_later = false;                // another node leads now and then: see StreamFacts::recent
+    std::uint64_t disk_min_bytes = 0;           // less free: rows and checkpoints wait
     std::uint64_t sqlite_log_bytes_max = 256u << 20;  // above: new reads wait until the log can be reset
     LogIndex wal_checkpoint;                          // the checkpoint that the log was cut at
     std::uint64_t groups_max = limits::open_groups_max;
@@ -140,7 +141,8 @@ class Applier {
     Result<std::int64_t> settle(bool force);
     void checkpoint_done(CheckpointDone&& done);
     void want_checkpoint() { checkpoint_wanted_ = true; }
-    void allow_reads_from(LogIndex index) { options_.readable_from = index; }
+    void want_copy(CopyOrder&& order) { copy_orders_.push_back(std::move(order)); }  // each at a checkpoint of its own
+    bool ids_are_damaged() const { return mending_; }
     // This node leads from the entry behind `after` on: once that is applied and may be read, recovered() says what the
     // log holds, and what the leader should propose is said again.
     void tell_leader(LogIndex after) { leader_waits_ = after; }
@@ -215,6 +217,7 @@ class Applier {
     Status put_catalog(const log::CatalogPut& put);
     Status check_definition_bytes(std::size_t more, std::size_t less) const;
     void drop_catalog(ObjectId id);
+    Status check_awaited(ObjectId id, const std::string& name) const;
     Status define_stream(const log::DefineStream& define, std::int64_t append_ms);
     Status alter_stream(Stream& stream, const log::DefineStream& define);
     void change_within(Stream& stream, std::int64_t from_ms, std::int64_t to_ms);
@@ -264,6 +267,8 @@ class Applier {
     Status write_windows(View& view);
     Status remove_old_rows(View& view);
     Status begin_checkpoint();
+    bool is_copy_due() const { return !copy_orders_.empty() && applied_ >= copy_orders_.front().at_least; }
+    void begin_copy(CheckpointJob& job);
     Status let_readers_in();
     void hold_readers(bool hold);
     bool has_room();
@@ -368,6 +373,7 @@ class Applier {
         std::weak_ptr<const void> use = {};  // and once this has expired
     };
     std::deque<Unlink> unlinks_;
+    std::deque<CopyOrder> copy_orders_;
     std::unique_ptr<store::Statement> put_applied_, put_ends_, put_journal_, put_known_ids_, put_counters_,
         put_bad_times_, put_view_, put_watermark_, put_window_, delete_window_;
     record::ColumnBatch scratch_;

@@ -368,6 +368,7 @@ Result<CheckpointDone> run_checkpoint(os::Disk& disk, stream::StateStore& state,
     }
     job.changes.push_back({std::string(applied_key), job.applied.encode()});
     TRY(state.commit_after(job.drafts, job.changes));
+    if (const auto afterwards = std::exchange(job.afterwards, nullptr)) afterwards();
     return done;
 }
 

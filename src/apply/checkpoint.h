@@ -22,6 +22,7 @@
 #include "stream/state_store.h"
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <string>
 #include <vector>
@@ -137,6 +138,7 @@ struct CheckpointJob {
     std::vector<StreamRuns> streams;                               // whose records change
     std::vector<std::shared_ptr<const dedup::Run>> replaced_runs;  // already (mend.h): from here on nothing lists them
     std::size_t run_bytes_held = 0;                                // fences and filters of all streams' runs, now
+    std::function<void()> afterwards = nullptr;                    // once it is durable: see copy.h
     std::size_t run_bytes_max = SIZE_MAX;                          // what loading filters may bring that to
 };
 

@@ -90,7 +90,8 @@ Status Applier::check_definition_bytes(std::size_t more, std::size_t less) const
 
 void Applier::drop_catalog(ObjectId id) {
     const auto it = catalog_.find(id);
-    if (it == catalog_.end()) return;
+    // A node that gave up on a CREATE may take its name back after another node has finished it.
+    if (it == catalog_.end() || streams_.contains(id) || views_.contains(id)) return;
     // What replaced it has the name; what was to replace another and could not gives it back.
     const auto named = names_.find(it->second.name);
     std::erase(named->second, id);
@@ -102,11 +103,16 @@ void Applier::drop_catalog(ObjectId id) {
     definitions_changed_ = true;
 }
 
+// The second entry of a CREATE may be proposed by several nodes. One that comes after a DROP must not undo it.
+Status Applier::check_awaited(ObjectId id, const std::string& name) const {
+    const auto entry = catalog_.find(id);
+    if (id.is_null() || (entry != catalog_.end() && !entry->second.was_defined)) return {};
+    return Error{Errc::conflict, name + " was dropped concurrently"};
+}
+
 Status Applier::define_stream(const log::DefineStream& define, std::int64_t append_ms) {
     if (const auto it = streams_.find(define.id); it != streams_.end()) return alter_stream(*it->second, define);
-    if (define.version > 1) {  // an ALTER that was decided before the DROP; the folder may be in the checkpoint still
-        return Error{Errc::conflict, "stream " + define.name + " was dropped concurrently"};
-    }
+    TRY(check_awaited(define.id, define.name));
     const auto create = TRY(stream_statement(define));
     const auto def = stream_of(define, create, append_ms);
 
@@ -258,6 +264,7 @@ Status Applier::check_replaceable(const View& view, const Stream& stream, const 
 
 Status Applier::define_view(const log::DefineView& define, std::int64_t append_ms) {
     if (views_.contains(define.id)) return {};
+    TRY(check_awaited(define.id, define.name));
     const auto it = streams_.find(define.stream);
     if (it == streams_.end()) return Error{Errc::not_found, "the stream of view " + define.name + " is gone"};
     const sql::CreateView create = TRY(sql::stored_view(define.statement));

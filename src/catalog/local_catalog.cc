@@ -27,6 +27,7 @@ namespace {
 constexpr std::chrono::seconds statement_wait{30};
 // How long CREATE waits for its view to be live: short builds are over when it answers, long ones say `building`.
 constexpr std::chrono::seconds build_wait{2};
+constexpr std::chrono::seconds catch_up_wait{3};
 constexpr std::int64_t day_ms = 86'400'000;
 
 struct Outcome {
@@ -34,6 +35,7 @@ struct Outcome {
     ObjectId id;
     LogIndex index;
 };
+using Loose = apply::Definitions::Loose;
 using Promise = std::shared_ptr<std::promise<Outcome>>;
 
 // A DEFAULT that fails its own column's CHECK would refuse every event without the column. Only a CHECK that reads no
@@ -196,6 +198,7 @@ class Local final : public LocalCatalog {
 
     void attach(shard::Port& shard) override { shard_ = &shard; }
     void on_definitions(std::shared_ptr<const apply::Definitions> definitions) override;
+    void finish_abandoned() override;
     std::shared_ptr<const CatalogSnapshot> snapshot() const override { return snapshot_.get(); }
     shard::Port& shard_of(const record::Stream&) override { return *shard_; }
     shard::Port& home() override { return *shard_; }
@@ -220,9 +223,11 @@ class Local final : public LocalCatalog {
     bool propose(const log::Section& section, std::function<void(LogIndex, Status)> applied, bool gives_id = false);
     // The second half of CREATE: the definition from the catalog's entry; taken back where it cannot be applied.
     void define(ObjectId id, const log::CatalogPut& put, ObjectId stream, const Promise& promise);
+    void note_finishing(const std::vector<ObjectId>& ids);
     void finish_drop(ObjectId id, const Promise& promise);
-    // The second half of whatever was dropped or replaced; then `outcome` is told.
-    void finish_drops(const Promise& promise, Outcome outcome);
+    // The second half of whatever was dropped or replaced; then `outcome` is told. `dropped`: its own object was.
+    void finish_drops(const Promise& promise, Outcome outcome, bool dropped);
+    void resume(const CatalogSnapshot& present, const std::vector<Loose>& halves);
     void wait_built(ObjectId view);
 
     const bool undeclared_;
@@ -230,15 +235,16 @@ class Local final : public LocalCatalog {
     os::Snapshot<CatalogSnapshot> snapshot_;
     mutable os::Progress changes_;  // of the snapshot
     std::atomic<bool> resumed_{false};
-    // Of the apply thread: ids that have a catalog entry and no definition any more, and those of them whose entry has
-    // been proposed to go.
-    std::vector<ObjectId> dropped_;
-    std::set<ObjectId> finishing_;
+    // Ids whose catalog entry has been proposed to go. Several threads add to it; one that is lost is proposed twice.
+    os::Snapshot<std::set<ObjectId>> finishing_{std::make_shared<std::set<ObjectId>>()};
+    std::set<ObjectId> loose_before_;  // at the last finish_abandoned()
 };
 
 Status Local::may_change() const {
     if (shard_ == nullptr) return Error{Errc::recovering, "the server is still reading its log; try again in a moment"};
     if (!shard_->ready()) return shard_->not_ready();
+    // The statement may name what another node has just created.
+    if (!shard_->knows_read_index()) (void)shard_->catch_up(catch_up_wait);
     return {};
 }
 
@@ -251,14 +257,26 @@ bool Local::propose(const log::Section& section, std::function<void(LogIndex, St
 }
 
 void Local::on_definitions(std::shared_ptr<const apply::Definitions> definitions) {
-    dropped_.clear();
-    for (const auto& loose : definitions->loose)
-        if (loose.dropping) dropped_.push_back(loose.id);
-    std::erase_if(finishing_, [this](ObjectId id) { return std::ranges::find(dropped_, id) == dropped_.end(); });
     snapshot_.set(definitions);
     changes_.advance(changes_.value() + 1);
-    if (resumed_.exchange(true)) return;
-    for (const auto& loose : definitions->loose) {
+    if (!resumed_.exchange(true)) resume(*definitions, definitions->loose);
+}
+
+void Local::finish_abandoned() {
+    const auto present = snapshot();
+    std::vector<Loose> abandoned;
+    std::set<ObjectId> now;
+    for (const Loose& loose : present->loose) {
+        now.insert(loose.id);
+        if (loose_before_.contains(loose.id)) abandoned.push_back(loose);
+    }
+    loose_before_ = std::move(now);
+    resume(*present, abandoned);
+}
+
+// Apply takes each second half once, however many nodes propose it.
+void Local::resume(const CatalogSnapshot& present, const std::vector<Loose>& halves) {
+    for (const Loose& loose : halves) {
         auto promise = std::make_shared<std::promise<Outcome>>();  // nobody waits: its process is gone
         obs::log(obs::Level::info, "resume_statement",
                  {{"name", loose.name}, {"what", loose.dropping ? "drop" : "create"}});
@@ -270,7 +288,7 @@ void Local::on_definitions(std::shared_ptr<const apply::Definitions> definitions
         if (loose.kind == log::ObjectKind::view) {
             const auto parsed = sql::parse(loose.statement);
             const auto* view = parsed ? std::get_if<sql::CreateView>(&parsed.value()) : nullptr;
-            const auto of = view != nullptr ? definitions->stream(view->stream) : nullptr;
+            const auto of = view != nullptr ? present.stream(view->stream) : nullptr;
             if (of == nullptr) {
                 finish_drop(loose.id, promise);  // its stream went away in between
                 continue;
@@ -297,23 +315,34 @@ Result<Changed> Local::wait(const Promise& promise) {
     return Changed{true, outcome.id, outcome.index};
 }
 
+void Local::note_finishing(const std::vector<ObjectId>& ids) {
+    auto next = std::make_shared<std::set<ObjectId>>(ids.begin(), ids.end());
+    const auto before = finishing_.get();
+    const auto present = snapshot();
+    for (const Loose& loose : present->loose)
+        if (before->contains(loose.id)) next->insert(loose.id);
+    finishing_.set(std::move(next));
+}
+
 void Local::finish_drop(ObjectId id, const Promise& promise) {
-    finishing_.insert(id);
+    note_finishing({id});
     const bool taken = propose(log::CatalogDrop{id}, [promise, id](LogIndex index, Status status) {
         promise->set_value({std::move(status), id, index});
     });
     if (!taken) promise->set_value({Error{Errc::shutting_down, "the server is stopping"}, id, {}});
 }
 
-void Local::finish_drops(const Promise& promise, Outcome outcome) {
+void Local::finish_drops(const Promise& promise, Outcome outcome, bool dropped) {
     std::vector<ObjectId> ids;
-    for (const ObjectId id : dropped_)
-        if (!finishing_.contains(id)) ids.push_back(id);
+    if (dropped) ids.push_back(outcome.id);
+    const auto present = snapshot();
+    for (const Loose& loose : present->loose)
+        if (loose.dropping && loose.id != outcome.id && !finishing_.get()->contains(loose.id)) ids.push_back(loose.id);
     if (ids.empty()) return promise->set_value(std::move(outcome));
+    note_finishing(ids);
     // What came last goes first: views before the stream that they read. The last one's answer is the statement's.
     std::ranges::sort(ids, std::greater<>());
     for (const ObjectId id : ids) {
-        finishing_.insert(id);
         const bool is_last = id == ids.back();
         const bool taken = propose(log::CatalogDrop{id}, [=, of = outcome.id](LogIndex index, Status status) {
             if (is_last) promise->set_value({std::move(status), of, index});
@@ -331,7 +360,7 @@ void Local::define(ObjectId id, const log::CatalogPut& put, ObjectId stream, con
         section = log::DefineView{id, stream, put.name, put.statement};
     }
     const bool taken = propose(section, [this, promise, id](LogIndex index, Status status) {
-        if (status) return finish_drops(promise, {{}, id, index});
+        if (status) return finish_drops(promise, {{}, id, index}, false);
         // The name must not stay taken by something that cannot be.
         const bool dropping = propose(log::CatalogDrop{id}, [promise, id, status](LogIndex at, const Status&) {
             promise->set_value({status, id, at});
@@ -510,10 +539,7 @@ Result<Changed> Local::drop(const sql::DropObject& statement) {
             promise->set_value({std::move(status), id, index});
             return;
         }
-        // Definitions were told before this, of whatever else the entry took. Twice is once for an entry that drops.
-        if (std::ranges::find(dropped_, id) == dropped_.end()) dropped_.push_back(id);
-        finishing_.erase(id);
-        finish_drops(promise, {{}, id, index});
+        finish_drops(promise, {{}, id, index}, true);  // definitions were told before, of whatever else the entry took
     });
     if (!taken) return Error{Errc::shutting_down, "the server is stopping"};
     return wait(promise);

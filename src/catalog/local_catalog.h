@@ -16,6 +16,9 @@ class LocalCatalog : public Catalog {
     virtual void attach(shard::Port& shard) = 0;
     // From the apply thread. The first call after a start proposes again what a crash left half done.
     virtual void on_definitions(std::shared_ptr<const apply::Definitions> definitions) = 0;
+    // The same for statements that were half done at the last call already: another node began them, and may be gone.
+    // For one thread.
+    virtual void finish_abandoned() = 0;
 };
 
 }  // namespace weir::catalog

@@ -12,9 +12,10 @@
 // Owner: the thread weir-relay has the open requests. Port's methods and called() are for any thread.
 #pragma once
 
-#include "base/clock.h"
-#include "cluster/links.h"
+#include "cluster/peers.h"
+#include "cluster/steward.h"
 #include "replica/ingest.h"
+#include "replica/request_wire.h"
 #include "shard/local_shard.h"
 
 #include <cstdint>
@@ -25,30 +26,24 @@
 
 namespace weir::cluster {
 
-// Kinds of messages and calls between the nodes.
-enum class LinkKind : std::uint8_t { join = 1, raft = 2, ingest = 3, control = 4, state = 5, read = 6 };
-
 struct AnyNodeOptions {
-    std::uint64_t start = 0;                            // LocalShardOptions::start
-    std::function<void()> tick;                         // twice a second, and when another node leads
-    std::function<record::StreamPtr(ObjectId)> stream;  // by id, as this node knows it; null: none
+    std::uint64_t start = 0;  // shard::Replication::start
+    replica::StreamNamed stream;
     // The text that the log keeps for a request with a key: stream, fingerprint of its body, outcome.
     std::function<std::string(std::string_view, const record::Fingerprint&, const replica::IngestOutcome&)> answer;
 };
 
 class AnyNode : public shard::Port {
   public:
-    // `links` outlives this object; `shard` too, once attach() has told it.
-    static std::unique_ptr<AnyNode> make(AnyNodeOptions options, Links& links, Clock& clock);
+    // `peers` and `steward` outlive this object, and so does the shard of attach().
+    static std::unique_ptr<AnyNode> make(AnyNodeOptions options, Peers& peers, const Steward& steward);
     virtual void attach(shard::LocalShard& shard) = 0;
     virtual void stop() = 0;  // answers whoever waits, and ends the thread
 
     // From the shard's apply thread.
     virtual void on_relayed(const log::Relayed& relayed, LogIndex index, const Status& status) = 0;
     virtual void on_term(Term term) = 0;
-    // Another node's request. False: not one of these kinds.
-    virtual bool called(IncomingCall& call) = 0;
-    virtual std::string leader_name() const = 0;  // "": not known
+    virtual void called(IncomingCall call) = 0;  // LinkKind::ingest, control or read
 };
 
 }  // namespace weir::cluster

@@ -1,17 +1,17 @@
 #include "cluster/founding.h"
 
-#include "base/wire.h"
-
 #include <algorithm>
 #include <utility>
 
 namespace weir::cluster {
 namespace {
 
-constexpr const char* start_empty = "stop it, move its data directory away and start it with an empty one";
+constexpr const char* start_empty = "stop the node, move its data directory away and start it with an empty one";
 
-// A node that has lost its data has forgotten its votes and what it acknowledged.
-constexpr const char* stays_out = "it cannot return to the cluster, and the other two continue without it";
+// A node that has lost its data has forgotten its votes and what it acknowledged, so an operator has to readmit it.
+std::string readmit(std::string_view name) {
+    return "run `weir node replace " + std::string(name) + "` against one of the other nodes";
+}
 
 std::string joined(const std::vector<std::string>& names) {
     std::string text;
@@ -77,8 +77,8 @@ Decision decide_to_join(const Hello& own, const std::vector<PeerStatus>& peers, 
     if (entry != nullptr && entry->directory_id != own.directory_id)
         return wait_for(
             "the data directory of this node is new, but " + own.node +
-            " is already a member of the cluster with another one. Start it with the old directory. If that is lost, " +
-            stays_out);
+            " is a member of the cluster with another one. Start it with the old directory. If that is lost, " +
+            readmit(own.node));
     if (!member.is_connected) return wait_for(member.name + " is in the cluster: " + member.last_error);
     return {Decision::Act::join, member.name};
 }
@@ -142,24 +142,8 @@ Status check_promises(std::string_view name, std::string_view id_in_identity, st
                                  : "its weir.identity and its write-ahead log come from different directories";
     return Error{Errc::conflict, "the data directory of " + std::string(name) +
                                      " is incomplete, so the node may have forgotten how it voted: " + what +
-                                     ". Restore the missing part. If it is lost, " + stays_out};
-}
-
-std::string ClusterIdentity::encode() const {
-    std::string out;
-    WireWriter wire(out);
-    wire.bytes(cluster_id);
-    wire.u64(hash_seed);
-    return out;
-}
-
-Result<ClusterIdentity> ClusterIdentity::decode(std::string_view bytes) {
-    WireReader wire(bytes);
-    ClusterIdentity identity;
-    identity.cluster_id = wire.bytes();
-    identity.hash_seed = wire.u64();
-    if (!wire.ok() || !is_random_id(identity.cluster_id)) return Error{Errc::corrupt, "a damaged cluster identity"};
-    return identity;
+                                     ". Restore the missing part. If it is lost, " + start_empty + ", then " +
+                                     readmit(name)};
 }
 
 }  // namespace weir::cluster

@@ -27,7 +27,7 @@ struct Decision {
     enum class Act : std::uint8_t {
         wait,    // decide again after the next connected(), disconnected() or changed() of the links
         found,   // create the cluster, with this node as the only voter; the others will join
-        join,    // ask `peer` to add this node
+        join,    // the leader will admit this node: get a copy, from `peer` for example
         serve,   // this node is a member: start Raft with its own log
         refuse,  // this node cannot start with this data directory; print the reasons and exit
     };
@@ -47,13 +47,9 @@ Status check_promises(std::string_view name, std::string_view id_in_identity, st
                       bool is_in_cluster);
 
 // What all nodes of a cluster have in common. The founder creates it, and a node gets it when it joins.
-//   cluster id, with a u32 length in front | hash seed u64
 struct ClusterIdentity {
     std::string cluster_id;
     std::uint64_t hash_seed = 0;  // keys the dedup fingerprints
-    std::string encode() const;
-    static Result<ClusterIdentity> decode(std::string_view bytes);  // errors: corrupt
-    bool operator==(const ClusterIdentity&) const = default;
 };
 
 }  // namespace weir::cluster

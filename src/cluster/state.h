@@ -1,6 +1,8 @@
 // The nodes of a cluster as one of them sees it now, for status pages. A node that is alone is a cluster of one.
 #pragma once
 
+#include "base/result.h"
+
 #include <cstdint>
 #include <functional>
 #include <string>
@@ -11,13 +13,15 @@ namespace weir::cluster {
 struct NodeState {
     std::string name;
     std::string address;               // of its HTTP; "": not known yet
-    std::string role;                  // leader, follower, away
+    std::string role;                  // leader, follower, copying, away
     std::string version;               // "": not known yet
     std::uint64_t applied = 0;         // index up to which its queries see
-    std::int64_t lag_ms = 0;           // how old its tables are, beside the leader's; -1: not known
+    std::uint64_t lag_entries = 0;     // committed, and not applied there
+    std::int64_t lag_ms = 0;           // since the oldest of those was committed; -1: not known
     std::int64_t last_contact_ms = 0;  // -1: never
     std::int64_t started_at_ms = 0;
-    std::string problem;  // why it is away
+    bool is_voter = true;
+    std::string problem = {};  // why it is away or copying, or what is wrong with its disk
 };
 
 struct Election {
@@ -30,8 +34,23 @@ struct Election {
 struct ClusterState {
     std::string leader;  // "": none is known
     std::vector<NodeState> nodes;
-    std::vector<Election> elections;  // since this node's start, newest first
+    std::vector<Election> elections = {};  // since this node's start, newest first
+    bool is_highly_available = false;      // any one node can fail
+    std::string outlook = "This is a single node: if it fails, reads and writes stop.";
 };
 using ReadState = std::function<ClusterState()>;  // any thread
+
+// What an operator can ask of any node.
+struct Command {
+    enum class Kind : std::uint8_t {
+        replace,  // `node` has lost its data: forget its old directory, and admit a new one
+        lead,     // hand leadership to `node`
+    };
+    Kind kind = Kind::replace;
+    std::string node;
+};
+// Blocks for a few seconds at most, and returns a sentence for the operator.
+// Errors: not_found (no such node), conflict, not_leader (no majority), timed_out.
+using RunCommand = std::function<Result<std::string>(const Command&)>;
 
 }  // namespace weir::cluster

@@ -202,6 +202,7 @@ void RaftGroup::send(const raft_core_message& from, Effects& effects) {
             m.commit_index = std::min(from.append.commit_index, commit_);
             to.first_entry = LogIndex(from.append.prev_index + 1);
             to.entry_count = from.append.n;
+            peers_[from.peer].told_commit = std::min(m.commit_index, m.prev_index + from.append.n);
             break;
         case RAFT_CORE_APPEND_RESULT:
             m.type = MessageType::append_result;
@@ -266,6 +267,7 @@ void RaftGroup::finish(std::uint64_t now_ms, Effects& effects) {
     if (is_leader() && (is_alone() || term_at(LogIndex(commit_)) == term())) serving_term_ = term().value;
     count_confirmed();
     continue_transfer(now_ms, effects);
+    notify_commit(now_ms, effects);
     note_committed(now_ms);
     CHECK(trail_.last() == raft_core_last_index(core_.get()));
     effects.term = term();
@@ -336,6 +338,7 @@ std::uint64_t RaftGroup::engine_deadline_ms() const {
 std::uint64_t RaftGroup::deadline_ms() const {
     std::uint64_t deadline = engine_deadline_ms();
     if (is_leader() && round_ > confirmed_round_) deadline = std::min(deadline, ask_again_ms_);
+    if (notice_due_ms_ != 0) deadline = std::min(deadline, notice_due_ms_);
     if (transferee_ != 0) deadline = std::min({deadline, transfer_ends_ms_, ask_transferee_ms_});
     return deadline;
 }

@@ -132,6 +132,9 @@ struct GroupOptions {
     // The payload of a command entry in the caller's log, for complete(). May be empty with one voter.
     std::function<Result<std::string>(LogIndex)> payload = nullptr;
     Abstains abstains = Abstains::from_nothing;
+    // Followers learn the commit index from the next append. If none is due this long after a commit, the leader sends
+    // an empty one. 0: they wait for the heartbeat.
+    std::uint32_t commit_notice_ms = 0;
 };
 
 // What a leader knows of another member.
@@ -203,6 +206,7 @@ class Group {
     // Changes of membership, one at a time. Each is an entry like a proposal, and is done when membership() shows it. A
     // new member may start then: until then its id is not final. From one voter to three: for each of the two others
     // add_learner(), wait until progress() calls it caught up, promote(). The group accepts entries all the while.
+    // add_learner() also records the leader's own GroupOptions::address: a node that began alone had none.
     // Errors, with no effects: not_leader, not_found (no such member), invalid_argument, already_exists (the address is
     // taken), conflict (the last change is not committed yet, or after this one no majority would be reachable and
     // caught up; the detail tells).

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <functional>
+#include <utility>
 
 namespace weir::consensus {
 
@@ -44,6 +45,26 @@ void RaftGroup::begin_leading(std::uint64_t now_ms, Effects& effects) {
 
 bool RaftGroup::serves() const {
     return is_leader() && serving_term_ == raft_core_term(core_.get());
+}
+
+// Reads and tails on a follower wait for this. Under load the next append comes first, and nothing is sent here.
+void RaftGroup::notify_commit(std::uint64_t now_ms, Effects& effects) {
+    const std::uint64_t due_ms = std::exchange(notice_due_ms_, 0);
+    if (!is_leader() || options_.commit_notice_ms == 0) return;
+    for (auto& [id, peer] : peers_) {
+        const std::uint64_t index = std::min(commit_, raft_core_match_index(core_.get(), id));
+        if (id == options_.self || index <= peer.told_commit || index < trail_.base_index()) continue;
+        if (due_ms == 0 || now_ms < due_ms) {
+            notice_due_ms_ = due_ms == 0 ? now_ms + options_.commit_notice_ms : due_ms;
+            return;
+        }
+        WireMessage m;
+        m.type = MessageType::append;
+        m.term = raft_core_term(core_.get());
+        m.prev_index = m.commit_index = peer.told_commit = index;
+        m.prev_term = trail_.term_at(index);
+        effects.messages.push_back({id, encode_message(m), {}, 0});
+    }
 }
 
 // ---------------------------------------------------------------------------------------------------------- confirm

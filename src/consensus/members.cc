@@ -82,6 +82,8 @@ Result<NodeId> RaftGroup::add_learner(const std::string& address, std::uint64_t 
     for (const auto* members : {&next.voters, &next.learners})
         for (const Membership::Member& m : *members)
             if (m.address == address) return Error{Errc::already_exists, address + " is a member already"};
+    for (Membership::Member& voter : next.voters)
+        if (voter.id == options_.self) voter.address = options_.address;
     const NodeId id = next.next_id();
     next.learners.push_back({id, address});
     TRY(change(next, now_ms, effects));

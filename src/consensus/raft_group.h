@@ -73,7 +73,8 @@ class RaftGroup final : public Group {
     struct Peer {
         std::uint64_t answered_round = 0;
         std::uint64_t last_contact_ms = 0;
-        std::uint64_t last_index = 0;  // as its last answer said
+        std::uint64_t last_index = 0;   // as its last answer said
+        std::uint64_t told_commit = 0;  // the commit index that it was sent last
     };
 
     // group.cc
@@ -103,6 +104,7 @@ class RaftGroup final : public Group {
     void answer_confirm(NodeId from, const WireMessage& m, Effects& effects) const;
     void count_confirmed();
     void continue_transfer(std::uint64_t now_ms, Effects& effects);
+    void notify_commit(std::uint64_t now_ms, Effects& effects);
     bool abstains() const;
 
     // members.cc
@@ -130,6 +132,7 @@ class RaftGroup final : public Group {
     std::uint64_t round_ = 0;            // the last one that confirm() began
     std::uint64_t confirmed_round_ = 0;  // a majority has answered this one
     std::uint64_t ask_again_ms_ = 0;     // while round_ is not confirmed
+    std::uint64_t notice_due_ms_ = 0;    // 0: all peers were sent the commit index
     NodeId transferee_ = 0;              // 0: no transfer is running
     std::uint64_t transfer_ends_ms_ = 0;
     std::uint64_t ask_transferee_ms_ = 0;  // not before

@@ -1,5 +1,5 @@
 room(http LEVEL 8
-  SOURCES auth.cc browser.cc call.cc cloud_event.cc config_route.cc connection.cc decode_thread.cc door_metrics.cc first_event.cc https.cc ingest.cc ingest_plan.cc json_object.cc json_text.cc loop.cc
+  SOURCES auth.cc browser.cc call.cc cloud_event.cc cluster_route.cc config_route.cc connection.cc decode_thread.cc door_metrics.cc first_event.cc https.cc ingest.cc ingest_plan.cc json_object.cc json_text.cc loop.cc
           mailbox.cc media_type.cc parser.cc problem.cc queries_route.cc read_wait.cc page_route.cc
           result_writer.cc routes.cc server.cc short_sql.cc sql_request.cc sql_route.cc streams_route.cc workers.cc
           ws_frame.cc ws_handshake.cc events_route.cc filter_thread.cc histogram_route.cc history_route.cc live_door.cc live_request.cc

@@ -2,6 +2,7 @@
 
 #include "base/check.h"
 #include "http/detail/live_text.h"
+#include "http/detail/read_wait.h"
 #include "obs/metrics.h"
 
 #include <chrono>
@@ -107,6 +108,13 @@ void Reply::cut() {
 
 namespace {
 
+// SQL is not among them: its request says what it has to see.
+bool reads_data(RouteId id) {
+    constexpr RouteId reads[] = {RouteId::streams,   RouteId::stream, RouteId::events,  RouteId::event,
+                                 RouteId::histogram, RouteId::views,  RouteId::queries, RouteId::query};
+    return std::ranges::count(reads, id) > 0;
+}
+
 Answer answer_call(const RouteContext& context, const Call& call, const Parameters& parameters, Reply& reply) {
     switch (call.route->id) {
         case RouteId::sql:
@@ -133,6 +141,12 @@ Answer answer_call(const RouteContext& context, const Call& call, const Paramete
             return handle_drop_query(context, call);
         case RouteId::cluster:
             return handle_cluster(context, call);
+        case RouteId::replace_node:
+            return handle_node_command(context, call, cluster::Command::Kind::replace);
+        case RouteId::lead:
+            return handle_node_command(context, call, cluster::Command::Kind::lead);
+        case RouteId::backup:
+            return handle_backup(context, call);
         case RouteId::reload:
             return handle_reload(context);
         case RouteId::history:
@@ -162,10 +176,12 @@ Answer answer_call(const RouteContext& context, const Call& call, const Paramete
 
 void handle_call(const RouteContext& context, const Call& call, Reply& reply) {
     const Result<Parameters> parameters = parse_query(call.query);
+    const std::string staleness = reads_data(call.route->id) ? catch_up_with_leader(context) : "";
     Answer answer = call.unreadable ? refused(*call.unreadable)
                     : parameters    ? answer_call(context, call, parameters.value(), reply)
                                     : refused(parameters.error());
     if (reply.began()) return;
+    answer.headers += staleness;
     // Browsers take a 408 on a connection that they use again for its end, and send the request once more: a query at
     // its deadline would run anew, several times, and its page would hear nothing of it.
     if (answer.status == 408 && call.is_browser) change_status(answer, 504);

@@ -261,7 +261,7 @@ void Loop::on_head(Connection& c) {
         }
         return refuse(c, p, reason_of(p.status));
     }
-    if (!match.parameter.empty()) {
+    if (!match.parameter.empty() && match.route->pattern.find("{node}") == std::string_view::npos) {
         if (const Status good = sql::check_name(match.parameter); !good) {
             const bool read = match.route->id != RouteId::ingest && match.route->id != RouteId::save_query;
             Error error = good.error();
@@ -482,10 +482,8 @@ void Loop::probe(Connection& c) {
         reply.body = "ok\n";
     } else if (draining_) {
         reply = refused({Errc::shutting_down, "this node is leaving"});
-    } else if (!parts_.catalog.home().ready()) {
-        reply = refused(parts_.catalog.home().not_ready());
-    } else if (parts_.catalog.home().disk_full()) {
-        reply = refused({Errc::disk_full, "the disk is full: events are turned away until there is room, reads go on"});
+    } else if (const Status serves = parts_.catalog.home().serves_writes(); !serves) {
+        reply = refused(serves.error());
     } else {
         reply.body = "ready\n";
     }

@@ -8,10 +8,11 @@ namespace weir::http {
 namespace {
 
 // In the order of RouteId.
-constexpr std::array<const char*, 25> route_names{
-    "ingest",  "sql",        "streams",    "stream",  "events", "event",   "histogram", "views",     "queries",
-    "query",   "save_query", "drop_query", "cluster", "reload", "metrics", "tail",      "view_tail", "socket",
-    "history", "livez",      "readyz",     "home",    "shell",  "asset",   "none"};
+constexpr std::array<const char*, 28> route_names{
+    "ingest",  "sql",     "streams", "stream",     "events",     "event",     "histogram",
+    "views",   "queries", "query",   "save_query", "drop_query", "cluster",   "replace_node",
+    "lead",    "backup",  "reload",  "metrics",    "tail",       "view_tail", "socket",
+    "history", "livez",   "readyz",  "home",       "shell",      "asset",     "none"};
 // In the order of Refusal.
 constexpr std::array<const char*, refusals> refusal_names{
     "connections", "bad_request",   "header_time",  "body_time", "write_time", "idle_time", "body_memory",

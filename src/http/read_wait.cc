@@ -49,13 +49,30 @@ Status check_room(const RouteContext& context) {
 }
 
 Status check_place(const query::Cursor& place, const shard::Port& shard) {
-    const LogIndex end = shard.committed();
+    const LogIndex end = shard.known_end();
     if (place.index <= end || (place.index.value - end.value == 1 && place.ordinal == 0)) return {};
+    if (!shard.knows_read_index()) {
+        return Error{Errc::recovering, "this node knows the log up to " + index_text(shard.id(), end) + ", not up to " +
+                                           index_text(place.shard, place.index) +
+                                           ": try again. If this lasts, the cursor is from before a restore"};
+    }
     return Error{Errc::invalid_argument, "the place " + index_text(place.shard, place.index) +
                                              " lies behind the end of the log, which is at " +
                                              index_text(shard.id(), end) +
                                              ": it is of another log, one before the data was made anew or restored; "
                                              "let `from` be beginning, end or a time"};
+}
+
+std::string stale_header(const shard::Port& shard) {
+    return "Weir-Stale-Ms: " + std::to_string(shard.stale_ms()) + "\r\n";
+}
+
+std::string catch_up_with_leader(const RouteContext& context) {
+    shard::Port& shard = context.parts.catalog.home();
+    if (shard.knows_read_index() || !shard.ready()) return {};
+    const Result<bool> has_all = shard.catch_up(std::chrono::milliseconds(leader_wait_ms));
+    if (!has_all) return stale_header(shard);
+    return has_all.value() ? "" : "X-Behind: true\r\n";
 }
 
 bool wait_visible(const RouteContext& context, shard::Port& shard, LogIndex index, std::int64_t timeout_ms) {

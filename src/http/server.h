@@ -29,6 +29,7 @@ namespace weir::http {
 
 struct ServerOptions {
     cluster::ReadState cluster_state;       // empty: this node is alone
+    cluster::RunCommand cluster_command;    // the same
     std::string listen = "127.0.0.1:8080";  // host:port, port 0: any
     DoorRules rules;                        // at first
     bool undeclared_streams = true;

@@ -82,10 +82,10 @@ std::int64_t deadline_us_of(const Call& call, const SqlRequest& request) {
     return call.arrived_us + request.timeout_ms * 1000;
 }
 
-// Waits for what the caller asked to see, or a while for what was committed when it came: false, if that was not
-// enough. The time it took counts.
-Result<bool> wait_for_reads(const RouteContext& context, const Call& call, const SqlRequest& request,
-                            std::int64_t& left_ms) {
+// Waits for what the caller asked to see, or a while for what was committed when it came. If that was not enough,
+// returns the header lines that say so. The time it took counts.
+Result<std::string> wait_for_reads(const RouteContext& context, const Call& call, const SqlRequest& request,
+                                   std::int64_t& left_ms) {
     shard::Port& shard = context.parts.catalog.home();
     if (!shard.ready()) return shard.not_ready();
     const std::int64_t began_us = context.parts.clock.monotonic_us();
@@ -99,16 +99,18 @@ Result<bool> wait_for_reads(const RouteContext& context, const Call& call, const
                                              " was not applied in time; " + index_text(shard.id(), shard.visible()) +
                                              " is"};
     }
-    bool sees_all = true;
+    std::string behind;
     if (request.min_index.empty()) {
-        const std::int64_t patience_ms = std::min(own_writes_wait_ms, left_ms);
+        const std::int64_t patience_ms =
+            shard.knows_read_index() ? std::min(own_writes_wait_ms, left_ms) : std::min(leader_wait_ms, left_ms / 2);
         // Where nobody can tell, this node answers from what it has.
         const auto present = shard.read_index(std::chrono::milliseconds(patience_ms));
         const LogIndex wanted = present ? std::max(present.value(), call.committed) : call.committed;
-        sees_all = wait_visible(context, shard, wanted, patience_ms) && present.has_value();
+        if (!wait_visible(context, shard, wanted, patience_ms) || !present) behind = "X-Behind: true\r\n";
+        if (!present) behind += stale_header(shard);
     }
     left_ms = std::max<std::int64_t>(1, left_ms - (context.parts.clock.monotonic_us() - began_us) / 1000);
-    return sees_all;
+    return behind;
 }
 
 Answer run_read(const RouteContext& context, query::Pool& queries, const Call& call, const SqlRequest& request,
@@ -116,9 +118,9 @@ Answer run_read(const RouteContext& context, query::Pool& queries, const Call& c
     // The time runs from the arrival: what waited for a thread has so much less.
     std::int64_t left_ms = (deadline_us_of(call, request) - context.parts.clock.monotonic_us()) / 1000;
     if (left_ms <= 0) return refused({Errc::deadline, "the query ran out of time while it waited for its turn"});
-    const Result<bool> sees_all = wait_for_reads(context, call, request, left_ms);
-    if (!sees_all) return refused(sees_all.error());
-    const std::string_view behind = sees_all.value() ? "" : "X-Behind: true\r\n";
+    const Result<std::string> waited = wait_for_reads(context, call, request, left_ms);
+    if (!waited) return refused(waited.error());
+    const std::string_view behind = waited.value();
     query::QueryRequest query;
     query.sql = std::move(sql);
     query.parameters = request.parameters;

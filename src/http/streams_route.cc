@@ -1,4 +1,4 @@
-// GET below /v1 that are not SQL: streams, one stream, views, the cluster.
+// GET below /v1 that are not SQL: streams, one stream, views.
 #include "apply/tables.h"
 #include "base/limits.h"
 #include "http/detail/call.h"
@@ -303,6 +303,7 @@ Answer handle_streams(const RouteContext& context, const Parameters& parameters)
     });
     const auto before = [&sort](const Position& a, const Position& b) { return sort->before(a, b); };
     std::ranges::sort(all, before, &Listed::position);
+    const std::string leader = leader_name(context);
     Answer answer;
     answer.body = "{\"streams\":[";
     for (const Listed& listed : std::span(all).first(std::min(limit, all.size()))) {
@@ -310,7 +311,7 @@ Answer handle_streams(const RouteContext& context, const Parameters& parameters)
         answer.body += '{';
         for (const Field* field : *wanted) {
             append_name(answer.body, field->name);
-            field->append(answer.body, listed, context.options.node_id);
+            field->append(answer.body, listed, leader);
         }
         answer.body += '}';
     }
@@ -349,7 +350,7 @@ Answer handle_stream(const RouteContext& context, const Call& call) {
     const auto read = read_stream_state(context, *stream);
     if (!read) return refused(read.error());
     const StreamState& state = read.value();
-    const std::string& node = context.options.node_id;
+    const std::string node = leader_name(context);
     Answer answer;
     std::string& out = answer.body;
     out += '{';
@@ -382,66 +383,6 @@ Answer handle_stream(const RouteContext& context, const Call& call) {
     out += '}';
     append_member(out, "bad_times", state.bad_times);
     append_member(out, "applied_index", index_text(shard.id(), state.applied));
-    out += "}\n";
-    return answer;
-}
-
-namespace {
-
-cluster::ClusterState alone(const RouteContext& context, const shard::Port& shard) {
-    cluster::NodeState self;
-    self.name = context.options.node_id;
-    self.address = context.address;
-    self.role = "leader";
-    self.version = context.options.version;
-    self.applied = shard.visible().value;
-    return {context.options.node_id, {std::move(self)}, {}};
-}
-
-}  // namespace
-
-Answer handle_cluster(const RouteContext& context, const Call& call) {
-    shard::Port& shard = context.parts.catalog.home();
-    Answer answer;
-    std::string& out = answer.body;
-    const cluster::ClusterState state =
-        context.options.cluster_state ? context.options.cluster_state() : alone(context, shard);
-    out += "{\"nodes\":[";
-    for (const cluster::NodeState& node : state.nodes) {
-        append_comma(out);
-        out += '{';
-        append_member(out, "name", node.name);
-        append_member(out, "role", node.role);
-        append_member(out, "address", node.address);
-        append_member(out, "version", node.version);
-        append_member(out, "applied", static_cast<std::int64_t>(node.applied));
-        append_member(out, "lag_ms", node.lag_ms);
-        append_member(out, "last_contact_ms", node.last_contact_ms);
-        if (!node.problem.empty()) append_member(out, "problem", node.problem);
-        out += '}';
-    }
-    out += ']';
-    append_member(out, "leader", state.leader);
-    out += ",\"elections\":[";
-    for (const cluster::Election& election : state.elections) {
-        append_comma(out);
-        out += '{';
-        append_member(out, "time", record::format_rfc3339(election.at_ms));
-        append_member(out, "term", static_cast<std::int64_t>(election.term));
-        append_member(out, "leader", election.leader);
-        append_member(out, "reason", election.reason);
-        out += '}';
-    }
-    out += "],\"shards\":[{";
-    append_member(out, "shard", shard.id().value);
-    append_member(out, "leader", state.leader);
-    append_flag(out, "ready", shard.ready());
-    append_member(out, "committed", static_cast<std::int64_t>(shard.committed().value));
-    append_member(out, "visible", static_cast<std::int64_t>(shard.visible().value));
-    out += "}]";
-    append_member(out, "label", call.rules->label);
-    append_member(out, "colour", call.rules->colour);
-    append_flag(out, "page_reads_only", call.rules->page_reads_only);
     out += "}\n";
     return answer;
 }

@@ -1,311 +1,305 @@
 #include "node/cluster_seat.h"
 
-#include "base/wire.h"
+#include "cluster/founding.h"
 #include "http/server.h"
 #include "obs/log.h"
 #include "os/clock.h"
+#include "shard/copy.h"
 
 #include <algorithm>
-#include <cstdio>
-#include <future>
+#include <filesystem>
 #include <utility>
 #include <vector>
 
 namespace weir::node {
 namespace {
 
+using Phase = cluster::Report::Phase;
+
 constexpr std::uint32_t entry_version = 1, expression_version = 1;
-constexpr int seat_look_every_ms = 20;
-constexpr std::int64_t join_ms = 5'000;
-constexpr std::size_t elections_max = 20;
+constexpr int seat_look_every_ms = 10;
+constexpr int copy_again_after_ms = 1'000;
+constexpr std::chrono::milliseconds copy_piece_max{30'000};
+constexpr std::chrono::milliseconds first_entry_max{30'000};
+constexpr std::uint64_t wal_keep_disk_share = 8;
+
+Error stopped_early() {
+    return {Errc::cancelled, "stopped before this node had joined its cluster"};
+}
+
+std::uint64_t log_to_keep(const Settings& settings) {
+    std::error_code failed;
+    const auto space = std::filesystem::space(settings.data_dir, failed);
+    if (failed || space.capacity == 0) return settings.wal_keep_bytes;
+    return std::min<std::uint64_t>(settings.wal_keep_bytes, space.capacity / wal_keep_disk_share);
+}
+
+Result<log::RecoveredShard> read_own_log(os::Disk& disk, const std::string& data_dir) {
+    log::WalContents found;
+    TRY(log::read_wal(disk, data_dir + "/wal", found));
+    return found.shards[ShardId(0)];
+}
 
 }  // namespace
 
-void AgreedClock::agree(const std::vector<cluster::PeerStatus>& peers) {
-    std::vector<std::int64_t> ahead{0};
-    for (const cluster::PeerStatus& peer : peers)
-        if (peer.is_connected) ahead.push_back(peer.clock_ahead_ms);
-    std::ranges::sort(ahead);
-    ahead_ms_ = ahead[(ahead.size() - 1) / 2];  // of two, the one that is behind
-}
-
-ClusterSeat::ClusterSeat(std::string node_id, std::string data_dir, Identity identity, os::Disk& disk, Clock& clock)
-    : node_id_(std::move(node_id)),
-      data_dir_(std::move(data_dir)),
-      identity_(std::move(identity)),
-      disk_(disk),
-      agreed_clock_(clock),
-      connected_(std::make_shared<std::map<std::string, cluster::Link>>()),
-      heard_(std::make_shared<std::map<std::string, Heard>>()),
-      elections_(std::make_shared<std::vector<cluster::Election>>()),
-      http_(std::make_shared<std::string>()),
-      started_at_ms_(clock.wall_ms()),
-      invitation_(std::make_shared<std::string>()) {}
+ClusterSeat::ClusterSeat(Settings settings, Identity identity, os::Disk& disk, catalog::LocalCatalog& names)
+    : settings_(std::move(settings)), identity_(std::move(identity)), disk_(disk), names_(names) {}
 
 ClusterSeat::~ClusterSeat() {
     stop();
-    links_.reset();  // its callbacks use the rest
+    close();
 }
 
 void ClusterSeat::stop() {
-    if (any_node_) any_node_->stop();
     shard_ = nullptr;
+    if (steward_) steward_->stop();
+    if (any_node_) any_node_->stop();
 }
 
-Result<std::unique_ptr<ClusterSeat>> ClusterSeat::begin(const Settings& settings, bool is_empty, Identity identity,
-                                                        os::Disk& disk, Clock& clock,
-                                                        const std::function<bool(int ms)>& give_up) {
-    TRY(make_directory_id(disk, settings.data_dir, identity));
-    auto seat = std::unique_ptr<ClusterSeat>(
-        new ClusterSeat(settings.node_id, settings.data_dir, std::move(identity), disk, clock));
-    auto listener = TRY(cluster::Listener::open(settings.peer_listen));
-    cluster::LinksOptions options;
-    options.secret = settings.cluster_secret;
-    cluster::Hello& hello = options.hello;
-    hello.node = settings.node_id;
-    hello.members = settings.cluster_nodes;
-    hello.cluster_id = seat->identity_.cluster_id;
-    hello.directory_id = seat->identity_.directory_id;
-    hello.start = os::random_u64() | 1;
-    hello.entry_version = entry_version;
-    hello.expression_version = expression_version;
-    hello.dedup_memory_bytes = settings.dedup_memory_bytes;
-    hello.is_empty = is_empty;
-    seat->hello_ = hello;
-    cluster::LinkEvents events;
-    ClusterSeat* raw = seat.get();
-    const auto connect = [raw](const cluster::Link& link, const cluster::Hello&) {
-        auto next = std::make_shared<std::map<std::string, cluster::Link>>(*raw->connected_.get());
-        (*next)[link.peer] = link;
-        raw->connected_.set(std::move(next));
-        raw->agreed_clock_.agree(raw->links_ ? raw->links_->status() : std::vector<cluster::PeerStatus>());
-    };
-    events.connected = connect;
-    events.changed = [](const cluster::Link&, const cluster::Hello&) {};
-    events.disconnected = [raw](const cluster::Link& link, const std::string&) {
-        auto next = std::make_shared<std::map<std::string, cluster::Link>>(*raw->connected_.get());
-        if (const auto it = next->find(link.peer); it != next->end() && it->second == link) next->erase(it);
-        raw->connected_.set(std::move(next));
-    };
-    events.received = [raw](const cluster::Link& link, cluster::Message message) {
-        raw->on_message(link, std::move(message));
-    };
-    events.called = [raw](cluster::IncomingCall call) { raw->on_call(std::move(call)); };
-    seat->links_ = TRY(cluster::Links::open(std::move(options), std::move(listener), std::move(events), clock));
-    seat->links_->start();
+void ClusterSeat::close() {
+    if (peers_) peers_->close();
+}
 
-    std::string told;
-    for (;;) {
-        const cluster::Decision decision = cluster::decide_founding(seat->hello_, seat->links_->status());
-        using Act = cluster::Decision::Act;
-        if (decision.act == Act::serve) break;
-        if (decision.act == Act::refuse) return Error{Errc::conflict, decision.text()};
-        if (decision.act == Act::found && !is_empty) {
-            return Error{Errc::conflict,
-                         "this node has data, and a cluster begins with three empty nodes: start it without "
-                         "cluster.nodes (--cluster) to go on as before, or move its data directory away"};
-        }
-        if (decision.act == Act::found) {
-            seat->found();
-            break;
-        }
-        if (decision.act == Act::join && seat->join(decision.peer, give_up)) break;
-        if (std::string why = decision.text(); !why.empty() && why != told) {
-            std::fprintf(stderr, "waiting: %s\n", why.c_str());
-            told = std::move(why);
-        }
-        if (give_up(seat_look_every_ms)) return Error{Errc::cancelled, "stopped before the cluster was complete"};
-    }
-    if (seat->shared_.cluster_id.empty()) seat->shared_ = {seat->identity_.cluster_id, seat->identity_.hash_seed};
+Result<std::unique_ptr<ClusterSeat>> ClusterSeat::take(const Settings& settings, Identity identity, os::Disk& disk,
+                                                       Clock& clock, catalog::LocalCatalog& names,
+                                                       const Starting& starting) {
+    auto seat = std::unique_ptr<ClusterSeat>(new ClusterSeat(settings, std::move(identity), disk, names));
+    TRY(seat->connect(TRY(seat->prepare_directory()), clock));
+    TRY(seat->enter(starting));
     return seat;
 }
 
-// All nodes have answered that they are empty, so they are voters from the first entry on.
-void ClusterSeat::found() {
-    shared_ = {new_cluster_id(), identity_.hash_seed};
-    std::uint64_t id = 0;
-    const auto peers = links_->status();
-    for (const cluster::Member& member : hello_.members.all()) {
-        const auto peer = std::ranges::find(peers, member.name, &cluster::PeerStatus::name);
-        const std::string& directory = peer == peers.end() ? hello_.directory_id : peer->hello->directory_id;
-        founders_.voters.push_back({++id, member.name + ' ' + directory});
+// Returns whether the node is empty: in no cluster, and with nothing in its log but the entry that every log begins
+// with.
+Result<bool> ClusterSeat::prepare_directory() {
+    if (!identity_.cluster_id.empty()) {
+        TRY(install());
+        return false;
     }
-    obs::log(obs::Level::info, "cluster_founded", {{"cluster", shared_.cluster_id}, {"by", node_id_}});
+    const log::RecoveredShard own = TRY(read_own_log(disk_, settings_.data_dir));
+    TRY(make_directory_id(disk_, settings_.data_dir, own.start.incarnation, identity_));
+    const bool has_shard = TRY(disk_.exists(shard::shard_dir(settings_.data_dir, ShardId(0))));
+    return own.last_index().value <= 1 && (own.start.incarnation != 0 || !has_shard);
 }
 
-// Answer: identity, membership.
-Status ClusterSeat::join(const std::string& peer, const std::function<bool(int ms)>& give_up) {
-    auto answered = std::make_shared<std::promise<Result<std::string>>>();
-    cluster::Message request;
-    request.kind = static_cast<std::uint8_t>(cluster::LinkKind::join);
-    request.bytes = address();
-    TRY(links_->call(peer, std::move(request), join_ms,
-                     [answered](Result<std::string> answer) { answered->set_value(std::move(answer)); }));
-    auto future = answered->get_future();
-    while (future.wait_for(std::chrono::milliseconds(0)) != std::future_status::ready)
-        if (give_up(seat_look_every_ms)) return Error{Errc::cancelled, "stopped"};
-    const std::string bytes = TRY(future.get());
-    WireReader in(bytes);
-    shared_ = TRY(cluster::ClusterIdentity::decode(in.bytes()));
-    founders_ = TRY(consensus::Membership::decode(in.bytes()));
-    obs::log(obs::Level::info, "cluster_joined", {{"cluster", shared_.cluster_id}, {"through", peer}});
+Status ClusterSeat::connect(bool is_empty, Clock& clock) {
+    hello_.node = settings_.node_id;
+    hello_.members = settings_.cluster_nodes;
+    hello_.cluster_id = identity_.cluster_id;
+    hello_.directory_id = identity_.directory_id;
+    hello_.start = os::random_u64() | 1;
+    hello_.entry_version = entry_version;
+    hello_.expression_version = expression_version;
+    hello_.dedup_memory_bytes = settings_.dedup_memory_bytes;
+    hello_.is_empty = is_empty;
+    wal_keep_ = log_to_keep(settings_);
+
+    cluster::LinksOptions links;
+    links.hello = hello_;
+    links.secret = settings_.cluster_secret;
+    cluster::Peers::Events events{.raft =
+                                      [this](consensus::NodeId from, consensus::NodeId to, std::string&& bytes) {
+                                          shard::LocalShard* shard = shard_;
+                                          if (shard != nullptr && to == own_id_)
+                                              (void)shard->receive(from, std::move(bytes));
+                                      },
+                                  .behind =
+                                      [this](LogIndex log_start) {
+                                          const shard::LocalShard* shard = shard_;
+                                          if (shard == nullptr || shard->committed() >= log_start) return;
+                                          interrupt(Interruption::Kind::behind,
+                                                    "the leader no longer has the log that this node has missed");
+                                      },
+                                  .called = [this](cluster::IncomingCall call) { on_call(std::move(call)); },
+                                  .changed = [this] { steward_->wake(); }};
+    auto listener = TRY(cluster::Listener::open(settings_.peer_listen));
+    peers_ = TRY(cluster::Peers::open(std::move(links), std::move(listener), std::move(events), clock));
+
+    cluster::StewardOptions steward{
+        .hello = hello_,
+        .version = WEIR_VERSION,
+        .wal_keep = wal_keep_,
+        .is_building =
+            [this](ObjectId id) {
+                const auto present = names_.snapshot();
+                return std::ranges::count(present->loose, id, &apply::Definitions::Loose::id) > 0 ||
+                       std::any_of(present->views.begin(), present->views.end(), [id](const auto& view) {
+                           return view.value->id == id && view.value->state != "live";
+                       });
+            },
+        .finish_statements = [this] { names_.finish_abandoned(); },
+        .removed =
+            [this] {
+                interrupt(Interruption::Kind::removed,
+                          "`weir node replace " + settings_.node_id +
+                              "` has removed this data directory from the "
+                              "cluster: move it away and start the node with an empty one");
+            }};
+    steward_ = std::make_unique<cluster::Steward>(std::move(steward), *peers_);
+    any_node_ =
+        cluster::AnyNode::make({.start = hello_.start,
+                                .stream = [this](std::string_view name) { return names_.snapshot()->stream(name); },
+                                .answer = http::kept_answer},
+                               *peers_, *steward_);
+    peers_->start();
     return {};
 }
 
-// Message: applied u64 | started at i64 | http address | version.
-void ClusterSeat::tick() {
-    const shard::LocalShard* shard = shard_;
-    if (shard == nullptr) return;
-    agreed_clock_.agree(links_->status());
-    std::string bytes;
-    WireWriter out(bytes);
-    out.u64(shard->visible().value);
-    out.i64(started_at_ms_);
-    out.bytes(*http_.get());
-    out.bytes(WEIR_VERSION);
-    for (const auto& [name, link] : *connected_.get())
-        (void)links_->send(link, {static_cast<std::uint8_t>(cluster::LinkKind::state), {}, bytes});
-
-    const std::string leader = any_node_->leader_name();
-    const std::uint64_t term = shard->term().value;
-    if (leader.empty() || (term == last_term_ && leader == last_leader_)) return;
-    std::string reason = "the cluster started";
-    if (!last_leader_.empty()) {
-        const bool is_there = last_leader_ == node_id_ || connected_.get()->contains(last_leader_);
-        reason = is_there ? last_leader_ + " did not reach a majority in time" : last_leader_ + " was lost";
-    } else if (term > 2) {
-        reason = "before this node started";
-    }
-    last_term_ = term;
-    last_leader_ = leader;
-    auto next = std::make_shared<std::vector<cluster::Election>>(*elections_.get());
-    next->insert(next->begin(), {agreed_clock_.wall_ms(), term, leader, reason});
-    if (next->size() > elections_max) next->pop_back();
-    elections_.set(std::move(next));
-    obs::log(obs::Level::info, "leader_elected", {{"leader", leader}, {"term", std::to_string(term)}, {"why", reason}});
-}
-
-cluster::ClusterState ClusterSeat::state() const {
-    cluster::ClusterState state;
-    const shard::LocalShard* shard = shard_;
-    if (shard == nullptr) return state;
-    state.leader = any_node_->leader_name();
-    state.elections = *elections_.get();
-    const auto heard = heard_.get();
-    const std::uint64_t visible = shard->visible().value;
-    for (const cluster::Member& member : hello_.members.all()) {
-        cluster::NodeState node;
-        if (member.name == node_id_) {
-            node = {node_id_, *http_.get(), "", WEIR_VERSION, visible, 0, 0, started_at_ms_, ""};
-        } else {
-            const auto at = heard->find(member.name);
-            if (at != heard->end()) node = at->second.state;
-            node.name = member.name;
-            const auto peers = links_->status();
-            const auto peer = std::ranges::find(peers, member.name, &cluster::PeerStatus::name);
-            if (peer != peers.end()) {
-                node.last_contact_ms = peer->last_contact_ms;
-                if (!peer->is_connected) node.role = "away";
-                if (!peer->is_connected) node.problem = peer->last_error;
+Status ClusterSeat::enter(const Starting& starting) {
+    using Act = cluster::Decision::Act;
+    const bool needs_copy = starting.after && !identity_.cluster_id.empty();
+    const LogIndex log_end = needs_copy ? TRY(own_log_end()) : LogIndex();
+    std::string failed_sender, told;
+    for (;;) {  // until the process is asked to stop
+        const cluster::Decision decision = cluster::decide_founding(hello_, peers_->links().status());
+        if (decision.act == Act::refuse) return Error{Errc::conflict, decision.text()};
+        if (decision.act == Act::found || (decision.act == Act::serve && !needs_copy)) return {};
+        std::string waits_for = decision.text();
+        int pause_ms = seat_look_every_ms;
+        if (decision.act != Act::wait) {
+            const std::vector<cluster::SeenNode> others = peers_->seen();
+            const auto needs_one_too = [](const auto& node) {
+                return node.is_reachable && node.report.phase == Phase::copying;
+            };
+            if (needs_copy && std::ranges::all_of(others, needs_one_too)) return {};  // nobody has better data
+            waits_for = needs_copy ? "this node needs a copy, and no other node can send one yet"
+                                   : "the leader has not admitted this node yet";
+            if (const cluster::SeenNode* sender = cluster::choose_sender(others, address(), failed_sender)) {
+                Status copied = copy_from(*sender, log_end, starting);
+                if (copied || copied.error().code == Errc::cancelled) return copied;
+                failed_sender = sender->name;
+                waits_for = "the copy from " + sender->name + " failed and is tried again: " + copied.error().detail;
+                pause_ms = copy_again_after_ms;
             }
         }
-        if (node.role.empty()) node.role = node.name == state.leader ? "leader" : "follower";
-        state.nodes.push_back(std::move(node));
+        if (waits_for != told) {
+            told = waits_for;
+            steward_->tell_waiting(decision.act == Act::wait ? Phase::waiting : Phase::copying, waits_for);
+            starting.waits_for(waits_for);
+        }
+        if (starting.pause(pause_ms)) return stopped_early();
     }
-    return state;
 }
 
-void ClusterSeat::on_message(const cluster::Link& link, cluster::Message message) {
-    if (message.kind == static_cast<std::uint8_t>(cluster::LinkKind::state)) {
-        WireReader in(message.bytes);
-        Heard heard;
-        heard.state.applied = in.u64();
-        heard.state.started_at_ms = in.i64();
-        heard.state.address = in.bytes();
-        heard.state.version = in.bytes();
-        heard.at_us = agreed_clock_.monotonic_us();
-        if (!in.ok()) return;
-        auto next = std::make_shared<std::map<std::string, Heard>>(*heard_.get());
-        (*next)[link.peer] = std::move(heard);
-        return heard_.set(std::move(next));
+// The log holds the node's votes and what it acknowledged, and no copy can bring those back.
+Result<LogIndex> ClusterSeat::own_log_end() const {
+    const auto own = read_own_log(disk_, settings_.data_dir);
+    if (!own && own.error().code != Errc::corrupt) return own.error();
+    if (!own) {
+        return Error{Errc::corrupt, own.error().detail +
+                                        ". To mend it: move the data directory away, start the node "
+                                        "with an empty one, and run `weir node replace " +
+                                        settings_.node_id + "`"};
     }
-    shard::LocalShard* shard = shard_;
-    if (shard == nullptr || message.kind != static_cast<std::uint8_t>(cluster::LinkKind::raft)) return;
-    for (const auto& voter : shard->members().voters)
-        if (voter.address.substr(0, voter.address.find(' ')) == link.peer)
-            (void)shard->receive(voter.id, std::move(message.bytes));
+    TRY(check_log(settings_.node_id, identity_, own.value().start.incarnation));
+    return own.value().last_index();
+}
+
+Status ClusterSeat::copy_from(const cluster::SeenNode& sender, LogIndex log_end, const Starting& starting) {
+    const std::string& data_dir = settings_.data_dir;
+    steward_->expect_copy(log_end, sender.report.committed);
+    steward_->tell_waiting(Phase::copying, "it is getting a copy from " + sender.name);
+    starting.waits_for("this node is getting a copy of the data from " + sender.name);
+    std::uint64_t told_percent = 0;
+    const shard::Download download{.dir = shard::incoming_dir(data_dir),
+                                   .name = settings_.node_id + ' ' + std::to_string(os::random_u64()),
+                                   .at_least = log_end,
+                                   .own_files = shard::shard_dir(data_dir, ShardId(0)),
+                                   .progress = [&](std::uint64_t bytes, std::uint64_t total) {
+                                       const std::uint64_t percent = total == 0 ? 0 : bytes * 100 / total;
+                                       if (std::exchange(told_percent, percent) != percent) {
+                                           steward_->tell_waiting(Phase::copying,
+                                                                  "it is getting a copy from " + sender.name + ": " +
+                                                                      std::to_string(percent) + "% of " +
+                                                                      std::to_string(total / limits::mib + 1) + " MiB");
+                                       }
+                                       return !starting.pause(total == 0 ? seat_look_every_ms : 0);
+                                   }};
+    const shard::CopyManifest manifest =
+        TRY(shard::download_copy(disk_, download, [&](const shard::CopyRequest& request) {
+            return peers_->ask(sender.name, cluster::link_message(cluster::LinkKind::copy, request.encode()),
+                               copy_piece_max);
+        }));
+    const std::vector<cluster::PeerStatus> peers = peers_->links().status();
+    const cluster::ClusterIdentity shared{
+        std::ranges::find(peers, sender.name, &cluster::PeerStatus::name)->hello->cluster_id, manifest.hash_seed};
+    if (shared.cluster_id.empty()) return Error{Errc::conflict, sender.name + " is no longer in a cluster"};
+    if (identity_.cluster_id.empty()) {  // what an empty node has from the time when it ran alone
+        TRY(disk_.remove_tree(shard::shard_dir(data_dir, ShardId(0))));
+        TRY(disk_.sync_dir(data_dir + "/shards"));
+        TRY(disk_.remove_tree(data_dir + "/wal"));
+    }
+    TRY(shard::mark_complete(disk_, download.dir, manifest));
+    TRY(enter_cluster(disk_, data_dir, shared, hello_.is_empty, identity_));
+    TRY(install());
+    obs::log(obs::Level::info, "copy_installed",
+             {{"from", sender.name},
+              {"index", std::to_string(manifest.point.index.value)},
+              {"bytes", std::to_string(manifest.bytes())}});
+    return {};
+}
+
+Status ClusterSeat::install() {
+    return shard::install_copy(disk_, settings_.data_dir, ShardId(0), {}, incarnation_of(identity_));
+}
+
+void ClusterSeat::set_up(shard::LocalShardOptions& options, bool may_repair) {
+    using Member = cluster::Peers::Member;
+    options.wal.wal_bytes += wal_keep_;
+    options.replication = shard::Replication{
+        .self = address(),
+        .wal_keep = wal_keep_,
+        .peers = {.send = [this](const Member& to,
+                                 std::string&& bytes) { peers_->send_raft(own_id_, to, std::move(bytes)); },
+                  .reaches = [this](const Member& to) { return shard_ != nullptr && peers_->reaches(to); },
+                  .is_behind =
+                      [this](const Member& to, LogIndex log_start) {
+                          if (shard_ != nullptr) peers_->tell_behind(to, log_start);
+                      }},
+        .check_log = [this](std::uint64_t incarnation) { return check_log(settings_.node_id, identity_, incarnation); },
+        .start = hello_.start,
+        .relayed = [this](const log::Relayed& relayed, LogIndex index,
+                          const Status& status) { any_node_->on_relayed(relayed, index, status); },
+        .term_applied = [this](Term term) { any_node_->on_term(term); },
+        .view_built = [this](ObjectId view) { steward_->view_built(view); },
+        .damaged = [this](const Error& error) { interrupt(Interruption::Kind::damaged, error.detail); }};
+    if (!may_repair) options.replication->damaged = nullptr;
+}
+
+void ClusterSeat::attach(shard::LocalShard& shard) {
+    own_id_ = shard.raft().self();
+    any_node_->attach(shard);
+    shard_ = &shard;
+}
+
+Status ClusterSeat::announce() {
+    shard::LocalShard& shard = *shard_;
+    const bool founds = identity_.cluster_id.empty();
+    if (founds) {
+        // A directory that is in a cluster and has no log counts as lost, so the log comes first.
+        if (hello_.is_empty && !shard.wait_visible(LogIndex(1), first_entry_max))
+            return Error{Errc::io, "the first entry of the log was not written within 30 s: check the disk"};
+        TRY(enter_cluster(disk_, settings_.data_dir, {new_cluster_id(), identity_.hash_seed}, false, identity_));
+        obs::log(obs::Level::info, "cluster_founded", {{"cluster", identity_.cluster_id}});
+    }
+    steward_->attach(shard, identity_.cluster_id, founds && hello_.is_empty);
+    return {};
 }
 
 void ClusterSeat::on_call(cluster::IncomingCall call) {
-    if (call.request.kind == static_cast<std::uint8_t>(cluster::LinkKind::join)) {
-        const auto invitation = invitation_.get();
-        if (invitation->empty()) return links_->answer(call, Error{Errc::recovering, "the cluster is being founded"});
-        // Whose directory is another than the one that the log knows has forgotten its votes.
-        const shard::LocalShard* shard = shard_;
-        const bool is_member = shard != nullptr && std::ranges::count(shard->members().voters, call.request.bytes,
-                                                                      &consensus::Membership::Member::address) > 0;
-        if (is_member) return links_->answer(call, *invitation);
-        return links_->answer(call,
-                              Error{Errc::conflict, call.link.peer + " has another data directory than the one that "
-                                                                     "is a member of the cluster"});
-    }
-    if (shard_ == nullptr || !any_node_->called(call))
-        links_->answer(call, Error{Errc::overloaded, "this node is not ready yet"});
+    const auto kind = static_cast<cluster::LinkKind>(call.request.kind);
+    shard::LocalShard* shard = shard_;
+    cluster::Links& links = peers_->links();
+    if (shard == nullptr) return links.answer(call, Error{Errc::not_leader, settings_.node_id + " is not serving"});
+    if (kind == cluster::LinkKind::command) return steward_->called(call);
+    if (kind != cluster::LinkKind::copy) return any_node_->called(std::move(call));
+    shard->ask_for_copy(call.request.bytes,
+                        [&links, call](Result<std::string> answer) { links.answer(call, std::move(answer)); });
 }
 
-void ClusterSeat::set_up(shard::LocalShardOptions& options) {
-    options.self = address();
-    options.founders = founders_;
-    options.start = hello_.start;
-    options.send = [this](consensus::NodeId to, std::string&& bytes) {
-        const shard::LocalShard* shard = shard_;
-        if (shard == nullptr) return;
-        const auto connected = connected_.get();
-        for (const auto& voter : shard->members().voters) {
-            if (voter.id != to) continue;
-            const auto link = connected->find(voter.address.substr(0, voter.address.find(' ')));
-            if (link == connected->end()) return;
-            cluster::Message message;
-            message.kind = static_cast<std::uint8_t>(cluster::LinkKind::raft);
-            message.bytes = std::move(bytes);
-            (void)links_->send(link->second, std::move(message));
-            return;
-        }
-    };
-    options.relayed = [this](const log::Relayed& relayed, LogIndex index, const Status& status) {
-        any_node_->on_relayed(relayed, index, status);
-    };
-    options.term_applied = [this](Term term) {
-        if (any_node_) any_node_->on_term(term);
-    };
-}
-
-Status ClusterSeat::attach(shard::LocalShard& shard, catalog::Catalog& names) {
-    cluster::AnyNodeOptions options;
-    options.start = hello_.start;
-    options.stream = [&names](ObjectId id) -> record::StreamPtr {
-        for (const auto& stream : names.snapshot()->streams)
-            if (stream.value->id == id) return stream.value;
-        return nullptr;
-    };
-    options.answer = http::kept_answer;
-    options.tick = [this] { tick(); };
-    any_node_ = cluster::AnyNode::make(std::move(options), *links_, agreed_clock_);
-    if (identity_.cluster_id.empty()) TRY(enter_cluster(disk_, data_dir_, shared_, hello_.is_empty, identity_));
-    std::string invitation;
-    WireWriter out(invitation);
-    out.bytes(shared_.encode());
-    out.bytes(shard.members().encode());
-    shard_ = &shard;
-    any_node_->attach(shard);
-    invitation_.set(std::make_shared<std::string>(std::move(invitation)));
-    hello_.cluster_id = identity_.cluster_id;
-    for (const auto& voter : shard.members().voters) {
-        const std::size_t gap = voter.address.find(' ');
-        hello_.membership.push_back({voter.id, voter.address.substr(0, gap), voter.address.substr(gap + 1)});
-    }
-    links_->set_hello(hello_);
-    return {};
+void ClusterSeat::interrupt(Interruption::Kind kind, std::string why) {
+    if (interruption() == nullptr)
+        interruption_.set(std::make_shared<Interruption>(Interruption{kind, std::move(why)}));
 }
 
 }  // namespace weir::node

@@ -1,15 +1,19 @@
-// This node's seat in a cluster of three: its links, who founds or joins, and what the shard and the doors need of it.
+// This node's seat in a cluster of three: how it gets in, and what connects its shard and its doors to the other nodes.
 //
-// begin() waits until the cluster exists and this node belongs to it, which takes as long as the others need to come up
-// the first time. A node that is a member already goes on at once. The seat outlives the shard.
+//   take() --> founds the cluster, as its only voter      --> set_up(), the shard opens, attach()
+//          --> is new, damaged or behind: gets a copy     -/
+//          --> is a member with its data                  -/
+//
+// take() lasts as long as the others need to come up the first time, or as a copy takes. Until then the node has no
+// shard, so it neither votes nor acknowledges. The seat outlives the shard.
 #pragma once
 
 #include "base/clock.h"
 #include "base/result.h"
-#include "catalog/catalog.h"
+#include "catalog/local_catalog.h"
 #include "cluster/any_node.h"
-#include "cluster/links.h"
-#include "cluster/state.h"
+#include "cluster/peers.h"
+#include "cluster/steward.h"
 #include "node/identity.h"
 #include "node/settings.h"
 #include "os/disk.h"
@@ -18,79 +22,72 @@
 
 #include <atomic>
 #include <functional>
-#include <map>
 #include <memory>
+#include <optional>
 #include <string>
 
 namespace weir::node {
 
-// The wall clock that a majority agrees on: the median of those that this node reaches, itself included. A leader whose
-// own clock is days ahead would else close everybody's windows.
-class AgreedClock final : public Clock {
-  public:
-    explicit AgreedClock(Clock& own) : own_(own) {}
-    std::int64_t wall_ms() override { return own_.wall_ms() + ahead_ms_.load(std::memory_order_relaxed); }
-    std::int64_t monotonic_us() override { return own_.monotonic_us(); }
-    std::int64_t elapsed_us() override { return own_.elapsed_us(); }
-    void agree(const std::vector<cluster::PeerStatus>& peers);
+// Why a node of a cluster cannot go on with the data that it has.
+struct Interruption {
+    enum class Kind : std::uint8_t { behind, damaged, removed };
+    Kind kind = Kind::behind;
+    std::string why;
+};
 
-  private:
-    Clock& own_;
-    std::atomic<std::int64_t> ahead_ms_{0};
+// What a start needs of the process that runs it.
+struct Starting {
+    std::function<bool(int ms)> pause;                  // waits up to so long; true: the process is asked to stop
+    std::function<void(const std::string&)> waits_for;  // a sentence for the operator, whenever it changes
+    std::optional<Interruption> after = std::nullopt;   // of the node that ran before in this process: get a copy
+    bool may_repair = true;                             // false: it has had a copy for damage already
 };
 
 class ClusterSeat {
   public:
-    // `is_empty`: this node never had a stream, view or saved query. `give_up`: waits for up to so many ms; true: the
-    // process is asked to stop.
-    // Errors: conflict (refused: the detail says what to do), cancelled, io, invalid_argument.
-    static Result<std::unique_ptr<ClusterSeat>> begin(const Settings& settings, bool is_empty, Identity identity,
-                                                      os::Disk& disk, Clock& clock,
-                                                      const std::function<bool(int ms)>& give_up);
+    // `names` and the arguments by reference outlive the seat.
+    // Errors: conflict (refused: the detail says what to do), cancelled, corrupt, io, invalid_argument.
+    static Result<std::unique_ptr<ClusterSeat>> take(const Settings& settings, Identity identity, os::Disk& disk,
+                                                     Clock& clock, catalog::LocalCatalog& names,
+                                                     const Starting& starting);
     ~ClusterSeat();
 
-    std::uint64_t hash_seed() const { return shared_.hash_seed; }
-    Clock& agreed_clock() { return agreed_clock_; }
-    void set_up(shard::LocalShardOptions& options);
-    // Once the shard is open: from here on peers' messages reach it, and others may join.
-    Status attach(shard::LocalShard& shard, catalog::Catalog& names);
+    const Identity& identity() const { return identity_; }
+    Clock& agreed_clock() { return peers_->agreed_clock(); }
+    cluster::Steward& steward() { return *steward_; }
     shard::Port& port() { return *any_node_; }
-    void set_address(std::string http) { http_.set(std::make_shared<std::string>(std::move(http))); }
-    cluster::ClusterState state() const;
-    void stop();  // before the shard stops
+    void set_up(shard::LocalShardOptions& options, bool may_repair);
+    void attach(shard::LocalShard& shard);  // before it starts
+    Status announce();                      // once it runs: from here on the others count on this node
+    std::shared_ptr<const Interruption> interruption() const { return interruption_.get(); }  // null: none
+
+    void stop();   // before the shard stops: nothing reaches it any more
+    void close();  // after that, and before it is destroyed
 
   private:
-    ClusterSeat(std::string node_id, std::string data_dir, Identity identity, os::Disk& disk, Clock& clock);
-    Status join(const std::string& peer, const std::function<bool(int ms)>& give_up);
-    void found();
-    void tick();  // twice a second, on the thread weir-relay
-    void on_message(const cluster::Link& link, cluster::Message message);
+    ClusterSeat(Settings settings, Identity identity, os::Disk& disk, catalog::LocalCatalog& names);
+    Result<bool> prepare_directory();
+    Status connect(bool is_empty, Clock& clock);
+    Status enter(const Starting& starting);
+    Result<LogIndex> own_log_end() const;
+    Status copy_from(const cluster::SeenNode& sender, LogIndex log_end, const Starting& starting);
+    Status install();
     void on_call(cluster::IncomingCall call);
-    std::string address() const { return node_id_ + ' ' + identity_.directory_id; }
+    void interrupt(Interruption::Kind kind, std::string why);
+    std::string address() const { return cluster::member_address(settings_.node_id, identity_.directory_id); }
 
-    std::string node_id_, data_dir_;
+    const Settings settings_;
     Identity identity_;
     os::Disk& disk_;
-    AgreedClock agreed_clock_;
+    catalog::LocalCatalog& names_;
+    std::uint64_t wal_keep_ = 0;
     cluster::Hello hello_;
-    cluster::ClusterIdentity shared_;
-    consensus::Membership founders_;
-    os::Snapshot<std::map<std::string, cluster::Link>> connected_;
-    std::atomic<shard::LocalShard*> shard_{nullptr};
-    std::unique_ptr<cluster::Links> links_;
+    std::atomic<shard::LocalShard*> shard_{nullptr};  // from attach() to stop()
+    std::atomic<consensus::NodeId> own_id_{0};
+    os::Snapshot<Interruption> interruption_{nullptr};
+    std::unique_ptr<cluster::Peers> peers_;
+    std::unique_ptr<cluster::Steward> steward_;
     std::unique_ptr<cluster::AnyNode> any_node_;
-    // What the others said about themselves, by name, and when.
-    struct Heard {
-        cluster::NodeState state;
-        std::int64_t at_us = 0;
-    };
-    os::Snapshot<std::map<std::string, Heard>> heard_;
-    os::Snapshot<std::vector<cluster::Election>> elections_;
-    std::uint64_t last_term_ = 0;  // tick()'s, and the two behind it
-    std::string last_leader_;
-    os::Snapshot<std::string> http_;
-    std::int64_t started_at_ms_;
-    os::Snapshot<std::string> invitation_;  // what who joins is answered; empty: not founded yet
 };
 
 }  // namespace weir::node

@@ -58,6 +58,13 @@ std::string value_of(std::string_view text, const std::string& name) {
 
 }  // namespace
 
+Result<Identity> make_identity(os::Disk& disk, const std::string& data_dir, std::uint64_t hash_seed) {
+    const Identity identity{random_id(), hash_seed};
+    TRY(disk.make_dirs(data_dir));
+    TRY(save(disk, data_dir, identity));
+    return identity;
+}
+
 Result<Identity> load_identity(os::Disk& disk, const std::string& data_dir) {
     const std::string path = identity_file(data_dir);
     if (!TRY(disk.exists(path))) {
@@ -66,12 +73,7 @@ Result<Identity> load_identity(os::Disk& disk, const std::string& data_dir) {
                          path + " is missing, but " + data_dir +
                              "/wal is there: restore it from a backup; without it the dedup index cannot be read"};
         }
-        Identity identity;
-        identity.id = random_id();
-        identity.hash_seed = os::random_u64();
-        TRY(disk.make_dirs(data_dir));
-        TRY(save(disk, data_dir, identity));
-        return identity;
+        return make_identity(disk, data_dir, os::random_u64());
     }
     const std::string text = TRY(os::read_file(disk, path, 4096));
     Identity identity;
@@ -84,12 +86,7 @@ Result<Identity> load_identity(os::Disk& disk, const std::string& data_dir) {
     const bool has_good_ids = cluster::is_random_id(identity.id) &&
                               (identity.directory_id.empty() || cluster::is_random_id(identity.directory_id)) &&
                               (identity.cluster_id.empty() || cluster::is_random_id(identity.cluster_id));
-    const std::string known = identity_text(identity);
-    if (has_good_ids && text == with_checksum(known)) return identity;
-    if (has_good_ids && text == known && identity.directory_id.empty()) {  // of a version that wrote no checksum
-        TRY(save(disk, data_dir, identity));
-        return identity;
-    }
+    if (has_good_ids && text == with_checksum(identity_text(identity))) return identity;
     return Error{
         Errc::corrupt,
         path +
@@ -97,10 +94,22 @@ Result<Identity> load_identity(os::Disk& disk, const std::string& data_dir) {
             "from a backup; with another hash_seed the dedup index would know no event"};
 }
 
-Status make_directory_id(os::Disk& disk, const std::string& data_dir, Identity& identity) {
-    if (!identity.directory_id.empty()) return {};
+std::uint64_t incarnation_of(const Identity& identity) {
+    if (identity.directory_id.empty()) return os::random_u64() | 1;
+    std::uint64_t incarnation = 0;
+    std::from_chars(identity.directory_id.data(), identity.directory_id.data() + 16, incarnation, 16);
+    return incarnation;
+}
+
+Status check_log(const std::string& node, const Identity& identity, std::uint64_t incarnation) {
+    return cluster::check_promises(node, identity.directory_id.substr(0, 16), incarnation == 0 ? "" : hex(incarnation),
+                                   !identity.cluster_id.empty());
+}
+
+Status make_directory_id(os::Disk& disk, const std::string& data_dir, std::uint64_t incarnation, Identity& identity) {
+    if (!identity.directory_id.empty() && (incarnation == 0 || incarnation == incarnation_of(identity))) return {};
     Identity with_id = identity;
-    with_id.directory_id = random_id();
+    with_id.directory_id = hex(incarnation != 0 ? incarnation : os::random_u64() | 1) + hex(os::random_u64());
     TRY(save(disk, data_dir, with_id));
     identity = std::move(with_id);
     return {};

@@ -18,9 +18,9 @@ namespace weir::node {
 struct Identity {
     std::string id;               // 32 hex digits; made once
     std::uint64_t hash_seed = 0;  // keys the dedup fingerprints; the same on all nodes of a cluster
-    // 32 hex digits, also stored in the write-ahead log (cluster::check_promises). It names the directory that voted
-    // and acknowledged. This is not `id`, because a backup from before the cluster has the same `id` and none of the
-    // votes. "": the directory was never used in a cluster.
+    // 32 hex digits. It names the directory that voted and acknowledged. The first 16 are the incarnation of the
+    // write-ahead log, so a log that was lost or exchanged is noticed. This is not `id`, because a backup from before
+    // the cluster has the same `id` and none of the votes. "": the directory was never used in a cluster.
     std::string directory_id = {};
     std::string cluster_id = {};  // 32 hex digits; "": not in a cluster
 };
@@ -29,9 +29,17 @@ struct Identity {
 // identity), io, disk_full.
 Result<Identity> load_identity(os::Disk& disk, const std::string& data_dir);
 
-// Gives the directory a directory_id if it has none. Call it before the node answers any other node. The change is
-// durable when the call returns, also that of enter_cluster(). Errors: io, disk_full.
-Status make_directory_id(os::Disk& disk, const std::string& data_dir, Identity& identity);
+// Gives a directory that is in no cluster a directory_id that fits its log (`incarnation`; 0: it has none yet). Call it
+// before the node answers any other node. The change is durable when the call returns, also that of enter_cluster().
+// Errors: io, disk_full.
+Status make_directory_id(os::Disk& disk, const std::string& data_dir, std::uint64_t incarnation, Identity& identity);
+// For a log that is made now.
+std::uint64_t incarnation_of(const Identity& identity);
+// Whether the log belongs to this identity. Errors: as cluster::check_promises().
+Status check_log(const std::string& node, const Identity& identity, std::uint64_t incarnation);
+
+// For a restored backup: a new identity whose fingerprints have `hash_seed`. Errors: io, disk_full.
+Result<Identity> make_identity(os::Disk& disk, const std::string& data_dir, std::uint64_t hash_seed);
 
 std::string new_cluster_id();
 

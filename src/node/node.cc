@@ -21,7 +21,6 @@ namespace weir::node {
 namespace {
 
 constexpr std::int64_t drain_ms = 5'000;
-constexpr std::uint64_t wal_keep_bytes = 4ull << 30;
 constexpr std::uint64_t tail_worker_bytes = 256ull << 20;
 constexpr std::uint64_t open_files_wanted = 16'384;  // connections_max and some thousand of the log
 constexpr std::uint64_t open_files_min = 64;         // fewer are gone with the first clients, and the log with them
@@ -34,11 +33,11 @@ void register_machine(obs::Metrics& metrics, os::Disk& disk, const std::string& 
             return std::vector<obs::Metrics::Sample>{{{}, static_cast<double>(read())}};
         });
     };
-    one("process_resident_memory_bytes", "Resident memory of the server's process, without its workers.", false,
+    one("process_resident_memory_bytes", "Resident memory of the server process, without its query workers.", false,
         [] { return os::usage_of_this_process().resident_bytes; });
-    one("process_cpu_seconds_total", "User and system time of the server's process.", true,
+    one("process_cpu_seconds_total", "User and system CPU time of the server process.", true,
         [] { return static_cast<double>(os::usage_of_this_process().cpu_us) / 1e6; });
-    one("weir_disk_free_bytes", "Free on the disk of the data directory.", false, [&disk, data_dir] {
+    one("weir_disk_free_bytes", "Free space on the disk of the data directory.", false, [&disk, data_dir] {
         const auto free_bytes = disk.free_bytes(data_dir);
         return free_bytes ? static_cast<double>(free_bytes.value()) : std::nan("");
     });
@@ -47,7 +46,7 @@ void register_machine(obs::Metrics& metrics, os::Disk& disk, const std::string& 
 }  // namespace
 
 Result<std::unique_ptr<Node>> Node::start(const LoadedSettings& loaded, ReadSettings read_again,
-                                          const std::function<bool(int ms)>& give_up) {
+                                          const Starting& starting) {
     const Settings& settings = loaded.settings;
     os::begin_heap();
     const std::uint64_t files = os::raise_open_files();
@@ -71,18 +70,20 @@ Result<std::unique_ptr<Node>> Node::start(const LoadedSettings& loaded, ReadSett
                   {"what", "weir.identity is there, wal and shards are not: this node begins without events"},
                   {"try", "if it had any, stop it and restore the folder from a backup"}});
     }
-    const auto identity = TRY(load_identity(*node->disk_, settings.data_dir));
-    std::uint64_t hash_seed = identity.hash_seed;
-    if (settings.cluster_nodes.size() > 0) {
-        const bool is_empty = TRY(has_only_identity(*node->disk_, settings.data_dir)) ||
-                              !TRY(node->disk_->exists(settings.data_dir + "/shards"));
-        node->seat_ = TRY(ClusterSeat::begin(settings, is_empty, identity, *node->disk_, node->clock_, give_up));
-        hash_seed = node->seat_->hash_seed();
+    Identity identity = TRY(load_identity(*node->disk_, settings.data_dir));
+    node->catalog_ = catalog::LocalCatalog::make(settings.undeclared_streams);
+    if (settings.cluster_nodes.size() > 1) {
+        node->seat_ = TRY(ClusterSeat::take(settings, identity, *node->disk_, node->clock_, *node->catalog_, starting));
+        identity = node->seat_->identity();
+    } else if (!identity.cluster_id.empty()) {
+        return Error{Errc::conflict, settings.data_dir +
+                                         " belongs to a cluster: start this node with its --node-id and --cluster. To "
+                                         "make a single node of it, run `weir backup create` and restore that backup"};
     }
+    const std::uint64_t hash_seed = identity.hash_seed;
     node->metrics_ = std::make_unique<obs::Metrics>();
     register_machine(*node->metrics_, *node->disk_, settings.data_dir);
     node->history_ = std::make_unique<obs::History>(*node->metrics_, obs::node_series());
-    node->catalog_ = catalog::LocalCatalog::make(settings.undeclared_streams);
 
     query::PoolOptions pool;
     pool.shard_dir = settings.data_dir + "/shards/0";
@@ -90,10 +91,14 @@ Result<std::unique_ptr<Node>> Node::start(const LoadedSettings& loaded, ReadSett
     pool.fingerprint_key = {hash_seed};
     // Told where its door listens once that is open.
     const auto self = std::make_shared<cluster::NodeState>();
-    *self = {settings.node_id, "", "leader", WEIR_VERSION, 0, 0, 0, node->clock_.wall_ms(), ""};
+    *self = {.name = settings.node_id,
+             .address = {},
+             .role = "leader",
+             .version = WEIR_VERSION,
+             .started_at_ms = node->clock_.wall_ms()};
     const cluster::ReadState state = [n = node.get(), self] {
-        if (n->seat_) return n->seat_->state();
-        cluster::ClusterState alone{self->name, {*self}, {}};
+        if (n->seat_) return *n->seat_->steward().state();
+        cluster::ClusterState alone{self->name, {*self}};
         alone.nodes[0].applied = n->shard_->visible().value;
         return alone;
     };
@@ -124,21 +129,17 @@ Result<std::unique_ptr<Node>> Node::start(const LoadedSettings& loaded, ReadSett
     shard.apply_lag_bytes = settings.apply_lag_bytes;
     shard.wal.wal_bytes = settings.wal_bytes;
     shard.log_files_max = log_files;
-    shard.incarnation = os::random_u64();
+    shard.incarnation = incarnation_of(identity);
     shard.seed = os::random_u64();
     shard.fingerprint_key = {hash_seed};
-    if (node->seat_) {
-        node->seat_->set_up(shard);
-        shard.wal_keep = wal_keep_bytes;
-        shard.wal.wal_bytes += wal_keep_bytes;
-    }
+    if (node->seat_) node->seat_->set_up(shard, starting.may_repair);
     auto* catalog = node->catalog_.get();
     node->shard_ = TRY(shard::LocalShard::open(
         std::move(shard), *node->disk_, node->seat_ ? node->seat_->agreed_clock() : node->clock_, *node->metrics_,
         [catalog](std::shared_ptr<const apply::Definitions> definitions) {
             catalog->on_definitions(std::move(definitions));
         }));
-    if (node->seat_) TRY(node->seat_->attach(*node->shard_, *catalog));
+    if (node->seat_) node->seat_->attach(*node->shard_);
     catalog->attach(node->seat_ ? node->seat_->port() : *node->shard_);
     node->shard_->start();
 
@@ -151,6 +152,10 @@ Result<std::unique_ptr<Node>> Node::start(const LoadedSettings& loaded, ReadSett
     http.node_id = settings.node_id;
     http.version = WEIR_VERSION;
     http.cluster_state = state;
+    if (node->seat_)
+        http.cluster_command = [&steward = node->seat_->steward()](const auto& command) {
+            return steward.run(command);
+        };
     // Clients can take what is left, and no file that the log needs.
     http.connections_max =
         std::clamp<std::uint64_t>(files - std::min(files, log_files + other_files), 16, limits::connections_max);
@@ -162,7 +167,10 @@ Result<std::unique_ptr<Node>> Node::start(const LoadedSettings& loaded, ReadSett
         node->settings_, std::move(read_again),
         [http = node->http_.get()](http::DoorRules rules) { http->change(std::move(rules)); });
     self->address = node->http_->address();
-    if (node->seat_) node->seat_->set_address(self->address);
+    if (node->seat_) {
+        node->seat_->steward().set_http(self->address);
+        TRY(node->seat_->announce());
+    }
     node->http_->start();
     node->sampler_ = std::make_unique<Sampler>(*node->history_, node->clock_);
     return node;
@@ -170,11 +178,13 @@ Result<std::unique_ptr<Node>> Node::start(const LoadedSettings& loaded, ReadSett
 
 Node::~Node() {
     sampler_.reset();
+    if (seat_) seat_->steward().step_down();  // first, so that clients of the other nodes wait for no election
     if (http_) http_->stop(drain_ms);
     for (query::Pool* pool : {queries_.get(), own_queries_.get(), tail_queries_.get()})
         if (pool != nullptr) pool->stop();
     if (seat_) seat_->stop();
     if (shard_) shard_->stop();
+    if (seat_) seat_->close();
 }
 
 }  // namespace weir::node

@@ -27,13 +27,14 @@ class Node {
   public:
     // Opens everything and listens; reads its log in the background: ready() says when it serves.
     // Errors: conflict (another process has the directory), io (address in use), corrupt, invalid_argument, disk_full.
-    // `give_up`: waits for up to so many ms; true: the process is asked to stop. Asked while a cluster is being
-    // founded.
     static Result<std::unique_ptr<Node>> start(const LoadedSettings& loaded, ReadSettings read_again,
-                                               const std::function<bool(int ms)>& give_up);
+                                               const Starting& starting);
     ~Node();  // drains, checkpoints, stops
 
-    bool ready() const { return catalog_->home().ready(); }
+    // A single node reads on a full disk, too; one of a cluster is ready when it has joined and caught up.
+    bool ready() const { return seat_ ? catalog_->home().serves_writes().has_value() : catalog_->home().ready(); }
+    std::shared_ptr<const Interruption> interruption() const { return seat_ ? seat_->interruption() : nullptr; }
+    LoadedSettings settings() const { return *settings_.now(); }
     std::string http_address() const { return http_->address(); }
     void reload() { reloader_->ask(); }  // has the settings read again; the log tells what came of it
 

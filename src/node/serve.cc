@@ -16,6 +16,7 @@
 #include <cerrno>
 #include <cstdio>
 #include <filesystem>
+#include <memory>
 #include <signal.h>
 #include <string>
 #include <unistd.h>
@@ -24,6 +25,7 @@ namespace weir::node {
 namespace {
 
 constexpr int stop_look_every_ms = 2;
+constexpr int interruption_look_every_ms = 50;
 
 void print_banner(const Settings& settings, const std::string& http) {
     const std::string url = (settings.door.tls ? "https://" : "http://") + http;
@@ -100,6 +102,122 @@ bool door_answers(const std::string& http, int patience_ms, Clock& clock) {
     return clock.monotonic_us() - asked_us < std::min(patience_ms, closed_within_ms) * std::int64_t{1000};
 }
 
+// The process: one node after the other. A node of a cluster that needs a copy is stopped, and the next one fetches it.
+class Process {
+  public:
+    Process(LoadedSettings loaded, const ReadSettings& read_again, os::StopSignals& signals, Clock& clock,
+            std::int64_t started_us)
+        : loaded_(std::move(loaded)),
+          read_again_(read_again),
+          signals_(signals),
+          clock_(clock),
+          started_us_(started_us),
+          // Three tries may fail before the manager restarts this process.
+          watch_every_ms_(static_cast<int>(std::min<std::int64_t>(manager_.watchdog_ms() / 4, 60'000))) {
+        starting_.pause = [this](int ms) { return pause(ms); };
+        starting_.waits_for = [this](const std::string& what) {
+            std::fprintf(stderr, "waiting: %s\n", what.c_str());
+            manager_.tell("READY=1\nSTATUS=waiting: " + what.substr(0, what.find('\n')));
+        };
+    }
+
+    int run() {
+        for (;;) {  // each further round follows a copy, or a first damage
+            auto started = Node::start(loaded_, read_again_, starting_);
+            if (!started && started.error().code == Errc::cancelled) return stopped();
+            if (!started && (started.error().code != Errc::corrupt || !is_clustered() || !starting_.may_repair))
+                return failed(started.error());
+            if (!started) {
+                get_copy({Interruption::Kind::damaged, started.error().detail});
+                continue;
+            }
+            std::unique_ptr<Node> node = std::move(started).value();
+            const auto interruption = watch(*node);
+            if (!interruption) return failed(interruption.error());
+            if (interruption.value() == nullptr) {
+                manager_.tell("STOPPING=1\nSTATUS=finishing what is in flight");
+                std::fprintf(stderr, "stopping: finishing what is in flight\n");
+                node.reset();
+                return stopped();
+            }
+            if (interruption.value()->kind == Interruption::Kind::removed)
+                return failed({Errc::conflict, interruption.value()->why});
+            get_copy(*interruption.value());
+            loaded_ = node->settings();
+            loaded_.settings.http_listen = node->http_address();  // the same port, also where any was asked for
+        }
+    }
+
+  private:
+    bool is_clustered() const { return loaded_.settings.cluster_nodes.size() > 1; }
+
+    // Until a signal asks for the end (null), or the node cannot go on.
+    Result<std::shared_ptr<const Interruption>> watch(Node& node) {
+        print_banner(loaded_.settings, node.http_address());
+        // Nodes of a cluster wait for each other, so the start of one must not.
+        manager_.tell(is_clustered() ? "READY=1\nSTATUS=joining the cluster" : "STATUS=recovering: reading the log");
+        const int idle_ms = is_clustered() ? interruption_look_every_ms : watch_every_ms_ > 0 ? watch_every_ms_ : -1;
+        for (bool is_ready = false;;) {
+            const int signal = TRY(signals_.wait(is_ready ? idle_ms : stop_look_every_ms));
+            if (!is_ready && node.ready()) {
+                is_ready = true;
+                std::fprintf(stderr, "ready in %lld ms\n",
+                             static_cast<long long>((clock_.monotonic_us() - started_us_) / 1000));
+                const std::string scheme = loaded_.settings.door.tls ? "https://" : "http://";
+                manager_.tell("READY=1\nSTATUS=serving " + scheme + node.http_address());
+            }
+            if (signal == SIGHUP)
+                node.reload();
+            else if (signal != 0)
+                return std::shared_ptr<const Interruption>();
+            if (auto interruption = node.interruption()) return interruption;
+            if ((is_ready || is_clustered()) && is_watch_due() &&
+                door_answers(node.http_address(), watch_every_ms_, clock_))
+                manager_.tell("WATCHDOG=1");
+        }
+    }
+
+    bool is_watch_due() {
+        if (watch_every_ms_ <= 0 || clock_.monotonic_us() < next_watch_us_) return false;
+        next_watch_us_ = clock_.monotonic_us() + watch_every_ms_ * std::int64_t{1000};
+        return true;
+    }
+
+    bool pause(int ms) {
+        if (is_watch_due()) manager_.tell("WATCHDOG=1");
+        const auto signal = signals_.wait(ms);
+        return signal && signal.value() != 0 && signal.value() != SIGHUP;
+    }
+
+    // Damage that is still there after a copy is on the sender too, and is then treated as on a single node.
+    void get_copy(const Interruption& after) {
+        obs::log(obs::Level::warning, "needs_copy", {{"why", after.why}});
+        starting_.after = after;
+        starting_.may_repair = starting_.may_repair && after.kind != Interruption::Kind::damaged;
+        started_us_ = clock_.monotonic_us();
+    }
+
+    int failed(const Error& error) const {
+        std::fprintf(stderr, "error: %s\n", why_not_started(error, loaded_.settings).c_str());
+        return code_of(exit_of(error.code));
+    }
+
+    static int stopped() {
+        std::fprintf(stderr, "stopped\n");
+        return code_of(Exit::ok);
+    }
+
+    LoadedSettings loaded_;
+    const ReadSettings& read_again_;
+    os::StopSignals& signals_;
+    Clock& clock_;
+    std::int64_t started_us_;
+    const os::ServiceManager manager_ = service_manager();
+    const int watch_every_ms_;
+    std::int64_t next_watch_us_ = 0;
+    Starting starting_;
+};
+
 }  // namespace
 
 int serve(const LoadedSettings& loaded, const ReadSettings& read_again) {
@@ -123,47 +241,7 @@ int serve(const LoadedSettings& loaded, const ReadSettings& read_again) {
     const std::string as_damage = ", as a damaged file can make it" + try_doctor(loaded.settings) + '\n';
     os::say_at_crash("error: reading memory that is not there ended this process" + as_damage,
                      "error: a check that failed ended this process" + as_damage);
-    auto started = Node::start(loaded, read_again, [&signals](int ms) {
-        const auto signal = signals.value().wait(ms);
-        return signal && signal.value() != 0 && signal.value() != SIGHUP;
-    });
-    if (!started) {
-        std::fprintf(stderr, "error: %s\n", why_not_started(started.error(), loaded.settings).c_str());
-        return code_of(exit_of(started.error().code));
-    }
-    auto node = std::move(started).value();
-    print_banner(loaded.settings, node->http_address());
-    const os::ServiceManager manager = service_manager();
-    manager.tell("STATUS=recovering: reading the log");
-    // Three tries may fail before the manager restarts this process.
-    const int watch_every_ms = static_cast<int>(std::min<std::int64_t>(manager.watchdog_ms() / 4, 60'000));
-    bool told = false;
-    for (;;) {
-        const int watch_ms = watch_every_ms > 0 ? watch_every_ms : -1;
-        const auto signal = signals.value().wait(told ? watch_ms : stop_look_every_ms);
-        if (!signal) {
-            std::fprintf(stderr, "error: %s\n", signal.error().detail.c_str());
-            return code_of(Exit::failed);
-        }
-        if (!told && node->ready()) {
-            told = true;
-            std::fprintf(stderr, "ready in %lld ms\n",
-                         static_cast<long long>((clock.monotonic_us() - started_us) / 1000));
-            manager.tell("READY=1\nSTATUS=serving http" + std::string(loaded.settings.door.tls ? "s://" : "://") +
-                         node->http_address());
-        }
-        if (signal.value() == SIGHUP)
-            node->reload();
-        else if (signal.value() != 0)
-            break;
-        if (told && watch_every_ms > 0 && door_answers(node->http_address(), watch_every_ms, clock))
-            manager.tell("WATCHDOG=1");
-    }
-    manager.tell("STOPPING=1\nSTATUS=finishing what is in flight");
-    std::fprintf(stderr, "stopping: finishing what is in flight\n");
-    node.reset();
-    std::fprintf(stderr, "stopped\n");
-    return code_of(Exit::ok);
+    return Process(loaded, read_again, signals.value(), clock, started_us).run();
 }
 
 }  // namespace weir::node

@@ -2,6 +2,7 @@
 
 #include "os/thread.h"
 
+#include <algorithm>
 #include <utility>
 
 namespace weir::os {
@@ -48,6 +49,25 @@ Status replace_file(Disk& disk, const std::string& path, std::string_view bytes)
     }
     TRY(disk.rename(beside, path));
     return disk.sync_dir(parent_of(path));
+}
+
+Result<std::unique_ptr<File>> copy_file(Disk& disk, const std::string& from, const std::string& to) {
+    const auto source = TRY(disk.open(from, OpenMode::read));
+    auto target = TRY(disk.open(to, OpenMode::create_new));
+    const std::uint64_t size = TRY(source->size());
+    std::string block(std::min<std::uint64_t>(size, limits::mib), '\0');
+    for (std::uint64_t at = 0; at < size;) {
+        const std::size_t got = TRY(source->read_aside(at, block));
+        if (got == 0) break;
+        const std::string_view pieces[] = {std::string_view(block).substr(0, got)};
+        TRY(write_with_pauses(*target, at, pieces));
+        at += got;
+    }
+    return target;
+}
+
+Status Disk::link(const std::string& from, const std::string& to) {
+    return TRY(copy_file(*this, from, to))->sync();
 }
 
 Status write_with_pauses(File& file, std::uint64_t offset, std::span<const std::string_view> pieces) {

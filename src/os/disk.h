@@ -59,6 +59,9 @@ class Disk {
                                                OpenMode mode) = 0;  // not_found, already_exists, io
     virtual Status remove(const std::string& path) = 0;             // not_found, io
     virtual Status rename(const std::string& from, const std::string& to) = 0;
+    // Makes `to` a second name of the file `from`. Where the file system has no hard links, `to` is a synced copy.
+    // Errors: not_found, already_exists, disk_full, io.
+    virtual Status link(const std::string& from, const std::string& to);
     virtual Result<std::vector<std::string>> list(const std::string& dir) = 0;  // names, sorted; not_found
     // With parents; present is fine. What it makes is durable when it returns.
     virtual Status make_dirs(const std::string& dir) = 0;
@@ -81,6 +84,8 @@ Result<std::string> read_file(Disk& disk, const std::string& path, std::size_t b
 // Atomically: write beside (`path`.tmp, one writer at a time), sync, rename, sync the folder. After any error the old
 // content stands, or (only when the last step failed) either of the two. Errors: disk_full, not_found (no folder), io.
 Status replace_file(Disk& disk, const std::string& path, std::string_view bytes);
+// Copies `from` to the new file `to`, and returns that open and not synced. Errors: as Disk::link().
+Result<std::unique_ptr<File>> copy_file(Disk& disk, const std::string& from, const std::string& to);
 // File::write_at() for megabytes: others run in between (`os/thread.h`), for the kernel copies them in one go.
 Status write_with_pauses(File& file, std::uint64_t offset, std::span<const std::string_view> pieces);
 

@@ -210,6 +210,12 @@ class RealDisk final : public Disk {
         return {};
     }
 
+    Status link(const std::string& from, const std::string& to) override {
+        if (::link(from.c_str(), to.c_str()) == 0) return {};
+        if (errno == EPERM || errno == EXDEV || errno == EOPNOTSUPP) return Disk::link(from, to);
+        return error_of(errno, "link " + to + " to", from);
+    }
+
     Result<std::vector<std::string>> list(const std::string& dir) override {
         // Not opendir: TSan does not know it, and takes the number of a socket that libuv closed for still in use.
         const int fd = ::open(dir.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);

@@ -16,6 +16,8 @@ namespace {
 // With one entry being flushed a second is worth proposing only when it is large: small ones ride along in the next.
 constexpr std::size_t second_in_flight_bytes = 256 * limits::kib;
 constexpr std::uint64_t in_flight_max = 2;
+// A new leader has to apply its backlog before it takes events, so this bounds the pause after a failover.
+constexpr std::uint64_t unfollowed_bytes_max = 64 * limits::mib;
 constexpr std::int64_t counts_wait_us = 1'000'000;
 constexpr std::int64_t expiry_every_us = 10'000'000;
 constexpr std::int64_t clock_look_every_us = 1'000'000;
@@ -134,6 +136,16 @@ struct Admission::Pending {
     bool closed = false;  // nothing more may join (a catalog entry)
 };
 
+void Admission::Backlog::add(LogIndex index, std::uint64_t amount) {
+    entries_.emplace_back(index, amount);
+    sum_ += amount;
+}
+
+void Admission::Backlog::reach(LogIndex index) {
+    for (; !entries_.empty() && entries_.front().first <= index; entries_.pop_front())
+        sum_ -= entries_.front().second;
+}
+
 Admission::Admission(AdmissionOptions options, Clock& clock, Outputs outputs)
     : options_(std::move(options)),
       board_(options_.board ? options_.board : std::make_shared<AdmissionBoard>(clock)),
@@ -238,18 +250,9 @@ void Admission::on_message(AdmissionMessage&& any) {
             self.streams_.erase(it);
         }
         void operator()(message::CommittedUpTo&& m) const { self.committed_ = std::max(self.committed_, m.index); }
-        void operator()(message::AppliedUpTo&& m) const {
-            self.applied_ = std::max(self.applied_, m.index);
-            while (!self.unapplied_.empty() && self.unapplied_.front().first <= self.applied_) {
-                self.unapplied_bytes_ -= self.unapplied_.front().second;
-                self.unapplied_.pop_front();
-            }
-        }
+        void operator()(message::AppliedUpTo&& m) const { self.unapplied_.reach(m.index); }
         void operator()(message::RunsAdopted&& m) const {
-            while (!self.unsealed_ids_.empty() && self.unsealed_ids_.front().first <= m.covered) {
-                self.unsealed_id_count_ -= self.unsealed_ids_.front().second;
-                self.unsealed_ids_.pop_front();
-            }
+            self.unsealed_ids_.reach(m.covered);
             auto* state = self.find(m.stream);
             if (state == nullptr) return;
             if (!m.runs.empty()) self.next_share_us_ = 0;
@@ -343,9 +346,11 @@ std::int64_t Admission::step() {
         controls_.pop_front();
     }
     for (;;) {
+        unfollowed_.reach(LogIndex(board_->others_applied.load(std::memory_order_relaxed)));
         // Beyond the dedup memory ingest slows down to what checkpoints take away; nothing is forgotten for it.
-        while (!requests_.empty() && unapplied_bytes_ <= options_.apply_lag_bytes &&
-               (unsealed_id_count_ + pending_ids_ + ids_kept(requests_.front()) <= ids_max() ||
+        while (!requests_.empty() && unapplied_.sum() <= options_.apply_lag_bytes &&
+               unfollowed_.sum() <= unfollowed_bytes_max &&
+               (unsealed_ids_.sum() + pending_ids_ + ids_kept(requests_.front()) <= ids_max() ||
                 ids_of(requests_.front()) > request_ids_max()) &&
                !(pending_ &&
                  (pending_->closed || pending_->bytes >= limits::entry_bytes_target ||
@@ -474,6 +479,7 @@ void Admission::admit(IngestRequest&& request) {
     if (request.dry_run) return try_out(*state, std::move(request));
     if (request.key && was_answered(request)) return;
     Waiter waiter;
+    waiter.reign = reign_;
     waiter.outcome.shard = options_.shard;
     LogIndex wait_on;  // 0: nothing to wait for
     admit_events(*state, request, waiter.outcome, wait_on);
@@ -820,13 +826,9 @@ void Admission::seal_and_propose() {
 
     counters_.entries.fetch_add(1, std::memory_order_relaxed);
     counters_.entry_bytes.fetch_add(buffer->bytes, std::memory_order_relaxed);
-    unapplied_.emplace_back(next_index_, buffer->bytes);
-    unapplied_bytes_ += buffer->bytes;
-    if (pending_ids_ > 0) {
-        unsealed_ids_.emplace_back(next_index_, pending_ids_);
-        unsealed_id_count_ += pending_ids_;
-        pending_ids_ = 0;
-    }
+    unapplied_.add(next_index_, buffer->bytes);
+    unfollowed_.add(next_index_, buffer->bytes);
+    if (pending_ids_ > 0) unsealed_ids_.add(next_index_, std::exchange(pending_ids_, 0));
 
     Proposal proposal;
     proposal.index = next_index_;

@@ -38,6 +38,7 @@ namespace weir::replica {
 struct Waiter {
     std::function<void(IngestOutcome&&)> done;
     IngestOutcome outcome;
+    std::uint64_t reign = 0;  // of message::Leading
 };
 
 // One entry to commit.
@@ -141,6 +142,8 @@ struct AdmissionBoard {
     AppendClock append_clock;  // each term begins it from the log
     AdmissionCounters counters;
     std::atomic<bool> ready{false}, idle{true}, disk_full{false};
+    // Written from outside: how far the most advanced other voter has applied the log. UINT64_MAX: none is in reach.
+    std::atomic<std::uint64_t> others_applied{UINT64_MAX};
 };
 
 struct AdmissionOptions {
@@ -184,6 +187,17 @@ class Admission {
     struct PartitionTail;
     struct StreamState;
     struct Pending;
+    // An amount for each proposed entry, until something has reached that entry.
+    class Backlog {
+      public:
+        void add(LogIndex index, std::uint64_t amount);
+        void reach(LogIndex index);
+        std::uint64_t sum() const { return sum_; }
+
+      private:
+        std::deque<std::pair<LogIndex, std::uint64_t>> entries_;
+        std::uint64_t sum_ = 0;
+    };
 
     void admit(IngestRequest&& request);
     void try_out(StreamState& state, IngestRequest&& request);
@@ -233,12 +247,11 @@ class Admission {
     Term term_;
     std::uint64_t reign_ = 0;
     LogIndex next_index_;  // of the pending entry
-    LogIndex committed_, applied_;
-    std::deque<std::pair<LogIndex, std::uint64_t>> unapplied_;  // proposed entries and their bytes
-    std::uint64_t unapplied_bytes_ = 0;
-    std::deque<std::pair<LogIndex, std::uint64_t>>
-        unsealed_ids_;  // dedup ids of proposed entries that no run holds yet
-    std::uint64_t unsealed_id_count_ = 0, pending_ids_ = 0;
+    LogIndex committed_;
+    Backlog unapplied_;     // bytes that this node has not applied
+    Backlog unfollowed_;    // bytes that no other voter has applied
+    Backlog unsealed_ids_;  // dedup ids that no run holds yet
+    std::uint64_t pending_ids_ = 0;
     std::int64_t counts_since_us_ = -1;  // since when counts wait without an entry
     std::int64_t next_expiry_us_ = 0, next_clock_look_us_ = 0;
     bool expiry_paused_ = false;

@@ -41,6 +41,8 @@ class Flusher {
     void on_job(FlushJob&& job);
     // Writes and syncs what is there. Returns microseconds until it wants to be called again without a job.
     std::int64_t step();
+    bool has_jobs() const { return !jobs_.empty(); }  // after step(): the disk is full
+
     // Events are turned away with less than this free, too. Any thread.
     void want_room(std::uint64_t bytes) { room_wanted_ = bytes; }
     const FlusherCounters& counters() const { return counters_; }

@@ -12,6 +12,31 @@ namespace {
 
 // Entries that are kept for peers, whatever they take: each costs some 40 bytes of memory.
 constexpr std::size_t kept_max = 500'000;
+constexpr std::size_t kept_for_copy_max = 4 * kept_max;
+constexpr std::uint64_t view_every_ms = 20;
+constexpr std::uint32_t commit_notice_ms = 2;
+
+Error not_stored() {
+    return {Errc::not_leader, "another node leads now; nothing of the request was stored"};
+}
+
+// This node's id, by the last membership of its log.
+Result<consensus::NodeId> own_id(const consensus::Restored& restored, const std::string& address) {
+    consensus::Membership members = restored.membership;
+    for (const auto& entry : restored.entries)
+        if (entry.type == consensus::EntryType::change) members = TRY(consensus::Membership::decode(entry.payload));
+    if (members.voters.size() + members.learners.size() <= 1) return 1;  // it is new, or has always been alone
+    std::string names;
+    for (const auto* list : {&members.voters, &members.learners}) {
+        for (const auto& member : *list) {
+            if (member.address == address) return member.id;
+            names += (names.empty() ? "" : ", ") + member.address;
+        }
+    }
+    return Error{Errc::conflict, "this node is " + (address.empty() ? "not in a cluster" : address) +
+                                     ", but its log belongs to a cluster of " + names +
+                                     ": start it with the --node-id and --cluster that it had before"};
+}
 
 }  // namespace
 
@@ -28,7 +53,6 @@ Result<std::unique_ptr<RaftLoop>> RaftLoop::start(Options options, Clock& clock,
     restored.vote = recovered.start.vote;
     restored.checkpoint_index = recovered.start.checkpoint_index;
     restored.checkpoint_term = recovered.start.checkpoint_term;
-    restored.membership = loop->options_.founders;
     if (!recovered.start.membership.empty()) {
         restored.membership = TRY(consensus::Membership::decode(recovered.start.membership));
     }
@@ -45,7 +69,7 @@ Result<std::unique_ptr<RaftLoop>> RaftLoop::start(Options options, Clock& clock,
         InFlight flight;
         flight.index = entry.index;
         flight.term = entry.term;
-        flight.is_command = static_cast<consensus::EntryType>(entry.entry_type) == consensus::EntryType::command;
+        flight.type = static_cast<consensus::EntryType>(entry.entry_type);
         flight.is_persisted = true;
         flight.place = entry.place;
         loop->in_flight_.push_back(std::move(flight));
@@ -55,28 +79,21 @@ Result<std::unique_ptr<RaftLoop>> RaftLoop::start(Options options, Clock& clock,
     loop->last_at_start_ = recovered.last_index();
 
     consensus::GroupOptions group;
-    if (!loop->options_.self.empty()) {
-        const auto& voters = restored.membership.voters;
-        const auto self = std::ranges::find(voters, loop->options_.self, &consensus::Membership::Member::address);
-        if (self == voters.end()) {
-            return Error{
-                Errc::conflict,
-                "this data directory is no member of the cluster that its log tells of: move it away and start "
-                "with an empty one, or start the node alone"};
-        }
-        group.self = self->id;
-        group.address = self->address;
-    }
+    group.self = loop->self_ = TRY(own_id(restored, loop->options_.self));
+    if (!loop->options_.self.empty()) group.address = loop->options_.self;
+    group.commit_notice_ms = commit_notice_ms;
     group.seed = loop->options_.seed;
     group.payload = [raw = loop.get()](LogIndex index) { return raw->payload_at(index); };
     consensus::Effects effects;
     loop->group_ = TRY(consensus::Group::start(group, restored, loop->now_ms(), effects));
     // Once a checkpoint covers the entry that made the group, only the file headers know its members.
-    loop->members_ = loop->group_->membership();
-    loop->start_.membership = loop->members_.encode();
-    // Alone, it has committed whatever it holds.
-    if (loop->group_->is_leader()) loop->readable_from_ = loop->last_at_start_.value;
+    const consensus::Membership& first = loop->group_->membership_at(restored.checkpoint_index);
+    loop->start_.membership = first.encode();
+    loop->memberships_.set(std::make_shared<Memberships>(Memberships{{restored.checkpoint_index, first}}));
+    loop->readable_from_ = loop->group_->is_leader() ? loop->last_at_start_ : loop->options_.applied;
     loop->carry_out(std::move(effects), nullptr);
+    loop->deliver_committed(loop->options_.applied);
+    loop->publish_view();
     return loop;
 }
 
@@ -98,18 +115,14 @@ void RaftLoop::carry_out(consensus::Effects&& effects, const std::shared_ptr<con
         append(std::move(effects.append), command, job);
         outputs_.flush(std::move(job));
     }
-    for (const auto& peer : effects.behind) {
-        obs::log(obs::Level::error, "node_too_far_behind",
-                 {{"node", std::to_string(peer.id)},
-                  {"its_log_ends_at", std::to_string(peer.last_index.value)},
-                  {"what", "the log does not go back so far any more: the node cannot catch up"}});
-    }
+    for (const auto& peer : effects.behind)
+        outputs_.peers.is_behind(member(peer.id), start_.checkpoint_index);
     for (auto& message : effects.messages)
         outgoing_.push_back({hard_states_begun_, std::move(message)});
     send_due();
     term_ = effects.term.value;
     leader_ = group_->leader();
-    tell_role(effects.is_leader, has_own_entry);
+    tell_role(has_own_entry);
     deliver_committed(effects.commit_index);
     if (!confirms_.empty()) answer_confirmed(effects.confirmed_round);
 }
@@ -141,8 +154,8 @@ void RaftLoop::append(std::vector<consensus::NewEntry>&& entries,
         InFlight flight;
         flight.index = entry.index;
         flight.term = entry.term;
-        flight.is_command = entry.type == consensus::EntryType::command;
-        if (flight.is_command && command != nullptr) {
+        flight.type = entry.type;
+        if (entry.type == consensus::EntryType::command && command != nullptr) {
             item.buffer = command;
             flight.buffer = command;
         } else {
@@ -164,9 +177,10 @@ void RaftLoop::truncate_from(LogIndex index) {
     }
 }
 
-// A reign begins when this node leads and ends when it does not, and also where consensus puts an entry of its own into
-// the log: admission gave the next index, and all that follows from it, to an entry of its own.
-void RaftLoop::tell_role(bool is_leader, bool has_own_entry) {
+// A reign lasts as long as each proposal becomes the next entry, because admission counts on that for offsets and ids.
+// So it also ends when leadership is being handed over, and when consensus puts an entry of its own into the log.
+void RaftLoop::tell_role(bool has_own_entry) {
+    const bool is_leader = group_->is_leader() && group_->transferee() == 0;
     const bool did_lead = leads_;
     if (did_lead && (!is_leader || has_own_entry)) outputs_.admission(message::Resigned{});
     leads_ = is_leader;
@@ -181,14 +195,51 @@ void RaftLoop::send_due() {
     while (!outgoing_.empty() && outgoing_.front().after_hard_state <= hard_states_done_) {
         const consensus::Message message = std::move(outgoing_.front().message);
         outgoing_.pop_front();
+        const consensus::Membership::Member to = member(message.to);
+        if (!outputs_.peers.reaches(to)) continue;  // before its entries are read
         auto bytes = group_->complete(message);
-        if (bytes && outputs_.send) {
-            outputs_.send(message.to, std::move(bytes).value());
-        } else if (!bytes && bytes.error().code != Errc::not_leader && bytes.error().code != Errc::not_found) {
+        if (bytes) {
+            outputs_.peers.send(to, std::move(bytes).value());
+        } else if (bytes.error().code != Errc::not_leader && bytes.error().code != Errc::not_found) {
             obs::log(obs::Level::error, "log_unreadable_for_peer",
                      {{"peer", std::to_string(message.to)}, {"error", bytes.error().detail}});
         }
     }
+}
+
+consensus::Membership::Member RaftLoop::member(consensus::NodeId id) const {
+    const consensus::Membership& latest = group_->membership_at(group_->last_index());
+    for (const auto* list : {&latest.voters, &latest.learners})
+        if (const auto at = std::ranges::find(*list, id, &consensus::Membership::Member::id); at != list->end())
+            return *at;
+    return {id, {}};
+}
+
+consensus::Membership RaftLoop::members_at(LogIndex index) const {
+    const auto all = memberships_.get();
+    const auto after = std::ranges::upper_bound(*all, index, {}, &Memberships::value_type::first);
+    return after == all->begin() ? after->second : std::prev(after)->second;
+}
+
+void RaftLoop::publish_view() {
+    const std::uint64_t now = now_ms();
+    view_due_ms_ = now + view_every_ms;
+    const LogIndex last = group_->last_index();
+    view_.set(std::make_shared<RaftView>(RaftView{last, group_->membership_at(last), group_->progress(now)}));
+}
+
+void RaftLoop::change_members(message::Change&& change) {
+    consensus::Effects effects;
+    const auto propose = [&]() -> Status {
+        if (change.kind == message::Change::Kind::promote) return group_->promote(change.member.id, now_ms(), effects);
+        if (change.kind == message::Change::Kind::remove) return group_->remove(change.member.id, now_ms(), effects);
+        TRY(group_->add_learner(change.member.address, now_ms(), effects));
+        return {};
+    };
+    Status proposed = propose();
+    if (proposed) carry_out(std::move(effects), nullptr);
+    publish_view();
+    if (change.proposed) change.proposed(std::move(proposed));
 }
 
 // Of a command entry, as it is replicated.
@@ -225,20 +276,23 @@ void RaftLoop::deliver_committed(LogIndex up_to) {
             kept_.push_back({flight.term, flight.place});
             kept_bytes_ += flight.place.length;
         }
+        if (flight.type == consensus::EntryType::change) {
+            auto all = std::make_shared<Memberships>(*memberships_.get());
+            all->emplace_back(flight.index, group_->membership_at(flight.index));
+            memberships_.set(std::move(all));
+        }
         committed_ = flight.index.value;
 
         log::Committed entry;
         entry.index = flight.index;
         entry.term = flight.term;
-        entry.is_command = flight.is_command;
+        entry.is_command = flight.type == consensus::EntryType::command;
         entry.buffer = std::move(flight.buffer);
         entry.place = flight.place;
         entry.done = std::move(flight.followed.controls);
         outputs_.committed(std::move(entry));
         std::ranges::move(flight.followed.waiters, std::back_inserter(answered));
         if (!lost_.empty()) decide_lost(flight.index, flight.term);
-        // Whoever leads in this term knew of everything that was acknowledged before it.
-        if (readable_from_ == unknown && flight.term == group_->term()) readable_from_ = flight.index.value;
     }
     if (committed_.load() == before) return;
     // First admission: who has an answer and asks again at once hears that it is there.
@@ -247,19 +301,43 @@ void RaftLoop::deliver_committed(LogIndex up_to) {
         waiter.done(std::move(waiter.outcome));
 }
 
-void RaftLoop::decide_lost(LogIndex index, Term committed) {
-    const Error not_stored{Errc::not_leader, "another node leads now; nothing of the request was stored"};
-    while (!lost_.empty() && lost_.begin()->first.first <= index) {
-        const bool is_stored = lost_.begin()->first == std::pair(index, committed);
-        Followed followed = std::move(lost_.begin()->second);
-        lost_.erase(lost_.begin());
-        for (auto& waiter : followed.waiters) {
-            if (!is_stored) waiter.outcome.status = not_stored;
-            waiter.done(std::move(waiter.outcome));
-        }
-        for (auto& done : followed.controls)
-            done(is_stored ? index : LogIndex(0), is_stored ? Status() : Status(not_stored));
+void RaftLoop::fail(Followed&& followed, const Error& error) {
+    for (auto& waiter : followed.waiters) {
+        waiter.outcome.status = error;
+        waiter.done(std::move(waiter.outcome));
     }
+    for (auto& done : followed.controls)
+        done(LogIndex(0), error);
+}
+
+// Terms never go back in a log, so an entry of an earlier term cannot follow the one that is committed now.
+void RaftLoop::decide_lost(LogIndex index, Term committed) {
+    for (auto at = lost_.begin(); at != lost_.end();) {
+        const auto [lost_index, lost_term] = at->first;
+        if (lost_index > index && lost_term >= committed) {
+            ++at;
+            continue;
+        }
+        Followed followed = std::move(at->second);
+        at = lost_.erase(at);
+        if (lost_index != index || lost_term != committed) {
+            fail(std::move(followed), not_stored());
+            continue;
+        }
+        for (auto& waiter : followed.waiters)
+            waiter.done(std::move(waiter.outcome));
+        // What a statement did is known to apply alone, which no longer has these callbacks.
+        fail({{}, std::move(followed.controls)},
+             {Errc::timed_out, "the leader changed while the statement was applied: look at its result"});
+    }
+}
+
+void RaftLoop::give_up() {
+    const Error unknown{Errc::timed_out, "this node lost contact with the others before they confirmed the write"};
+    for (InFlight& flight : in_flight_)
+        fail(std::exchange(flight.followed, {}), unknown);
+    for (auto& [entry, followed] : std::exchange(lost_, {}))
+        fail(std::move(followed), unknown);
 }
 
 // The log goes back as far as peers may need it, and the checkpoint allows.
@@ -270,7 +348,11 @@ void RaftLoop::cut_log(Term checkpointed_term) {
         to = checkpointed_;
         term = checkpointed_term;
     }
-    while (!kept_.empty() && to < checkpointed_ && (kept_bytes_ > options_.keep_bytes || kept_.size() > kept_max)) {
+    const auto is_spare = [&] {
+        if (keep_from_.value != 0 && to >= keep_from_) return kept_.size() > kept_for_copy_max;
+        return kept_bytes_ > options_.keep_bytes || kept_.size() > kept_max;
+    };
+    while (!kept_.empty() && to < std::min(checkpointed_, group_->commit_index()) && is_spare()) {
         term = kept_.front().term;
         kept_bytes_ -= kept_.front().place.length;
         kept_.pop_front();
@@ -280,6 +362,7 @@ void RaftLoop::cut_log(Term checkpointed_term) {
     carry_out(group_->checkpointed(to, term, now_ms()), nullptr);
     start_.checkpoint_index = to;
     start_.checkpoint_term = term;
+    start_.membership = group_->membership_at(to).encode();
     FlushJob job;
     job.shard = options_.shard;
     job.hard_state = true;
@@ -294,20 +377,11 @@ void RaftLoop::on_message(RaftMessage&& any) {
         void operator()(message::Propose&& m) const {
             auto& proposal = m.proposal;
             consensus::Effects effects;
-            Result<LogIndex> index =
-                Error{Errc::not_leader, "another node leads now; nothing of the request was stored"};
+            Result<LogIndex> index = not_stored();
             // Of a former reign: its index is somebody else's.
             if (self.leads_ && proposal.reign == self.reign_)
                 index = self.group_->propose(proposal.buffer->bytes, self.now_ms(), effects);
-            if (!index) {
-                for (auto& waiter : proposal.waiters) {
-                    waiter.outcome.status = index.error();
-                    waiter.done(std::move(waiter.outcome));
-                }
-                for (auto& done : proposal.controls)
-                    done(LogIndex(0), index.error());
-                return;
-            }
+            if (!index) return fail({std::move(proposal.waiters), std::move(proposal.controls)}, index.error());
             // Admission gave offsets and dedup places for this very index.
             CHECK(index.value() == proposal.index);
             self.carry_out(std::move(effects), proposal.buffer);
@@ -316,6 +390,8 @@ void RaftLoop::on_message(RaftMessage&& any) {
             self.in_flight_.back().followed = {std::move(proposal.waiters), std::move(proposal.controls)};
         }
         void operator()(message::WaitOn&& m) const {
+            // The entry that a former reign had in mind may never have been in the log, or have been truncated.
+            if (!self.leads_ || m.waiter.reign != self.reign_) return fail({{std::move(m.waiter)}, {}}, not_stored());
             for (auto& flight : self.in_flight_) {
                 if (flight.index == m.index) {
                     flight.followed.waiters.push_back(std::move(m.waiter));
@@ -356,10 +432,19 @@ void RaftLoop::on_message(RaftMessage&& any) {
             self.confirms_.emplace_back(round.value(), std::move(m));
             self.carry_out(std::move(effects), nullptr);
         }
-        void operator()(message::HandOver&&) const {
+        void operator()(message::HandOver&& m) const {
             consensus::Effects effects;
-            if (self.group_->transfer(0, self.now_ms(), effects)) self.carry_out(std::move(effects), nullptr);
+            Status begun = self.group_->transfer(m.to, self.now_ms(), effects);
+            if (begun) self.carry_out(std::move(effects), nullptr);
+            if (m.begun) m.begun(std::move(begun));
         }
+        void operator()(message::Change&& m) const { self.change_members(std::move(m)); }
+        void operator()(message::KeepLog&& m) const {
+            CHECK(m.bytes > 0 && self.options_.keep_bytes > 0);
+            self.options_.keep_bytes = m.bytes;
+            self.keep_from_ = m.from;
+        }
+        void operator()(message::GiveUp&&) const { self.give_up(); }
         void operator()(message::Abstain&& m) const {
             const auto from = m.from_leading ? consensus::Abstains::from_leading : consensus::Abstains::from_nothing;
             self.carry_out(self.group_->abstain(from, self.now_ms()), nullptr);
@@ -375,6 +460,7 @@ std::int64_t RaftLoop::step() {
     const std::uint64_t now = now_ms();
     if (now >= group_->deadline_ms()) carry_out(group_->timeout(now), nullptr);
     if (!confirms_.empty()) answer_confirmed(0);
+    if (outputs_.peers.send && now >= view_due_ms_) publish_view();
     const std::uint64_t deadline = group_->deadline_ms();
     const std::uint64_t wait_ms = deadline > now ? std::min<std::uint64_t>(deadline - now, 1000) : 1;
     return static_cast<std::int64_t>(wait_ms) * 1000;

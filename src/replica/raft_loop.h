@@ -14,6 +14,7 @@
 #include "log/committed.h"
 #include "log/wal.h"
 #include "os/disk.h"
+#include "os/snapshot.h"
 #include "replica/admission.h"
 
 #include <atomic>
@@ -71,10 +72,24 @@ struct Confirm {
     std::function<void(Result<LogIndex>)> done;
     std::int64_t until_us = 0;  // of the monotonic clock
 };
-struct HandOver {};  // leadership, to whoever is closest
-struct Abstain {     // the disk does not write, or has no room: others should lead; false: it does again
+struct HandOver {              // leadership
+    consensus::NodeId to = 0;  // 0: the voter with the longest log
+    std::function<void(Status)> begun = nullptr;
+};
+struct Abstain {  // the disk does not write: others should lead; false: it does again
     bool from_leading = false;
 };
+struct Change {  // of the membership: see consensus::Group::add_learner()
+    enum class Kind : std::uint8_t { add, promote, remove };
+    Kind kind = Kind::add;
+    consensus::Membership::Member member;  // add: its address; else its id
+    std::function<void(Status)> proposed = nullptr;
+};
+struct KeepLog {              // for peers that come back
+    std::uint64_t bytes = 1;  // in the place of Options::keep_bytes; above 0
+    LogIndex from;            // and everything after this, for a node that gets a copy; 0: there is none
+};
+struct GiveUp {};      // no majority is in reach: clients that wait for an entry are told that its outcome is unknown
 struct Checkpointed {  // apply: everything up to here is in the checkpoint
     LogIndex index;
     Term term;
@@ -82,7 +97,24 @@ struct Checkpointed {  // apply: everything up to here is in the checkpoint
 }  // namespace message
 
 using RaftMessage = std::variant<message::Propose, message::WaitOn, message::Persisted, message::Checkpointed,
-                                 message::FromPeer, message::Confirm, message::HandOver, message::Abstain>;
+                                 message::FromPeer, message::Confirm, message::HandOver, message::Abstain,
+                                 message::Change, message::KeepLog, message::GiveUp>;
+
+// The group as the raft loop saw it a few milliseconds ago, for other threads.
+struct RaftView {
+    LogIndex last_index;
+    consensus::Membership latest;                   // as of the last change in the log, committed or not
+    std::vector<consensus::PeerProgress> progress;  // empty unless this node leads
+};
+
+// What the raft loop needs of the other nodes. A member's address is empty where this node's log does not have it yet.
+struct PeerLinks {
+    using Member = consensus::Membership::Member;
+    std::function<void(const Member&, std::string&&)> send = nullptr;  // may drop the message
+    std::function<bool(const Member&)> reaches = nullptr;              // false: send() would drop it
+    // The member needs entries from before `log_start`, which this leader no longer has. Repeated every second.
+    std::function<void(const Member&, LogIndex log_start)> is_behind = nullptr;
+};
 
 class RaftLoop {
   public:
@@ -90,21 +122,20 @@ class RaftLoop {
         std::function<void(FlushJob&&)> flush;              // to the flusher
         std::function<void(log::Committed&&)> committed;    // to the apply inbox (queue 2)
         std::function<void(AdmissionMessage&&)> admission;  // to admission
-        // To a peer; may be dropped. Empty where this node is alone.
-        std::function<void(consensus::NodeId, std::string&&)> send = nullptr;
+        PeerLinks peers = {};                               // empty where this node is alone
     };
     struct Options {
         ShardId shard;
         std::uint64_t incarnation = 1;  // of a shard that is made now
         std::uint64_t seed = 1;
-        std::string self = {};                // this node's address among the members; "": alone
-        consensus::Membership founders = {};  // of a shard that is made now; empty: this node alone
+        std::string self = {};  // this node's address among the members; "": alone
+        LogIndex applied = {};  // before this start, so it is committed
         // Log that is kept behind the checkpoint, for peers that come back. Equal on all nodes: a new leader has what
         // the one before could still send. 0: none.
         std::uint64_t keep_bytes = 0;
     };
     // `recovered`: what the write-ahead log holds of this shard.
-    // Errors: corrupt (a hole in the log, an unreadable membership).
+    // Errors: corrupt (a hole in the log, an unreadable membership), conflict (`self` is no member).
     static Result<std::unique_ptr<RaftLoop>> start(Options options, Clock& clock, os::Disk& disk,
                                                    const std::string& wal_dir, const log::RecoveredShard& recovered,
                                                    Outputs outputs);
@@ -113,16 +144,18 @@ class RaftLoop {
     // Fires timers. Returns microseconds until the next one.
     std::int64_t step();
 
+    // Any thread may call these.
     LogIndex committed() const { return LogIndex(committed_.load()); }
-    bool leads() const { return leads_; }
+    bool leads() const { return leads_; }                 // and takes proposals: false while it hands over
     consensus::NodeId leader() const { return leader_; }  // 0: not known
+    consensus::NodeId self() const { return self_; }
     Term term() const { return Term(term_.load()); }
-    const consensus::Membership& members() const { return members_; }  // as of the start
-    LogIndex last_at_start() const { return last_at_start_; }          // that the log held
-    // Reads wait until this entry is applied: what was acknowledged before this process began is at or before it. The
-    // end of the log for a node alone; for others `unknown` until an entry of the present term is committed.
-    LogIndex readable_from() const { return LogIndex(readable_from_.load()); }
-    static constexpr std::uint64_t unknown = UINT64_MAX;
+    consensus::Membership members_at(LogIndex index) const;               // as of a committed entry
+    std::shared_ptr<const RaftView> view() const { return view_.get(); }  // of a node that is alone: as of its start
+    LogIndex last_at_start() const { return last_at_start_; }             // that the log held
+    // Reads wait until this entry is applied. A node that is alone has committed all that its log holds. One of several
+    // goes back to what it had applied, and asks the leader for each read whether there is more.
+    LogIndex readable_from() const { return readable_from_; }
 
   private:
     RaftLoop(Options options, Clock& clock, os::Disk& disk, std::string wal_dir, Outputs outputs)
@@ -136,7 +169,11 @@ class RaftLoop {
     void append(std::vector<consensus::NewEntry>&& entries, const std::shared_ptr<const log::EntryBuffer>& command,
                 FlushJob& job);
     void truncate_from(LogIndex index);
-    void tell_role(bool is_leader, bool has_own_entry);
+    void tell_role(bool has_own_entry);
+    void change_members(message::Change&& change);
+    void give_up();
+    void publish_view();
+    consensus::Membership::Member member(consensus::NodeId id) const;
     void deliver_committed(LogIndex up_to);
     void decide_lost(LogIndex index, Term committed);
     void send_due();
@@ -148,10 +185,11 @@ class RaftLoop {
         std::vector<Waiter> waiters;
         std::vector<log::ControlDone> controls;
     };
+    static void fail(Followed&& followed, const Error& error);
     struct InFlight {
         LogIndex index;
         Term term;
-        bool is_command = true;
+        consensus::EntryType type = consensus::EntryType::command;
         bool is_persisted = false;
         std::shared_ptr<const log::EntryBuffer> buffer;  // null: it stands in the write-ahead log
         log::WalPlace place;
@@ -180,11 +218,16 @@ class RaftLoop {
     std::deque<Outgoing> outgoing_;
     std::deque<std::pair<std::uint64_t, message::Confirm>> confirms_;  // by round
     std::uint64_t hard_states_begun_ = 0, hard_states_done_ = 0;
-    consensus::Membership members_;
-    LogIndex last_at_start_;
+    using Memberships = std::vector<std::pair<LogIndex, consensus::Membership>>;  // committed, from each index on
+    os::Snapshot<Memberships> memberships_{nullptr};
+    os::Snapshot<RaftView> view_{nullptr};
+    std::uint64_t view_due_ms_ = 0;
+    consensus::NodeId self_ = 1;
+    LogIndex last_at_start_, readable_from_;
+    LogIndex keep_from_;
     LogIndex checkpointed_;  // by apply; the log goes back to start_.checkpoint_index
     std::uint64_t reign_ = 0;
-    std::atomic<std::uint64_t> committed_{0}, readable_from_{unknown}, term_{0}, leader_{0};
+    std::atomic<std::uint64_t> committed_{0}, term_{0}, leader_{0};
     std::atomic<bool> leads_{false};
 };
 

@@ -33,6 +33,16 @@ record::Slice read_slice(WireReader& in, std::size_t bytes, bool& is_sound) {
     return slice;
 }
 
+void write_duplicate(WireWriter& out, const DuplicateOf& duplicate) {
+    out.u32(duplicate.index);
+    out.i32(duplicate.partition);
+    out.i64(duplicate.offset);
+}
+
+DuplicateOf read_duplicate(WireReader& in) {
+    return {in.u32(), in.i32(), in.i64()};
+}
+
 constexpr std::size_t event_bytes = 48;
 
 }  // namespace
@@ -43,6 +53,7 @@ std::string encode_request(const IngestRequest& request) {
     bytes.reserve(request.body.size() + events.raw.size() * (event_bytes + 16) + 256);
     WireWriter out(bytes);
     out.u64(request.stream->id.packed());
+    out.bytes(request.stream->name);
     out.u32(request.stream->version);
     out.bytes(request.body);
     out.bytes(request.content_type);
@@ -72,15 +83,19 @@ std::string encode_request(const IngestRequest& request) {
         out.bytes(rejection.message);
         write_slice(out, rejection.raw);
     }
+    out.u8(request.dry_run ? 1 : 0);
+    for (std::size_t row = 0; request.dry_run && row < events.raw.size(); row++)
+        out.u32(row < request.dry_run->first_row.size() ? request.dry_run->first_row[row]
+                                                        : static_cast<std::uint32_t>(row));
     return bytes;
 }
 
-Result<IngestRequest> decode_request(std::string_view bytes,
-                                     const std::function<record::StreamPtr(ObjectId)>& stream_of) {
+Result<IngestRequest> decode_request(std::string_view bytes, const StreamNamed& stream_named) {
     const Error broken{Errc::corrupt, "a request from another node cannot be read"};
     WireReader in(bytes);
     IngestRequest request;
     const ObjectId id = ObjectId::from_packed(in.u64());
+    const std::string name(in.bytes());
     const std::uint32_t version = in.u32();
     const std::string_view body = in.bytes();
     request.body.reserve(body.size() + record::JsonDecoder::padding_bytes);
@@ -120,11 +135,16 @@ Result<IngestRequest> decode_request(std::string_view bytes,
             is_sound && rejection.reason > record::Reject::none && rejection.reason <= record::Reject::check_failed;
         events->rejected.push_back(std::move(rejection));
     }
+    if (in.u8() != 0) request.dry_run = std::make_unique<DryRun>();
+    for (std::size_t row = 0; request.dry_run && row < count; row++) {
+        request.dry_run->first_row.push_back(in.u32());
+        is_sound = is_sound && request.dry_run->first_row.back() <= row;
+    }
     if (!in.ok() || !is_sound || !in.at_end()) return broken;
 
-    request.stream = stream_of(id);
-    if (request.stream == nullptr)
-        return Error{Errc::not_found, "the stream " + id.text() + " was dropped; nothing was stored"};
+    request.stream = stream_named(name);
+    if (request.stream == nullptr || request.stream->id != id || request.stream->version < version)
+        return Error{Errc::not_found, "stream " + name + " was dropped; nothing was stored"};
     const record::Schema& schema = request.stream->schema;
     is_sound =
         std::ranges::all_of(events->partition, [&](std::int32_t p) { return p >= -1 && p < schema.partitions; }) &&
@@ -132,8 +152,7 @@ Result<IngestRequest> decode_request(std::string_view bytes,
             return rejection.column < static_cast<std::int32_t>(schema.columns.size());
         });
     if (!is_sound) return broken;
-    if (request.stream->version !=
-        version) {  // validated under another definition: an ALTER is on its way to one of us
+    if (request.stream->version != version) {  // validated before an ALTER
         auto then = std::make_shared<record::Stream>(*request.stream);
         then->version = version;
         request.stream = std::move(then);
@@ -152,7 +171,7 @@ std::string encode_outcome(const IngestOutcome& outcome) {
     out.u32(outcome.duplicates);
     out.u32(outcome.rejected);
     out.u8(static_cast<std::uint8_t>((outcome.errors_truncated ? 1 : 0) | (outcome.duplicate_of_truncated ? 2 : 0) |
-                                     (outcome.in_progress ? 4 : 0)));
+                                     (outcome.in_progress ? 4 : 0) | (outcome.dry_run ? 8 : 0)));
     out.u32(outcome.unreadable_times);
     out.u32(outcome.future_times);
     out.u64(outcome.applied_index.value);
@@ -164,16 +183,23 @@ std::string encode_outcome(const IngestOutcome& outcome) {
         out.bytes(error.message);
     }
     out.u32(static_cast<std::uint32_t>(outcome.duplicate_of.size()));
-    for (const DuplicateOf& duplicate : outcome.duplicate_of) {
-        out.u32(duplicate.index);
-        out.i32(duplicate.partition);
-        out.i64(duplicate.offset);
-    }
+    for (const DuplicateOf& duplicate : outcome.duplicate_of)
+        write_duplicate(out, duplicate);
     out.u32(static_cast<std::uint32_t>(outcome.partitions.size()));
     for (const PartitionRange& range : outcome.partitions) {
         out.i32(range.partition);
         out.i64(range.base_offset);
         out.u32(range.count);
+    }
+    out.u32(static_cast<std::uint32_t>(outcome.verdicts.size()));
+    for (const Verdict& verdict : outcome.verdicts) {
+        out.u8(static_cast<std::uint8_t>(verdict.kind));
+        out.u32(verdict.index);
+        out.u8(static_cast<std::uint8_t>(verdict.reason));
+        out.bytes(verdict.message);
+        out.u8(verdict.of_log ? 1 : 0);
+        write_duplicate(out, verdict.of);
+        out.u32(verdict.of_index);
     }
     return bytes;
 }
@@ -193,6 +219,7 @@ Result<IngestOutcome> decode_outcome(std::string_view bytes, ShardId shard) {
     outcome.errors_truncated = (flags & 1) != 0;
     outcome.duplicate_of_truncated = (flags & 2) != 0;
     outcome.in_progress = (flags & 4) != 0;
+    outcome.dry_run = (flags & 8) != 0;
     outcome.unreadable_times = in.u32();
     outcome.future_times = in.u32();
     outcome.applied_index = LogIndex(in.u64());
@@ -204,19 +231,18 @@ Result<IngestOutcome> decode_outcome(std::string_view bytes, ShardId shard) {
         error.message = in.bytes();
         outcome.errors.push_back(std::move(error));
     }
-    for (std::uint32_t left = in.u32(); left > 0 && in.ok(); left--) {
-        DuplicateOf duplicate;
-        duplicate.index = in.u32();
-        duplicate.partition = in.i32();
-        duplicate.offset = in.i64();
-        outcome.duplicate_of.push_back(duplicate);
-    }
+    for (std::uint32_t left = in.u32(); left > 0 && in.ok(); left--)
+        outcome.duplicate_of.push_back(read_duplicate(in));
     for (std::uint32_t left = in.u32(); left > 0 && in.ok(); left--) {
         PartitionRange range;
         range.partition = in.i32();
         range.base_offset = in.i64();
         range.count = in.u32();
         outcome.partitions.push_back(range);
+    }
+    for (std::uint32_t left = in.u32(); left > 0 && in.ok(); left--) {
+        outcome.verdicts.push_back({static_cast<Verdict::Kind>(in.u8()), in.u32(), static_cast<record::Reject>(in.u8()),
+                                    std::string(in.bytes()), in.u8() != 0, read_duplicate(in), in.u32()});
     }
     if (!in.ok() || !in.at_end()) return Error{Errc::corrupt, "an outcome from another node cannot be read"};
     return outcome;

@@ -1,3 +1,4 @@
 room(shard LEVEL 6
-  SOURCES local_shard.cc patient_disk.cc start_room.cc
+  SOURCES copy.cc copy_server.cc local_shard.cc shard_metrics.cc patient_disk.cc start_room.cc
+  DECODERS copy.cc
   USES base record obs os log dedup consensus store sql stream replica apply)

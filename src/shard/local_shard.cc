@@ -13,8 +13,11 @@
 #include "replica/flusher.h"
 #include "replica/leadership.h"
 #include "replica/raft_loop.h"
+#include "shard/copy_server.h"
 #include "shard/patient_disk.h"
+#include "shard/shard_metrics.h"
 #include "shard/start_room.h"
+#include "shard/stream_facts.h"
 
 #include <atomic>
 #include <cstdlib>
@@ -40,7 +43,7 @@ struct LeaderBegins {  // this node leads from the entry behind `after` on
     std::uint64_t reign = 0;
 };
 using ApplyMessage = std::variant<log::Committed, CheckpointFinished, WantCheckpoint, WantMend, PauseBuilds,
-                                  LeaderBegins, apply::MendDone, log::Watch>;
+                                  LeaderBegins, apply::MendDone, log::Watch, apply::CopyOrder>;
 
 // An entry up to this is written and synced by the admission thread itself: nothing else could be proposed meanwhile
 // (replica/admission.cc), and waking the flusher takes as long as a fast disk. Larger ones overlap with what comes in.
@@ -51,7 +54,7 @@ constexpr std::int64_t apply_sleep_us_max = 20'000;
 constexpr std::int64_t flush_patience_us = 1'000'000;
 constexpr std::int64_t room_log_every_us = 60'000'000;
 constexpr std::chrono::milliseconds drain_max{5'000};
-constexpr std::chrono::milliseconds hand_over_max{1'000};
+constexpr std::size_t copy_requests_max = 16;
 constexpr std::chrono::milliseconds final_checkpoint_max{20'000};
 
 // A disk error: exit code 74 at once, so that nothing is acknowledged after it. The log replays what was durable.
@@ -70,30 +73,13 @@ std::size_t bytes_of(const log::Committed& entry) {
     return entry.buffer ? entry.buffer->bytes + entry.buffer->carried_bytes : 0;
 }
 
-replica::StreamAdmission admission_of(apply::StreamFacts&& facts) {
-    replica::StreamAdmission admission;
-    admission.stream = std::move(facts.stream);
-    admission.end_offsets = std::move(facts.end_offsets);
-    admission.dead_end_offset = facts.dead_end_offset;
-    admission.runs = std::move(facts.runs);
-    admission.recent = std::move(facts.recent);
-    admission.sealed_count = facts.sealed_count;
-    admission.sealed_index = facts.sealed_index;
-    admission.recent_index = facts.recent_index;
-    admission.oldest_append_ms = facts.oldest_append_ms;
-    admission.oldest_bucket = facts.oldest_bucket;
-    admission.bytes = facts.bytes;
-    admission.stored_event = std::move(facts.stored_event);
-    return admission;
-}
-
 class Shard final : public LocalShard {
   public:
     Shard(LocalShardOptions options, os::Disk& disk, Clock& clock)
         : options_(std::move(options)),
           disk_(disk),
           clock_(clock),
-          dir_(options_.data_dir + "/shards/" + std::to_string(options_.shard.value)),
+          dir_(shard_dir(options_.data_dir, options_.shard)),
           wal_dir_(options_.data_dir + "/wal"),
           start_room_(disk, options_.data_dir, options_.disk_reserve_bytes / 3, options_.disk_reserve_bytes),
           apply_disk_(patient_disk(disk, [this](const Error& full) { return commit_waits(full.detail); })),
@@ -103,7 +89,8 @@ class Shard final : public LocalShard {
           raft_inbox_(SIZE_MAX),
           flusher_inbox_(SIZE_MAX),
           apply_inbox_(options_.apply_queue_bytes_max),
-          checkpoint_inbox_(SIZE_MAX) {}
+          checkpoint_inbox_(SIZE_MAX),
+          copy_inbox_(copy_requests_max) {}
 
     ~Shard() override { stop(); }
 
@@ -138,16 +125,19 @@ class Shard final : public LocalShard {
         return visible_.wait_for(index.value, timeout);
     }
     bool receive(consensus::NodeId from, std::string&& message) override;
-    bool leads() const override { return raft_->leads(); }
-    void confirm(std::function<void(Result<LogIndex>)> done, std::chrono::milliseconds timeout) override {
-        (void)raft_inbox_.post(
-            replica::message::Confirm{std::move(done), clock_.monotonic_us() + timeout.count() * 1000});
+    void tell(replica::RaftMessage&& message) override {
+        (void)raft_inbox_.post(std::move(message));
         drive_raft();
+        if (flusher_inbox_.bytes() > 0) flusher_bell_.ring();
     }
-    consensus::NodeId leader() const override { return raft_->leader(); }
-    Term term() const override { return raft_->term(); }
+    const replica::RaftLoop& raft() const override { return *raft_; }
+    void others_applied(LogIndex index) override {
+        admission_->others_applied(index);
+        wake();
+    }
     bool can_read() const override { return recovered_; }
-    const consensus::Membership& members() const override { return raft_->members(); }
+    std::string trouble() const override;
+    void ask_for_copy(std::string_view request, std::function<void(Result<std::string>)> answer) override;
     void watch(log::Watch&& watch) override { (void)apply_inbox_.post(ApplyMessage(std::move(watch))); }
     std::string data_dir() const override { return dir_; }
 
@@ -160,7 +150,8 @@ class Shard final : public LocalShard {
     void drive_raft();
     void raft_thread();
     void watch_disk();
-    void let_others_lead(bool is_bad);
+    void order_copy(std::uint64_t number, apply::CopyOrder&& order);
+    void copy_thread();
     void drive_flusher();
     void flusher_thread();
     void apply_thread();
@@ -169,7 +160,6 @@ class Shard final : public LocalShard {
     bool wait_for_room(const char* who, const std::string& why);
     bool checkpoint_waits(const Error& full) { return wait_for_room("checkpoint_waits_for_disk", full.detail); }
     bool commit_waits(const std::string& why);
-    void register_metrics(obs::Metrics& metrics);
     // Less free: rows and checkpoints wait.
     std::uint64_t disk_min_bytes() const { return options_.disk_reserve_bytes / 6; }
 
@@ -187,6 +177,7 @@ class Shard final : public LocalShard {
     os::Inbox<replica::FlushJob> flusher_inbox_;
     os::Inbox<ApplyMessage> apply_inbox_;
     os::Inbox<apply::CheckpointJob> checkpoint_inbox_;
+    os::Inbox<std::function<void()>> copy_inbox_;  // work on copies_
     // The raft loop and the flusher are driven by whoever has something for them; their own threads are for timers, and
     // for flushes that should not hold up admission.
     os::Turn raft_turn_, flusher_turn_;
@@ -196,7 +187,10 @@ class Shard final : public LocalShard {
     std::atomic<std::int64_t> raft_sleeps_until_us_{0};
     std::atomic<std::int64_t> flusher_wait_us_{0};
     std::atomic<std::int64_t> flushing_since_us_{0};  // 0: not
-    bool is_hung_ = false;                            // the raft thread's: a flush takes too long
+    std::atomic<std::size_t> flushing_bytes_{0};  // taken from the inbox and not written: the disk hangs, or is full
+    std::atomic<bool> is_hung_{false};            // a flush takes too long
+    std::atomic<bool> ids_are_damaged_{false}, apply_has_ended_{false};
+    LogIndex applied_before_;  // this start
     os::Bell raft_bell_, flusher_bell_;
     os::Progress visible_;
     std::atomic<std::uint64_t> turned_away_{0};    // by queue 1
@@ -209,22 +203,32 @@ class Shard final : public LocalShard {
     std::unique_ptr<replica::Flusher> flusher_;
     std::unique_ptr<replica::RaftLoop> raft_;
     std::unique_ptr<apply::Applier> applier_;
+    std::unique_ptr<CopyServer> copies_;
     std::uint64_t reign_ = 0;  // that apply was asked about last; the apply thread's
     obs::Histogram flush_seconds_;
 
-    std::jthread threads_[5];
+    std::jthread threads_[6];
     std::jthread mend_thread_;  // the apply thread's; there is one while a dedup run is made again
 };
 
 Status Shard::open(obs::Metrics& metrics,
                    std::function<void(std::shared_ptr<const apply::Definitions>)> on_definitions) {
-    flush_seconds_ = metrics.histogram("weir_wal_flush_seconds", "Time of one fdatasync of the write-ahead log.",
+    flush_seconds_ = metrics.histogram("weir_wal_flush_seconds", "Disk sync latency of the write-ahead log.",
                                        {0.0001, 0.0002, 0.0005, 0.001, 0.002, 0.005, 0.01, 0.02, 0.05, 0.1, 0.5, 1, 5});
     start_room_.give();
+    copies_ = std::make_unique<CopyServer>(
+        CopyServer::Options{options_.data_dir, options_.shard, options_.fingerprint_key.seed,
+                            options_.disk_reserve_bytes},
+        disk_, clock_,
+        CopyServer::Shard{
+            .committed = [this] { return raft_->committed(); },
+            .members_at = [this](LogIndex index) { return raft_->members_at(index); },
+            .order = [this](std::uint64_t number, apply::CopyOrder&& order) { order_copy(number, std::move(order)); }});
     // A log that lost its end is refused before it is gone on with: what can still be saved of it stands behind that
     // end.
     auto wal =
         TRY(log::Wal::open(disk_, wal_dir_, options_.wal, [this](const auto& shards) { return may_start(shards); }));
+    TRY(copies_->clear());
     TRY(disk_.make_dirs(dir_));
     state_ = TRY(stream::open_lmdb(dir_ + "/state", options_.state_map_bytes));
 
@@ -259,9 +263,11 @@ Status Shard::open(obs::Metrics& metrics,
     raft.shard = options_.shard;
     raft.incarnation = options_.incarnation;
     raft.seed = options_.seed;
-    raft.self = options_.self;
-    raft.founders = options_.founders;
-    raft.keep_bytes = options_.wal_keep;
+    if (options_.replication) {
+        raft.self = options_.replication->self;
+        raft.applied = applied_before_;
+        raft.keep_bytes = options_.replication->wal_keep;
+    }
     log::RecoveredShard recovered;
     if (const auto it = wal->recovered().find(options_.shard); it != wal->recovered().end()) recovered = it->second;
     wal->forget_recovered();
@@ -278,11 +284,7 @@ Status Shard::open(obs::Metrics& metrics,
                     drive_raft();
                     if (flusher_inbox_.bytes() > 0) flusher_bell_.ring();
                 },
-            .disk_full =
-                [this](bool full) {
-                    (void)admission_inbox_.post(replica::message::DiskState{full});
-                    let_others_lead(full);
-                },
+            .disk_full = [this](bool full) { (void)admission_inbox_.post(replica::message::DiskState{full}); },
             .wants_checkpoint = [this](ShardId) { (void)apply_inbox_.post(WantCheckpoint{}); },
             .flushed = [this](std::int64_t us) { flush_seconds_.observe(static_cast<double>(us) / 1e6); },
             .fatal = [](const Error& error) { end_process("write-ahead log", error); }});
@@ -297,8 +299,11 @@ Status Shard::open(obs::Metrics& metrics,
     apply.memory_bytes = options_.memory_bytes;
     apply.last_at_start = raft_->last_at_start();
     apply.readable_from = raft_->readable_from();
-    apply.may_lead_later = options_.send != nullptr;
-    apply.start = options_.start;
+    if (options_.replication) {
+        apply.may_lead_later = true;
+        apply.start = options_.replication->start;
+        apply.can_get_copy = options_.replication->damaged != nullptr;
+    }
     apply.wal_checkpoint = wal_checkpoint;
     apply.disk_min_bytes = disk_min_bytes();
     apply.database.wait_for_room = [this] { return commit_waits("a commit of SQLite found no room"); };
@@ -312,7 +317,9 @@ Status Shard::open(obs::Metrics& metrics,
     admission_inbox_.drain(messages);
     for (auto& message : messages)
         admission_->on_message(std::move(message));
-    register_metrics(metrics);
+    register_metrics(metrics,
+                     {admission_->board(), flusher_->counters(), applier_->counters(), *raft_, visible_, turned_away_,
+                      [this] { return request_inbox_.bytes(); }, [this] { return apply_inbox_.bytes(); }});
     return {};
 }
 
@@ -339,7 +346,7 @@ replica::RaftLoop::Outputs Shard::raft_outputs() {
                 (void)apply_inbox_.post(std::move(message));
             },
         .admission = [this](replica::AdmissionMessage&& message) { (void)admission_inbox_.post(std::move(message)); },
-        .send = options_.send,
+        .peers = options_.replication ? options_.replication->peers : replica::PeerLinks(),
     };
 }
 
@@ -377,11 +384,7 @@ apply::Applier::Outputs Shard::applier_outputs(
         adopted.bytes = facts.bytes;
         (void)admission_inbox_.post(std::move(adopted));
     };
-    out.checkpointed = [this](LogIndex index, Term term) {
-        (void)raft_inbox_.post(replica::message::Checkpointed{index, term});
-        drive_raft();
-        if (flusher_inbox_.bytes() > 0) flusher_bell_.ring();
-    };
+    out.checkpointed = [this](LogIndex index, Term term) { tell(replica::message::Checkpointed{index, term}); };
     out.hold_readers = [this](bool on) {
         if (options_.hold_readers) options_.hold_readers(on);
     };
@@ -399,8 +402,11 @@ apply::Applier::Outputs Shard::applier_outputs(
     out.stream_altered = [this](apply::StreamFacts&& facts) {
         (void)admission_inbox_.post(replica::message::StreamAltered{admission_of(std::move(facts))});
     };
-    out.relayed = options_.relayed;
-    out.term_began = options_.term_applied;
+    if (options_.replication) {
+        out.relayed = options_.replication->relayed;
+        out.term_began = options_.replication->term_applied;
+        out.view_caught_up = options_.replication->view_built;
+    }
     out.mend_run = [this](apply::MendJob&& job) {
         mend_thread_ = os::start_thread("weir-mend", [this, job = std::move(job)] {
             (void)apply_inbox_.post(apply::mend_run(disk_, job, [this] { return !finish_; }));
@@ -414,11 +420,15 @@ Status Shard::may_start(const std::map<ShardId, log::RecoveredShard>& shards) {
     apply::Parts parts;
     parts.dir = dir_;
     parts.wal_dir = wal_dir_;
+    std::uint64_t incarnation = 0;
     if (const auto it = shards.find(options_.shard); it != shards.end()) {
+        incarnation = it->second.start.incarnation;
         parts.log_end = it->second.last_index();
         parts.log_checkpoint = it->second.start.checkpoint_index;
     }
+    if (options_.replication) TRY(options_.replication->check_log(incarnation));
     TRY(apply::look_at_parts(disk_, options_.state_map_bytes, parts));
+    applied_before_ = std::max(parts.rows, parts.log_checkpoint);
     return apply::may_start(parts);
 }
 
@@ -429,6 +439,7 @@ void Shard::start() {
     threads_[2] = os::start_thread("weir-flusher", [this] { flusher_thread(); });
     threads_[3] = os::start_thread("weir-raft", [this] { raft_thread(); });
     threads_[4] = os::start_thread("weir-admission", [this] { admission_thread(); });
+    threads_[5] = os::start_thread("weir-copy", [this] { copy_thread(); });
 }
 
 void Shard::admission_thread() {
@@ -476,7 +487,7 @@ void Shard::drive_raft() {
 
 void Shard::raft_thread() {
     while (!finish_) {
-        if (options_.send) watch_disk();
+        if (options_.replication) watch_disk();
         drive_raft();
         if (flusher_inbox_.bytes() > 0) flusher_bell_.ring();
         const std::int64_t until_us = raft_due_us_;
@@ -490,12 +501,14 @@ void Shard::raft_thread() {
 void Shard::drive_flusher() {
     flusher_turn_.run([this] {
         flush_jobs_.clear();
+        flushing_bytes_ += flusher_inbox_.bytes();
         flusher_inbox_.drain(flush_jobs_);
         for (auto& job : flush_jobs_)
             flusher_->on_job(std::move(job));
         flushing_since_us_ = clock_.monotonic_us();
         flusher_wait_us_ = flusher_->step();
         flushing_since_us_ = 0;
+        if (!flusher_->has_jobs()) flushing_bytes_ = 0;
     });
 }
 
@@ -507,22 +520,49 @@ void Shard::watch_disk() {
     is_hung_ = is_hung;
     obs::log(is_hung ? obs::Level::error : obs::Level::info, is_hung ? "disk_does_not_answer" : "disk_answers_again",
              {{"what", is_hung ? "a write has taken longer than a second: another node should lead" : ""}});
-    let_others_lead(is_hung);
+    if (is_hung) (void)raft_inbox_.post(replica::message::HandOver{});
+    (void)raft_inbox_.post(replica::message::Abstain{is_hung});
 }
 
-void Shard::let_others_lead(bool is_bad) {
-    if (!options_.send) return;
-    if (is_bad) (void)raft_inbox_.post(replica::message::HandOver{});
-    (void)raft_inbox_.post(replica::message::Abstain{is_bad});
-    raft_bell_.ring();
+std::string Shard::trouble() const {
+    if (is_hung_) return "its disk does not respond";
+    if (disk_full()) return "its disk is full";
+    return ids_are_damaged_ ? "it is rebuilding damaged dedup files" : "";
 }
 
 bool Shard::receive(consensus::NodeId from, std::string&& message) {
-    if (flusher_inbox_.bytes() > limits::unwritten_bytes_max) return false;
-    (void)raft_inbox_.post(replica::message::FromPeer{from, std::move(message)});
-    drive_raft();
-    if (flusher_inbox_.bytes() > 0) flusher_bell_.ring();
+    // Votes and heartbeats pass. So do small entries: a leader sends only so many that are not acknowledged.
+    if (message.size() > limits::kib && flusher_inbox_.bytes() + flushing_bytes_ > limits::unwritten_bytes_max)
+        return false;
+    tell(replica::message::FromPeer{from, std::move(message)});
     return true;
+}
+
+void Shard::ask_for_copy(std::string_view request, std::function<void(Result<std::string>)> answer) {
+    const auto decoded = CopyRequest::decode(request);
+    if (!decoded) return answer(decoded.error());
+    const auto work = [this, asked = decoded.value(), answer] { answer(copies_->answer(asked)); };
+    if (!copy_inbox_.post(work, 1)) answer(Error{Errc::overloaded, "too many requests for copies are waiting"});
+}
+
+void Shard::order_copy(std::uint64_t number, apply::CopyOrder&& order) {
+    order.done = [this, number](const Result<apply::CopyPoint>& point) {
+        (void)copy_inbox_.post([this, number, point] { copies_->laid_out(number, point); });
+    };
+    (void)apply_inbox_.post(std::move(order));
+    apply_inbox_.interrupt();
+}
+
+void Shard::copy_thread() {
+    std::vector<std::function<void()>> work;
+    for (bool has_more = false; !finish_; has_more = copies_->step()) {
+        copy_inbox_.wait_for(std::chrono::seconds(has_more ? 0 : 10));
+        work.clear();
+        copy_inbox_.drain(work);
+        for (const auto& one : work)
+            one();
+        os::let_others_run();
+    }
 }
 
 void Shard::flusher_thread() {
@@ -535,7 +575,11 @@ void Shard::flusher_thread() {
 void Shard::apply_thread() {
     const Status ended = run_apply();
     // At a stop on a full disk the next start replays the log.
-    if (!ended && !(ended.error().code == Errc::disk_full && finish_)) end_process("apply", ended.error());
+    if (ended || (ended.error().code == Errc::disk_full && finish_)) return;
+    if (ended.error().code != Errc::corrupt || !options_.replication || !options_.replication->damaged)
+        end_process("apply", ended.error());
+    apply_has_ended_ = true;
+    options_.replication->damaged(ended.error());
 }
 
 Status Shard::run_apply() {
@@ -560,6 +604,8 @@ Status Shard::run_apply() {
                 applier_->watch(std::move(*watch));
             } else if (auto* mended = std::get_if<apply::MendDone>(&message)) {
                 applier_->run_mended(std::move(*mended));
+            } else if (auto* order = std::get_if<apply::CopyOrder>(&message)) {
+                applier_->want_copy(std::move(*order));
             } else if (std::holds_alternative<WantMend>(message)) {
                 applier_->want_mend();
             } else if (std::holds_alternative<PauseBuilds>(message)) {
@@ -572,7 +618,6 @@ Status Shard::run_apply() {
                 applier_->want_checkpoint();
             }
         }
-        if (!applier_->recovered()) applier_->allow_reads_from(raft_->readable_from());
         if (!entries.empty()) last_checkpoint_made_ = false;
         while (!finish_ && !entries.empty() && !applier_->must_wait()) {
             const std::size_t bytes = bytes_of(entries.front());
@@ -591,6 +636,7 @@ Status Shard::run_apply() {
         flusher_->want_room(applier_->room_wanted());
         last_checkpoint_made_ = is_last && applier_->checkpoint_is_current();
         waits_for_room_ = applier_->room_wanted() > 0;
+        ids_are_damaged_ = applier_->ids_are_damaged();
     }
     // What the last checkpoint tells readers of its runs waits for a row commit.
     if (!applier_->recovered() || !applier_->checkpoint_is_current()) return {};
@@ -649,15 +695,10 @@ void Shard::stop() {
         while (!condition() && clock_.monotonic_us() < until_us)
             (void)never.wait_for(1, std::chrono::milliseconds(2));
     };
-    if (options_.send && raft_->leads()) {  // clients of the others do not wait for an election
-        (void)raft_inbox_.post(replica::message::HandOver{});
-        raft_bell_.ring();
-        wait_until([this] { return !raft_->leads(); }, hand_over_max);
-    }
     (void)admission_inbox_.post(replica::message::Stop{});
     // A shard that is still reading its log took nothing, and its checkpoint is the one it started from. On a full disk
     // none can be made: the next start replays the log.
-    if (recovered_) {
+    if (recovered_ && !apply_has_ended_) {
         wait_until(
             [this] {
                 const bool is_visible = visible_.value() >= raft_->committed().value || waits_for_room_;
@@ -673,83 +714,12 @@ void Shard::stop() {
     flusher_bell_.ring();
     apply_inbox_.interrupt();
     checkpoint_inbox_.interrupt();
+    copy_inbox_.close();
     for (auto& thread : threads_) {
         if (thread.joinable()) thread.join();
     }
     if (mend_thread_.joinable()) mend_thread_.join();
-}
-
-void Shard::register_metrics(obs::Metrics& metrics) {
-    auto one = [&metrics](const char* name, const char* help, bool is_counter, auto read) {
-        metrics.on_scrape(name, help, is_counter, [read] {
-            return std::vector<obs::Metrics::Sample>{{{}, static_cast<double>(read())}};
-        });
-    };
-    const auto& admission = admission_->board().counters;
-    const auto& flusher = flusher_->counters();
-    const auto& apply = applier_->counters();
-    metrics.on_scrape("weir_events_total", "Events that were answered, by what became of them.", true, [&admission] {
-        auto sample = [](const char* result, std::uint64_t value) {
-            return obs::Metrics::Sample{{{"result", result}}, static_cast<double>(value)};
-        };
-        return std::vector<obs::Metrics::Sample>{
-            sample("stored", admission.accepted), sample("duplicate", admission.duplicates),
-            sample("dead_lettered", admission.dead_lettered), sample("refused", admission.refused)};
-    });
-    one("weir_bad_event_times_total",
-        "Events of undeclared streams that count as of their arrival: their timestamp cannot be read, or is too far in "
-        "the future.",
-        true, [&admission] { return admission.bad_times.load(); });
-    one("weir_entries_total", "Entries proposed to consensus.", true,
-        [&admission] { return admission.entries.load(); });
-    one("weir_entry_bytes_total", "Bytes of the entries proposed.", true,
-        [&admission] { return admission.entry_bytes.load(); });
-    one("weir_requests_turned_away_total",
-        "Ingest requests that queue 1 or admission turned away; nothing of them was stored.", true,
-        [this, &admission] { return turned_away_.load() + admission.busy.load(); });
-    one("weir_idempotent_replays_total", "Requests whose Idempotency-Key was known: answered again, nothing done.",
-        true, [&admission] { return admission.answered_again.load(); });
-    one("weir_dedup_memory_bytes", "Memory of the dedup index: tables, filters and fences.", false,
-        [&admission] { return admission.dedup_memory_bytes.load(); });
-    one("weir_dedup_table_ids", "Dedup ids that are newer than the runs on disk.", false,
-        [&admission] { return admission.dedup_table_ids.load(); });
-    one("weir_wal_flushes_total", "fdatasync calls of the write-ahead log.", true,
-        [&flusher] { return flusher.flushes.load(); });
-    one("weir_wal_bytes_total", "Bytes written to the write-ahead log.", true,
-        [&flusher] { return flusher.bytes.load(); });
-    one("weir_wal_bytes_in_use", "Write-ahead log files that may not be reused yet.", false,
-        [&flusher] { return flusher.wal_bytes.load(); });
-    one("weir_disk_full", "1 while the disk is below its reserve and events are turned away.", false,
-        [&flusher] { return flusher.disk_full.load() ? 1 : 0; });
-    one("weir_applied_entries_total", "Entries applied.", true, [&apply] { return apply.entries.load(); });
-    one("weir_applied_records_total", "Records applied, dead letters included.", true,
-        [&apply] { return apply.records.load(); });
-    one("weir_apply_entries_from_wal_total", "Entries that apply read back from the write-ahead log.", true,
-        [&apply] { return apply.from_wal.load(); });
-    one("weir_apply_records_decoded_again_total", "Records decoded again because their columns were not carried.", true,
-        [&apply] { return apply.decoded_again.load(); });
-    one("weir_row_commits_total", "SQLite transactions of view rows.", true,
-        [&apply] { return apply.row_commits.load(); });
-    one("weir_view_rows_written_total", "View rows written.", true, [&apply] { return apply.rows.load(); });
-    one("weir_late_events_total", "Events late for a window.", true, [&apply] { return apply.late.load(); });
-    one("weir_checkpoints_total", "Checkpoints made.", true, [&apply] { return apply.checkpoints.load(); });
-    one("weir_log_syncs_total",
-        "Times that apply synced segments and journals before their checkpoint, for too many files were open.", true,
-        [&apply] { return apply.log_syncs.load(); });
-    one("weir_view_spills_total",
-        "Times that views' groups left memory ahead of their checkpoint, for they were too many.", true,
-        [&apply] { return apply.spills.load(); });
-    one("weir_committed_index", "Highest committed log index.", false, [this] { return raft_->committed().value; });
-    one("weir_visible_index", "Highest log index that queries see.", false, [this] { return visible_.value(); });
-    one("weir_apply_lag_entries", "Entries that are committed and that queries do not see yet.", false, [this] {
-        const std::uint64_t visible = visible_.value(), committed = raft_->committed().value;
-        return committed > visible ? committed - visible : 0;
-    });
-    one("weir_append_clock_alert",
-        "1 while the wall clock is an hour away from the append clock, or after a gap of 30 days.", false,
-        [this] { return admission_->board().append_clock.alert() ? 1 : 0; });
-    one("weir_admission_queue_bytes", "Bytes waiting in queue 1.", false, [this] { return request_inbox_.bytes(); });
-    one("weir_apply_queue_bytes", "Bytes waiting in queue 2.", false, [this] { return apply_inbox_.bytes(); });
+    (void)copies_->clear();
 }
 
 }  // namespace

@@ -13,6 +13,7 @@
 #include "log/wal.h"
 #include "obs/metrics.h"
 #include "os/disk.h"
+#include "replica/raft_loop.h"
 #include "shard/port.h"
 #include "stream/state_store.h"
 
@@ -20,9 +21,26 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 
 namespace weir::shard {
+
+// What a shard that several nodes keep needs of its node, and tells it. Callbacks run on the shard's threads.
+struct Replication {
+    std::string self;            // this node's address among the members
+    std::uint64_t wal_keep = 0;  // log that is kept for nodes that come back
+    replica::PeerLinks peers;
+    std::function<Status(std::uint64_t incarnation)> check_log;  // before anything is written; 0: there is no log
+    // The outcome of requests that this process, known by `start`, sent to a leader; and, after those of earlier terms,
+    // that an entry of a new term was applied.
+    std::uint64_t start = 0;
+    std::function<void(const log::Relayed&, LogIndex, const Status&)> relayed;
+    std::function<void(Term)> term_applied;
+    std::function<void(ObjectId)> view_built;  // here; the node decides when the entry "view live" is due
+    // Apply met damaged files and has ended: the node needs a copy. Null: the process ends, as a single node's does.
+    std::function<void(const Error&)> damaged;
+};
 
 struct LocalShardOptions {
     ShardId shard;
@@ -42,14 +60,7 @@ struct LocalShardOptions {
     std::uint64_t incarnation = 1;
     std::uint64_t seed = 1;
     record::FingerprintKey fingerprint_key;
-    // Of several nodes that keep the shard.
-    std::string self = {};                // this node's address among them; "": alone
-    consensus::Membership founders = {};  // of a shard that is made now; empty: this node alone
-    std::uint64_t wal_keep = 0;           // log that is kept for those that come back
-    std::function<void(consensus::NodeId, std::string&&)> send = nullptr;  // a consensus message; may be dropped
-    std::uint64_t start = 0;  // of this process: what became of requests that it sent to a leader is told here,
-    std::function<void(const log::Relayed&, LogIndex, const Status&)> relayed = nullptr;  // on the apply thread,
-    std::function<void(Term)> term_applied = nullptr;  // and that an entry of another term was applied behind it
+    std::optional<Replication> replication = std::nullopt;  // nullopt: this node is alone
     std::function<void(bool)>
         hold_readers;  // SQLite's log is too long: new queries wait; on the apply thread; may be empty
 };
@@ -67,13 +78,11 @@ class LocalShard : public shard::Port {
     virtual void stop() = 0;
     // A consensus message of a peer. False: dropped, as this node is behind with writing; the peer sends it again.
     virtual bool receive(consensus::NodeId from, std::string&& message) = 0;
-    virtual bool leads() const = 0;
-    // As replica::message::Confirm; any thread.
-    virtual void confirm(std::function<void(Result<LogIndex>)> done, std::chrono::milliseconds timeout) = 0;
-    virtual consensus::NodeId leader() const = 0;  // 0: not known
-    virtual Term term() const = 0;
-    virtual bool can_read() const = 0;                         // what was acknowledged before the start is applied
-    virtual const consensus::Membership& members() const = 0;  // as of the start
+    virtual void tell(replica::RaftMessage&& message) = 0;  // to the raft loop; any thread
+    virtual const replica::RaftLoop& raft() const = 0;      // for what any thread may ask of it
+    virtual void others_applied(LogIndex index) = 0;        // see replica::AdmissionBoard
+    virtual bool can_read() const = 0;                      // it shows at least what it showed before the start
+    virtual std::string trouble() const = 0;                // why another node should lead if one can; "": none
 };
 
 }  // namespace weir::shard

@@ -13,6 +13,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <utility>
 
 namespace weir::shard {
@@ -55,12 +56,28 @@ class Port {
                     "space, and it goes on"};
         return {Errc::recovering, "this node is still applying what was committed before it started"};
     }
+    // Whether a load balancer should send requests here. Errors: why not.
+    virtual Status serves_writes() const {
+        if (!ready()) return not_ready();
+        if (!disk_full()) return {};
+        return Error{Errc::disk_full, "the disk is full: events are refused until there is room; reads continue"};
+    }
     virtual LogIndex committed() const = 0;
+    // No client can have seen an entry beyond this, as far as this node knows.
+    virtual LogIndex known_end() const { return committed(); }
     // What a read that begins now has to see: all that was committed anywhere. Blocks; errors: nobody could tell in
     // time.
     virtual Result<LogIndex> read_index(std::chrono::milliseconds /*timeout*/) { return committed(); }
     // Whether committed() is that already.
     virtual bool knows_read_index() const { return true; }
+    // Where read_index() fails: for how long this node may have missed writes.
+    virtual std::int64_t stale_ms() const { return 0; }
+    // Waits until this node shows all that was committed anywhere before the call. False: `timeout` passed first.
+    Result<bool> catch_up(std::chrono::milliseconds timeout) { return wait_visible(TRY(read_index(timeout)), timeout); }
+    // Answers a request for a copy (copy.h), on another thread. Errors: as CopyServer::answer().
+    virtual void ask_for_copy(std::string_view /*request*/, std::function<void(Result<std::string>)> answer) {
+        answer(Error{Errc::unsupported, "this shard makes no copies"});
+    }
     virtual LogIndex visible() const = 0;  // applied and committed in SQLite
     // Blocks until visible() >= index or `timeout`; false: timeout.
     virtual bool wait_visible(LogIndex index, std::chrono::milliseconds timeout) = 0;

@@ -49,12 +49,25 @@ class SqliteStatement final : public Statement {
     Prepared statement_;
 };
 
+Status write_copy(sqlite3* source, const std::string& path, const std::string& vfs) {
+    const Connection target = TRY(detail::open_connection(path, SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE, vfs));
+    TRY(detail::execute(target.get(),
+                        "PRAGMA locking_mode=EXCLUSIVE; PRAGMA journal_mode=OFF; PRAGMA synchronous=OFF"));
+    sqlite3_backup* backup = sqlite3_backup_init(target.get(), "main", source, "main");
+    if (backup == nullptr) return error_of(target.get(), sqlite3_errcode(target.get()), "copy to " + path);
+    const int code = sqlite3_backup_step(backup, -1);
+    sqlite3_backup_finish(backup);
+    return code == SQLITE_DONE ? Status() : Status(error_of(target.get(), code, "copy to " + path));
+}
+
 class SqliteDatabase final : public Database {
   public:
     SqliteDatabase(std::unique_ptr<detail::PatientVfs> vfs, Connection db) : vfs_(std::move(vfs)), db_(std::move(db)) {}
 
     Status set_up(const DatabaseOptions& options) {
         sqlite3* db = db_.get();
+        plain_vfs_ = options.vfs;
+        is_exclusive_ = options.exclusive;
         sqlite3_busy_timeout(db, busy_timeout_ms);
         sqlite3_db_config(db, SQLITE_DBCONFIG_DQS_DML, 0, nullptr);
         sqlite3_db_config(db, SQLITE_DBCONFIG_DQS_DDL, 0, nullptr);
@@ -137,6 +150,20 @@ class SqliteDatabase final : public Database {
         return bytes - std::min(bytes, file_bytes_);
     }
 
+    Result<std::function<Status()>> pin_copy(const std::string& path) override {
+        if (is_exclusive_) {  // there can be no second connection
+            TRY(write_copy(db_.get(), path, plain_vfs_));
+            return std::function<Status()>([] { return Status(); });
+        }
+        // Through SQLite, because closing any other descriptor of the file would release this process's locks on it.
+        const std::shared_ptr<sqlite3> reader =
+            TRY(detail::open_connection(sqlite3_db_filename(db_.get(), "main"), SQLITE_OPEN_READONLY, plain_vfs_));
+        sqlite3_busy_timeout(reader.get(), busy_timeout_ms);
+        TRY(detail::execute(reader.get(), "BEGIN; SELECT count(*) FROM sqlite_schema"));
+        return std::function<Status()>(
+            [reader, path, vfs = plain_vfs_] { return write_copy(reader.get(), path, vfs); });
+    }
+
   private:
     // Only checkpoints change its size.
     void look_at_file() {
@@ -166,6 +193,8 @@ class SqliteDatabase final : public Database {
 
     std::unique_ptr<detail::PatientVfs> vfs_;  // null: nobody waits for room
     Connection db_;
+    std::string plain_vfs_;  // does not wait for room
+    bool is_exclusive_ = false;
     std::uint64_t page_bytes_ = 4096;
     std::uint64_t file_bytes_ = 0;
 };

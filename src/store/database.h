@@ -54,6 +54,10 @@ class Database {
     virtual Result<bool> checkpoint_truncate() = 0;
     // By how much the database's file grows when all of SQLite's log is copied into it. 0 where nobody waits for room.
     virtual std::uint64_t growth_bytes() const = 0;
+    // Pins the database as of its last commit. The function that is returned writes that state to the new file `path`,
+    // without a sync. It may run on another thread, beside later commits; until it is destroyed, SQLite's log cannot be
+    // reset. Errors of both: io, disk_full, corrupt.
+    virtual Result<std::function<Status()>> pin_copy(const std::string& path) = 0;
     static std::string engine_version();  // "3.40.1"
 };
 

@@ -6,7 +6,9 @@
 #include "cluster/founding.h"
 #include "cluster/hello.h"
 #include "cluster/members.h"
+#include "cluster/report.h"
 #include "require.h"
+#include "shard/copy.h"
 
 #include <algorithm>
 #include <cstdint>
@@ -65,7 +67,9 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
         require(written.size() <= hello_bytes_max && Hello::decode(written).value() == hello.value());
         require(!conflict(hello.value(), hello.value()).empty());  // of one name
     }
-    if (const auto identity = ClusterIdentity::decode(bytes))
-        require(ClusterIdentity::decode(identity.value().encode()).value() == identity.value());
+    if (const auto report = Report::decode(bytes))
+        require(Report::decode(report.value().encode()).value() == report.value());
+    if (const auto request = weir::shard::CopyRequest::decode(bytes)) require(request.value().encode() == bytes);
+    (void)weir::shard::CopyManifest::decode(bytes);
     return 0;
 }

@@ -1,1 +1,1 @@
-fuzz_target(links SOURCE links.cc USES cluster os base)
+fuzz_target(links SOURCE links.cc USES cluster shard apply consensus log record os base)

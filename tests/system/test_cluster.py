@@ -34,8 +34,9 @@ class Node(harness.Server):
 
 
 class Cluster:
-    def __init__(self):
-        self.data = tempfile.mkdtemp(prefix="weir-cluster-")
+    def __init__(self, env=None, data=None):
+        self.data = data or tempfile.mkdtemp(prefix="weir-cluster-")
+        self.env = env
         self.names = ["n1", "n2", "n3"]
         listed = ",".join(f"{name}@127.0.0.1:{port}" for name, port in zip(self.names, free_ports(3)))
         self.nodes = {}
@@ -45,9 +46,10 @@ class Cluster:
         for t in threads:
             t.join()
         assert len(self.nodes) == 3, "not all nodes came up"
+        self.wait_until_whole()
 
     def begin(self, name, listed):
-        self.nodes[name] = Node(os.path.join(self.data, name), ["--node-id", name, "--cluster", listed])
+        self.nodes[name] = Node(os.path.join(self.data, name), ["--node-id", name, "--cluster", listed], self.env)
 
     def __enter__(self):
         return self
@@ -60,6 +62,23 @@ class Cluster:
             if os.path.exists(node.log.name):
                 node.forget_log()
         shutil.rmtree(self.data, ignore_errors=True)
+
+    def state(self, name):
+        return json.loads(self.nodes[name].request("GET", "/v1/cluster")[2])
+
+    def wait_until_whole(self):
+        def is_whole(name):
+            try:
+                return self.state(name)["highly_available"] and self.nodes[name].request("GET", "/readyz")[0] == 200
+            except OSError:  # its door is closed while it gets a copy
+                return False
+        wait_for(lambda: all(is_whole(name) for name in self.names), "three voters", 60)
+
+    def tables(self, query):
+        """What each node answers; they must agree."""
+        rows = [self.nodes[name].sql(query, max_rows=1_000_000) for name in self.living()]
+        assert all(one == rows[0] for one in rows), rows
+        return rows[0]
 
     def living(self):
         return [name for name in self.names if self.nodes[name].process.poll() is None]
@@ -83,7 +102,6 @@ def test_three_nodes_serve_as_one():
         cluster.nodes[follower].sql("CREATE STREAM s (id TEXT, n INTEGER, DEDUP KEY (id) WITHIN 1h)")
         for number, name in enumerate(cluster.names):
             node = cluster.nodes[name]
-            wait_for(lambda node=node: node.sql("SHOW STREAMS"), "the stream on every node", 10)
             status, answer = node.post("s", f'{{"id":"{name}","n":{number}}}\n{{"id":"{name}","n":{number}}}\n')
             assert (status, answer["accepted"], answer["duplicates"]) == (200, 1, 1), answer
             shard, index = answer["applied_index"].split(":")
@@ -161,3 +179,88 @@ def test_a_minority_reads_and_says_who_is_missing():
         assert status == 503 and time.monotonic() - begin < 5, (status, time.monotonic() - begin)
         assert "n1" in answer["detail"] and "n2" in answer["detail"], answer
         assert alone.sql("SELECT count(*) FROM s") == [[1]]
+
+
+def numbered(first, count):
+    return "".join(json.dumps({"id": str(n), "n": n, "ts": 1_700_000_000_000 + n * 1000, "pad": "x" * 200}) + "\n"
+                   for n in range(first, first + count))
+
+
+def create_counted(node):
+    node.sql("CREATE STREAM s (id TEXT, n INTEGER, ts TIMESTAMP, EVENT TIME ts, DEDUP KEY (id) WITHIN 1d)")
+    node.sql("CREATE MATERIALIZED VIEW v AS SELECT window_start, count(*) AS c, sum(n) AS total "
+             "FROM TUMBLE(s, 1h) GROUP BY window_start")
+
+
+def check_counted(cluster, count):
+    """Every node has each event once, and as the leader knows all of them as duplicates."""
+    assert cluster.tables("SELECT count(*), sum(n) FROM s") == [[count, count * (count - 1) // 2]]
+    assert cluster.tables("SELECT sum(c), sum(total) FROM v") == [[count, count * (count - 1) // 2]]
+    for name in cluster.names:
+        done = cluster.nodes["n1"].cli("node", "transfer-leader", name)
+        assert done.returncode == 0, done.stderr
+        assert cluster.nodes[name].post("s", numbered(0, count))[1]["duplicates"] == count
+
+
+def test_cluster_grows_from_one_node_with_data():
+    data = tempfile.mkdtemp(prefix="weir-cluster-")
+    with harness.Server(os.path.join(data, "n2")) as single, harness.Server(os.path.join(data, "n1")):
+        create_counted(single)
+        single.post("s", numbered(0, 5000))
+    with Cluster(data=data) as cluster:
+        assert cluster.nodes["n3"].post("s", numbered(4000, 2000))[1]["accepted"] == 1000
+        check_counted(cluster, 6000)
+
+
+def test_cluster_a_node_that_missed_more_than_the_log_returns_by_itself():
+    with Cluster({"WEIR_STORAGE_WAL_KEEP": "1MiB"}) as cluster:
+        leader = cluster.nodes[cluster.leader()]
+        away, other = [cluster.nodes[name] for name in cluster.names if name != cluster.leader()]
+        create_counted(leader)
+        leader.post("s", numbered(0, 1000))
+        away.kill()
+        for first in range(1000, 11000, 1000):
+            leader.post("s", numbered(first, 1000))
+        for node in (leader, other):  # a stop makes a checkpoint, and that cuts the log
+            assert node.stop() == 0
+            node.start()
+        away.start()
+        wait_for(lambda: "copy_installed" in open(away.log.name).read(), "a copy", 30)
+        cluster.wait_until_whole()
+        check_counted(cluster, 11000)
+
+
+def test_cluster_a_wiped_node_returns_after_replace():
+    with Cluster() as cluster:
+        create_counted(cluster.nodes["n2"])
+        cluster.nodes["n2"].post("s", numbered(0, 1000))
+        refused = cluster.nodes["n2"].cli("node", "replace", "n3")
+        assert refused.returncode == 6 and b"nothing to replace" in refused.stderr, refused
+        wiped = cluster.nodes["n1"]
+        wiped.kill()
+        shutil.rmtree(wiped.data)
+        starting = threading.Thread(target=wiped.start)
+        starting.start()
+        wait_for(lambda: "weir node replace n1" in cluster.state("n2")["nodes"][0].get("problem", ""), "the hint", 30)
+        wait_for(lambda: "weir node replace n1" in open(wiped.log.name).read(), "the command in its output", 30)
+        assert cluster.nodes["n3"].post("s", numbered(1000, 1000))[1]["accepted"] == 1000
+        done = cluster.nodes["n3"].cli("node", "replace", "n1")
+        assert done.returncode == 0, done.stderr
+        starting.join()
+        cluster.wait_until_whole()
+        check_counted(cluster, 2000)
+
+
+def test_cluster_a_damaged_node_gets_a_copy():
+    with Cluster() as cluster:
+        damaged = cluster.nodes["n3"]
+        create_counted(damaged)
+        damaged.post("s", numbered(0, 1000))
+        assert damaged.stop() == 0
+        os.unlink(os.path.join(damaged.data, "d", "shards", "0", "view.db"))
+        damaged.start()
+        cluster.wait_until_whole()
+        check_counted(cluster, 1000)
+        assert damaged.stop() == 0
+        doctor = damaged.cli("doctor", "--data", os.path.join(damaged.data, "d"))
+        assert doctor.returncode == 0, doctor

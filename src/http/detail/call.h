@@ -112,8 +112,12 @@ Answer handle_query(const RouteContext& context, const Call& call);
 Answer handle_save_query(const RouteContext& context, const Call& call);
 Answer handle_drop_query(const RouteContext& context, const Call& call);
 Answer handle_cluster(const RouteContext& context, const Call& call);
+Answer handle_node_command(const RouteContext& context, const Call& call, cluster::Command::Kind kind);
+Answer handle_backup(const RouteContext& context, const Call& call);
 Answer handle_reload(const RouteContext& context);
 Answer handle_history(const RouteContext& context, const Parameters& parameters);
+
+std::string leader_name(const RouteContext& context);  // "": there is none now
 
 // Finds the handler of a request of the control plane, and sends its answer.
 void handle_call(const RouteContext& context, const Call& call, Reply& reply);

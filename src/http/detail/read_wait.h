@@ -36,7 +36,7 @@ Status check_room(const RouteContext& context);
 
 // A place that a client kept must be one of this log: at most behind the end of what is committed here, for whoever
 // waits beyond that would miss what comes until then. Not behind the applied end: apply may be on its way there.
-// invalid_argument: it is of another log.
+// invalid_argument: it is of another log; recovering: in a cluster, it may also be news from another node.
 Status check_place(const query::Cursor& place, const shard::Port& shard);
 
 // True once `shard` shows `index`; false: `timeout_ms` has passed or the server is stopping.
@@ -45,6 +45,14 @@ bool wait_visible(const RouteContext& context, shard::Port& shard, LogIndex inde
 // How long a read without min_index waits for what was committed when it came: a client that writes and then reads sees
 // its write, and a shard that lags does not hold readers up for longer.
 inline constexpr std::int64_t own_writes_wait_ms = 1000;
+
+// The same on a node of a cluster, where an election may come first.
+inline constexpr std::int64_t leader_wait_ms = 3000;
+
+// Header lines for an answer from a node that no majority has told what is committed.
+std::string stale_header(const shard::Port& shard);
+// On a node of a cluster: waits until it shows what any node has acknowledged. Returns header lines for the answer.
+std::string catch_up_with_leader(const RouteContext& context);
 
 // The tables of `shard`, for statements of our own that read little. What users ask runs in a worker.
 Result<std::unique_ptr<store::Reader>> open_tables(const RouteContext& context, const shard::Port& shard);

@@ -31,6 +31,9 @@ enum class RouteId : std::uint8_t {
     save_query,
     drop_query,
     cluster,
+    replace_node,
+    lead,
+    backup,
     reload,
     metrics,
     tail,
@@ -65,7 +68,7 @@ inline constexpr std::size_t sql_body_bytes_max = 1 * limits::mib;  // a stateme
 
 inline constexpr std::size_t saved_query_body_bytes_max = 512 * limits::kib;  // escaped as JSON may
 
-inline constexpr std::array<Route, 35> routes{{
+inline constexpr std::array<Route, 38> routes{{
     {RouteId::ingest, "POST", "/v1/streams/{stream}/events", Place::ingest, Permission::write, limits::body_bytes_max},
     {RouteId::sql, "POST", "/v1/sql", Place::pool, Permission::read, sql_body_bytes_max},
     {RouteId::streams, "GET", "/v1/streams", Place::pool, Permission::read, 0},
@@ -79,6 +82,9 @@ inline constexpr std::array<Route, 35> routes{{
     {RouteId::save_query, "PUT", "/v1/queries/{query}", Place::pool, Permission::write, saved_query_body_bytes_max},
     {RouteId::drop_query, "DELETE", "/v1/queries/{query}", Place::pool, Permission::write, 0},
     {RouteId::cluster, "GET", "/v1/cluster", Place::pool, Permission::read, 0},
+    {RouteId::replace_node, "POST", "/v1/cluster/nodes/{node}/replace", Place::pool, Permission::admin, 0},
+    {RouteId::lead, "POST", "/v1/cluster/nodes/{node}/lead", Place::pool, Permission::admin, 0},
+    {RouteId::backup, "POST", "/v1/backup", Place::pool, Permission::admin, limits::kib},
     {RouteId::reload, "POST", "/v1/config/reload", Place::pool, Permission::admin, 0},
     {RouteId::metrics, "GET", "/metrics", Place::pool, Permission::read, 0},
     {RouteId::tail, "GET", "/v1/streams/{stream}/tail", Place::live, Permission::read, 0},

@@ -181,7 +181,7 @@ TEST_CASE("a wiped node waits for the command that lets it in again") {
     t.n2.directory_id = random_id('a');
     const Decision wiped = t.of(t.n2);
     CHECK(wiped.act == Act::wait);
-    CHECK(wiped.text().find("cannot return to the cluster") != std::string::npos);
+    CHECK(wiped.text().find("weir node replace n2") != std::string::npos);
     // The command has been run; one node has not applied its entry yet.
     t.n3.cluster_id = t.n1.cluster_id;
     t.n3.membership = t.n1.membership;
@@ -215,22 +215,13 @@ TEST_CASE("a directory that has forgotten its promises is refused") {
         INFO(checked.error().detail);
         CHECK(checked.error().code == Errc::conflict);
         CHECK(checked.error().detail.find(why) != std::string::npos);
-        CHECK(checked.error().detail.find("cannot return to the cluster") != std::string::npos);
+        CHECK(checked.error().detail.find("weir node replace n2") != std::string::npos);
     };
     refused(a, "", true, "its write-ahead log is new");
     refused("", a, true, "its weir.identity is older");
     refused("", a, false, "its weir.identity is older");
     refused(a, b, true, "come from different directories");
     refused(a, b, false, "come from different directories");
-}
-
-TEST_CASE("a identity is read as it was written") {
-    const ClusterIdentity identity{random_id('c'), 0x0123456789abcdef};
-    const std::string bytes = identity.encode();
-    CHECK(ClusterIdentity::decode(bytes).value() == identity);
-    for (std::size_t i = 0; i < bytes.size(); ++i)
-        CHECK_FALSE(ClusterIdentity::decode(bytes.substr(0, i)));
-    CHECK_FALSE(ClusterIdentity::decode(ClusterIdentity{"short", 1}.encode()));
 }
 
 }  // namespace

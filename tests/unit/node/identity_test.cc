@@ -49,24 +49,11 @@ TEST_CASE("no byte of an identity may change: with another seed no event would b
         const auto read = f.load();
         REQUIRE_FALSE(read);
         CHECK(read.error().code == Errc::corrupt);
-        if (i == whole.size() - 16) continue;  // without its last line it is one of a version that wrote no checksum
         f.put(whole.substr(0, i));
         CHECK_FALSE(f.load());
     }
     f.put(whole + "\n");
     CHECK_FALSE(f.load());
-}
-
-TEST_CASE("an identity of a version that wrote no checksum is taken, and gets one") {
-    const IdentityFolder f;
-    const std::string before =
-        "weirhouse data directory, format 1\nid " + std::string(32, 'a') + "\nhash_seed 00000000000000ff\n";
-    f.put(before);
-    const auto read = f.load();
-    REQUIRE(read);
-    CHECK(read.value().hash_seed == 255);
-    CHECK(f.text().starts_with(before + "crc32c "));
-    CHECK(f.load().value().id == std::string(32, 'a'));
 }
 
 TEST_CASE("an identity alone is told from a directory with data, and from an empty one") {
@@ -90,11 +77,11 @@ TEST_CASE("an identity of before clusters gets a directory id once, and its clus
     const std::string before = f.text();
     CHECK(before.starts_with("weirhouse data directory, format 1\n"));
     CHECK(identity.directory_id.empty());
-    REQUIRE(make_directory_id(*f.disk, f.dir.path(), identity));
+    REQUIRE(make_directory_id(*f.disk, f.dir.path(), 0, identity));
     const std::string directory_id = identity.directory_id;
     CHECK(directory_id.size() == 32);
     CHECK(directory_id != identity.id);
-    REQUIRE(make_directory_id(*f.disk, f.dir.path(), identity));
+    REQUIRE(make_directory_id(*f.disk, f.dir.path(), 0, identity));
     CHECK(identity.directory_id == directory_id);
     CHECK(f.text().starts_with("weirhouse data directory, format 2\n"));
 
@@ -130,7 +117,7 @@ TEST_CASE("golden bytes of a member's identity") {
 TEST_CASE("a directory enters no second cluster, and brings no events with another seed") {
     const IdentityFolder f;
     Identity identity = f.load().value();
-    REQUIRE(make_directory_id(*f.disk, f.dir.path(), identity));
+    REQUIRE(make_directory_id(*f.disk, f.dir.path(), 0, identity));
     const auto fails = [&](const cluster::ClusterIdentity& shared, bool is_empty) {
         const std::string before = f.text();
         const Status entered = enter_cluster(*f.disk, f.dir.path(), shared, is_empty, identity);

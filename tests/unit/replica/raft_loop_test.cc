@@ -126,7 +126,9 @@ TEST_CASE("raft loop: a waiter on an entry in flight is told with it, one on a c
     auto p = b.proposal(answered);
     const auto index = p.index;
     b.loop->on_message(message::Propose{std::move(p)});
-    auto waiter = [&waited] { return Waiter{[&waited](IngestOutcome&&) { waited++; }, {}}; };
+    auto waiter = [&] {
+        return Waiter{[&waited](IngestOutcome&& outcome) { waited += outcome.status ? 1 : 100; }, {}, b.reign};
+    };
     b.loop->on_message(message::WaitOn{index, waiter()});
     CHECK(waited == 0);
     b.settle();

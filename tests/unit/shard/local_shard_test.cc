@@ -3,6 +3,7 @@
 
 #include <catch2/catch_test_macros.hpp>
 
+#include <future>
 #include <string>
 #include <thread>
 #include <vector>
@@ -70,13 +71,16 @@ TEST_CASE("shard: a stop waits for what is committed, and not for a view that is
         send(life, answers, 0, 100, 10);
         REQUIRE(answers.wait_for(10));
         REQUIRE(life.see_everything());
+        std::promise<LogIndex> named;
+        REQUIRE(life.shard->propose({log::encode_section(log::CatalogPut{log::ObjectKind::view, "v", view_v}),
+                                     [&named](LogIndex index, const Status&) { named.set_value(index); }, true}));
+        const ObjectId id{ShardId(0), named.get_future().get()};
         // All that follows comes to apply at once, the stop with it.
         life.disk.apply.close();
         send(life, answers, 100, 1, 1);
         life.disk.apply.wait_for_somebody();
         shard::Control define;
-        define.section = log::encode_section(
-            log::DefineView{ObjectId{ShardId(0), LogIndex(1'000'000)}, life.stream()->id, "v", view_v});
+        define.section = log::encode_section(log::DefineView{id, life.stream()->id, "v", view_v});
         define.applied = [](LogIndex, const Status&) {};
         REQUIRE(life.shard->propose(std::move(define)));
         life.settle_admission(life.stream()->id);

@@ -1,0 +1,371 @@
+#include "cluster/steward.h"
+
+#include "log/entry.h"
+#include "obs/log.h"
+#include "os/thread.h"
+
+#include <algorithm>
+#include <future>
+
+namespace weir::cluster {
+namespace {
+
+using std::chrono::milliseconds;
+
+constexpr milliseconds report_every{100};
+constexpr milliseconds hand_over_max{1'000};
+constexpr milliseconds command_max{5'000};
+constexpr std::int64_t second_us = 1'000'000;
+constexpr std::int64_t keep_for_copy_us = 3'600 * second_us;
+constexpr std::size_t commits_max = 4'096;
+constexpr std::size_t elections_max = 20;
+
+std::vector<KnownMember> known_members(const consensus::Membership& members) {
+    std::vector<KnownMember> known;
+    for (const auto* list : {&members.voters, &members.learners}) {
+        for (const auto& member : *list) {
+            const std::size_t gap = member.address.find(' ');  // none: a founder that has admitted nobody yet
+            if (gap != std::string::npos)
+                known.push_back({member.id, member.address.substr(0, gap), member.address.substr(gap + 1)});
+        }
+    }
+    return known;
+}
+
+void propose(shard::LocalShard& shard, const log::Section& section) {
+    (void)shard.propose({log::encode_section(section), [](LogIndex, const Status&) {}, /*gives_id=*/true});
+}
+
+const NodeState& state_of(const ClusterState& state, const std::string& name) {
+    return *std::ranges::find(state.nodes, name, &NodeState::name);
+}
+
+}  // namespace
+
+Steward::Steward(StewardOptions options, Peers& peers)
+    : options_(std::move(options)), peers_(peers), clock_(peers.agreed_clock()), outlook_(nullptr), state_(nullptr) {
+    report_.version = options_.version;
+    report_.started_at_ms = clock_.wall_ms();
+    report_.wal_keep = options_.wal_keep;
+    report_.trouble = "it is starting";
+    Outlook first;
+    first.led_at_us = first.failing_since_us = clock_.monotonic_us();
+    outlook_.set(std::make_shared<Outlook>(std::move(first)));
+    tick();
+    thread_ = os::start_thread("weir-steward", [this] {
+        std::vector<std::function<void()>> work;
+        while (!stopping_) {
+            inbox_.wait_for(report_every);
+            work.clear();
+            inbox_.drain(work);
+            for (const auto& one : work)
+                one();
+            tick();
+        }
+    });
+}
+
+void Steward::stop() {
+    stopping_ = true;
+    inbox_.close();
+    if (thread_.joinable()) thread_.join();
+}
+
+void Steward::tell_waiting(Report::Phase phase, std::string for_what) {
+    post([this, phase, text = std::move(for_what)] {
+        report_.phase = phase;
+        report_.trouble = text;
+    });
+}
+
+void Steward::expect_copy(LogIndex log_end, LogIndex from) {
+    post([this, log_end, from] {
+        report_.log_end = log_end;
+        report_.keep_from = std::max({log_end, from, LogIndex(1)});
+        keep_until_us_ = clock_.monotonic_us() + keep_for_copy_us;
+    });
+}
+
+void Steward::attach(shard::LocalShard& shard, std::string cluster_id, bool is_new) {
+    post([this, &shard, id = std::move(cluster_id), is_new] {
+        shard_ = &shard;
+        options_.hello.cluster_id = id;
+        waits_for_voters_ = is_new;
+    });
+}
+
+void Steward::set_http(std::string address) {
+    post([this, http = std::move(address)] { report_.http = http; });
+}
+
+void Steward::view_built(ObjectId view) {
+    post([this, view] { built_views_.insert(view); });
+}
+
+std::string Steward::leader_name() const {
+    const shard::LocalShard* shard = shard_;
+    const consensus::NodeId leader = shard == nullptr ? 0 : shard->raft().leader();
+    if (leader == 0) return {};
+    return leader == shard->raft().self() ? options_.hello.node : peers_.name_of(leader);
+}
+
+void Steward::tick() {
+    shard::LocalShard* shard = shard_;
+    if (shard != nullptr) update_report();
+    const Picture picture = take_picture();
+    if (shard != nullptr) {
+        shard->tell(picture.log_to_keep());
+        shard->others_applied(picture.others_applied());
+        if (shard->raft().leads()) lead(picture);
+        if (picture.has_been_removed(shard->raft().self())) options_.removed();
+    }
+    peers_.send_report(report_);
+    publish(picture);
+    ticks_.advance(ticks_.value() + 1);
+}
+
+void Steward::update_report() {
+    const shard::LocalShard& shard = *shard_;
+    const bool was_serving = std::exchange(report_.phase, Report::Phase::serving) == Report::Phase::serving;
+    report_.trouble = is_leaving_ ? "it is stopping" : shard.trouble();
+    report_.is_disk_full = shard.disk_full();
+    report_.leads = shard.raft().leads();
+    report_.applied = shard.visible();
+    report_.committed = shard.committed();
+    report_.log_end = std::max(shard.raft().view()->last_index, report_.committed);
+    if (outlook_.get()->has_caught_up || clock_.monotonic_us() > keep_until_us_) report_.keep_from = {};
+    std::erase_if(built_views_, [&](ObjectId view) {  // a build may end before its view is shown
+        return view.index <= report_.applied && !options_.is_building(view);
+    });
+    report_.built_views.assign(built_views_.begin(), built_views_.end());
+    consensus::Membership members = shard.raft().members_at(report_.committed);
+    if (was_serving && members == report_.members) return;
+    options_.hello.membership = known_members(members);
+    peers_.links().set_hello(options_.hello);
+    report_.members = std::move(members);
+}
+
+Picture Steward::take_picture() const {
+    Picture picture{options_.hello.node, peers_.seen()};
+    picture.nodes.push_back({picture.self, true, "", 0, options_.hello.directory_id, false, report_});
+    std::ranges::sort(picture.nodes, {}, &SeenNode::name);
+    if (const shard::LocalShard* shard = shard_) {
+        const auto view = shard->raft().view();
+        picture.members = view->latest;
+        picture.progress = view->progress;
+        picture.leader = leader_name();
+    }
+    return picture;
+}
+
+void Steward::lead(const Picture& picture) {
+    shard::LocalShard& shard = *shard_;
+    const std::int64_t now_us = clock_.monotonic_us();
+    if (const consensus::NodeId successor = picture.successor(); successor != 0 && now_us >= next_hand_over_us_) {
+        next_hand_over_us_ = now_us + 2 * second_us;  // an attempt that fails holds writes up
+        return hand_over(successor, report_.trouble, nullptr);
+    }
+    if (auto change = picture.next_change()) {
+        change->proposed = [kind = change->kind, name = member_name(change->member.address)](const Status& proposed) {
+            constexpr const char* events[] = {"node_admitted", "node_votes", "node_removed"};
+            if (proposed) obs::log(obs::Level::info, events[static_cast<int>(kind)], {{"node", name}});
+        };
+        shard.tell(std::move(*change));
+    }
+    if (!shard.ready()) return;
+    if (now_us >= next_second_us_) {
+        next_second_us_ = now_us + second_us;
+        proposed_live_.clear();
+        options_.finish_statements();
+    }
+    for (const ObjectId view : picture.views_to_go_live()) {
+        if (std::ranges::count(proposed_live_, view) > 0) continue;
+        proposed_live_.push_back(view);
+        propose(shard, log::ViewLive{view});
+    }
+    // A copy has to reach the end of its receiver's log, which may have entries that were never committed.
+    const auto needs_entry = [this](const SeenNode& node) {
+        return node.is_reachable && node.report.phase == Report::Phase::copying &&
+               node.report.log_end > report_.log_end;
+    };
+    if (std::ranges::any_of(picture.nodes, needs_entry)) propose(shard, log::CatalogDrop{});
+}
+
+void Steward::hand_over(consensus::NodeId to, std::string reason, std::function<void(Status)> begun) {
+    shard::LocalShard& shard = *shard_;
+    report_.handed_over = shard.raft().term();
+    report_.hand_over_reason = std::move(reason);
+    peers_.send_report(report_);  // before the election, so that the others know its reason
+    shard.tell(replica::message::HandOver{to, std::move(begun)});
+}
+
+void Steward::step_down() {
+    post([this] {
+        is_leaving_ = true;
+        next_hand_over_us_ = 0;
+    });
+    const auto has_no_successor = [this] {
+        return std::ranges::none_of(
+            state()->nodes, [](const NodeState& node) { return node.role == "follower" && node.problem.empty(); });
+    };
+    (void)wait_until([&] { return state()->leader != options_.hello.node || has_no_successor(); }, hand_over_max);
+}
+
+bool Steward::wait_until(const std::function<bool()>& condition, milliseconds timeout) {
+    const std::int64_t until_us = clock_.monotonic_us() + timeout.count() * 1000;
+    while (!condition()) {
+        if (stopping_ || clock_.monotonic_us() >= until_us) return false;
+        (void)ticks_.wait_for(ticks_.value() + 1, report_every);
+    }
+    return true;
+}
+
+// ---- what is shown
+
+void Steward::publish(const Picture& picture) {
+    const std::int64_t now_us = clock_.monotonic_us();
+    auto outlook = std::make_shared<Outlook>(*outlook_.get());
+    const bool could_write = outlook->may_write.has_value();
+    outlook->may_write = picture.may_write();
+    if (could_write && !outlook->may_write) outlook->failing_since_us = now_us;
+    const bool has_majority = outlook->may_write || outlook->may_write.error().code == Errc::disk_full;
+    const LogIndex committed = picture.known_committed();
+    if (has_majority && !picture.leader.empty()) {
+        outlook->led_at_us = now_us;
+        outlook->has_caught_up |= report_.applied >= std::min(committed, committed_before(now_us - second_us));
+    }
+    const shard::LocalShard* shard = shard_;
+    outlook->has_joined |= shard != nullptr && report_.members.is_voter(shard->raft().self()) &&
+                           (!waits_for_voters_ || report_.members.voters.size() == picture.nodes.size());
+    outlook->known_end = picture.known_end();
+    outlook_.set(std::move(outlook));
+
+    if (has_majority && (commits_.empty() || commits_.back().first < committed))
+        commits_.emplace_back(committed, now_us);
+    if (commits_.size() > commits_max) {  // older times get coarser
+        std::size_t at = 0;
+        std::erase_if(commits_, [&at](const auto&) { return ++at % 2 == 0 && at < commits_max / 2; });
+    }
+    note_election(picture);
+    auto state = std::make_shared<ClusterState>(picture.state());
+    state->elections = elections_;
+    for (NodeState& node : state->nodes)
+        node.lag_ms = lag_ms(node, now_us);
+    state_.set(std::move(state));
+}
+
+// UINT64_MAX if nothing was known then.
+LogIndex Steward::committed_before(std::int64_t at_us) const {
+    const auto after = std::ranges::upper_bound(commits_, at_us, {}, &decltype(commits_)::value_type::second);
+    return after == commits_.begin() ? LogIndex(UINT64_MAX) : std::prev(after)->first;
+}
+
+std::int64_t Steward::lag_ms(const NodeState& node, std::int64_t now_us) const {
+    if (node.last_contact_ms < 0) return -1;
+    const auto first =
+        std::ranges::upper_bound(commits_, LogIndex(node.applied), {}, &decltype(commits_)::value_type::first);
+    return first == commits_.end() ? 0 : (now_us - first->second) / 1000;
+}
+
+void Steward::note_election(const Picture& picture) {
+    if (picture.leader.empty()) return;
+    const std::uint64_t term = shard_.load()->raft().term().value;
+    if (!elections_.empty() && elections_.front().term == term) return;
+    std::string reason = picture.leader == picture.self ? "the cluster started" : "it led when this node started";
+    if (!elections_.empty()) {
+        const Election& last = elections_.front();
+        const SeenNode& before = *picture.node(last.leader);
+        if (before.report.handed_over.value == last.term)
+            reason = last.leader + " handed over because " + before.report.hand_over_reason;
+        else if (!before.is_reachable || before.report.started_at_ms > last.at_ms)
+            reason = last.leader + " was lost";
+        else if (!before.report.trouble.empty())
+            reason = last.leader + " stepped down because " + before.report.trouble;
+        else
+            reason = last.leader + " did not reach a majority in time";
+    }
+    elections_.insert(elections_.begin(), {clock_.wall_ms(), term, picture.leader, reason});
+    if (elections_.size() > elections_max) elections_.pop_back();
+    obs::log(obs::Level::info, "leader_elected",
+             {{"leader", picture.leader}, {"term", std::to_string(term)}, {"why", reason}});
+}
+
+// ---- commands
+
+Result<std::string> Steward::run(const Command& command) {
+    const std::string& name = command.node;
+    if (options_.hello.members.find(name) == nullptr)
+        return Error{Errc::not_found,
+                     "there is no node " + name + " in this cluster: " + options_.hello.members.text()};
+    Status sent;
+    (void)wait_until(
+        [&] {
+            sent = send_to_leader(command);
+            const bool may_elect = outlook()->may_write.has_value();
+            return sent || sent.error().code != Errc::not_leader || !may_elect;
+        },
+        command_max);
+    if (!sent && sent.error().code == Errc::not_leader) TRY(outlook()->may_write);
+    TRY(std::move(sent));
+    if (command.kind == Command::Kind::lead) {
+        if (wait_until([&] { return state()->leader == name; }, command_max)) return name + " is the leader";
+        return Error{Errc::timed_out, name + " has not become the leader: see its lag in `weir status`, and try again"};
+    }
+    if (state_of(*state(), name).last_contact_ms >= 0 &&
+        wait_until([&] { return state_of(*state(), name).role != "away"; }, hand_over_max))
+        return name + " gets a copy of the data and then votes again; `weir status` shows its progress";
+    return "the old data directory of " + name + " is no longer a member: start " + name + " with an empty one";
+}
+
+Status Steward::send_to_leader(const Command& command) {
+    const std::string leader = leader_name();
+    if (leader.empty()) return Error{Errc::not_leader, "the nodes are electing a leader: try again"};
+    if (leader != options_.hello.node) {
+        const std::string bytes = static_cast<char>(command.kind) + command.node;
+        TRY(peers_.ask(leader, link_message(LinkKind::command, bytes), command_max));
+        return {};
+    }
+    const auto done = std::make_shared<std::promise<Status>>();
+    auto future = done->get_future();
+    post([this, command, done] { carry_out(command, [done](Status status) { done->set_value(std::move(status)); }); });
+    if (future.wait_for(command_max) == std::future_status::ready) return future.get();
+    return Error{Errc::timed_out, "the leader did not answer in time"};
+}
+
+// Call: kind u8 | the node's name.
+void Steward::called(const IncomingCall& call) {
+    post([this, call] {
+        const auto answer = [this, call](const Status& status) {
+            peers_.links().answer(call, status ? Result<std::string>(std::string()) : status.error());
+        };
+        const std::string& bytes = call.request.bytes;
+        if (bytes.empty()) return answer(Error{Errc::invalid_argument, "an empty command"});
+        carry_out({static_cast<Command::Kind>(bytes[0]), bytes.substr(1)}, answer);
+    });
+}
+
+void Steward::carry_out(const Command& command, const std::function<void(Status)>& done) {
+    shard::LocalShard* shard = shard_;
+    if (shard == nullptr || !shard->raft().leads()) return done(Error{Errc::not_leader, "another node leads now"});
+    const Picture picture = take_picture();
+    const std::string& name = command.node;
+    const SeenNode* node = picture.node(name);
+    if (node == nullptr) return done(Error{Errc::not_found, "the leader does not know a node " + name});
+    const auto* member = picture.member(name);
+    if (command.kind == Command::Kind::lead) {
+        if (name == picture.self) return done({});
+        const std::string problem = state_of(picture.state(), name).problem;
+        if (!picture.is_working(*node) || !problem.empty())
+            return done(Error{Errc::conflict, name + " cannot lead now: " + problem});
+        return hand_over(member->id, "an operator asked for it", done);
+    }
+    if (member == nullptr || !picture.members.is_voter(member->id)) return done({});  // an empty node may join already
+    if (node->is_reachable && picture.is_voter(*node)) {
+        return done(Error{Errc::conflict, name + " is running and has its data, so there is nothing to replace. To "
+                                                 "replace its machine or disk, stop it first"});
+    }
+    obs::log(obs::Level::warning, "node_replaced", {{"node", name}});
+    shard->tell(replica::message::Change{replica::message::Change::Kind::remove, *member, done});
+}
+
+}  // namespace weir::cluster

@@ -1,0 +1,111 @@
+// The steward looks after this node's part in the cluster. Ten times a second it reports to the others, takes a picture
+// (picture.h) and acts on it:
+//
+//   on every node   how much log to keep; whether writes can succeed; what status pages show
+//   on the leader   admitting new nodes and making them voters; handing over when this node is in trouble; the entry
+//                   "view live"; finishing statements whose node has died; how fast ingest may run ahead of the others
+//
+// Owner: the thread weir-steward. Public methods are thread-safe.
+#pragma once
+
+#include "cluster/hello.h"
+#include "cluster/peers.h"
+#include "cluster/picture.h"
+#include "cluster/state.h"
+#include "os/inbox.h"
+#include "os/progress.h"
+#include "os/snapshot.h"
+#include "shard/local_shard.h"
+
+#include <atomic>
+#include <deque>
+#include <functional>
+#include <memory>
+#include <set>
+#include <string>
+#include <thread>
+#include <utility>
+
+namespace weir::cluster {
+
+// What requests need to know of the cluster.
+struct Outlook {
+    Status may_write;                   // Picture::may_write()
+    std::int64_t failing_since_us = 0;  // if that is an error; monotonic
+    std::int64_t led_at_us = 0;         // when a leader and a majority were last in reach
+    bool has_joined = false;            // this node votes, and a cluster that began without data has all its voters
+    bool has_caught_up = false;         // with the leader, once since its start
+    LogIndex known_end;
+};
+
+struct StewardOptions {
+    Hello hello;
+    std::string version;
+    std::uint64_t wal_keep = 0;
+    std::function<bool(ObjectId view)> is_building;  // as of the shard's visible index
+    std::function<void()> finish_statements;         // on the leader, once a second
+    std::function<void()> removed;                   // the cluster has replaced this node's directory
+};
+
+class Steward {
+  public:
+    Steward(StewardOptions options, Peers& peers);
+    ~Steward() { stop(); }
+    void stop();
+
+    // Before the shard runs.
+    void tell_waiting(Report::Phase phase, std::string for_what);
+    // This node asks for a copy that reaches `log_end` and `from`. All nodes keep their log from there until it has
+    // caught up, for an hour at most.
+    void expect_copy(LogIndex log_end, LogIndex from);
+    // `shard` must outlive stop(). `is_new`: this node has just founded a cluster without data.
+    void attach(shard::LocalShard& shard, std::string cluster_id, bool is_new);
+    void set_http(std::string address);
+
+    void wake() { inbox_.interrupt(); }
+    void view_built(ObjectId view);
+    // Hands leadership over, and waits up to a second for that. The node does not lead again while another one can.
+    void step_down();
+
+    std::shared_ptr<const Outlook> outlook() const { return outlook_.get(); }
+    std::shared_ptr<const ClusterState> state() const { return state_.get(); }
+    std::string leader_name() const;                  // now; "": not known
+    Result<std::string> run(const Command& command);  // see RunCommand
+    void called(const IncomingCall& call);            // LinkKind::command
+
+  private:
+    void post(std::function<void()> work) { (void)inbox_.post(std::move(work)); }
+    void tick();
+    void update_report();
+    Picture take_picture() const;
+    void lead(const Picture& picture);
+    void hand_over(consensus::NodeId to, std::string reason, std::function<void(Status)> begun);
+    void carry_out(const Command& command, const std::function<void(Status)>& done);
+    Status send_to_leader(const Command& command);
+    void publish(const Picture& picture);
+    void note_election(const Picture& picture);
+    LogIndex committed_before(std::int64_t at_us) const;
+    std::int64_t lag_ms(const NodeState& node, std::int64_t now_us) const;
+    bool wait_until(const std::function<bool()>& condition, std::chrono::milliseconds timeout);
+
+    StewardOptions options_;
+    Peers& peers_;
+    Clock& clock_;
+    std::atomic<shard::LocalShard*> shard_{nullptr};
+    os::Inbox<std::function<void()>> inbox_{SIZE_MAX};
+    os::Progress ticks_;
+    os::Snapshot<Outlook> outlook_;
+    os::Snapshot<ClusterState> state_;
+    std::atomic<bool> stopping_{false};
+
+    Report report_;
+    std::set<ObjectId> built_views_;
+    std::vector<ObjectId> proposed_live_;  // within this second
+    std::int64_t keep_until_us_ = 0, next_second_us_ = 0, next_hand_over_us_ = 0;
+    bool waits_for_voters_ = false, is_leaving_ = false;
+    std::deque<std::pair<LogIndex, std::int64_t>> commits_;  // when each index was first known to be committed
+    std::vector<Election> elections_;
+    std::jthread thread_;
+};
+
+}  // namespace weir::cluster

@@ -1,0 +1,106 @@
+// /v1/cluster: the nodes and their roles, and what an operator can ask of them. /v1/backup: a copy of this node's data.
+#include "http/detail/call.h"
+#include "http/detail/json_text.h"
+#include "http/detail/read_wait.h"
+#include "record/time.h"
+
+#include <chrono>
+#include <future>
+
+namespace weir::http {
+namespace {
+
+constexpr std::chrono::seconds copy_answer_max{30};
+
+cluster::ClusterState cluster_state(const RouteContext& context) {
+    if (context.options.cluster_state) return context.options.cluster_state();
+    const std::string& name = context.options.node_id;
+    return {name,
+            {{name, context.address, "leader", context.options.version, context.parts.catalog.home().visible().value}}};
+}
+
+void append_node(std::string& out, const cluster::NodeState& node) {
+    append_comma(out);
+    out += '{';
+    append_member(out, "name", node.name);
+    append_member(out, "role", node.role);
+    append_member(out, "address", node.address);
+    append_member(out, "version", node.version);
+    append_member(out, "applied", static_cast<std::int64_t>(node.applied));
+    append_member(out, "lag_entries", static_cast<std::int64_t>(node.lag_entries));
+    append_member(out, "lag_ms", node.lag_ms);
+    append_member(out, "last_contact_ms", node.last_contact_ms);
+    append_flag(out, "voter", node.is_voter);
+    if (!node.problem.empty()) append_member(out, "problem", node.problem);
+    out += '}';
+}
+
+}  // namespace
+
+std::string leader_name(const RouteContext& context) {
+    return cluster_state(context).leader;
+}
+
+Answer handle_cluster(const RouteContext& context, const Call& call) {
+    const shard::Port& shard = context.parts.catalog.home();
+    const cluster::ClusterState state = cluster_state(context);
+    Answer answer;
+    std::string& out = answer.body;
+    out += "{\"nodes\":[";
+    for (const cluster::NodeState& node : state.nodes)
+        append_node(out, node);
+    out += ']';
+    append_member(out, "node", context.options.node_id);
+    append_member(out, "leader", state.leader);
+    append_flag(out, "highly_available", state.is_highly_available);
+    append_member(out, "outlook", state.outlook);
+    out += ",\"elections\":[";
+    for (const cluster::Election& election : state.elections) {
+        append_comma(out);
+        out += '{';
+        append_member(out, "time", record::format_rfc3339(election.at_ms));
+        append_member(out, "term", static_cast<std::int64_t>(election.term));
+        append_member(out, "leader", election.leader);
+        append_member(out, "reason", election.reason);
+        out += '}';
+    }
+    out += "],\"shards\":[{";
+    append_member(out, "shard", shard.id().value);
+    append_member(out, "leader", state.leader);
+    append_flag(out, "ready", shard.ready());
+    append_member(out, "committed", static_cast<std::int64_t>(shard.committed().value));
+    append_member(out, "visible", static_cast<std::int64_t>(shard.visible().value));
+    out += "}]";
+    append_member(out, "label", call.rules->label);
+    append_member(out, "colour", call.rules->colour);
+    append_flag(out, "page_reads_only", call.rules->page_reads_only);
+    out += "}\n";
+    return answer;
+}
+
+Answer handle_node_command(const RouteContext& context, const Call& call, cluster::Command::Kind kind) {
+    if (!context.options.cluster_command)
+        return refused({Errc::conflict, "this is a single node: the command is for a cluster of three"});
+    const auto done = context.options.cluster_command({kind, call.parameter});
+    if (!done) return refused(done.error());
+    Answer answer{.body = "{"};
+    append_member(answer.body, "message", done.value());
+    answer.body += "}\n";
+    return answer;
+}
+
+// The body and the answer are those of shard::CopyRequest. 202: the copy is being prepared.
+Answer handle_backup(const RouteContext& context, const Call& call) {
+    if (const Status ready = check_ready(context); !ready) return refused(ready.error());
+    const auto answered = std::make_shared<std::promise<Result<std::string>>>();
+    auto future = answered->get_future();
+    context.parts.catalog.home().ask_for_copy(
+        call.body, [answered](Result<std::string> bytes) { answered->set_value(std::move(bytes)); });
+    if (future.wait_for(copy_answer_max) != std::future_status::ready)
+        return refused({Errc::overloaded, "the server's disk did not deliver a part of the backup in time"});
+    Result<std::string> bytes = future.get();
+    if (!bytes && bytes.error().code != Errc::building) return refused(bytes.error());
+    return {bytes ? 200 : 202, "application/octet-stream", {}, bytes ? std::move(bytes).value() : std::string()};
+}
+
+}  // namespace weir::http

@@ -1,0 +1,257 @@
+#include "shard/copy.h"
+
+#include "base/crc32c.h"
+#include "base/wire.h"
+
+#include <algorithm>
+#include <set>
+#include <utility>
+
+namespace weir::shard {
+namespace {
+
+constexpr std::string_view copy_magic = "weircopy";
+constexpr std::uint32_t copy_format = 1;
+constexpr std::size_t manifest_bytes_max = 64 * limits::mib;
+constexpr std::size_t copy_name_bytes_max = 128;
+
+Status remove_if_present(os::Disk& disk, const std::string& path) {
+    Status removed = disk.remove(path);
+    return removed || removed.error().code == Errc::not_found ? Status() : removed;
+}
+
+Status unmark_complete(os::Disk& disk, const std::string& dir) {
+    TRY(remove_if_present(disk, dir + "/complete"));
+    return disk.sync_dir(dir);
+}
+
+// Makes the folders of the manifest's files below `dir`, and returns them.
+Result<std::set<std::string>> make_folders(os::Disk& disk, const std::string& dir, const CopyManifest& manifest) {
+    std::set<std::string> folders;
+    for (const CopyManifest::File& file : manifest.files)
+        folders.insert(os::parent_of(dir + '/' + file.path));
+    for (const std::string& folder : folders)
+        TRY(disk.make_dirs(folder));
+    return folders;
+}
+
+class Downloader {
+  public:
+    Downloader(os::Disk& disk, const Download& download, const AskSender& ask)
+        : disk_(disk), download_(download), ask_(ask), files_dir_(download.dir + "/files") {}
+
+    Result<CopyManifest> run() {
+        TRY(disk_.make_dirs(files_dir_));
+        TRY(unmark_complete(disk_, download_.dir));
+        manifest_ = TRY(open());
+        total_ = manifest_.bytes();
+        std::set<std::string> listed;
+        for (const CopyManifest::File& file : manifest_.files)
+            listed.insert(file.path);
+        for (const std::string& path : TRY(apply::files_below(disk_, files_dir_)))
+            if (!listed.contains(path)) TRY(disk_.remove(files_dir_ + '/' + path));
+        const std::set<std::string> folders = TRY(make_folders(disk_, files_dir_, manifest_));
+        for (std::uint32_t number = 0; number < manifest_.files.size(); number++)
+            TRY(get(number));
+        for (const std::string& folder : folders)
+            TRY(disk_.sync_dir(folder));
+        return std::move(manifest_);
+    }
+
+  private:
+    Result<CopyManifest> open() {
+        for (;;) {  // until the caller gives up
+            const auto answer = ask_({CopyRequest::Kind::open, download_.name, download_.at_least});
+            if (answer) return CopyManifest::decode(answer.value());
+            if (answer.error().code != Errc::building) return answer.error();
+            TRY(advance(0));
+        }
+    }
+
+    Status advance(std::uint64_t bytes) {
+        done_ += bytes;
+        return download_.progress(done_, total_) ? Status() : Status(Error{Errc::cancelled, "the copy was cancelled"});
+    }
+
+    Status get(std::uint32_t number) {
+        const CopyManifest::File& file = manifest_.files[number];
+        const std::string path = files_dir_ + '/' + file.path, own = download_.own_files + '/' + file.path;
+        if (!TRY(file_matches(disk_, path, file))) {
+            TRY(remove_if_present(disk_, path));  // never overwritten: it may be a link to one of the node's own files
+            const auto has_it = download_.own_files.empty() ? false : file_matches(disk_, own, file);
+            if (!has_it || !has_it.value()) return fetch(number, path);
+            TRY(disk_.link(own, path));
+        }
+        TRY(TRY(disk_.open(path, os::OpenMode::write))->sync());
+        return advance(file.bytes);
+    }
+
+    Status fetch(std::uint32_t number, const std::string& path) {
+        const CopyManifest::File& file = manifest_.files[number];
+        const auto target = TRY(disk_.open(path, os::OpenMode::create_new));
+        std::uint32_t crc = 0;
+        for (std::uint64_t at = 0; at < file.bytes;) {
+            const std::string piece = TRY(ask_({CopyRequest::Kind::read, download_.name, {}, number, at}));
+            if (piece.empty() || piece.size() > file.bytes - at)
+                return Error{Errc::corrupt, "the sender's " + file.path + " does not have the size that it announced"};
+            const std::string_view pieces[] = {piece};
+            TRY(target->write_at(at, pieces));
+            target->write_behind(at, piece.size());
+            crc = crc32c(crc, piece);
+            at += piece.size();
+            TRY(advance(piece.size()));
+        }
+        if (crc != file.crc) return Error{Errc::corrupt, file.path + " does not match its checksum"};
+        return target->sync();
+    }
+
+    os::Disk& disk_;
+    const Download& download_;
+    const AskSender& ask_;
+    const std::string files_dir_;
+    CopyManifest manifest_;
+    std::uint64_t done_ = 0, total_ = 0;
+};
+
+}  // namespace
+
+std::uint64_t CopyManifest::bytes() const {
+    std::uint64_t sum = 0;
+    for (const File& file : files)
+        sum += file.bytes;
+    return sum;
+}
+
+std::string CopyManifest::encode() const {
+    std::string bytes(copy_magic);
+    WireWriter out(bytes);
+    out.u32(copy_format);
+    out.u64(point.index.value);
+    out.u64(point.term.value);
+    out.i64(point.append_time_ms);
+    out.u64(hash_seed);
+    out.bytes(members.encode());
+    out.u32(static_cast<std::uint32_t>(files.size()));
+    for (const File& file : files) {
+        out.bytes(file.path);
+        out.u64(file.bytes);
+        out.u32(file.crc);
+    }
+    out.u32(crc32c(0, bytes));
+    return bytes;
+}
+
+Result<CopyManifest> CopyManifest::decode(std::string_view bytes) {
+    const Error damaged{Errc::corrupt, "the list of the copy's files is damaged"};
+    if (!bytes.starts_with(copy_magic)) return damaged;
+    const std::string_view covered = bytes.substr(0, bytes.size() - sizeof(le32));
+    if (WireReader(bytes.substr(covered.size())).u32() != crc32c(0, covered)) return damaged;
+    WireReader in(covered);
+    (void)in.take(copy_magic.size());
+    if (const std::uint32_t format = in.u32(); format != copy_format) {
+        return Error{Errc::unsupported,
+                     "the copy has format " + std::to_string(format) + ": use the version of Weirhouse that made it"};
+    }
+    CopyManifest manifest;
+    manifest.point = {LogIndex(in.u64()), Term(in.u64()), in.i64()};
+    manifest.hash_seed = in.u64();
+    manifest.members = TRY(consensus::Membership::decode(in.bytes()));
+    for (std::uint32_t left = in.u32(); left > 0 && in.ok(); left--) {
+        manifest.files.push_back({std::string(in.bytes()), in.u64(), in.u32()});
+        if (!apply::is_shard_path(manifest.files.back().path)) return damaged;
+    }
+    if (!in.ok() || !in.at_end()) return damaged;
+    return manifest;
+}
+
+std::string CopyRequest::encode() const {
+    std::string bytes;
+    WireWriter out(bytes);
+    out.u8(static_cast<std::uint8_t>(kind));
+    out.bytes(name);
+    out.u64(at_least.value);
+    out.u32(file);
+    out.u64(offset);
+    return bytes;
+}
+
+Result<CopyRequest> CopyRequest::decode(std::string_view bytes) {
+    WireReader in(bytes);
+    CopyRequest request{static_cast<Kind>(in.u8()), std::string(in.bytes()), LogIndex(in.u64()), in.u32(), in.u64()};
+    if (!in.ok() || !in.at_end() || request.kind < Kind::open || request.kind > Kind::close ||
+        request.name.size() > copy_name_bytes_max)
+        return Error{Errc::invalid_argument, "this is not a request of `weir backup create`, or of another version"};
+    return request;
+}
+
+Result<CopyManifest> download_copy(os::Disk& disk, const Download& download, const AskSender& ask) {
+    auto manifest = Downloader(disk, download, ask).run();
+    (void)ask({CopyRequest::Kind::close, download.name});  // else the sender removes it after a while
+    return manifest;
+}
+
+Status mark_complete(os::Disk& disk, const std::string& dir, const CopyManifest& manifest) {
+    return os::replace_file(disk, dir + "/complete", manifest.encode());
+}
+
+Result<std::optional<CopyManifest>> read_complete(os::Disk& disk, const std::string& dir) {
+    if (!TRY(disk.exists(dir + "/complete"))) return std::optional<CopyManifest>();
+    return std::optional(TRY(CopyManifest::decode(TRY(os::read_file(disk, dir + "/complete", manifest_bytes_max)))));
+}
+
+Result<bool> file_matches(os::Disk& disk, const std::string& path, const CopyManifest::File& file) {
+    if (!TRY(disk.exists(path))) return false;
+    const auto present = TRY(disk.open(path, os::OpenMode::read));
+    if (TRY(present->size()) != file.bytes) return false;
+    std::string block(std::min<std::uint64_t>(file.bytes, copy_piece_bytes), '\0');
+    std::uint32_t crc = 0;
+    for (std::uint64_t at = 0; at < file.bytes; at += block.size())
+        crc = crc32c(crc, std::string_view(block).substr(0, TRY(present->read_aside(at, block))));
+    return crc == file.crc;
+}
+
+Result<std::string> read_piece(os::Disk& disk, const std::string& dir, const CopyManifest& manifest,
+                               const CopyRequest& request) {
+    if (request.file >= manifest.files.size() || request.offset >= manifest.files[request.file].bytes)
+        return Error{Errc::invalid_argument, "the copy has no such piece"};
+    const CopyManifest::File& file = manifest.files[request.file];
+    const std::string path = dir + '/' + file.path;
+    std::string piece(std::min<std::uint64_t>(file.bytes - request.offset, copy_piece_bytes), '\0');
+    if (TRY(TRY(disk.open(path, os::OpenMode::read))->read_aside(request.offset, piece)) < piece.size())
+        return Error{Errc::corrupt, path + " is shorter than the list of files says"};
+    return piece;
+}
+
+Status install_copy(os::Disk& disk, const std::string& data_dir, ShardId shard, const log::WalOptions& wal_options,
+                    std::uint64_t incarnation) {
+    const std::string from = incoming_dir(data_dir), to = shard_dir(data_dir, shard);
+    const std::optional<CopyManifest> manifest = TRY(read_complete(disk, from));
+    if (!manifest) return {};
+    const auto wal = TRY(log::Wal::open(disk, data_dir + "/wal", wal_options));
+    log::RecoveredShard own;
+    own.start.incarnation = incarnation;
+    if (const auto at = wal->recovered().find(shard); at != wal->recovered().end()) own = at->second;
+    if (manifest->point.index < own.last_index()) {
+        TRY(unmark_complete(disk, from));
+        return Error{Errc::conflict, from + " held a copy that is older than this node's log: start the node again"};
+    }
+
+    // Linked, not moved, so that this can begin again at any point.
+    TRY(disk.remove_tree(to));
+    TRY(disk.make_dirs(to));
+    const std::set<std::string> folders = TRY(make_folders(disk, to, *manifest));
+    for (const CopyManifest::File& file : manifest->files)
+        TRY(disk.link(from + "/files/" + file.path, to + '/' + file.path));
+    for (const std::string& folder : folders)
+        TRY(disk.sync_dir(folder));
+
+    const auto restored = consensus::Restored::from_copy(own.start.term, own.start.vote, manifest->point.index,
+                                                         manifest->point.term, manifest->members);
+    TRY(wal->append_start(shard, {own.start.incarnation, restored.term, restored.vote, restored.membership.encode(),
+                                  restored.checkpoint_index, restored.checkpoint_term}));
+    TRY(wal->sync());
+    TRY(unmark_complete(disk, from));
+    return disk.remove_tree(from);
+}
+
+}  // namespace weir::shard

@@ -1,0 +1,103 @@
+// A copy of a shard: whole files with checksums, as of one log entry. A node that is new, damaged or too far behind
+// gets one from another node (copy_server.h), and a backup is one.
+//
+//   <dir>/files/...   the files
+//   <dir>/complete    the manifest, written last: without it the copy was interrupted
+//
+//   manifest: "weircopy" | format u32 | index u64 | term u64 | append time i64 | hash seed u64 | membership |
+//             count u32, {path | bytes u64 | crc32c u32} | crc32c u32 of all before
+//
+// A node downloads into <data>/shards/incoming. A start that finds `complete` there installs the files, then the log's
+// start record, then removes `complete`. Every step can be repeated after a crash.
+#pragma once
+
+#include "apply/copy.h"
+#include "base/limits.h"
+#include "base/result.h"
+#include "consensus/group.h"
+#include "log/wal.h"
+#include "os/disk.h"
+
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace weir::shard {
+
+constexpr std::size_t copy_piece_bytes = 4 * limits::mib;
+
+struct CopyManifest {
+    struct File {
+        std::string path;  // below the shard's folder
+        std::uint64_t bytes = 0;
+        std::uint32_t crc = 0;
+    };
+    apply::CopyPoint point;
+    std::uint64_t hash_seed = 0;  // of the dedup fingerprints
+    consensus::Membership members;
+    std::vector<File> files;
+
+    std::uint64_t bytes() const;
+    std::string encode() const;
+    static Result<CopyManifest> decode(std::string_view bytes);  // errors: corrupt, unsupported (a later format)
+};
+
+// What a receiver asks of a sender, over a link between nodes or over HTTP.
+//   kind u8 | name | index u64 | file u32 | offset u64
+struct CopyRequest {
+    enum class Kind : std::uint8_t {
+        open = 1,  // answer: the manifest of a copy that reaches `at_least`; `building` until that is ready
+        read,      // answer: up to copy_piece_bytes of a file
+        close,
+    };
+    Kind kind = Kind::open;
+    std::string name;  // of this copy, chosen by the receiver
+    LogIndex at_least = {};
+    std::uint32_t file = 0;  // its place in the manifest
+    std::uint64_t offset = 0;
+
+    std::string encode() const;
+    static Result<CopyRequest> decode(std::string_view bytes);  // errors: invalid_argument
+};
+using AskSender = std::function<Result<std::string>(const CopyRequest&)>;  // blocks
+
+struct Download {
+    std::string dir;
+    std::string name;  // CopyRequest::name; random
+    LogIndex at_least;
+    std::string own_files = {};  // a folder with older files of the shard; those that match are linked, not fetched
+    // Called after each piece. While the sender prepares the copy `total` is 0, and it should pause. False: give up.
+    std::function<bool(std::uint64_t bytes, std::uint64_t total)> progress;
+};
+// Fetches all files and syncs them. Files that an interrupted download left are kept if their checksums match.
+// Errors: those of `ask`; cancelled, corrupt (a checksum differs), disk_full, io.
+Result<CopyManifest> download_copy(os::Disk& disk, const Download& download, const AskSender& ask);
+
+// The file `complete` of the copy in `dir`. read: nullopt if there is none.
+Status mark_complete(os::Disk& disk, const std::string& dir, const CopyManifest& manifest);
+Result<std::optional<CopyManifest>> read_complete(os::Disk& disk, const std::string& dir);
+
+// Whether there is a file at `path` with this size and checksum. Errors: io.
+Result<bool> file_matches(os::Disk& disk, const std::string& path, const CopyManifest::File& file);
+// One piece of a file below `dir`. Errors: invalid_argument (no such piece), corrupt (the file is shorter), io.
+Result<std::string> read_piece(os::Disk& disk, const std::string& dir, const CopyManifest& manifest,
+                               const CopyRequest& request);
+
+inline std::string incoming_dir(const std::string& data_dir) {
+    return data_dir + "/shards/incoming";
+}
+inline std::string shard_dir(const std::string& data_dir, ShardId shard) {
+    return data_dir + "/shards/" + std::to_string(shard.value);
+}
+
+// Installs the complete copy in incoming_dir(), if there is one, in the place of the shard, which must not be open. The
+// node keeps its own term and vote. `incarnation`: for a log that is made now.
+// Errors: conflict (the copy ends before the node's own log, whose entries it may have acknowledged: the copy is
+// discarded), corrupt, disk_full, io.
+Status install_copy(os::Disk& disk, const std::string& data_dir, ShardId shard, const log::WalOptions& wal,
+                    std::uint64_t incarnation);
+
+}  // namespace weir::shard

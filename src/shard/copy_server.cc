@@ -1,0 +1,118 @@
+#include "shard/copy_server.h"
+
+#include "base/crc32c.h"
+#include "obs/log.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace weir::shard {
+namespace {
+
+constexpr std::size_t copies_max = 4;                   // two nodes and two backups
+constexpr std::int64_t copy_expires_us = 600'000'000;   // the receiver may be comparing files that it has
+constexpr std::int64_t copy_gives_way_us = 10'000'000;  // to a new one, if there are too many
+
+}  // namespace
+
+CopyServer::CopyServer(Options options, os::Disk& disk, Clock& clock, Shard shard)
+    : options_(std::move(options)), disk_(disk), clock_(clock), shard_(std::move(shard)) {}
+
+std::string CopyServer::dir_of(std::uint64_t number) const {
+    return shard_dir(options_.data_dir, options_.shard) + ".outgoing" +
+           (number == 0 ? "" : '/' + std::to_string(number));
+}
+
+Status CopyServer::clear() {
+    return TRY(disk_.exists(dir_of(0))) ? disk_.remove_tree(dir_of(0)) : Status();
+}
+
+Result<std::string> CopyServer::answer(const CopyRequest& request) {
+    const auto copy = std::ranges::find(copies_, request.name, &Copy::name);
+    if (copy != copies_.end()) copy->asked_us = clock_.monotonic_us();
+    if (request.kind == CopyRequest::Kind::open) return open(copy, request);
+    if (copy == copies_.end())
+        return Error{Errc::not_found,
+                     "the server no longer has this copy: it was restarted, or not asked for too long"};
+    if (request.kind == CopyRequest::Kind::close) {
+        remove(copy);
+        return std::string();
+    }
+    if (!copy->manifest || !*copy->manifest) return Error{Errc::invalid_argument, "the copy is not ready"};
+    return read_piece(disk_, dir_of(copy->number), copy->manifest->value(), request);
+}
+
+Result<std::string> CopyServer::open(Copies::iterator copy, const CopyRequest& request) {
+    const Error preparing{Errc::building, "the copy is being prepared"};
+    if (copy != copies_.end()) {
+        if (!copy->manifest || copy->is_summing()) return preparing;
+        if (!*copy->manifest) return copy->manifest->error();
+        return copy->manifest->value().encode();
+    }
+    const LogIndex committed = shard_.committed();
+    if (committed < request.at_least || committed.value == 0) return preparing;
+    const std::int64_t now_us = clock_.monotonic_us();
+    if (copies_.size() >= copies_max) {
+        const auto oldest = std::ranges::min_element(copies_, {}, &Copy::asked_us);
+        if (now_us - oldest->asked_us < copy_gives_way_us)
+            return Error{Errc::overloaded, "the server is sending " + std::to_string(copies_max) + " copies already"};
+        remove(oldest);
+    }
+    if (TRY(disk_.free_bytes(options_.data_dir)) < 2 * options_.disk_reserve_bytes)
+        return Error{Errc::disk_full, "the server's disk has no room to prepare a copy: free some space there"};
+    TRY(disk_.make_dirs(dir_of(++last_number_)));
+    copies_.push_back({request.name, last_number_, now_us});
+    shard_.order(last_number_, {&disk_, dir_of(last_number_), committed, nullptr});
+    return preparing;
+}
+
+void CopyServer::laid_out(std::uint64_t number, Result<apply::CopyPoint> point) {
+    const auto copy = std::ranges::find(copies_, number, &Copy::number);
+    if (copy != copies_.end()) copy->manifest = point ? list_files(*copy, point.value()) : point.error();
+    if (copy == copies_.end() || !*copy->manifest) (void)disk_.remove_tree(dir_of(number));
+}
+
+// The last segments still grow, so their sizes are fixed here.
+Result<CopyManifest> CopyServer::list_files(const Copy& copy, apply::CopyPoint point) {
+    CopyManifest manifest{point, options_.hash_seed, shard_.members_at(point.index), {}};
+    for (std::string& path : TRY(apply::files_below(disk_, dir_of(copy.number)))) {
+        const std::uint64_t bytes = TRY(TRY(disk_.open(dir_of(copy.number) + '/' + path, os::OpenMode::read))->size());
+        manifest.files.push_back({std::move(path), bytes});
+    }
+    obs::log(obs::Level::info, "copy_prepared",
+             {{"index", std::to_string(point.index.value)}, {"bytes", std::to_string(manifest.bytes())}});
+    return manifest;
+}
+
+Status CopyServer::sum_piece(Copy& copy) {
+    CopyManifest& manifest = copy.manifest->value();
+    CopyManifest::File& file = manifest.files[copy.summed_files];
+    if (file.bytes > 0) {
+        const CopyRequest next{CopyRequest::Kind::read, {}, {}, copy.summed_files, copy.summed_bytes};
+        const std::string piece = TRY(read_piece(disk_, dir_of(copy.number), manifest, next));
+        file.crc = crc32c(file.crc, piece);
+        copy.summed_bytes += piece.size();
+    }
+    if (copy.summed_bytes < file.bytes) return {};
+    copy.summed_files++;
+    copy.summed_bytes = 0;
+    return {};
+}
+
+bool CopyServer::step() {
+    const std::int64_t now_us = clock_.monotonic_us();
+    const auto expired =
+        std::ranges::find_if(copies_, [&](const Copy& copy) { return now_us - copy.asked_us > copy_expires_us; });
+    if (expired != copies_.end()) remove(expired);
+    const auto copy = std::ranges::find_if(copies_, &Copy::is_summing);
+    if (copy == copies_.end()) return false;
+    if (Status summed = sum_piece(*copy); !summed) copy->manifest = std::move(summed).error();
+    return true;
+}
+
+void CopyServer::remove(Copies::iterator copy) {
+    if (copy->manifest) (void)disk_.remove_tree(dir_of(copy->number));  // else laid_out() does
+    copies_.erase(copy);
+}
+
+}  // namespace weir::shard

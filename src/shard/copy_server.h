@@ -1,0 +1,71 @@
+// The sender's side of copies (copy.h): has apply lay the files out in <data>/shards/0.outgoing, computes their
+// checksums, and hands them out piece by piece. Nothing here is durable: after a restart the receiver asks again.
+//
+// A state machine without threads. Owner: the thread weir-copy.
+#pragma once
+
+#include "apply/copy.h"
+#include "base/clock.h"
+#include "shard/copy.h"
+
+#include <cstdint>
+#include <functional>
+#include <list>
+#include <optional>
+#include <string>
+
+namespace weir::shard {
+
+class CopyServer {
+  public:
+    struct Options {
+        std::string data_dir;
+        ShardId shard;
+        std::uint64_t hash_seed = 0;
+        std::uint64_t disk_reserve_bytes = 0;  // no copy is begun with less free space than twice this
+    };
+    struct Shard {
+        std::function<LogIndex()> committed;
+        std::function<consensus::Membership(LogIndex)> members_at;
+        // To apply, with `done` still to be set: its result must come back through laid_out().
+        std::function<void(std::uint64_t number, apply::CopyOrder&&)> order;
+    };
+    CopyServer(Options options, os::Disk& disk, Clock& clock, Shard shard);
+
+    // Removes what an earlier process left. Call it before the shard's files are opened: they share their bytes.
+    Status clear();
+    // Errors: building (ask again), overloaded (too many copies), not_found (this one has expired), disk_full, and
+    // those of read_piece().
+    Result<std::string> answer(const CopyRequest& request);
+    void laid_out(std::uint64_t number, Result<apply::CopyPoint> point);
+    // Works on checksums for a few milliseconds, and removes copies that nobody asks for. True: there is more to do.
+    bool step();
+
+  private:
+    struct Copy {
+        std::string name;
+        std::uint64_t number = 0;
+        std::int64_t asked_us = 0;
+        std::optional<Result<CopyManifest>> manifest = std::nullopt;  // nullopt: apply is at it
+        std::uint32_t summed_files = 0;
+        std::uint64_t summed_bytes = 0;  // of the file after those
+
+        bool is_summing() const { return manifest && *manifest && summed_files < manifest->value().files.size(); }
+    };
+    using Copies = std::list<Copy>;
+
+    Result<std::string> open(Copies::iterator copy, const CopyRequest& request);
+    Result<CopyManifest> list_files(const Copy& copy, apply::CopyPoint point);
+    Status sum_piece(Copy& copy);
+    void remove(Copies::iterator copy);
+    std::string dir_of(std::uint64_t number) const;
+
+    Options options_;
+    os::Disk& disk_;
+    Clock& clock_;
+    Shard shard_;
+    Copies copies_;
+    std::uint64_t last_number_ = 0;
+};
+
+}  // namespace weir::shard

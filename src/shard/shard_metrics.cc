@@ -1,0 +1,80 @@
+#include "shard/shard_metrics.h"
+
+#include <vector>
+
+namespace weir::shard {
+
+void register_metrics(obs::Metrics& metrics, const MetricSources& of) {
+    auto one = [&metrics](const char* name, const char* help, bool is_counter, auto read) {
+        metrics.on_scrape(name, help, is_counter, [read] {
+            return std::vector<obs::Metrics::Sample>{{{}, static_cast<double>(read())}};
+        });
+    };
+    const auto& admission = of.admission.counters;
+    const auto& flusher = of.flusher;
+    const auto& apply = of.apply;
+    metrics.on_scrape("weir_events_total", "Events received, by outcome.", true, [&admission] {
+        auto sample = [](const char* result, std::uint64_t value) {
+            return obs::Metrics::Sample{{{"result", result}}, static_cast<double>(value)};
+        };
+        return std::vector<obs::Metrics::Sample>{
+            sample("stored", admission.accepted), sample("duplicate", admission.duplicates),
+            sample("dead_lettered", admission.dead_lettered), sample("refused", admission.refused)};
+    });
+    one("weir_bad_event_times_total",
+        "Events of undeclared streams counted at their arrival time, because their timestamp is invalid or too far "
+        "in the future.",
+        true, [&admission] { return admission.bad_times.load(); });
+    one("weir_entries_total", "Log entries proposed by this node.", true,
+        [&admission] { return admission.entries.load(); });
+    one("weir_entry_bytes_total", "Bytes of log entries proposed by this node.", true,
+        [&admission] { return admission.entry_bytes.load(); });
+    one("weir_requests_turned_away_total",
+        "Ingest requests refused without storing anything, for example because the queue was full.", true,
+        [of, &admission] { return of.turned_away.load() + admission.busy.load(); });
+    one("weir_idempotent_replays_total", "Requests answered from the stored response of their Idempotency-Key.", true,
+        [&admission] { return admission.answered_again.load(); });
+    one("weir_dedup_memory_bytes", "Memory of the dedup index: tables, filters and fences.", false,
+        [&admission] { return admission.dedup_memory_bytes.load(); });
+    one("weir_dedup_table_ids", "Dedup ids in memory that are not in the on-disk index yet.", false,
+        [&admission] { return admission.dedup_table_ids.load(); });
+    one("weir_wal_flushes_total", "fdatasync calls of the write-ahead log.", true,
+        [&flusher] { return flusher.flushes.load(); });
+    one("weir_wal_bytes_total", "Bytes written to the write-ahead log.", true,
+        [&flusher] { return flusher.bytes.load(); });
+    one("weir_wal_bytes_in_use", "Bytes of write-ahead log that cannot be reclaimed yet.", false,
+        [&flusher] { return flusher.wal_bytes.load(); });
+    one("weir_disk_full", "1 while the disk is below its reserve and events are refused.", false,
+        [&flusher] { return flusher.disk_full.load() ? 1 : 0; });
+    one("weir_applied_entries_total", "Log entries applied.", true, [&apply] { return apply.entries.load(); });
+    one("weir_applied_records_total", "Records applied, dead letters included.", true,
+        [&apply] { return apply.records.load(); });
+    one("weir_apply_entries_from_wal_total", "Entries that apply read back from the write-ahead log.", true,
+        [&apply] { return apply.from_wal.load(); });
+    one("weir_apply_records_decoded_again_total", "Events that were parsed a second time, from the log.", true,
+        [&apply] { return apply.decoded_again.load(); });
+    one("weir_row_commits_total", "SQLite transactions of view rows.", true,
+        [&apply] { return apply.row_commits.load(); });
+    one("weir_view_rows_written_total", "View rows written.", true, [&apply] { return apply.rows.load(); });
+    one("weir_late_events_total", "Late events.", true, [&apply] { return apply.late.load(); });
+    one("weir_checkpoints_total", "Checkpoints completed.", true, [&apply] { return apply.checkpoints.load(); });
+    one("weir_log_syncs_total", "Syncs of event files between checkpoints, because too many files were open.", true,
+        [&apply] { return apply.log_syncs.load(); });
+    one("weir_view_spills_total", "Spills of view state to disk between checkpoints, because it exceeded its memory.",
+        true, [&apply] { return apply.spills.load(); });
+    one("weir_committed_index", "Highest committed log index.", false, [of] { return of.raft.committed().value; });
+    one("weir_visible_index", "Highest log index that queries see.", false, [of] { return of.visible.value(); });
+    one("weir_apply_lag_entries", "Query lag: log entries that are committed and not queryable yet.", false, [of] {
+        const std::uint64_t visible = of.visible.value(), committed = of.raft.committed().value;
+        return committed > visible ? committed - visible : 0;
+    });
+    one("weir_append_clock_alert",
+        "1 while the wall clock is an hour away from the append clock, or after a gap of 30 days.", false,
+        [of] { return of.admission.append_clock.alert() ? 1 : 0; });
+    one("weir_admission_queue_bytes", "Bytes of ingest requests waiting to be written.", false,
+        [of] { return of.request_bytes(); });
+    one("weir_apply_queue_bytes", "Bytes of committed log entries waiting to be applied.", false,
+        [of] { return of.apply_bytes(); });
+}
+
+}  // namespace weir::shard
