@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # Other systems doing the same durable work in the same run, beside weir: every acknowledgement behind a sync of the
-# disk, one node, the load generator on the same cores. Prints events a second of each and weir's lead as a ratio.
+# disk, on one node and then on three, the load generator on the same cores. Prints events a second of each and weir's lead as a ratio.
 #
-#   tests/bench/peers.sh [--quick] [path/to/weir]        in a folder on the disk that is to be measured
+#   tests/bench/peers.sh [--quick] [--nodes 1|3] [path/to/weir]        in a folder on the disk that is to be measured
 #
 #   Redis Streams       Debian's redis-server, appendfsync always; redis-benchmark sends XADD
 #   NATS JetStream      sync_interval always; peers/nats.go sends
@@ -14,7 +14,13 @@
 set -u -o pipefail
 here=$(cd "$(dirname "$0")" && pwd)
 quick=0
+node_counts="1 3"
 [ "${1:-}" = --quick ] && { quick=1; shift; }
+if [ "${1:-}" = --nodes ]; then
+    [[ ${2:-} == [13] ]] || { echo "error: --nodes takes 1 or 3" >&2; exit 2; }
+    node_counts=$2
+    shift 2
+fi
 weir=$(realpath "${1:-$here/../../build/release/weir}")
 [ -x "$weir" ] || { echo "error: no weir at $weir; cmake --preset release && cmake --build --preset release" >&2; exit 2; }
 
@@ -35,7 +41,7 @@ end_started() {
 trap 'end_started; rm -rf "$scratch"' EXIT
 trap 'exit 130' INT TERM
 
-free_port() { python3 -c 'import socket; s = socket.socket(); s.bind(("127.0.0.1", 0)); print(s.getsockname()[1])'; }
+free_ports() { python3 -c 'import socket, sys; held = [socket.create_server(("127.0.0.1", 0)) for _ in range(int(sys.argv[1]))]; print(*(s.getsockname()[1] for s in held))' "$1"; }
 member() { python3 -c 'import json, sys; print(json.load(open(sys.argv[1]))[sys.argv[2]])' "$1" "$2"; }
 skipped() { printf '%-18s SKIPPED: %s\n' "$1" "$2"; }
 last_line() { tail -n 1 "$1" | cut -c 1-160; }
@@ -81,15 +87,13 @@ for n in range(100_000):
              chance.choice(["/", "/favicon.ico", "/docs/getting-started", "/assets/site.css"]),
              chance.choices([200, 304, 404, 301], [91, 5, 2, 2])[0], chance.randrange(200_000)))
 PY
-ours() { # NAME, options of `weir bench ingest`
-    local name=$1
-    shift
-    within 120 "$weir" bench ingest --duplicates 0 --dir . --json "$@" 2> "$name.err" > "$name.json" ||
-        { echo "error: weir bench ingest $*: $(last_line "$name.err")" >&2; exit 1; }
+ours() { # NODES, NAME, options of `weir bench ingest`
+    local kind=ingest name=$2
+    [ "$1" = 1 ] || kind=cluster
+    shift 2
+    within 240 "$weir" bench $kind --duplicates 0 --dir . --json "$@" 2> "$name.err" > "$name.json" ||
+        { echo "error: weir bench $kind $*: $(last_line "$name.err")" >&2; exit 1; }
 }
-ours single --batch 1 --connections 64 --events $singles
-ours bulk --batch 1000 --connections 8 --events $bulk
-printf '\n%-18s %-34s %11s %11s %8s %13s %13s\n' peer shape "weir ev/s" "peer ev/s" ratio "weir p50/p99" "peer p50/p99 ms"
 
 redis_streams() {
     local bin=/usr/bin
@@ -104,7 +108,7 @@ redis_streams() {
         export LD_LIBRARY_PATH
     fi
     local port payload
-    port=$(free_port)
+    port=$(free_ports 1)
     mkdir redis-data
     "$bin/redis-server" --port "$port" --bind 127.0.0.1 --dir "$scratch/redis-data" --appendonly yes --appendfsync always \
         --save "" > redis-server.log 2>&1 &
@@ -129,65 +133,112 @@ PY
     end_started
 }
 
-nats_jetstream() {
+nats_jetstream() { # NODES
     command -v go > /dev/null || { skipped NATS "no go"; return; }
-    mkdir nats && cp "$here/peers/nats.go" nats/main.go
-    (cd nats && GOBIN=$scratch/nats within 150 go install github.com/nats-io/nats-server/v2@latest &&
-        go mod init peer && within 60 go get github.com/nats-io/nats.go@latest && within 60 go build -o peer .) > nats.log 2>&1 ||
-        { skipped NATS "go: $(last_line nats.log)"; return; }
-    local port
-    port=$(free_port)
-    printf 'listen: 127.0.0.1:%s\njetstream { store_dir: "%s/nats-data", max_file: 20G, sync_interval: always }\n' "$port" "$scratch" > nats.conf
-    nats/nats-server -c nats.conf > nats-server.log 2>&1 &
-    started+=($!)
+    if [ ! -x nats/peer ]; then
+        mkdir -p nats && cp "$here/peers/nats.go" nats/main.go
+        (cd nats && GOBIN=$scratch/nats within 150 go install github.com/nats-io/nats-server/v2@v2.15.2 &&
+            go mod init peer && within 60 go get github.com/nats-io/nats.go@latest && within 60 go build -o peer .) > nats.log 2>&1 ||
+            { skipped NATS "go: $(last_line nats.log)"; return; }
+    fi
+    local i ports urls="" routes=""
+    read -r -a ports <<< "$(free_ports $((2 * $1)))"
+    for ((i = 0; i < $1; i++)); do
+        urls+=${urls:+,}nats://127.0.0.1:${ports[i]}
+        routes+=${routes:+, }nats://127.0.0.1:${ports[$1 + i]}
+    done
+    for ((i = 0; i < $1; i++)); do
+        {
+            echo "server_name: n$i"
+            echo "listen: 127.0.0.1:${ports[i]}"
+            echo "jetstream { store_dir: \"$scratch/nats-data-$1-$i\", max_file: 20G, sync_interval: always }"
+            [ "$1" = 1 ] || echo "cluster { name: peers, listen: 127.0.0.1:${ports[$1 + i]}, routes: [$routes] }"
+        } > "nats-$i.conf"
+        nats/nats-server -c "nats-$i.conf" > "nats-server-$i.log" 2>&1 &
+        started+=($!)
+    done
     # What it cannot sync in time is little: a run is bounded by time, not by count.
-    if within 60 nats/peer "nats://127.0.0.1:$port" events.ndjson 64 1 $seconds > nats-single.json 2> nats.err; then
+    if within 60 nats/peer "$urls" events.ndjson 64 1 $seconds > nats-single.json 2> nats.err; then
         row NATS "one event, 64 connections" single.json nats-single.json
     else skipped NATS "$(last_line nats.err)"; fi
-    if within 60 nats/peer "nats://127.0.0.1:$port" events.ndjson 8 1000 $seconds > nats-bulk.json 2> nats.err; then
+    if within 60 nats/peer "$urls" events.ndjson 8 1000 $seconds > nats-bulk.json 2> nats.err; then
         row NATS "1,000 in flight x 8 connections" bulk.json nats-bulk.json
     else skipped NATS "$(last_line nats.err)"; fi
     end_started
 }
 
-kafka_and_streams() {
-    command -v javac > /dev/null && command -v mvn > /dev/null || { skipped Kafka "no javac or no mvn"; return; }
-    mkdir kafka && cp "$here/peers/pom.xml" kafka/
-    (cd kafka && within 120 mvn -q -B dependency:copy-dependencies -DoutputDirectory=libs &&
-        within 60 javac -cp 'libs/*' -d classes "$here/peers/Kafka.java") > kafka.log 2>&1 ||
-        { skipped Kafka "mvn or javac: $(grep -m 1 -E 'ERROR|error|not ready' kafka.log | cut -c 1-160)"; return; }
-    local port controller
-    port=$(free_port) controller=$(free_port)
-    cat > kafka.properties <<P
+kafka_and_streams() { # NODES
+    if ! command -v javac > /dev/null || ! command -v mvn > /dev/null; then skipped Kafka "no javac or no mvn"; return; fi
+    if [ ! -f kafka/classes/Kafka.class ]; then
+        mkdir -p kafka && cp "$here/peers/pom.xml" kafka/
+        (cd kafka && within 120 mvn -q -B dependency:copy-dependencies -DoutputDirectory=libs &&
+            within 60 javac -cp 'libs/*' -d classes "$here/peers/Kafka.java") > kafka.log 2>&1 ||
+            { skipped Kafka "mvn or javac: $(grep -m 1 -E 'ERROR|error|not ready' kafka.log | cut -c 1-160)"; return; }
+    fi
+    local i ports brokers="" voters=""
+    read -r -a ports <<< "$(free_ports $((2 * $1)))"
+    for ((i = 0; i < $1; i++)); do
+        brokers+=${brokers:+,}127.0.0.1:${ports[i]}
+        voters+=${voters:+,}$i@127.0.0.1:${ports[$1 + i]}
+    done
+    for ((i = 0; i < $1; i++)); do
+        cat > "kafka-$i.properties" <<P
 process.roles=broker,controller
-node.id=1
-controller.quorum.voters=1@127.0.0.1:$controller
-listeners=PLAINTEXT://127.0.0.1:$port,CONTROLLER://127.0.0.1:$controller
-advertised.listeners=PLAINTEXT://127.0.0.1:$port
+node.id=$i
+controller.quorum.voters=$voters
+listeners=PLAINTEXT://127.0.0.1:${ports[i]},CONTROLLER://127.0.0.1:${ports[$1 + i]}
+advertised.listeners=PLAINTEXT://127.0.0.1:${ports[i]}
 controller.listener.names=CONTROLLER
 listener.security.protocol.map=CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT
-log.dirs=$scratch/kafka-data
-offsets.topic.replication.factor=1
-transaction.state.log.replication.factor=1
-transaction.state.log.min.isr=1
+log.dirs=$scratch/kafka-data-$1-$i
+offsets.topic.replication.factor=$1
+transaction.state.log.replication.factor=$1
+transaction.state.log.min.isr=$(($1 / 2 + 1))
+min.insync.replicas=$(($1 / 2 + 1))
 group.initial.rebalance.delay.ms=0
 log.flush.interval.messages=1
 P
-    within 30 java -cp 'kafka/libs/*' kafka.tools.StorageTool format -t MkU3OEVBNTcwNTJENDM2Qg -c kafka.properties > kafka.log 2>&1 ||
-        { skipped Kafka "format: $(last_line kafka.log)"; return; }
-    java -Xms1G -Xmx1G -cp 'kafka/libs/*' kafka.Kafka kafka.properties > kafka-server.log 2>&1 &
-    started+=($!)
-    kafka_run() { within "$1" java -Xmx1G -cp 'kafka/classes:kafka/libs/*' Kafka "127.0.0.1:$port" events.ndjson "${@:3}" > "$2" 2> kafka.err; }
-    if kafka_run 60 kafka-single.json single 64 $seconds; then row Kafka "one event, 64 connections" single.json kafka-single.json
+        within 30 java -cp 'kafka/libs/*' kafka.tools.StorageTool format -t MkU3OEVBNTcwNTJENDM2Qg -c "kafka-$i.properties" > kafka.log 2>&1 ||
+            { skipped Kafka "format: $(last_line kafka.log)"; return; }
+    done
+    for ((i = 0; i < $1; i++)); do
+        java -Xms1G -Xmx1G -cp 'kafka/libs/*' kafka.Kafka "kafka-$i.properties" > "kafka-server-$i.log" 2>&1 &
+        started+=($!)
+    done
+    kafka_run() { within "$1" java -Xmx1G -cp 'kafka/classes:kafka/libs/*' Kafka "$brokers" events.ndjson "${@:3}" > "$2" 2> kafka.err; }
+    # Half as long again is spent on warming up, which takes three JVMs on the same cores longer than one.
+    if kafka_run 120 kafka-single.json single 64 $((seconds * $1)); then row Kafka "one event, 64 connections" single.json kafka-single.json
     else skipped Kafka "single: $(last_line kafka.err)"; fi
-    if kafka_run 60 kafka-bulk.json bulk 8 $bulk; then row Kafka "256 KiB batches, 8 connections" bulk.json kafka-bulk.json
+    if kafka_run 120 kafka-bulk.json bulk 8 $bulk; then row Kafka "256 KiB batches, 8 connections" bulk.json kafka-bulk.json
     else skipped Kafka "bulk: $(last_line kafka.err)"; fi
-    if kafka_run 90 kafka-view.json view 8 $((bulk / 4)) "$scratch/kafka-streams"; then
-        row "Kafka Streams" "hourly view holds everything" bulk.json kafka-view.json view
-    else skipped "Kafka Streams" "$(last_line kafka.err)"; fi
+    if [ "$1" = 1 ]; then
+        if kafka_run 90 kafka-view.json view 8 $((bulk / 4)) "$scratch/kafka-streams"; then
+            row "Kafka Streams" "hourly view holds everything" bulk.json kafka-view.json view
+        else skipped "Kafka Streams" "$(last_line kafka.err)"; fi
+    fi
     end_started
 }
 
-redis_streams
-nats_jetstream
-kafka_and_streams
+for nodes in $node_counts; do
+    ours "$nodes" single --batch 1 --connections 64 --events $singles
+    ours "$nodes" bulk --batch 1000 --connections 8 --events $bulk
+    if [ "$nodes" = 1 ]; then
+        printf '\nONE NODE. Each system syncs its log before it acknowledges. For Redis, NATS and Kafka that is not the default.\n'
+    else
+        cat <<TEXT
+
+THREE NODES, sharing this machine's cores and disk. What is synced before an acknowledgement:
+  weir    the write-ahead log on two of the three nodes; this is the only mode
+  NATS    the Raft log on two of the three servers (3 replicas, sync_interval: always; the default syncs every 2 minutes)
+  Kafka   the partition's log on every in-sync replica, which is all three here and never fewer than two
+          (acks=all, min.insync.replicas=2, flush.messages=1; the default does not sync before it acknowledges)
+weir also parses and deduplicates every event and maintains a view, on each node. Three nodes reach $(member single.json ratio) of one
+node's rate with single events, and $(member bulk.json ratio) with batches.
+
+TEXT
+    fi
+    printf '%-18s %-34s %11s %11s %8s %13s %13s\n' peer shape "weir ev/s" "peer ev/s" ratio "weir p50/p99" "peer p50/p99 ms"
+    [ "$nodes" != 1 ] || redis_streams
+    nats_jetstream "$nodes"
+    kafka_and_streams "$nodes"
+done

@@ -1,7 +1,8 @@
 // Sends events to Kafka, or has Kafka Streams hold an hourly view of them, and prints one JSON object.
-// usage: Kafka BROKER EVENTS single CONNECTIONS SECONDS        one event a request, each waited for
-//        Kafka BROKER EVENTS bulk CONNECTIONS COUNT            batches of up to 256 KiB
-//        Kafka BROKER EVENTS view CONNECTIONS COUNT STATE_DIR  bulk, and until the view (hour, status) holds everything
+// usage: Kafka BROKERS EVENTS single CONNECTIONS SECONDS        one event a request, each waited for
+//        Kafka BROKERS EVENTS bulk CONNECTIONS COUNT            batches of up to 256 KiB
+//        Kafka BROKERS EVENTS view CONNECTIONS COUNT STATE_DIR  bulk, and until the view (hour, status) holds everything
+// BROKERS are separated by commas. Each holds a replica of every partition.
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import java.nio.ByteBuffer;
@@ -53,16 +54,18 @@ public class Kafka {
     }
 
     static void topics(String... names) throws Exception {
+        int replicas = broker.split(",").length;
         try (Admin admin = Admin.create(properties())) {
-            for (int i = 0;; i++) {
+            for (int failures = 0;;) {
                 try {
-                    if (!admin.describeCluster().nodes().get(5, TimeUnit.SECONDS).isEmpty()) break;
+                    if (admin.describeCluster().nodes().get(5, TimeUnit.SECONDS).size() == replicas) break;
+                    Thread.sleep(200);  // the caller limits the time
                 } catch (Exception wait) {
-                    if (i > 10) throw wait;
+                    if (++failures > 10) throw wait;
                 }
             }
             List<NewTopic> wanted = new ArrayList<>();
-            for (String name : names) wanted.add(new NewTopic(name, 4, (short) 1));
+            for (String name : names) wanted.add(new NewTopic(name, 4, (short) replicas));
             admin.createTopics(wanted).all().get(30, TimeUnit.SECONDS);
         }
         Thread.sleep(1000);  // until every client may learn of them

@@ -1,5 +1,6 @@
 // Sends events to a JetStream stream and prints one JSON object: events acknowledged a second and the time to each
-// acknowledgement. usage: peer URL EVENTS CONNECTIONS IN_FLIGHT SECONDS
+// acknowledgement. usage: peer URLS EVENTS CONNECTIONS IN_FLIGHT SECONDS
+// URLS are those of the servers n0, n1, ..., separated by commas. Each holds a replica, and events go to the leader.
 package main
 
 import (
@@ -9,6 +10,7 @@ import (
 	"os"
 	"sort"
 	"strconv"
+	"strings"
 	"sync"
 	"time"
 
@@ -29,25 +31,50 @@ func number(text string) int {
 	return n
 }
 
+func connect(url string, inFlight int) jetstream.JetStream {
+	connection, err := nats.Connect(url, nats.RetryOnFailedConnect(true), nats.MaxReconnects(100), nats.ReconnectWait(100*time.Millisecond))
+	must(err)
+	for until := time.Now().Add(10 * time.Second); !connection.IsConnected() && time.Now().Before(until); {
+		time.Sleep(20 * time.Millisecond)
+	}
+	opened, err := jetstream.New(connection, jetstream.WithPublishAsyncMaxPending(inFlight))
+	must(err)
+	return opened
+}
+
+// Creates the stream, which fails until the servers have elected a leader, and returns the URL of the stream's leader.
+func createStream(within context.Context, urls []string) string {
+	first := connect(urls[0], 1)
+	config := jetstream.StreamConfig{Name: "EVENTS", Subjects: []string{"events"}, Storage: jetstream.FileStorage, Replicas: len(urls)}
+	for {
+		attempt, cancel := context.WithTimeout(within, 2*time.Second)
+		stream, err := first.CreateOrUpdateStream(attempt, config)
+		cancel()
+		if err == nil && len(urls) == 1 {
+			return urls[0]
+		}
+		if err == nil && stream.CachedInfo().Cluster != nil && stream.CachedInfo().Cluster.Leader != "" {
+			return urls[number(strings.TrimPrefix(stream.CachedInfo().Cluster.Leader, "n"))]
+		}
+		if within.Err() != nil {
+			must(fmt.Errorf("no stream with a leader: %v", err))
+		}
+		time.Sleep(200 * time.Millisecond)
+	}
+}
+
 func main() {
-	url, connections, inFlight := os.Args[1], number(os.Args[3]), number(os.Args[4])
+	connections, inFlight := number(os.Args[3]), number(os.Args[4])
 	text, err := os.ReadFile(os.Args[2])
 	must(err)
 	events := bytes.Split(bytes.TrimSpace(text), []byte("\n"))
+	within, cancel := context.WithTimeout(context.Background(), 50*time.Second)
+	defer cancel()
+	leader := createStream(within, strings.Split(os.Args[1], ","))
 	opened := make([]jetstream.JetStream, connections)
 	for i := range opened {
-		connection, err := nats.Connect(url, nats.RetryOnFailedConnect(true), nats.MaxReconnects(100), nats.ReconnectWait(100*time.Millisecond))
-		must(err)
-		for until := time.Now().Add(10 * time.Second); !connection.IsConnected() && time.Now().Before(until); {
-			time.Sleep(20 * time.Millisecond)
-		}
-		opened[i], err = jetstream.New(connection, jetstream.WithPublishAsyncMaxPending(inFlight))
-		must(err)
+		opened[i] = connect(leader, inFlight)
 	}
-	within, cancel := context.WithTimeout(context.Background(), 40*time.Second)
-	defer cancel()
-	_, err = opened[0].CreateOrUpdateStream(within, jetstream.StreamConfig{Name: "EVENTS", Subjects: []string{"events"}, Storage: jetstream.FileStorage})
-	must(err)
 
 	begin := time.Now()
 	end := begin.Add(time.Duration(number(os.Args[5])) * time.Second)
