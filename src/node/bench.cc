@@ -402,7 +402,7 @@ Exit run_load_bench(const Console& console, const BenchOptions& options) {
         // Before the events are made, which takes seconds.
         const Client::Outcome there = Client(*options.server).get("/v1/streams?limit=1");
         if (!there.ok()) {
-            console.error(printable(there.problem.detail), there.problem.exit == Exit::unreachable ? "weir serve" : "");
+            console.error(printable(there.problem.detail), there.problem.next);
             return there.problem.exit;
         }
     }

@@ -6,41 +6,24 @@
 #include "node/pipe.h"
 #include "node/settings.h"
 #include "os/address.h"
-
-#include <httplib.h>
+#include "tls/context.h"
 
 #include <algorithm>
-#include <array>
-#include <cerrno>
 #include <charconv>
-#include <cstring>
 #include <limits>
+#include <optional>
 #include <poll.h>
 #include <strings.h>
-#include <sys/socket.h>
 
 namespace weir::node {
 namespace {
 
-constexpr time_t connect_timeout_s = 5;
+constexpr std::int64_t client_connect_ms = 5'000;
 constexpr std::int64_t read_timeout_ms_default = 60'000;
 constexpr std::size_t refused_bytes_max = limits::mib;
+constexpr std::size_t whole_answer_bytes_max = 1024 * limits::mib;
+constexpr const char* answer_lost = "the connection was lost, or the answer took too long";
 constexpr std::size_t to_the_end = std::numeric_limits<std::size_t>::max();
-
-std::string why_of(httplib::Error error) {
-    switch (error) {
-        case httplib::Error::Connection:
-            return "no such host, connection refused, or no route";
-        case httplib::Error::ConnectionTimeout:
-            return "the connection attempt timed out";
-        case httplib::Error::Read:
-            return "the connection was lost, or the answer took too long";
-        case httplib::Error::Write:
-            return "the connection was lost while sending";
-        default:
-            return "HTTP failed (" + httplib::to_string(error) + ")";
-    }
-}
 
 bool looks_like_json(std::string_view body) {
     const std::size_t first = body.find_first_not_of(" \t\r\n");
@@ -59,21 +42,19 @@ Status wait_for(int fd, short events, std::int64_t silence_ms, int stop_fd) {
 // The bytes of one answer, as they come.
 class AnswerBytes {
   public:
-    AnswerBytes(int fd, std::int64_t silence_ms, int stop_fd) : fd_(fd), silence_ms_(silence_ms), stop_fd_(stop_fd) {}
+    AnswerBytes(Pipe& pipe, std::int64_t silence_ms, int stop_fd)
+        : pipe_(pipe), silence_ms_(silence_ms), stop_fd_(stop_fd) {}
 
     // At least one byte and at most `bytes_max`, good until the next call; none: the connection has ended. Errors: io,
     // deadline, cancelled.
     Result<std::string_view> piece(std::size_t bytes_max) {
-        while (at_ == size_) {
-            TRY(wait_for(fd_, POLLIN, silence_ms_, stop_fd_));
-            const ssize_t got = ::recv(fd_, block_.data(), block_.size(), MSG_DONTWAIT);
-            if (got < 0 && (errno == EAGAIN || errno == EINTR)) continue;
-            if (got < 0) return Error{Errc::io, std::strerror(errno), errno};
-            if (got == 0) return std::string_view();
+        while (at_ == block_.size()) {
+            TRY(wait_for(pipe_.fd(), POLLIN, silence_ms_, stop_fd_));
+            block_.clear();
             at_ = 0;
-            size_ = static_cast<std::size_t>(got);
+            if (!TRY(pipe_.read(block_))) return std::string_view();
         }
-        const std::string_view out(block_.data() + at_, std::min(bytes_max, size_ - at_));
+        const std::string_view out = std::string_view(block_).substr(at_, bytes_max);
         at_ += out.size();
         return out;
     }
@@ -93,18 +74,18 @@ class AnswerBytes {
     }
 
   private:
-    int fd_;
+    Pipe& pipe_;
     std::int64_t silence_ms_;
     int stop_fd_;
-    std::array<char, 65'536> block_{};
+    std::string block_;
     std::size_t at_ = 0;
-    std::size_t size_ = 0;
 };
 
 struct AnswerHead {
     Answer answer;  // without a body
     std::string type;
     bool is_chunked = false;
+    bool closes = false;
     std::size_t body_bytes = to_the_end;
 };
 
@@ -122,6 +103,7 @@ Status read_fields(AnswerBytes& bytes, AnswerHead& head) {
         if (is("Content-Type")) head.type = value;
         if (is("Content-Length")) read_number(head.body_bytes);
         if (is("Transfer-Encoding")) head.is_chunked = ::strcasecmp(value.c_str(), "chunked") == 0;
+        if (is("Connection") && ::strcasecmp(value.c_str(), "close") == 0) head.closes = true;
         if (is("Retry-After")) read_number(head.answer.retry_after_s);
         if (is("X-Truncated")) head.answer.truncated = value == "true";
         if (is("X-Behind")) head.answer.behind = value == "true";
@@ -137,8 +119,11 @@ Result<AnswerHead> read_head(AnswerBytes& bytes) {
         if (line.starts_with("HTTP/1.") && line.size() >= 12)
             std::from_chars(line.data() + 9, line.data() + 12, head.answer.status);
         if (head.answer.status < 100) return Error{Errc::corrupt, "no status line"};
+        head.closes = line.starts_with("HTTP/1.0");
         TRY(read_fields(bytes, head));
     }
+    if (head.answer.status == 204 || head.answer.status == 304) head.body_bytes = 0;
+    if (!head.is_chunked && head.body_bytes == to_the_end) head.closes = true;
     return head;
 }
 
@@ -188,18 +173,19 @@ Problem unanswered(const Error& error, Problem problem) {
 
 }  // namespace
 
-std::string ServerAddress::text() const {
+std::string ServerAddress::authority() const {
     const bool is_v6 = host.find(':') != std::string::npos;
-    return "http://" + (is_v6 ? "[" + host + "]" : host) + ":" + std::to_string(port) + prefix;
+    return (is_v6 ? "[" + host + "]" : host) + ":" + std::to_string(port);
 }
 
-Result<ServerAddress> parse_server(std::string_view url) {
-    if (url.starts_with("https://")) {
-        return Error{Errc::invalid_argument,
-                     "https:// is not spoken by this version: use http:// over a trusted network"};
-    }
+std::string ServerAddress::text() const {
+    return (trust ? "https://" : "http://") + authority() + prefix;
+}
+
+Result<ServerAddress> parse_server(std::string_view url, const std::string& ca_file) {
+    const bool is_https = url.starts_with("https://");
     std::string_view rest = url;
-    if (rest.starts_with("http://")) rest.remove_prefix(7);
+    if (is_https || rest.starts_with("http://")) rest.remove_prefix(rest.find("//") + 2);
     const std::size_t slash = std::min(rest.find('/'), rest.size());
     std::string_view authority = rest.substr(0, slash);
     std::string_view prefix = rest.substr(slash);
@@ -210,13 +196,15 @@ Result<ServerAddress> parse_server(std::string_view url) {
     std::string with_port(authority);
     const bool has_port = authority.starts_with('[') ? authority.find("]:") != std::string_view::npos
                                                      : authority.find(':') != std::string_view::npos;
-    if (!has_port) with_port += ":80";
+    if (!has_port) with_port += is_https ? ":443" : ":80";
     const Result<os::HostPort> parsed = os::parse_host_port(with_port);
     if (!parsed || parsed.value().port == 0 || unsafe) {
         return Error{Errc::invalid_argument,
                      "expected a server such as http://127.0.0.1:8080, not \"" + std::string(url) + "\""};
     }
-    return ServerAddress{parsed.value().host, parsed.value().port, std::string(prefix)};
+    ServerAddress address{parsed.value().host, parsed.value().port, std::string(prefix)};
+    if (is_https) address.trust = TRY(tls::Context::client(ca_file));
+    return address;
 }
 
 Exit exit_of_http(int status, std::string_view code) {
@@ -250,6 +238,7 @@ Problem not_weir(const ServerAddress& address, const Answer& answer) {
     problem.detail =
         is_proxy ? "a proxy answers at " + address.text() + " (" + status + "), but the server behind it does not"
                  : address.text() + " answered " + status + " and is not weir";
+    if (answer.status == 502) problem.next = "weir serve";
     problem.exit = answer.status == 404 ? Exit::failed : exit_of_http(answer.status, "");
     return problem;
 }
@@ -277,6 +266,7 @@ Problem cannot_reach(const ServerAddress& address, std::string_view why) {
     Problem problem;
     problem.exit = Exit::unreachable;
     problem.detail = "cannot reach " + address.text() + ": " + std::string(why);
+    if (!address.trust) problem.next = "weir serve";
     return problem;
 }
 
@@ -300,7 +290,7 @@ Exit report(const Console& console, const Problem& problem) {
 }
 
 Exit tell_problem(const Console& console, const Problem& problem) {
-    console.error(printable(problem.detail), problem.exit == Exit::unreachable ? "weir serve" : "");
+    console.error(printable(problem.detail), problem.next);
     return problem.exit;
 }
 
@@ -316,117 +306,112 @@ void judge(const ServerAddress& address, bool wants_json, Client::Outcome& out) 
 
 struct Client::State {
     ServerChoice choice;
-    httplib::Client http;
-    httplib::Headers headers;
     std::int64_t read_timeout_ms = read_timeout_ms_default;
     int stop_fd = -1;
+    std::optional<Pipe> idle{};  // kept from the last request
 
-    explicit State(ServerChoice given) : choice(std::move(given)), http(choice.address.host, choice.address.port) {
-        http.set_connection_timeout(connect_timeout_s);
-        http.set_keep_alive(true);
-        http.set_tcp_nodelay(true);
-        if (!choice.api_key.empty()) headers.emplace("Authorization", "Bearer " + choice.api_key);
+    // Sends the request on `idle` or a new connection, and leaves that in `pipe`. False: no answer can come.
+    bool send(const std::string& request, int stop, std::optional<Pipe>& pipe, Outcome& out) {
+        // Nothing is due on an idle connection: if it is readable, the server has closed it.
+        pollfd closed{idle ? idle->fd() : -1, POLLIN, 0};
+        if (idle && ::poll(&closed, 1, 0) == 0) pipe = std::move(idle);
+        idle.reset();
+        if (!pipe) {
+            Result<Pipe> made = Pipe::connect(choice.address, client_connect_ms);
+            if (!made) {
+                out.problem = cannot_reach(choice.address, made.error().detail);
+                return false;
+            }
+            pipe.emplace(std::move(made).value());
+        }
+        const Status sent = send_all(*pipe, request, read_timeout_ms, stop);
+        // A server that refuses a body answers and closes before it has read all of it: that answer is worth reading.
+        if (sent) return true;
+        out.problem = unanswered(sent.error(), cannot_reach(choice.address, "the connection was lost while sending"));
+        return sent.error().code == Errc::io;
     }
 
-    Outcome outcome(const httplib::Result& result, bool wants_json) const {
+    // Without `take`, the body of a good answer is kept in the outcome, as that of a refusal always is.
+    Outcome exchange(const std::string& request, std::string_view wanted_type, const Take* take, bool wants_json) {
         Outcome out;
-        if (!result) {
-            out.problem = result.error() == httplib::Error::Read
-                              ? Problem{Exit::timeout, 0, "", choice.address.text() + ": " + why_of(result.error()), -1}
-                              : cannot_reach(choice.address, why_of(result.error()));
+        const int stop = take != nullptr ? stop_fd : -1;
+        const auto lost = [&](const Error& error, const char* why) {
+            out.problem = unanswered(error, {Exit::timeout, 0, "", choice.address.text() + ": " + why, -1});
+            return out;
+        };
+        std::optional<Pipe> pipe;
+        if (!send(request, stop, pipe, out) || !pipe) return out;
+        AnswerBytes bytes(*pipe, read_timeout_ms, stop);
+        Result<AnswerHead> head = read_head(bytes);
+        if (!head) return out.problem.exit == Exit::unreachable ? out : lost(head.error(), answer_lost);
+        out.problem = {};
+        out.answer = head.value().answer;
+        const bool is_good = out.answer.status >= 200 && out.answer.status < 300;
+        if (is_good && !head.value().type.starts_with(wanted_type)) {
+            out.answered = true;
+            out.is_weir = false;
+            out.problem = not_weir(choice.address, out.answer);
+            return out;
+        }
+        std::string body;
+        const Take keep = [&](std::string_view piece) {
+            body += piece;
+            return body.size() <= (is_good ? whole_answer_bytes_max : refused_bytes_max);
+        };
+        const bool is_streamed = is_good && take != nullptr;
+        const Result<bool> taken = take_body(bytes, head.value(), is_streamed ? *take : keep);
+        out.answer = head.value().answer;
+        out.answer.body = std::move(body);
+        if (!taken) {
+            return lost(taken.error(), is_streamed ? "the result is incomplete: the query failed or timed out while it "
+                                                     "was being sent, or the connection was lost"
+                                                   : answer_lost);
+        }
+        if (is_good && !is_streamed && !taken.value()) {
+            out.problem = problem_of(Error{Errc::too_large, choice.address.text() + ": the answer exceeds 1 GiB"});
             return out;
         }
         out.answered = true;
-        out.answer.status = result->status;
-        out.answer.body = result->body;
-        if (const std::string after = result->get_header_value("Retry-After"); !after.empty()) {
-            std::from_chars(after.data(), after.data() + after.size(), out.answer.retry_after_s);
-        }
-        judge(choice.address, wants_json, out);
+        if (!is_streamed) judge(choice.address, wants_json, out);
+        if (taken.value() && !head.value().closes) idle = std::move(pipe);
         return out;
+    }
+
+    Outcome ask(std::string_view method, const std::string& path, std::string_view type, const std::string& body) {
+        const bool is_text = path == "/readyz" || path == "/metrics";
+        return exchange(request_head(choice, path, type, body.size(), method) + body, "", nullptr, !is_text);
     }
 };
 
-Client::Client(ServerChoice choice) : state_(std::make_unique<State>(std::move(choice))) {
-    set_read_timeout_ms(read_timeout_ms_default);
-}
+Client::Client(ServerChoice choice) : state_(std::make_unique<State>(State{std::move(choice)})) {}
 Client::~Client() = default;
 Client::Client(Client&&) noexcept = default;
 Client& Client::operator=(Client&&) noexcept = default;
 
 Client::Outcome Client::get(const std::string& path) {
-    const bool is_text = path == "/readyz" || path == "/metrics";
-    return state_->outcome(state_->http.Get(state_->choice.address.prefix + path, state_->headers), !is_text);
+    return state_->ask("GET", path, "", "");
 }
 
 Client::Outcome Client::post(const std::string& path, const std::string& content_type, const std::string& body) {
-    return state_->outcome(state_->http.Post(state_->choice.address.prefix + path, state_->headers, body, content_type),
-                           true);
+    return state_->ask("POST", path, content_type, body);
 }
 
 Client::Outcome Client::put(const std::string& path, const std::string& content_type, const std::string& body) {
-    return state_->outcome(state_->http.Put(state_->choice.address.prefix + path, state_->headers, body, content_type),
-                           true);
+    return state_->ask("PUT", path, content_type, body);
 }
 
 Client::Outcome Client::remove(const std::string& path) {
-    return state_->outcome(state_->http.Delete(state_->choice.address.prefix + path, state_->headers), true);
+    return state_->ask("DELETE", path, "", "");
 }
 
-// Not by httplib: its version here takes fields behind a body for a broken connection.
 Client::Outcome Client::post_streamed(const std::string& path, const std::string& body, std::string_view wanted_type,
                                       const Take& take) {
-    Outcome out;
-    const ServerAddress& address = state_->choice.address;
-    const std::int64_t silence_ms = state_->read_timeout_ms;
-    Result<Pipe> pipe = Pipe::connect(address, connect_timeout_s * 1000);
-    if (!pipe) {
-        out.problem = cannot_reach(address, why_of(httplib::Error::Connection));
-        return out;
-    }
     const std::string request = request_head(state_->choice, path, "application/json", body.size()) + body;
-    if (const Status sent = send_all(pipe.value(), request, silence_ms, state_->stop_fd); !sent) {
-        out.problem = unanswered(sent.error(), cannot_reach(address, why_of(httplib::Error::Write)));
-        return out;
-    }
-    AnswerBytes bytes(pipe.value().fd(), silence_ms, state_->stop_fd);
-    Result<AnswerHead> head = read_head(bytes);
-    if (!head) {
-        const std::string why = address.text() + ": " + why_of(httplib::Error::Read);
-        out.problem = unanswered(head.error(), {Exit::timeout, 0, "", why, -1});
-        return out;
-    }
-    out.answer = head.value().answer;
-    const bool is_good = out.answer.status >= 200 && out.answer.status < 300;
-    if (is_good && !head.value().type.starts_with(wanted_type)) {
-        out.answered = true;
-        out.is_weir = false;
-        out.problem = not_weir(address, out.answer);
-        return out;
-    }
-    std::string refusal;
-    const Take keep = [&](std::string_view piece) {
-        refusal += piece;
-        return refusal.size() <= refused_bytes_max;
-    };
-    const Result<bool> taken = take_body(bytes, head.value(), is_good ? take : keep);
-    out.answer = head.value().answer;
-    out.answer.body = std::move(refusal);
-    out.answered = static_cast<bool>(taken);
-    if (!taken) {
-        const char* why = is_good ? "the result is incomplete: the query failed or timed out while it was being sent, "
-                                    "or the connection was lost"
-                                  : "the connection was lost, or the answer took too long";
-        out.problem = unanswered(taken.error(), {Exit::timeout, 0, "", address.text() + ": " + why, -1});
-    } else if (!is_good) {
-        judge(address, true, out);
-    }
-    return out;
+    return state_->exchange(request, wanted_type, &take, true);
 }
 
 void Client::set_read_timeout_ms(std::int64_t ms) {
     state_->read_timeout_ms = ms;
-    state_->http.set_read_timeout(static_cast<time_t>(ms / 1000), static_cast<time_t>(ms % 1000 * 1000));
 }
 
 void Client::stop_when_readable(int fd) {

@@ -13,6 +13,10 @@
 #include <string>
 #include <string_view>
 
+namespace weir::tls {
+class Context;
+}
+
 namespace weir::node {
 
 struct Console;
@@ -22,11 +26,14 @@ inline constexpr const char* default_server = "http://127.0.0.1:8080";
 struct ServerAddress {
     std::string host;  // no brackets
     std::uint16_t port = 80;
-    std::string prefix;        // "" or "/weir": a proxy's path, without the last '/'
-    std::string text() const;  // "http://127.0.0.1:8080"
+    std::string prefix;                           // "" or "/weir": a proxy's path, without the last '/'
+    std::shared_ptr<const tls::Context> trust{};  // of https: whose certificates are accepted; null: plain HTTP
+    std::string authority() const;                // "127.0.0.1:8080"
+    std::string text() const;                     // "http://127.0.0.1:8080"
 };
-// "http://host:port[/prefix]", "host:port". Errors: invalid_argument (https too: this version speaks plain HTTP).
-Result<ServerAddress> parse_server(std::string_view url);
+// "http[s]://host[:port][/prefix]", "host:port". An https server must have a certificate for its host that is signed
+// by one in the PEM file `ca_file`, or by one of the system's if that is "". Errors: invalid_argument.
+Result<ServerAddress> parse_server(std::string_view url, const std::string& ca_file = {});
 
 struct ServerChoice {
     ServerAddress address;
@@ -48,6 +55,7 @@ struct Problem {
     std::string code;            // of application/problem+json, "" where there was none
     std::string detail;          // for people
     std::int64_t position = -1;  // byte offset in the SQL text
+    std::string next{};          // a command to try; "" none
 };
 // Reads a problem+json body; with any other body it is not_weir().
 Problem problem_of(const ServerAddress& address, const Answer& answer);
@@ -73,7 +81,7 @@ class Client {
     Client(Client&&) noexcept;
     Client& operator=(Client&&) noexcept;
 
-    // `path` starts with '/', query included. nullopt-free: a Problem of status 0 means that no answer came.
+    // `path` starts with '/', query included. A Problem of status 0 means that no answer came.
     struct Outcome {
         bool answered = false;
         Answer answer;

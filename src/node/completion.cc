@@ -12,7 +12,7 @@ namespace {
 constexpr const char* bash_names = R"sh(_weir_names() {
     local option pattern
     local -a server=()
-    for option in --server --api-key --api-key-file; do
+    for option in --server --ca --api-key --api-key-file; do
         pattern=" $option[= ] *([^ ]+)"  # match the whole line: bash splits words at ':' and '='
         [[ $COMP_LINE =~ $pattern ]] && server+=("$option" "${BASH_REMATCH[1]}")
     done
@@ -24,8 +24,8 @@ constexpr const char* zsh_names = R"sh(_weir_names() {
     local -a server
     for (( i = 2; i < CURRENT; i++ )); do
         case ${words[i]} in
-            --server|--api-key|--api-key-file) server+=(${words[i]} "${(Q)words[i+1]}") ;;
-            --server=*|--api-key=*|--api-key-file=*) server+=("${(Q)words[i]}") ;;
+            --server|--ca|--api-key|--api-key-file) server+=(${words[i]} "${(Q)words[i+1]}") ;;
+            --server=*|--ca=*|--api-key=*|--api-key-file=*) server+=("${(Q)words[i]}") ;;
         esac
     done
     weir sql -o csv --timeout 2s $server "$1" 2>/dev/null | tail -n +2
@@ -36,9 +36,9 @@ constexpr const char* fish_names = R"sh(function _weir_names
     set -l server
     for i in (seq (count $said))
         switch $said[$i]
-            case --server --api-key --api-key-file
+            case --server --ca --api-key --api-key-file
                 set server $server $said[$i] $said[(math $i + 1)]
-            case '--server=*' '--api-key=*' '--api-key-file=*'
+            case '--server=*' '--ca=*' '--api-key=*' '--api-key-file=*'
                 set server $server $said[$i]
         end
     end

@@ -41,7 +41,6 @@ constexpr std::array command_words{
         "  weir config check --config /etc/weir.toml\n"
         "  weir config print --origin                  show where each value comes from\n"
         "  weir config print > weir.toml               write a file to start from\n"
-        "  weir config schema > weir.schema.json       for completion in a TOML editor\n"
         "  weir config reload                          apply new API keys without a restart\n",
         "check and print read the same settings as `weir serve`. Errors are listed with their line; exit code 2.\n"
         "reload, like SIGHUP, applies [auth], [ui], http.hosts and http.origins to a running server.\n"},

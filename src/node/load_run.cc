@@ -12,8 +12,6 @@
 #include <memory>
 #include <poll.h>
 #include <sys/epoll.h>
-#include <sys/socket.h>
-#include <sys/uio.h>
 #include <unistd.h>
 
 namespace weir::node {
@@ -143,28 +141,19 @@ Status Runner::push(std::size_t index) {
     const std::size_t total = head.size() + body.size();
     while (connection.sent < total) {
         // Head and body leave in one segment where they fit.
-        std::array<iovec, 2> pieces{};
-        std::size_t count = 0;
-        if (connection.sent < head.size()) {
-            pieces[count++] = {const_cast<char*>(head.data()) + connection.sent, head.size() - connection.sent};
-            pieces[count++] = {const_cast<char*>(body.data()), body.size()};
-        } else {
-            const std::size_t at = connection.sent - head.size();
-            pieces[count++] = {const_cast<char*>(body.data()) + at, body.size() - at};
-        }
-        msghdr message{};
-        message.msg_iov = pieces.data();
-        message.msg_iovlen = count;
-        const ssize_t sent = ::sendmsg(connection.pipe.fd(), &message, MSG_NOSIGNAL);
+        const std::size_t of_head = std::min(connection.sent, head.size());
+        const Result<std::size_t> sent =
+            connection.pipe.write(std::string_view(head).substr(of_head), body.substr(connection.sent - of_head));
         // A server that is full answers a request before it has read all of it, and ends the connection.
-        if (sent < 0 && (errno == EPIPE || errno == ECONNRESET)) return take_answers(index);
-        if (sent < 0 && errno != EAGAIN && errno != EINTR) return Error{Errc::io, "sending to the server", errno};
-        if (sent <= 0) {
+        if (!sent && (sent.error().os_errno == EPIPE || sent.error().os_errno == ECONNRESET))
+            return take_answers(index);
+        if (!sent) return sent.error();
+        if (sent.value() == 0) {
             if (!connection.wants_out) TRY(watch(connection.pipe.fd(), index, true, false));
             connection.wants_out = true;
             return {};
         }
-        connection.sent += static_cast<std::size_t>(sent);
+        connection.sent += sent.value();
     }
     if (connection.wants_out) TRY(watch(connection.pipe.fd(), index, false, false));
     connection.wants_out = false;

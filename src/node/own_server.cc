@@ -201,7 +201,7 @@ Status OwnServer::restart() {
 
 Status OwnServer::begin_again() {
     stop();
-    options_.http_listen = address_.text().substr(std::string_view("http://").size());
+    options_.http_listen = address_.authority();
     return launch();
 }
 

@@ -3,6 +3,7 @@
 #include "base/check.h"
 #include "base/limits.h"
 #include "os/address.h"
+#include "tls/session.h"
 
 #include <algorithm>
 #include <array>
@@ -14,6 +15,7 @@
 #include <netinet/tcp.h>
 #include <poll.h>
 #include <sys/socket.h>
+#include <sys/uio.h>
 #include <unistd.h>
 #include <utility>
 
@@ -22,6 +24,7 @@ namespace {
 
 constexpr std::size_t answer_body_bytes_max = 16 * limits::mib;
 constexpr std::size_t chunk_line_bytes_max = 4096;
+constexpr std::size_t pipe_block_bytes = 64 * limits::kib;  // received, or encrypted, at once
 
 Error not_http(const char* what) {
     return Error{Errc::corrupt, std::string("the peer does not speak HTTP/1.1: ") + what};
@@ -42,6 +45,34 @@ std::string_view trimmed_field(std::string_view text) {
     while (!text.empty() && (text.back() == ' ' || text.back() == '\t' || text.back() == '\r'))
         text.remove_suffix(1);
     return text;
+}
+
+// What the kernel takes of both pieces; 0: its buffer is full.
+Result<std::size_t> send_pieces(int fd, std::string_view first, std::string_view second) {
+    std::array<iovec, 2> pieces{
+        {{const_cast<char*>(first.data()), first.size()}, {const_cast<char*>(second.data()), second.size()}}};
+    msghdr message{};
+    message.msg_iov = pieces.data();
+    message.msg_iovlen = pieces.size();
+    const ssize_t sent = ::sendmsg(fd, &message, MSG_NOSIGNAL);
+    if (sent >= 0) return static_cast<std::size_t>(sent);
+    if (errno == EAGAIN || errno == EINTR) return std::size_t{0};
+    return lost("send", errno);
+}
+
+Error with_tls_remedy(const Error& error, const ServerAddress& address) {
+    const auto says = [&error](const char* words) { return error.detail.find(words) != std::string::npos; };
+    std::string remedy;
+    if (says("does not use TLS")) {
+        remedy = "use http:// for this server";
+    } else if (says("mismatch")) {
+        remedy = "it is not valid for " + address.host + ", so use a host name that it lists";
+    } else if (says("expired") || says("not yet valid")) {
+        remedy = "check this machine's clock, or renew the certificate";
+    } else if (error.code == Errc::unauthorised) {
+        remedy = "name the certificate that signed it with --ca FILE or WEIR_CA";
+    }
+    return Error{Errc::io, remedy.empty() ? error.detail : error.detail + "; " + remedy};
 }
 
 template <class T>
@@ -192,48 +223,116 @@ Result<Pipe> Pipe::connect(const ServerAddress& address, std::int64_t timeout_ms
         }
         const int on = 1;
         setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
+        if (!address.trust) return pipe;
+        if (const Status secured = pipe.shake_hands(address, timeout_ms); !secured)
+            return with_tls_remedy(secured.error(), address);
         return pipe;
     }
     return last;
 }
 
+Status Pipe::shake_hands(const ServerAddress& address, std::int64_t timeout_ms) {
+    session_ = tls::Session::connect(address.trust, address.host);
+    std::array<char, 4096> block{};
+    // Ends because OpenSSL limits the size of a handshake, and each wait has its time.
+    for (;;) {
+        const Result<bool> is_done = session_->handshake();
+        const Status sent = send_ciphertext();  // also the alert of a failure
+        if (!is_done) return is_done.error();
+        TRY(sent);
+        // Session tickets may have come with the last message. An HTTP server sends no data before a request.
+        if (std::string early; is_done.value()) return decrypt(early);
+        ssize_t got = -1;
+        while (got < 0) {
+            pollfd ready{fd_, static_cast<short>(ciphertext_.empty() ? POLLIN : POLLIN | POLLOUT), 0};
+            if (::poll(&ready, 1, static_cast<int>(timeout_ms)) == 0)
+                return Error{Errc::io, "the TLS handshake timed out; if the server does not use TLS, use http://"};
+            TRY(send_ciphertext());
+            got = ::recv(fd_, block.data(), block.size(), 0);
+            if (got < 0 && errno != EAGAIN && errno != EINTR) return lost("TLS handshake", errno);
+        }
+        if (got == 0) return Error{Errc::io, "the server closed the connection during the TLS handshake"};
+        session_->feed({block.data(), static_cast<std::size_t>(got)});
+    }
+}
+
+Pipe::Pipe(int fd) : fd_(fd) {}
 Pipe::~Pipe() {
     if (fd_ >= 0) ::close(fd_);
 }
-Pipe::Pipe(Pipe&& other) noexcept : fd_(std::exchange(other.fd_, -1)) {}
+Pipe::Pipe(Pipe&& other) noexcept {
+    *this = std::move(other);
+}
 Pipe& Pipe::operator=(Pipe&& other) noexcept {
     std::swap(fd_, other.fd_);
+    std::swap(session_, other.session_);
+    std::swap(ciphertext_, other.ciphertext_);
+    std::swap(holds_last_byte_, other.holds_last_byte_);
     return *this;
 }
 
-Result<std::size_t> Pipe::write(std::string_view bytes) {
+Status Pipe::send_ciphertext() {
+    ciphertext_ += session_->take_output();
+    if (!ciphertext_.empty()) ciphertext_.erase(0, TRY(send_pieces(fd_, ciphertext_, {})));
+    return {};
+}
+
+Result<std::size_t> Pipe::write(std::string_view bytes, std::string_view more) {
     CHECK(fd_ >= 0);
-    const ssize_t sent = ::send(fd_, bytes.data(), bytes.size(), MSG_NOSIGNAL);
-    if (sent >= 0) return static_cast<std::size_t>(sent);
-    if (errno == EAGAIN || errno == EINTR) return std::size_t{0};
-    return lost("send", errno);
+    if (!session_) return send_pieces(fd_, bytes, more);
+    std::size_t count = 1;  // the byte that is held
+    if (!holds_last_byte_) {
+        std::string plaintext(bytes.substr(0, pipe_block_bytes));
+        plaintext += more.substr(0, pipe_block_bytes - plaintext.size());
+        if (plaintext.empty()) return std::size_t{0};
+        TRY(session_->write(plaintext));
+        count = plaintext.size();
+    }
+    TRY(send_ciphertext());
+    holds_last_byte_ = !ciphertext_.empty();
+    return holds_last_byte_ ? count - 1 : count;
+}
+
+Status Pipe::decrypt(std::string& into) {
+    std::array<char, 16 * limits::kib> record;
+    while (const std::size_t size = TRY(session_->read(record)))
+        into.append(record.data(), size);
+    return {};
+}
+
+Result<bool> Pipe::read(std::string& into) {
+    CHECK(fd_ >= 0);
+    std::array<char, pipe_block_bytes> block;
+    const ssize_t got = ::recv(fd_, block.data(), block.size(), 0);
+    if (got == 0) return false;
+    if (got < 0 && (errno == EAGAIN || errno == EINTR)) return true;
+    if (got < 0) return lost("receive", errno);
+    const std::string_view bytes(block.data(), static_cast<std::size_t>(got));
+    if (!session_) {
+        into += bytes;
+        return true;
+    }
+    const std::size_t before = into.size();
+    session_->feed(bytes);
+    TRY(decrypt(into));
+    return into.size() > before || !session_->has_ended();
 }
 
 Result<bool> Pipe::read_into(AnswerParser& parser) {
-    CHECK(fd_ >= 0);
-    std::array<char, 65536> bytes;
-    const ssize_t got = ::recv(fd_, bytes.data(), bytes.size(), 0);
-    if (got > 0) {
-        parser.feed({bytes.data(), static_cast<std::size_t>(got)});
-        return true;
-    }
-    if (got == 0) return Error{Errc::io, "closed by the server"};
-    if (errno == EAGAIN || errno == EINTR) return false;
-    return lost("receive", errno);
+    std::string bytes;
+    if (!TRY(read(bytes))) return Error{Errc::io, "closed by the server"};
+    parser.feed(bytes);
+    return !bytes.empty();
 }
 
 std::string request_head(const ServerChoice& choice, const std::string& path, std::string_view content_type,
-                         std::size_t body_bytes) {
-    std::string head = "POST " + choice.address.prefix + path + " HTTP/1.1\r\nHost: ";
-    head += choice.address.text().substr(7, choice.address.text().size() - 7 - choice.address.prefix.size());
-    head += "\r\nContent-Type: ";
-    head += content_type;
-    head += "\r\nContent-Length: " + std::to_string(body_bytes) + "\r\n";
+                         std::size_t body_bytes, std::string_view method) {
+    std::string head(method);
+    head += " " + choice.address.prefix + path + " HTTP/1.1\r\nHost: " + choice.address.authority() + "\r\n";
+    if (!content_type.empty()) {
+        head.append("Content-Type: ").append(content_type);
+        head += "\r\nContent-Length: " + std::to_string(body_bytes) + "\r\n";
+    }
     if (!choice.api_key.empty()) head += "Authorization: Bearer " + choice.api_key + "\r\n";
     return head + "\r\n";
 }

@@ -55,7 +55,11 @@ Result<ServerChoice> choose_server(const Words& words, const TextMap& environmen
         return value.empty() ? std::string(otherwise) : value;
     };
     ServerChoice choice;
-    choice.address = TRY(parse_server(value_of(words.server, "WEIR_SERVER", default_server)));
+    choice.address = TRY(
+        parse_server(value_of(words.server, "WEIR_SERVER", default_server), value_of(words.ca_file, "WEIR_CA", "")));
+    // Whoever names a certificate expects encryption, and must not send a key without it by mistake.
+    if (!words.ca_file.empty() && !choice.address.trust)
+        return Error{Errc::invalid_argument, "--ca needs an https:// server, not " + choice.address.text()};
     const std::string file = value_of(words.api_key_file, "WEIR_API_KEY_FILE", "");
     const bool by_file =
         words.api_key.empty() && (!words.api_key_file.empty() || !environment.contains("WEIR_API_KEY"));

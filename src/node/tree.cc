@@ -36,6 +36,7 @@ CLI::Validator from_1_to(std::int64_t most) {
 
 void add_client_options(CLI::App* command, Words& words) {
     value(command, "--server", words.server, "URL", "server address; default http://127.0.0.1:8080 (WEIR_SERVER)");
+    value(command, "--ca", words.ca_file, "FILE", "https: trust these certificates, not the system's (WEIR_CA)");
     value(command, "--api-key", words.api_key, "KEY", "API key, sent as a bearer token (WEIR_API_KEY)");
     value(command, "--api-key-file", words.api_key_file, "FILE", "read the API key from FILE (WEIR_API_KEY_FILE)");
 }
@@ -114,6 +115,7 @@ void plant_bench_commands(Tree& tree, Words& words) {
     }
     for (CLI::App* command : {ingest, e2e}) {
         value(command, "--server", words.server, "URL", "use this server; a bench_ stream remains on it");
+        value(command, "--ca", words.ca_file, "FILE", "https: certificates to trust for --server (WEIR_CA)");
         value(command, "--api-key", words.api_key, "KEY", "API key for --server (WEIR_API_KEY)");
         value(command, "--api-key-file", words.api_key_file, "FILE", "read that key from FILE (WEIR_API_KEY_FILE)");
     }

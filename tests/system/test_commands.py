@@ -200,7 +200,7 @@ def test_tail_looks_back_by_age_and_explains_an_offset():
         assert server.cli("tail", "s", "--from", "-5m").stdout == b'{"n":1}\n'
         assert server.cli("tail", "s", "--from", "5m").stdout == b'{"n":1}\n'
         out = server.cli("tail", "s", "--from", "42")
-        assert out.returncode == 2 and b"an offset is of one partition" in out.stderr, out
+        assert out.returncode == 2 and b"an offset belongs to one partition" in out.stderr, out
 
 
 def test_json_is_one_document_also_of_what_fails():

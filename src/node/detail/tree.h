@@ -21,6 +21,7 @@ struct Words {
     std::string server;
     std::string api_key;
     std::string api_key_file;
+    std::string ca_file;
     std::string output;
     std::string statement;
     std::string file;

@@ -5,6 +5,7 @@
 #include <catch2/catch_test_macros.hpp>
 
 #include <fcntl.h>
+#include <tuple>
 #include <unistd.h>
 
 namespace weir::node {
@@ -20,8 +21,9 @@ TEST_CASE("server addresses") {
     is("http://127.0.0.1:8080", "http://127.0.0.1:8080");
     is("127.0.0.1:8080/", "http://127.0.0.1:8080");
     is("http://weir.internal", "http://weir.internal:80");
+    is("https://weir.internal/base", "https://weir.internal:443/base");
     is("http://[::1]:8080/base/", "http://[::1]:8080/base");
-    for (const char* text : {"", "http://", "https://x", "http://a:0", "http://a:b", "http://a/b?c", "http://a b"}) {
+    for (const char* text : {"", "http://", "https://", "http://a:0", "http://a:b", "http://a/b?c", "http://a b"}) {
         INFO(text);
         CHECK_FALSE(parse_server(text));
     }
@@ -120,6 +122,28 @@ TEST_CASE("an answer that nobody wants any more is given up") {
     }
     ::close(ends[0]);
     ::close(ends[1]);
+}
+
+TEST_CASE("one client reads answers of every framing, and connects again after the server closes") {
+    const std::vector<std::pair<std::string, bool>> answers{
+        {"HTTP/1.1 200 OK\r\nContent-Length: 3\r\n\r\n[0]", false},
+        {"HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n1\r\n[\r\n2\r\n1]\r\n0\r\n\r\n", false},
+        {"HTTP/1.1 200 OK\r\nConnection: close\r\nContent-Length: 3\r\n\r\n[2]", true},
+        {"HTTP/1.0 200 OK\r\n\r\n[3]", true},
+        {"HTTP/1.1 100 Continue\r\n\r\nHTTP/1.1 200 OK\r\nContent-Length: 3\r\n\r\n[4]", false}};
+    test::FakeServer server([&](const test::FakeRequest& request) {
+        test::FakeReply reply;
+        std::tie(reply.bytes, reply.hang_up_after) = answers.at(std::stoul(request.target.substr(1)));
+        reply.pieces = 3;
+        return reply;
+    });
+    Client client(server.choice());
+    for (std::size_t i = 0; i < answers.size(); ++i) {
+        const Client::Outcome outcome = client.get("/" + std::to_string(i));
+        INFO(outcome.problem.detail);
+        CHECK(outcome.ok());
+        CHECK(outcome.answer.body == "[" + std::to_string(i) + "]");
+    }
 }
 
 TEST_CASE("escaping in URLs") {
