@@ -3,11 +3,9 @@
 #include "base/limits.h"
 
 #include <array>
-#include <cerrno>
 #include <charconv>
 #include <cstring>
 #include <poll.h>
-#include <sys/socket.h>
 #include <utility>
 
 namespace weir::node {
@@ -27,9 +25,8 @@ Waited wait_for(int fd, short events, int stop_fd, std::int64_t timeout_ms) {
 
 std::string request_of(const ServerChoice& choice, const std::string& path, const std::string& last_id) {
     const ServerAddress& address = choice.address;
-    const bool is_v6 = address.host.find(':') != std::string::npos;
     std::string out = "GET " + address.prefix + path + " HTTP/1.0\r\nHost: ";
-    out += (is_v6 ? "[" + address.host + "]" : address.host) + ":" + std::to_string(address.port);
+    out += address.authority();
     out += "\r\n";  // no Accept: who names text/event-stream is not told why it is to come back later
     if (!choice.api_key.empty()) out += "Authorization: Bearer " + choice.api_key + "\r\n";
     if (!last_id.empty()) out += "Last-Event-ID: " + last_id + "\r\n";
@@ -37,11 +34,9 @@ std::string request_of(const ServerChoice& choice, const std::string& path, cons
 }
 
 // Appends what is there. False: the connection has ended.
-bool receive(int fd, std::string& bytes) {
-    std::array<char, 65'536> block{};
-    const ssize_t got = ::recv(fd, block.data(), block.size(), MSG_DONTWAIT);
-    if (got > 0) bytes.append(block.data(), static_cast<std::size_t>(got));
-    return got > 0 || (got < 0 && (errno == EAGAIN || errno == EWOULDBLOCK || errno == EINTR));
+bool receive(Pipe& pipe, std::string& bytes) {
+    const Result<bool> is_open = pipe.read(bytes);
+    return is_open && is_open.value();
 }
 
 }  // namespace
@@ -114,7 +109,7 @@ Result<EventStream> EventStream::open(const ServerChoice& choice, const std::str
         if (!open || bytes.size() > limits::header_bytes_max)
             return Error{open ? Errc::corrupt : Errc::io, choice.address.text() + " closed the connection"};
         TRY(waited(POLLIN));
-        open = receive(stream.pipe_.fd(), bytes);
+        open = receive(stream.pipe_, bytes);
     }
     Answer answer;
     const bool is_http = bytes.starts_with("HTTP/1.") && bytes.size() > 12;
@@ -126,7 +121,7 @@ Result<EventStream> EventStream::open(const ServerChoice& choice, const std::str
     }
     while (open && bytes.size() < refusal_bytes_max) {
         TRY(waited(POLLIN));
-        open = receive(stream.pipe_.fd(), bytes);
+        open = receive(stream.pipe_, bytes);
     }
     answer.body = bytes.substr(end + 4);
     refused = problem_of(choice.address, answer);
@@ -141,7 +136,7 @@ Result<EventStream::Next> EventStream::next(ServerEvent& event) {
             return Next::event;
         }
         std::string bytes;
-        open = receive(pipe_.fd(), bytes);
+        open = receive(pipe_, bytes);
         if (open && bytes.empty()) return Next::quiet;
         heard_ |= !bytes.empty();
         parser_.feed(bytes);

@@ -488,7 +488,7 @@ Exit Producer::run() {
             hinder(Exit::unreachable, connected.error().detail);
             if (!was_connected_) {
                 const Problem problem = cannot_reach(server_.address, hindrance_);
-                give_up(problem.exit, problem.detail, "weir serve");
+                give_up(problem.exit, problem.detail, problem.next);
                 break;
             }
         }

@@ -375,7 +375,7 @@ class TailRun {
     }
 
     Exit refused(const Source& source, Problem problem) {
-        std::string next = problem.exit == Exit::unreachable ? "weir serve" : "";
+        std::string next = problem.next;
         if (problem.exit == Exit::not_found && is_view(client_, source.stream)) {
             problem.detail = source.stream + " is a view, not a stream: it has rows instead of events";
             next = "weir sql 'SELECT * FROM " + sql_name(source.stream) + "'";
