@@ -58,7 +58,7 @@ def test_completion_in_zsh_sourced_and_installed():
         asks = '; _describe() { print -l -- ${(P)2} }; words=(weir inspect ""); CURRENT=3; $_comps[weir]'
         for way in ('source <("$WEIR" completion zsh)', "fpath=($HOME $fpath); autoload -Uz compinit; compinit -u -D"):
             ran = subprocess.run(["zsh", "-fc", way + asks], capture_output=True, text=True, env=dict(os.environ, WEIR=WEIR, HOME=home), timeout=60)
-            assert ran.returncode == 0 and not ran.stderr and "segment:the batches of one segment file\n" in ran.stdout, (way, ran)
+            assert ran.returncode == 0 and not ran.stderr and "segment:list the batches in a segment file\n" in ran.stdout, (way, ran)
 
 
 def test_other_shells_and_man_read_what_is_printed():
