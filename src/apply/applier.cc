@@ -301,7 +301,7 @@ Status Applier::apply_batch(const log::BatchSection& section, const log::EntryBu
     if (section.partition >= static_cast<PartitionNo>(stream.partitions.size())) {
         return Error{Errc::corrupt, "entry " + std::to_string(applied_.value) + " has a batch for partition " +
                                         std::to_string(section.partition) + " of " + stream.def->name +
-                                        ", which has fewer"};
+                                        ", which has fewer partitions"};
     }
     auto& log = stream.partition(section.partition);
     CHECK(section.base_offset == log.end_offset());
@@ -564,7 +564,7 @@ Result<bool> Applier::feed_build(View& view, Stream& stream, std::int64_t until_
     auto all = view.build->feed(*this, view, stream, until_us);
     if (all || (all.error().code != Errc::corrupt && all.error().os_errno != EIO)) return all;
     if (options_.can_get_copy) return Error{Errc::corrupt, all.error().detail};
-    stop_view(view, all.error().detail + "; DROP it, and CREATE it again FROM NOW, or when the file is whole");
+    stop_view(view, all.error().detail + "; DROP it, and CREATE it again with FROM NOW or after the file is restored");
     return true;
 }
 

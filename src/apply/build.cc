@@ -50,7 +50,7 @@ Status Applier::Build::look_back(Applier& applier, const Stream& stream) {
             const auto p = static_cast<std::size_t>(batch.partition);
             if (p >= fed_to_.size())
                 return Error{Errc::corrupt,
-                             "the journal of " + stream.def->name + " names a partition that there is not"};
+                             "the journal of " + stream.def->name + " names a partition that does not exist"};
             arrivals_.on_records(batch.partition, record->append_time_ms);
             const std::int64_t from = std::max(batch.base_offset, stream.partitions[p]->start_offset());
             fed_to_[p] = batch.base_offset + batch.count;
@@ -146,7 +146,7 @@ Result<std::string_view> Applier::Build::batch_at(Applier& applier, const Stream
         if (opened) {
             return Error{Errc::corrupt, "partition " + std::to_string(partition) + " of " + stream.def->name +
                                             " has no batch at offset " + std::to_string(base_offset) +
-                                            ", which its journal knows"};
+                                            ", although its journal lists one"};
         }
     }
 }

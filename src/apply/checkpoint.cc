@@ -53,13 +53,13 @@ Result<AppliedRecord> AppliedRecord::decode(std::string_view bytes) {
             log::Leap leap;
             leap.to_ms = in.i64();
             leap.by_ms = in.i64();
-            if (!leap.is_possible()) return Error{Errc::corrupt, "the checkpoint has an impossible leap of its clock"};
+            if (!leap.is_possible()) return Error{Errc::corrupt, "the checkpoint has an impossible clock jump"};
             log::remember(record.leaps, leap);
         }
     }
     if (!in.ok() || format != checkpoint_format) {
-        return Error{Errc::corrupt, "the checkpoint has format " + std::to_string(format) + ", this version reads " +
-                                        std::to_string(checkpoint_format)};
+        return Error{Errc::corrupt, "the checkpoint has format " + std::to_string(format) +
+                                        ", but this version reads " + std::to_string(checkpoint_format)};
     }
     return record;
 }
@@ -125,7 +125,7 @@ Result<StreamRecord> StreamRecord::decode(std::string_view bytes) {
     record.counters.dead_lettered = in.u64();
     record.counters.refused = in.u64();
     const auto runs = in.bytes();
-    if (!in.ok()) return Error{Errc::corrupt, "a stream's record in the checkpoint is cut"};
+    if (!in.ok()) return Error{Errc::corrupt, "a stream's record in the checkpoint is truncated"};
     record.runs = TRY(dedup::decode_runs(runs));
     record.next_run = in.u64();
     record.expired_bucket = in.i64();

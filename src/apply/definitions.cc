@@ -47,7 +47,7 @@ std::shared_ptr<const record::Stream> stream_of(const log::DefineStream& define,
 
 Error name_taken(log::ObjectKind kind, const std::string& by, std::string_view wanted) {
     return {Errc::already_exists, std::string("there is a ") + (kind == log::ObjectKind::stream ? "stream" : "view") +
-                                      " named " + by + (by == wanted ? "" : " (names are compared without case)")};
+                                      " named " + by + (by == wanted ? "" : " (names are case-insensitive)")};
 }
 
 void rebucket(std::vector<std::shared_ptr<const dedup::Run>>& runs, std::int64_t from_ms, std::int64_t to_ms) {
@@ -83,7 +83,7 @@ Status Applier::put_catalog(const log::CatalogPut& put) {
 // Each costs several times its text in memory: columns, their paths, expressions.
 Status Applier::check_definition_bytes(std::size_t more, std::size_t less) const {
     if (more <= less || definition_bytes_ + more - less <= limits::definitions_bytes_max) return {};
-    return Error{Errc::too_large, "the definitions of all streams may have " +
+    return Error{Errc::too_large, "the definitions of all streams are limited to " +
                                       std::to_string(limits::definitions_bytes_max / limits::mib) +
                                       " MiB of SQL together: drop some first, or declare fewer columns"};
 }

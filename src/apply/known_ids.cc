@@ -83,9 +83,7 @@ void Applier::forget_past_runs(Stream& stream, std::int64_t through_ms) {
     stream.changed = changed_beside_log_ = true;
     obs::log(obs::Level::warning, "past_ids_lost",
              {{"stream", stream.def->name},
-              {"what",
-               "a file of ids that dedup has done with is damaged or missing: to look older events up by them "
-               "takes longer"}});
+              {"what", "a file of expired dedup ids is damaged or missing: looking up older events by id is slower"}});
 }
 
 Status Applier::forget_missing_past_runs(Stream& stream) {

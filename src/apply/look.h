@@ -21,7 +21,7 @@ namespace weir::apply {
 Status look_at_parts(os::Disk& disk, std::uint64_t map_bytes, Parts& parts);
 
 // Ends the details of errors that are about the folder for copies, and say nothing of what was to be copied.
-constexpr const char* elsewhere_advice = " (TMPDIR says another place)";
+constexpr const char* elsewhere_advice = " (set TMPDIR to use another folder)";
 
 // A folder below TMPDIR, or /var/tmp, which goes with this object.
 class TempFolder {

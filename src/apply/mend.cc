@@ -204,7 +204,7 @@ Status Applier::begin_mend() {
             for (const auto& partition : stream->partitions)
                 job.partitions.push_back(log::read_bound(partition->state()));
             obs::log(obs::Level::warning, "dedup_run_damaged",
-                     {{"stream", def.name}, {"file", run->path()}, {"what", "it is made again from the events"}});
+                     {{"stream", def.name}, {"file", run->path()}, {"what", "it is rebuilt from the events"}});
             job.shard_dir = options_.dir;
             job.stream = stream->def;
             job.fingerprint_key = options_.fingerprint_key;
@@ -229,7 +229,7 @@ void Applier::give_up_run(Stream& stream, const dedup::RunState& lost, const std
              {{"stream", stream.def->name},
               {"file", dedup::run_path(stream.dir + "/dedup", lost.number)},
               {"why", why},
-              {"what", "requests whose ids it may hold are answered 503 until WITHIN is over"},
+              {"what", "requests whose ids it may hold get a 503 until WITHIN is over"},
               {"try", "restore the data directory from a backup, or send to another stream"}});
 }
 

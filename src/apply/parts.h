@@ -25,7 +25,7 @@ struct Parts {
 constexpr const char* lost_part_advice =
     "restore the data directory from a backup, or start with a new --data directory and send the events again";
 constexpr const char* other_engine_advice =
-    "once more start the former version and stop it with SIGTERM (it then makes a checkpoint), then start this one";
+    "start the previous version again and stop it with SIGTERM (so that it writes a checkpoint), then start this one";
 
 // Errors: corrupt (one part is behind another that cannot be ahead of it).
 Status check_parts_agree(const Parts& parts);

@@ -169,7 +169,7 @@ Status Recompute::plan() {
     if (input_.view.state != "live") {
         found_.why_not = "it is " + input_.view.state;
     } else if (recorded.from_now) {
-        found_.why_not = "it began FROM NOW, in the middle of the log";
+        found_.why_not = "it was created FROM NOW, in the middle of the log";
     } else if (input_.stream.version > 1 && !input_.view.has_one_delay) {
         found_.why_not = "its stream was altered: the DELAY that applied to each event is unknown";
     }
@@ -268,8 +268,8 @@ Result<std::string_view> Recompute::batch_at(PartitionNo partition, std::int64_t
         if (bytes) base = std::int64_t{TRY(record::read_batch(*bytes)).header.base_offset};
         if (base == base_offset) return *bytes;
         if (base > base_offset)
-            return Error{Errc::corrupt,
-                         dir + " has no batch at offset " + std::to_string(base_offset) + ", which the journal knows"};
+            return Error{Errc::corrupt, dir + " has no batch at offset " + std::to_string(base_offset) +
+                                            ", although the journal lists one"};
     }
 }
 
@@ -334,7 +334,7 @@ Status Recompute::look_up_late(const std::vector<stream::LateRow>& late, std::st
             ++late_found_;
             if (!same(find_late_->column(0), Value::of(row.event_time_ms)) ||
                 !same(find_late_->column(1), Value::of(record.value)))
-                late_rows_.note(where, "its time or its bytes are not the event's");
+                late_rows_.note(where, "its time or its bytes differ from the event's");
             find_late_->reset();
         }
     }
@@ -520,8 +520,7 @@ Status Recompute::compare_beside() {
 Result<RecordedPlan> recorded_plan(const ViewRecord& view, const StreamRecord& stream) {
     const auto stream_statement = TRY(sql::parse(stream.statement));
     const auto* create_stream = std::get_if<sql::CreateStream>(&stream_statement);
-    if (create_stream == nullptr)
-        return Error{Errc::corrupt, "the definition of " + stream.name + " is not what it should be"};
+    if (create_stream == nullptr) return Error{Errc::corrupt, "the definition of " + stream.name + " is invalid"};
     const sql::CreateView create_view = TRY(sql::stored_view(view.statement));
     record::Stream def;
     def.id = view.stream;

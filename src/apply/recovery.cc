@@ -111,7 +111,7 @@ Status Applier::recover() {
         obs::log(obs::Level::warning, "sqlite_version_changed",
                  {{"checkpoint", engine},
                   {"now", now},
-                  {"what", "views keep the rows that they have; to have them evaluated anew, DROP and CREATE them"}});
+                  {"what", "views keep their rows; to recompute them, DROP and CREATE the views"}});
     }
     TRY(recover_known_ids());
     return remove_unlisted_files();

@@ -34,7 +34,7 @@ Status Applier::save_query(const log::SaveQuery& query, std::int64_t append_ms) 
     const auto known = queries_.find(query.name);
     if (known == queries_.end() && queries_.size() >= limits::saved_queries_max) {
         return Error{Errc::too_large, "there are " + std::to_string(queries_.size()) +
-                                          " saved queries, the most that there may be: drop some first"};
+                                          " saved queries, which is the limit: drop some first"};
     }
     QueryRecord record{query.sql, query.description, append_ms, append_ms};
     std::size_t bytes = query_bytes_ + bytes_of(query.name, record);
@@ -43,7 +43,7 @@ Status Applier::save_query(const log::SaveQuery& query, std::int64_t append_ms) 
         bytes -= bytes_of(query.name, known->second);
     }
     if (bytes > limits::saved_queries_bytes_max)
-        return Error{Errc::too_large, "all saved queries together may have 8 MiB: drop some first"};
+        return Error{Errc::too_large, "all saved queries together are limited to 8 MiB: drop some first"};
     query_bytes_ = bytes;
     queries_changed_.insert(query.name);
     if (writes_rows()) {

@@ -237,7 +237,7 @@ class Comparison {
             if (row.empty())
                 note("_known_ids, " + stream.name + ": the row is missing, but the checkpoint has it");
             else if (!is_known(row.mapped(), stream))
-                note("_known_ids, " + stream.name + ": they are not those of the checkpoint's runs");
+                note("_known_ids, " + stream.name + ": they do not match the checkpoint's runs");
         }
         for (const auto& [id, state] : told)
             note("_known_ids, stream " + std::to_string(id) + ": the checkpoint has no such stream");

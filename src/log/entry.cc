@@ -139,10 +139,10 @@ Result<BatchSection> read_batch_section(WireReader& in, const std::string* batch
     s.max_time_ms = in.i64();
     if (!in.ok() || s.count == 0 || s.base_offset < 0 || s.partition < dead_letter_partition ||
         (ids != 0 && ids != s.count)) {
-        return Error{Errc::corrupt, "a batch section of an entry has an impossible head"};
+        return Error{Errc::corrupt, "a batch section of an entry has an invalid header"};
     }
     const auto id_bytes = in.take(std::size_t{ids} * 16);
-    if (!in.ok()) return Error{Errc::corrupt, "a batch section of an entry is cut in its fingerprints"};
+    if (!in.ok()) return Error{Errc::corrupt, "a batch section of an entry is truncated in its fingerprints"};
     s.fingerprints.resize(ids);
     for (std::uint32_t i = 0; i < ids; i++) {
         le64 hi, lo;
@@ -177,7 +177,7 @@ Result<Section> read_body(SectionType type, std::string_view body) {
         case SectionType::catalog_put: {
             CatalogPut s;
             const auto kind = in.u8();
-            if (kind != 1 && kind != 2) return Error{Errc::corrupt, "an entry puts an object of an unknown kind"};
+            if (kind != 1 && kind != 2) return Error{Errc::corrupt, "an entry creates an object of an unknown kind"};
             s.kind = static_cast<ObjectKind>(kind);
             s.name = std::string(in.bytes());
             s.statement = std::string(in.bytes());
@@ -237,7 +237,7 @@ Result<Section> read_body(SectionType type, std::string_view body) {
             Leap s;
             s.to_ms = in.i64();
             s.by_ms = in.i64();
-            if (!s.is_possible()) return Error{Errc::corrupt, "an entry tells of an impossible leap of its clock"};
+            if (!s.is_possible()) return Error{Errc::corrupt, "an entry has an impossible clock jump"};
             return whole(s);
         }
         case SectionType::relayed: {
@@ -263,20 +263,20 @@ Result<Entry> decode_entry(std::string_view bytes) {
     const auto sections = in.u32();
     entry.append_time_ms = in.i64();
     if (!in.ok() || magic != entry_magic || version != entry_version) {
-        return Error{Errc::corrupt, "not an entry of this version"};
+        return Error{Errc::corrupt, "an entry has a format that this version cannot read"};
     }
     if (sections > in.left() / section_head_bytes)
-        return Error{Errc::corrupt, "an entry counts more sections than it holds"};
+        return Error{Errc::corrupt, "an entry declares more sections than it contains"};
     entry.sections.reserve(sections);
     for (std::uint32_t i = 0; i < sections; i++) {
         const auto type = static_cast<SectionType>(in.u8());
         in.u8();
         in.u16();
         const auto body = in.bytes();
-        if (!in.ok()) return Error{Errc::corrupt, "an entry is cut in a section"};
+        if (!in.ok()) return Error{Errc::corrupt, "an entry is truncated inside a section"};
         entry.sections.push_back(TRY(read_body(type, body)));
     }
-    if (!in.at_end()) return Error{Errc::corrupt, "an entry has bytes behind its last section"};
+    if (!in.at_end()) return Error{Errc::corrupt, "an entry has bytes after its last section"};
     return entry;
 }
 

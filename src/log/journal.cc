@@ -260,7 +260,7 @@ Status FileJournalReader::open_file() {
     auto opened = disk_.open(path_, os::OpenMode::read);
     if (!opened) {
         if (opened.error().code != Errc::not_found) return opened.error();
-        return Error{Errc::not_found, path_ + " was removed meanwhile"};
+        return Error{Errc::not_found, path_ + " was removed while it was being read"};
     }
     file_ = std::move(opened).value();
     std::uint64_t bytes = TRY(file_->size());
@@ -288,7 +288,8 @@ Status FileJournalReader::fill(std::size_t wanted) {
     have_ = rest;
     const std::size_t bytes = static_cast<std::size_t>(std::min<std::uint64_t>(left, buffer_.size() - rest));
     have_ += TRY(file_->read_at(position_ + rest, std::span(buffer_.data() + rest, bytes)));
-    if (have_ < wanted) return detail::corrupt_at(path_, position_ + have_, "the file became shorter");
+    if (have_ < wanted)
+        return detail::corrupt_at(path_, position_ + have_, "the file was truncated while it was being read");
     return {};
 }
 
@@ -372,7 +373,7 @@ std::optional<LogIndex> JournalState::first_index() const {
 }
 
 Result<JournalState> JournalState::decode(std::string_view bytes) {
-    const Error bad{Errc::corrupt, "a checkpoint's journal state does not decode"};
+    const Error bad{Errc::corrupt, "cannot decode the checkpoint's journal state"};
     WireReader r(bytes);
     JournalState state;
     if (r.u8() != journal_state_version) return bad;

@@ -388,8 +388,8 @@ Status SegmentReader::find_segments() {
     std::ranges::sort(segments_);
     auto first = std::ranges::upper_bound(segments_, range_.from_offset);
     if (first == segments_.begin() || segments_.back() != bound_.last_segment)
-        return Error{Errc::not_found,
-                     dir_ + ": the segment of offset " + std::to_string(range_.from_offset) + " was removed meanwhile"};
+        return Error{Errc::not_found, dir_ + ": the segment of offset " + std::to_string(range_.from_offset) +
+                                          " was removed while it was being read"};
     segments_.erase(segments_.begin(), first - 1);
     return {};
 }
@@ -462,7 +462,7 @@ Status SegmentReader::open_segment() {
     auto file = disk_.open(path_, os::OpenMode::read);
     if (!file) {
         if (file.error().code != Errc::not_found) return file.error();
-        return Error{Errc::not_found, path_ + " was removed meanwhile"};
+        return Error{Errc::not_found, path_ + " was removed while it was being read"};
     }
     file_ = std::move(file).value();
     std::uint64_t bytes = TRY(file_->size());
@@ -502,7 +502,7 @@ Result<bool> SegmentReader::next_range() {
         if (dense && end != segments_[at_segment_])
             return detail::corrupt_at(path_, position_ + at_,
                                       "the segment ends with offset " + std::to_string(end - 1) +
-                                          ", the next one begins with " + std::to_string(segments_[at_segment_]));
+                                          ", but the next one begins with " + std::to_string(segments_[at_segment_]));
         TRY(open_segment());
     }
     const ByteRange& range = ranges_[at_range_];
@@ -536,7 +536,8 @@ Status SegmentReader::fill(std::size_t wanted) {
     const std::span<char> out(buffer_.data() + rest, bytes);
     const std::uint64_t position = position_ + rest;
     have_ += TRY(range_.aside ? file_->read_aside(position, out) : file_->read_at(position, out));
-    if (have_ < wanted) return detail::corrupt_at(path_, position_ + have_, "the file became shorter");
+    if (have_ < wanted)
+        return detail::corrupt_at(path_, position_ + have_, "the file was truncated while it was being read");
     return {};
 }
 
@@ -615,7 +616,7 @@ std::string PartitionState::encode() const {
 }
 
 Result<PartitionState> PartitionState::decode(std::string_view bytes) {
-    const Error bad{Errc::corrupt, "a checkpoint's partition state does not decode"};
+    const Error bad{Errc::corrupt, "cannot decode the checkpoint's partition state"};
     WireReader r(bytes);
     PartitionState state;
     if (r.u8() != partition_state_version) return bad;

@@ -126,7 +126,7 @@ class WalFiles final : public Wal {
         const bool is_same = found != shards_.end() && found->second.start.incarnation == start.incarnation;
         if (is_same && start.checkpoint_index < found->second.start.checkpoint_index) {
             return Error{Errc::invalid_argument,
-                         "a checkpoint of shard " + std::to_string(shard.value) + " that goes back"};
+                         "a checkpoint of shard " + std::to_string(shard.value) + " is older than the previous one"};
         }
         // Entries above a checkpoint that was installed from elsewhere follow it only where its entry is ours too.
         const bool keeps = is_same && found->second.term_at(start.checkpoint_index) == start.checkpoint_term;
@@ -203,7 +203,7 @@ class WalFiles final : public Wal {
             const std::size_t got = TRY(file_->read_at(at, part));
             if (got != part.size()) {
                 return Error{Errc::io, "write-ahead log " + slot_path(dir_, files_.back().slot) +
-                                           " became shorter while it was read"};
+                                           " was truncated while it was being read"};
             }
             const std::string_view pieces[] = {{part.data(), got}};
             TRY(file_->write_at(at, pieces));
@@ -235,7 +235,7 @@ class WalFiles final : public Wal {
     }
 
     Status check_alive() const {
-        if (failed_) return Error{Errc::io, "the write-ahead log failed before; the process must end"};
+        if (failed_) return Error{Errc::io, "an earlier write to the write-ahead log failed; the process must exit"};
         return {};
     }
 
@@ -448,13 +448,13 @@ class WalFiles final : public Wal {
             auto found = shards_.find(entry.shard);
             if (found == shards_.end()) {
                 return Error{Errc::invalid_argument,
-                             "an entry of shard " + std::to_string(entry.shard.value) + ", which has no start"};
+                             "an entry of shard " + std::to_string(entry.shard.value) + ", which has no start record"};
             }
             const auto& state = found->second;
             LogIndex& before = last.try_emplace(entry.shard, state.last).first->second;
             if (entry.index <= state.start.checkpoint_index || entry.index.value > before.value + 1) {
                 return Error{Errc::invalid_argument, "entry " + std::to_string(entry.index.value) + " of shard " +
-                                                         std::to_string(entry.shard.value) + " behind entry " +
+                                                         std::to_string(entry.shard.value) + " cannot follow entry " +
                                                          std::to_string(before.value) + " and checkpoint " +
                                                          std::to_string(state.start.checkpoint_index.value)};
             }
@@ -672,7 +672,7 @@ Result<std::string> read_entry(os::Disk& disk, const std::string& dir, const Wal
     }
     return Error{Errc::corrupt,
                  "write-ahead log " + path + ", offset " + std::to_string(place.offset) +
-                     ": an entry does not check; restore this node from a backup or let it join its cluster again"};
+                     ": an entry fails its checksum; restore this node from a backup or let it join its cluster again"};
 }
 
 }  // namespace weir::log

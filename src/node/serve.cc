@@ -75,7 +75,7 @@ std::string full_disk(const Error& error, const std::string& data_dir) {
 
 std::string why_not_started(const Error& error, const Settings& settings) {
     if (error.code == Errc::disk_full) return full_disk(error, settings.data_dir);
-    const bool is_advised = error.detail.find("To mend it: ") != std::string::npos;
+    const bool is_advised = error.detail.find("To fix it: ") != std::string::npos;
     if (error.code == Errc::corrupt && !is_advised) return error.detail + try_doctor(settings);
     const std::string holder = error.os_errno == EADDRINUSE ? port_holder(settings.http_listen) : "";
     if (holder.empty()) return error.detail;

@@ -210,7 +210,7 @@ Result<bool> restrict_files_to(const std::string& dir) {
     landlock_ruleset_attr all{};
     all.handled_access_fs = rights_of_1 | (version >= 2 ? right_of_2 : 0) | (version >= 3 ? right_of_3 : 0);
     const int rules = static_cast<int>(::syscall(SYS_landlock_create_ruleset, &all, sizeof all.handled_access_fs, 0));
-    if (rules < 0) return kernel_error("make rules for files", errno);
+    if (rules < 0) return kernel_error("create the Landlock rules", errno);
     landlock_path_beneath_attr below{};
     below.allowed_access = LANDLOCK_ACCESS_FS_READ_FILE | LANDLOCK_ACCESS_FS_READ_DIR;
     below.parent_fd = ::open(dir.c_str(), O_PATH | O_DIRECTORY | O_CLOEXEC);
@@ -238,22 +238,22 @@ Result<bool> restrict_system_calls() {
 
 Status allow_cpu_seconds(std::uint64_t seconds) {
     rusage spent{};
-    if (::getrusage(RUSAGE_SELF, &spent) != 0) return kernel_error("read processor time", errno);
+    if (::getrusage(RUSAGE_SELF, &spent) != 0) return kernel_error("read CPU time", errno);
     rlimit limit{};
-    if (::getrlimit(RLIMIT_CPU, &limit) != 0) return kernel_error("limit of processor time", errno);
+    if (::getrlimit(RLIMIT_CPU, &limit) != 0) return kernel_error("set the CPU time limit", errno);
     // A part of a second that was used counts as one; the hard limit stays, so that the next call can begin anew.
     const rlim_t used = static_cast<rlim_t>(spent.ru_utime.tv_sec + spent.ru_stime.tv_sec) + 2;
     limit.rlim_cur = std::min<rlim_t>(used + seconds, limit.rlim_max);
-    if (::setrlimit(RLIMIT_CPU, &limit) != 0) return kernel_error("limit of processor time", errno);
+    if (::setrlimit(RLIMIT_CPU, &limit) != 0) return kernel_error("set the CPU time limit", errno);
     return {};
 }
 
 Status limit_files(std::uint64_t open_files) {
     // The call that writes fails, instead of a signal: what a process has to say as it dies may go to a file.
     ::signal(SIGXFSZ, SIG_IGN);
-    TRY(set_limit(RLIMIT_FSIZE, 0, "limit of file sizes"));
-    TRY(set_limit(RLIMIT_CORE, 0, "limit of core dumps"));
-    return set_limit(RLIMIT_NOFILE, open_files, "limit of open files");
+    TRY(set_limit(RLIMIT_FSIZE, 0, "set the file size limit"));
+    TRY(set_limit(RLIMIT_CORE, 0, "set the core dump limit"));
+    return set_limit(RLIMIT_NOFILE, open_files, "set the open file limit");
 }
 
 }  // namespace weir::os

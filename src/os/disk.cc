@@ -17,8 +17,8 @@ Result<std::string> read_file(Disk& disk, const std::string& path, std::size_t b
     auto file = TRY(disk.open(path, OpenMode::read));
     std::uint64_t size = TRY(file->size());
     if (size > bytes_max) {
-        return Error{Errc::too_large, path + " has " + std::to_string(size) + " bytes, at most " +
-                                          std::to_string(bytes_max) + " are read"};
+        return Error{Errc::too_large, path + " has " + std::to_string(size) + " bytes, but at most " +
+                                          std::to_string(bytes_max) + " can be read"};
     }
     std::string bytes(static_cast<std::size_t>(size), '\0');
     std::size_t got = TRY(file->read_at(0, bytes));

@@ -180,10 +180,10 @@ Status die_with_parent() {
 
 Status limit_memory(std::uint64_t bytes) {
     rlimit now{};
-    if (::getrlimit(RLIMIT_AS, &now) != 0) return process_error("limit of memory", errno);
+    if (::getrlimit(RLIMIT_AS, &now) != 0) return process_error("set the memory limit", errno);
     // Raising a hard limit needs a privilege; lowering never does.
     now.rlim_cur = now.rlim_max = std::min<rlim_t>(bytes, now.rlim_max);
-    if (::setrlimit(RLIMIT_AS, &now) != 0) return process_error("limit of memory", errno);
+    if (::setrlimit(RLIMIT_AS, &now) != 0) return process_error("set the memory limit", errno);
     return {};
 }
 

@@ -348,8 +348,8 @@ Status DirLock::hold(int how, const std::string& dir) const {
     if (holder.empty() || is_gone(holder))
         return Error{Errc::conflict,
                      dir +
-                         " is in use by a process that reads it (weir doctor, weir inspect), or by a server whose "
-                         "file LOCK was removed",
+                         " is in use by a process that reads it (weir doctor, weir inspect), or by a server whose LOCK "
+                         "file was removed",
                      err};
     return Error{Errc::conflict, dir + " is in use by process " + holder, err};
 }

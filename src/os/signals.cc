@@ -96,7 +96,7 @@ Result<int> StopSignals::wait(int timeout_ms) {
         ssize_t bytes = ::read(fd_, &got, sizeof got);
         if (bytes == ssize_t{sizeof got}) return static_cast<int>(got.ssi_signo);
         if (bytes < 0 && (errno == EAGAIN || errno == EINTR)) continue;
-        return signal_error("read of a signal", bytes < 0 ? errno : EIO);
+        return signal_error("read a signal", bytes < 0 ? errno : EIO);
     }
 }
 

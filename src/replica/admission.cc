@@ -28,7 +28,7 @@ constexpr std::size_t dead_letter_bytes = 96;  // of its record and headers, bes
 constexpr std::size_t record_bytes_beside = 44;
 constexpr std::size_t batch_bytes_beside = 160;
 constexpr std::size_t look_up_block = 256;
-constexpr const char* another_term = "the request was sent to the leader of another term; nothing of it was stored";
+constexpr const char* another_term = "the request was sent to the leader of another term; nothing was stored";
 // What an id costs from its admission until a run holds it: its slots in the tables, half empty at worst. Twice as many
 // as the checkpoint waits for (apply), so that one can be written while the next collects.
 constexpr std::size_t table_bytes_an_id = 128;
@@ -299,9 +299,9 @@ void Admission::refuse(IngestRequest&& request, Errc code, std::string detail) {
 Error Admission::without_ids(StreamState& state, const Error& why, bool was_begun) {
     if (!std::exchange(state.told_unreadable, true)) outputs_.ids_unreadable(why);
     const std::string what = "ids of stream " + state.stream->name +
-                             " on the server's disk are damaged, and are made again from its events; ";
-    if (was_begun) return {Errc::timed_out, what + "a part of the request may be stored: send it again"};
-    return {Errc::recovering, what + "nothing was stored: send it again. Where that does not end, the server's log " +
+                             " on the server's disk are damaged, and are being rebuilt from its events; ";
+    if (was_begun) return {Errc::timed_out, what + "part of the request may be stored: send it again"};
+    return {Errc::recovering, what + "nothing was stored: send it again. If this continues, the server's log " +
                                   "(dedup_run_lost) says why"};
 }
 
@@ -382,7 +382,7 @@ std::int64_t Admission::step() {
 }
 
 void Admission::resign() {
-    const Error not_leader{Errc::not_leader, "this node leads no more; nothing of the request was stored"};
+    const Error not_leader{Errc::not_leader, "this node is no longer the leader; nothing was stored"};
     ready_ = leading_ = false;
     for (; !requests_.empty(); requests_.pop_front())
         refuse(std::move(requests_.front()), not_leader.code, not_leader.detail);
@@ -463,9 +463,8 @@ void Admission::admit(IngestRequest&& request) {
     if (const std::size_t ids = ids_of(request); ids > request_ids_max()) {
         refuse(std::move(request), Errc::too_large,
                std::to_string(ids) +
-                   " events with an id in one request are more than limits.dedup_memory of this server "
-                   "takes at once (" +
-                   std::to_string(request_ids_max()) + "); nothing was stored: send fewer a request");
+                   " events with an id in one request exceed what this server's limits.dedup_memory allows at once (" +
+                   std::to_string(request_ids_max()) + "); nothing was stored: send fewer per request");
         return;
     }
     // Nobody could write or apply such an entry, and what it has of offsets and ids is taken from here on.
@@ -473,7 +472,7 @@ void Admission::admit(IngestRequest&& request) {
     if (entry_bytes > limits::request_entry_bytes_max) {
         refuse(std::move(request), Errc::too_large,
                "the events and their keys take " + std::to_string(entry_bytes) + " bytes in the log, more than " +
-                   std::to_string(limits::request_entry_bytes_max) + "; nothing was stored: send them in parts");
+                   std::to_string(limits::request_entry_bytes_max) + "; nothing was stored: split the request");
         return;
     }
     if (request.dry_run) return try_out(*state, std::move(request));

@@ -37,7 +37,8 @@ void Flusher::watch_disk() {
     // A file whose name is gone can still be written to and synced, for nobody who comes later.
     const std::string wal_dir = data_dir_ + "/wal";
     if (const auto is_there = disk_.exists(wal_dir); is_there && !is_there.value()) {
-        outputs_.fatal({Errc::io, wal_dir + " is gone: the data directory was removed or replaced under the server"});
+        outputs_.fatal(
+            {Errc::io, wal_dir + " is gone: the data directory was removed or replaced while the server was running"});
         return;
     }
     const auto free_bytes = disk_.free_bytes(data_dir_);

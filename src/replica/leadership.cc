@@ -10,7 +10,7 @@ constexpr std::int64_t idle_us = 1'000'000;
 
 // What only the leader may answer.
 void refuse(AdmissionMessage&& message, ShardId shard) {
-    const Error not_leader{Errc::not_leader, "this node does not lead; nothing of the request was stored"};
+    const Error not_leader{Errc::not_leader, "this node is not the leader; nothing was stored"};
     if (auto* request = std::get_if<IngestRequest>(&message)) {
         IngestOutcome outcome;
         outcome.shard = shard;

@@ -17,7 +17,7 @@ constexpr std::uint64_t view_every_ms = 20;
 constexpr std::uint32_t commit_notice_ms = 2;
 
 Error not_stored() {
-    return {Errc::not_leader, "another node leads now; nothing of the request was stored"};
+    return {Errc::not_leader, "another node is the leader now; nothing was stored"};
 }
 
 // This node's id, by the last membership of its log.
@@ -134,7 +134,7 @@ void RaftLoop::answer_confirmed(std::uint64_t round) {
         if (asked <= round)
             confirm.done(group_->commit_index());
         else if (!leads_)
-            confirm.done(Error{Errc::not_leader, "another node leads now"});
+            confirm.done(Error{Errc::not_leader, "another node is the leader now"});
         else if (now_us >= confirm.until_us)
             confirm.done(Error{Errc::timed_out, "no majority answered in time"});
         else

@@ -200,13 +200,13 @@ def test_an_event_that_can_be_saved_stays_where_it_is():
         put(b"[")
         before = bytes_below(data)
         found = diagnosis(data)
-        assert found["parts"]["result"] == "failed" and "that is applied already" in found["parts"]["found"], found
+        assert found["parts"]["result"] == "failed" and "which is already applied" in found["parts"]["found"], found
         assert path in found["end of the log"]["found"] and "keep a copy" in found["end of the log"]["advice"], found
         for words in who_looks(data):
             subprocess.run([harness.WEIR, *words], capture_output=True, timeout=120)
         assert bytes_below(data) == before
         start = subprocess.run([harness.WEIR, "serve", "--data", data, "--http", "127.0.0.1:0"], capture_output=True, text=True, timeout=60)
-        assert start.returncode == 74 and "that is applied already" in start.stderr, start
+        assert start.returncode == 74 and "which is already applied" in start.stderr, start
         after = bytes_below(data)
         before.pop(data + "/LOCK"), after.pop(data + "/LOCK")              # it tells which process had the folder last
         assert after == before, [name for name in {**before, **after} if before.get(name, "") != after.get(name, "")]
@@ -243,7 +243,7 @@ def test_doctor_compares_the_tables_of_the_database_with_the_checkpoint():
                               (f"UPDATE _objects SET name = 'bccess' WHERE id = {ids['s']}", {"tables": "_objects of s: name is 'bccess', the checkpoint says 's'"}),
                               (f"DELETE FROM _objects WHERE id = {ids['v']}", {"tables": "_objects of v: the row is missing"}),
                               (f"INSERT INTO {late_table} VALUES (0, 1, 0, 0, '{{}}')", {"view v": "1 late row differs from the events: 1 in the view: the events do not produce this row"}),
-                              (f"UPDATE {late_table} SET raw = '{{}}' WHERE \"offset\" = 3", {"view v": "partition 0, offset 3: its time or its bytes are not the event's"}),
+                              (f"UPDATE {late_table} SET raw = '{{}}' WHERE \"offset\" = 3", {"view v": "partition 0, offset 3: its time or its bytes differ from the event's"}),
                               (f"DELETE FROM {late_table}", {"view v": "2 late rows differ from the events: partition 0, offset 3: the row is missing in the view"}),
                               ("UPDATE _views SET seen = 1, windowed = 1, late = 0", {"tables": "_views of v: seen is 1, the checkpoint says 5", "view v": "counters: seen is 1 in the view, 5 from the events"}),
                               ("UPDATE _counters SET duplicate = 5 WHERE stream > 0", {"tables": "_counters of s: duplicate is 5, the checkpoint says 0"}),

@@ -83,13 +83,13 @@ inline Status cut_file(os::Disk& disk, const std::string& path, std::uint64_t by
     if (!opened) {
         if (opened.error().code != Errc::not_found) return opened.error();
         return Error{Errc::corrupt,
-                     path + " is missing, the checkpoint lists " + std::to_string(bytes) + " bytes of it"};
+                     path + " is missing, but the checkpoint lists " + std::to_string(bytes) + " bytes of it"};
     }
     std::shared_ptr<os::File> file = std::move(opened).value();
     std::uint64_t has = TRY(file->size());
     if (has < bytes)
         return Error{Errc::corrupt, path + " at byte " + std::to_string(has) +
-                                        ": the file ends here, the checkpoint lists " + std::to_string(bytes) +
+                                        ": the file ends here, but the checkpoint lists " + std::to_string(bytes) +
                                         " bytes of it"};
     if (has == bytes) return {};
     TRY(file->truncate(bytes));

@@ -196,7 +196,7 @@ Result<HeaderState> read_header(OnDisk& found) {
         if (first_state == HeaderState::damaged && first.version != format_version &&
             std::string_view(first.magic, sizeof first.magic) == file_magic && first.crc == header_crc(first)) {
             return Error{Errc::unsupported, "write-ahead log " + found.path + " has format version " +
-                                                std::to_string(first.version) + ", this program knows " +
+                                                std::to_string(first.version) + ", but this program reads version " +
                                                 std::to_string(format_version)};
         }
         return HeaderState::damaged;
@@ -259,7 +259,8 @@ class Replay {
                 out_.shards.erase(shard);
                 return {};
             case RecordType::mark: {
-                if (record.payload.size() != sizeof(MarkPayload)) return nonsense(record, "a mark of a wrong length");
+                if (record.payload.size() != sizeof(MarkPayload))
+                    return nonsense(record, "a mark has the wrong length");
                 MarkPayload mark;
                 std::memcpy(&mark, record.payload.data(), sizeof mark);
                 out_.boot = std::max<std::uint64_t>(out_.boot, mark.boot);
@@ -268,7 +269,7 @@ class Replay {
                 return {};
             }
         }
-        return nonsense(record, "a record of an unknown type");
+        return nonsense(record, "a record has an unknown type");
     }
 
     Status finish() {
@@ -300,7 +301,7 @@ class Replay {
     Status start(ShardId shard, const Record& record) {
         ShardStart read;
         if (!decode_start(record.payload, Term(record.header.term), read))
-            return nonsense(record, "a shard start of a wrong form");
+            return nonsense(record, "a shard's start record is malformed");
         auto [found, is_new] = out_.shards.try_emplace(shard);
         auto& state = found->second;
         if (!is_new && (record.header.entry_type == 1 || state.start.incarnation != read.incarnation)) {
@@ -313,10 +314,10 @@ class Replay {
 
     Status entry(ShardId shard, const Record& record) {
         auto found = out_.shards.find(shard);
-        if (found == out_.shards.end()) return nonsense(record, "an entry of a shard that has no start");
+        if (found == out_.shards.end()) return nonsense(record, "an entry belongs to a shard without a start record");
         auto& entries = found->second.entries;
         const std::uint64_t index = record.header.index;
-        if (index == 0) return nonsense(record, "an entry of index 0");
+        if (index == 0) return nonsense(record, "an entry has index 0");
         if (!entries.empty()) {
             const std::uint64_t first = entries.front().index.value;
             const std::uint64_t last = entries.back().index.value;
@@ -367,12 +368,12 @@ Status drop_torn_openings(std::map<std::uint64_t, OnDisk>& by_sequence, Recovery
         if (TRY(proves_rot(candidate, has_starts ? got.offset - 1 : got.offset))) {
             return corrupt_at(
                 candidate.path, got.offset,
-                has_starts ? "the file is shorter than it was made" : "a shard start that was synced does not check");
+                has_starts ? "the file was truncated" : "a shard's synced start record fails its checksum");
         }
         const std::uint64_t previous = candidate.header.previous_sequence;
         if (previous != 0 && !by_sequence.contains(previous)) {
             return corrupt_at(candidate.path, got.offset,
-                              "a shard start does not check, and the file before (sequence " +
+                              "a shard's start record fails its checksum, and the previous file (sequence " +
                                   std::to_string(previous) + ") is missing");
         }
         // It keeps its header until it is used again. That does no harm: its successor will name the file before it.
@@ -417,14 +418,14 @@ Status read_records(std::vector<OnDisk>& chain, Replay& replay, Recovery& out) {
         auto got = TRY(scan(from, end, UINT32_MAX, [&](const Record& record) { return replay.take(record); }));
         if (!is_newest) {
             if (got.offset != end || got.crc != chain[i + 1].header.previous_crc) {
-                return corrupt_at(
-                    from.path, got.offset,
-                    "a record that was synced does not check (the file was left at " + std::to_string(end) + ")");
+                return corrupt_at(from.path, got.offset,
+                                  "a synced record fails its checksum (the file's data should end at offset " +
+                                      std::to_string(end) + ")");
             }
             continue;
         }
         if (TRY(proves_rot(from, got.offset))) {
-            return corrupt_at(from.path, got.offset, "a record that was synced does not check");
+            return corrupt_at(from.path, got.offset, "a synced record fails its checksum");
         }
         out.end = got.offset;
         out.crc = got.crc;
@@ -503,7 +504,7 @@ Status recover(os::Disk& disk, const std::string& dir, os::OpenMode mode, Recove
         const auto mark = TRY(first_mark(file));
         // A blank one without a mark was never opened as a part of a log, or not to the end.
         if (mark ? *mark >= out.last_mark : !file.is_blank)
-            return corrupt_at(file.path, 0, "neither copy of the file's header checks");
+            return corrupt_at(file.path, 0, "both copies of the file's header are damaged");
         out.spares.push_back({file.slot, file.bytes, !file.is_blank});
     }
     return whole;

@@ -156,7 +156,7 @@ TEST_CASE("what cannot be made again is said") {
     const std::string from_now = std::string(view_sql) + " FROM NOW";
     const auto view = b.make(log::ObjectKind::view, "v", from_now.c_str(), stream);
     b.checkpoint();
-    CHECK(recomputed(b, view, stream).why_not == "it began FROM NOW, in the middle of the log");
+    CHECK(recomputed(b, view, stream).why_not == "it was created FROM NOW, in the middle of the log");
 }
 
 }  // namespace

@@ -129,7 +129,7 @@ TEST_CASE("rule: a derived row is the log's alone: the SQLite version stands in 
     REQUIRE_FALSE(refused.has_value());
     CHECK(refused.error().code == Errc::unsupported);
     const std::string now = store::Database::engine_version();
-    for (const std::string& part : {std::string("3.99.9"), now, std::string("start the former version")}) {
+    for (const std::string& part : {std::string("3.99.9"), now, std::string("start the previous version")}) {
         INFO(refused.error().detail << " / " << part);
         CHECK(refused.error().detail.find(part) != std::string::npos);
     }

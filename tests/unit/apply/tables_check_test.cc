@@ -101,8 +101,7 @@ TEST_CASE("tables: a row that is another, one too many and one that is missing a
     CHECK(after("DELETE FROM _ends WHERE partition = 1") ==
           "1 _ends of s, partition 1: the row is missing, but the checkpoint has it");
     CHECK(after("UPDATE _applied SET append_time = 0").starts_with("1 _applied of one 1: append_time is 0, "));
-    CHECK(after("UPDATE _known_ids SET state = x'00'") ==
-          "1 _known_ids, s: they are not those of the checkpoint's runs");
+    CHECK(after("UPDATE _known_ids SET state = x'00'") == "1 _known_ids, s: they do not match the checkpoint's runs");
     CHECK(after("INSERT INTO _known_ids VALUES (7, x'00')") ==
           "1 _known_ids, stream 7: the checkpoint has no such stream");
     CHECK(after("UPDATE _ends SET bytes = bytes + 1; UPDATE _watermarks SET max_event_time = 'x'").starts_with("5 "));

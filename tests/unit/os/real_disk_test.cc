@@ -225,7 +225,7 @@ TEST_CASE("DirLock: who removes the file does not get the folder") {
     const auto second = DirLock::take(dir.path());
     REQUIRE_FALSE(second);
     CHECK(second.error().code == Errc::conflict);
-    CHECK(second.error().detail.find("LOCK was removed") != std::string::npos);
+    CHECK(second.error().detail.find("LOCK file was removed") != std::string::npos);
 }
 
 TEST_CASE("DirLock: readers share it, beside nobody who has taken it, and leave no trace") {

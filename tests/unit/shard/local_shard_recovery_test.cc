@@ -314,7 +314,7 @@ TEST_CASE("shard: a start that refuses has changed no byte, and what it refused 
     };
     put('[');
     auto before = weir::test::bytes_below(killed);
-    CHECK(why_refused(killed).find("that is applied already") != std::string::npos);
+    CHECK(why_refused(killed).find("which is already applied") != std::string::npos);
     CHECK((weir::test::bytes_below(killed) == before));
     put('{');
     {
