@@ -134,9 +134,9 @@ Result<std::string> cloud_event_front(std::span<const CloudField> fields) {
     return out;
 }
 
-CloudEvent make_cloud_event(std::string_view front, std::string_view content_type, CloudData kind,
-                            std::string_view body) {
-    CloudEvent made;
+intake::MadeEvent make_cloud_event(std::string_view front, std::string_view content_type, CloudData kind,
+                                   std::string_view body) {
+    intake::MadeEvent made;
     const auto refuse = [&](record::Reject reason, const std::string& message) {
         made.reason = reason;
         made.message = "data of the CloudEvent " + shown_front(front) + ": " + message;

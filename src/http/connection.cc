@@ -2,6 +2,8 @@
 #include "base/check.h"
 #include "base/limits.h"
 #include "http/detail/body_pace.h"
+#include "http/detail/ingest_answer.h"
+#include "http/detail/ingest_plan.h"
 #include "http/detail/json_text.h"
 #include "http/detail/loop.h"
 #include "http/detail/media_type.h"
@@ -19,9 +21,6 @@ namespace {
 constexpr std::size_t discard_bytes_max =
     256 * limits::kib;  // a refused body up to this is read, so that the connection lives
 
-constexpr std::size_t backlog_bytes_max = 32 * limits::mib;  // of apply, before the next large body is decoded
-constexpr std::size_t one_event_bytes_max = limits::event_bytes_max + limits::mib;
-constexpr std::uint64_t backlog_ms = 5;                // then it is looked at again
 constexpr std::int64_t unapplied_us_max = 10'000'000;  // that a retry waits for apply to write its answer
 
 constexpr std::string_view home_text =
@@ -112,7 +111,7 @@ std::size_t Loop::drive(Connection& c, std::string_view bytes) {
                 on_complete(c);
             continue;
         }
-        if (c.state == ConnectionState::body && !charge(c, c.parser->body_memory())) {
+        if (c.state == ConnectionState::body && !budget_.hold_body(c.body, c.parser->body_memory())) {
             const std::int64_t now_us = parts_.clock.monotonic_us();
             if (now_us >= short_until_us_) short_since_us_ = now_us;
             short_until_us_ = now_us + shortage_us;
@@ -147,28 +146,13 @@ void Loop::resume(Connection& c) {
     if (waits_for_input || (c.pending.size() < pending_bytes_max && has_room)) read_on(c);
 }
 
-bool Loop::charge(Connection& c, std::size_t bytes) {
-    in_flight_bytes_ += bytes;
-    in_flight_bytes_ -= c.charged_bytes;
-    c.charged_bytes = bytes;
-    // Caches may be full, too: once memory is tight, bodies of more than one event's size come one at a time.
-    if (bytes > one_event_bytes_max && in_flight_bytes_ - bytes > one_event_bytes_max && room_.is_tight()) return false;
-    const std::size_t most = options_.body_bytes_in_flight_max;
-    if (in_flight_bytes_ <= std::min(most, limits::body_bytes_max)) return true;
-    const std::size_t unapplied = parts_.catalog.home().backlog_bytes();  // bodies that have had their answer
-    return in_flight_bytes_ <= body_budget(most, streams_, held_bytes_ + unsent_bytes_ + unapplied);
-}
-
 bool Loop::hold(Connection& c) {
     if (c.state == ConnectionState::closed) return true;
-    if (c.pending.empty() && c.pending.capacity() > held_bytes_free) c.pending.shrink_to_fit();
+    if (c.pending.empty() && c.pending.capacity() > intake::buffer_bytes_free) c.pending.shrink_to_fit();
     std::size_t bytes = c.head_bytes + c.pending.capacity();
     if (c.tls && c.state == ConnectionState::handshake) bytes += tls::handshake_bytes;
     if (c.socket) bytes += c.socket->decoder.held_bytes();
-    bytes -= std::min(bytes, held_bytes_free);
-    held_bytes_ += bytes;
-    held_bytes_ -= std::exchange(c.held_bytes, bytes);
-    return bytes == 0 || held_bytes_ <= held_bytes_max;
+    return budget_.hold_buffers(c.buffers, bytes);
 }
 
 // Over the budget of what is held beside bodies.
@@ -274,10 +258,10 @@ void Loop::on_head(Connection& c) {
         }
     }
     if (match.route->place == Place::ingest) {
-        c.ingest = {};
-        if (auto problem = plan_ingest(head, std::move(match.parameter), c.ingest.plan))
+        c.plan = {};
+        if (auto problem = plan_ingest(head, std::move(match.parameter), c.plan))
             return refuse(c, *problem, reason_of(problem->status));
-        if (!c.ingest.plan.key.empty()) c.ingest.plan.principal = c.caller.name;
+        if (!c.plan.key.empty()) c.plan.principal = c.caller.name;
     } else if (!coding_of(head.content_encoding)) {
         return refuse(c, unsupported_coding(head.content_encoding), Refusal::media_type);
     }
@@ -352,113 +336,15 @@ void Loop::on_complete(Connection& c) {
     c.state = ConnectionState::busy;
     c.mark_us = parts_.clock.monotonic_us();
     switch (c.route->place) {
-        case Place::ingest: {
-            c.ingest.body = c.parser->take_body();
-            Answer reply;
-            const IngestStep step = ingest_.begin(c.ingest, reply);
-            charge(c, c.ingest.held_bytes);  // inflated by now: what comes next is refused, not this
-            return after_step(c, step, reply);
-        }
+        case Place::ingest:
+            c.ticket = intake_.submit(c.id.value, std::move(c.plan), c.parser->take_body(), c.body.take());
+            return;
         case Place::probe:
             return probe(c);
         case Place::pool:
             return start_call(c);
         case Place::live:
             return start_live(c);
-    }
-}
-
-void Loop::after_step(Connection& c, IngestStep step, Answer& reply) {
-    if (step == IngestStep::decoded) step = ingest_.hand_over(c.ingest, c.id, reply);
-    if (step == IngestStep::answered) return answer(c, std::move(reply));
-    if (step == IngestStep::wants_thread) {
-        if (c.ingest.is_large || c.ingest.body.size() > batch_bytes_max) return wait_for_room(c);
-        return decode_elsewhere(c, *batch_decoder_);
-    }
-    if (step == IngestStep::with_shard) {
-        c.mark_us = parts_.clock.monotonic_us();  // the shard's time runs from here
-        return;
-    }
-    if (workers_->submit(EnsureStream{c.id, c.ingest.plan.stream, c.ingest.first.kind})) return;
-    metrics_.refused(Refusal::pool_queue);
-    answer(c, refused({Errc::overloaded, "too many requests wait; nothing was stored, send it again later"}));
-}
-
-// One that was inflated meanwhile, or whose CHECKs are slow, holds what the others need: it is the next.
-void Loop::wait_for_room(Connection& c) {
-    large_waiting_.insert(c.large_bytes > 0 ? large_waiting_.begin() : large_waiting_.end(), c.id);
-    start_large();
-}
-
-Loop::LargeStep Loop::begin_large(Connection& c) {
-    // How much a compressed one is nobody knows yet: it comes back once it is inflated. Few become more than 16 times
-    // as much. Nor is it known what a table is as JSON.
-    const bool is_plain = c.ingest.plan.coding == Coding::identity && !c.ingest.plan.table;
-    const std::size_t size = c.ingest.body.size();
-    const std::size_t bytes = is_plain ? size : limits::body_bytes_max;
-    const std::size_t needed = is_plain ? 2 * size : std::min(16 * size, limits::body_bytes_max);
-    const std::size_t others = large_bytes_ - c.large_bytes;
-    if (decoding_ > 0 || (others > 0 && others + bytes > large_bytes_max)) return LargeStep::waits_for_turn;
-    // Those before are in memory until apply has them, which may be after their answer. One event of the largest size
-    // is taken whatever else there is, unless it came compressed.
-    const std::size_t backlog = parts_.catalog.home().backlog_bytes();
-    const bool is_alone = others == 0 && backlog <= batch_bytes_max && bytes <= one_event_bytes_max;
-    if (backlog > backlog_bytes_max || !(is_alone || room_.fits(needed))) {
-        wait_for_apply();
-        if (backlog > backlog_bytes_max) return LargeStep::waits_for_turn;
-        return_memory();  // what the allocator has in small blocks counts, too
-        return LargeStep::waits_for_memory;
-    }
-    large_bytes_ = others + bytes;
-    c.large_bytes = bytes;
-    ++decoding_;
-    c.ingest.is_large = true;
-    decode_elsewhere(c, *large_decoder_);
-    return LargeStep::begun;
-}
-
-void Loop::decode_elsewhere(Connection& c, DecodeThread& thread) {
-    auto work = std::make_shared<Decoding>();
-    work->connection = c.id;
-    work->is_large = c.ingest.is_large;
-    work->op = std::move(c.ingest);
-    c.ingest = {};
-    c.ingest.plan.stream = work->op.plan.stream;  // to say something at the deadline
-    thread.submit(std::move(work));
-}
-
-// Answered, or gone: those that wait have their turn, in order.
-void Loop::end_large(Connection& c) {
-    if (c.large_bytes == 0) return;
-    large_bytes_ -= std::exchange(c.large_bytes, 0);
-    start_large();
-}
-
-void Loop::wait_for_apply() {
-    if (uv_is_active(reinterpret_cast<uv_handle_t*>(&backlog_)) != 0) return;  // who comes must not put it off
-    uv_timer_start(
-        &backlog_, [](uv_timer_t* t) { static_cast<Loop*>(t->data)->on_backlog(); }, backlog_ms, 0);
-}
-
-// Apply is behind for as long as the disk is full: nobody waits for that.
-void Loop::on_backlog() {
-    replay_applied();
-    if (!parts_.catalog.home().disk_full()) return start_large();
-    for (const ConnectionId id : std::exchange(large_waiting_, {})) {
-        Connection* c = find(id);
-        if (c != nullptr && c->state == ConnectionState::busy)
-            answer(*c, refused({Errc::disk_full, replica::disk_full_detail}));
-    }
-}
-
-// In order; but where one waits for memory, smaller ones behind it may have enough.
-void Loop::start_large() {
-    for (auto at = large_waiting_.begin(); at != large_waiting_.end() && large_decoder_ && decoding_ == 0;) {
-        Connection* next = find(*at);
-        const bool is_given_up = next == nullptr || next->state != ConnectionState::busy;
-        const LargeStep step = is_given_up ? LargeStep::begun : begin_large(*next);
-        if (step == LargeStep::waits_for_turn) return;
-        at = step == LargeStep::begun ? large_waiting_.erase(at) : at + 1;
     }
 }
 
@@ -506,7 +392,7 @@ void Loop::start_call(Connection& c) {
     }
     call.flow = c.flow = std::make_shared<Flow>();
     call.flow->hung_up.store(c.half_closed);
-    charge(c, call.body.capacity());
+    budget_.hold_body(c.body, call.body.capacity());
     if (workers_->submit(std::shared_ptr<Call>(std::move(c.call)))) return;
     turn_call_away(c);
 }
@@ -556,12 +442,10 @@ void Loop::finish(Connection& c) {
     const RouteId id = c.route != nullptr ? c.route->id : RouteId::none;
     const std::int64_t now = parts_.clock.monotonic_us();
     metrics_.answered(id, c.status, static_cast<double>(now - c.began_us) / 1e6);
-    in_flight_bytes_ -= std::exchange(c.charged_bytes, 0);
-    end_large(c);
+    c.body.resize(0);
     c.flow.reset();
     c.is_live = false;
     c.call.reset();
-    c.ingest = {};  // a refused body, too
     c.head_bytes = 0;
     if (!c.keep_alive || draining_) {
         // Unread input would turn the close into a reset, which can overtake the answer.
@@ -574,35 +458,34 @@ void Loop::finish(Connection& c) {
     c.mark_bytes = 0;
 }
 
-void Loop::on(IngestDone&& mail) {
-    Connection* c = find(mail.connection);
-    if (c == nullptr) return;
-    // Given up at the deadline: that answer ends the connection, so this cannot be the outcome of a later request.
-    if (c->state != ConnectionState::busy) return;
-    CHECK(c->ingest.with_shard);
-    Answer reply;
-    if (mail.outcome.answered_at < 0) {
-        reply = IngestDoor::finish(c->ingest, mail.outcome);
-    } else {
-        const ReadAnswer kept{c->id, &parts_.catalog.shard_of(*c->ingest.stream), mail.outcome.applied_index,
-                              mail.outcome.answered_at};
-        if (kept.shard->visible() >= kept.index) return replay(*c, kept);
-        unapplied_.push_back({kept, parts_.clock.monotonic_us() + unapplied_us_max});
-        return wait_for_apply();
+void Loop::on_receipts() {
+    intake_.collect(receipts_);
+    for (const intake::Receipt& receipt : receipts_)
+        if (Connection* c = find(ConnectionId(receipt.owner))) on_receipt(*c, receipt);
+    receipts_.clear();
+}
+
+void Loop::on_receipt(Connection& c, const intake::Receipt& receipt) {
+    CHECK(c.state == ConnectionState::busy);
+    if (receipt.outcome.answered_at < 0) {
+        answer(c, ingest_answer(receipt));
+        return resume(c);
     }
-    answer(*c, std::move(reply));
-    resume(*c);
+    c.body_print = receipt.body_print;
+    unapplied_.push_back({{c.id, receipt.shard, receipt.outcome.applied_index, receipt.outcome.answered_at},
+                          parts_.clock.monotonic_us() + unapplied_us_max});
 }
 
 // The answer to the first request with this key is in a file: not for the loop.
 void Loop::replay(Connection& c, const ReadAnswer& kept) {
     if (workers_->submit(kept)) return;
     metrics_.refused(Refusal::pool_queue);
-    answer(c, replayed_answer(Error{Errc::overloaded, "too many requests wait"}, c.ingest.body_print));
+    answer(c, replayed_answer(Error{Errc::overloaded, "too many requests wait"}, c.body_print));
     resume(c);
 }
 
 void Loop::replay_applied() {
+    if (unapplied_.empty()) return;
     const std::int64_t now_us = parts_.clock.monotonic_us();
     for (const Unapplied& one : std::exchange(unapplied_, {})) {
         Connection* c = find(one.kept.connection);
@@ -613,47 +496,17 @@ void Loop::replay_applied() {
             unapplied_.push_back(one);
         } else {
             const Error late{Errc::overloaded, "what was acknowledged is not applied yet"};
-            answer(*c, replayed_answer(late, c->ingest.body_print));
+            answer(*c, replayed_answer(late, c->body_print));
             resume(*c);
         }
     }
-    if (!unapplied_.empty()) wait_for_apply();
 }
 
 void Loop::on(AnswerRead&& mail) {
     Connection* c = find(mail.connection);
     if (c == nullptr || c->state != ConnectionState::busy) return;  // given up
-    answer(*c, replayed_answer(mail.kept, c->ingest.body_print));
+    answer(*c, replayed_answer(mail.kept, c->body_print));
     resume(*c);
-}
-
-void Loop::on(StreamEnsured&& mail) {
-    Connection* c = find(mail.connection);
-    if (c == nullptr) return;
-    if (c->state != ConnectionState::busy) return;  // as above; its events go nowhere
-    Answer reply;
-    const IngestStep step = ingest_.with_stream(c->ingest, std::move(mail.stream), reply);
-    after_step(*c, step, reply);
-    resume(*c);
-}
-
-void Loop::on(DecodeDone&& mail) {
-    if (mail.work->is_large) --decoding_;
-    Connection* c = find(mail.work->connection);
-    if (c == nullptr || c->state != ConnectionState::busy) {
-        mail.work.reset();  // given up: its events go nowhere
-        return start_large();
-    }
-    c->ingest = std::move(mail.work->op);
-    charge(*c, c->ingest.held_bytes);
-    // What it really takes, until its answer: the next one begins when there is room for that.
-    if (c->large_bytes > 0 && mail.work->step == IngestStep::decoded) {
-        large_bytes_ += c->ingest.decoded_bytes;
-        large_bytes_ -= std::exchange(c->large_bytes, c->ingest.decoded_bytes);
-    }
-    after_step(*c, mail.work->step, mail.work->answer);
-    resume(*c);
-    start_large();
 }
 
 void Loop::on(ReplyPart&& mail) {
@@ -667,7 +520,7 @@ void Loop::on(ReplyPart&& mail) {
     if (c->state == ConnectionState::busy && !c->is_live) {
         // Of a streamed one as much may come to wait.
         const std::size_t bytes = std::max<std::size_t>(mail.bytes.size(), mail.last ? 0 : Reply::unsent_max);
-        if (bytes > answer_bytes_tried && !may_wait(bytes)) {
+        if (bytes > answer_bytes_tried && !budget_.may_queue_answer(bytes)) {
             drop_line(*c);
             return drop_reply(*c, mail.last);
         }

@@ -39,6 +39,7 @@ void Loop::on(HandshakeStep&& mail) {
     if (!mail.is_complete.value() || c->state == ConnectionState::closed) return;
     c->state = ConnectionState::idle;
     c->mark_us = parts_.clock.monotonic_us();
+    c->session = budget_.lease(intake::Account::sessions, tls::session_bytes);
     hold(*c);
     decrypt(*c);  // the first request may have come with the end of the handshake
 }

@@ -1,6 +1,5 @@
 #include "http/detail/ingest_plan.h"
 
-#include "base/limits.h"
 #include "http/detail/call.h"
 
 #include <algorithm>
@@ -98,13 +97,12 @@ Result<bool> wants_dry_run(std::string_view target) {
     return wanted.value_or(false);
 }
 
-constexpr std::string_view white_space = " \t\r\n";
-
-// Without a BOM and the white space around it.
-std::string_view text_of_body(std::string_view body) {
-    if (body.starts_with("\xEF\xBB\xBF")) body.remove_prefix(3);
-    body.remove_prefix(std::min(body.find_first_not_of(white_space), body.size()));
-    return body.substr(0, body.find_last_not_of(white_space) + 1);
+intake::MadeEvent event_of_binary_mode(std::string_view front, std::string_view content_type, std::string_view body) {
+    const CloudDataKind said = cloud_data_of(content_type);
+    const bool json = said.kind ? *said.kind == CloudData::json : intake::looks_like_json(body);
+    const CloudData kind = json ? CloudData::json : said.kind.value_or(said.otherwise);
+    // curl's default type in front of JSON was not chosen by the sender.
+    return make_cloud_event(front, json && !said.kind ? std::string_view() : trimmed(content_type), kind, body);
 }
 
 }  // namespace
@@ -137,7 +135,7 @@ Problem unsupported_coding(std::string_view coding) {
     return p;
 }
 
-std::optional<Problem> plan_ingest(const RequestHead& head, std::string stream, IngestPlan& plan) {
+std::optional<Problem> plan_ingest(const RequestHead& head, std::string stream, intake::Plan& plan) {
     plan.stream = std::move(stream);
     plan.content_type = head.content_type.substr(0, content_type_bytes_max);
     const auto dry_run = wants_dry_run(head.target);
@@ -163,7 +161,9 @@ std::optional<Problem> plan_ingest(const RequestHead& head, std::string stream, 
         if (!record::is_utf8(head.content_type)) p.detail = "Content-Type is not UTF-8";
         if (head.content_type.size() > content_type_bytes_max) p.detail = "Content-Type is longer than 200 bytes";
         if (!p.detail.empty()) return p;
-        plan.cloud_front = std::move(front).value();
+        plan.shape = record::BodyShape::cloudevents;
+        plan.make_event = [attributes = std::move(front).value(), sent_type = plan.content_type](
+                              std::string_view body) { return event_of_binary_mode(attributes, sent_type, body); };
         const auto kind = cloud_data_of(head.content_type).kind;
         if (kind == CloudData::json && !is_utf8_charset(type.charset))
             return unsupported_media("JSON is UTF-8; this body says " + type.charset.substr(0, 50));
@@ -184,34 +184,6 @@ std::optional<Problem> plan_ingest(const RequestHead& head, std::string stream, 
     if (!is_utf8_charset(type.charset))
         return unsupported_media("JSON is UTF-8; this body says " + type.charset.substr(0, 50));
     return std::nullopt;
-}
-
-bool looks_like_json(std::string_view body) {
-    const std::string_view text = text_of_body(body);
-    return text.starts_with('{') || text.starts_with('[');
-}
-
-bool is_empty_body(record::BodyShape shape, std::string_view body) {
-    const std::string_view text = text_of_body(body);
-    if (text.empty()) return true;
-    if (shape == record::BodyShape::ndjson) return false;  // a line that is an array is a dead letter
-    return text.starts_with('[') && text.ends_with(']') && text.find_first_not_of(white_space, 1) == text.size() - 1;
-}
-
-std::string_view json_hint(std::string_view body) {
-    // "}" and then, behind nothing but spaces, "{": several objects. Where a line end is between, it is NDJSON;
-    // where not, curl -d has eaten it. Only the front is searched: a hint is not worth more.
-    body = body.substr(0, 64 * limits::kib);
-    for (std::size_t close = body.find('}'); close != std::string_view::npos; close = body.find('}', close + 1)) {
-        const std::size_t next = body.find_first_not_of(" \t\r\n", close + 1);
-        if (next == std::string_view::npos) return {};
-        if (body[next] != '{') continue;
-        return body.substr(close, next - close).find('\n') != std::string_view::npos
-                   ? "; this looks like one object a line: send it with Content-Type: application/x-ndjson"
-                   : "; this looks like several objects without line ends (curl -d removes them): use "
-                     "--data-binary and Content-Type: application/x-ndjson";
-    }
-    return {};
 }
 
 }  // namespace weir::http

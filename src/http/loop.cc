@@ -15,12 +15,13 @@
 namespace weir::http {
 namespace {
 
+using intake::Account;
+
 constexpr std::uint64_t tick_ms = 500;                   // one coarse timer for all connections
 constexpr std::int64_t head_us_max = 10'000'000;         // a request's head, from its first byte
 constexpr std::int64_t write_stall_us_max = 30'000'000;  // an answer that nobody reads
 constexpr std::int64_t short_stall_us_max = 5'000'000;   // likewise, while others find no room for theirs
 constexpr std::int64_t live_stall_us_max = 120'000'000;  // a tail: a pager may stand still for a while
-constexpr std::int64_t ingest_us_max = 30'000'000;       // for a shard to answer
 constexpr std::uint64_t stopped_queries_ms = 1000;       // for answers to say that their queries were stopped
 constexpr std::int64_t idle_us_max = 75'000'000;         // between requests
 constexpr std::int64_t linger_us_max = 2'000'000;
@@ -47,9 +48,9 @@ struct Write {
     uv_write_t request{};
     Connection* connection = nullptr;  // libuv calls back before it calls the close back
     std::string bytes;
-    std::size_t rest = 0;  // bytes that count as unsent
     bool counts = true;
-    std::size_t answer_bytes = 0;  // in memory until all of it has left; 0: a tail's
+    intake::Lease unsent;
+    intake::Lease answer;  // in memory until all of it has left; 0 of a tail
 };
 
 // "127.0.0.1:8080", "[::1]:8080", "localhost:0"
@@ -100,17 +101,17 @@ Loop::Loop(const ServerOptions& options, ServerParts parts, Authenticator& auth,
            std::shared_ptr<Mailbox> mailbox)
     : options_(options),
       parts_(parts),
-      mailbox_(mailbox),
+      mailbox_(std::move(mailbox)),
       rules_(std::make_shared<const DoorRules>(options.rules)),
       auth_(auth),
       live_(live),
       browsers_(rules_->hosts, rules_->origins),
-      ingest_(options, parts, std::move(mailbox), loop_body_bytes_max),
+      budget_(options.memory, parts.ledger != nullptr ? *parts.ledger : own_ledger_, parts.catalog, parts.clock),
+      intake_({options.undeclared_streams, kept_answer}, {parts.catalog, parts.metrics, parts.clock}, budget_),
       short_sql_(parts),
       metrics_(parts.metrics),
       buffer_(read_bytes),
-      plaintext_(options.rules.tls ? read_bytes : 0),
-      room_(options.memory_bytes, parts.clock) {
+      plaintext_(options.rules.tls ? read_bytes : 0) {
     if (rules_->tls) metrics_.certificate_expires(rules_->tls->certificate().valid_until_ms);
 }
 
@@ -122,10 +123,11 @@ Status Loop::listen() {
     uv_tcp_init(&loop_, &listener_);
     uv_timer_init(&loop_, &tick_);
     uv_timer_init(&loop_, &drain_);
-    uv_timer_init(&loop_, &backlog_);
+    uv_timer_init(&loop_, &poll_);
     uv_poll_init(&loop_, &mail_poll_, mailbox_->fd());
+    uv_poll_init(&loop_, &intake_poll_, intake_.descriptor());
     uv_prepare_init(&loop_, &before_sleep_);
-    listener_.data = before_sleep_.data = mail_poll_.data = tick_.data = drain_.data = backlog_.data = this;
+    listener_.data = before_sleep_.data = mail_poll_.data = tick_.data = drain_.data = intake_poll_.data = this;
     int failed = uv_tcp_bind(&listener_, reinterpret_cast<const sockaddr*>(&where), 0);
     if (failed == 0) {
         failed = uv_listen(reinterpret_cast<uv_stream_t*>(&listener_), backlog, [](uv_stream_t* s, int status) {
@@ -157,16 +159,14 @@ void Loop::run(Workers& workers) {
     sigemptyset(&pipe);
     sigaddset(&pipe, SIGPIPE);
     pthread_sigmask(SIG_BLOCK, &pipe, nullptr);
-    look_around();
+    date_ = http_date(parts_.clock.wall_ms());
     uv_poll_start(&mail_poll_, UV_READABLE, [](uv_poll_t* p, int, int) { static_cast<Loop*>(p->data)->on_mail(); });
-    uv_prepare_start(&before_sleep_, [](uv_prepare_t* p) { static_cast<Loop*>(p->data)->ingest_.wake_shard(); });
-    batch_decoder_ = std::make_unique<DecodeThread>("weir-decode", batch_bytes_max, options_, parts_, mailbox_);
-    large_decoder_ = std::make_unique<DecodeThread>("weir-large", SIZE_MAX, options_, parts_, mailbox_);
+    uv_prepare_start(&before_sleep_, [](uv_prepare_t* p) { static_cast<Loop*>(p->data)->on_before_sleep(); });
+    uv_poll_start(&intake_poll_, UV_READABLE,
+                  [](uv_poll_t* p, int, int) { static_cast<Loop*>(p->data)->on_receipts(); });
     if (rules_->tls) handshakes_ = std::make_unique<tls::HandshakeThread>();
     uv_run(&loop_, UV_RUN_DEFAULT);
     handshakes_.reset();
-    batch_decoder_.reset();
-    large_decoder_.reset();
     owned_.release();
 }
 
@@ -175,6 +175,8 @@ void Loop::on_connection() {
     Connection& c = *made;
     c.loop = this;
     c.id = ConnectionId(next_id_++);
+    c.body = budget_.lease(Account::bodies);
+    c.buffers = budget_.lease(Account::buffers);
     uv_tcp_init(&loop_, &c.tcp);
     c.tcp.data = &c;
     connections_.emplace(c.id.value, std::move(made));
@@ -193,7 +195,7 @@ void Loop::on_connection() {
     c.mark_us = parts_.clock.monotonic_us();
     if (!ticking_) {
         ticking_ = true;
-        look_around();
+        date_ = http_date(parts_.clock.wall_ms());
         uv_timer_start(
             &tick_, [](uv_timer_t* t) { static_cast<Loop*>(t->data)->on_tick(); }, tick_ms, tick_ms);
     }
@@ -308,53 +310,43 @@ void Loop::send(Connection& c, std::string&& bytes, std::size_t size, bool count
         c.mark_us = parts_.clock.monotonic_us();
     }
     // Of a larger one on(ReplyPart) has asked already. This is one that the socket would have taken of a reader.
-    if (c.answered && !c.is_live && !may_wait(bytes.size())) {
+    if (c.answered && !c.is_live && !budget_.may_queue_answer(bytes.size())) {
         metrics_.refused(Refusal::answer_memory);
         return close(c);
     }
     auto* write = new Write;  // libuv's until its callback
     write->bytes = std::move(bytes);
     write->connection = &c;
-    write->rest = size - credited;
     write->counts = counts;
-    write->answer_bytes = c.is_live ? 0 : write->bytes.capacity();
-    unsent_bytes_ += write->rest;
-    answer_bytes_ += write->answer_bytes;
-    owes_memory_ |= answer_bytes_ > answer_bytes_kept;
+    write->unsent = budget_.lease(Account::unsent, size - credited);
+    write->answer = budget_.lease(Account::answers, c.is_live ? 0 : write->bytes.capacity());
+    owes_memory_ |= budget_.bytes(Account::answers) > answer_bytes_kept;
     write->request.data = write;
     const uv_buf_t buffer = uv_buf_init(write->bytes.data() + sent, static_cast<unsigned>(write->bytes.size() - sent));
     const auto on_done = [](uv_write_t* request, int status) {
-        const std::unique_ptr<Write> done(static_cast<Write*>(request->data));
-        std::string().swap(done->bytes);
-        done->connection->loop->let_go(done->answer_bytes);
-        done->connection->loop->on_written(*done->connection, done->rest, done->counts, status == 0);
+        std::unique_ptr<Write> done(static_cast<Write*>(request->data));
+        Connection& connection = *done->connection;
+        const std::size_t written = done->unsent.bytes();
+        const bool is_counted = done->counts;
+        done.reset();
+        connection.loop->repay_memory();
+        connection.loop->on_written(connection, written, is_counted, status == 0);
     };
-    c.unsent_bytes += write->rest;
-    if (uv_write(&write->request, reinterpret_cast<uv_stream_t*>(&c.tcp), &buffer, 1, on_done) != 0) {
-        c.unsent_bytes -= write->rest;
-        unsent_bytes_ -= write->rest;
-        let_go(write->answer_bytes);
-        delete write;
-        close(c);
+    if (uv_write(&write->request, reinterpret_cast<uv_stream_t*>(&c.tcp), &buffer, 1, on_done) == 0) {
+        c.unsent_bytes += size - credited;
+        return;
     }
+    delete write;
+    close(c);
 }
 
-bool Loop::may_wait(std::size_t answer_bytes) {
-    const std::size_t most = options_.answer_bytes_max;
-    const std::size_t left = most - std::min(most, answer_bytes_);
-    if (answer_bytes <= answer_bytes_free || answer_bytes_ == 0) return true;
-    return answer_bytes <= left / 2 && room_.allows(answer_bytes_ + answer_bytes, most);
-}
-
-void Loop::let_go(std::size_t answer_bytes) {
-    answer_bytes_ -= answer_bytes;
-    if (answer_bytes_ > limits::mib || !owes_memory_ || ended_) return;
+void Loop::repay_memory() {
+    if (!owes_memory_ || budget_.bytes(Account::answers) > limits::mib || ended_) return;
     owes_memory_ = !workers_->submit(ReturnMemory{});
 }
 
 void Loop::on_written(Connection& c, std::size_t bytes, bool counts, bool ok) {
     c.unsent_bytes -= bytes;
-    unsent_bytes_ -= bytes;
     if (c.state == ConnectionState::closed) return;
     if (!ok) return close(c);
     c.mark_us = parts_.clock.monotonic_us();
@@ -400,9 +392,9 @@ void Loop::close(Connection& c) {
         c.flow->hung_up.store(true);
         c.flow->credits.post(std::int64_t(Flow::gone));
     }
-    in_flight_bytes_ -= std::exchange(c.charged_bytes, 0);
-    held_bytes_ -= std::exchange(c.held_bytes, 0);
-    end_large(c);
+    c.body.resize(0);
+    c.buffers.resize(0);
+    intake_.cancel(c.ticket);
     const uv_close_cb on_close = [](uv_handle_t* handle) { of(handle).loop->on_closed(of(handle).id); };
     if (is_torn && uv_tcp_close_reset(&c.tcp, on_close) == 0) return;
     uv_close(reinterpret_cast<uv_handle_t*>(&c.tcp), on_close);
@@ -410,7 +402,8 @@ void Loop::close(Connection& c) {
 
 void Loop::on_closed(ConnectionId id) {
     connections_.erase(id.value);
-    if (connections_.empty()) metrics_.body_bytes_in_flight(in_flight_bytes_);  // nobody looks from here on
+    if (connections_.empty())
+        metrics_.body_bytes_in_flight(budget_.bytes(Account::bodies));  // nobody looks from here on
     metrics_.connections(connections_.size());
     if (!connections_.empty()) return;
     ticking_ = false;
@@ -418,17 +411,21 @@ void Loop::on_closed(ConnectionId id) {
     if (draining_) end_run();
 }
 
-void Loop::look_around() {
-    date_ = http_date(parts_.clock.wall_ms());
-    streams_ = parts_.catalog.snapshot()->streams.size();
+void Loop::on_before_sleep() {
+    replay_applied();
+    const bool must_poll = intake_.before_sleep() || !unapplied_.empty();
+    if (must_poll)
+        uv_timer_start(
+            &poll_, [](uv_timer_t*) {}, intake::poll_ms, 0);
 }
 
 void Loop::on_tick() {
     const std::int64_t now = parts_.clock.monotonic_us();
-    look_around();
-    metrics_.body_bytes_in_flight(in_flight_bytes_);
+    date_ = http_date(parts_.clock.wall_ms());
+    metrics_.body_bytes_in_flight(budget_.bytes(Account::bodies));
     workers_->expire(now);
-    if (room_.is_tight()) return_memory();
+    intake_.expire();
+    if (budget_.room().is_tight()) return_memory();
     // close() only marks: the map changes in on_closed.
     for (auto& [id, connection] : connections_)
         check_deadlines(*connection, now);
@@ -487,7 +484,7 @@ void Loop::check_deadlines(Connection& c, std::int64_t now_us) {
                 c.mark_bytes = c.parser->body_bytes();
                 return;
             }
-            const BodyPace pace = body_pace(c.charged_bytes, is_short);
+            const BodyPace pace = body_pace(c.body.bytes(), is_short);
             if (since < pace.window_us) return;
             const std::size_t moved = c.parser->body_bytes() - c.mark_bytes;
             if (moved >= pace.bytes) {
@@ -504,13 +501,9 @@ void Loop::check_deadlines(Connection& c, std::int64_t now_us) {
         case ConnectionState::lingering:
             if (since > linger_us_max) close(c);
             return;
-        case ConnectionState::busy:
-            // Reads carry deadlines of their own; a shard that hangs has none.
-            if (c.route->place != Place::ingest || since < ingest_us_max) return;
-            // Either status ends the connection, so that the late outcome cannot meet a later request.
-            return answer(c, IngestDoor::unanswered(c.ingest, std::ranges::count(large_waiting_, c.id) > 0));
         case ConnectionState::upgraded:
             return tick_socket(c, now_us);
+        case ConnectionState::busy:  // queries and the intake have their own deadlines
         case ConnectionState::sending:
         case ConnectionState::closed:
             return;
@@ -560,8 +553,8 @@ void Loop::on_mail() {
 void Loop::on(QueryFound&& mail) {
     Connection* c = find(mail.call->connection);
     const std::size_t bytes = mail.call->body.capacity();
-    const bool is_inflated = c != nullptr && c->state == ConnectionState::busy && bytes > c->charged_bytes;
-    const bool has_room = !is_inflated || charge(*c, bytes);
+    const bool is_inflated = c != nullptr && c->state == ConnectionState::busy && bytes > c->body.bytes();
+    const bool has_room = !is_inflated || budget_.hold_body(c->body, bytes);
     if ((has_room && workers_->submit(std::move(mail.call))) || c == nullptr) return;
     turn_call_away(*c);
     resume(*c);
@@ -648,7 +641,8 @@ void Loop::end_run() {
         close(*connection);
     for (uv_handle_t* handle : {reinterpret_cast<uv_handle_t*>(&listener_), reinterpret_cast<uv_handle_t*>(&mail_poll_),
                                 reinterpret_cast<uv_handle_t*>(&before_sleep_), reinterpret_cast<uv_handle_t*>(&tick_),
-                                reinterpret_cast<uv_handle_t*>(&drain_), reinterpret_cast<uv_handle_t*>(&backlog_)})
+                                reinterpret_cast<uv_handle_t*>(&drain_), reinterpret_cast<uv_handle_t*>(&poll_),
+                                reinterpret_cast<uv_handle_t*>(&intake_poll_)})
         if (!uv_is_closing(handle)) uv_close(handle, nullptr);
 }
 

@@ -1,8 +1,5 @@
 #include "http/detail/media_type.h"
 
-#include "base/limits.h"
-#include "record/inflate.h"
-
 #include <algorithm>
 #include <array>
 #include <utility>
@@ -124,22 +121,6 @@ std::optional<Coding> coding_of(std::string_view field) {
             return std::nullopt;
     }
     return coding;
-}
-
-Result<std::string> inflated(std::string_view body, Coding coding, std::size_t bytes_max) {
-    const bool is_gzip = coding == Coding::gzip;
-    auto plain = is_gzip ? record::gunzip(body, bytes_max) : record::unzstd(body, bytes_max);
-    if (plain) return plain;
-    Error error = std::move(plain).error();
-    const bool in_mib = bytes_max % limits::mib == 0;
-    if (error.code == Errc::too_large)
-        error.detail = "Content-Encoding: " + error.detail + "; a body may have " +
-                       std::to_string(bytes_max / (in_mib ? limits::mib : limits::kib)) + (in_mib ? " MiB" : " KiB") +
-                       " inflated here (split it), and a zstd window 8 MiB (compress it at a lower level)";
-    else
-        error.detail = std::string("Content-Encoding is ") + (is_gzip ? "gzip" : "zstd") +
-                       ", and the body is not: " + error.detail;
-    return error;
 }
 
 }  // namespace weir::http

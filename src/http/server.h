@@ -1,5 +1,5 @@
 // The HTTP door: libuv owns every socket, limit and deadline; Boost.Beast parses; the control plane runs on a
-// bounded pool of threads. Ingest never leaves the loop's thread until it is handed to the shard.
+// bounded pool of threads. Bodies of events go to the intake (intake/intake.h).
 //
 // Owner: one loop thread that start() makes. start, stop and the constructor are for the main thread.
 #pragma once
@@ -10,6 +10,7 @@
 #include "catalog/catalog.h"
 #include "cluster/state.h"
 #include "http/door_rules.h"
+#include "intake/budget.h"
 #include "obs/history.h"
 #include "obs/metrics.h"
 #include "os/disk.h"
@@ -35,9 +36,7 @@ struct ServerOptions {
     bool undeclared_streams = true;
     std::string node_id = "n1";
     std::string version;
-    std::size_t memory_bytes = 0;                           // of this process: see os/memory_room.h; 0: any
-    std::size_t body_bytes_in_flight_max = 96u << 20;       // of all requests being received or waiting; above: 503
-    std::size_t answer_bytes_max = 64u << 20;               // of all answers that clients have not taken; above: 503
+    intake::Limits memory;                                  // above them: 503
     std::uint32_t pool_threads = 5;                         // for users' queries, and as many again for everything else
     std::uint32_t pool_waiting_max = 256;                   // for each of the two
     std::size_t connections_max = limits::connections_max;  // above: accepted and closed
@@ -59,6 +58,7 @@ struct ServerParts {
     // For the door's own statements (lists, SHOW), which users' queries must not hold up; null: `queries`.
     query::Pool* own_queries = nullptr;
     query::ShortReads* short_reads = nullptr;  // the loop's, from start() to stop(); null: workers read everything
+    intake::Ledger* ledger = nullptr;          // shared with other doors; null: this door has its own
 };
 
 class Server {

@@ -18,7 +18,7 @@ constexpr std::size_t read_here_bytes_max = 4 * limits::kib;  // takes the loop 
 void inflate_body(Call& call) {
     const Coding coding = std::exchange(call.coding, Coding::identity);
     if (coding == Coding::identity || call.body.empty()) return;
-    auto plain = inflated(call.body, coding, call.route->body_bytes_max);
+    auto plain = intake::inflated(call.body, coding, call.route->body_bytes_max);
     if (plain)
         call.body = std::move(plain).value();
     else
@@ -161,10 +161,7 @@ void Workers::run(std::size_t index) {
         inbox.drain(jobs);
         if (jobs.empty() && inbox.closed()) return;
         for (Job& job : jobs) {
-            if (auto* ensure = std::get_if<EnsureStream>(&job)) {
-                auto stream = context_.parts.catalog.ensure_stream(ensure->name, ensure->kind);
-                mailbox_->post(StreamEnsured{ensure->connection, std::move(stream)});
-            } else if (auto* read = std::get_if<ReadAnswer>(&job)) {
+            if (auto* read = std::get_if<ReadAnswer>(&job)) {
                 const shard::Port& shard = *read->shard;
                 mailbox_->post(AnswerRead{read->connection, query::read_answer(context_.parts.disk, shard.data_dir(),
                                                                                shard.id(), read->offset)});

@@ -147,7 +147,7 @@ Result<std::unique_ptr<Node>> Node::start(const LoadedSettings& loaded, ReadSett
     http::ServerOptions http;
     http.listen = settings.http_listen;
     http.rules = settings.door;
-    http.memory_bytes = memory_bytes;
+    http.memory.memory_bytes = memory_bytes;
     http.undeclared_streams = settings.undeclared_streams;
     http.node_id = settings.node_id;
     http.version = WEIR_VERSION;

@@ -3,7 +3,7 @@
 // Input: lines `name: value` up to an empty one, then the data. The first byte picks the content type.
 #include "http/detail/cloud_event.h"
 
-#include "http/detail/ingest_plan.h"
+#include "http/detail/media_type.h"
 
 #include <simdjson.h>
 
@@ -52,8 +52,8 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     std::memset(bytes.get() + rest.size(), data[0], 64);
     const std::string_view body(bytes.get(), rest.size());
     const CloudDataKind said = cloud_data_of(type);
-    const CloudData kind = said.kind.value_or(looks_like_json(body) ? CloudData::json : said.otherwise);
-    const CloudEvent event = make_cloud_event(front.value(), type, kind, body);
+    const CloudData kind = said.kind.value_or(intake::looks_like_json(body) ? CloudData::json : said.otherwise);
+    const intake::MadeEvent event = make_cloud_event(front.value(), type, kind, body);
     if (event.reason != record::Reject::none) {
         require(kind == CloudData::json && !event.message.empty());
         return 0;

@@ -1,1 +1,1 @@
-fuzz_target(cloud_event SOURCE cloud_event.cc USES http record base LIBS simdjson)
+fuzz_target(cloud_event SOURCE cloud_event.cc USES http intake record base LIBS simdjson)

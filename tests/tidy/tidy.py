@@ -21,7 +21,7 @@ THIRD_PARTY = {
     r"xxhash\.h": {"record", "stream"},
     r"httplib\.h": {"node"},
     r"boost/.*": {"http"},
-    r"nlohmann/.*": {"http", "node"},
+    r"nlohmann/.*": {"intake", "http", "node"},
     r"prometheus/.*": {"obs"},
     r"spdlog/.*": {"obs"},
     r"CLI/.*": {"node"},

@@ -149,7 +149,9 @@ void LinkLoop::wait() {
     const int count = ::epoll_wait(epoll_, events.data(), static_cast<int>(events.size()), static_cast<int>(wait_ms));
     CHECK(count >= 0 || errno == EINTR);
     now_us_ = now_us();
-    bell_->hear();
+    // Only if it is readable: hearing a ring whose write has not happened yet would leave it readable for good.
+    for (int i = 0; i < count; ++i)
+        if (events[static_cast<std::size_t>(i)].data.fd == bell_->descriptor()) bell_->hear();
     std::vector<Resolver::Found> found;
     resolver_.take(found);
     for (Resolver::Found& one : found) {

@@ -7,7 +7,6 @@
 
 #include "base/limits.h"
 
-#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 
@@ -24,14 +23,6 @@ constexpr BodyPace body_pace(std::size_t held_bytes, bool is_short) {
     constexpr BodyPace usual{10'000'000, 10 * limits::kib};
     const BodyPace quick{usual.window_us / 2, held_bytes / 16};
     return is_short && quick.bytes > usual.bytes / 2 ? quick : usual;
-}
-
-// What bodies may take together beside so many streams, whose records and tables are in memory, and `others`: bytes
-// that wait for apply or clients, heads and what has no request yet. One of the largest always finds room.
-constexpr std::size_t body_budget(std::size_t bytes_max, std::size_t streams, std::size_t others = 0) {
-    constexpr std::size_t stream_bytes = 12 * limits::kib;  // measured, with one event each
-    const std::size_t least = std::min(bytes_max, limits::body_bytes_max + 8 * limits::mib);
-    return std::max(least, bytes_max - std::min(bytes_max, streams * stream_bytes + others));
 }
 
 }  // namespace weir::http

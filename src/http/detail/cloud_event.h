@@ -11,7 +11,7 @@
 #pragma once
 
 #include "base/result.h"
-#include "record/json.h"
+#include "intake/plan.h"
 
 #include <cstdint>
 #include <optional>
@@ -46,15 +46,8 @@ CloudDataKind cloud_data_of(std::string_view content_type);
 // attribute can have, ce-datacontenttype, a value; says which field).
 Result<std::string> cloud_event_front(std::span<const CloudField> fields);
 
-// The whole event; its string has 64 initialised bytes behind its end. `reason` other than none: the body cannot be
-// that event's data, and `message` says why.
-struct CloudEvent {
-    std::string event;
-    record::Reject reason = record::Reject::none;
-    std::string message;
-};
-// `content_type` empty: none is written. `body` has 64 readable bytes behind it.
-CloudEvent make_cloud_event(std::string_view front, std::string_view content_type, CloudData kind,
-                            std::string_view body);
+// The whole event. `content_type` empty: none is written. `body` has 64 readable bytes behind it.
+intake::MadeEvent make_cloud_event(std::string_view front, std::string_view content_type, CloudData kind,
+                                   std::string_view body);
 
 }  // namespace weir::http

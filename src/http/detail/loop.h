@@ -17,9 +17,7 @@
 #include "http/detail/authenticator.h"
 #include "http/detail/browser.h"
 #include "http/detail/call.h"
-#include "http/detail/decode_thread.h"
 #include "http/detail/door_metrics.h"
-#include "http/detail/ingest.h"
 #include "http/detail/live_door.h"
 #include "http/detail/mailbox.h"
 #include "http/detail/parser.h"
@@ -28,13 +26,12 @@
 #include "http/detail/socket.h"
 #include "http/detail/workers.h"
 #include "http/server.h"
-#include "os/memory_room.h"
+#include "intake/intake.h"
 #include "tls/handshake_thread.h"
 
 #include <uv.h>
 
 #include <cstdint>
-#include <deque>
 #include <functional>
 #include <memory>
 #include <span>
@@ -50,23 +47,9 @@ class Loop;
 // Kept behind the present request; then reading stops.
 inline constexpr std::size_t pending_bytes_max = 64 * limits::kib;
 
-// What connections hold beside bodies: heads, what waits behind the present request, WebSocket messages that are not
-// whole. Each has the first bytes for nothing, so that those who want much cannot take from those who want little.
-// Beyond the budget: 503, a Close frame, or no more reading until the present request is through.
-inline constexpr std::size_t held_bytes_free = 4 * limits::kib;
-inline constexpr std::size_t held_bytes_max = 48 * limits::mib;
-
 // A TLS session takes several times the memory of a plain connection (tls::session_bytes).
 inline constexpr std::size_t tls_connections_max = 4'096;
 
-// Large bodies that are being decoded and stored, until their answer. Each costs several times its size (columns,
-// batch, entry), so beyond this they take turns.
-inline constexpr std::size_t large_bytes_max = limits::body_bytes_max;
-
-// Answers that wait for clients to take them have a budget together: ServerOptions::answer_bytes_max (tails have their
-// own). One may have half of what is left, and any one where nothing else waits, so that small ones find room beside
-// large ones that nobody reads. Beyond: 503. So much needs no room: what changes something is answered with less.
-inline constexpr std::size_t answer_bytes_free = 4 * limits::kib;
 // A socket takes as much at once from whoever has read what came before; who has not is closed where there is no room.
 inline constexpr std::size_t answer_bytes_tried = 64 * limits::kib;
 
@@ -92,7 +75,7 @@ struct Connection {
     std::unique_ptr<RequestParser> parser;  // made with the first byte
     std::string pending;                    // arrived behind the present request, not looked at
     std::size_t head_bytes = 0;             // of the present request, with the parser
-    std::size_t held_bytes = 0;             // of the budget held_bytes_max
+    intake::Lease buffers, session;         // of these accounts
     bool reading = false;
     bool in_drive = false;     // drive() is on the stack: it goes on by itself
     bool half_closed = false;  // the client sends no more
@@ -102,21 +85,22 @@ struct Connection {
     // The present request.
     const Route* route = nullptr;
     Caller caller;
-    std::string origin;  // a configured one that it came from, else ""
-    std::string cors;    // answer lines for it
+    std::string origin;              // a configured one that it came from, else ""
+    std::string cors;                // answer lines for it
+    record::Fingerprint body_print;  // of a retry, while its first answer is read
     bool keep_alive = true;
     bool http10 = false;
     bool head_only = false;
     int status = 0;
     std::int64_t began_us = 0;
-    Answer refusal;  // discarding: what to say when the body is through
-    IngestOperation ingest;
-    std::unique_ptr<Call> call;     // until it is handed to the pool
-    std::shared_ptr<Flow> flow;     // while a worker answers
-    std::size_t charged_bytes = 0;  // of the door's budget for bodies
-    std::size_t large_bytes = 0;    // of large_bytes_max
-    bool is_live = false;           // a tail or a WebSocket: the live thread answers, for as long as the client stays
-    std::string live_parameter;     // of the path, until then
+    Answer refusal;              // discarding: what to say when the body is through
+    intake::Plan plan;           // of events, until their body is complete
+    intake::Ticket ticket;       // from then on
+    std::unique_ptr<Call> call;  // until it is handed to the pool
+    std::shared_ptr<Flow> flow;  // while a worker answers
+    intake::Lease body;          // Account::bodies
+    bool is_live = false;        // a tail or a WebSocket: the live thread answers, for as long as the client stays
+    std::string live_parameter;  // of the path, until then
     std::unique_ptr<Socket> socket;
 
     // Deadlines: since when, and how much had been done then.
@@ -155,13 +139,13 @@ class Loop {
     // `bytes` go to the socket as they are, and count as `size`, which is less if they were encrypted.
     void send(Connection& c, std::string&& bytes, std::size_t size, bool counts);
     void on_written(Connection& c, std::size_t bytes, bool counts, bool ok);
-    bool may_wait(std::size_t answer_bytes);  // for its client to take it
-    void let_go(std::size_t answer_bytes);    // that waited
+    void repay_memory();  // after many answers have waited
     void linger(Connection& c);
     void close(Connection& c);
     void on_closed(ConnectionId id);
+    void on_before_sleep();
     void on_tick();
-    void look_around();  // at what changes slowly: the date, how many streams there are
+    void return_memory();
     void check_deadlines(Connection& c, std::int64_t now_us);
     std::int64_t stall_us_max(const Connection& c, std::int64_t now_us) const;
 
@@ -175,8 +159,7 @@ class Loop {
     void resume(Connection& c);
     void on_head(Connection& c);
     void on_complete(Connection& c);
-    bool charge(Connection& c, std::size_t bytes);  // false: over the budget
-    bool hold(Connection& c);                       // likewise, of what it holds beside a body
+    bool hold(Connection& c);  // accounts for its buffers. False: over the budget
     void turn_away(Connection& c);
     void refuse(Connection& c, const Problem& problem, Refusal reason);
     void fail(Connection& c, const Problem& problem, Refusal reason);  // answer and end the connection
@@ -192,18 +175,10 @@ class Loop {
     void turn_call_away(Connection& c);             // too many wait
     void drop_reply(Connection& c, bool is_whole);  // too much waits for clients
     void drop_line(const Connection& c);            // what would be made in vain, as its answer was
-    void after_step(Connection& c, IngestStep step, Answer& answer);
-    void decode_elsewhere(Connection& c, DecodeThread& thread);
-    void wait_for_room(Connection& c);
-    enum class LargeStep : std::uint8_t { begun, waits_for_turn, waits_for_memory };
-    LargeStep begin_large(Connection& c);
-    void return_memory();
-    void end_large(Connection& c);
-    void start_large();
+    void on_receipts();
+    void on_receipt(Connection& c, const intake::Receipt& receipt);
     void replay(Connection& c, const ReadAnswer& kept);
     void replay_applied();
-    void wait_for_apply();
-    void on_backlog();
 
     // Connections that stay (socket.cc)
     void start_live(Connection& c);
@@ -214,10 +189,7 @@ class Loop {
 
     // Mail
     void on_mail();
-    void on(IngestDone&& mail);
-    void on(StreamEnsured&& mail);
     void on(AnswerRead&& mail);
-    void on(DecodeDone&& mail);
     void on(ReplyPart&& mail);
     void on(QueryFound&& mail);
     void on(WorkerFree&& mail);
@@ -239,43 +211,36 @@ class Loop {
     Authenticator& auth_;
     LiveDoor& live_;
     BrowserRules browsers_;
-    IngestDoor ingest_;
+    intake::Ledger own_ledger_;  // unless ServerParts has one
+    intake::Budget budget_;
+    intake::Intake intake_;
     ShortSql short_sql_;
-    std::unique_ptr<DecodeThread> batch_decoder_, large_decoder_;  // while run() runs
-    std::unique_ptr<tls::HandshakeThread> handshakes_;             // while run() runs with HTTPS
+    std::unique_ptr<tls::HandshakeThread> handshakes_;  // while run() runs with HTTPS
     DoorMetrics metrics_;
 
     uv_loop_t loop_{};
     uv_tcp_t listener_{};
-    uv_poll_t mail_poll_{};
+    uv_poll_t mail_poll_{}, intake_poll_{};
     uv_prepare_t before_sleep_{};
     uv_timer_t tick_{};
-    uv_timer_t backlog_{};  // apply is behind: large bodies wait, and answers that it still has to write
-    uv_timer_t drain_{};    // the drain time, then a moment for queries that were stopped
+    uv_timer_t poll_{};   // ends a wait while something waits for memory or for apply
+    uv_timer_t drain_{};  // the drain time, then a moment for queries that were stopped
     bool loop_open_ = false, draining_ = false, ended_ = false, ticking_ = false;
     std::string address_;
     std::string date_;
     std::vector<char> buffer_;     // what libuv reads into; used up within the read callback
     std::vector<char> plaintext_;  // what `buffer_` is decrypted into
     std::vector<Mail> mail_;
+    std::vector<intake::Receipt> receipts_;
     std::unordered_map<std::uint64_t, std::unique_ptr<Connection>> connections_;
     std::uint64_t next_id_ = 1;
-    std::size_t in_flight_bytes_ = 0;
-    std::size_t streams_ = 0;
     // Lately a body found no room: who holds much must be quick.
     std::int64_t short_since_us_ = 0, short_until_us_ = 0;
-    std::size_t held_bytes_ = 0;
-    std::size_t unsent_bytes_ = 0;       // that wait for clients
-    std::size_t answer_bytes_ = 0;       // of them those of answers, not of tails
     std::int64_t answers_short_us_ = 0;  // until then who holds some must be quick: lately one found no room
     std::int64_t tails_short_us_ = 0;    // likewise, who follows something and has more than this on its way
     std::size_t tails_short_holders_ = 0;
-    os::MemoryRoom room_;
     std::int64_t next_return_us_ = 0;  // of memory to the system, while there is little room
     bool owes_memory_ = false;         // many have waited: their memory goes back to the system when they are gone
-    std::size_t large_bytes_ = 0;
-    std::size_t decoding_ = 0;  // their thread has one: what that will take is known only then
-    std::deque<ConnectionId> large_waiting_;
     struct Unapplied {
         ReadAnswer kept;
         std::int64_t until_us = 0;

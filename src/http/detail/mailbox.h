@@ -1,5 +1,5 @@
 // How other threads reach the loop: one inbox of messages and an eventfd that the loop polls. Shared by shared_ptr,
-// so that a shard or a worker that answers after the door has gone posts into something that still exists. post:
+// so that a worker that answers after the door has gone posts into something that still exists. post:
 // any thread. drain: the loop.
 #pragma once
 
@@ -7,8 +7,6 @@
 #include "base/result.h"
 #include "http/door_rules.h"
 #include "os/inbox.h"
-#include "record/stream.h"
-#include "replica/ingest.h"
 
 #include <atomic>
 #include <cstddef>
@@ -23,14 +21,6 @@ namespace weir::http {
 // Callbacks carry this, never a pointer: the connection may die first.
 using ConnectionId = Id<struct ConnectionTag, std::uint64_t>;
 
-struct IngestDone {  // from a shard
-    ConnectionId connection;
-    replica::IngestOutcome outcome;
-};
-struct StreamEnsured {  // from a worker: an undeclared stream was made, or was there
-    ConnectionId connection;
-    Result<record::StreamPtr> stream;
-};
 struct AnswerRead {  // from a worker: what was kept under an Idempotency-Key
     ConnectionId connection;
     Result<std::string> kept;
@@ -42,10 +32,6 @@ struct ReplyPart {  // from a worker: bytes of an answer
     bool last = false;
     bool close = false;  // with the last part: the end of the connection ends the answer (HTTP/1.0)
     bool cut = false;    // the answer cannot be finished: close, so that nobody takes it for whole
-};
-struct Decoding;
-struct DecodeDone {  // from the decode thread
-    std::shared_ptr<Decoding> work;
 };
 struct Call;
 struct QueryFound {  // from a worker: a call that may take its whole time, and belongs to the threads for that
@@ -70,8 +56,8 @@ struct RulesChanged {  // from any thread
 struct StopRequested {
     std::int64_t drain_ms = 0;
 };
-using Mail = std::variant<IngestDone, StreamEnsured, AnswerRead, DecodeDone, ReplyPart, QueryFound, WorkerFree,
-                          SocketRoom, TailsWait, HandshakeStep, RulesChanged, StopRequested>;
+using Mail = std::variant<AnswerRead, ReplyPart, QueryFound, WorkerFree, SocketRoom, TailsWait, HandshakeStep,
+                          RulesChanged, StopRequested>;
 
 class Mailbox {
   public:

@@ -1,10 +1,8 @@
 // What Content-Type and Content-Encoding say (RFC 9110, 8.3 and 8.4). Pure functions; any thread.
 #pragma once
 
-#include "base/result.h"
+#include "intake/body.h"
 
-#include <cstddef>
-#include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -33,12 +31,10 @@ bool is_json_type(std::string_view name);
 // The type says text: text/*, XML, forms, lines of JSON, scripts.
 bool is_text_type(std::string_view name);
 
-enum class Coding : std::uint8_t { identity, gzip, zstd };
+using intake::Coding;
 constexpr std::string_view codings_taken = "gzip, zstd";
 // The one coding of a field's list, where `identity` and empty elements count for nothing. nullopt: another coding, or
 // two: nothing is inflated twice here.
 std::optional<Coding> coding_of(std::string_view field);
-// A body without its coding, which is not `identity`. Errors, in words for its sender: as record/inflate.h.
-Result<std::string> inflated(std::string_view body, Coding coding, std::size_t bytes_max);
 
 }  // namespace weir::http

@@ -1,6 +1,6 @@
 // The pool of the control plane: a fixed number of threads, each with an inbox for one job at a time. The loop
 // knows who is free and keeps what waits, so nothing here is shared but inboxes. Queries of users have threads of their
-// own, for they may compute until their deadline: lists, definitions and new streams do not wait behind them. What a
+// own, for they may compute until their deadline: lists and definitions do not wait behind them. What a
 // long statement is, a thread finds out that reads it: a query comes back to the loop (QueryFound) and is submitted
 // again. Short ones are read here.
 //
@@ -29,11 +29,6 @@
 
 namespace weir::http {
 
-struct EnsureStream {
-    ConnectionId connection;
-    std::string name;
-    catalog::Undeclared kind = catalog::Undeclared::events;
-};
 struct ReadAnswer {
     ConnectionId connection;
     shard::Port* shard = nullptr;
@@ -41,7 +36,7 @@ struct ReadAnswer {
     std::int64_t offset = 0;
 };
 struct ReturnMemory {};  // that the allocator keeps, to the system
-using Job = std::variant<EnsureStream, ReadAnswer, ReturnMemory, std::shared_ptr<Call>>;
+using Job = std::variant<ReadAnswer, ReturnMemory, std::shared_ptr<Call>>;
 
 class Workers {
   public:

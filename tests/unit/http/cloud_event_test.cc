@@ -20,7 +20,7 @@ std::vector<CloudField> with(std::string_view name, std::string_view value) {
 }
 
 // The event of a body whose padding is hostile.
-CloudEvent made(std::string_view content_type, CloudData kind, std::string_view body) {
+intake::MadeEvent made(std::string_view content_type, CloudData kind, std::string_view body) {
     std::string padded(body);
     padded.append(64, '"');
     return make_cloud_event(cloud_event_front(good_fields).value(), content_type, kind,
@@ -129,7 +129,7 @@ TEST_CASE("what the type says of the data") {
 TEST_CASE("an event of the binary mode is one JSON object") {
     const std::string front = R"({"specversion":"1.0","id":"a-1","source":"/s","type":"t.t")";
     auto f = [&](std::string_view type, CloudData kind, std::string_view body, const std::string& want) {
-        const CloudEvent event = made(type, kind, body);
+        const weir::intake::MadeEvent event = made(type, kind, body);
         INFO(event.event << event.message);
         CHECK(event.reason == record::Reject::none);
         CHECK(event.event == front + want);
@@ -152,7 +152,7 @@ TEST_CASE("an event of the binary mode is one JSON object") {
 
 TEST_CASE("data that is not what its type says is no event, and cannot become another one", "[large]") {
     auto f = [](std::string_view body, record::Reject want) {
-        const CloudEvent event = made("application/json", CloudData::json, body);
+        const weir::intake::MadeEvent event = made("application/json", CloudData::json, body);
         INFO(body.substr(0, 100) << " " << event.message);
         CHECK(event.reason == want);
         CHECK(has(event.message, "\"id\":\"a-1\""));

@@ -1,6 +1,7 @@
 // Idempotency-Key at the door: which key a request has, what is kept of its answer, what a retry gets.
 #include "fakes.h"
-#include "http/detail/ingest.h"
+#include "http/detail/ingest_answer.h"
+#include "http/detail/ingest_plan.h"
 
 #include <catch2/catch_test_macros.hpp>
 
@@ -31,7 +32,7 @@ TEST_CASE("A key is a quoted string or bare text, and says the same either way")
         RequestHead head;
         head.content_type = "application/json";
         head.idempotency_key = value;
-        IngestPlan plan;
+        weir::intake::Plan plan;
         const auto problem = plan_ingest(head, "s", plan);
         INFO(value);
         CHECK(problem.has_value() == want.empty());
@@ -55,7 +56,7 @@ TEST_CASE("A key is a quoted string or bare text, and says the same either way")
     f("a\tb", "");
     RequestHead head;
     head.content_type = "application/json";
-    IngestPlan plan;
+    weir::intake::Plan plan;
     CHECK_FALSE(plan_ingest(head, "s", plan));
     CHECK(plan.key.empty());
     head.idempotency_key = "a";

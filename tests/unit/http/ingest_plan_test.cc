@@ -14,14 +14,13 @@ TEST_CASE("What a head says about the body") {
         RequestHead head;
         head.content_type = type;
         head.content_encoding = encoding;
-        IngestPlan plan;
+        intake::Plan plan;
         const auto problem = plan_ingest(head, "s", plan);
         INFO(type << " " << encoding);
         CHECK((problem ? problem->status : 200) == want);
         if (problem) return;
         CHECK((plan.shape ? static_cast<int>(*plan.shape) : -1) == shape);
         CHECK(plan.coding == coding);
-        CHECK(plan.is_cloud_event() == (shape == static_cast<int>(record::BodyShape::cloudevents)));
     };
     const int json = static_cast<int>(record::BodyShape::json), ndjson = static_cast<int>(record::BodyShape::ndjson),
               cloud = static_cast<int>(record::BodyShape::cloudevents);
@@ -64,17 +63,18 @@ TEST_CASE("The fields of a CloudEvent make its front, save under its own type") 
     RequestHead head;
     head.content_type = "image/png";
     head.cloud_fields = {{"specversion", "1.0"}, {"id", "1"}, {"source", "/s"}, {"type", "t"}};
-    IngestPlan plan;
+    intake::Plan plan;
     CHECK_FALSE(plan_ingest(head, "s", plan));
-    CHECK(plan.is_cloud_event());
-    CHECK(plan.cloud_front == R"({"specversion":"1.0","id":"1","source":"/s","type":"t")");
+    CHECK(plan.shape == record::BodyShape::cloudevents);
+    CHECK(plan.make_event("abc").event == R"({"specversion":"1.0","id":"1","source":"/s","type":"t",)"
+                                          R"("datacontenttype":"image/png","data_base64":"YWJj"})");
     head.content_type = "application/cloudevents+json";
-    IngestPlan structured;
+    intake::Plan structured;
     CHECK_FALSE(plan_ingest(head, "s", structured));
-    CHECK(structured.cloud_front.empty());
+    CHECK_FALSE(structured.make_event);
     for (const std::string& type : {std::string("image/\xff"), "image/" + std::string(200, 'x')}) {
         head.content_type = type;
-        IngestPlan bad;
+        intake::Plan bad;
         const auto problem = plan_ingest(head, "s", bad);
         REQUIRE(problem);
         CHECK(problem->status == 400);
@@ -83,34 +83,6 @@ TEST_CASE("The fields of a CloudEvent make its front, save under its own type") 
     // Fields beside the required ones are no sign of an event.
     head.content_type = "text/html";
     head.cloud_fields = {{"time", "x"}};
-    IngestPlan other;
+    intake::Plan other;
     CHECK(plan_ingest(head, "s", other)->status == 415);
-}
-
-TEST_CASE("Bodies without an event") {
-    using record::BodyShape;
-    for (const char* body : {"", " \r\n", "\xEF\xBB\xBF", "[]", "\xEF\xBB\xBF [\n] \n"}) {
-        INFO(body);
-        CHECK(is_empty_body(BodyShape::json, body));
-        CHECK(is_empty_body(BodyShape::cloudevents, body));
-        CHECK(is_empty_body(BodyShape::ndjson, body) == (std::string_view(body).find('[') == std::string_view::npos));
-    }
-    for (const char* body : {"[", "]", "[}", "[,]", "[[]]", "[]]", "[][]", "{}", "[{}]", "x"}) {
-        INFO(body);
-        CHECK_FALSE(is_empty_body(BodyShape::json, body));
-    }
-}
-
-TEST_CASE("Bodies without a type are looked at") {
-    CHECK(looks_like_json("{}"));
-    CHECK(looks_like_json(" \r\n\t[1]"));
-    CHECK(looks_like_json("\xEF\xBB\xBF{}"));
-    CHECK_FALSE(looks_like_json(""));
-    CHECK_FALSE(looks_like_json("a=b"));
-    CHECK_FALSE(looks_like_json("  "));
-    CHECK(has(json_hint("{\"a\":1}\n{\"a\":2}\n"), "x-ndjson"));
-    CHECK(has(json_hint("{\"a\":1}{\"a\":2}"), "--data-binary"));
-    CHECK(json_hint("{\"a\":1}").empty());
-    CHECK(json_hint("{\"a\":{\"b\":1},").empty());
-    CHECK(json_hint(std::string(1'000'000, '}')).empty());
 }

@@ -1,8 +1,7 @@
-#include "http/detail/ingest.h"
-
 #include "base/limits.h"
 #include "base/prng.h"
 #include "fakes.h"
+#include "http/detail/ingest_answer.h"
 
 #include <catch2/catch_test_macros.hpp>
 

@@ -103,7 +103,7 @@ const std::string ask_large = request("POST", "/v1/sql?timeout_ms=3600000", "", 
 struct Unread {
     static ServerOptions little_room() {
         ServerOptions options;
-        options.answer_bytes_max = 4 << 20;
+        options.memory.answer_bytes_max = 4 << 20;
         return options;
     }
     explicit Unread(const ServerOptions& options = little_room()) : door(options) {
@@ -142,8 +142,8 @@ TEST_CASE("Answers that clients do not take have a budget, and small ones need n
 
 TEST_CASE("In a process that is large answers that clients do not take have an eighth of their budget") {
     ServerOptions options;
-    options.memory_bytes = limits::mib;          // this process has more
-    options.answer_bytes_max = 8 * limits::mib;  // a row that is larger leaves in parts of one
+    options.memory.memory_bytes = limits::mib;          // this process has more
+    options.memory.answer_bytes_max = 8 * limits::mib;  // a row that is larger leaves in parts of one
     Unread unread(options);
     CHECK(ask_until(unread.door, 503).status == 503);
     CHECK(unread.reader.receive().whole);
@@ -167,7 +167,7 @@ TEST_CASE("Who takes nothing of an answer gives way after 5 seconds once others 
 
 TEST_CASE("Bodies in flight have a budget") {
     ServerOptions options;
-    options.body_bytes_in_flight_max = 1 << 20;
+    options.memory.body_bytes_max = 1 << 20;
     Door door(options);
     door.catalog.shard.hold = true;
     Client first = door.client();
@@ -202,25 +202,9 @@ TEST_CASE("Who holds much must be quick while others are refused") {
     f(64 * mib, true, 5, 4 * mib);
 }
 
-TEST_CASE("Thousands of streams leave less for bodies, and always room for one") {
-    auto f = [](std::size_t bytes_max, std::size_t streams, std::size_t want) {
-        INFO(bytes_max << " bytes, " << streams << " streams");
-        CHECK(http::body_budget(bytes_max, streams) == want);
-    };
-    using limits::kib, limits::mib;
-    f(128 * mib, 0, 128 * mib);
-    f(128 * mib, 1'024, 116 * mib);
-    f(128 * mib, 4'778, 128 * mib - 4'778 * 12 * kib);
-    f(128 * mib, 4'779, 72 * mib);
-    f(128 * mib, limits::streams_max, 72 * mib);
-    f(1 * mib, 10, 1 * mib);
-    CHECK(http::body_budget(128 * mib, 1'024, 30 * mib) == 86 * mib);  // and what clients have not read
-    CHECK(http::body_budget(128 * mib, 1'024, 100 * mib) == 72 * mib);
-}
-
 TEST_CASE("Bodies find less room beside many streams") {
     ServerOptions options;
-    options.body_bytes_in_flight_max = 73 * limits::mib;
+    options.memory.body_bytes_max = 73 * limits::mib;
     Door door(options);
     std::vector<record::StreamPtr> streams;
     for (std::uint64_t i = 0; i < 200; ++i)
@@ -251,7 +235,7 @@ Client begins_body(const Door& door, std::size_t declared, std::size_t sent) {
 
 TEST_CASE("Who holds the budget and trickles gives way once others are refused; a small slow body does not") {
     ServerOptions options;
-    options.body_bytes_in_flight_max = 1'100'000;
+    options.memory.body_bytes_max = 1'100'000;
     Door door(options);
     Client greedy = begins_body(door, 1'000'000, 900'000);
     Client small = begins_body(door, 60'000, 10'000);
@@ -291,7 +275,7 @@ TEST_CASE("Nothing is in flight when the last connection has closed") {
 
 TEST_CASE("What came before others were refused is not measured by the pace that holds from then on") {
     ServerOptions options;
-    options.body_bytes_in_flight_max = 1'100'000;
+    options.memory.body_bytes_max = 1'100'000;
     Door door(options);
     Client slow = begins_body(door, 1'000'000, 900'000);
     while (door.metrics.read("weir_http_body_bytes_in_flight").value < 900'000)
@@ -307,7 +291,7 @@ TEST_CASE("What came before others were refused is not measured by the pace that
 
 TEST_CASE("Compressed SQL that finds no room once it is inflated is refused, and what waits behind it is answered") {
     ServerOptions options;
-    options.body_bytes_in_flight_max = 500'000;
+    options.memory.body_bytes_max = 500'000;
     Door door(options);
     auto ask_padded = [](std::size_t spaces) {
         return request("POST", "/v1/sql", "Content-Type: application/json\r\nContent-Encoding: gzip\r\n",
@@ -324,7 +308,7 @@ TEST_CASE("Compressed SQL that finds no room once it is inflated is refused, and
 
 TEST_CASE("In a process that is large a large body waits for room, and one event never does") {
     ServerOptions options;
-    options.memory_bytes = limits::mib;  // this process has more
+    options.memory.memory_bytes = limits::mib;  // this process has more
     Door door(options);
     const std::string event = "{\"a\":\"" + std::string(9'000'000, 'x') + "\"}\n";
     CHECK(door.ask(post("clicks", event, "application/x-ndjson")).status == 200);
@@ -336,14 +320,14 @@ TEST_CASE("In a process that is large a large body waits for room, and one event
         REQUIRE(door.turn_until_heard(client, 31));
         const Response refused = client.receive();
         CHECK(refused.status == 503);
-        CHECK(has(refused.body, "none was stored, send fewer at once"));
+        CHECK(has(refused.body, "nothing was stored, send fewer at once"));
     }
     CHECK(door.catalog.shard.bodies.size() == 3);
 }
 
 TEST_CASE("In a process that is large only one large body is received at a time") {
     ServerOptions options;
-    options.memory_bytes = limits::mib;  // this process has more
+    options.memory.memory_bytes = limits::mib;  // this process has more
     Door door(options);
     const std::string event = "{\"a\":\"" + std::string(9'000'000, 'x') + "\"}\n";
     const std::string large = post("clicks", event + event, "application/x-ndjson");
@@ -360,7 +344,7 @@ TEST_CASE("In a process that is large only one large body is received at a time"
 
 TEST_CASE("A large body that waits for its turn is in flight") {
     ServerOptions options;
-    options.body_bytes_in_flight_max = 100'000'000;
+    options.memory.body_bytes_max = 100'000'000;
     Door door(options);
     door.catalog.shard.hold = true;
     std::string events;

@@ -54,18 +54,6 @@ TEST_CASE("which types are JSON, which are text, which charsets are UTF-8") {
     CHECK_FALSE(is_utf8_charset("iso-8859-1"));
 }
 
-TEST_CASE("a body without its coding, within a bound") {
-    const std::string text(2000, 'a');
-    CHECK(inflated(weir::test::gzipped(text), Coding::gzip, 2000).value() == text);
-    CHECK(inflated(weir::http::test::zstded(text), Coding::zstd, 2000).value() == text);
-    const auto larger = inflated(weir::test::gzipped(text), Coding::gzip, 1024);
-    REQUIRE_FALSE(larger);
-    CHECK(larger.error().code == weir::Errc::too_large);
-    CHECK(larger.error().detail.find("1 KiB inflated") != std::string::npos);
-    CHECK(
-        inflated(text, Coding::zstd, 2000).error().detail.starts_with("Content-Encoding is zstd, and the body is not"));
-}
-
 TEST_CASE("one coding is taken, however it is listed") {
     auto f = [](std::string_view field, std::optional<Coding> want) {
         INFO(field);

@@ -4,6 +4,6 @@ room_test(node_test
           client_test.cc sql_command_test.cc sql_completion_test.cc statement_history_test.cc
           produce_test.cc event_stream_test.cc tail_test.cc inspect_test.cc node_command_test.cc histogram_test.cc load_test.cc load_run_test.cc
           own_server_test.cc bench_test.cc bench_kinds_test.cc nexmark_test.cc demo_traffic_test.cc demo_test.cc doctor_test.cc dump_test.cc identity_test.cc help_test.cc completion_test.cc cli_test.cc server_tables_test.cc port_holder_test.cc query_command_test.cc
-  USES node base record obs os tls log dedup store sql stream apply query cluster http
+  USES node base record obs os tls log dedup store sql stream apply query cluster intake http
   LIBS zlib libcrypto
   READS_REPOSITORY settings_test.cc)

@@ -8,7 +8,7 @@
 #include <string>
 #include <string_view>
 
-namespace weir::http {
+namespace weir::intake {
 
 struct FirstEvent {
     catalog::Undeclared kind = catalog::Undeclared::events;
@@ -25,4 +25,4 @@ FirstEvent look_at_first_row(record::TextEncoding encoding, std::string_view bod
 // To be told with the answer that makes the stream; empty: its events have an id.
 std::string no_id_warning(std::string_view stream, const FirstEvent& first);
 
-}  // namespace weir::http
+}  // namespace weir::intake

@@ -1,9 +1,9 @@
-#include "http/detail/first_event.h"
+#include "intake/detail/first_event.h"
 
 #include <catch2/catch_test_macros.hpp>
 
 using namespace weir;
-using namespace weir::http;
+using namespace weir::intake;
 using catalog::Undeclared;
 
 TEST_CASE("The first event for an unknown name says where its stream's ids are") {
@@ -24,12 +24,13 @@ TEST_CASE("The first event for an unknown name says where its stream's ids are")
     f("{\"uuid\":\"b\"}\n{\"event_id\":\"a\"}\n", Undeclared::by_uuid);
     f("\n\n{\"n\":1}\nnope", Undeclared::without_id);
     f(R"({"event_id":null,"uuid":{},"message_id":[]})", Undeclared::without_id);
+    f(R"({"uuid":"a","uuid":null})", Undeclared::by_uuid);
     f("{}", Undeclared::without_id);
     f(R"({"user_id":1,"id":2,"order_id":3,"paid":4})", Undeclared::without_id, "id");
     f(R"({"n":1,"orderId":"x"})", Undeclared::without_id, "orderId");
     f(R"({"paid":true,"id":""})", Undeclared::without_id);
     // What is no event says why in its answer.
-    for (const char* body : {"", "nope", "nope\n", "[1]", "{\"a\":", "{\"a\":1,\"a\":2}", "[[", "]}", "{\"\\"})
+    for (const char* body : {"", "nope", "nope\n", "[1]", "{\"a\":", "[[", "]}", "{\"\\"})
         f(body, Undeclared::events);
     CHECK(no_id_warning("s", look_at_first_event(record::BodyShape::json, R"({"id":2})")).find("DEDUP KEY (id)") !=
           std::string::npos);

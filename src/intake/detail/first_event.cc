@@ -1,17 +1,19 @@
-#include "http/detail/first_event.h"
+#include "intake/detail/first_event.h"
 
 #include "base/limits.h"
-#include "http/detail/ingest_plan.h"
-#include "http/detail/json_object.h"
 #include "record/csv.h"
 
+#include <nlohmann/json.hpp>
+
 #include <algorithm>
+#include <set>
 #include <utility>
 
-namespace weir::http {
+namespace weir::intake {
 namespace {
 
 using catalog::Undeclared;
+using Json = nlohmann::json;
 
 // The first object of the text, up to its last brace; as far as it goes where there is none.
 std::string_view first_object(std::string_view text) {
@@ -59,9 +61,16 @@ FirstEvent look_at_first_event(record::BodyShape shape, std::string_view body) {
         const std::size_t begin = std::min(body.find('{'), body.size());
         body = body.substr(begin, std::min(body.find('\n', begin), body.size()) - begin);
     }
-    const auto event = read_json_object(first_object(body), "");
-    if (!event) return {};
-    const Json& members = event.value();
+    const std::string_view text = first_object(body);
+    if (text.size() > limits::event_bytes_max || !record::is_shallow_json(text)) return {};
+    // Only the event's own members matter. Of two with the same name, the first one counts, as for columns.
+    std::set<std::string> names;
+    const auto is_kept = [&names](int depth, Json::parse_event_t event, const Json& name) {
+        if (event == Json::parse_event_t::key) return depth == 1 && names.insert(name.get<std::string>()).second;
+        return true;
+    };
+    const Json members = Json::parse(text, is_kept, false);
+    if (!members.is_object()) return {};
     if (is_id(members, "event_id")) return {};
     if (is_id(members, "uuid")) return {Undeclared::by_uuid, {}};
     if (is_id(members, "message_id")) return {Undeclared::by_message_id, {}};
@@ -96,4 +105,4 @@ std::string no_id_warning(std::string_view stream, const FirstEvent& first) {
            first.maybe_id + ")";
 }
 
-}  // namespace weir::http
+}  // namespace weir::intake

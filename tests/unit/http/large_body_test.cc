@@ -1,6 +1,5 @@
-#include "http/detail/decode_thread.h"
-
 #include "fakes.h"
+#include "intake/intake.h"
 
 #include <catch2/catch_test_macros.hpp>
 
@@ -50,8 +49,8 @@ TEST_CASE("Large bodies go their own way, with the same answers", "[large]") {
     f(post("clicks", std::string(5 << 20, ' '), ""), 415, "unsupported_media_type");
     f(post("clicks", std::string(5 << 20, '\n'), type), 200, "\"accepted\":0");
     // The edges: what just fits the loop or the thread of batches, and one byte more.
-    for (const std::size_t size :
-         {loop_body_bytes_max, loop_body_bytes_max + 1, batch_bytes_max, batch_bytes_max + 1}) {
+    for (const std::size_t size : {intake::loop_body_bytes_max, intake::loop_body_bytes_max + 1,
+                                   intake::batch_bytes_max, intake::batch_bytes_max + 1}) {
         std::string body = "{\"event_id\":\"a\"}";
         body.resize(size, ' ');
         f(post("clicks", body), 200, "\"accepted\":1");

@@ -1,0 +1,67 @@
+#include "intake/body.h"
+
+#include "base/limits.h"
+#include "record/inflate.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace weir::intake {
+namespace {
+
+constexpr std::string_view white_space = " \t\r\n";
+
+// Without a BOM and the white space around it.
+std::string_view text_of_body(std::string_view body) {
+    if (body.starts_with("\xEF\xBB\xBF")) body.remove_prefix(3);
+    body.remove_prefix(std::min(body.find_first_not_of(white_space), body.size()));
+    return body.substr(0, body.find_last_not_of(white_space) + 1);
+}
+
+}  // namespace
+
+Result<std::string> inflated(std::string_view body, Coding coding, std::size_t bytes_max) {
+    const bool is_gzip = coding == Coding::gzip;
+    auto plain = is_gzip ? record::gunzip(body, bytes_max) : record::unzstd(body, bytes_max);
+    if (plain) return plain;
+    Error error = std::move(plain).error();
+    const bool in_mib = bytes_max % limits::mib == 0;
+    if (error.code == Errc::too_large)
+        error.detail = "Content-Encoding: " + error.detail + "; a body may have " +
+                       std::to_string(bytes_max / (in_mib ? limits::mib : limits::kib)) + (in_mib ? " MiB" : " KiB") +
+                       " inflated here (split it), and a zstd window 8 MiB (compress it at a lower level)";
+    else
+        error.detail = std::string("Content-Encoding is ") + (is_gzip ? "gzip" : "zstd") +
+                       ", and the body is not: " + error.detail;
+    return error;
+}
+
+bool looks_like_json(std::string_view body) {
+    const std::string_view text = text_of_body(body);
+    return text.starts_with('{') || text.starts_with('[');
+}
+
+bool is_empty_body(record::BodyShape shape, std::string_view body) {
+    const std::string_view text = text_of_body(body);
+    if (text.empty()) return true;
+    if (shape == record::BodyShape::ndjson) return false;  // a line that is an array is a dead letter
+    return text.starts_with('[') && text.ends_with(']') && text.find_first_not_of(white_space, 1) == text.size() - 1;
+}
+
+std::string_view json_hint(std::string_view body) {
+    // "}" and then, behind nothing but spaces, "{": several objects. Where a line end is between, it is NDJSON;
+    // where not, curl -d has eaten it. Only the front is searched: a hint is not worth more.
+    body = body.substr(0, 64 * limits::kib);
+    for (std::size_t close = body.find('}'); close != std::string_view::npos; close = body.find('}', close + 1)) {
+        const std::size_t next = body.find_first_not_of(" \t\r\n", close + 1);
+        if (next == std::string_view::npos) return {};
+        if (body[next] != '{') continue;
+        return body.substr(close, next - close).find('\n') != std::string_view::npos
+                   ? "; this looks like one object a line: send it with Content-Type: application/x-ndjson"
+                   : "; this looks like several objects without line ends (curl -d removes them): use "
+                     "--data-binary and Content-Type: application/x-ndjson";
+    }
+    return {};
+}
+
+}  // namespace weir::intake

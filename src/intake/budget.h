@@ -1,0 +1,62 @@
+// How much memory clients may make the server hold: the limits of the ledger's accounts. Each door has its own Budget
+// over the one Ledger of the node. Owner: the door's loop.
+#pragma once
+
+#include "base/clock.h"
+#include "base/limits.h"
+#include "catalog/catalog.h"
+#include "intake/ledger.h"
+#include "os/memory_room.h"
+
+#include <algorithm>
+#include <cstddef>
+
+namespace weir::intake {
+
+struct Limits {
+    std::size_t memory_bytes = 0;                     // of this process, see os/memory_room.h; 0: any
+    std::size_t body_bytes_max = 96 * limits::mib;    // Account::bodies
+    std::size_t answer_bytes_max = 64 * limits::mib;  // Account::answers
+};
+
+// Each connection has its first bytes of buffers for free, so that those that need much cannot starve the others.
+inline constexpr std::size_t buffer_bytes_free = 4 * limits::kib;
+inline constexpr std::size_t buffer_bytes_max = 48 * limits::mib;
+// A response up to this size is always sent. That covers every request that changes something.
+inline constexpr std::size_t answer_bytes_free = 4 * limits::kib;
+// A body of this size is accepted even when memory is tight, so that the largest event can always be sent.
+inline constexpr std::size_t one_event_bytes_max = limits::event_bytes_max + limits::mib;
+
+// What all bodies may take, given the number of streams and `others`: the bytes of the other accounts and of entries
+// that wait for apply. The largest body always fits.
+constexpr std::size_t body_budget(std::size_t bytes_max, std::size_t streams, std::size_t others = 0) {
+    constexpr std::size_t stream_bytes = 12 * limits::kib;  // measured, with one event each
+    const std::size_t least = std::min(bytes_max, limits::body_bytes_max + 8 * limits::mib);
+    return std::max(least, bytes_max - std::min(bytes_max, streams * stream_bytes + others));
+}
+
+class Budget {
+  public:
+    Budget(const Limits& limits, Ledger& ledger, catalog::Catalog& catalog, Clock& clock)
+        : limits_(limits), ledger_(ledger), catalog_(catalog), room_(limits.memory_bytes, clock) {}
+
+    Lease lease(Account account, std::size_t bytes = 0) { return {ledger_, account, bytes}; }
+    std::size_t bytes(Account account) const { return ledger_.bytes(account); }
+    os::MemoryRoom& room() { return room_; }
+
+    // These two resize the lease in any case, because the bytes are already there. False: over the limit, so the caller
+    // must refuse the client or stop reading from it.
+    bool hold_body(Lease& body, std::size_t bytes);
+    bool hold_buffers(Lease& buffers, std::size_t bytes);
+    // Whether a response of this size may wait for its client. It may have half of what is left, or anything if no
+    // other waits. So small responses find room beside large ones that nobody reads.
+    bool may_queue_answer(std::size_t bytes);
+
+  private:
+    const Limits limits_;
+    Ledger& ledger_;
+    catalog::Catalog& catalog_;
+    os::MemoryRoom room_;
+};
+
+}  // namespace weir::intake

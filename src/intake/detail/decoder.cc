@@ -1,0 +1,250 @@
+#include "intake/detail/decoder.h"
+
+#include "base/check.h"
+#include "base/limits.h"
+#include "base/wire.h"
+#include "record/csv.h"
+#include "replica/dry_run.h"
+#include "store/expression.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace weir::intake {
+namespace {
+
+constexpr std::size_t checks_max = 1024;  // compiled CHECKs that are kept; above: all are compiled again
+
+// Rows of a table as the lines of an NDJSON body: the header is the first, so that a line's `index` is the row's
+// number.
+class Lines : public record::CsvSink {
+  public:
+    explicit Lines(std::size_t bytes_max) : bytes_max_(bytes_max) {}
+    Status take(const record::CsvRow& row) override {
+        if (!row.fault.empty() && row.json.empty())
+            return Error{Errc::too_large, "line " + std::to_string(row.line) + ": " + std::string(row.fault)};
+        if (text_.size() + row.json.size() >= bytes_max_)
+            return Error{Errc::too_large, "as JSON, the table is larger than " +
+                                              std::to_string(bytes_max_ / limits::mib) + " MiB; split it"};
+        text_ += row.json;
+        text_ += '\n';
+        return {};
+    }
+    std::string text() && {
+        text_.reserve(text_.size() + record::JsonDecoder::padding_bytes);
+        return std::move(text_);
+    }
+
+  private:
+    std::size_t bytes_max_;
+    std::string text_;
+};
+
+Step end_with(Work& work, Error error) {
+    work.outcome.status = std::move(error);
+    return Step::ended;
+}
+
+// For bodies that never reach the shard although nothing is wrong with them.
+void begin_outcome(Work& work, const shard::Port& shard) {
+    work.outcome.dry_run = work.plan.dry_run;
+    work.outcome.shard = shard.id();
+    work.outcome.applied_index = shard.visible();
+}
+
+Step end_without_events(Work& work, const shard::Port& shard) {
+    work.warnings.clear();
+    begin_outcome(work, shard);
+    return Step::ended;
+}
+
+}  // namespace
+
+Step Decoder::begin(Work& work) {
+    work.held_bytes = work.body.capacity();
+    if (work.body.size() > bytes_max_) return Step::wants_thread;
+    if (work.plan.coding != Coding::identity && !work.body.empty()) {
+        // The size that a compressed body states cannot be trusted. So try here, and start again elsewhere if needed.
+        const std::size_t bytes_max = std::min(bytes_max_, limits::body_bytes_max);
+        auto plain = inflated(work.body, work.plan.coding, bytes_max);
+        if (!plain) {
+            if (plain.error().code == Errc::too_large && bytes_max < limits::body_bytes_max) return Step::wants_thread;
+            return end_with(work, std::move(plain).error());
+        }
+        work.body = std::move(plain).value();
+        work.plan.coding = Coding::identity;
+        work.held_bytes = work.body.capacity();
+        // Its size is known now, so it queues again until there is memory for its columns.
+        if (work.is_large && work.body.size() > batch_bytes_max) return Step::wants_thread;
+    }
+    if (!work.plan.shape && !work.body.empty() && !looks_like_json(work.body))
+        return end_with(work, {Errc::unsupported, "the body has no type, and does not begin with { or ["});
+    work.shape = work.plan.shape.value_or(record::BodyShape::json);
+    if (work.plan.make_event) {
+        MadeEvent made = work.plan.make_event(work.body);
+        work.refused = made.reason;
+        work.refused_message = std::move(made.message);
+        if (work.refused == record::Reject::none) work.body = std::move(made.event);
+        work.held_bytes = work.body.capacity();
+    }
+    return find_stream(work);
+}
+
+Step Decoder::find_stream(Work& work) {
+    shard::Port& home = parts_.catalog.home();
+    const bool names_known = home.ready();  // asked first, so that the snapshot then has all names
+    const auto snapshot = parts_.catalog.snapshot();
+    const std::string& name = work.plan.stream;
+    if (auto stream = snapshot->stream(name)) return with_stream(work, std::move(stream));
+    const bool is_view = snapshot->view(name) != nullptr;
+    if (!options_.undeclared_streams && !is_view) {
+        if (!names_known) return end_with(work, home.not_ready());
+        // Another node may just have created it. The catalog catches up with the leader before it says no.
+        if (!home.knows_read_index()) return Step::wants_stream;
+        return end_with(work, {Errc::not_found, "there is no stream " + name +
+                                                    "; CREATE STREAM it first, because streams.undeclared is deny"});
+    }
+    if (is_empty_body(work.shape, work.body)) return end_without_events(work, home);
+    work.first = work.shape == record::BodyShape::cloudevents ? FirstEvent{catalog::Undeclared::cloudevents, {}}
+                 : work.plan.table                            ? look_at_first_row(*work.plan.table, work.body)
+                                                              : look_at_first_event(work.shape, work.body);
+    if (!work.plan.dry_run && !is_view) return Step::wants_stream;
+    if (!names_known) return end_with(work, home.not_ready());
+    work.is_unmade = true;
+    return with_stream(work, catalog::stream_to_be(*snapshot, name, work.first.kind));
+}
+
+Step Decoder::with_stream(Work& work, Result<record::StreamPtr> stream) {
+    if (!stream) return end_with(work, std::move(stream).error());
+    work.stream = std::move(stream).value();
+    std::string warning = work.stream->schema.lenient ? no_id_warning(work.stream->name, work.first) : std::string();
+    if (!warning.empty()) work.warnings.push_back({"no_event_id", std::move(warning)});
+    return decode(work);
+}
+
+Result<record::ColumnCheck*> Decoder::checks_of(const record::StreamPtr& stream) {
+    const auto& columns = stream->schema.columns;
+    if (std::none_of(columns.begin(), columns.end(), [](const record::Column& c) { return !c.check_sql.empty(); }))
+        return static_cast<record::ColumnCheck*>(nullptr);
+    const std::uint64_t id = stream->id.packed();
+    const auto known = checks_.find(id);
+    if (known != checks_.end() && known->second.stream == stream) return known->second.check.get();
+    if (checks_.size() >= checks_max) checks_.clear();
+    Checks made{stream, TRY(store::compile_checks(stream->schema, bytes_max_ / 16))};
+    record::ColumnCheck* check = made.check.get();
+    checks_.insert_or_assign(id, std::move(made));
+    return check;
+}
+
+// The body is a table. Errors: too_large (also: for here), corrupt.
+Status Decoder::make_lines(Work& work) const {
+    record::TextDecoder decoder(record::marked_encoding(work.body).value_or(*work.plan.table));
+    Lines lines(std::min(bytes_max_, limits::body_bytes_max));
+    record::CsvReader reader({}, record::csv_columns(work.stream->schema), lines);
+    constexpr std::size_t piece_bytes = 256 * limits::kib;
+    std::string text;
+    for (std::size_t at = 0; at < work.body.size(); at += piece_bytes) {
+        text.clear();
+        TRY(decoder.decode(std::string_view(work.body).substr(at, piece_bytes), text));
+        TRY(reader.feed(text));
+    }
+    text.clear();
+    TRY(decoder.finish(text));
+    TRY(reader.feed(text));
+    TRY(reader.finish());
+    for (const std::string& note : reader.notes())
+        work.warnings.push_back({"table", note});
+    work.body = std::move(lines).text();
+    work.held_bytes = work.body.capacity();
+    work.plan.table.reset();
+    return {};
+}
+
+Step Decoder::decode(Work& work) {
+    if (work.body.size() > bytes_max_) return Step::wants_thread;
+    if (work.plan.table) {
+        if (bytes_max_ <= loop_body_bytes_max) return Step::wants_thread;
+        if (const Status made = make_lines(work); !made) {
+            const Errc code = made.error().code;
+            if (code == Errc::too_large && bytes_max_ < limits::body_bytes_max) return Step::wants_thread;
+            return end_with(work, {code == Errc::corrupt ? Errc::invalid_argument : code,
+                                   made.error().detail + "; nothing was stored"});
+        }
+    }
+    const record::Stream& stream = *work.stream;
+    shard::Port& shard = parts_.catalog.shard_of(stream);
+    if (work.body.empty()) return end_without_events(work, shard);
+    const auto check = checks_of(work.stream);
+    // CREATE STREAM accepted it, so this is not the sender's fault.
+    if (!check)
+        return end_with(
+            work, {Errc::corrupt, "a CHECK of stream " + stream.name + " does not compile: " + check.error().detail});
+    record::EventsPtr events = events_.take();
+    if (work.refused != record::Reject::none) {
+        record::JsonDecoder::refuse(stream.schema, work.body, work.refused, work.refused_message, *events);
+    } else {
+        // The append clock follows a jump of the wall clock only after a while, but senders have the new time at once.
+        const std::int64_t now_ms = std::max(shard.append_clock_ms(), parts_.clock.wall_ms());
+        decoder_.decode(stream.schema, work.shape, work.body, now_ms, shard.fingerprint_key(), check.value(), *events);
+    }
+    if (events->unchecked) {
+        work.has_slow_checks = true;
+        return Step::wants_thread;
+    }
+    if (events->too_many) {  // no single event is at fault, so there is no dead letter
+        const std::string why =
+            events->rejected.empty() ? "too many events in one request" : events->rejected[0].message;
+        return end_with(work, {Errc::too_large, why + "; nothing was stored"});
+    }
+    if (events->lines == 0) return end_without_events(work, shard);
+    return make_request(work, std::move(events), shard);
+}
+
+Step Decoder::make_request(Work& work, record::EventsPtr events, shard::Port& shard) const {
+    if (work.shape == record::BodyShape::json && events->raw.empty() && events->rejected.size() == 1 &&
+        events->rejected[0].reason == record::Reject::malformed_json) {
+        std::string& message = events->rejected[0].message;
+        const std::string_view hint = json_hint(work.body);
+        message.resize(std::min(message.size(), limits::dead_letter_message_bytes_max - hint.size()));
+        message += hint;
+    }
+    replica::IngestRequest& request = work.request.emplace();
+    if (!work.plan.key.empty() && !work.plan.dry_run) request.key = key_of(work, shard);
+    if (work.plan.dry_run) request.dry_run = replica::make_dry_run(*events, !work.stream->schema.dedup_key.empty());
+    if (work.is_unmade) {  // the log has no ids of a stream that does not exist, so the shard is not needed
+        CHECK(request.dry_run != nullptr);
+        begin_outcome(work, shard);
+        replica::DryRunJudge judge(*events, *request.dry_run, work.outcome);
+        judge.judge(0, events->raw.size(), {});
+        judge.finish();
+        return Step::ended;
+    }
+    request.stream = work.stream;
+    request.body = std::move(work.body);
+    request.events = std::move(events);
+    const std::size_t events_bytes = request.events->memory_bytes();
+    work.decoded_bytes = request.body.capacity() + events_bytes;
+    // The batches will take the place of the columns.
+    if (events_bytes > replica::carried_bytes_max && !request.dry_run) request.events->drop_columns();
+    request.content_type = work.plan.content_type;
+    return Step::decoded;
+}
+
+// A key is valid for one stream and one principal, so nobody can read another's responses by guessing keys.
+std::unique_ptr<replica::RequestKey> Decoder::key_of(Work& work, shard::Port& shard) const {
+    const record::FingerprintKey hash_key = shard.fingerprint_key();
+    work.body_print = record::fingerprint(hash_key, work.body);
+    std::string scope;
+    WireWriter out(scope);
+    out.u64(work.stream->id.packed());
+    out.bytes(work.plan.principal);
+    out.bytes(work.plan.key);
+    auto key = std::make_unique<replica::RequestKey>();
+    key->id = record::fingerprint(hash_key, scope);
+    key->body = work.body_print;
+    key->answer = [kept_answer = options_.kept_answer, stream = work.plan.stream, print = work.body_print](
+                      const replica::IngestOutcome& outcome) { return kept_answer(stream, print, outcome); };
+    return key;
+}
+
+}  // namespace weir::intake

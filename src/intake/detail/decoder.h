@@ -1,0 +1,78 @@
+// The steps from a body to the request that a shard takes. Each thread that decodes has its own Decoder, so they share
+// nothing. A step that is too large or too slow for its thread stops, and the next thread continues from there.
+#pragma once
+
+#include "intake/detail/first_event.h"
+#include "intake/intake.h"
+#include "record/events_pool.h"
+#include "record/json.h"
+
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <unordered_map>
+#include <vector>
+
+namespace weir::intake {
+
+// One body on its way. Owner: the thread that has its next step.
+struct Work {
+    Plan plan;
+    std::string body;  // until it moves into `request`
+    record::BodyShape shape = record::BodyShape::json;
+    record::Reject refused = record::Reject::none;  // of Plan::make_event
+    std::string refused_message;
+    std::size_t held_bytes = 0;     // of the body
+    std::size_t decoded_bytes = 0;  // of the body and its columns
+    FirstEvent first;               // of a stream that has to be created
+    std::vector<Warning> warnings;
+    record::StreamPtr stream;  // once it is found or created
+    bool is_unmade = false;    // `stream` is only what the first event of a dry run would create
+    record::Fingerprint body_print;
+    bool has_slow_checks = false;  // that is why it needs another thread
+    bool is_large = false;         // it needs weir-large
+    std::optional<replica::IngestRequest> request;
+    replica::IngestOutcome outcome;
+};
+
+enum class Step : std::uint8_t {
+    ended,         // Work::outcome is set
+    decoded,       // Work::request is set
+    wants_thread,  // advance() on a thread with a higher limit
+    wants_stream,  // have the catalog create it, then with_stream()
+};
+
+class Decoder {
+  public:
+    // Leaves to another thread: bodies above `bytes_max` after decompression, and events whose CHECKs read more than a
+    // sixteenth of that. `pause`: see record::JsonDecoder.
+    Decoder(const Options& options, const Parts& parts, std::size_t bytes_max, void (*pause)() = nullptr)
+        : options_(options), parts_(parts), bytes_max_(bytes_max), decoder_(pause) {}
+
+    Step advance(Work& work) { return work.stream ? decode(work) : begin(work); }
+    Step with_stream(Work& work, Result<record::StreamPtr> stream);
+
+  private:
+    struct Checks {
+        record::StreamPtr stream;  // keeps the schema that `check` refers to
+        std::unique_ptr<record::ColumnCheck> check;
+    };
+    Step begin(Work& work);
+    Step find_stream(Work& work);
+    Step decode(Work& work);
+    Step make_request(Work& work, record::EventsPtr events, shard::Port& shard) const;
+    Status make_lines(Work& work) const;
+    std::unique_ptr<replica::RequestKey> key_of(Work& work, shard::Port& shard) const;
+    Result<record::ColumnCheck*> checks_of(const record::StreamPtr& stream);
+
+    const Options options_;
+    const Parts parts_;
+    const std::size_t bytes_max_;
+    record::JsonDecoder decoder_;
+    record::EventsPool events_;
+    std::unordered_map<std::uint64_t, Checks> checks_;  // by packed id
+};
+
+}  // namespace weir::intake

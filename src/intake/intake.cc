@@ -1,0 +1,351 @@
+#include "intake/intake.h"
+
+#include "base/check.h"
+#include "intake/detail/decoder.h"
+#include "intake/detail/task_thread.h"
+#include "os/heap.h"
+#include "os/inbox.h"
+#include "os/poll_bell.h"
+#include "os/thread.h"
+
+#include <algorithm>
+#include <deque>
+#include <iterator>
+#include <unordered_map>
+#include <utility>
+#include <variant>
+
+namespace weir::intake {
+namespace {
+
+constexpr std::int64_t patience_us = 30'000'000;
+constexpr std::size_t large_bytes_max = limits::body_bytes_max;  // Account::large; one body alone may have more
+constexpr std::size_t backlog_bytes_max = 32 * limits::mib;      // of apply; above: the next large body waits
+constexpr std::size_t asleep_bytes_max = 16 * limits::kib;       // enough work to wake the shard before the loop sleeps
+constexpr std::int64_t return_every_us = 2'000'000;
+constexpr std::size_t stream_threads = 4;  // creations that can share one disk sync
+constexpr std::size_t streams_waiting_max = 256;
+
+struct Decoded {
+    Step step = Step::ended;
+    bool was_large = false;
+};
+struct Report {
+    Ticket ticket;
+    std::variant<Decoded, Result<record::StreamPtr>, replica::IngestOutcome> what;
+};
+
+// How other threads reach the loop. Shared, because a shard may report after the intake has gone. Each body has at most
+// one report on its way.
+struct Reports {
+    Reports() {
+        inbox.set_wake([this] { bell.ring(); });
+    }
+    os::PollBell bell;
+    os::Inbox<Report> inbox{SIZE_MAX};
+};
+
+enum class Place : std::uint8_t { loop, line, thread, shard };
+
+struct Job {
+    std::uint64_t owner = 0;
+    std::shared_ptr<Work> work;  // threads refer to it weakly, so a job that ends frees a body that waits for them
+    Lease body, large;
+    Place place = Place::loop;
+    std::int64_t since_us = 0;
+};
+
+Error too_late(Place place) {
+    if (place == Place::shard) return {Errc::timed_out, "the events were not committed within 30 s"};
+    return {Errc::overloaded,
+            std::string("the server could not start on these events within 30 s; nothing was stored, ") +
+                (place == Place::line ? "send fewer at once or raise [limits] memory: large bodies wait for memory"
+                                      : "send them again later")};
+}
+
+}  // namespace
+
+class Intake::State {
+  public:
+    State(const Options& options, const Parts& parts, Budget& budget)
+        : parts_(parts),
+          budget_(budget),
+          received_(
+              parts.metrics.counter("weir_ingest_bytes_total", "Bytes of events received, before decompression.")),
+          loop_decoder_(options, parts, loop_body_bytes_max),
+          batch_decoder_(options, parts, batch_bytes_max, os::let_others_run),
+          large_decoder_(options, parts, SIZE_MAX, os::let_others_run) {
+        for (std::size_t i = 0; i < stream_threads; ++i)
+            stream_threads_.emplace_back("weir-streams", streams_waiting_max);
+    }
+
+    Ticket submit(std::uint64_t owner, Plan plan, std::string body, Lease memory);
+    void cancel(Ticket ticket) { jobs_.erase(ticket.value); }
+    int descriptor() const { return reports_->bell.descriptor(); }
+    void collect(std::vector<Receipt>& out);
+    bool before_sleep();
+    void expire();
+
+  private:
+    enum class Turn : std::uint8_t { begun, waits_for_turn, waits_for_memory };
+
+    void take(Report&& report);
+    void follow(Ticket ticket, Job& job, Step step);
+    void decode_on(TaskThread& thread, Decoder& decoder, Ticket ticket, Job& job);
+    void make_stream(Ticket ticket, Job& job);
+    void hand_over(Ticket ticket, Job& job);
+    void start_large();
+    Turn begin_large(Ticket ticket, Job& job);
+    void wake_shard();
+    void fail(Ticket ticket, Job& job, Error error);
+    void end(Ticket ticket, Job& job, replica::IngestOutcome outcome);
+    Job* find(Ticket ticket);
+
+    const Parts parts_;
+    Budget& budget_;
+    const obs::Counter received_;
+    const std::shared_ptr<Reports> reports_ = std::make_shared<Reports>();
+    std::vector<Report> reported_;
+    std::unordered_map<std::uint64_t, Job> jobs_;
+    std::uint64_t last_ticket_ = 0;
+    std::vector<Receipt> receipts_;
+    bool is_collecting_ = false;
+    std::deque<Ticket> line_;         // large bodies; also some that have ended
+    bool is_decoding_large_ = false;  // how much memory that takes is known only afterwards
+    std::int64_t next_return_us_ = 0;
+    shard::Port* asleep_ = nullptr;  // has requests that it was not woken for
+    std::size_t asleep_bytes_ = 0;
+    Decoder loop_decoder_, batch_decoder_, large_decoder_;
+    // Last, because their tasks use what is above.
+    TaskThread batch_thread_{"weir-decode"}, large_thread_{"weir-large"};
+    std::deque<TaskThread> stream_threads_;
+};
+
+Ticket Intake::State::submit(std::uint64_t owner, Plan plan, std::string body, Lease memory) {
+    if (!plan.dry_run) received_.add(static_cast<double>(body.size()));
+    const Ticket ticket(++last_ticket_);
+    Job& job = jobs_[ticket.value];
+    job.owner = owner;
+    job.work = std::make_shared<Work>();
+    job.work->plan = std::move(plan);
+    job.work->body = std::move(body);
+    job.body = std::move(memory);
+    job.large = budget_.lease(Account::large);
+    job.since_us = parts_.clock.monotonic_us();
+    follow(ticket, job, loop_decoder_.advance(*job.work));
+    return ticket;
+}
+
+void Intake::State::follow(Ticket ticket, Job& job, Step step) {
+    Work& work = *job.work;
+    job.place = Place::loop;
+    // Even if decompression has taken it over the budget: the next body is refused then, not this one.
+    job.body.resize(work.held_bytes);
+    switch (step) {
+        case Step::ended:
+            return end(ticket, job, std::move(work.outcome));
+        case Step::decoded:
+            if (job.large.bytes() > 0) job.large.resize(work.decoded_bytes);
+            return hand_over(ticket, job);
+        case Step::wants_stream:
+            return make_stream(ticket, job);
+        case Step::wants_thread:
+            if (!work.is_large && work.body.size() <= batch_bytes_max)
+                return decode_on(batch_thread_, batch_decoder_, ticket, job);
+            // A body that has had a turn goes first: it holds memory that the others wait for.
+            job.place = Place::line;
+            line_.insert(job.large.bytes() > 0 ? line_.begin() : line_.end(), ticket);
+            return;
+    }
+}
+
+void Intake::State::decode_on(TaskThread& thread, Decoder& decoder, Ticket ticket, Job& job) {
+    job.place = Place::thread;
+    thread.post([this, &decoder, ticket, weak = std::weak_ptr(job.work), is_large = job.work->is_large] {
+        Step step = Step::ended;
+        if (const std::shared_ptr<Work> work = weak.lock()) {
+            const bool had_slow_checks = std::exchange(work->has_slow_checks, false);
+            step = decoder.advance(*work);
+            // Small blocks, such as the messages about rejected events.
+            if (is_large && !had_slow_checks) os::return_freed_memory();
+            if (step == Step::wants_thread) work->is_large = true;
+        }
+        reports_->inbox.post({ticket, Decoded{step, is_large}});
+    });
+}
+
+void Intake::State::make_stream(Ticket ticket, Job& job) {
+    const std::string& name = job.work->plan.stream;
+    TaskThread& thread = stream_threads_[std::hash<std::string>()(name) % stream_threads];
+    const bool is_taken = thread.post([this, ticket, name, kind = job.work->first.kind] {
+        Result<record::StreamPtr> stream = parts_.catalog.ensure_stream(name, kind);
+        // The fate of the stream is unknown, but that of the events is not.
+        if (!stream && stream.error().code == Errc::timed_out)
+            stream = Error{Errc::overloaded, "stream " + name + " could not be created in time; nothing was stored"};
+        reports_->inbox.post({ticket, std::move(stream)});
+    });
+    if (is_taken) return;
+    fail(ticket, job,
+         {Errc::overloaded, "too many requests wait for new streams; nothing was stored, send it again later"});
+}
+
+void Intake::State::hand_over(Ticket ticket, Job& job) {
+    std::optional<replica::IngestRequest>& request = job.work->request;
+    CHECK(request.has_value());
+    shard::Port& shard = parts_.catalog.shard_of(*request->stream);
+    request->done = [reports = reports_, ticket](replica::IngestOutcome&& outcome) {
+        reports->inbox.post({ticket, std::move(outcome)});
+    };
+    const std::size_t bytes = request->body.size();
+    if (asleep_ != &shard) wake_shard();
+    if (!shard.take(std::move(*request)))
+        return fail(ticket, job,
+                    {Errc::overloaded, "the ingest queue is full; nothing was stored, send it again later"});
+    job.place = Place::shard;
+    job.since_us = parts_.clock.monotonic_us();
+    asleep_ = &shard;
+    asleep_bytes_ += bytes;
+    if (asleep_bytes_ >= asleep_bytes_max) wake_shard();
+}
+
+void Intake::State::wake_shard() {
+    if (asleep_ != nullptr) asleep_->wake();
+    asleep_ = nullptr;
+    asleep_bytes_ = 0;
+}
+
+bool Intake::State::before_sleep() {
+    wake_shard();
+    start_large();
+    return !line_.empty() && !is_decoding_large_;
+}
+
+void Intake::State::start_large() {
+    for (auto at = line_.begin(); at != line_.end() && !is_decoding_large_;) {
+        Job* job = find(*at);
+        const Turn turn = job == nullptr ? Turn::begun : begin_large(*at, *job);
+        // Apply stays behind for as long as the disk is full, so there is no point in waiting.
+        const bool is_hopeless = turn != Turn::begun && parts_.catalog.home().disk_full();
+        if (is_hopeless) fail(*at, *job, {Errc::disk_full, replica::disk_full_detail});
+        if (turn == Turn::waits_for_turn && !is_hopeless) return;
+        at = turn == Turn::begun || is_hopeless ? line_.erase(at) : at + 1;
+    }
+}
+
+Intake::State::Turn Intake::State::begin_large(Ticket ticket, Job& job) {
+    Work& work = *job.work;
+    // The size of a compressed body or of a table as JSON is not known yet. Few grow more than 16 times.
+    const bool is_plain = work.plan.coding == Coding::identity && !work.plan.table;
+    const std::size_t size = work.body.size();
+    const std::size_t bytes = is_plain ? size : limits::body_bytes_max;
+    const std::size_t needed = is_plain ? 2 * size : std::min(16 * size, limits::body_bytes_max);
+    const std::size_t others = budget_.bytes(Account::large) - job.large.bytes();
+    if (others > 0 && others + bytes > large_bytes_max) return Turn::waits_for_turn;
+    // Earlier bodies stay in memory until apply has them, which can be after their receipt.
+    const std::size_t backlog = parts_.catalog.home().backlog_bytes();
+    if (backlog > backlog_bytes_max) return Turn::waits_for_turn;
+    // One uncompressed event of the largest size is taken however little memory there is.
+    const bool is_alone = others == 0 && backlog <= batch_bytes_max && bytes <= one_event_bytes_max;
+    const std::int64_t now_us = parts_.clock.monotonic_us();
+    if (!is_alone && !budget_.room().fits(needed)) {
+        if (now_us >= next_return_us_) {
+            next_return_us_ = now_us + return_every_us;
+            large_thread_.post(os::return_freed_memory);
+        }
+        return Turn::waits_for_memory;
+    }
+    job.large.resize(bytes);
+    work.is_large = is_decoding_large_ = true;
+    decode_on(large_thread_, large_decoder_, ticket, job);
+    return Turn::begun;
+}
+
+void Intake::State::collect(std::vector<Receipt>& out) {
+    reports_->bell.hear();
+    reports_->inbox.drain(reported_);
+    is_collecting_ = true;
+    for (Report& report : reported_)
+        take(std::move(report));
+    is_collecting_ = false;
+    reported_.clear();
+    std::ranges::move(receipts_, std::back_inserter(out));
+    receipts_.clear();
+}
+
+void Intake::State::take(Report&& report) {
+    const Decoded* decoded = std::get_if<Decoded>(&report.what);
+    if (decoded != nullptr && decoded->was_large) is_decoding_large_ = false;
+    Job* job = find(report.ticket);
+    if (job == nullptr) return;
+    if (decoded != nullptr) return follow(report.ticket, *job, decoded->step);
+    if (auto* stream = std::get_if<Result<record::StreamPtr>>(&report.what))
+        return follow(report.ticket, *job, loop_decoder_.with_stream(*job->work, std::move(*stream)));
+    end(report.ticket, *job, std::get<replica::IngestOutcome>(std::move(report.what)));
+}
+
+void Intake::State::expire() {
+    const std::int64_t now_us = parts_.clock.monotonic_us();
+    std::vector<Ticket> late;
+    for (const auto& [number, job] : jobs_)
+        if (now_us - job.since_us >= patience_us) late.emplace_back(number);
+    for (const Ticket ticket : late) {
+        Job& job = jobs_.at(ticket.value);
+        fail(ticket, job, too_late(job.place));
+    }
+}
+
+void Intake::State::fail(Ticket ticket, Job& job, Error error) {
+    replica::IngestOutcome outcome;
+    outcome.status = std::move(error);
+    end(ticket, job, std::move(outcome));
+}
+
+void Intake::State::end(Ticket ticket, Job& job, replica::IngestOutcome outcome) {
+    Receipt& receipt = receipts_.emplace_back();
+    receipt.owner = job.owner;
+    receipt.outcome = std::move(outcome);
+    if (job.place != Place::thread) {
+        Work& work = *job.work;
+        receipt.plan = std::move(work.plan);
+        receipt.warnings = std::move(work.warnings);
+        receipt.body_print = work.body_print;
+        if (job.place == Place::shard) receipt.shard = &parts_.catalog.shard_of(*work.stream);
+    }
+    jobs_.erase(ticket.value);
+    if (!is_collecting_) reports_->bell.ring();
+}
+
+Job* Intake::State::find(Ticket ticket) {
+    const auto found = jobs_.find(ticket.value);
+    return found == jobs_.end() ? nullptr : &found->second;
+}
+
+Intake::Intake(const Options& options, const Parts& parts, Budget& budget)
+    : state_(std::make_unique<State>(options, parts, budget)) {}
+Intake::~Intake() = default;
+
+Ticket Intake::submit(std::uint64_t owner, Plan plan, std::string body, Lease memory) {
+    return state_->submit(owner, std::move(plan), std::move(body), std::move(memory));
+}
+
+void Intake::cancel(Ticket ticket) {
+    state_->cancel(ticket);
+}
+
+int Intake::descriptor() const {
+    return state_->descriptor();
+}
+
+void Intake::collect(std::vector<Receipt>& out) {
+    state_->collect(out);
+}
+
+bool Intake::before_sleep() {
+    return state_->before_sleep();
+}
+
+void Intake::expire() {
+    state_->expire();
+}
+
+}  // namespace weir::intake

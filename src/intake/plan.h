@@ -1,0 +1,42 @@
+// What a door knows about a body of events before it hands the body to the intake.
+#pragma once
+
+#include "intake/body.h"
+#include "record/json.h"
+#include "record/text_encoding.h"
+
+#include <functional>
+#include <optional>
+#include <string>
+#include <string_view>
+
+namespace weir::intake {
+
+// An event that was built from a body. If `reason` is not `none`, there is no event, and the body is rejected as it is.
+struct MadeEvent {
+    std::string event;  // with JsonDecoder::padding_bytes of capacity after its end
+    record::Reject reason = record::Reject::none;
+    std::string message;
+};
+
+struct Plan {
+    std::string stream;
+    std::string content_type;                // as sent; kept with dead letters
+    std::optional<record::BodyShape> shape;  // nullopt: JSON, if it looks like it
+    // The body is a CSV table in this encoding. It becomes NDJSON once the stream is known.
+    std::optional<record::TextEncoding> table;
+    Coding coding = Coding::identity;
+    std::string key;        // makes the whole body safe to send again; empty: none
+    std::string principal;  // whose key it is; empty if there are no API keys
+    bool dry_run = false;   // only report what would become of the events
+    // Set if the body is only part of one event. Gets the decompressed body, on any thread.
+    std::function<MadeEvent(std::string_view body)> make_event;
+};
+
+// Something that the sender should know although the events were stored.
+struct Warning {
+    std::string_view code;  // no_event_id, table
+    std::string message;
+};
+
+}  // namespace weir::intake
