@@ -3,6 +3,7 @@
 #include "apply/tables.h"
 #include "dedup/run.h"
 #include "record/json.h"
+#include "shard/stream_facts.h"
 #include "store/expression.h"
 #include "support/sim_state_store.h"
 
@@ -46,21 +47,6 @@ test::LyingDisk::Lies lies_without(Guard guard) {
     }
 }
 
-replica::StreamAdmission admission_of(apply::StreamFacts&& f) {
-    replica::StreamAdmission a;
-    a.stream = f.stream;
-    a.end_offsets = f.end_offsets;
-    a.dead_end_offset = f.dead_end_offset;
-    a.runs = std::move(f.runs);
-    a.recent = std::move(f.recent);
-    a.sealed_count = f.sealed_count;
-    a.sealed_index = f.sealed_index;
-    a.recent_index = f.recent_index;
-    a.oldest_append_ms = f.oldest_append_ms;
-    a.oldest_bucket = f.oldest_bucket;
-    return a;
-}
-
 }  // namespace
 
 World::World(std::uint64_t seed, os::SimDiskOptions options, Guard guard_off, const char* name)
@@ -96,8 +82,8 @@ Status Node::open() {
     auto wal = TRY(log::Wal::open(world.disk, wal_dir, wal_options));
     log::RecoveredShard recovered;
     if (auto it = wal->recovered().find(ShardId(0)); it != wal->recovered().end()) recovered = it->second;
-    TRY(world.disk.make_dirs(shard_dir));
-    state = TRY(test::open_sim_state_store(world.disk, std::string(shard_dir) + "/state"));
+    TRY(world.disk.make_dirs(std::string(shard_dir) + "/state"));
+    state = TRY(test::open_sim_state_store(world.disk, std::string(shard_dir) + "/state/data.mdb"));
     admission = std::make_unique<replica::Leadership>(
         admission_options, world.clock,
         replica::Leadership::Outputs{{[this](replica::Proposal&& p) {
@@ -117,7 +103,7 @@ Status Node::open() {
                                      }});
     replica::RaftLoop::Options raft_options;
     raft_options.self = world.self;
-    raft_options.founders = world.founders;
+    if (world.send && recovered.start.membership.empty()) recovered.start.membership = world.founders.encode();
     raft_options.seed = world.prng.next();
     if (world.send) raft_options.keep_bytes = 1 << 20;
     raft = TRY(replica::RaftLoop::start(
@@ -125,7 +111,7 @@ Status Node::open() {
         replica::RaftLoop::Outputs{[this](replica::FlushJob&& job) { to_flusher.push_back(std::move(job)); },
                                    [this](log::Committed&& entry) { on_committed(std::move(entry)); },
                                    [this](replica::AdmissionMessage&& m) { to_admission.push_back(std::move(m)); },
-                                   world.send}));
+                                   {world.send, [](const auto&) { return true; }, [](const auto&, LogIndex) {}}}));
     flusher = std::make_unique<replica::Flusher>(
         std::move(wal), world.disk, data_dir, 0, world.clock,
         replica::Flusher::Outputs{[this](ShardId, replica::message::Persisted&& p) { to_raft.push_back(std::move(p)); },
@@ -156,12 +142,12 @@ apply::Applier::Outputs Node::applier_outputs() {
                 for (auto& f : facts) {
                     if (world.off == Guard::ids_above_the_runs) f.recent.clear();
                     see_runs(f.runs);
-                    m.streams.push_back(admission_of(std::move(f)));
+                    m.streams.push_back(shard::admission_of(std::move(f)));
                 }
                 to_admission.push_back(std::move(m));
             },
             [this](apply::StreamFacts&& f) {
-                to_admission.push_back(replica::message::StreamDefined{admission_of(std::move(f))});
+                to_admission.push_back(replica::message::StreamDefined{shard::admission_of(std::move(f))});
             },
             [this](ObjectId id) { to_admission.push_back(replica::message::StreamDropped{id}); },
             [this](LogIndex i) { to_admission.push_back(replica::message::AppliedUpTo{i}); },
@@ -276,7 +262,6 @@ bool Node::step(std::uint64_t choice) {
             }
             break;
         case 4: {
-            if (!applier->recovered()) applier->allow_reads_from(raft->readable_from());
             const auto settled = applier->settle(world.prng.chance(0.2));
             if (!settled) world.on_error("settle", settled.error());
             break;

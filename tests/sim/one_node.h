@@ -69,7 +69,7 @@ struct World {
     // One of several nodes: its address among the founders, and where its messages go.
     std::string self;
     consensus::Membership founders;
-    std::function<void(consensus::NodeId, std::string&&)> send;
+    std::function<void(const consensus::Membership::Member&, std::string&&)> send;
 
     World(std::uint64_t seed, os::SimDiskOptions options, Guard guard_off = Guard::none, const char* name = "sim");
     bool power_is_cut() const { return cut_at > 0 && real_disk.operations() >= cut_at; }

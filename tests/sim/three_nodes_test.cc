@@ -35,8 +35,8 @@ class Three {
             worlds_[i] = std::make_unique<World>(seed * 7 + i, os::SimDiskOptions{0.5}, Guard::none, names[i]);
             worlds_[i]->self = names[i];
             worlds_[i]->founders = founders;
-            worlds_[i]->send = [this, i](consensus::NodeId to, std::string&& bytes) {
-                if (!is_cut_[i][to - 1]) on_way_[i][to - 1].push_back(std::move(bytes));
+            worlds_[i]->send = [this, i](const consensus::Membership::Member& to, std::string&& bytes) {
+                if (!is_cut_[i][to.id - 1]) on_way_[i][to.id - 1].push_back(std::move(bytes));
             };
             begin(i);
         }
