@@ -111,7 +111,7 @@ else
   build release weir
   # Where threads meet; the other rooms have none of their own. The preset leaves out tests that are [one-thread], or [large]:
   # megabytes take minutes there, and smaller tests go the same ways.
-  threads=(os_test tls_test obs_test query_test cluster_test shard_test intake_test http_test)
+  threads=(os_test tls_test obs_test query_test cluster_test shard_test intake_test tcp_test http_test)
   build tsan "${threads[@]}" && ctest_run tsan -R "^($(IFS='|'; echo "${threads[*]}"))\$"
   # The tests below leave cores unused. At idle priority, this work takes those and does not delay the tests.
   # The packages are linked from the objects of the release build.

@@ -33,6 +33,7 @@ std::string in_quotes(std::string_view text) {
 std::string toml_value(SettingType type, const std::string& value) {
     switch (type) {
         case SettingType::boolean:
+        case SettingType::listeners:
             return value;
         case SettingType::list: {
             std::string out;
@@ -103,6 +104,13 @@ Json schema_of(const SettingRecord& record) {
             schema["items"] = std::move(key);
             return schema;
         }
+        case SettingType::listeners:
+            schema["type"] = "array";
+            schema["items"] = Json::parse(R"({"type": "object", "additionalProperties": false, "properties": {
+                "address": {"type": "string"}, "stream": {"type": "string"}, "format": {"enum": ["lines", "syslog"]},
+                "from": {"type": "array", "items": {"type": "string"}}, "tls": {"type": "boolean"}},
+                "required": ["address", "stream"]})");
+            return schema;
         case SettingType::choice:
             schema["enum"] = choices_of(record);
             break;

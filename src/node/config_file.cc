@@ -69,8 +69,12 @@ std::size_t line_of(const toml::key& key) {
 FileItem item_of(const toml::node& node) {
     FileItem item{scalar_of(node, node.source().begin.line), {}};
     if (const toml::table* table = node.as_table()) {
-        for (const auto& [key, value] : *table)
+        for (const auto& [key, value] : *table) {
             item.fields.push_back({std::string(key.str()), scalar_of(value, line_of(key))});
+            if (!value.is_array()) continue;
+            for (const toml::node& inner : *value.as_array())
+                item.fields.back().items.push_back(scalar_of(inner, inner.source().begin.line));
+        }
     }
     std::ranges::stable_sort(item.fields, {}, [](const FileField& field) { return field.value.line; });
     return item;

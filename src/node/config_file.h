@@ -27,7 +27,8 @@ struct FileScalar {
 
 struct FileField {
     std::string key;
-    FileScalar value;  // list, table: deeper than any setting goes, without what is in it
+    FileScalar value;                 // a table is deeper than any setting goes, so its content is left out
+    std::vector<FileScalar> items{};  // of a list
 };
 
 struct FileItem {

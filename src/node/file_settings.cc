@@ -27,6 +27,7 @@ FileKind kind_in_file(SettingType type) {
             return FileKind::boolean;
         case SettingType::list:
         case SettingType::keys:
+        case SettingType::listeners:
             return FileKind::list;
         case SettingType::text:
         case SettingType::size:
@@ -136,6 +137,8 @@ FileInput input_of(const ConfigFile& file, const FileEntry& entry, const Setting
             }
             input.keys.push_back(std::move(key).value());
             input.keys.back().number = i + 1;
+        } else if (record.type == SettingType::listeners) {
+            input.tables.push_back(item);
         } else if (item.value.kind == FileKind::text) {
             input.items.emplace_back(trimmed(item.value.text));
         } else {

@@ -160,18 +160,22 @@ Result<std::unique_ptr<Node>> Node::start(const LoadedSettings& loaded, ReadSett
     http.connections_max =
         std::clamp<std::uint64_t>(files - std::min(files, log_files + other_files), 16, limits::connections_max);
     http.reload = [n = node.get()] { return n->reloader_->reload(); };
+    node->tcp_ = TRY(open_tcp_door(settings, http, {*node->catalog_, *node->metrics_, node->clock_}, node->ledger_));
     node->http_ = TRY(http::Server::open(
         http, {*node->catalog_, *node->queries_, *node->metrics_, *node->disk_, node->clock_, node->tail_queries_.get(),
-               node->history_.get(), node->own_queries_.get(), node->short_reads_.get()}));
-    node->reloader_ = std::make_unique<Reloader>(
-        node->settings_, std::move(read_again),
-        [http = node->http_.get()](http::DoorRules rules) { http->change(std::move(rules)); });
+               node->history_.get(), node->own_queries_.get(), node->short_reads_.get(), &node->ledger_}));
+    node->reloader_ =
+        std::make_unique<Reloader>(node->settings_, std::move(read_again), [n = node.get()](http::DoorRules rules) {
+            if (n->tcp_) n->tcp_->set_certificate(rules.tls);
+            n->http_->change(std::move(rules));
+        });
     self->address = node->http_->address();
     if (node->seat_) {
         node->seat_->steward().set_http(self->address);
         TRY(node->seat_->announce());
     }
     node->http_->start();
+    if (node->tcp_) node->tcp_->start();
     node->sampler_ = std::make_unique<Sampler>(*node->history_, node->clock_);
     return node;
 }
@@ -179,6 +183,7 @@ Result<std::unique_ptr<Node>> Node::start(const LoadedSettings& loaded, ReadSett
 Node::~Node() {
     sampler_.reset();
     if (seat_) seat_->steward().step_down();  // first, so that clients of the other nodes wait for no election
+    if (tcp_) tcp_->stop(drain_ms);
     if (http_) http_->stop(drain_ms);
     for (query::Pool* pool : {queries_.get(), own_queries_.get(), tail_queries_.get()})
         if (pool != nullptr) pool->stop();

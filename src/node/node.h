@@ -9,6 +9,7 @@
 #include "node/reloader.h"
 #include "node/sampler.h"
 #include "node/settings.h"
+#include "node/tcp_door.h"
 #include "obs/metrics.h"
 #include "os/clock.h"
 #include "os/disk.h"
@@ -36,6 +37,7 @@ class Node {
     std::shared_ptr<const Interruption> interruption() const { return seat_ ? seat_->interruption() : nullptr; }
     LoadedSettings settings() const { return *settings_.now(); }
     std::string http_address() const { return http_->address(); }
+    const tcp::Door* tcp_door() const { return tcp_.get(); }
     void reload() { reloader_->ask(); }  // has the settings read again; the log tells what came of it
 
   private:
@@ -54,6 +56,8 @@ class Node {
     std::unique_ptr<query::ShortReads> short_reads_;  // pages of views, for the door's loop
     std::unique_ptr<ClusterSeat> seat_;               // links to the other nodes; null: this node is alone
     std::unique_ptr<shard::LocalShard> shard_;        // log, consensus, apply: everything durable
+    intake::Ledger ledger_;                           // memory that both doors hold
+    std::unique_ptr<tcp::Door> tcp_;                  // null: there are no listeners
     std::unique_ptr<http::Server> http_;              // the door opens last
     std::unique_ptr<Reloader> reloader_;              // changes its rules
     std::unique_ptr<Sampler> sampler_;                // reads metrics of all of them

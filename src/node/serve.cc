@@ -27,7 +27,7 @@ namespace {
 constexpr int stop_look_every_ms = 2;
 constexpr int interruption_look_every_ms = 50;
 
-void print_banner(const Settings& settings, const std::string& http) {
+void print_banner(const Settings& settings, const std::string& http, const std::string& listeners) {
     const std::string url = (settings.door.tls ? "https://" : "http://") + http;
     const std::string server = url == default_server ? "" : " --server " + url;
     const bool wants_key = !settings.door.keys.empty();
@@ -48,7 +48,8 @@ void print_banner(const Settings& settings, const std::string& http) {
                  "        weir sql 'SELECT * FROM test'%s\n\n"
                  "  Ctrl-C to stop\n",
                  WEIR_VERSION, settings.node_id.c_str(), settings.data_dir.c_str(), kind.c_str(), url.c_str(),
-                 url.c_str(), url.c_str(), url.c_str(), keys.c_str(), bearer, url.c_str(), server.c_str());
+                 url.c_str(), url.c_str(), url.c_str(), (listeners + keys).c_str(), bearer, url.c_str(),
+                 server.c_str());
 }
 
 // What named the folder, for an error about it.
@@ -153,7 +154,7 @@ class Process {
 
     // Until a signal asks for the end (null), or the node cannot go on.
     Result<std::shared_ptr<const Interruption>> watch(Node& node) {
-        print_banner(loaded_.settings, node.http_address());
+        print_banner(loaded_.settings, node.http_address(), tcp_banner(node.tcp_door()));
         // Nodes of a cluster wait for each other, so the start of one must not.
         manager_.tell(is_clustered() ? "READY=1\nSTATUS=joining the cluster" : "STATUS=recovering: reading the log");
         const int idle_ms = is_clustered() ? interruption_look_every_ms : watch_every_ms_ > 0 ? watch_every_ms_ : -1;

@@ -3,6 +3,7 @@
 #include "node/console.h"
 #include "node/root_key.h"
 #include "node/settings.h"
+#include "node/tcp_settings.h"
 #include "os/address.h"
 #include "record/json.h"
 #include "sql/tokens.h"
@@ -59,6 +60,13 @@ Status apply_node_id(const SettingInput& input, Settings& settings) {
 Status apply_http_listen(const SettingInput& input, Settings& settings) {
     if (!os::parse_host_port(input.text)) return not_allowed();
     settings.http_listen = input.text;
+    return {};
+}
+
+Status apply_listeners(const SettingInput& input, Settings& settings) {
+    auto listeners = input.tables.empty() ? parse_listeners(input.text) : read_listeners(input.tables);
+    if (!listeners) return not_allowed("; " + listeners.error().detail, listeners.error().position);
+    settings.tcp_listeners = std::move(listeners).value();
     return {};
 }
 
@@ -265,6 +273,10 @@ constexpr std::array records{
     SettingRecord{"tls", "key_file", SettingType::text, "", "", "", "private key of the certificate",
                   "a PEM file without a passphrase", apply_path<&Settings::tls_key_file>,
                   [](const Settings& s) { return s.tls_key_file; }, true},
+    SettingRecord{"tcp", "listeners", SettingType::listeners, "", "", "[]",
+                  "ports that take lines of JSON or syslog, each for one stream",
+                  R"(listeners such as [{ address = "127.0.0.1:5514", stream = "logs", format = "syslog" }])",
+                  apply_listeners, [](const Settings& s) { return listeners_text(s.tcp_listeners); }},
     SettingRecord{"cluster", "nodes", SettingType::list, "--cluster", "NODES", "",
                   "all nodes of the cluster, as NAME@HOST:PORT,...",
                   "three nodes such as n1@10.0.0.1:7400,n2@10.0.0.2:7400,n3@10.0.0.3:7400", apply_cluster_nodes,
@@ -343,6 +355,7 @@ const char* setting_type_in_file(SettingType type) {
         case SettingType::list:
             return "a list of strings";
         case SettingType::keys:
+        case SettingType::listeners:
             return "a list of tables";
         case SettingType::text:
         case SettingType::choice:

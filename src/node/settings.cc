@@ -206,7 +206,7 @@ class Loader {
             mistakes_.push_back({static_cast<std::int64_t>(line), place_in(file_, line) + ": " + setting_name(record) +
                                                                       value + ": expected " + record.allowed +
                                                                       applied.error().detail});
-            if (!has_item) return;
+            if (!has_item || record.type == SettingType::listeners) return;  // its error counts the listeners
             const auto at = static_cast<std::ptrdiff_t>(item);
             found.lines.erase(found.lines.begin() + at);
             if (item < found.input.items.size()) found.input.items.erase(found.input.items.begin() + at);
@@ -255,7 +255,11 @@ class Loader {
 
     void settle_tls() {
         Settings& settings = loaded_.settings;
-        if (settings.tls_cert_file.empty() && settings.tls_key_file.empty()) return;
+        if (settings.tls_cert_file.empty() && settings.tls_key_file.empty()) {
+            if (std::ranges::any_of(settings.tcp_listeners, &tcp::Listener::uses_tls))
+                add(place_of("tcp.listeners") + ": a listener with tls = true needs tls.cert_file and tls.key_file");
+            return;
+        }
         if (settings.tls_key_file.empty()) return add(place_of("tls.cert_file") + " needs tls.key_file as well");
         if (settings.tls_cert_file.empty()) return add(place_of("tls.key_file") + " needs tls.cert_file as well");
         const Result<tls::ContextPtr> context = tls::Context::server(settings.tls_cert_file, settings.tls_key_file);

@@ -9,6 +9,7 @@
 #include "http/door_rules.h"
 #include "node/config_file.h"
 #include "node/setting_values.h"
+#include "tcp/listener.h"
 
 #include <cstdint>
 #include <functional>
@@ -36,6 +37,7 @@ struct Settings {
     std::vector<http::ApiKey> auth_keys;      // as configured
     std::string root_key_file;                // "" none
     std::string tls_cert_file, tls_key_file;  // "" none; door.tls is loaded from them
+    std::vector<tcp::Listener> tcp_listeners;
     std::uint64_t memory_bytes = 0;
     std::uint64_t dedup_memory_bytes = 0;  // a quarter of memory_bytes unless told
     std::uint64_t wal_bytes = 0;
@@ -45,7 +47,7 @@ struct Settings {
     bool insecure = false;
 };
 
-enum class SettingType : std::uint8_t { text, size, boolean, choice, address, list, keys };
+enum class SettingType : std::uint8_t { text, size, boolean, choice, address, list, keys, listeners };
 // A value of the type as the file has it: "a string", "a size in quotes, such as \"512MiB\"".
 const char* setting_type_in_file(SettingType type);
 
@@ -59,6 +61,7 @@ struct SettingInput {
     std::string text{};                // all but list and keys
     std::vector<std::string> items{};  // list
     std::vector<KeyInput> keys{};      // keys
+    std::vector<FileItem> tables{};    // listeners in the file; those of a variable are `text`
 };
 
 struct SettingRecord {

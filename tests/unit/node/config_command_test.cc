@@ -44,6 +44,7 @@ TEST_CASE("print, whole") {
           "http.base_path = \"\"\n"
           "tls.cert_file = \"\"\n"
           "tls.key_file = \"\"\n"
+          "tcp.listeners = []\n"
           "cluster.nodes = []\n"
           "cluster.listen = \"\"\n"
           "cluster.secret_file = \"\"\n"

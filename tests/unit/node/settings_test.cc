@@ -174,15 +174,17 @@ TEST_CASE("an unknown key is an error with its line, and what was perhaps meant"
     says("zzzzzzzzzzzzzzz = 1", "w.toml:1: unknown key zzzzzzzzzzzzzzz");
     // A door that is not built has no key.
     says("[kafka]\nlisten = \"127.0.0.1:9092\"",
-         "w.toml:2: unknown key kafka.listen; this version has the sections node, http, tls, cluster, auth, limits, "
+         "w.toml:2: unknown key kafka.listen; this version has the sections node, http, tls, tcp, cluster, auth, "
+         "limits, "
          "storage, "
          "streams, ui");
     says("[kafka]\n",
-         "w.toml:1: unknown section [kafka]; there are node, http, tls, cluster, auth, limits, storage, streams, ui");
+         "w.toml:1: unknown section [kafka]; there are node, http, tls, tcp, cluster, auth, limits, storage, streams, "
+         "ui");
     says("[nodes]\n", "w.toml:1: unknown section [nodes]; did you mean [node]?");
     says("[[streams]]\nname = \"orders\"", "w.toml:1: streams is a section: write [streams], once");
     says("[\"a\\u001b\"]\nb = 1",
-         "w.toml:2: unknown key a\\x1b.b; this version has the sections node, http, tls, cluster, auth, limits, "
+         "w.toml:2: unknown key a\\x1b.b; this version has the sections node, http, tls, tcp, cluster, auth, limits, "
          "storage, "
          "streams, ui");
     says("[http]\nlisten.port = 1",

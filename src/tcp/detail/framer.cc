@@ -1,0 +1,97 @@
+#include "tcp/detail/framer.h"
+
+#include "base/check.h"
+
+#include <algorithm>
+#include <charconv>
+
+namespace weir::tcp {
+namespace {
+
+constexpr std::size_t length_digits_max = 9;
+constexpr std::size_t kept_capacity_max = limits::kib;  // between messages
+
+}  // namespace
+
+void Framer::put(std::string_view bytes, const Arrival& arrival, std::string& out) {
+    CHECK(bytes.size() <= limits::mib);  // so a line that is too long always passes through unfinished_
+    if (format_ == Format::lines)
+        put_lines(bytes, out);
+    else
+        put_syslog(bytes, arrival, out);
+}
+
+void Framer::put_lines(std::string_view bytes, std::string& out) {
+    const std::size_t first = bytes.find('\n');
+    if (first != std::string_view::npos) {
+        const std::size_t end = bytes.rfind('\n') + 1;
+        keep(bytes.substr(0, first), line_bytes_max);
+        out.reserve(out.size() + unfinished_.size() + end - first);
+        out.append(unfinished_).append(bytes.substr(first, end - first));
+        reset();
+        bytes.remove_prefix(end);
+    }
+    keep(bytes, line_bytes_max);
+}
+
+void Framer::put_syslog(std::string_view bytes, const Arrival& arrival, std::string& out) {
+    while (!bytes.empty()) {
+        if (framing_ == Framing::undecided) {
+            bytes.remove_prefix(decide(bytes.front()) ? 1 : 0);
+            continue;
+        }
+        const bool is_counted = framing_ == Framing::counted;
+        const auto is_end = [](char c) { return c == '\n' || c == '\0'; };
+        const std::size_t size = is_counted
+                                     ? std::min(left_, bytes.size())
+                                     : static_cast<std::size_t>(std::ranges::find_if(bytes, is_end) - bytes.begin());
+        keep(bytes.substr(0, size), syslog_bytes_max);
+        bytes.remove_prefix(size);
+        if (is_counted) left_ -= size;
+        if (is_counted ? left_ > 0 : bytes.empty()) return;
+        if (!is_counted) bytes.remove_prefix(1);
+        append_syslog_event(unfinished_, arrival, is_truncated_, out);
+        reset();
+    }
+}
+
+// A number is a length only if a priority follows it, so that "404 not found" is a line.
+bool Framer::decide(char next) {
+    if (unfinished_.ends_with(' ') && next == '<') {
+        std::from_chars(unfinished_.data(), unfinished_.data() + unfinished_.size(), left_);
+        unfinished_.clear();
+        framing_ = Framing::counted;
+        return false;
+    }
+    const bool is_digit = next >= (unfinished_.empty() ? '1' : '0') && next <= '9';
+    const bool continues = is_digit ? unfinished_.size() < length_digits_max : next == ' ' && !unfinished_.empty();
+    if (continues && !unfinished_.ends_with(' ')) {
+        unfinished_ += next;
+        return true;
+    }
+    framing_ = Framing::delimited;
+    return false;
+}
+
+void Framer::finish(bool is_cut, const Arrival& arrival, std::string& out) {
+    if (format_ == Format::syslog)
+        append_syslog_event(unfinished_, arrival, is_truncated_ || is_cut || framing_ == Framing::counted, out);
+    else if (!is_cut && !unfinished_.empty())
+        put_lines("\n", out);
+    reset();
+}
+
+void Framer::keep(std::string_view bytes, std::size_t bytes_max) {
+    const std::size_t room = bytes_max - unfinished_.size();
+    is_truncated_ |= bytes.size() > room;
+    unfinished_.append(bytes.substr(0, room));
+}
+
+void Framer::reset() {
+    unfinished_.clear();
+    if (unfinished_.capacity() > kept_capacity_max) unfinished_.shrink_to_fit();
+    is_truncated_ = false;
+    framing_ = Framing::undecided;
+}
+
+}  // namespace weir::tcp

@@ -1,0 +1,1 @@
+fuzz_target(syslog SOURCE syslog.cc USES tcp os record base LIBS simdjson)
