@@ -419,6 +419,23 @@ Status SimDisk::rename(const std::string& from_given, const std::string& to_give
     return {};
 }
 
+Status SimDisk::link(const std::string& from_given, const std::string& to_given) {
+    State& s = *state_;
+    if (s.cut) return power_error();
+    const std::string from = normal(from_given);
+    const std::string to = normal(to_given);
+    const auto found = s.names.find(from);
+    if (found == s.names.end()) return absent(from);
+    if (!s.dirs.contains(parent_of(to))) return absent(parent_of(to));
+    if (s.names.contains(to) || s.dirs.contains(to)) return Error{Errc::already_exists, to + " exists", 17};
+    const auto go = s.begin();
+    if (go == State::Go::dead) return power_error();
+    if (s.full) return s.full_error(to);
+    s.change({"", to, found->second});
+    if (go == State::Go::cut_here) return power_error();
+    return {};
+}
+
 Result<std::vector<std::string>> SimDisk::list(const std::string& given) {
     State& s = *state_;
     if (s.cut) return power_error();

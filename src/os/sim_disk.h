@@ -5,7 +5,7 @@
 //   content   per file, what sync() made durable; over it each 512-byte sector written since survives or not
 //             (sector_survival). A surviving sector beyond the durable end extends the file; between are zeros.
 //   size      a truncate or an extension since the last sync survives or not (sector_survival), its sectors apart.
-//   names     a create, rename or remove since the last sync_dir of its folder survives or not (name_survival);
+//   names     a create, link, rename or remove since the last sync_dir of its folder survives or not (name_survival);
 //             File::sync makes no name durable. A rename is one act and belongs to the folder of its new name.
 //   folders   made by make_dirs: durable at once.
 #pragma once
@@ -58,6 +58,7 @@ class SimDisk : public Disk {
     Result<std::unique_ptr<File>> open(const std::string& path, OpenMode mode) override;
     Status remove(const std::string& path) override;
     Status rename(const std::string& from, const std::string& to) override;
+    Status link(const std::string& from, const std::string& to) override;
     Result<std::vector<std::string>> list(const std::string& dir) override;
     Status make_dirs(const std::string& dir) override;
     Status make_dir(const std::string& dir) override;
