@@ -5,5 +5,5 @@ room(http LEVEL 9
           ws_frame.cc ws_handshake.cc events_route.cc filter_thread.cc histogram_route.cc history_route.cc live_door.cc live_request.cc
           live_text.cc socket.cc stream_feed.cc tails.cc tails_serve.cc view_feed.cc
   DECODERS cloud_event.cc ingest_plan.cc json_object.cc json_text.cc live_request.cc media_type.cc parser.cc routes.cc sql_request.cc ws_frame.cc
-  USES base record page obs os tls log store sql replica apply query shard catalog cluster intake
+  USES base record page obs os tls log consensus store sql replica apply query shard catalog cluster intake
   LIBS libuv beast json)

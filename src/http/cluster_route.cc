@@ -3,6 +3,7 @@
 #include "http/detail/json_text.h"
 #include "http/detail/read_wait.h"
 #include "record/time.h"
+#include "shard/copy.h"
 
 #include <chrono>
 #include <future>
@@ -92,6 +93,10 @@ Answer handle_node_command(const RouteContext& context, const Call& call, cluste
 // The body and the answer are those of shard::CopyRequest. 202: the copy is being prepared.
 Answer handle_backup(const RouteContext& context, const Call& call) {
     if (const Status ready = check_ready(context); !ready) return refused(ready.error());
+    // A backup has what any node acknowledged before it. Without a majority it has what this node has.
+    const auto request = shard::CopyRequest::decode(call.body);
+    const bool opens = request && request.value().kind == shard::CopyRequest::Kind::open;
+    if (opens && catch_up_with_leader(context).starts_with("X-Behind")) return {202, "application/octet-stream"};
     const auto answered = std::make_shared<std::promise<Result<std::string>>>();
     auto future = answered->get_future();
     context.parts.catalog.home().ask_for_copy(

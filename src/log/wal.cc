@@ -231,7 +231,7 @@ class WalFiles final : public Wal {
     void close() {
         if (failed_ || file_ == nullptr) return;
         if (!sync() || end_ + mark_bytes > files_.back().bytes) return;
-        if (write_mark(true)) (void)file_->sync();
+        if (write_mark(options_.closes_in_peace)) (void)file_->sync();
     }
 
     Status check_alive() const {

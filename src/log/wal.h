@@ -77,6 +77,7 @@ struct RecoveredShard {
 struct WalOptions {
     std::uint64_t file_bytes = 64ull << 20;
     std::uint64_t wal_bytes = 1ull << 30;  // above: wants_checkpoint() names a shard
+    bool closes_in_peace = true;           // false: the data beside the log is as after a crash (WalContents)
 };
 
 // Says whether a start may go on with what the log holds.

@@ -2,7 +2,7 @@ include(doors.cmake)
 
 room(node LEVEL 10
   SOURCES exit_code.cc console.cc text_file.cc config_file.cc setting_values.cc setting_records.cc file_settings.cc root_key.cc settings.cc current_settings.cc ${door_sources}
-          config_command.cc key_command.cc client.cc pipe.cc rows.cc raw_json.cc sql_command.cc
+          config_command.cc backup_command.cc key_command.cc client.cc pipe.cc rows.cc raw_json.cc sql_command.cc
           sql_completion.cc statement_history.cc line_editor.cc sql_shell.cc access_log.cc event_lines.cc json_events.cc event_format.cc event_input.cc stream_columns.cc
           produce.cc query_command.cc event_stream.cc tail_page.cc tail.cc node_command.cc inspect.cc histogram.cc load.cc load_run.cc own_server.cc own_nodes.cc
           bench.cc bench_parts.cc bench_sql.cc bench_dedup.cc bench_wal.cc nexmark.cc nexmark_queries.cc

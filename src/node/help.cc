@@ -104,6 +104,14 @@ constexpr std::array command_words{
         "keys. After replace, the node copies all data from the others. Exit code 5: no node has that name;\n"
         "6: the cluster has no majority, or the change is not possible now.\n"},
     CommandWords{
+        "backup", "create DIR | verify DIR | restore DIR",
+        "  weir backup create /backup/monday\n"
+        "  weir backup verify /backup/monday\n"
+        "  weir backup restore /backup/monday --data /var/lib/weir\n",
+        "create works from any machine, and needs an admin key if the server has keys. The backup contains every\n"
+        "event that was acknowledged before it began. restore makes the data directory of a single node, and never\n"
+        "overwrites one.\n"},
+    CommandWords{
         "doctor", "",
         "  weir doctor\n"
         "  weir doctor --data /var/lib/weir -o json | jq .healthy\n",
@@ -151,6 +159,8 @@ constexpr auto effects = std::to_array<std::pair<std::string_view, const char*>>
     {"query rm", "destroy"},
     {"node replace", "write"},
     {"node transfer-leader", "write"},
+    {"backup create", "write"},
+    {"backup restore", "write"},
     {"bench", "write"},
 });
 

@@ -3,6 +3,7 @@
 #include "base/check.h"
 #include "base/crc32c.h"
 #include "os/clock.h"
+#include "shard/copy.h"
 
 #include <algorithm>
 #include <charconv>
@@ -135,6 +136,10 @@ Status enter_cluster(os::Disk& disk, const std::string& data_dir, const cluster:
     TRY(save(disk, data_dir, entered));
     identity = std::move(entered);
     return {};
+}
+
+Result<bool> is_half_restored(os::Disk& disk, const std::string& data_dir) {
+    return TRY(disk.exists(shard::incoming_dir(data_dir))) && TRY(load_identity(disk, data_dir)).directory_id.empty();
 }
 
 Result<bool> has_only_identity(os::Disk& disk, const std::string& data_dir) {

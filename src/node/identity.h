@@ -49,6 +49,9 @@ std::string new_cluster_id();
 Status enter_cluster(os::Disk& disk, const std::string& data_dir, const cluster::ClusterIdentity& shared, bool is_empty,
                      Identity& identity);
 
+// Whether `weir backup restore` was interrupted here. Errors: as load_identity().
+Result<bool> is_half_restored(os::Disk& disk, const std::string& data_dir);
+
 // Whether it has its identity, and neither a log nor shards: a first start that ended early leaves that, and so does
 // who removed them.
 Result<bool> has_only_identity(os::Disk& disk, const std::string& data_dir);

@@ -70,6 +70,9 @@ Result<std::unique_ptr<Node>> Node::start(const LoadedSettings& loaded, ReadSett
                   {"what", "weir.identity is there, wal and shards are not: this node begins without events"},
                   {"try", "if it had any, stop it and restore the folder from a backup"}});
     }
+    if (TRY(is_half_restored(*node->disk_, settings.data_dir)))
+        return Error{Errc::conflict,
+                     "a restore to " + settings.data_dir + " was interrupted: run `weir backup restore` again"};
     Identity identity = TRY(load_identity(*node->disk_, settings.data_dir));
     node->catalog_ = catalog::LocalCatalog::make(settings.undeclared_streams);
     if (settings.cluster_nodes.size() > 1) {

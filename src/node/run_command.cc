@@ -1,5 +1,6 @@
 #include "node/detail/run_command.h"
 
+#include "node/backup_command.h"
 #include "node/client.h"
 #include "node/config_command.h"
 #include "node/doctor.h"
@@ -283,6 +284,9 @@ Result<Exit> do_demo(const Console& console, const Words& words) {
 Result<Exit> run_one_command(const Console& console, const Tree& tree, const Words& words, const TextMap& environment) {
     if (tree.demo->parsed()) return do_demo(console, words);
     if (tree.doctor->parsed()) return do_doctor(console, words, environment);
+    if (tree.backup_verify->parsed()) return run_backup_verify(console, words.backup_dir);
+    if (tree.backup_restore->parsed())
+        return run_backup_restore(console, words.backup_dir, data_dir_of(words, environment));
     if (tree.inspect->parsed()) return do_inspect(console, tree, words, environment);
     if (tree.bench->parsed()) return do_bench(console, words, environment);
     if (tree.key_create->parsed()) {
@@ -297,6 +301,7 @@ Result<Exit> run_one_command(const Console& console, const Tree& tree, const Wor
     const OutputFormat format = TRY(parse_output_format(words.output.empty() ? "table" : words.output));
     Client client(server);
     if (tree.config_reload->parsed()) return run_config_reload(console, client, format);
+    if (tree.backup_create->parsed()) return run_backup_create(console, client, words.backup_dir);
     if (tree.node_ls->parsed()) return run_node_list(console, client, format);
     if (tree.node_replace->parsed()) return run_node_replace(console, client, words.node_name);
     if (tree.node_transfer_leader->parsed()) return run_node_transfer_leader(console, client, words.node_name);

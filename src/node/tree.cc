@@ -275,6 +275,18 @@ void plant_node_commands(Tree& tree, Words& words) {
         add_client_options(command, words);
 }
 
+void plant_backup_commands(Tree& tree, Words& words) {
+    CLI::App* backup = tree.app.add_subcommand("backup", "back up a running server, and restore it");
+    backup->require_subcommand(1);
+    tree.backup_create = backup->add_subcommand("create", "write a backup of a running server to a new folder");
+    tree.backup_verify = backup->add_subcommand("verify", "check that a backup is complete and intact");
+    tree.backup_restore = backup->add_subcommand("restore", "make a new data directory from a backup");
+    for (CLI::App* command : {tree.backup_create, tree.backup_verify, tree.backup_restore})
+        value(command, "DIR", words.backup_dir, "", "folder of the backup")->required();
+    add_client_options(tree.backup_create, words);
+    value(tree.backup_restore, "--data", words.data_dir, "DIR", data_dir_text);
+}
+
 void plant_inspect(Tree& tree, Words& words) {
     tree.inspect = tree.app.add_subcommand("inspect", "show the contents of a stopped server's files");
     tree.inspect->require_subcommand(1);
@@ -314,6 +326,7 @@ void plant(Tree& tree, Words& words) {
     plant_server_commands(tree, words);
     plant_client_commands(tree, words);
     plant_node_commands(tree, words);
+    plant_backup_commands(tree, words);
     tree.doctor = app.add_subcommand("doctor", "check a stopped server's data for corruption");
     value(tree.doctor, "--data", words.data_dir, "DIR", data_dir_text);
     value(tree.doctor, "-o,--output", words.output, "FORMAT", output_text);

@@ -222,11 +222,12 @@ Result<std::string> read_piece(os::Disk& disk, const std::string& dir, const Cop
     return piece;
 }
 
-Status install_copy(os::Disk& disk, const std::string& data_dir, ShardId shard, const log::WalOptions& wal_options,
+Status install_copy(os::Disk& disk, const std::string& data_dir, ShardId shard, log::WalOptions wal_options,
                     std::uint64_t incarnation) {
     const std::string from = incoming_dir(data_dir), to = shard_dir(data_dir, shard);
     const std::optional<CopyManifest> manifest = TRY(read_complete(disk, from));
     if (!manifest) return {};
+    wal_options.closes_in_peace = false;  // a copy is what a crash right after its checkpoint would leave
     const auto wal = TRY(log::Wal::open(disk, data_dir + "/wal", wal_options));
     log::RecoveredShard own;
     own.start.incarnation = incarnation;

@@ -97,7 +97,7 @@ inline std::string shard_dir(const std::string& data_dir, ShardId shard) {
 // node keeps its own term and vote. `incarnation`: for a log that is made now.
 // Errors: conflict (the copy ends before the node's own log, whose entries it may have acknowledged: the copy is
 // discarded), corrupt, disk_full, io.
-Status install_copy(os::Disk& disk, const std::string& data_dir, ShardId shard, const log::WalOptions& wal,
+Status install_copy(os::Disk& disk, const std::string& data_dir, ShardId shard, log::WalOptions wal_options,
                     std::uint64_t incarnation);
 
 }  // namespace weir::shard

@@ -7,7 +7,8 @@ A block's info string says how it runs:
   ```sh root             needs root or a second machine: not run here
   ```sql                 statements for `weir sql`
 
-Blocks run in one folder a page, which holds examples/ of the repository. `127.0.0.1:8080` stands for the page's server.
+Blocks run in one folder a page, which holds examples/ of the repository. `127.0.0.1:8080` stands for the page's server,
+and the ports of three nodes on one machine stand for free ones.
 """
 import functools
 import glob
@@ -18,7 +19,7 @@ import subprocess
 import tempfile
 
 import harness
-from harness import ROOT, Server
+from harness import ROOT, Server, free_ports
 
 README = os.path.join(ROOT, "README.md")
 MANUAL = os.path.join(ROOT, "web-ui", "manual")
@@ -49,6 +50,8 @@ class Page:
     def __init__(self, path, folder, server):
         self.path, self.folder = path, folder
         self.address = f"127.0.0.1:{server.port}"
+        ports = dict(zip(("8081", "8082", "8083", "7401", "7402", "7403"), free_ports(6)), **{"8080": server.port})
+        self.addresses = {written: f"127.0.0.1:{port}" for written, port in ports.items()}
         self.running = []
         os.symlink(os.path.join(ROOT, "examples"), os.path.join(folder, "examples"))
         with open(os.path.join(folder, ".curlrc"), "w") as f:
@@ -57,7 +60,7 @@ class Page:
                         PATH=os.path.dirname(harness.WEIR) + os.pathsep + os.environ["PATH"])
 
     def run(self, line, how, text):
-        text = text.replace("127.0.0.1:8080", self.address)
+        text = re.sub(r"127\.0\.0\.1:(8080|808[1-3]|740[1-3])", lambda found: self.addresses[found.group(1)], text)
         where = f"{os.path.relpath(self.path, ROOT)}:{line}"
         if how == "sh keeps running":
             return self.start(where, text)

@@ -58,6 +58,7 @@ struct Words {
     std::string data_dir;
     bool no_open = false;
     std::string node_name;
+    std::string backup_dir;
     std::string topic;
     std::vector<std::string> topics;
     int worker_fd = -1;
@@ -87,6 +88,9 @@ struct Tree {
     CLI::App* node_ls = nullptr;
     CLI::App* node_replace = nullptr;
     CLI::App* node_transfer_leader = nullptr;
+    CLI::App* backup_create = nullptr;
+    CLI::App* backup_verify = nullptr;
+    CLI::App* backup_restore = nullptr;
     CLI::App* doctor = nullptr;
     CLI::App* inspect = nullptr;
     CLI::App* inspect_wal = nullptr;
