@@ -23,7 +23,12 @@ constexpr std::chrono::milliseconds confirm_max{500};
 constexpr std::int64_t patience_us = 25'000'000;      // below what doors wait for
 constexpr std::int64_t refuse_after_us = 500'000;     // without a majority: a link that breaks is usually back by then
 constexpr std::int64_t give_up_after_us = 3'000'000;  // without a majority: writes that were sent are "unknown" then
+constexpr std::int64_t stale_after_us = 1'000'000;    // without a majority: reads stop waiting for one
+constexpr std::int64_t unready_after_ms = 3'000;      // without a leader: longer than an election takes
+constexpr std::int64_t last_try_us = 1'000'000;       // before a request's time is over
 constexpr std::size_t waiting_bytes_max = 96 * limits::mib;
+
+enum class CallFlag : std::uint8_t { none, gives_id, fence };
 
 // What a client asked for, until its outcome is known.
 struct Open {
@@ -33,7 +38,8 @@ struct Open {
     bool gives_id = false;
     LogIndex seen;  // committed here when it came: the stream that it names is defined by then
     std::int64_t until_us = 0;
-    Term sent_in;  // 0: nobody has it
+    Term sent_in;              // 0: nobody has it
+    bool is_in_doubt = false;  // the connection that it was sent over broke
 
     bool is_events() const { return answered != nullptr; }
 };
@@ -56,6 +62,18 @@ struct TermBegan {
     Term term;
 };
 using RelayMessage = std::variant<Begin, Answered, Applied, TermBegan>;
+
+struct Fence {
+    std::uint64_t number = 0;  // of its call; 0: there is none
+    std::vector<std::uint64_t> doubted = {};
+};
+
+// A peer's calls, by connection. Each call holds the token of its connection until it is answered.
+struct Callers {
+    std::uint64_t session = 0;
+    std::shared_ptr<int> token;
+    std::vector<std::weak_ptr<int>> earlier;
+};
 
 // Nothing was stored, and the next leader may take it.
 bool is_for_next_leader(const Status& status) {
@@ -128,6 +146,8 @@ class Relaying final : public AnyNode {
     void begin(const OpenPtr& open, const Outlook& outlook);
     void submit_here(const OpenPtr& open);
     void send_to(std::string_view leader, const OpenPtr& open);
+    Status call(std::string_view leader, LinkKind kind, CallFlag flag, const Open& open);
+    void ask_for_fence();
     void on_answer(Answered&& answer);
     void answer_events(const OpenPtr& open, std::string_view outcome);
     void finish(const OpenPtr& open, LogIndex index, Status status) const;
@@ -141,6 +161,9 @@ class Relaying final : public AnyNode {
     std::vector<OpenPtr> waiting_;           // for a leader
     std::map<std::uint64_t, OpenPtr> sent_;  // by number
     std::uint64_t last_number_ = 0;
+    Fence fence_;
+    std::int64_t next_fence_us_ = 0;
+    std::map<std::string, Callers> callers_;  // the thread weir-links'
     std::jthread thread_;
 };
 
@@ -158,8 +181,11 @@ Status Relaying::serves_writes() const {
     if (!ready()) return not_ready();
     const auto outlook = steward_.outlook();
     TRY(outlook->may_write);
-    if (outlook->has_caught_up) return {};
-    return Error{Errc::recovering, "this node is catching up with the leader"};
+    if (const std::string trouble = shard_->trouble(); !trouble.empty())
+        return Error{shard_->disk_full() ? Errc::disk_full : Errc::recovering, "use another node, because " + trouble};
+    if (!outlook->has_caught_up) return Error{Errc::recovering, "this node is catching up with the leader"};
+    if (stale_ms() < unready_after_ms) return {};
+    return Error{Errc::not_leader, "this node cannot reach a leader: use another node, and see `weir status`"};
 }
 
 OpenPtr Relaying::make_open(std::string bytes) const {
@@ -200,7 +226,7 @@ bool Relaying::propose(shard::Control&& control) {
 void Relaying::run() {
     std::vector<RelayMessage> messages;
     for (bool is_last = false; !is_last;) {
-        inbox_.wait_for(waiting_.empty() ? look_every : try_again);
+        inbox_.wait_for(waiting_.empty() && fence_.doubted.empty() ? look_every : try_again);
         is_last = inbox_.closed();
         messages.clear();
         inbox_.drain(messages);
@@ -215,6 +241,7 @@ void Relaying::run() {
                 begin(open, *outlook);
         }
         give_up_sent(*outlook);
+        if (fence_.number == 0) ask_for_fence();
     }
     for (const OpenPtr& open : waiting_)
         finish(open, {}, Error{Errc::shutting_down, "this node is stopping; nothing was stored"});
@@ -227,11 +254,17 @@ void Relaying::on_message(RelayMessage&& message, std::vector<OpenPtr>& due) {
         return (begun->was_refused ? waiting_ : due).push_back(std::move(begun->open));
     if (auto* answer = std::get_if<Answered>(&message)) return on_answer(std::move(*answer));
     if (auto* applied = std::get_if<Applied>(&message)) {
+        if (applied->relayed.number == fence_.number) {
+            for (const std::uint64_t number : std::exchange(fence_, {}).doubted)
+                if (const auto lost = sent_.extract(number)) due.push_back(lost.mapped());
+            return;
+        }
         const auto sent = sent_.extract(applied->relayed.number);
         if (sent.empty()) return;  // the leader's answer was quicker
         if (sent.mapped()->is_events()) return answer_events(sent.mapped(), applied->relayed.outcome);
         return finish(sent.mapped(), applied->index, std::move(applied->status));
     }
+    fence_ = {};
     // What was meant for an earlier term and is not in the log by now will never be.
     std::erase_if(sent_, [&due, term = std::get<TermBegan>(message).term](const auto& item) {
         if (item.second->sent_in >= term) return false;
@@ -255,6 +288,7 @@ void Relaying::give_up_sent(const Outlook& outlook) {
 void Relaying::begin(const OpenPtr& open, const Outlook& outlook) {
     const std::int64_t now_us = clock_.monotonic_us();
     open->sent_in = Term(0);
+    open->is_in_doubt = false;
     // Statements go on when disks are full, because a DROP makes room.
     if (!outlook.may_write && (open->is_events() || outlook.may_write.error().code != Errc::disk_full)) {
         if (now_us - outlook.failing_since_us >= refuse_after_us) return finish(open, {}, outlook.may_write);
@@ -298,39 +332,64 @@ void Relaying::submit_here(const OpenPtr& open) {
     if (!shard_->submit(std::move(request).value())) waiting_.push_back(open);
 }
 
-// Call: start u64 | number u64 | term u64 | seen u64 | gives id u8 | the request.
-void Relaying::send_to(std::string_view leader, const OpenPtr& open) {
+// Call: start u64 | number u64 | term u64 | seen u64 | CallFlag u8 | the request. Its number is last_number_
+// afterwards.
+Status Relaying::call(std::string_view leader, LinkKind kind, CallFlag flag, const Open& open) {
     const std::uint64_t number = ++last_number_;
-    open->sent_in = shard_->raft().term();
-    Message message = link_message(open->is_events() ? LinkKind::ingest : LinkKind::control, {});
+    Message message = link_message(kind, {});
     message.shard = id();
-    message.bytes.reserve(open->bytes.size() + 40);
+    message.bytes.reserve(open.bytes.size() + 40);
     WireWriter out(message.bytes);
     out.u64(options_.start);
     out.u64(number);
-    out.u64(open->sent_in.value);
-    out.u64(open->seen.value);
-    out.u8(open->gives_id ? 1 : 0);
-    out.raw(open->bytes);
-    const std::int64_t left_ms = std::max<std::int64_t>((open->until_us - clock_.monotonic_us()) / 1000, 1);
-    const Status sent =
-        peers_.links().call(leader, std::move(message), left_ms, [this, number](Result<std::string> answer) {
-            (void)inbox_.post(Answered{number, std::move(answer)});
-        });
+    out.u64(open.sent_in.value);
+    out.u64(open.seen.value);
+    out.u8(static_cast<std::uint8_t>(flag));
+    out.raw(open.bytes);
+    const std::int64_t left_ms = std::max<std::int64_t>((open.until_us - clock_.monotonic_us()) / 1000, 1);
+    return peers_.links().call(leader, std::move(message), left_ms, [this, number](Result<std::string> answer) {
+        (void)inbox_.post(Answered{number, std::move(answer)});
+    });
+}
+
+void Relaying::send_to(std::string_view leader, const OpenPtr& open) {
+    open->sent_in = shard_->raft().term();
+    const Status sent = call(leader, open->is_events() ? LinkKind::ingest : LinkKind::control,
+                             open->gives_id ? CallFlag::gives_id : CallFlag::none, *open);
     if (sent)
-        sent_.emplace(number, open);
+        sent_.emplace(last_number_, open);
     else if (sent.error().code == Errc::too_large)
         finish(open, {}, sent);
     else
         waiting_.push_back(open);
 }
 
+void Relaying::ask_for_fence() {
+    const Term term = shard_->raft().term();
+    fence_.doubted.clear();
+    for (const auto& [number, open] : sent_)
+        if (open->is_in_doubt && open->sent_in == term) fence_.doubted.push_back(number);
+    const std::int64_t now_us = clock_.monotonic_us();
+    if (fence_.doubted.empty() || now_us < next_fence_us_) return;
+    next_fence_us_ = now_us + try_again.count() * 1000;
+    const OpenPtr fence = make_open(log::encode_section(log::CatalogDrop{}));  // drops nothing
+    fence->sent_in = term;
+    if (call(peers_.name_of(shard_->raft().leader()), LinkKind::control, CallFlag::fence, *fence))
+        fence_.number = last_number_;
+}
+
 void Relaying::on_answer(Answered&& answer) {
+    if (answer.number == fence_.number && !answer.answer) fence_.number = 0;
     const auto at = sent_.find(answer.number);
     if (at == sent_.end()) return;  // the log was quicker
     const OpenPtr open = at->second;
     // The log will tell: whether the leader got it, or what a statement did once that is visible here.
-    if (answer.answer ? !open->is_events() : answer.answer.error().code == Errc::timed_out) return;
+    if (answer.answer && !open->is_events()) return;
+    if (!answer.answer && answer.answer.error().code == Errc::timed_out) {
+        // A call that has merely run out of time may still be on its way, and no fence would wait for it.
+        open->is_in_doubt = clock_.monotonic_us() < open->until_us - last_try_us;
+        return;
+    }
     sent_.erase(at);
     if (answer.answer) return answer_events(open, answer.answer.value());
     const Error& error = answer.answer.error();
@@ -353,14 +412,17 @@ void Relaying::finish(const OpenPtr& open, LogIndex index, Status status) const 
     open->answered(std::move(outcome));
 }
 
-// During an election it waits for the new leader, because a stale answer would hide the client's own writes.
+// During an election it waits for the new leader, because a stale answer would hide the client's own writes. It also
+// gives links a moment to come back: a node that wakes up from a suspension has heard of nobody for a while.
 Result<LogIndex> Relaying::read_index(std::chrono::milliseconds timeout) {
     const std::int64_t until_us = clock_.monotonic_us() + timeout.count() * 1000;
     for (os::Progress never;; (void)never.wait_for(1, try_again)) {
         const auto outlook = steward_.outlook();
-        if (!outlook->may_write && outlook->may_write.error().code == Errc::not_leader)
+        const std::int64_t now_us = clock_.monotonic_us();
+        if (!outlook->may_write && outlook->may_write.error().code == Errc::not_leader &&
+            now_us - outlook->failing_since_us >= stale_after_us)
             return outlook->may_write.error();
-        const std::chrono::milliseconds left((until_us - clock_.monotonic_us()) / 1000);
+        const std::chrono::milliseconds left((until_us - now_us) / 1000);
         auto index = ask_read_index(std::min(left, confirm_max));
         if (index || left <= try_again || inbox_.closed()) return index;
     }
@@ -385,7 +447,13 @@ Result<LogIndex> Relaying::ask_read_index(std::chrono::milliseconds timeout) {
 void Relaying::called(IncomingCall call) {
     const std::string bytes = std::exchange(call.request.bytes, {});
     const auto kind = static_cast<LinkKind>(call.request.kind);
-    const auto answer = [this, call](Result<std::string> result) { peers_.links().answer(call, std::move(result)); };
+    Callers& callers = callers_[call.link.peer];
+    if (std::exchange(callers.session, call.link.session) != call.link.session)
+        callers.earlier.push_back(std::exchange(callers.token, std::make_shared<int>()));
+    std::erase_if(callers.earlier, [](const std::weak_ptr<int>& token) { return token.expired(); });
+    const auto answer = [this, call, token = callers.token](Result<std::string> result) {
+        peers_.links().answer(call, std::move(result));
+    };
     if (kind == LinkKind::read) {
         const auto confirmed = [answer](Result<LogIndex> index) {
             if (!index) return answer(index.error());
@@ -396,15 +464,18 @@ void Relaying::called(IncomingCall call) {
     WireReader in(bytes);
     const replica::Relay relay{in.u64(), in.u64(), Term(in.u64())};
     const LogIndex seen(in.u64());
-    const bool gives_id = in.u8() != 0;
+    const auto flag = static_cast<CallFlag>(in.u8());
     const Error not_leader{Errc::not_leader, "this node does not lead"};
     if (!in.ok() || !shard_->raft().leads() || shard_->raft().term() != relay.term) return answer(not_leader);
+    if (flag == CallFlag::fence && !callers.earlier.empty())
+        return answer(Error{Errc::overloaded, "requests of an earlier connection are not answered yet"});
     if (kind == LinkKind::control) {
         const auto applied = [answer](LogIndex, const Status& status) {
             const bool is_refused = !status && status.error().code == Errc::not_leader;
             answer(is_refused ? Result<std::string>(status.error()) : std::string());
         };
-        if (!shard_->propose({std::string(in.take(in.left())), applied, gives_id, relay})) answer(not_leader);
+        if (!shard_->propose({std::string(in.take(in.left())), applied, flag == CallFlag::gives_id, relay}))
+            answer(not_leader);
         return;
     }
     auto request = request_of(in.take(in.left()), seen);

@@ -9,6 +9,9 @@
 // without it, the request was never stored, and is sent again: leaders refuse requests that were meant for another
 // term. So a client of a living node sees a pause, and each event is stored once.
 //
+// If only the connection breaks, no such entry comes. This node then asks for an empty one, a fence, which the leader
+// writes after everything that it received over earlier connections. What is not in the log before it is sent again.
+//
 // Owner: the thread weir-relay has the open requests. Port's methods and called() are for any thread.
 #pragma once
 

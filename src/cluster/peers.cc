@@ -3,6 +3,7 @@
 #include "base/wire.h"
 
 #include <algorithm>
+#include <cstdlib>
 #include <future>
 #include <utility>
 
@@ -20,7 +21,10 @@ void AgreedClock::agree(const std::vector<PeerStatus>& peers) {
         if (peer.is_connected) ahead.push_back(peer.clock_ahead_ms);
     if (ahead.size() == 1) return;  // the last agreement is the best that there is
     std::ranges::sort(ahead);
-    ahead_ms_ = ahead[(ahead.size() - 1) / 2];  // of two, the one that is behind
+    const std::int64_t own_epoch_ms = own_.wall_ms() - own_.elapsed_us() / 1000;
+    if (ahead.size() > 2) epoch_ms_ = own_epoch_ms + ahead[1];
+    const auto distance = [&](std::int64_t ms) { return epoch_ms_ ? std::abs(own_epoch_ms + ms - *epoch_ms_) : 0; };
+    ahead_ms_ = std::ranges::min(ahead, {}, distance);
 }
 
 Peers::Peers(Events events, Clock& clock)

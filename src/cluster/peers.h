@@ -17,6 +17,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -30,18 +31,20 @@ inline Message link_message(LinkKind kind, std::string bytes) {
 }
 
 // The wall clock that a majority agrees on: the median of those that this node reaches, its own included. Otherwise a
-// leader whose clock is days ahead would close everybody's windows.
+// leader whose clock is days ahead would close everybody's windows. Of two clocks, the one counts that is closer to
+// what three last agreed on, or else the one that is behind.
 class AgreedClock final : public Clock {
   public:
     explicit AgreedClock(Clock& own) : own_(own) {}
     std::int64_t wall_ms() override { return own_.wall_ms() + ahead_ms_.load(std::memory_order_relaxed); }
     std::int64_t monotonic_us() override { return own_.monotonic_us(); }
     std::int64_t elapsed_us() override { return own_.elapsed_us(); }
-    void agree(const std::vector<PeerStatus>& peers);
+    void agree(const std::vector<PeerStatus>& peers);  // one thread at a time
 
   private:
     Clock& own_;
     std::atomic<std::int64_t> ahead_ms_{0};
+    std::optional<std::int64_t> epoch_ms_;  // the wall time at which elapsed_us() was 0, as a majority last saw it
 };
 
 class Peers {

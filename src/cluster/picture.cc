@@ -109,6 +109,17 @@ Status Picture::may_write() const {
                      "; nothing was stored. Free some space, then send it again"};
 }
 
+std::string Picture::cut_off_from() const {
+    for (const SeenNode& missing : nodes) {
+        const auto reaches_it = [&](const SeenNode& one) {
+            return one.name != self && is_working(one) && std::ranges::count(one.report.reaches, missing.name) > 0;
+        };
+        if (!missing.is_reachable && member(missing.name) != nullptr && std::ranges::any_of(nodes, reaches_it))
+            return missing.name;
+    }
+    return {};
+}
+
 consensus::NodeId Picture::successor() const {
     if (node(self)->report.trouble.empty()) return 0;
     const SeenNode* best = nullptr;
@@ -198,7 +209,8 @@ ClusterState Picture::state() const {
                                .problem = problem_of(*this, one)});
     }
     const auto is_weak = [this](const SeenNode& one) {
-        return !is_working(one) || one.report.is_disk_full || one.report.members.voters.size() < nodes.size();
+        return !is_working(one) || one.report.is_disk_full || !one.report.trouble.empty() ||
+               one.report.members.voters.size() < nodes.size();
     };
     const Status writes = may_write();
     state.is_highly_available = std::ranges::none_of(nodes, is_weak);

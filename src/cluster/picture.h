@@ -52,6 +52,8 @@ struct Picture {
 
     // Why nothing can be written now: not_leader without a majority, disk_full if no majority has room.
     Status may_write() const;
+    // A voter that this node does not reach although the third one does, which should therefore lead. "": none.
+    std::string cut_off_from() const;
     // The voter to hand leadership to, if this node is in trouble and that one is not. 0: none.
     consensus::NodeId successor() const;
     // The next step from one voter, or from two, to all nodes of the list.

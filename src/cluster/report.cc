@@ -22,6 +22,9 @@ std::string Report::encode() const {
     out.bytes(members.voters.empty() ? std::string() : members.encode());
     out.u64(handed_over.value);
     out.bytes(hand_over_reason);
+    out.u32(static_cast<std::uint32_t>(reaches.size()));
+    for (const std::string& name : reaches)
+        out.bytes(name);
     return bytes;
 }
 
@@ -46,6 +49,8 @@ Result<Report> Report::decode(std::string_view bytes) {
         report.members = TRY(consensus::Membership::decode(encoded));
     report.handed_over = Term(in.u64());
     report.hand_over_reason = in.bytes();
+    for (std::uint32_t left = in.u32(); left > 0 && in.ok(); left--)
+        report.reaches.emplace_back(in.bytes());
     if (!in.ok() || report.phase > Phase::serving) return Error{Errc::corrupt, "a node's report cannot be read"};
     return report;
 }

@@ -35,6 +35,7 @@ struct Report {
     consensus::Membership members = {};      // committed; no voters: it is not serving
     Term handed_over = {};                   // the last term in which it gave up leadership, and why:
     std::string hand_over_reason = {};
+    std::vector<std::string> reaches = {};  // the other nodes that it hears from
 
     std::string encode() const;
     static Result<Report> decode(std::string_view bytes);  // errors: corrupt

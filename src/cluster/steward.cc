@@ -17,6 +17,7 @@ constexpr milliseconds hand_over_max{1'000};
 constexpr milliseconds command_max{5'000};
 constexpr std::int64_t second_us = 1'000'000;
 constexpr std::int64_t keep_for_copy_us = 3'600 * second_us;
+constexpr std::int64_t cut_off_after_us = 2 * second_us;  // two nodes do not miss a third at the same moment
 constexpr std::size_t commits_max = 4'096;
 constexpr std::size_t elections_max = 20;
 
@@ -119,6 +120,7 @@ void Steward::tick() {
         if (shard->raft().leads()) lead(picture);
         if (picture.has_been_removed(shard->raft().self())) options_.removed();
     }
+    note_links(picture);
     peers_.send_report(report_);
     publish(picture);
     ticks_.advance(ticks_.value() + 1);
@@ -128,6 +130,7 @@ void Steward::update_report() {
     const shard::LocalShard& shard = *shard_;
     const bool was_serving = std::exchange(report_.phase, Report::Phase::serving) == Report::Phase::serving;
     report_.trouble = is_leaving_ ? "it is stopping" : shard.trouble();
+    if (report_.trouble.empty() && !cut_off_from_.empty()) report_.trouble = "it cannot reach " + cut_off_from_;
     report_.is_disk_full = shard.disk_full();
     report_.leads = shard.raft().leads();
     report_.applied = shard.visible();
@@ -156,6 +159,16 @@ Picture Steward::take_picture() const {
         picture.leader = leader_name();
     }
     return picture;
+}
+
+void Steward::note_links(const Picture& picture) {
+    report_.reaches.clear();
+    for (const SeenNode& node : picture.nodes)
+        if (node.is_reachable && node.name != picture.self) report_.reaches.push_back(node.name);
+    const std::int64_t now_us = clock_.monotonic_us();
+    cut_off_from_ = picture.cut_off_from();
+    if (cut_off_from_.empty()) links_fine_at_us_ = now_us;
+    if (now_us - links_fine_at_us_ < cut_off_after_us) cut_off_from_.clear();
 }
 
 void Steward::lead(const Picture& picture) {
@@ -271,12 +284,16 @@ void Steward::note_election(const Picture& picture) {
     if (picture.leader.empty()) return;
     const std::uint64_t term = shard_.load()->raft().term().value;
     if (!elections_.empty() && elections_.front().term == term) return;
+    if (picture.leader != leader_name()) return;  // the term is newer than the picture
     std::string reason = picture.leader == picture.self ? "the cluster started" : "it led when this node started";
     if (!elections_.empty()) {
         const Election& last = elections_.front();
         const SeenNode& before = *picture.node(last.leader);
-        if (before.report.handed_over.value == last.term)
-            reason = last.leader + " handed over because " + before.report.hand_over_reason;
+        // A short term may have passed between two pictures.
+        const SeenNode& giver = *std::ranges::max_element(
+            picture.nodes, {}, [](const SeenNode& node) { return node.report.handed_over.value; });
+        if (giver.report.handed_over.value >= last.term && giver.report.handed_over.value < term)
+            reason = giver.name + " handed over because " + giver.report.hand_over_reason;
         else if (!before.is_reachable || before.report.started_at_ms > last.at_ms)
             reason = last.leader + " was lost";
         else if (!before.report.trouble.empty())
@@ -363,6 +380,13 @@ void Steward::carry_out(const Command& command, const std::function<void(Status)
     if (node->is_reachable && picture.is_voter(*node)) {
         return done(Error{Errc::conflict, name + " is running and has its data, so there is nothing to replace. To "
                                                  "replace its machine or disk, stop it first"});
+    }
+    // The one voter that was left would hold the only copy of what it acknowledges.
+    if (picture.members.voters.size() < picture.nodes.size()) {
+        return done(Error{Errc::conflict,
+                          "another node is still being added or replaced, and the cluster cannot do "
+                          "without " +
+                              name + " until that one votes: start " + name + " with its data"});
     }
     obs::log(obs::Level::warning, "node_replaced", {{"node", name}});
     shard->tell(replica::message::Change{replica::message::Change::Kind::remove, *member, done});

@@ -78,6 +78,7 @@ class Steward {
     void tick();
     void update_report();
     Picture take_picture() const;
+    void note_links(const Picture& picture);
     void lead(const Picture& picture);
     void hand_over(consensus::NodeId to, std::string reason, std::function<void(Status)> begun);
     void carry_out(const Command& command, const std::function<void(Status)>& done);
@@ -102,6 +103,8 @@ class Steward {
     std::set<ObjectId> built_views_;
     std::vector<ObjectId> proposed_live_;  // within this second
     std::int64_t keep_until_us_ = 0, next_second_us_ = 0, next_hand_over_us_ = 0;
+    std::string cut_off_from_;  // Picture::cut_off_from(), once that has lasted
+    std::int64_t links_fine_at_us_ = 0;
     bool waits_for_voters_ = false, is_leaving_ = false;
     std::deque<std::pair<LogIndex, std::int64_t>> commits_;  // when each index was first known to be committed
     std::vector<Election> elections_;

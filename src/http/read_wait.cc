@@ -7,6 +7,12 @@
 #include <chrono>
 
 namespace weir::http {
+namespace {
+
+// One thread serves all tails, and they wait with the one that begins.
+constexpr std::chrono::milliseconds tail_wait_max{500};
+
+}  // namespace
 
 std::optional<std::int64_t> parse_unsigned(std::string_view text, std::int64_t max) {
     if (text.empty() || text[0] < '0' || text[0] > '9') return std::nullopt;
@@ -48,10 +54,22 @@ Status check_room(const RouteContext& context) {
     return Error{Errc::disk_full, "the disk is full; nothing was made: free space, then send it again"};
 }
 
-Status check_place(const query::Cursor& place, const shard::Port& shard) {
+std::shared_ptr<const catalog::CatalogSnapshot> definitions_with(catalog::Catalog& catalog, std::string_view name) {
+    auto present = catalog.snapshot();
+    if (catalog.home().knows_read_index() || present->stream(name) || present->view(name)) return present;
+    (void)catalog.home().catch_up(tail_wait_max);
+    return catalog.snapshot();
+}
+
+Status check_place(const query::Cursor& place, shard::Port& shard) {
+    const auto is_within = [&place](LogIndex end) {
+        return place.index <= end || (place.index.value - end.value == 1 && place.ordinal == 0);
+    };
     const LogIndex end = shard.known_end();
-    if (place.index <= end || (place.index.value - end.value == 1 && place.ordinal == 0)) return {};
-    if (!shard.knows_read_index()) {
+    if (is_within(end)) return {};
+    const Result<LogIndex> confirmed = shard.read_index(tail_wait_max);
+    if (confirmed && is_within(confirmed.value())) return {};
+    if (!confirmed) {
         return Error{Errc::recovering, "this node knows the log up to " + index_text(shard.id(), end) + ", not up to " +
                                            index_text(place.shard, place.index) +
                                            ": try again. If this lasts, the cursor is from before a restore"};

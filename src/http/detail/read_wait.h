@@ -36,8 +36,13 @@ Status check_room(const RouteContext& context);
 
 // A place that a client kept must be one of this log: at most behind the end of what is committed here, for whoever
 // waits beyond that would miss what comes until then. Not behind the applied end: apply may be on its way there.
-// invalid_argument: it is of another log; recovering: in a cluster, it may also be news from another node.
-Status check_place(const query::Cursor& place, const shard::Port& shard);
+// In a cluster it may be news from another node, so the leader is asked, briefly.
+// invalid_argument: it is of another log; recovering: no leader could tell.
+Status check_place(const query::Cursor& place, shard::Port& shard);
+
+// The definitions, for a tail of `name`. In a cluster an unknown name may just have been created through another node,
+// so this waits briefly until this node has caught up.
+std::shared_ptr<const catalog::CatalogSnapshot> definitions_with(catalog::Catalog& catalog, std::string_view name);
 
 // True once `shard` shows `index`; false: `timeout_ms` has passed or the server is stopping.
 bool wait_visible(const RouteContext& context, shard::Port& shard, LogIndex index, std::int64_t timeout_ms);
