@@ -1,0 +1,169 @@
+"""Three nodes under load, with faults that end no process: suspensions, cut links, bad disks, wrong clocks."""
+import contextlib
+import http.client
+import json
+import os
+import time
+
+from harness import wait_for
+from test_main_job import fill, small_disk
+from three_nodes import PATIENCE, Cluster, Load
+
+
+def count_and_staleness(node):
+    status, headers, body = node.sql_answer("SELECT count(*) FROM s")
+    assert status == 200, body
+    return json.loads(body)["rows"][0][0], headers.get("weir-stale-ms")
+
+
+def refuses_writes(load, node, missing):
+    wait_for(lambda: all(node.view_of(one)["role"] == "away" for one in missing), "the others are away", PATIENCE)
+    refused = load.send(node, 1)
+    assert refused.status == 503 and all(one.name in refused.answer["detail"] for one in missing), refused
+    assert not node.is_ready()
+
+
+def test_cluster_a_suspended_leader_does_not_answer_from_the_past():
+    with Cluster() as cluster:
+        cluster.start()
+        load = Load(cluster).start()
+        for number in range(3):
+            leader, *others = cluster.roles()
+            assert leader.post("marks", f'{{"event_id":"before {number}"}}')[0] == 200
+            with contextlib.closing(http.client.HTTPConnection("127.0.0.1", leader.port, timeout=PATIENCE)) as reader:
+                with load.undisturbed(others), leader.suspended():
+                    cluster.leader(among=others)
+                    assert others[0].post("marks", f'{{"event_id":"during {number}"}}')[0] == 200
+                    if number == 0:  # long enough for its links to be closed
+                        wait_for(lambda: others[0].view_of(leader)["last_contact_ms"] > 3500, "silence", PATIENCE)
+                    reader.request("POST", "/v1/sql", "SELECT count(*) FROM marks")  # the first thing that it sees
+                answer = reader.getresponse()
+                assert json.loads(answer.read())["rows"] == [[2 * number + 2]], answer.getheaders()
+            cluster.wait_until_whole()
+        load.check()
+
+
+def test_cluster_links_are_cut():
+    with Cluster() as cluster:
+        cluster.start()
+        load = Load(cluster).start()
+        cluster.restart_behind_proxies()
+
+        # A connection loses requests and breaks, and the leader stays. They are sent again.
+        leader, follower, other = cluster.roles()
+        for _ in range(3):
+            with load.undisturbed(cluster.nodes), cluster.cut(leader, follower) as proxies:
+                wait_for(lambda: sum(proxy.lost_bytes for proxy in proxies) > 4000, "lost requests", PATIENCE)
+
+        # Two nodes cannot reach each other, so the third one has to lead.
+        leader, follower, other = cluster.roles()
+        with cluster.cut(leader, follower), load.undisturbed([leader, other]):
+            load.goes_on()
+            assert cluster.leader() is other
+        cluster.wait_until_whole()
+
+        # The leader is cut off. It does not know at once, and must not pass off its old rows as current.
+        leader, *others = cluster.roles()
+        with load.undisturbed(others), cluster.cut(leader, *others):
+            cluster.leader(among=others)
+            load.goes_on(others)
+            assert count_and_staleness(leader)[1] is not None
+            refuses_writes(load, leader, others)
+        cluster.wait_until_whole()
+        load.goes_on()
+        load.check()
+
+
+def test_cluster_a_minority_reads_and_says_who_is_missing():
+    with Cluster() as cluster:
+        cluster.start()
+        load = Load(cluster)
+        leader, alone, other = cluster.roles()
+        load.send(leader, 10)
+        assert count_and_staleness(alone) == (10, None)
+        leader.kill()
+        other.kill()
+        for _ in "before and after", "a restart":
+            refuses_writes(load, alone, [leader, other])
+            count, stale_ms = count_and_staleness(alone)
+            assert count == 10 and int(stale_ms) > 0
+            assert "weir-stale-ms" in alone.request("GET", "/v1/streams/s/events?from=beginning")[1]
+            assert alone.sql_answer("CREATE STREAM t (id TEXT)")[0] == 503
+            alone.kill()
+            alone.start()
+            wait_for(lambda: alone.state() and alone.state()["shards"][0]["ready"], "its tables", PATIENCE)
+        cluster.start()
+        load.check()
+
+
+def test_cluster_a_hung_disk_stops_only_its_node():
+    with Cluster(with_faults=True) as cluster:
+        cluster.start()
+        load = Load(cluster).start()
+        for role in 0, 1:
+            victim = cluster.roles()[role]
+            others = cluster.others(victim)
+            with load.undisturbed(others), victim.hung_disk():
+                wait_for(lambda: others[0].view_of(victim).get("problem") == "its disk does not respond",
+                         "the others know", PATIENCE)
+                cluster.leader(among=others)
+                load.goes_on(others)
+                assert not victim.is_ready() and not others[0].state()["highly_available"]
+            cluster.wait_until_whole()
+        load.check()
+
+
+def test_cluster_full_disks_stop_writes_only_without_a_majority():
+    with small_disk("400m") as a, small_disk("400m") as b, small_disk("400m") as c, Cluster(disks=[a, b, c]) as cluster:
+        cluster.start()
+        load = Load(cluster).start()
+
+        def is_known_as_full(node):
+            return cluster.others(node)[0].view_of(node).get("problem") == "its disk is full"
+
+        for role in 0, 1:
+            victim = cluster.roles()[role]
+            others = cluster.others(victim)
+            with load.undisturbed(others):
+                ballast = fill(victim.data)
+                wait_for(lambda: is_known_as_full(victim), "the others know", PATIENCE)
+                cluster.leader(among=others)
+                assert not victim.is_ready()
+            os.unlink(ballast)
+            cluster.wait_until_whole()
+
+        ballasts = [fill(node.data) for node in cluster.nodes]
+        wait_for(lambda: all(map(is_known_as_full, cluster.nodes)), "all know", PATIENCE)
+        for node in cluster.nodes:
+            refused = load.send(node, 1)
+            assert (refused.status, refused.answer["code"]) == (503, "disk_full"), refused
+            assert count_and_staleness(node)[0] > 0
+        for ballast in ballasts:
+            os.unlink(ballast)
+        load.goes_on()
+        load.check()
+
+
+def test_cluster_one_wrong_clock_does_not_move_the_log():
+    def stamps_the_present(node):
+        status, answer = node.post("t", json.dumps({"ts": int(time.time() * 1000)}))
+        assert (status, answer["accepted"]) == (200, 1), (node.name, answer)
+        [[seconds]] = node.sql("SELECT max(unixepoch(_append_time)) FROM t")
+        assert abs(seconds - time.time()) < 3600, (node.name, seconds - time.time())
+
+    with Cluster(with_faults=True) as cluster:
+        wrong, right, third = cluster.nodes  # the first one founds the cluster
+        for days in 2, -2:
+            wrong.env["WEIR_TEST_SECONDS_AHEAD"] = str(days * 86_400)
+            cluster.start()
+            wrong.sql("CREATE STREAM IF NOT EXISTS t (ts TIMESTAMP, EVENT TIME ts MAX FUTURE 1h)")
+            for leader in right, wrong:
+                cluster.make_leader(leader)
+                for node in cluster.nodes:
+                    stamps_the_present(node)
+            third.kill()  # of two clocks that differ, the one that the majority agreed with still counts
+            for leader in right, wrong:
+                cluster.make_leader(leader)
+                for node in right, wrong:
+                    stamps_the_present(node)
+            wrong.stop()
