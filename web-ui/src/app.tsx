@@ -3,9 +3,11 @@ import { signal } from "@preact/signals";
 import type { ComponentType } from "preact";
 import { useEffect, useErrorBoundary } from "preact/hooks";
 import { loaders } from "pages:loaders";
-import { get, node, nodeName, usePart, useResource } from "./api.ts";
+import { node, nodeName, usePart, useResource } from "./api.ts";
+import { cluster, loadCluster, trouble } from "./cluster.ts";
 import { clock, seconds, zoneName } from "./format.ts";
 import { useKeys } from "./keys.ts";
+import { socketBlocked } from "./live.ts";
 import { match, type Page, type PageProps, pages } from "./pages.ts";
 import { theme, zone } from "./prefs.ts";
 import { go, Link, path } from "./router.tsx";
@@ -14,13 +16,6 @@ import { Help, helpOpen, Palette, paletteOpen } from "./ui/menu.tsx";
 import { Icon } from "./ui/icons.tsx";
 import { Empty, KeyBox, Loading, Nowhere } from "./ui/states.tsx";
 import { Status } from "./ui/values.tsx";
-
-interface Cluster {
-  nodes: { name: string; version: string }[];
-  label?: string; // the [ui] of its settings
-  colour?: string;
-  page_reads_only?: boolean;
-}
 
 const label = signal("");
 const readsOnly = signal(false);
@@ -67,7 +62,7 @@ export function App() {
       </nav>
       <div class="column">
         <TopBar about={found?.page} />
-        <NodeBanner />
+        <NodeBanner saysItself={lit === "cluster" || lit === "overview"} />
         <main id="main" class="main" tabIndex={-1}>
           {node.value.state === "locked" && found?.page.id !== "manual" ? <KeyBox /> : found ? <Outlet key={found.page.id} id={found.page.id} rest={found.rest} /> : <Nowhere first />}
         </main>
@@ -108,12 +103,12 @@ function Outlet({ id, rest }: { id: string; rest: string[] }) {
 function TopBar({ about }: { about: Page | undefined }) {
   // Whose page this is; and whether it is still there, also where a view asks nothing any more.
   useResource(async (s) => {
-    const c = await get<Cluster>("/v1/cluster", { signal: s });
-    nodeName.value = c.nodes.map((n) => `${n.name}, weir ${n.version}`).join("; ");
+    const c = await loadCluster(s);
+    nodeName.value = c.nodes.filter((n) => n.name === c.node || c.nodes.length === 1).map((n) => `${n.name}, weir ${n.version}`).join("");
     label.value = c.label ?? "";
     readsOnly.value = c.page_reads_only ?? false;
     document.documentElement.dataset.band = c.colour ?? "";
-  }, 5_000);
+  }, () => ((cluster.peek()?.nodes.length ?? 1) > 1 ? 2_000 : 5_000));
   return (
     <header class="top">
       <button type="button" class="button quiet go" onClick={() => (paletteOpen.value = true)}>
@@ -150,7 +145,8 @@ function Health() {
   return <Status tone="off">Connecting</Status>;
 }
 
-function NodeBanner() {
+// `saysItself`: the view below has a headline about the cluster.
+function NodeBanner({ saysItself }: { saysItself: boolean }) {
   const n = node.value;
   if (n.state === "down")
     return (
@@ -158,11 +154,26 @@ function NodeBanner() {
         <Icon name="warn" /> No connection to the server since {clock(n.since, { withMs: false })} {zoneName()}. This page shows older data and keeps trying to reconnect.
       </div>
     );
-  if (n.state === "up" && Math.abs(n.skewMs) > 2000)
-    return (
-      <div class="banner warn" role="status">
-        <Icon name="clock" /> The clocks of this browser and the server differ by {seconds(Math.abs(n.skewMs) / 1000)}, so ages on this page are off by that much.
-      </div>
-    );
-  return null;
+  if (n.state !== "up") return null;
+  const wrong = saysItself ? undefined : trouble(cluster.value);
+  return (
+    <>
+      {wrong && (
+        <div class={`banner ${wrong.tone}`} role="status">
+          <Icon name="warn" /> <span>{wrong.head} {cluster.value?.outlook} <Link to="/cluster">Show the cluster</Link></span>
+        </div>
+      )}
+      {socketBlocked.value && (
+        <div class="banner warn" role="status">
+          <Icon name="warn" />
+          <span>No live updates: HTTP works, but the WebSocket at /v1/ws cannot connect. A proxy in front of the server must forward the Upgrade and Connection headers. <Link to="/manual/tls#behind-a-proxy">How to configure a proxy</Link></span>
+        </div>
+      )}
+      {Math.abs(n.skewMs) > 2000 && (
+        <div class="banner warn" role="status">
+          <Icon name="clock" /> The clocks of this browser and the server differ by {seconds(Math.abs(n.skewMs) / 1000)}, so ages on this page are off by that much.
+        </div>
+      )}
+    </>
+  );
 }

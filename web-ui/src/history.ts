@@ -44,8 +44,8 @@ export const historyPath = (span: Span, names: string[]) =>
 
 // The newest point, for as long as somebody uses it.
 const present = signal<Map<string, number | null> | undefined>(undefined);
-// A series now; until the first point has come, what `past` ends with.
-export const now = (name: string, past?: History) => (present.value ? present.value.get(name) : past?.series.get(name)?.values.at(-1)) ?? null;
+// A series now. Without a WebSocket it is the end of `past`, whose last point may not be filled yet.
+export const now = (name: string, past?: History) => (present.value ? present.value.get(name) : past?.series.get(name)?.values.slice(-3).filter((v) => v !== null).at(-1)) ?? null;
 let users = 0;
 let stop: (() => void) | undefined;
 
@@ -61,6 +61,7 @@ export function usePresent() {
             given = 0;
             names = (m["series"] as unknown as { name: string }[]).map((x) => (typeof x === "string" ? x : x.name));
           },
+          away: () => (present.value = undefined),
           point: (_, values) => {
             present.value = new Map(names.map((n, i) => [n, values[i] ?? null]));
             if (++given % 60 === 0) s.credit(60);

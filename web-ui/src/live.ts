@@ -2,7 +2,7 @@
 // It is opened with the first subscription, closed with the last and while the tab is hidden, and comes back by itself:
 // a stream's subscription goes on from the last cursor heard, so nothing is missed or doubled.
 import { effect, signal } from "@preact/signals";
-import { apiKey, keyBytes, origin } from "./api.ts";
+import { apiKey, ask, keyBytes, origin } from "./api.ts";
 import { type Json, parse } from "./json.ts";
 import { visible } from "./prefs.ts";
 
@@ -53,12 +53,23 @@ interface Held {
 
 export type LinkState = "idle" | "opening" | "open" | "away";
 export const linkState = signal<LinkState>("idle");
+// The socket failed to open twice in a row while the server answered over HTTP: something in between does not pass it.
+export const socketBlocked = signal(false);
 
 const held = new Map<number, Held>();
 let lastId = 0;
 let socket: WebSocket | undefined;
 let timer: ReturnType<typeof setTimeout> | undefined;
 let failures = 0;
+let refusals = 0;
+
+// After a socket that never opened: is it the socket alone?
+async function judgeRefusal() {
+  const answers = await ask("/v1/cluster").then((a) => a.ok, () => false);
+  if (linkState.peek() === "open") return;
+  refusals = answers ? refusals + 1 : 0;
+  socketBlocked.value = refusals >= 2;
+}
 
 const base64url = (bytes: string) => btoa(bytes).replaceAll("+", "-").replaceAll("/", "_").replaceAll("=", "");
 
@@ -74,9 +85,12 @@ function open() {
   const protocols = apiKey.peek() ? ["weir", `weir.key.${base64url(keyBytes())}`] : ["weir"];
   const mine = new WebSocket(`${origin.replace(/^http/, "ws")}/v1/ws`, protocols);
   socket = mine;
+  const giveUp = setTimeout(() => mine.close(), 10_000); // some proxies hold the handshake instead of refusing it
   mine.onopen = () => {
     if (socket !== mine) return mine.close();
-    failures = 0;
+    clearTimeout(giveUp);
+    failures = refusals = 0;
+    socketBlocked.value = false;
     linkState.value = "open";
     for (const s of held.values()) if (!s.ended) subscribe(s);
   };
@@ -84,8 +98,10 @@ function open() {
     if (socket === mine) hear(m.data as string);
   };
   mine.onclose = () => {
+    clearTimeout(giveUp);
     if (socket !== mine) return;
     socket = undefined;
+    if (linkState.peek() === "opening") void judgeRefusal();
     linkState.value = held.size > 0 ? "away" : "idle";
     for (const s of held.values()) s.handlers.away?.();
     if (held.size === 0 || !visible.peek()) return;

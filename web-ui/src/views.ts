@@ -34,9 +34,8 @@ export interface Stream {
 export interface Standing {
   view: ViewInfo;
   marks: Mark[];
-  windows: Win[]; // the newest, at most `windowsMax`, oldest first
-  open: number;
-  kept: number; // final, and kept for LATENESS
+  windows: Win[]; // the oldest open ones, at most `windowsMax`
+  open: number; // counted up to `countedMax`
   firstOpen: Win | undefined;
   holder: Mark | undefined; // the partition with the least watermark
   lastAppend: string | undefined; // of the newest event in the holder
@@ -46,18 +45,24 @@ export interface Standing {
 export const serverNow = () => Date.now() + (node.peek().state === "up" ? (node.peek() as { skewMs: number }).skewMs : 0);
 export const loadViews = async (abort?: AbortSignal) => (await get<{ views: ViewInfo[] }>("/v1/views", { signal: abort })).views;
 
+// A view keeps up to a million closed windows, and the page asks every few seconds: it reads only open ones, and not all.
 const windowsMax = 40;
-const openFirst = (name: string) => `SELECT window_start, window_end, groups, state FROM sys.open_windows WHERE view = ${quote(name)}`;
+const countedMax = 1000;
+export const openCount = (n: number) => (n >= countedMax ? `${f.full(countedMax)}+` : f.full(n));
+export const windowsOf = (name: string) => `SELECT window_start, window_end, groups, state FROM sys.open_windows WHERE view = ${quote(name)}`;
+// `view`: a literal or a column. All windows before the newest closed one are closed; saying so lets the scan start there.
+const openOf = (view: string) =>
+  `FROM sys.open_windows WHERE view = ${view} AND state = 'open' AND window_start >= coalesce((SELECT window_start FROM sys.open_windows WHERE view = ${view} AND state = 'final' ORDER BY window_start DESC LIMIT 1), -9e18)`;
+export const countOpen = (view: string) => `SELECT count(*) AS n FROM (SELECT 1 ${openOf(view)} LIMIT ${countedMax})`;
 
 export async function loadStanding(name: string, abort: AbortSignal): Promise<Standing> {
   const how = { signal: abort };
   const view = (await loadViews(abort)).find((v) => v.name === name);
   if (!view) throw new Problem(404, "not_found", `there is no view ${name}`);
-  const [marks, windows, counts, open, stream] = await Promise.all([
+  const [marks, open, counts, stream] = await Promise.all([
     rows<Mark>(`SELECT partition, watermark, max_event_time, idle FROM sys.watermarks WHERE view = ${quote(name)} ORDER BY partition`, how),
-    rows<Win>(`${openFirst(name)} ORDER BY window_start DESC LIMIT ${windowsMax}`, how),
-    rows<{ n: number; open: number | null }>(`SELECT count(*) AS n, sum(state = 'open') AS open FROM sys.open_windows WHERE view = ${quote(name)}`, how),
-    rows<Win>(`${openFirst(name)} AND state = 'open' ORDER BY window_start LIMIT 1`, how),
+    rows<Win>(`SELECT window_start, window_end, groups, state ${openOf(quote(name))} ORDER BY window_start LIMIT ${windowsMax}`, how),
+    rows<{ n: number }>(countOpen(quote(name)), how),
     get<Stream>(`/v1/streams/${encodeURIComponent(view.stream)}`, how).catch(() => undefined),
   ]);
   let holder: Mark | undefined;
@@ -68,8 +73,7 @@ export async function loadStanding(name: string, abort: AbortSignal): Promise<St
     const last = `SELECT _append_time FROM "${view.stream}" WHERE _partition = ${holder.partition} AND _offset = ${end.end_offset - 1}`;
     lastAppend = (await rows<{ _append_time: string }>(last, how).catch(() => []))[0]?._append_time;
   }
-  const opened = Number(counts[0]?.open ?? 0);
-  return { view, marks, windows: windows.reverse(), open: opened, kept: Number(counts[0]?.n ?? 0) - opened, firstOpen: open[0], holder, lastAppend, stream };
+  return { view, marks, windows: open, open: Number(counts[0]?.n ?? 0), firstOpen: open[0], holder, lastAppend, stream };
 }
 
 const at = (text: string, withMs = false) => f.clock(f.millis(text)!, { withMs });

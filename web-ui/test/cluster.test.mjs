@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import test from "node:test";
-import { accessible, assertWalk, everyLook, Node, noFaults, shot, tab, walk } from "./harness.mjs";
+import { accessible, assertWalk, everyLook, looks, Node, noFaults, proxy, shot, startCluster, tab, until, visit, walk } from "./harness.mjs";
 
 const node = await Node.start({ args: ["--node-id", "rack-7"] });
 await node.send("orders", Array.from({ length: 100 }, (_, i) => ({ event_id: String(i) })));
@@ -28,20 +28,59 @@ test("it says whose node, and what the server says of its shard", async () => {
   await page.context().close();
 });
 
-test("more nodes are columns of the table of shards", async () => {
-  const page = await tab(`${node.url}/`);
-  await page.route("**/v1/cluster", (r) => r.fulfill({ json: { nodes: [{ name: "n1", version: "1" }], shards: [{ shard: 0, leader: "n2", ready: true, committed: 9, visible: 7, term: 3 }] } }));
-  await page.route("**/v1/sql", async (r) => {
-    if (!r.request().postData().includes("sys.nodes")) return r.continue();
-    await r.fulfill({ json: { columns: ["name", "address", "role", "version", "started_at"].map((name) => ({ name, type: "TEXT" })), rows: ["n1", "n2", "n3"].map((n) => [n, `${n}:80`, n === "n2" ? "leader" : "follower", "1", "2026-01-01T00:00:00.000Z"]) } });
-  });
-  await page.goto(`${node.url}/cluster`);
-  await page.getByText("3 nodes, ready.").waitFor();
-  const cells = await page.getByRole("region", { name: "Shards" }).locator("tbody td").allTextContents();
-  assert.deepEqual(cells.map((c) => c.trim()), ["0", "follower", "leader", "follower", "reads and writes", "3", "9", "7", "2 entries"]);
-  assert.equal(await page.getByText("What three nodes would show").count(), 0);
-  await accessible(page);
+test("three nodes; then the leader is killed; then another one", async () => {
+  const nodes = await startCluster();
+  const said = async (n) => JSON.parse((await n.ask("/v1/cluster")).text);
+  await until(async () => (await said(nodes.n1)).highly_available, "all three vote");
+  await nodes.n1.send("orders", [{ event_id: "1" }]);
+  const { leader } = await said(nodes.n1);
+  const [own, third] = Object.keys(nodes).filter((name) => name !== leader);
+  const page = await tab(`${nodes[own].url}/cluster`, { expectErrors: true });
+  const card = (name) => page.getByRole("region", { name: `Node ${name}` });
+  const headline = page.locator(".headline");
+  const outlook = () => until(async () => (await headline.textContent()).endsWith((await said(nodes[own])).outlook), "the server's outlook");
+
+  await headline.getByText("All 3 nodes are up.").waitFor();
+  await outlook();
+  await card(leader).getByText("leader", { exact: true }).waitFor();
+  await card(own).getByText("serves this page").waitFor();
+  await card(third).getByText("0 entries").waitFor();
   await shot(page, "cluster-three");
+
+  await nodes[leader].stop();
+  await headline.getByText(`${leader} is away.`).waitFor();
+  await outlook();
+  await card(leader).getByText(`weir node replace ${leader}`).waitFor();
+  const [election] = (await said(nodes[own])).elections;
+  await page.locator(".elections tbody tr").first().getByText(election.reason).waitFor();
+  await looks(page, "cluster-one-away");
+  await visit(page, "/");
+  await page.locator(".headline.warn").getByText(`${leader} is away.`).waitFor();
+  await visit(page, "/streams");
+  await page.locator(".banner.warn").getByText(`${leader} is away.`).waitFor();
+  await accessible(page);
+  await shot(page, "cluster-banner");
+  await page.getByRole("link", { name: "Show the cluster" }).click();
+
+  await nodes[third].stop();
+  await page.locator(".headline.err").getByText(/n. and n. are away\./).waitFor();
+  await outlook();
+  await page.getByText("reads only, possibly out of date").waitFor();
+  await accessible(page);
+  await shot(page, "cluster-two-away");
+  noFaults(page);
+  await page.context().close();
+});
+
+test("behind a proxy without WebSockets, the page says so and still has numbers", async () => {
+  const page = await tab(`${await proxy(node, "", {}, { webSockets: false })}/`, { expectErrors: true });
+  await page.locator(".banner").getByText("must forward the Upgrade and Connection headers").waitFor();
+  await page.locator(".headline.warn").getByText("this page gets no live updates").waitFor();
+  await page.locator(".tile-value", { hasText: "MiB" }).first().waitFor();
+  await accessible(page);
+  await shot(page, "no-websocket");
+  await page.getByRole("link", { name: "How to configure a proxy" }).click();
+  await page.getByRole("heading", { name: "Behind a proxy" }).waitFor();
   noFaults(page);
   await page.context().close();
 });

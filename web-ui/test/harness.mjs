@@ -38,7 +38,7 @@ export class Node {
       const hear = (text) => {
         said += text;
         const found = /http:\/\/127\.0\.0\.1:(\d+)/.exec(said);
-        if (found && /ready/.test(said)) resolve(found[0]);
+        if (found && /ready in/.test(said)) resolve(found[0]);
       };
       node.child.stdout.on("data", hear);
       node.child.stderr.on("data", hear);
@@ -85,8 +85,17 @@ export class Node {
   }
 }
 
+// n1, n2 and n3 of one cluster, by name.
+export async function startCluster() {
+  const listeners = await Promise.all([1, 2, 3].map(() => new Promise((resolve) => { const s = http.createServer().listen(0, "127.0.0.1", () => resolve(s)); })));
+  const list = listeners.map((s, i) => `n${i + 1}@127.0.0.1:${s.address().port}`).join(",");
+  await Promise.all(listeners.map((s) => new Promise((resolve) => s.close(resolve))));
+  return Object.fromEntries(await Promise.all(["n1", "n2", "n3"].map(async (name) => [name, await Node.start({ args: ["--node-id", name, "--cluster", list] })])));
+}
+
 // What a proxy does that takes a prefix away: everything below `prefix` goes to the node. While that is away it answers itself.
-export async function proxy(node, prefix, headers = {}) {
+// `webSockets: false`: it drops the handshake, as a proxy does that was not told about them.
+export async function proxy(node, prefix, headers = {}, { webSockets = true } = {}) {
   const server = http.createServer((from, to) => {
     if (!from.url.startsWith(`${prefix}/`)) return to.writeHead(404).end();
     const onward = http.request(node.url + from.url.slice(prefix.length), { method: from.method, headers: { ...from.headers, ...headers } }, (answer) => {
@@ -97,6 +106,7 @@ export async function proxy(node, prefix, headers = {}) {
     from.pipe(onward);
   });
   server.on("upgrade", (from, socket) => {
+    if (!webSockets) return socket.end("HTTP/1.1 400 Bad Request\r\nContent-Length: 0\r\n\r\n");
     const onward = http.request(node.url + from.url.slice(prefix.length), { headers: from.headers });
     onward.on("upgrade", (answer, other) => {
       socket.write(`HTTP/1.1 101 Switching Protocols\r\n${Object.entries(answer.headers).map(([k, v]) => `${k}: ${v}\r\n`).join("")}\r\n`);

@@ -277,6 +277,30 @@ test("the head of a stream says one dead letter, and two dead letters", async ()
   }
 });
 
+test("an undeclared stream says that its events have no id, and how many had no usable time", async () => {
+  await node.send("nameless", [{ n: 1, timestamp: "yesterday" }, { n: 2, timestamp: "2999-01-01T00:00:00Z" }, { n: 3 }]);
+  await node.send("named", [{ uuid: "a" }, { uuid: "b" }]);
+  const page = await tab(`${node.url}/s/nameless`);
+  await page.getByText("Resent events are stored twice. The newest events have no event_id.").waitFor();
+  await page.getByText("2 events had a timestamp that is unreadable").waitFor();
+  await accessible(page);
+  await shot(page, "stream-notices");
+  await page.setViewportSize({ ...narrow, height: 640 });
+  const rail = await page.getByRole("navigation", { name: "Views" }).boundingBox();
+  const newest = await page.locator(".tail-row").first().boundingBox();
+  await shot(page, "stream-notices-narrow");
+  assert.ok(newest.y + newest.height <= rail.y, "on a phone, the newest event is in sight below the notices");
+  const counted = page.waitForResponse((r) => r.request().postData()?.includes("AS missing FROM named"));
+  await page.goto(`${node.url}/s/named`);
+  assert.deepEqual((await (await counted).json()).rows, [[2, 0]]);
+  assert.equal(await page.locator(".notice").count(), 0);
+  await node.send("named", [{ n: 1 }]);
+  await page.reload();
+  await page.locator(".notice", { hasText: "1 of the newest 3 events has no uuid." }).waitFor();
+  noFaults(page);
+  await page.context().close();
+});
+
 test("from a time that is typed", async () => {
   const page = await tab(url);
   await page.locator(".from select").selectOption("a certain time ...");

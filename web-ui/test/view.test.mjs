@@ -28,7 +28,7 @@ test("a view's rows, in every theme and size", async () => {
 });
 
 test("its windows against the watermark, in every theme and size", async () => {
-  await everyLook(`${view}/windows`, "view-windows", (page) => page.locator(".win").nth(3).waitFor());
+  await everyLook(`${view}/windows`, "view-windows", (page) => page.locator(".win").nth(1).waitFor());
 });
 
 test("its late rows, in every theme and size", async () => {
@@ -178,9 +178,26 @@ test("a window leads to its rows and its events", async () => {
   await page.context().close();
 });
 
+test("of a view with many windows, only the oldest open ones are listed", async () => {
+  await node.sql("CREATE STREAM long (ts TIMESTAMP, EVENT TIME ts DELAY 20m) PARTITIONS 1");
+  await node.sql("CREATE MATERIALIZED VIEW secs AS SELECT window_start, count(*) AS n FROM TUMBLE(long, 1s) GROUP BY 1");
+  await node.send("long", Array.from({ length: 1801 }, (_, i) => ({ ts: at(i / 60 + 0.001) })));
+  const page = await tab(`${node.url}/v/secs/windows`);
+  await page.getByText("the oldest 40 of 1,000+").waitFor();
+  const listed = page.getByRole("region", { name: "Windows" }).getByRole("link");
+  assert.equal(await listed.count(), 40);
+  await listed.first().click();
+  assert.equal(new URL(page.url()).searchParams.get("window"), at(10));
+  await page.getByText(/^ ?open: the watermark is/).waitFor();
+  await page.keyboard.press("[");
+  await page.getByText("closed; late events still correct it").waitFor();
+  noFaults(page);
+  await page.context().close();
+});
+
 test("a window whose state is dropped says so within a narrow window", async () => {
   const page = await tab(`${view}?window=${at(1)}`, { size: narrow });
-  await page.getByText("closed, its state is dropped").waitFor();
+  await page.getByText("closed, and its state is dropped").waitFor();
   await accessible(page);
   noFaults(page);
   await page.context().close();
@@ -265,7 +282,7 @@ test("a view that is not there, one without events, one that is dropped while it
   await node.sql("CREATE MATERIALIZED VIEW silence AS SELECT window_start, count(*) AS n FROM TUMBLE(quiet, 1m) GROUP BY 1");
   await everyLook(`${node.url}/v/silence`, "view-empty", (page) => page.getByText("There is no row yet").waitFor());
   const page = await tab(`${node.url}/v/silence/windows`, { expectErrors: true });
-  await page.getByText("No window is held").waitFor();
+  await page.getByRole("heading", { name: "No window is open" }).waitFor();
   await shot(page, "view-empty-windows");
   await node.sql("DROP MATERIALIZED VIEW silence");
   await page.getByText("there is no view silence").waitFor();

@@ -1,49 +1,38 @@
-// Nodes and shards: this one node now, a table of both when there are more.
-import { ask, get, rows, useResource } from "../api.ts";
+// The nodes: who leads, who lags or is away, what another failure would do, and why leaders changed.
+import { ask, type Resource, rows, useResource } from "../api.ts";
+import { type Cluster, type ClusterNode, loadCluster, trouble } from "../cluster.ts";
 import * as f from "../format.ts";
-import { loadHistory, now, usePresent } from "../history.ts";
+import { type History, loadHistory, now, usePresent } from "../history.ts";
+import { Link } from "../router.tsx";
 import { Chart } from "../ui/chart.tsx";
 import { cliOf, CopyAs, curlOf } from "../ui/copy.tsx";
 import { Shown } from "../ui/states.tsx";
 import { Count, Says, Status, Time, Wide } from "../ui/values.tsx";
 import { about, serverNow } from "../views.ts";
 
-interface Node {
-  name: string;
-  address: string;
-  role: string;
-  version: string;
-  started_at: string;
+interface Looked extends Cluster {
+  notReady: string; // "" or why
 }
-interface Shard {
-  shard: number;
-  leader: string;
-  ready: boolean;
-  committed: number;
-  visible: number;
-  term?: number; // of a group of several
-}
-interface Looked {
-  nodes: Node[];
-  shards: Shard[];
-  ready: string; // "" or why not
+// What needs SQL. It is asked apart, because a node without a majority answers queries slowly or not at all.
+interface Details {
+  started: Map<string, string>;
   config: Map<string, string>;
 }
 
 const nodesSql = "SELECT name, address, role, version, started_at FROM sys.nodes ORDER BY name";
-const settings = ["storage.wal_bytes", "limits.memory", "node.data_dir", "storage.fsync"];
+const settings = ["storage.wal_bytes", "limits.memory", "node.data_dir"];
 const configSql = `SELECT key, value FROM sys.config WHERE key IN (${settings.map((s) => `'${s}'`).join(", ")})`;
-const charted = ["wal_bytes_in_use", "flush_seconds_p99", "apply_lag_entries", "memory_bytes"];
+const series = ["wal_bytes_in_use", "flush_seconds_p99", "apply_lag_entries", "memory_bytes", "disk_free_bytes", "cpu_cores"];
 
 async function look(abort: AbortSignal): Promise<Looked> {
   const ready = ask("/readyz", { signal: abort }).then(async (a) => (a.ok ? "" : /"detail":\s*"([^"]*)"/.exec(await a.text())?.[1] ?? "see /readyz"));
-  const [nodes, cluster, why, config] = await Promise.all([
-    rows<Node>(nodesSql, { signal: abort }),
-    get<{ shards: Shard[] }>("/v1/cluster", { signal: abort }),
-    ready,
-    rows<{ key: string; value: string }>(configSql, { signal: abort }),
-  ]);
-  return { nodes, shards: cluster.shards, ready: why, config: new Map(config.map((c) => [c.key, c.value])) };
+  const [cluster, notReady] = await Promise.all([loadCluster(abort), ready]);
+  return { ...cluster, notReady };
+}
+
+async function loadDetails(abort: AbortSignal): Promise<Details> {
+  const [nodes, config] = await Promise.all([rows<{ name: string; started_at: string }>(nodesSql, { signal: abort }), rows<{ key: string; value: string }>(configSql, { signal: abort })]);
+  return { started: new Map(nodes.map((n) => [n.name, n.started_at])), config: new Map(config.map((c) => [c.key, c.value])) };
 }
 
 // "1GiB"
@@ -55,9 +44,11 @@ function sizeOf(text: string | undefined): number | undefined {
   return Number(found[1]) * (unit.includes("i") ? 1024 : 1000) ** power;
 }
 
-export default function Cluster() {
+export default function ClusterPage() {
   usePresent();
-  const data = useResource(look, 3_000);
+  const data = useResource(look, (d) => ((d?.nodes.length ?? 1) > 1 ? 1_000 : 3_000));
+  const details = useResource(loadDetails, 5_000).data.value;
+  const history = useResource((s) => loadHistory("1h", series, s), 10_000);
   return (
     <>
       <div class="page-head">
@@ -66,28 +57,82 @@ export default function Cluster() {
         <CopyAs forms={() => ({ curl: curlOf("/v1/cluster"), cli: cliOf("status"), sql: nodesSql })} />
       </div>
       <Shown of={data} what="The cluster">
-        {(d) => (
-          <>
-            <Headline d={d} />
-            {d.nodes.map((n) => <NodeCard key={n.name} n={n} d={d} mine={d.nodes.length === 1} />)}
-            <Shards d={d} />
-            <Past />
-            {d.nodes.length === 1 && <Three />}
-          </>
-        )}
+        {(d) => {
+          const many = d.nodes.length > 1;
+          const own = d.nodes.find((n) => n.name === d.node) ?? d.nodes[0];
+          return (
+            <>
+              <Headline d={d} isStale={data.error.value !== undefined} />
+              {many && <div class="nodes">{d.nodes.map((n) => <Member key={n.name} n={n} isOwn={n === own} started={details?.started.get(n.name)} />)}</div>}
+              {many && <Elections d={d} />}
+              {own && <OwnNode n={own} isAlone={!many} details={details} past={history.data.value} />}
+              <Shards d={d} />
+              <Past history={history} />
+              {!many && <Three />}
+            </>
+          );
+        }}
       </Shown>
     </>
   );
 }
 
-function Headline({ d }: { d: Looked }) {
+function Headline({ d, isStale }: { d: Looked; isStale: boolean }) {
   const one = d.nodes.length === 1;
-  const tone = d.ready ? "err" : "ok";
-  const head = d.ready ? `Not ready: ${d.ready}.` : one ? "One node, ready." : `${d.nodes.length} nodes, ready.`;
+  const wrong = trouble(d);
+  if (isStale) return <Says tone="warn" head="This node is not responding.">{one ? "" : "The others may be working: open the page at one of their addresses."}</Says>;
+  if (wrong) return <Says {...wrong}>{d.outlook}</Says>;
   return (
-    <Says tone={tone} head={head}>
-      {one ? "Every acknowledged event is synced to this node's disk. There is no copy on another machine." : "Every acknowledged event is on the disks of a majority of the nodes."}
+    <Says tone={d.notReady ? "err" : "ok"} head={d.notReady ? `Not ready: ${d.notReady}.` : one ? "One node, ready." : `All ${d.nodes.length} nodes are up.`}>
+      {one ? "Every acknowledged event is synced to this node's disk. There is no copy on another machine." : d.outlook}
     </Says>
+  );
+}
+
+const tones = { leader: "ok", follower: "ok", copying: "warn", away: "err" } as const;
+
+function Member({ n, isOwn, started }: { n: ClusterNode; isOwn: boolean; started: string | undefined }) {
+  const since = f.millis(started);
+  return (
+    <section class={`panel member ${n.role}`} aria-label={`Node ${n.name}`}>
+      <div class="panel-head">
+        <h2>{n.name}</h2>
+        <Status tone={tones[n.role]}>{n.role}{n.role === "follower" && !n.voter && ", no vote yet"}</Status>
+        <span class="spring" />
+        {isOwn && <span class="dim">serves this page</span>}
+      </div>
+      <dl class="told">
+        <dt>Lag</dt>
+        <dd class="num">{n.lag_entries >= 0 ? f.full(n.lag_entries, "entries") : "unknown"}{n.lag_entries > 0 && n.lag_ms >= 0 && `, ${f.seconds(n.lag_ms / 1000)}`}</dd>
+        {n.role === "away" ? <><dt>Last contact</dt><dd class="num">{n.last_contact_ms >= 0 ? `${about(n.last_contact_ms)} ago` : "none yet"}</dd></> : <><dt>Uptime</dt><dd class="num">{since ? about(serverNow() - since) : "–"}</dd></>}
+        <dt>Address</dt><dd>{n.address || "unknown"}</dd>
+        <dt>Version</dt><dd>{n.version ? `weir ${n.version}` : "unknown"}</dd>
+        {n.problem && <><dt>Problem</dt><dd>{n.problem}</dd></>}
+        {n.role === "away" && <><dt>What to do</dt><dd>Start it again, and it catches up by itself. If its data is lost, run <code>weir node replace {n.name}</code>.</dd></>}
+      </dl>
+    </section>
+  );
+}
+
+function Elections({ d }: { d: Looked }) {
+  if (d.elections.length === 0) return null;
+  return (
+    <section class="panel">
+      <div class="panel-head"><h2>Elections</h2><span class="dim">seen by {d.node} since it started, newest first</span></div>
+      <table class="table cards elections">
+        <thead><tr><th>Time</th><th>New leader</th><th>Term</th><th>Reason</th></tr></thead>
+        <tbody>
+          {d.elections.map((e) => (
+            <tr key={`${e.term} ${e.leader}`}>
+              <td class="whole"><Time at={e.time} /></td>
+              <td data-name="leader">{e.leader}</td>
+              <td class="num" data-name="term">{f.full(e.term)}</td>
+              <td class="whole">{e.reason}</td>
+            </tr>
+          ))}
+        </tbody>
+      </table>
+    </section>
   );
 }
 
@@ -101,15 +146,17 @@ function Meter({ name, value, of, note, bad }: { name: string; value: string; of
   );
 }
 
-function NodeCard({ n, d, mine }: { n: Node; d: Looked; mine: boolean }) {
-  const started = f.millis(n.started_at);
-  const log = now("wal_bytes_in_use"), memory = now("memory_bytes"), free = now("disk_free_bytes"), cores = now("cpu_cores");
-  const due = sizeOf(d.config.get("storage.wal_bytes"));
+// The node that serves this page: only it reports its resources.
+function OwnNode({ n, isAlone, details, past }: { n: ClusterNode; isAlone: boolean; details: Details | undefined; past: History | undefined }) {
+  const started = f.millis(details?.started.get(n.name));
+  const log = now("wal_bytes_in_use", past), memory = now("memory_bytes", past), free = now("disk_free_bytes", past), cores = now("cpu_cores", past);
+  const setting = (key: string) => details?.config.get(key) ?? "–";
+  const due = sizeOf(setting("storage.wal_bytes"));
   return (
-    <section class="panel" aria-label={`Node ${n.name}`}>
+    <section class="panel" aria-label={isAlone ? `Node ${n.name}` : `Resources of ${n.name}`}>
       <div class="panel-head">
-        <h2>{n.name}</h2>
-        <Status tone={n.role === "away" ? "err" : "ok"}>{n.role}</Status>
+        <h2>{isAlone ? n.name : `Resources of ${n.name}`}</h2>
+        {isAlone && <Status tone={tones[n.role]}>{n.role}</Status>}
         <span class="spring" />
         <span class="dim num">up {started === undefined ? "–" : about(serverNow() - started)}</span>
       </div>
@@ -117,48 +164,36 @@ function NodeCard({ n, d, mine }: { n: Node; d: Looked; mine: boolean }) {
         <dl class="told">
           <dt>Address</dt><dd>{n.address}</dd>
           <dt>Version</dt><dd>weir {n.version}</dd>
-          <dt>Started</dt><dd><Time at={n.started_at} /></dd>
-          {mine && <><dt>Data</dt><dd><code>{d.config.get("node.data_dir") ?? "–"}</code></dd></>}
+          <dt>Started</dt><dd><Time at={started} /></dd>
+          <dt>Data</dt><dd><code>{setting("node.data_dir")}</code></dd>
         </dl>
-        {mine && (
-          <div class="meters">
-            <Meter name="WAL size" value={f.bytes(log)} of={log !== null && due ? log / due : undefined} note={`not yet reclaimable; a checkpoint starts above ${d.config.get("storage.wal_bytes") ?? "–"}`} bad={log !== null && due !== undefined && log > due} />
-            <Meter name="Memory" value={f.bytes(memory)} note={`limit for caches and queues: ${d.config.get("limits.memory") ?? "–"}`} />
-            <Meter name="Disk free" value={f.bytes(free)} note="when the disk is full, ingest answers 503" bad={free !== null && free < 1024 ** 3} />
-            <Meter name="CPU" value={f.withUnit(cores, "cores")} note="used by the server" />
-          </div>
-        )}
+        <div class="meters">
+          <Meter name="WAL size" value={f.bytes(log)} of={log !== null && due && isAlone ? log / due : undefined} note={isAlone ? `not yet reclaimable; a checkpoint starts above ${setting("storage.wal_bytes")}` : "includes the log that is kept for nodes that fall behind"} bad={isAlone && log !== null && due !== undefined && log > due} />
+          <Meter name="Memory" value={f.bytes(memory)} note={`limit for caches and queues: ${setting("limits.memory")}`} />
+          <Meter name="Disk free" value={f.bytes(free)} note="when the disk is full, ingest answers 503" bad={free !== null && free < 1024 ** 3} />
+          <Meter name="CPU" value={f.withUnit(cores, "cores")} note="used by the server" />
+        </div>
       </div>
     </section>
   );
 }
 
 function Shards({ d }: { d: Looked }) {
-  const many = d.nodes.length > 1;
-  const terms = d.shards.some((s) => s.term !== undefined);
+  const readsOnly = trouble(d)?.tone === "err";
   return (
     <section class="panel">
-      <div class="panel-head"><h2>{many ? "Shards and nodes" : "Shards"}</h2><span class="dim">each has its own log, shared by the streams in it</span></div>
+      <div class="panel-head"><h2>Shards</h2><span class="dim">each has its own log, shared by the streams in it</span></div>
       <Wide name="Shards">
         <table class="table">
           <thead>
-            <tr>
-              <th>Shard</th>
-              {many ? d.nodes.map((n) => <th key={n.name}>{n.name}</th>) : <th>Leader</th>}
-              <th>State</th>
-              {terms && <th class="right">Term</th>}
-              <th class="right">Committed entry</th>
-              <th class="right">Queryable entry</th>
-              <th class="right">Query lag</th>
-            </tr>
+            <tr><th>Shard</th><th>Leader</th><th>State</th><th class="right">Committed entry</th><th class="right">Queryable entry</th><th class="right">Query lag</th></tr>
           </thead>
           <tbody>
             {d.shards.map((s) => (
               <tr key={s.shard}>
                 <td>{s.shard}</td>
-                {many ? d.nodes.map((n) => <td key={n.name}>{n.name === s.leader ? <Status tone="ok">leader</Status> : "follower"}</td>) : <td>{s.leader}</td>}
-                <td>{s.ready ? <Status tone="ok">reads and writes</Status> : <Status tone="warn">recovering</Status>}</td>
-                {terms && <td class="right num">{f.full(s.term)}</td>}
+                <td>{readsOnly ? "none" : s.leader}</td>
+                <td>{!s.ready ? <Status tone="warn">recovering</Status> : readsOnly ? <Status tone="err">reads only, possibly out of date</Status> : <Status tone="ok">reads and writes</Status>}</td>
                 <td class="right num">{f.full(s.committed)}</td>
                 <td class="right num">{f.full(s.visible)}</td>
                 <td class="right"><Count of={Math.max(0, s.committed - s.visible)} unit="entries" /></td>
@@ -171,8 +206,7 @@ function Shards({ d }: { d: Looked }) {
   );
 }
 
-function Past() {
-  const history = useResource((s) => loadHistory("1h", charted, s), 10_000);
+function Past({ history }: { history: Resource<History> }) {
   return (
     <Shown of={history} what="The history">
       {(h) => (
@@ -192,7 +226,7 @@ function Three() {
   return (
     <section class="panel">
       <div class="panel-head"><h2>Three nodes survive the loss of one</h2></div>
-      <p class="three dim">Start the same program on three machines with one list of nodes. The manual's page about clusters says how.</p>
+      <p class="three dim">Start the same program on three machines with the same list of nodes: see <Link to="/manual/cluster">Running three nodes</Link>. To try it on one machine, run <code>weir demo --nodes 3</code>.</p>
     </section>
   );
 }

@@ -1,8 +1,10 @@
 // What flows, what came of it, is all well.
 import { useRef } from "preact/hooks";
 import { ask, node, rows, useResource } from "../api.ts";
+import { cluster, trouble } from "../cluster.ts";
 import * as f from "../format.ts";
 import { type History, historyPath, loadHistory, now as latest, spans, usePresent } from "../history.ts";
+import { socketBlocked } from "../live.ts";
 import { Link, streamPath } from "../router.tsx";
 import { everyMs, loadStreams, looks, rateOf, ratesOf, type StreamRow } from "../streams.ts";
 import { Chart, Spark } from "../ui/chart.tsx";
@@ -78,11 +80,14 @@ function Health({ list, history }: { list: StreamRow[]; history: History | undef
   const stored = events("events_stored"), duplicate = events("events_duplicate"), dead = events("events_dead_lettered"), refused = events("events_refused");
   const received = stored + duplicate + dead + refused;
   const lag = latest("apply_lag_entries", history) ?? 0;
+  const nodes = trouble(cluster.value);
   let tone: Tone = "ok";
   let head = "Everything is working.";
   if (ready.error.value || node.value.state === "down") {
     tone = "warn";
     head = "The server is not responding.";
+  } else if (nodes) {
+    ({ tone, head } = nodes);
   } else if (ready.data.value && !ready.data.value.ok) {
     tone = "err";
     head = `The server is not ready: ${/"detail":"([^"]*)"/.exec(ready.data.value.text)?.[1] ?? "see /readyz"}.`;
@@ -93,7 +98,10 @@ function Health({ list, history }: { list: StreamRow[]; history: History | undef
     tone = "warn";
     // A count made of rates is not exact, and a share of few events alarms for nothing.
     head = dead < 10 ? `Some events became dead letters in the last ${time}.` : `${f.percent(dead, received)} of events are becoming dead letters.`;
-  } else if (!ready.data.value) {
+  } else if (socketBlocked.value) {
+    tone = "warn";
+    head = "The server works, but this page gets no live updates.";
+  } else if (!ready.data.value || !cluster.value) {
     tone = "off";
     head = "";
   }
@@ -101,7 +109,7 @@ function Health({ list, history }: { list: StreamRow[]; history: History | undef
     received > 0
       ? `In the last ${time}, ${list.length === 1 ? "one stream" : `${f.count(list.length)} streams`} received ${received < knownS ? "less than 1" : f.count(received / knownS)} events/s: ${f.percent(duplicate, received)} duplicates, ${f.percent(dead, received)} dead letters.`
       : `No events in the last ${time}. There ${list.length === 1 ? "is one stream" : `are ${f.count(list.length)} streams`}.`;
-  return <Says tone={tone} head={head}>{flow}</Says>;
+  return <Says tone={tone} head={head}>{nodes && <>{cluster.value?.outlook} <Link to="/cluster">Show the cluster</Link>. </>}{flow}</Says>;
 }
 
 function Tiles({ totals, history }: { totals: Totals | undefined; history: History | undefined }) {

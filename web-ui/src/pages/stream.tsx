@@ -1,7 +1,7 @@
 // One stream: its events as they come and as they came, what it is made of, and a place to send one.
 import { useSignal } from "@preact/signals";
 import { useRef } from "preact/hooks";
-import { get, ident, quote, useResource } from "../api.ts";
+import { get, ident, quote, usePart, useResource } from "../api.ts";
 import * as f from "../format.ts";
 import { unquote } from "../json.ts";
 import { useKeys } from "../keys.ts";
@@ -79,6 +79,7 @@ function Stream({ name, rest }: PageProps & { name: string }) {
         <span class="spring" />
         {tab !== "send" && <CopyAs forms={forms} />}
       </div>
+      {info.data.value?.settings.undeclared && <Notices key={made} info={info.data.value} />}
       <nav class="tabs" aria-label={`Parts of ${name}`}>
         {tabs.map(([id, title]) => <Link key={id} to={streamPath(name, id)} aria-current={tab === id ? "page" : undefined}>{title}</Link>)}
       </nav>
@@ -89,6 +90,12 @@ function Stream({ name, rest }: PageProps & { name: string }) {
       {tab === "send" && (info.data.value ? <Produce key={made} info={info.data.value} /> : <Loading />)}
     </>
   );
+}
+
+// Its code is loaded only for undeclared streams.
+function Notices({ info }: { info: StreamInfo }) {
+  const part = usePart(() => import("../stream/notices.tsx")).data.value;
+  return part ? <part.Notices info={info} /> : null;
 }
 
 const Summary = ({ info }: { info: StreamInfo }) => (
@@ -107,8 +114,8 @@ function Events({ name, info, chosen }: { name: string; info: StreamInfo | undef
   const pick = (p: Pick) => setChips([...new Set([...chips(), condition(p, info)])]);
   const where = allOf(chips());
   return (
-    <>
-      <Histogram stream={name} since={f.millis(info?.created_at)} />
+    <div class="events-tab">
+      <div class="over-time"><Histogram stream={name} since={f.millis(info?.created_at)} /></div>
       <Filter />
       <div class={`events ${chosen ? "with-event" : ""}`}>
         <Tail
@@ -126,7 +133,7 @@ function Events({ name, info, chosen }: { name: string; info: StreamInfo | undef
         />
         {chosen && <EventPanel key={chosen} stream={name} id={chosen} known={opened.value && `${opened.value.partition}/${opened.value.offset}` === chosen ? opened.value : undefined} onClose={close} onPick={pick} />}
       </div>
-    </>
+    </div>
   );
 }
 

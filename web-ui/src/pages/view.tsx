@@ -9,7 +9,7 @@ import { Empty, Nowhere, Shown } from "../ui/states.tsx";
 import { Says, Tile, Time } from "../ui/values.tsx";
 import { Rows } from "../view/rows.tsx";
 import { Windows } from "../view/windows.tsx";
-import { about, type Definition, loadStanding, readDefinition, reason, serverNow, type Standing, standing } from "../views.ts";
+import { about, type Definition, loadStanding, openCount, readDefinition, reason, serverNow, type Standing, standing } from "../views.ts";
 
 const tabs = { "": "Rows", windows: "Windows", late: "Late rows", definition: "Definition" } as const;
 
@@ -25,7 +25,7 @@ const lateRows = (name: string) => `SELECT partition, offset, window_start, even
 // What the tab shows; of the rows, curl follows the changes.
 function forms(name: string, tab: string) {
   const start = query.value.get("window");
-  const sql = tab === "windows" ? `SELECT * FROM sys.open_windows WHERE view = ${quote(name)}` : tab === "late" ? lateRows(name) : tab ? explain(name) : `SELECT * FROM ${ident(name)}${start ? ` WHERE window_start = ${quote(start)}` : ""} ORDER BY window_start DESC LIMIT 100`;
+  const sql = tab === "windows" ? `SELECT * FROM sys.open_windows WHERE view = ${quote(name)} AND state = 'open' ORDER BY window_start` : tab === "late" ? lateRows(name) : tab ? explain(name) : `SELECT * FROM ${ident(name)}${start ? ` WHERE window_start = ${quote(start)}` : ""} ORDER BY window_start DESC LIMIT 100`;
   return { ...formsOf(sql), ...(tab || start ? {} : { curl: curlOf(`/v1/views/${encodeURIComponent(name)}/tail`) }) };
 }
 
@@ -52,7 +52,7 @@ function One({ name, tab }: { name: string; tab: string }) {
                 <Link key={id} to={viewPath(name, id)} aria-current={id === tab ? "page" : undefined}>{id === "late" && Number(s.view.late) > 0 ? `${title} (${f.count(s.view.late)})` : title}</Link>
               ))}
             </nav>
-            {tab === "windows" ? <Windows s={s} lateness={lateness} /> : tab === "late" ? <Late s={s} lateness={lateness} /> : tab === "definition" ? (
+            {tab === "windows" ? <Windows s={s} /> : tab === "late" ? <Late s={s} lateness={lateness} /> : tab === "definition" ? (
               <Shown of={definition} what="EXPLAIN VIEW">{(d) => <Made d={d} name={name} />}</Shown>
             ) : s.view.state === "building" ? (
               <Empty title="Rows appear when the view has been built" icon="clock"><p>{f.percent(Number(s.view.progress), 1)} of the stream's events have been read.</p></Empty>
@@ -82,7 +82,7 @@ function Numbers({ s }: { s: Standing }) {
       <Tile name="Filtered out" value={f.count(v.filtered)} note="of the events seen, by WHERE" />
       <Tile name="Late" value={f.count(v.late)} note={`${f.percent(Number(v.late), Number(v.seen))} of the events seen`} tone={Number(v.late) > 0 ? "warn" : ""} />
       <Tile name="Watermark" value={mark === undefined ? "none yet" : serverNow() >= mark ? about(serverNow() - mark) : "ahead"} note={mark === undefined ? "until the first event" : `behind the clock: ${f.clock(mark, { withMs: false })} ${f.zoneName()}`} />
-      <Tile name="Open windows" value={f.count(s.open)} note={`and ${f.count(s.kept)} closed, kept for late events`} />
+      <Tile name="Open windows" value={openCount(s.open)} note="not final yet" />
     </div>
   );
 }

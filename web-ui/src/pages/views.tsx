@@ -6,10 +6,10 @@ import { everyMs, loadStreams } from "../streams.ts";
 import { cliOf, Copy, CopyAs, curlOf } from "../ui/copy.tsx";
 import { Empty, Shown } from "../ui/states.tsx";
 import { Count, Says, Status, Time } from "../ui/values.tsx";
-import { about, loadViews, serverNow, standing, type ViewInfo } from "../views.ts";
+import { about, countOpen, loadViews, openCount, serverNow, standing, type ViewInfo } from "../views.ts";
 
 const marksSql = "SELECT view, min(watermark) AS watermark, count(*) - count(watermark) AS without FROM sys.watermarks GROUP BY view";
-const windowsSql = "SELECT view, sum(state = 'open') AS open, sum(groups) AS groups FROM sys.open_windows GROUP BY view";
+const windowsSql = `SELECT v.name AS view, (${countOpen("v.name")}) AS open FROM sys.views v`;
 interface Marked {
   view: string;
   watermark: string | null;
@@ -17,13 +17,11 @@ interface Marked {
 }
 interface Opened {
   view: string;
-  open: f.Num;
-  groups: f.Num;
+  open: number;
 }
 interface Looked extends ViewInfo {
   watermark: string | null;
-  open: f.Num;
-  groups: f.Num;
+  open: number;
 }
 
 async function look(abort: AbortSignal): Promise<Looked[]> {
@@ -33,7 +31,7 @@ async function look(abort: AbortSignal): Promise<Looked[]> {
   return views.map((v) => {
     const m = mark.get(v.name);
     const w = opened.get(v.name);
-    return { ...v, watermark: m && Number(m.without) === 0 ? m.watermark : null, open: w?.open ?? 0, groups: w?.groups ?? 0 };
+    return { ...v, watermark: m && Number(m.without) === 0 ? m.watermark : null, open: w?.open ?? 0 };
   });
 }
 
@@ -111,10 +109,7 @@ function Row({ v }: { v: Looked }) {
           </>
         )}
       </td>
-      <td class="right" data-name="open windows">
-        <Count of={v.open} />
-        <span class="under">{f.withUnit(v.groups, "groups")} held</span>
-      </td>
+      <td class="right num" data-name="open windows">{openCount(v.open)}</td>
     </tr>
   );
 }

@@ -17,6 +17,7 @@ export interface StreamInfo {
   columns: { name: string; type: string; path: string; not_null: boolean; check?: string; default?: string }[];
   settings: Record<string, string | number | boolean | string[]> & { statement: string; undeclared: boolean };
   counters: { received: number; stored: number; duplicate: number; dead_lettered: number; refused: number };
+  bad_times: number; // events of an undeclared stream that got their arrival time
 }
 
 interface Fault {

@@ -90,7 +90,7 @@ export function Rows({ s, d }: { s: Standing; d: Definition }) {
   const at = pageNow();
   return (
     <>
-      {window ? <OneWindow s={s} start={window} /> : windowed && <Measure name={name} grows={f.millis(s.firstOpen?.window_start)} columns={page.data.value?.columns ?? []} d={d} tick={asked} />}
+      {window ? <OneWindow key={window} s={s} start={window} /> : windowed && <Measure name={name} grows={f.millis(s.firstOpen?.window_start)} columns={page.data.value?.columns ?? []} d={d} tick={asked} />}
       <section class="panel">
         <div class="panel-head">
           <h2>{window ? "Rows of this window" : "Rows, newest windows first"}</h2>

@@ -1,5 +1,5 @@
 // The windows of a view against its watermark, and one of them.
-import { ident, quote } from "../api.ts";
+import { ident, quote, rows, useResource } from "../api.ts";
 import * as f from "../format.ts";
 import { useKeys } from "../keys.ts";
 import { go, Link, setQuery, sqlPath, streamPath, windowPath } from "../router.tsx";
@@ -7,7 +7,7 @@ import { Copy } from "../ui/copy.tsx";
 import { Icon } from "../ui/icons.tsx";
 import { Empty } from "../ui/states.tsx";
 import { Count, Status, Wide } from "../ui/values.tsx";
-import { about, type Mark, moment, span, type Standing, type Win } from "../views.ts";
+import { about, type Mark, moment, openCount, span, type Standing, type Win, windowsOf } from "../views.ts";
 
 // The events of a window, as SQL.
 const within = (when: string, w: Win) => `${ident(when)} >= ${quote(w.window_start)} AND ${ident(when)} < ${quote(w.window_end)}`;
@@ -17,12 +17,18 @@ function eventsOf(s: Standing, w: Win) {
 }
 
 export function OneWindow({ s, start }: { s: Standing; start: string }) {
-  const known = s.windows.find((w) => w.window_start === start);
+  const [own, at] = [windowsOf(s.view.name), quote(start)];
+  const around = useResource((abort) => {
+    if (f.millis(start) === undefined) return undefined;
+    const sides = [`< ${at} ORDER BY window_start DESC`, `= ${at}`, `> ${at} ORDER BY window_start`];
+    return Promise.all(sides.map(async (side) => (await rows<Win>(`${own} AND window_start ${side} LIMIT 1`, { signal: abort }))[0]));
+  }, 2_000).data.value;
+  const known = around?.[1];
   const least = f.millis(s.holder?.watermark);
   const from = f.millis(start);
   const step = (by: number) => {
-    const next = s.windows[s.windows.findIndex((w) => w.window_start === start) + by];
-    if (known && next) go(windowPath(s.view.name, next.window_start));
+    const next = around?.[1 + by];
+    if (next) go(windowPath(s.view.name, next.window_start));
   };
   useKeys([
     { keys: "[", about: "the previous window", run: () => step(-1) },
@@ -39,7 +45,7 @@ export function OneWindow({ s, start }: { s: Standing; start: string }) {
       <dl class="told">
         <dt>State</dt>
         <dd>
-          {known?.state === "open" ? <Status tone="off">open: {least === undefined ? "there is no watermark yet" : `the watermark is ${about(f.millis(known.window_end)! - least)} before its end`}</Status> : known ? <Status tone="ok">closed; late events still correct it</Status> : <Status tone="off">closed, its state is dropped: a later event is a late row</Status>}
+          {!around ? "…" : known?.state === "open" ? <Status tone="off">open: {least === undefined ? "there is no watermark yet" : `the watermark is ${about(f.millis(known.window_end)! - least)} before its end`}</Status> : known ? <Status tone="ok">closed; late events still correct it</Status> : <Status tone="off">closed, and its state is dropped: further events are late</Status>}
         </dd>
         {known && <><dt>Groups held</dt><dd><Count of={known.groups} /></dd></>}
         {known && (
@@ -83,7 +89,7 @@ function Lanes({ s, shown }: { s: Standing; shown: Win[] }) {
   const least = f.millis(s.holder?.watermark);
   const short = f.millis(shown[0]!.window_end)! - low < 60_000;
   const line = least !== undefined && least >= low && <i class="mark" style={{ left: `${x(least)}%` }} />;
-  const sentence = `${shown.filter((w) => w.state === "open").length} open and ${shown.filter((w) => w.state !== "open").length} closed windows from ${f.clock(low, { withMs: false })} to ${f.clock(f.millis(shown.at(-1)!.window_end)!, { withMs: false })} ${f.zoneName()}; the watermark is at ${least === undefined ? "none yet" : f.clock(least)}`;
+  const sentence = `${f.full(shown.length, "open windows")} from ${f.clock(low, { withMs: false })} to ${f.clock(f.millis(shown.at(-1)!.window_end)!, { withMs: false })} ${f.zoneName()}; the watermark is at ${least === undefined ? "none yet" : f.clock(least)}`;
   return (
     <div class="lanes" role="group" aria-label={sentence}>
       <div class="lane">
@@ -122,40 +128,34 @@ function Lane({ m, x, low, holds, line }: { m: Mark; x: (ms: number) => number; 
   );
 }
 
-export function Windows({ s, lateness }: { s: Standing; lateness: string }) {
+export function Windows({ s }: { s: Standing }) {
   if (s.windows.length === 0)
     return (
-      <Empty title="No window is held" icon="views">
-        <p>{s.marks.length === 0 ? "The first event opens one." : "Every window with events is closed and out of reach of late events; their rows stay."}</p>
+      <Empty title="No window is open" icon="views">
+        <p>{s.marks.length === 0 ? "The first event opens one." : "Every window with events is closed. The Rows tab shows their results."}</p>
       </Empty>
     );
-  // The oldest that is open, what is before it, and what follows.
-  const oldest = s.windows.findIndex((w) => w.state === "open");
-  const from = Math.max(0, Math.min(s.windows.length - windowsDrawn, oldest < 0 ? Infinity : oldest - 3));
-  const shown = s.windows.slice(from, from + windowsDrawn);
-  const earlier = s.open + s.kept - s.windows.length;
+  const shown = s.windows.slice(0, windowsDrawn);
   return (
     <>
       <section class="panel">
-        <div class="panel-head"><h2>Windows against the watermark</h2><span class="dim">times of events, {f.zoneName()}</span></div>
+        <div class="panel-head"><h2>Open windows and the watermark</h2><span class="dim">event time, {f.zoneName()}</span></div>
         <Lanes s={s} shown={shown} />
         <div class="lane-key">
           <span><i class="open" /> open</span>
-          <span><i /> closed, kept {lateness && lateness !== "0s" ? `${lateness} ` : ""}for late events</span>
           <span><i class="mark" /> watermark: a window closes when it has passed its end</span>
         </div>
       </section>
       <div class="grid">
         <section class="panel">
-          <div class="panel-head"><h2>Windows</h2>{earlier > 0 && <span class="dim">the newest {s.windows.length} of {f.count(s.open + s.kept)}</span>}</div>
+          <div class="panel-head"><h2>Open windows</h2>{s.open > s.windows.length && <span class="dim">the oldest {s.windows.length} of {openCount(s.open)}</span>}</div>
           <Wide name="Windows">
             <table class="table">
-              <thead><tr><th>Window</th><th>State</th><th class="right">Groups</th></tr></thead>
+              <thead><tr><th>Window</th><th class="right">Groups</th></tr></thead>
               <tbody>
-                {[...s.windows].reverse().map((w) => (
+                {s.windows.map((w) => (
                   <tr key={w.window_start}>
                     <td class="num"><Link to={windowPath(s.view.name, w.window_start)}>{span(w)}</Link></td>
-                    <td>{w.state === "open" ? <Status tone="off">open</Status> : <Status tone="ok">closed</Status>}</td>
                     <td class="right"><Count of={w.groups} /></td>
                   </tr>
                 ))}

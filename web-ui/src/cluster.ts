@@ -1,0 +1,46 @@
+// What /v1/cluster says about the nodes, and the sentence for it that the banner, the overview and the cluster view share.
+import { signal } from "@preact/signals";
+import { get } from "./api.ts";
+
+export interface ClusterNode {
+  name: string;
+  address: string;
+  role: "leader" | "follower" | "copying" | "away";
+  version: string;
+  voter: boolean;
+  lag_entries: number; // -1 here and below: unknown
+  lag_ms: number;
+  last_contact_ms: number;
+  problem?: string;
+}
+export interface Cluster {
+  node: string; // the one that answered
+  nodes: ClusterNode[];
+  highly_available: boolean;
+  outlook: string;
+  elections: { time: string; term: number; leader: string; reason: string }[]; // newest first
+  shards: { shard: number; leader: string; ready: boolean; committed: number; visible: number }[];
+  label?: string; // the [ui] settings
+  colour?: string;
+  page_reads_only?: boolean;
+}
+
+// The last answer, whoever asked.
+export const cluster = signal<Cluster | undefined>(undefined);
+export const loadCluster = async (abort: AbortSignal) => (cluster.value = await get<Cluster>("/v1/cluster", { signal: abort }));
+
+// Nothing for a single node, and for a cluster in which any one node can fail. What follows from it is the server's `outlook`.
+export function trouble(c: Cluster | undefined): { tone: "warn" | "err"; head: string } | undefined {
+  if (!c || c.nodes.length < 2) return undefined;
+  const named = (role: string) => c.nodes.filter((n) => n.role === role).map((n) => n.name);
+  const are = (names: string[]) => `${names.join(" and ")} ${names.length === 1 ? "is" : "are"}`;
+  const away = named("away"), copying = named("copying");
+  const voters = c.nodes.filter((n) => n.voter);
+  const troubled = c.nodes.find((n) => n.problem);
+  if (2 * voters.filter((n) => n.role !== "away").length <= voters.length) return { tone: "err", head: `${are(away)} away.` };
+  if (named("leader").length === 0) return { tone: "err", head: "There is no leader." };
+  if (away.length > 0) return { tone: "warn", head: `${are(away)} away.` };
+  if (copying.length > 0) return { tone: "warn", head: `${are(copying)} copying data.` };
+  if (troubled) return { tone: "warn", head: `${troubled.name} has a problem.` };
+  return c.highly_available ? undefined : { tone: "warn", head: "Not all nodes can vote yet." };
+}
