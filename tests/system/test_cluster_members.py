@@ -7,7 +7,7 @@ import time
 
 import harness
 import test_released
-from harness import wait_for, wait_live
+from harness import becomes_true, wait_for, wait_live
 from three_nodes import PATIENCE, VIEW, Cluster, Load
 
 
@@ -167,12 +167,23 @@ def test_cluster_a_damaged_node_gets_a_copy():
         damaged = cluster.nodes[2]
         others = cluster.others(damaged)
         load.send(damaged, 5000)
-        with load.undisturbed(others):
-            damaged.stop()
-            os.unlink(os.path.join(damaged.dir, "shards", "0", "view.db"))
-            cluster.start()
-            assert "copy_installed" in damaged.output()
 
+        # It has acknowledged events that only a dead node has as well. An older copy would lose them.
+        behind, dead = others
+        behind.kill()
+        load.goes_on([damaged, dead])
+        dead.kill()
+        damaged.stop()
+        os.unlink(os.path.join(damaged.dir, "shards", "0", "view.db"))
+        behind.start()
+        damaged.start()
+        damaged.wait_for_output("getting a copy of the data from " + behind.name)
+        assert not becomes_true(lambda: "copy_installed" in damaged.output(), 1)
+        assert load.send(behind, 1).status == 503
+        cluster.start()
+        assert "copy_installed" in damaged.output()
+
+        with load.undisturbed(others):
             # Nothing reads an old part of a segment until a view is built from it.
             damaged.stop()
             segment = max(glob.glob(damaged.dir + "/shards/0/streams/**/*.log", recursive=True), key=os.path.getsize)
