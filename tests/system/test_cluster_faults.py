@@ -65,9 +65,9 @@ def test_cluster_links_are_cut():
         # The leader is cut off. It does not know at once, and must not pass off its old rows as current.
         leader, *others = cluster.roles()
         with load.undisturbed(others), cluster.cut(leader, *others):
+            assert count_and_staleness(leader)[1] is not None
             cluster.leader(among=others)
             load.goes_on(others)
-            assert count_and_staleness(leader)[1] is not None
             refuses_writes(load, leader, others)
         cluster.wait_until_whole()
         load.goes_on()
