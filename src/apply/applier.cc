@@ -237,6 +237,8 @@ Status Applier::apply_entry(const log::Entry& entry, const log::EntryBuffer* buf
             if (status) std::erase_if(journal, [&](const auto& item) { return item.first == dropped; });
             TRY(answer_unless_disk(std::move(status)));
         } else if (const auto* gone_view = std::get_if<log::DropView>(&section)) {
+            if (const auto it = views_.find(gone_view->id); it != views_.end())
+                record_change(it->second->stream, it->second->name, gone_view->author);
             TRY(answer_unless_disk(drop_view(gone_view->id)));
         } else if (const auto* retain = std::get_if<log::Retain>(&section)) {
             TRY(apply_retain(*retain));

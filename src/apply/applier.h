@@ -239,6 +239,8 @@ class Applier {
     Status check_replaceable(const View& view, const Stream& stream, const sql::CreateView& create) const;
     Status drop_stream(ObjectId id, bool with_views);
     Status drop_view(ObjectId id);
+    void record_change(ObjectId stream, const std::string& object, const log::Author& author);  // definitions.cc
+
     // saved_queries.cc
     Status recover_queries();
     Status save_query(const log::SaveQuery& query, std::int64_t append_ms);

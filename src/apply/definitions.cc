@@ -157,6 +157,7 @@ Status Applier::define_stream(const log::DefineStream& define, std::int64_t appe
             return {};
         });
     }
+    record_change(def->id, def->name, define.author);
     tell_stream(def);
     if (recovered_) outputs_.stream_defined(facts_of(present, true));
     return {};
@@ -215,6 +216,7 @@ Status Applier::alter_stream(Stream& stream, const log::DefineStream& define) {
             return {};
         });
     }
+    record_change(def->id, def->name, define.author);
     tell_stream(def);
     if (recovered_ && outputs_.stream_altered) outputs_.stream_altered(facts_of(stream, false));
     return {};
@@ -352,6 +354,7 @@ Status Applier::define_view(const log::DefineView& define, std::int64_t append_m
             return {};
         });
     }
+    record_change(define.stream, define.name, define.author);
     tell_view(present);
     return {};
 }
@@ -402,7 +405,8 @@ Status Applier::drop_stream(ObjectId id, bool with_views) {
             return database_->exec(
                 "DELETE FROM _objects WHERE id = " + text + "; DELETE FROM _ends WHERE stream = " + text +
                 "; DELETE FROM _journals WHERE stream = " + text + "; DELETE FROM _known_ids WHERE stream = " + text +
-                "; DELETE FROM _counters WHERE stream = " + text + "; DELETE FROM _bad_times WHERE stream = " + text);
+                "; DELETE FROM _counters WHERE stream = " + text + "; DELETE FROM _bad_times WHERE stream = " + text +
+                "; DELETE FROM _changes WHERE stream = " + text);
         });
     }
     std::erase(touched_, &stream);
@@ -415,6 +419,23 @@ Status Applier::drop_stream(ObjectId id, bool with_views) {
     streams_.erase(it);
     if (recovered_) outputs_.stream_dropped(id);
     return {};
+}
+
+void Applier::record_change(ObjectId stream, const std::string& object, const log::Author& author) {
+    if (author.text.empty() || !writes_rows()) return;
+    row_changes_.push_back([this, stream, object, author, time_ms = last_append_ms_]() -> Status {
+        const std::string id = std::to_string(stream.packed());
+        const std::string last = "(SELECT coalesce(max(number), 0) FROM _changes WHERE stream = " + id + ")";
+        auto insert = TRY(database_->prepare("INSERT INTO _changes VALUES (" + id + ", " + last +
+                                             " + 1, ?1, nullif(?2, ''), ?3, ?4)"));
+        insert->bind(1, store::Value::of(time_ms));
+        insert->bind(2, store::Value::of(std::string_view(author.key)));
+        insert->bind(3, store::Value::of(std::string_view(object)));
+        insert->bind(4, store::Value::of(std::string_view(author.text)));
+        TRY(insert->step());
+        return database_->exec("DELETE FROM _changes WHERE stream = " + id + " AND number <= " + last + " - " +
+                               std::to_string(changes_kept));
+    });
 }
 
 void Applier::tell_stream(const record::StreamPtr& stream) {

@@ -30,7 +30,12 @@ CREATE TABLE IF NOT EXISTS _windows(view INTEGER NOT NULL, window_start INTEGER 
   groups INTEGER NOT NULL, PRIMARY KEY (view, window_start)) WITHOUT ROWID;
 CREATE TABLE IF NOT EXISTS _queries(name TEXT PRIMARY KEY, sql TEXT NOT NULL, description TEXT NOT NULL,
   created_at INTEGER NOT NULL, updated_at INTEGER NOT NULL) WITHOUT ROWID;
+CREATE TABLE IF NOT EXISTS _changes(stream INTEGER NOT NULL, number INTEGER NOT NULL, time INTEGER NOT NULL, key TEXT,
+  object TEXT NOT NULL, statement TEXT NOT NULL, PRIMARY KEY (stream, number));
 )sql";
+// _changes: who changed a stream or one of its views; `number` counts from 1 in each stream, and the last
+// changes_kept rows stay. Like the rows of views they are not in the state store.
+constexpr int changes_kept = 100;
 // _objects.kind: 'stream' or 'view'; state: 'live', 'building', 'stopped: <why>'.
 // _watermarks.idle: the append time from which on the partition is idle, unless a record comes; 0: it never is. Up to
 // version 1 whether it was so at the last tick.

@@ -12,6 +12,7 @@
 #include "record/stream.h"
 #include "shard/port.h"
 #include "sql/statement.h"
+#include "sql/stream_scope.h"
 
 #include <cstdint>
 #include <memory>
@@ -74,6 +75,10 @@ sql::CreateStream undeclared_stream(std::string_view name, Undeclared kind);
 // The stream that a first event for `name` would make, without an id: for events that are only tried out. Errors:
 // invalid_argument, conflict (the name is taken by a view, or by one that differs only in case).
 Result<record::StreamPtr> stream_to_be(const CatalogSnapshot& present, std::string_view name, Undeclared kind);
+
+// What a key sees of `all`: the streams of its scope, and their views. Linear in the size of `all` if it is limited.
+std::shared_ptr<const CatalogSnapshot> within(std::shared_ptr<const CatalogSnapshot> all,
+                                              const sql::StreamScope& scope);
 
 // not_found, for an address that names no stream (no view): says what does have the name.
 Error no_stream(const CatalogSnapshot& present, std::string_view name);

@@ -3,6 +3,7 @@
 #include "apply/view_plan.h"
 #include "base/check.h"
 #include "base/limits.h"
+#include "base/utf8.h"
 #include "log/entry.h"
 #include "obs/log.h"
 #include "os/progress.h"
@@ -169,10 +170,14 @@ std::string source_of(const CatalogSnapshot& present, const ViewDefinition& view
     return {};
 }
 
-Error takes_no_events(const CatalogSnapshot& present, const ViewDefinition& view) {
-    const std::string source = source_of(present, view);
-    return {Errc::conflict,
-            view.name + " is a view; events go to streams" + (source.empty() ? std::string() : ": it reads " + source)};
+// It does not name the view's stream, which the sender's key may not be allowed to know.
+Error takes_no_events(const ViewDefinition& view) {
+    return {Errc::conflict, view.name + " is a view; send events to the stream that it reads"};
+}
+
+// `otherwise`: the text of a statement that no client sent.
+log::Author author_of(const sql::Sent& sent, std::string_view otherwise) {
+    return {sent.key, std::string(cut_utf8(sent.text.empty() ? otherwise : sent.text, log::Author::text_bytes_max))};
 }
 
 Error differs_in_case(std::string_view name) {
@@ -216,13 +221,14 @@ class Local final : public LocalCatalog {
     Status may_change() const;
     Result<Changed> change(const log::Section& section);
     Result<Changed> replace(const record::Stream& stream, const sql::CreateStream& statement);
-    Result<Changed> redefine(const record::Stream& stream, sql::CreateStream next);
-    Result<Changed> create_object(log::CatalogPut put, ObjectId stream);
+    Result<Changed> redefine(const record::Stream& stream, sql::CreateStream next, const sql::Sent& sent);
+    Result<Changed> create_object(log::CatalogPut put, ObjectId stream, const sql::Sent& sent);
     Result<Changed> wait(const Promise& promise);
     Status wait_settled(std::string_view name) const;
     bool propose(const log::Section& section, std::function<void(LogIndex, Status)> applied, bool gives_id = false);
     // The second half of CREATE: the definition from the catalog's entry; taken back where it cannot be applied.
-    void define(ObjectId id, const log::CatalogPut& put, ObjectId stream, const Promise& promise);
+    void define(ObjectId id, const log::CatalogPut& put, ObjectId stream, const sql::Sent& sent,
+                const Promise& promise);
     void note_finishing(const std::vector<ObjectId>& ids);
     void finish_drop(ObjectId id, const Promise& promise);
     // The second half of whatever was dropped or replaced; then `outcome` is told. `dropped`: its own object was.
@@ -295,7 +301,7 @@ void Local::resume(const CatalogSnapshot& present, const std::vector<Loose>& hal
             }
             stream = of->id;
         }
-        define(loose.id, {loose.kind, loose.name, loose.statement}, stream, promise);
+        define(loose.id, {loose.kind, loose.name, loose.statement}, stream, {}, promise);
     }
 }
 
@@ -352,12 +358,13 @@ void Local::finish_drops(const Promise& promise, Outcome outcome, bool dropped) 
     }
 }
 
-void Local::define(ObjectId id, const log::CatalogPut& put, ObjectId stream, const Promise& promise) {
+void Local::define(ObjectId id, const log::CatalogPut& put, ObjectId stream, const sql::Sent& sent,
+                   const Promise& promise) {
     log::Section section;
     if (put.kind == log::ObjectKind::stream) {
-        section = log::DefineStream{id, 1, put.name, put.statement};
+        section = log::DefineStream{id, 1, put.name, put.statement, author_of(sent, put.statement)};
     } else {
-        section = log::DefineView{id, stream, put.name, put.statement};
+        section = log::DefineView{id, stream, put.name, put.statement, author_of(sent, put.statement)};
     }
     const bool taken = propose(section, [this, promise, id](LogIndex index, Status status) {
         if (status) return finish_drops(promise, {{}, id, index}, false);
@@ -370,16 +377,16 @@ void Local::define(ObjectId id, const log::CatalogPut& put, ObjectId stream, con
     if (!taken) promise->set_value({Error{Errc::shutting_down, "the server is stopping"}, id, {}});
 }
 
-Result<Changed> Local::create_object(log::CatalogPut put, ObjectId stream) {
+Result<Changed> Local::create_object(log::CatalogPut put, ObjectId stream, const sql::Sent& sent) {
     auto promise = std::make_shared<std::promise<Outcome>>();
     const bool taken = propose(
         put,
-        [this, promise, put, stream](LogIndex index, Status status) {
+        [this, promise, put, stream, sent](LogIndex index, Status status) {
             if (!status) {
                 promise->set_value({std::move(status), {}, index});
                 return;
             }
-            define(ObjectId{shard_->id(), index}, put, stream, promise);
+            define(ObjectId{shard_->id(), index}, put, stream, sent, promise);
         },
         true);
     if (!taken) return Error{Errc::shutting_down, "the server is stopping"};
@@ -416,13 +423,14 @@ Result<Changed> Local::create(const sql::CreateStream& as_written) {
         if (const auto* taken = present->views.find(statement.name))
             return apply::name_taken(log::ObjectKind::view, taken->name, statement.name);
         TRY(check_checks(statement));
-        auto changed = create_object({log::ObjectKind::stream, statement.name, sql::canonical(statement)}, {});
+        auto changed =
+            create_object({log::ObjectKind::stream, statement.name, sql::canonical(statement)}, {}, statement.sent);
         if (changed || !statement.if_not_exists || changed.error().code != Errc::already_exists) return changed;
     }
 }
 
 // The stream by another definition. Errors: conflict, also where another statement changed it first; invalid_argument.
-Result<Changed> Local::redefine(const record::Stream& stream, sql::CreateStream next) {
+Result<Changed> Local::redefine(const record::Stream& stream, sql::CreateStream next, const sql::Sent& sent) {
     // Without such a column SQLite reads these as something else, and so do the views and CHECKs that are there.
     constexpr std::array<std::string_view, 5> known = {"true", "false", "rowid", "oid", "_rowid_"};
     for (std::size_t c = stream.schema.columns.size(); c < next.schema.columns.size(); ++c) {
@@ -433,10 +441,10 @@ Result<Changed> Local::redefine(const record::Stream& stream, sql::CreateStream 
                                                      "meaning: choose another name and add FROM '$." +
                                                      name + "'"};
     }
-    std::string statement = sql::definition(std::move(next));
+    const std::string statement = sql::definition(std::move(next));
     if (definition_of(stream.statement) == statement) return Changed{false, stream.id, shard_->visible()};
     auto promise = std::make_shared<std::promise<Outcome>>();
-    const log::DefineStream define{stream.id, stream.version + 1, stream.name, std::move(statement)};
+    const log::DefineStream define{stream.id, stream.version + 1, stream.name, statement, author_of(sent, statement)};
     const bool taken = propose(define, [promise, id = stream.id](LogIndex index, Status status) {
         promise->set_value({std::move(status), id, index});
     });
@@ -452,7 +460,7 @@ Result<Changed> Local::replace(const record::Stream& stream, const sql::CreateSt
         return Error{Errc::conflict, "OR REPLACE never removes events, but " + loss +
                                          ". If that is intended, use ALTER STREAM " + stream.name + " SET ..."};
     TRY(check_checks(statement));
-    return redefine(stream, statement);
+    return redefine(stream, statement, statement.sent);
 }
 
 Result<Changed> Local::alter(const sql::AlterStream& as_written) {
@@ -469,7 +477,7 @@ Result<Changed> Local::alter(const sql::AlterStream& as_written) {
     auto next = TRY(sql::altered(TRY(stream_of(*stream)), as_written));
     TRY(settle_defaults(next));
     TRY(check_checks(next));
-    return redefine(*stream, std::move(next));
+    return redefine(*stream, std::move(next), as_written.sent);
 }
 
 Result<Changed> Local::create(const sql::CreateView& as_written) {
@@ -491,7 +499,8 @@ Result<Changed> Local::create(const sql::CreateView& as_written) {
         const auto stream = present->stream(statement.stream);
         if (stream == nullptr) return no_source(*present, statement);
         TRY(check_view(*stream, statement));
-        auto changed = create_object({log::ObjectKind::view, statement.name, sql::canonical(statement)}, stream->id);
+        auto changed = create_object({log::ObjectKind::view, statement.name, sql::canonical(statement)}, stream->id,
+                                     statement.sent);
         if (changed) wait_built(changed.value().id);
         if (changed || !statement.if_not_exists || changed.error().code != Errc::already_exists) return changed;
     }
@@ -532,7 +541,8 @@ Result<Changed> Local::drop(const sql::DropObject& statement) {
     const ObjectId id = statement.is_view ? view->id : stream->id;
     // Which views CASCADE drops the entry decides, where it stands in the log.
     log::Section section = log::DropStream{id, statement.cascade};
-    if (statement.is_view) section = log::DropView{id};
+    if (statement.is_view)
+        section = log::DropView{id, author_of(statement.sent, "DROP VIEW " + sql::quoted_if_needed(view->name))};
     auto promise = std::make_shared<std::promise<Outcome>>();
     const bool taken = propose(section, [this, promise, id](LogIndex index, Status status) {
         if (!status) {
@@ -607,7 +617,7 @@ Result<record::StreamPtr> Local::ensure_stream(std::string_view name, Undeclared
     // Again where it was dropped in the same moment.
     for (;;) {
         auto present = snapshot();
-        if (const auto view = present->view(name)) return takes_no_events(*present, *view);
+        if (const auto view = present->view(name)) return takes_no_events(*view);
         TRY(create(statement));
         present = snapshot();
         if (auto stream = present->stream(name)) return stream;
@@ -656,7 +666,7 @@ sql::CreateStream undeclared_stream(std::string_view name, Undeclared kind) {
 
 Result<record::StreamPtr> stream_to_be(const CatalogSnapshot& present, std::string_view name, Undeclared kind) {
     TRY(sql::check_name(name));
-    if (const auto view = present.view(name)) return takes_no_events(present, *view);
+    if (const auto view = present.view(name)) return takes_no_events(*view);
     if (present.streams.find(name) != nullptr || present.views.find(name) != nullptr) return differs_in_case(name);
     sql::CreateStream statement = undeclared_stream(name, kind);
     auto stream = std::make_shared<record::Stream>();
@@ -664,6 +674,26 @@ Result<record::StreamPtr> stream_to_be(const CatalogSnapshot& present, std::stri
     stream->statement = sql::canonical(statement);
     stream->schema = std::move(statement.schema);
     return record::StreamPtr(std::move(stream));
+}
+
+std::shared_ptr<const CatalogSnapshot> within(std::shared_ptr<const CatalogSnapshot> all,
+                                              const sql::StreamScope& scope) {
+    if (!scope.is_limited()) return all;
+    std::vector<NameMap<record::StreamPtr>::Entry> streams;
+    std::set<ObjectId> ids;
+    for (const auto& stream : all->streams) {
+        if (!scope.has(stream.name)) continue;
+        streams.push_back(stream);
+        ids.insert(stream.value->id);
+    }
+    std::vector<NameMap<ViewPtr>::Entry> views;
+    for (const auto& view : all->views)
+        if (ids.contains(view.value->stream)) views.push_back(view);
+    auto visible = std::make_shared<CatalogSnapshot>();
+    visible->index = all->index;
+    visible->streams = NameMap<record::StreamPtr>(std::move(streams));
+    visible->views = NameMap<ViewPtr>(std::move(views));
+    return visible;
 }
 
 Error no_stream(const CatalogSnapshot& present, std::string_view name) {

@@ -1,5 +1,6 @@
 #include "http/auth.h"
 
+#include "base/utf8.h"
 #include "http/detail/authenticator.h"
 #include "http/detail/media_type.h"
 #include "obs/log.h"
@@ -48,6 +49,17 @@ Problem unauthorised(AuthFailure reason) {
     return p;
 }
 
+// What a key that is limited to some streams may use. Every other route, also a new one, is 403 for it.
+constexpr std::array routes_of_a_stream{RouteId::ingest, RouteId::stream,    RouteId::events,
+                                        RouteId::event,  RouteId::histogram, RouteId::tail};
+// The handlers of these apply Caller::streams themselves, or say nothing about streams.
+constexpr std::array routes_that_filter{RouteId::sql,    RouteId::streams, RouteId::views, RouteId::view_tail,
+                                        RouteId::socket, RouteId::queries, RouteId::query, RouteId::cluster};
+
+std::string limit_text(const Caller& caller) {
+    return "; this key (" + caller.name + ") is limited to the streams " + caller.streams.text(", ");
+}
+
 Role role_for(Permission needs) {
     if (needs == Permission::admin) return Role::admin;
     return needs == Permission::write ? Role::writer : Role::reader;
@@ -57,6 +69,8 @@ Role role_for(Permission needs) {
 
 const char* role_name(Role role) {
     switch (role) {
+        case Role::sender:
+            return "sender";
         case Role::reader:
             return "reader";
         case Role::writer:
@@ -68,7 +82,7 @@ const char* role_name(Role role) {
 }
 
 std::optional<Role> parse_role(std::string_view text) {
-    for (const Role role : {Role::reader, Role::writer, Role::admin})
+    for (const Role role : roles)
         if (text == role_name(role)) return role;
     return std::nullopt;
 }
@@ -84,6 +98,7 @@ std::optional<Problem> Authenticator::check(const RequestHead& head, Permission 
                                             Caller& caller) {
     caller.name.clear();
     caller.role = keys_.empty() ? Role::admin : Role::reader;
+    caller.streams = {};
     caller.only_reads = false;
     if (keys_.empty() || needs == Permission::open) return std::nullopt;
     AuthFailure reason = AuthFailure::missing;
@@ -99,7 +114,32 @@ std::optional<Problem> Authenticator::check(const RequestHead& head, Permission 
     }
     caller.name = key->name;
     caller.role = key->role;
-    return demand(caller, role_for(needs), route);
+    caller.streams = key->streams;
+    if (key->role != Role::sender && !key->streams.is_limited()) return demand(caller, role_for(needs), route);
+    const Match match = match_route(head.method, head.target.substr(0, head.target.find('?')));
+    const bool sends = match.route != nullptr && match.route->id == RouteId::ingest;
+    if (key->role != Role::sender || !sends) {
+        if (auto problem = demand(caller, role_for(needs), route)) return problem;
+    }
+    return check_scope(caller, match);
+}
+
+std::optional<Problem> Authenticator::check_scope(const Caller& caller, const Match& match) {
+    if (!caller.streams.is_limited() || match.route == nullptr) return std::nullopt;
+    if (std::ranges::count(routes_that_filter, match.route->id) > 0) return std::nullopt;
+    if (std::ranges::count(routes_of_a_stream, match.route->id) == 0)
+        return refuse_limited(caller, match.route->pattern);
+    if (caller.streams.has(match.parameter)) return std::nullopt;
+    note(AuthFailure::role, caller, match.route->pattern);
+    // Without a look at the catalog, so the answer cannot depend on whether the stream exists.
+    return problem_of(
+        {Errc::not_found, "there is no stream " + std::string(cut_utf8(match.parameter, 300)) + limit_text(caller)});
+}
+
+std::optional<Problem> Authenticator::refuse_limited(const Caller& caller, std::string_view what) {
+    if (!caller.streams.is_limited()) return std::nullopt;
+    note(AuthFailure::role, caller, what);
+    return problem_of({Errc::forbidden, std::string(what) + " is not allowed" + limit_text(caller)});
 }
 
 std::optional<Problem> Authenticator::refuse_change(const Caller& caller, std::string_view what) {

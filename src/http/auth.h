@@ -3,7 +3,9 @@
 #pragma once
 
 #include "os/digest.h"
+#include "sql/stream_scope.h"
 
+#include <array>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -11,12 +13,14 @@
 
 namespace weir::http {
 
-// Each may do what the ones before it may.
+// Each may do what the ones before it may, except that a reader may not send.
 enum class Role : std::uint8_t {
+    sender,  // sends events, and nothing else
     reader,  // SELECT and SHOW, streams, events, metrics
-    writer,  // sends events
+    writer,  // sends events, saves queries
     admin,   // makes, changes and drops; queries without a limit on rows and time
 };
+inline constexpr std::array roles{Role::sender, Role::reader, Role::writer, Role::admin};
 const char* role_name(Role role);
 std::optional<Role> parse_role(std::string_view text);
 
@@ -24,6 +28,7 @@ struct ApiKey {
     std::string name;  // for people and logs; not secret
     os::Digest sha256{};
     Role role = Role::reader;
+    sql::StreamScope streams = {};
     bool operator==(const ApiKey&) const = default;
 };
 

@@ -120,7 +120,7 @@ Answer answer_call(const RouteContext& context, const Call& call, const Paramete
         case RouteId::sql:
             return handle_sql(context, call, parameters, reply);
         case RouteId::streams:
-            return handle_streams(context, parameters);
+            return handle_streams(context, call, parameters);
         case RouteId::stream:
             return handle_stream(context, call);
         case RouteId::events:
@@ -130,7 +130,7 @@ Answer answer_call(const RouteContext& context, const Call& call, const Paramete
         case RouteId::histogram:
             return handle_histogram(context, call, parameters);
         case RouteId::views:
-            return handle_views(context);
+            return handle_views(context, call);
         case RouteId::queries:
             return handle_queries(context, call, parameters);
         case RouteId::query:

@@ -87,7 +87,7 @@ Answer handle_events(const RouteContext& context, const Call& call, const Parame
     using From = query::EventQuery::From;
     if (auto problem = check_known(parameters, {"from", "limit", "last", "where"})) return answer_of(*problem);
     if (const Status ready = check_ready(context); !ready) return refused(ready.error());
-    const auto snapshot = context.parts.catalog.snapshot();
+    const auto snapshot = catalog::within(context.parts.catalog.snapshot(), call.caller.streams);
     const auto stream = snapshot->stream(call.parameter);
     if (!stream) return refused(catalog::no_stream(*snapshot, call.parameter));
     shard::Port& shard = context.parts.catalog.shard_of(*stream);
@@ -137,6 +137,7 @@ Answer handle_events(const RouteContext& context, const Call& call, const Parame
         filter.events = query;
         filter.stream = stream->name;
         filter.where = *where;
+        filter.scope = call.caller.streams;
         filter.scan_max = scan_first;
         page = read_filtered(context, deadline_us_of(call), std::move(filter));
         if (!page) return refused(page.error(), *where);

@@ -49,7 +49,7 @@ Answer handle_histogram(const RouteContext& context, const Call& call, const Par
     if (auto problem = check_known(parameters, {"from", "to", "buckets"})) return answer_of(*problem);
     // Before the name: a node that is still reading its log does not know its streams.
     if (const Status ready = check_ready(context); !ready) return refused(ready.error());
-    const auto snapshot = context.parts.catalog.snapshot();
+    const auto snapshot = catalog::within(context.parts.catalog.snapshot(), call.caller.streams);
     const auto stream = snapshot->stream(call.parameter);
     if (!stream) return refused(catalog::no_stream(*snapshot, call.parameter));
     shard::Port& shard = context.parts.catalog.shard_of(*stream);

@@ -14,11 +14,13 @@
 namespace weir::http {
 namespace {
 
-// Those that `where` leaves, as objects with commas between them.
-Result<std::string> read_queries(const RouteContext& context, LogIndex committed, const std::string& where) {
+// Those that `where` leaves, as objects with commas between them. Saved queries are shared and can name any stream, so
+// a limited key sees none.
+Result<std::string> read_queries(const RouteContext& context, const Call& call, const std::string& where) {
+    if (call.caller.streams.is_limited()) return std::string();
     TRY(check_ready(context));
     shard::Port& shard = context.parts.catalog.home();
-    [[maybe_unused]] const bool seen = wait_visible(context, shard, committed, own_writes_wait_ms);
+    [[maybe_unused]] const bool seen = wait_visible(context, shard, call.committed, own_writes_wait_ms);
     const auto reader = TRY(open_tables(context, shard));
     std::string out;
     TRY(reader->query_internal(
@@ -63,7 +65,7 @@ Result<log::SaveQuery> parse_saved_query(const Call& call) {
 
 Answer handle_queries(const RouteContext& context, const Call& call, const Parameters& parameters) {
     if (auto problem = check_known(parameters, {})) return answer_of(*problem);
-    const auto queries = read_queries(context, call.committed, "");
+    const auto queries = read_queries(context, call, "");
     if (!queries) return refused(queries.error());
     Answer answer;
     answer.body = "{\"queries\":[" + queries.value() + "]}\n";
@@ -71,7 +73,7 @@ Answer handle_queries(const RouteContext& context, const Call& call, const Param
 }
 
 Answer handle_query(const RouteContext& context, const Call& call) {
-    const auto query = read_queries(context, call.committed, " WHERE name = " + store::quote_text(call.parameter));
+    const auto query = read_queries(context, call, " WHERE name = " + store::quote_text(call.parameter));
     if (!query) return refused(query.error());
     if (query.value().empty()) return refused({Errc::not_found, "there is no saved query named " + call.parameter});
     Answer answer;

@@ -58,6 +58,7 @@ std::optional<Answer> ShortSql::answer(const Call& call) {
 
 Result<Answer> ShortSql::read(const Call& call) {
     const Error not_here{Errc::unsupported, "for a worker"};
+    if (call.caller.streams.is_limited()) return not_here;  // only workers know scopes
     const auto parameters = parse_query(call.query);
     if (!parameters) return not_here;
     auto parsed = read_sql_request(call.content_type, call.body, parameters.value());

@@ -37,6 +37,7 @@ void Loop::start_live(Connection& c) {
     open.headers = c.cors;
     open.headers.append("X-Accel-Buffering: no\r\n").append(interface_lines);
     open.who = who(c);
+    open.streams = c.caller.streams;
     open.is_event_source = is_accepted(head.accept, "text/event-stream");
     open.head_only = c.head_only;
     open.keep_alive = c.keep_alive;

@@ -3,6 +3,7 @@
 #include "http/detail/read_wait.h"
 #include "http/detail/result_writer.h"
 #include "http/detail/sql_request.h"
+#include "query/server_tables.h"
 #include "sql/statement.h"
 #include "sql/tokens.h"
 
@@ -22,35 +23,41 @@ constexpr std::int64_t ndjson_patience_us = 50'000;
 // Rows on their way from a query to a client, no more than `unsent_max` behind each other.
 class AnswerSink : public query::ResultSink {
   public:
-    // `fields`: of the answer's head.
-    AnswerSink(const RouteContext& context, ResultFormat format, std::string_view fields, Reply& reply)
+    // `listed`: the query's entry in the query log; null: it has none.
+    AnswerSink(const RouteContext& context, ResultFormat format, query::QueryLog::Running* listed, Reply& reply)
         : context_(context),
           format_(format),
-          fields_(fields),
+          listed_(listed),
           writer_(format),
           reply_(reply),
           sent_us_(context.parts.clock.monotonic_us()) {}
 
     bool columns(const std::vector<query::QueryColumn>& columns) override {
         writer_.columns(columns, text_);
-        return !context_.stopping.load();
+        return !context_.stopping.load() && !is_cancelled();
     }
     bool row(const std::vector<store::Value>& values) override {
+        if (listed_ != nullptr) listed_->count_row();
         writer_.row(values, text_);
         return pass_on();
     }
     bool part(const query::RowPart& part) override {
+        if (listed_ != nullptr && part.column == 0 && part.begins) listed_->count_row();
         writer_.part(part, text_);
         return pass_on();
     }
     // Who closes its end gives a query up that has nothing to say yet; one that sends rows meets the closed end itself.
-    bool wanted() override { return !reply_.hung_up(); }
+    bool wanted() override { return !reply_.hung_up() && !is_cancelled(); }
+    std::string& fields() { return fields_; }  // of the answer's head
     ResultWriter& writer() { return writer_; }
     std::string& text() { return text_; }
 
   private:
+    bool is_cancelled() const { return listed_ != nullptr && listed_->is_cancelled(); }
+
     // What has gathered, once it is enough. False: nobody wants more.
     bool pass_on() {
+        if (is_cancelled()) return false;
         if (format_ == ResultFormat::ndjson) {
             const std::int64_t now = context_.parts.clock.monotonic_us();
             if (text_.size() < ndjson_unsent_max && now - sent_us_ < ndjson_patience_us) return true;
@@ -67,7 +74,8 @@ class AnswerSink : public query::ResultSink {
 
     const RouteContext& context_;
     ResultFormat format_;
-    std::string_view fields_;
+    query::QueryLog::Running* listed_;
+    std::string fields_;
     ResultWriter writer_;
     Reply& reply_;
     std::int64_t sent_us_;
@@ -113,29 +121,61 @@ Result<std::string> wait_for_reads(const RouteContext& context, const Call& call
     return behind;
 }
 
-Answer run_read(const RouteContext& context, query::Pool& queries, const Call& call, const SqlRequest& request,
-                std::string sql, Reply& reply) {
+query::Asker asker_of(const Caller& caller) {
+    return {caller.name, caller.peer, caller.role == Role::admin && !caller.streams.is_limited()};
+}
+
+Result<query::QuerySummary> read_rows(const RouteContext& context, const Call& call, const SqlRequest& request,
+                                      const sql::Show* show, AnswerSink& sink, Reply& reply) {
+    Clock& clock = context.parts.clock;
     // The time runs from the arrival: what waited for a thread has so much less.
-    std::int64_t left_ms = (deadline_us_of(call, request) - context.parts.clock.monotonic_us()) / 1000;
-    if (left_ms <= 0) return refused({Errc::deadline, "the query ran out of time while it waited for its turn"});
-    const Result<std::string> waited = wait_for_reads(context, call, request, left_ms);
-    if (!waited) return refused(waited.error());
-    const std::string_view behind = waited.value();
+    std::int64_t left_ms = (deadline_us_of(call, request) - clock.monotonic_us()) / 1000;
+    if (left_ms <= 0) return Error{Errc::deadline, "the query ran out of time while it waited for its turn"};
+    sink.fields() = TRY(wait_for_reads(context, call, request, left_ms));
     query::QueryRequest query;
-    query.sql = std::move(sql);
+    // The user's own text, so that positions in errors are positions in it.
+    query.sql = show != nullptr ? sql::show_sql(*show) : request.statement;
     query.parameters = request.parameters;
     query.timeout_ms = left_ms;
     query.rows_max = request.rows_max;
-    query.now_ms = context.parts.clock.wall_ms();
+    query.now_ms = clock.wall_ms();
     query.append_ms = context.parts.catalog.home().append_clock_ms();
-    reply.wait_until(context.parts.clock.monotonic_us() + left_ms * 1000);
-    AnswerSink sink(context, request.format, behind, reply);
-    const auto summary = queries.run(query, sink);
-    if (!summary) {
-        if (!reply.began()) return refused(summary.error(), request.statement);
+    query.scope = call.caller.streams;
+    query.leader = leader_name(context);
+    if (query::mentions_table(query.sql, query::QueryLog::table_name))
+        query.tables.push_back(context.parts.queries.log().table(asker_of(call.caller), clock));
+    const std::int64_t deadline_us = clock.monotonic_us() + left_ms * 1000;
+    reply.wait_until(deadline_us);
+    auto summary = (show != nullptr ? context.own_queries() : context.parts.queries).run(query, sink);
+    // To the pool, a client that is not waited for any longer looks like one that has gone.
+    if (!summary && summary.error().code == Errc::cancelled && clock.monotonic_us() >= deadline_us)
+        return Error{Errc::deadline, "the query ran out of time while its client read the result"};
+    return summary;
+}
+
+// `show`: null for a SELECT. SHOW has a worker of its own and is not listed, so it can be polled while all others are
+// busy.
+Answer run_read(const RouteContext& context, const Call& call, const SqlRequest& request, const sql::Show* show,
+                Reply& reply) {
+    std::optional<query::QueryLog::Running> listed;
+    if (show == nullptr)
+        listed.emplace(context.parts.queries.log(), context.parts.clock, asker_of(call.caller), request.statement,
+                       call.arrived_us);
+    AnswerSink sink(context, request.format, listed ? &*listed : nullptr, reply);
+    const auto summary = read_rows(context, call, request, show, sink, reply);
+    const bool is_cancelled = listed && listed->is_cancelled();
+    Status outcome = summary ? Status() : Status(summary.error());
+    if (listed) outcome = listed->end(std::move(outcome));
+    if (!outcome && reply.began()) {
         reply.cut();
         return {};
     }
+    if (!outcome && is_cancelled && outcome.error().code == Errc::cancelled) {
+        // Not the usual 503, which clients take as an invitation to run the query again.
+        return answer_of({.status = 409, .code = errc_name(Errc::cancelled), .detail = outcome.error().detail});
+    }
+    if (!outcome) return refused(outcome.error(), request.statement);
+    const std::string& behind = sink.fields();
     ResultEnd end;
     end.truncated = summary.value().truncated;
     end.behind = !behind.empty();
@@ -198,6 +238,7 @@ bool is_there(const catalog::CatalogSnapshot& present, const sql::Statement& sta
 // What a statement and its limits want of the caller's role beyond reading.
 std::optional<Problem> check_role(const RouteContext& context, const Caller& caller, const SqlRequest& request,
                                   const sql::Statement& statement) {
+    if (std::holds_alternative<sql::CancelQuery>(statement)) return context.auth.refuse_change(caller, "CANCEL QUERY");
     if (!sql::is_read(statement)) {
         constexpr std::string_view what = "a statement that makes, changes or drops something";
         if (auto problem = context.auth.refuse_change(caller, what)) return problem;
@@ -209,6 +250,70 @@ std::optional<Problem> check_role(const RouteContext& context, const Caller& cal
         return context.auth.demand(caller, Role::admin,
                                    "timeout_ms above " + std::to_string(limits::sql_timeout_ms_default));
     return std::nullopt;
+}
+
+// Answers a statement of a limited key that names something outside of its scope; nothing: the statement may run. A
+// statement that is not listed does not compile.
+class ScopeCheck {
+  public:
+    ScopeCheck(const RouteContext& context, const Call& call, const SqlRequest& request)
+        : context_(context), call_(call), request_(request) {}
+
+    using Verdict = std::optional<Answer>;
+    // The worker and the query log apply the scope to these.
+    Verdict operator()(const sql::Select&) const { return {}; }
+    Verdict operator()(const sql::Show&) const { return {}; }
+    Verdict operator()(const sql::CancelQuery&) const { return {}; }
+
+    Verdict operator()(const sql::CreateStream& s) const { return check_new_name(s.name, look()); }
+    Verdict operator()(const sql::CreateView& s) const {
+        const Sight sight = look();
+        if (sight.visible->stream(s.stream) == nullptr && sight.visible->view(s.stream) == nullptr)
+            return absent("stream", s.stream, false);
+        return sight.visible->view(s.name) != nullptr ? Verdict() : check_new_name(s.name, sight);
+    }
+    Verdict operator()(const sql::AlterStream& s) const { return check_visible("stream", s.name, s.if_exists); }
+    Verdict operator()(const sql::DropObject& s) const {
+        return check_visible(s.is_view ? "view" : "stream", s.name, s.if_exists);
+    }
+    Verdict operator()(const sql::FlushView& s) const { return check_visible("view", s.name, false); }
+
+  private:
+    struct Sight {
+        std::shared_ptr<const catalog::CatalogSnapshot> all, visible;
+    };
+    Sight look() const {
+        (void)catch_up_with_leader(context_);  // another node may just have created the name
+        auto all = context_.parts.catalog.snapshot();
+        return {all, catalog::within(all, call_.caller.streams)};
+    }
+    // Otherwise "the name is taken" would tell which streams exist.
+    Verdict check_new_name(const std::string& name, const Sight& sight) const {
+        if (!call_.caller.streams.has(name))
+            return answer_of(*context_.auth.refuse_limited(call_.caller, "the name " + name));
+        if (sight.all->views.find(name) != nullptr && sight.visible->views.find(name) == nullptr)
+            return refused({Errc::already_exists, "the name " + name + " is taken; choose another"});
+        return {};
+    }
+    Verdict check_visible(const char* kind, const std::string& name, bool if_exists) const {
+        const Sight sight = look();
+        if (sight.visible->stream(name) != nullptr || sight.visible->view(name) != nullptr) return {};
+        return absent(kind, name, if_exists);
+    }
+    Answer absent(const char* kind, const std::string& name, bool if_exists) const {
+        if (if_exists) return changed_answer(context_, call_, request_, catalog::Changed{});
+        return refused({Errc::not_found, std::string("there is no ") + kind + " named " + name}, request_.statement);
+    }
+
+    const RouteContext& context_;
+    const Call& call_;
+    const SqlRequest& request_;
+};
+
+Answer cancel_query(const RouteContext& context, const Call& call, const SqlRequest& request, std::int64_t id) {
+    const Status found = context.parts.queries.log().cancel(id, asker_of(call.caller));
+    if (!found) return refused(found.error());
+    return changed_answer(context, call, request, catalog::Changed{});
 }
 
 }  // namespace
@@ -248,6 +353,17 @@ Answer handle_sql(const RouteContext& context, const Call& call, const Parameter
     }
     sql::Statement& statement = parsed.value();
     if (const auto problem = check_role(context, call.caller, request, statement)) return answer_of(*problem);
+    if (const auto* s = std::get_if<sql::CancelQuery>(&statement)) return cancel_query(context, call, request, s->id);
+    if (call.caller.streams.is_limited()) {
+        // Until the node is ready, its catalog lacks names.
+        if (const Status ready = check_ready(context); !ready) return refused(ready.error());
+        if (auto answer = std::visit(ScopeCheck(context, call, request), statement)) return std::move(*answer);
+    }
+    std::visit(
+        [&](auto& change) {
+            if constexpr (requires { change.sent; }) change.sent = {call.caller.name, request.statement};
+        },
+        statement);
     catalog::Catalog& catalog = context.parts.catalog;
     // DROP, and ALTER with less to RETAIN, are how room is made.
     const bool makes_room =
@@ -265,10 +381,7 @@ Answer handle_sql(const RouteContext& context, const Call& call, const Parameter
         return changed_answer(context, call, request, drop_object(context, call, *s));
     if (const auto* s = std::get_if<sql::FlushView>(&statement))
         return changed_answer(context, call, request, catalog.flush(*s));
-    if (const auto* s = std::get_if<sql::Show>(&statement))
-        return run_read(context, context.own_queries(), call, request, sql::show_sql(*s), reply);
-    // The user's own text, so that positions in errors are positions in it.
-    return run_read(context, context.parts.queries, call, request, request.statement, reply);
+    return run_read(context, call, request, std::get_if<sql::Show>(&statement), reply);
 }
 
 }  // namespace weir::http

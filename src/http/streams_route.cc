@@ -55,10 +55,22 @@ struct StreamState {
     std::vector<std::pair<std::int64_t, std::int64_t>> offsets;  // a partition: start, end
     std::array<std::int64_t, 4> counters{};                      // stored, duplicate, dead_lettered, refused
     std::int64_t bad_times = 0;                                  // of the stored
+    std::string changes;                                         // JSON objects with commas between them, oldest first
     LogIndex applied;
 };
 
-// Ends and counters of one stream, in one snapshot.
+// `row`: time, key, object, statement.
+void append_change(std::string& out, const std::vector<store::Value>& row) {
+    out += out.empty() ? "{" : ",{";
+    append_member(out, "time", record::format_rfc3339(row[0].integer));
+    append_name(out, "key");
+    append_json_value(out, "TEXT", row[1]);
+    append_member(out, "object", row[2].text);
+    append_member(out, "statement", row[3].text);
+    out += '}';
+}
+
+// Ends, counters and changes of one stream, in one snapshot.
 Result<StreamState> read_stream_state(const RouteContext& context, const record::Stream& stream) {
     StreamState state;
     state.offsets.resize(static_cast<std::size_t>(std::max(stream.schema.partitions, 0)));
@@ -78,6 +90,9 @@ Result<StreamState> read_stream_state(const RouteContext& context, const record:
                                }));
     TRY(reader->query_internal("SELECT events FROM _bad_times WHERE stream = " + id,
                                [&](const std::vector<store::Value>& row) { state.bad_times = row[0].integer; }));
+    TRY(reader->query_internal(
+        "SELECT time, key, object, statement FROM _changes WHERE stream = " + id + " ORDER BY number",
+        [&](const std::vector<store::Value>& row) { append_change(state.changes, row); }));
     TRY(reader->query_internal("SELECT idx FROM _applied", [&](const std::vector<store::Value>& row) {
         state.applied = LogIndex(static_cast<std::uint64_t>(row[0].integer));
     }));
@@ -150,10 +165,10 @@ struct Listed {
 };
 
 // Every stream, in no order. On this thread: through a worker, 10,000 of them took five times as long.
-Result<std::vector<Listed>> read_streams(const RouteContext& context) {
+Result<std::vector<Listed>> read_streams(const RouteContext& context, const sql::StreamScope& scope) {
     std::vector<Listed> all;
     std::unordered_map<std::int64_t, std::size_t> places;  // by packed id
-    const auto snapshot = context.parts.catalog.snapshot();
+    const auto snapshot = catalog::within(context.parts.catalog.snapshot(), scope);
     all.reserve(snapshot->streams.size());
     for (const auto& entry : snapshot->streams) {
         places.emplace(static_cast<std::int64_t>(entry.value->id.packed()), all.size());
@@ -271,7 +286,7 @@ std::optional<std::vector<const Field*>> parse_fields(std::string_view text) {
 
 }  // namespace
 
-Answer handle_streams(const RouteContext& context, const Parameters& parameters) {
+Answer handle_streams(const RouteContext& context, const Call& call, const Parameters& parameters) {
     if (auto problem = check_known(parameters, {"prefix", "sort", "after", "limit", "fields"}))
         return answer_of(*problem);
     const auto sort = parse_sort(parameter(parameters, "sort").value_or("name"));
@@ -292,7 +307,7 @@ Answer handle_streams(const RouteContext& context, const Parameters& parameters)
         if (!after) return answer_of(bad_parameter("after is the `next` of a page in the same order"));
     }
     if (const Status ready = check_ready(context); !ready) return refused(ready.error());
-    auto read = read_streams(context);
+    auto read = read_streams(context, call.caller.streams);
     if (!read) return refused(read.error());
     std::vector<Listed>& all = read.value();
     const std::string prefix(parameter(parameters, "prefix").value_or(""));
@@ -325,11 +340,12 @@ Answer handle_streams(const RouteContext& context, const Parameters& parameters)
     return answer;
 }
 
-Answer handle_views(const RouteContext& context) {
+Answer handle_views(const RouteContext& context, const Call& call) {
     if (const Status ready = check_ready(context); !ready) return refused(ready.error());
     query::QueryRequest request;
     request.sql = "SELECT * FROM sys.views ORDER BY name";
     request.rows_max = page_max;
+    request.scope = call.caller.streams;
     request.now_ms = context.parts.clock.wall_ms();
     ObjectSink sink;
     const auto summary = context.own_queries().run(request, sink);
@@ -342,7 +358,7 @@ Answer handle_views(const RouteContext& context) {
 Answer handle_stream(const RouteContext& context, const Call& call) {
     // Before the name: a node that is still reading its log does not know its streams.
     if (const Status ready = check_ready(context); !ready) return refused(ready.error());
-    const auto snapshot = context.parts.catalog.snapshot();
+    const auto snapshot = catalog::within(context.parts.catalog.snapshot(), call.caller.streams);
     const auto stream = snapshot->stream(call.parameter);
     if (!stream) return refused(catalog::no_stream(*snapshot, call.parameter));
     shard::Port& shard = context.parts.catalog.shard_of(*stream);
@@ -382,6 +398,7 @@ Answer handle_stream(const RouteContext& context, const Call& call) {
     append_member(out, "refused", refused_count);
     out += '}';
     append_member(out, "bad_times", state.bad_times);
+    out += ",\"changes\":[" + state.changes + ']';
     append_member(out, "applied_index", index_text(shard.id(), state.applied));
     out += "}\n";
     return answer;

@@ -124,7 +124,7 @@ Status Tails::begin(Client& client, std::uint64_t client_id, Subscribe&& subscri
 }
 
 Status Tails::begin_stream(Tail& tail, Subscribe&& subscribe) {
-    const auto snapshot = parts_.catalog.snapshot();
+    const auto snapshot = catalog::within(parts_.catalog.snapshot(), client_of(tail).open.streams);
     const auto stream = snapshot->stream(tail.name);
     if (!stream) return catalog::no_stream(*snapshot, tail.name);
     shard::Port& port = parts_.catalog.shard_of(*stream);
@@ -160,7 +160,7 @@ Status Tails::begin_stream(Tail& tail, Subscribe&& subscribe) {
 }
 
 Status Tails::begin_view(Tail& tail, const Subscribe& subscribe) {
-    const auto snapshot = parts_.catalog.snapshot();
+    const auto snapshot = catalog::within(parts_.catalog.snapshot(), client_of(tail).open.streams);
     const auto view = snapshot->view(tail.name);
     if (!view) return catalog::no_view(*snapshot, tail.name);
     shard::Port* port = &parts_.catalog.home();
@@ -169,6 +169,9 @@ Status Tails::begin_view(Tail& tail, const Subscribe& subscribe) {
     Shard& shard = shard_of(*port);
     if (!shard.rows) shard.rows = TRY(query::ViewRows::open(parts_.disk, port->data_dir()));
     query::ViewShape shape = TRY(shard.rows->shape(view->name));
+    // OR REPLACE may have given the name to a view of another stream, which the snapshot does not show yet.
+    if (shape.id != view->id && client_of(tail).open.streams.is_limited())
+        return Error{Errc::building, "view " + view->name + " is being replaced"};
     tail.name = view->name;
     tail.object = shape.id;
     tail.shard = port->id();
@@ -187,6 +190,8 @@ Status Tails::begin_view(Tail& tail, const Subscribe& subscribe) {
 }
 
 Status Tails::begin_metrics(Tail& tail, const Subscribe& subscribe) {
+    if (client_of(tail).open.streams.is_limited())
+        return Error{Errc::forbidden, "metrics are about the whole server, and this key is limited to some streams"};
     if (parts_.history == nullptr) return Error{Errc::unsupported, "this server keeps no history of its metrics"};
     const auto& known = parts_.history->series();
     for (const std::string& name : subscribe.series) {

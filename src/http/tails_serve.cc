@@ -343,6 +343,7 @@ void Tails::start_filter(Tail& tail, bool only_check) {
     query::WhereQuery& query = job.query;
     query.stream = tail.name;
     query.where = tail.where;
+    query.scope = client_of(tail).open.streams;
     query.scan_max = tail.scan_max;
     query.timeout_ms = filter_timeout_ms;
     query.events.shard_dir = shards_.at(tail.shard.value).port->data_dir();

@@ -64,6 +64,22 @@ void write_section_head(WireWriter& out, SectionType type, std::size_t body_byte
     out.u32(static_cast<std::uint32_t>(body_bytes));
 }
 
+void write_author(WireWriter& out, const Author& author) {
+    if (author.text.empty()) return;
+    out.bytes(author.key);
+    out.bytes(author.text);
+}
+
+// What is left of a section; it may be nothing.
+Result<Author> read_author(WireReader& in) {
+    Author author;
+    if (!in.ok() || in.at_end()) return author;
+    author.key = std::string(in.bytes());
+    author.text = std::string(in.bytes());
+    if (author.text.empty()) return Error{Errc::corrupt, "an entry names an author without a statement"};
+    return author;
+}
+
 void write_body(WireWriter& out, const Section& section) {
     struct Visitor {
         WireWriter& out;
@@ -85,18 +101,23 @@ void write_body(WireWriter& out, const Section& section) {
             out.u32(s.version);
             out.bytes(s.name);
             out.bytes(s.statement);
+            write_author(out, s.author);
         }
         void operator()(const DefineView& s) const {
             out.u64(s.id.packed());
             out.u64(s.stream.packed());
             out.bytes(s.name);
             out.bytes(s.statement);
+            write_author(out, s.author);
         }
         void operator()(const DropStream& s) const {
             out.u64(s.id.packed());
             if (s.with_views) out.u8(1);
         }
-        void operator()(const DropView& s) const { out.u64(s.id.packed()); }
+        void operator()(const DropView& s) const {
+            out.u64(s.id.packed());
+            write_author(out, s.author);
+        }
         void operator()(const Retain& s) const {
             out.u64(s.stream.packed());
             out.i64(s.appended_before_ms);
@@ -191,6 +212,7 @@ Result<Section> read_body(SectionType type, std::string_view body) {
             s.version = in.u32();
             s.name = std::string(in.bytes());
             s.statement = std::string(in.bytes());
+            s.author = TRY(read_author(in));
             return whole(std::move(s));
         }
         case SectionType::define_view: {
@@ -199,6 +221,7 @@ Result<Section> read_body(SectionType type, std::string_view body) {
             s.stream = ObjectId::from_packed(in.u64());
             s.name = std::string(in.bytes());
             s.statement = std::string(in.bytes());
+            s.author = TRY(read_author(in));
             return whole(std::move(s));
         }
         case SectionType::drop_stream: {
@@ -207,8 +230,11 @@ Result<Section> read_body(SectionType type, std::string_view body) {
             if (s.with_views && in.u8() != 1) return Error{Errc::corrupt, "an entry drops a stream in an unknown way"};
             return whole(s);
         }
-        case SectionType::drop_view:
-            return whole(DropView{ObjectId::from_packed(in.u64())});
+        case SectionType::drop_view: {
+            DropView s{ObjectId::from_packed(in.u64())};
+            s.author = TRY(read_author(in));
+            return whole(std::move(s));
+        }
         case SectionType::retain: {
             Retain s;
             s.stream = ObjectId::from_packed(in.u64());

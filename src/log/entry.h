@@ -9,9 +9,10 @@
 //             | bad times u64 (none where it is 0, and in entries of before it was counted)
 //   catalog put:   kind u8 | name | statement                   (strings: u32 length, bytes); gives the id shard:index
 //   catalog drop:  id u64
-//   define stream: id u64 | version u32 | name | statement
-//   define view:   id u64 | stream u64 | name | statement
-//   drop stream: id u64 | with its views: u8 1      drop view: id u64
+//   define stream: id u64 | version u32 | name | statement | author
+//   define view:   id u64 | stream u64 | name | statement | author
+//   drop stream: id u64 | with its views: u8 1      drop view: id u64 | author
+//   author:        key | text     absent in entries of before it was recorded
 //   retain:   stream u64 | segments whose appends are all before, i64 | bytes to keep i64 (-1: any) | dedup buckets
 //   through, i64
 //             | definition version that it was decided under, u32 (none in entries of before there was ALTER)
@@ -76,17 +77,25 @@ struct CatalogPut {
 struct CatalogDrop {
     ObjectId id;
 };
+// Who made a change, and with which statement: a row of the stream's list of changes.
+struct Author {
+    static constexpr std::size_t text_bytes_max = 4096;
+    std::string key;   // its name; "": unknown, or the server has no keys
+    std::string text;  // as it was sent, cut to text_bytes_max; "": nothing is recorded
+};
 struct DefineStream {
     ObjectId id;
     std::uint32_t version = 1;
     std::string name;
     std::string statement;
+    Author author = {};
 };
 struct DefineView {
     ObjectId id;
     ObjectId stream;
     std::string name;
     std::string statement;
+    Author author = {};
 };
 struct DropStream {
     ObjectId id;
@@ -94,6 +103,7 @@ struct DropStream {
 };
 struct DropView {
     ObjectId id;
+    Author author = {};
 };
 struct Retain {
     ObjectId stream;

@@ -96,9 +96,10 @@ Json schema_of(const SettingRecord& record) {
             return schema;
         case SettingType::keys: {
             Json key = Json::parse(R"({"type": "object", "additionalProperties": false, "properties": {
-                "name": {"type": "string"}, "role": {"enum": []}, "sha256": {"type": "string"}},
+                "name": {"type": "string"}, "role": {"enum": []}, "sha256": {"type": "string"},
+                "streams": {"type": "array", "items": {"type": "string"}, "minItems": 1}},
                 "required": ["name", "role", "sha256"]})");
-            for (const http::Role role : {http::Role::reader, http::Role::writer, http::Role::admin})
+            for (const http::Role role : http::roles)
                 key["properties"]["role"]["enum"].push_back(http::role_name(role));
             schema["type"] = "array";
             schema["items"] = std::move(key);

@@ -25,13 +25,20 @@ std::string random_key() {
 }  // namespace
 
 Result<Exit> run_key_create(const Console& console, const std::string& name, const std::string& role,
-                            OutputFormat format) {
+                            OutputFormat format, const std::optional<std::string>& streams) {
     if (!is_name(name) || name == root_key_name)
         return Error{Errc::invalid_argument,
                      "a key's name has 1 to 64 letters, digits, '-', '_' and '.', and is not \"" +
                          std::string(root_key_name) + "\": " + printable(name)};
     if (!http::parse_role(role))
-        return Error{Errc::invalid_argument, "--role takes reader, writer or admin, not \"" + printable(role) + "\""};
+        return Error{Errc::invalid_argument,
+                     "--role takes sender, reader, writer or admin, not \"" + printable(role) + "\""};
+    sql::StreamScope scope;
+    if (streams) {
+        auto limited = sql::StreamScope::of(parse_list(*streams));
+        if (!limited) return Error{Errc::invalid_argument, "--streams: " + limited.error().detail};
+        scope = std::move(limited).value();
+    }
     const std::string key = random_key();
     const std::string sha256 = os::hex_of(os::Sha256().of(key));
     if (format != OutputFormat::table) {
@@ -40,11 +47,18 @@ Result<Exit> run_key_create(const Console& console, const std::string& name, con
         row.names = {"name", "role", "key", "sha256"};
         row.types = {"TEXT", "TEXT", "TEXT", "TEXT"};
         row.rows = {{text(name), text(role), text(key), text(sha256)}};
+        if (scope.is_limited()) {
+            row.names.emplace_back("streams");
+            row.types.emplace_back("TEXT");
+            row.rows[0].push_back(text(scope.text(",")));
+        }
         console.write(format_rows(row, format));
         console.flush();
         return Exit::ok;
     }
-    console.write(key + "\n{ name = \"" + name + "\", role = \"" + role + "\", sha256 = \"" + sha256 + "\" },\n");
+    const std::string limit = scope.is_limited() ? ", streams = [\"" + scope.text("\", \"") + "\"]" : "";
+    console.write(key + "\n{ name = \"" + name + "\", role = \"" + role + "\", sha256 = \"" + sha256 + '"' + limit +
+                  " },\n");
     console.flush();
     console.say(
         "The first line is the key: keep it now, it is stored nowhere.\n"

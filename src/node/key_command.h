@@ -7,13 +7,15 @@
 #include "node/exit_code.h"
 #include "node/rows.h"
 
+#include <optional>
 #include <string>
 
 namespace weir::node {
 
 // As a table: a line with the key, and one for `keys` under [auth] in the configuration file. In other formats: one
-// row. Errors: invalid_argument (the name or the role).
+// row. `streams`: patterns with commas between them; absent: all streams. Errors: invalid_argument (the name, the role
+// or a pattern).
 Result<Exit> run_key_create(const Console& console, const std::string& name, const std::string& role,
-                            OutputFormat format);
+                            OutputFormat format, const std::optional<std::string>& streams = {});
 
 }  // namespace weir::node

@@ -90,7 +90,6 @@ Result<std::unique_ptr<Node>> Node::start(const LoadedSettings& loaded, ReadSett
 
     query::PoolOptions pool;
     pool.shard_dir = settings.data_dir + "/shards/0";
-    pool.node_id = settings.node_id;
     pool.fingerprint_key = {hash_seed};
     // Told where its door listens once that is open.
     const auto self = std::make_shared<cluster::NodeState>();

@@ -291,7 +291,9 @@ Result<Exit> run_one_command(const Console& console, const Tree& tree, const Wor
     if (tree.bench->parsed()) return do_bench(console, words, environment);
     if (tree.key_create->parsed()) {
         const OutputFormat format = TRY(parse_output_format(words.output.empty() ? "table" : words.output));
-        return run_key_create(console, words.key_name, words.key_role, format);
+        std::optional<std::string> streams;
+        if (tree.key_create->count("--streams") > 0) streams = words.key_streams;
+        return run_key_create(console, words.key_name, words.key_role, format, streams);
     }
     const ServerChoice server = TRY(choose_server(words, environment));
     if (tree.sql->parsed()) return do_sql(console, words, server, environment);

@@ -154,14 +154,16 @@ Status apply_keys(const SettingInput& input, Settings& settings) {
         if (!is_name(key.name)) return wrong("has no good name");
         if (key.name == root_key_name) return wrong("has the name of the key in auth.root_key_file");
         const auto role = http::parse_role(key.role);
-        if (!role) return wrong("has no good role (admin, writer or reader)");
+        if (!role) return wrong("has no good role (admin, writer, reader or sender)");
         const auto digest = os::parse_digest(key.sha256);
         if (!digest) return wrong("has no good sha256 (what `printf %s KEY | sha256sum` prints)");
         for (const http::ApiKey& other : keys) {
             if (other.name == key.name) return wrong("is there twice");
             if (other.sha256 == *digest) return wrong("is the same key as " + other.name);
         }
-        keys.push_back({key.name, *digest, *role});
+        const Result<sql::StreamScope> scope = key.streams ? sql::StreamScope::of(*key.streams) : sql::StreamScope();
+        if (!scope) return wrong("has wrong streams: " + scope.error().detail);
+        keys.push_back({key.name, *digest, *role, scope.value()});
     }
     settings.auth_keys = std::move(keys);
     return {};
@@ -170,7 +172,8 @@ Status apply_keys(const SettingInput& input, Settings& settings) {
 std::string show_keys(const Settings& settings) {
     std::vector<std::string> keys;
     for (const http::ApiKey& key : settings.auth_keys)
-        keys.push_back(key.name + ':' + http::role_name(key.role));
+        keys.push_back(key.name + ':' + http::role_name(key.role) +
+                       (key.streams.is_limited() ? ':' + key.streams.text(":") : ""));
     return list_text(keys);
 }
 
@@ -290,11 +293,12 @@ constexpr std::array records{
     SettingRecord{"auth", "mode", SettingType::choice, "", "", "auto",
                   "whether API keys are required; auto requires them if any are configured", "none, keys or auto",
                   apply_auth_mode, show_auth_mode, true},
-    SettingRecord{"auth", "keys", SettingType::keys, "", "", "",
-                  "API keys, each name:role:sha256; roles are reader, writer, admin",
-                  "keys with a name (of A-Z a-z 0-9 - _ .), a role (reader, writer or admin) and a sha256 (64 hex "
-                  "digits)",
-                  apply_keys, show_keys, true},
+    SettingRecord{
+        "auth", "keys", SettingType::keys, "", "", "",
+        "API keys, each name:role:sha256[:stream...]; roles are sender, reader, writer, admin",
+        "keys with a name (of A-Z a-z 0-9 - _ .), a role (sender, reader, writer or admin) and a sha256 (64 hex "
+        "digits)",
+        apply_keys, show_keys, true},
     SettingRecord{"auth", "root_key_file", SettingType::text, "", "", "",
                   "file with the API key of one more admin, in plain text", "a file that only its owner can read",
                   apply_path<&Settings::root_key_file>, [](const Settings& s) { return s.root_key_file; }, true},

@@ -73,8 +73,12 @@ SettingInput input_from_text(const SettingRecord& record, std::string_view text)
         const auto part = [&](std::size_t from, std::size_t to) {
             return from < to ? item.substr(from, to - from) : std::string();
         };
-        input.keys.push_back(
-            {part(0, first), part(first + 1, second), part(second + 1, item.size()), input.keys.size() + 1});
+        const std::size_t third = std::min(item.find(':', second + 1), item.size());
+        input.keys.push_back({part(0, first), part(first + 1, second), part(second + 1, third), input.keys.size() + 1});
+        if (third == item.size()) continue;
+        std::string streams = part(third + 1, item.size());
+        std::ranges::replace(streams, ':', ',');
+        input.keys.back().streams = parse_list(streams);
     }
     return input;
 }

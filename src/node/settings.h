@@ -14,6 +14,7 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -54,7 +55,8 @@ const char* setting_type_in_file(SettingType type);
 // One key of auth.keys, unchecked.
 struct KeyInput {
     std::string name{}, role{}, sha256{};
-    std::size_t number = 1;  // its place among them, from 1
+    std::size_t number = 1;                             // its place among them, from 1
+    std::optional<std::vector<std::string>> streams{};  // absent: all
 };
 // A value as it came, by the record's type.
 struct SettingInput {

@@ -161,7 +161,8 @@ void plant_server_commands(Tree& tree, Words& words) {
     tree.key->require_subcommand(1);
     tree.key_create = tree.key->add_subcommand("create", "create a key and print its line for the configuration file");
     value(tree.key_create, "NAME", words.key_name, "", "who or what uses it; appears in logs")->required();
-    value(tree.key_create, "--role", words.key_role, "ROLE", "reader, writer or admin")->required();
+    value(tree.key_create, "--role", words.key_role, "ROLE", "sender, reader, writer or admin")->required();
+    value(tree.key_create, "--streams", words.key_streams, "LIST", "limit the key to these streams: 'shop_*,orders'");
     value(tree.key_create, "-o,--output", words.output, "FORMAT",
           "table (default); json, ndjson, csv: name, role, key and sha256");
 }

@@ -12,6 +12,7 @@
 
 #include <algorithm>
 #include <array>
+#include <set>
 #include <utility>
 
 namespace weir::query {
@@ -29,11 +30,13 @@ constexpr std::string_view late_suffix = "_late";
 struct SystemTable {
     const char* name;
     std::vector<std::pair<std::string, std::string>> columns;
-    const char* select;  // with ?node where the node's name stands
+    const char* select;  // with ?leader where the leader's name stands
+    // Its first column names the stream or view that a row is about. Other tables are empty for a limited key.
+    bool is_by_object = false;
 };
 
-const std::array<SystemTable, 6>& system_tables() {
-    static const std::array<SystemTable, 6> tables = {{
+const std::array<SystemTable, 7>& system_tables() {
+    static const std::array<SystemTable, 7> tables = {{
         {"sys.streams",
          {{"name", "TEXT"},
           {"id", "TEXT"},
@@ -44,11 +47,13 @@ const std::array<SystemTable, 6>& system_tables() {
           {"bytes", "INTEGER"},
           {"created_at", "TIMESTAMP"}},
          // A stream has a row in _ends for each partition from its definition on.
-         "SELECT o.name AS name, (o.id >> 48) || ':' || (o.id & 281474976710655) AS id, o.id >> 48 AS shard, ?node AS "
+         "SELECT o.name AS name, (o.id >> 48) || ':' || (o.id & 281474976710655) AS id, o.id >> 48 AS shard, ?leader "
+         "AS "
          "leader, coalesce(e.partitions, 0) AS partitions, coalesce(e.events, 0) AS events, coalesce(e.bytes, 0) AS "
          "bytes, o.created_at AS created_at FROM main._objects o LEFT JOIN (SELECT stream, sum(partition >= 0) AS "
          "partitions, sum(CASE WHEN partition >= 0 THEN end_offset - start_offset ELSE 0 END) AS events, sum(bytes) AS "
-         "bytes FROM main._ends GROUP BY stream) e ON e.stream = o.id WHERE o.kind = 'stream'"},
+         "bytes FROM main._ends GROUP BY stream) e ON e.stream = o.id WHERE o.kind = 'stream'",
+         true},
         {"sys.counters",
          {{"stream", "TEXT"},
           {"received", "INTEGER"},
@@ -60,7 +65,8 @@ const std::array<SystemTable, 6>& system_tables() {
          "coalesce(c.stored, 0) AS stored, coalesce(c.duplicate, 0) AS duplicate, coalesce(c.dead_lettered, 0) AS "
          "dead_lettered, "
          "coalesce(c.refused, 0) AS refused FROM main._objects o LEFT JOIN main._counters c ON c.stream = o.id WHERE "
-         "o.kind = 'stream'"},
+         "o.kind = 'stream'",
+         true},
         {"sys.views",
          {{"name", "TEXT"},
           {"stream", "TEXT"},
@@ -75,7 +81,8 @@ const std::array<SystemTable, 6>& system_tables() {
          "AS rows, "
          "coalesce(v.seen, 0) AS seen, coalesce(v.filtered, 0) AS filtered, coalesce(v.windowed, 0) AS windowed, "
          "coalesce(v.late, 0) AS late FROM main._objects o LEFT JOIN main._objects s ON s.id = o.stream "
-         "LEFT JOIN main._views v ON v.view = o.id WHERE o.kind = 'view'"},
+         "LEFT JOIN main._views v ON v.view = o.id WHERE o.kind = 'view'",
+         true},
         {"sys.watermarks",
          {{"view", "TEXT"},
           {"partition", "INTEGER"},
@@ -84,7 +91,8 @@ const std::array<SystemTable, 6>& system_tables() {
           {"idle", "BOOLEAN"}},
          "SELECT o.name AS view, w.partition AS partition, w.watermark AS watermark, w.max_event_time AS "
          "max_event_time, w.idle > 0 AND w.idle <= weir_append_time() AS idle "
-         "FROM main._watermarks w JOIN main._objects o ON o.id = w.view"},
+         "FROM main._watermarks w JOIN main._objects o ON o.id = w.view",
+         true},
         // Final: the least watermark has passed its end; what LATENESS still lets in corrects it.
         {"sys.open_windows",
          {{"view", "TEXT"},
@@ -96,7 +104,13 @@ const std::array<SystemTable, 6>& system_tables() {
          "CASE WHEN n.window_end <= l.least THEN 'final' ELSE 'open' END AS state FROM main._windows n JOIN "
          "main._objects o ON o.id = n.view LEFT JOIN (SELECT view, CASE WHEN count(*) = count(watermark) THEN "
          "min(watermark) END AS least FROM main._watermarks GROUP BY view) l ON l.view = n.view WHERE o.state NOT LIKE "
-         "'stopped%'"},
+         "'stopped%'",
+         true},
+        {"sys.changes",
+         {{"stream", "TEXT"}, {"time", "TIMESTAMP"}, {"key", "TEXT"}, {"object", "TEXT"}, {"statement", "TEXT"}},
+         "SELECT o.name AS stream, c.time AS time, c.key AS key, c.object AS object, c.statement AS statement FROM "
+         "main._changes c JOIN main._objects o ON o.id = c.stream ORDER BY c.stream, c.number",
+         true},
         {"sys.queries",
          {{"name", "TEXT"},
           {"sql", "TEXT"},
@@ -145,10 +159,12 @@ bool has_a_group_each(const sql::GroupedQuery& grouped, const record::Stream& st
 
 }  // namespace
 
-Status CatalogReader::begin(std::vector<TableRows> tables) {
+Status CatalogReader::begin(const QueryRequest& request) {
     status_ = {};
     notes_ = nullptr;
-    server_tables_ = std::move(tables);
+    server_tables_ = request.tables;
+    scope_ = request.scope;
+    leader_ = request.leader;
     tables_.clear();
     stream_rows_.clear();
     if (streams_.size() > kept_definitions_max) streams_.clear();
@@ -190,15 +206,10 @@ Result<std::optional<CatalogReader::Table>> CatalogReader::look_up(std::string_v
         table.shape = {server.name, server.columns};
         return std::optional<Table>(std::move(table));
     }
-    // Streams and views, exact before case-insensitive; then the tables that come with them.
-    const auto named = [&](std::string_view wanted) -> Result<std::optional<Object>> {
-        auto exact = TRY(object_where("name = ?1", Value::of(wanted)));
-        if (exact) return exact;
-        return object_where("name = ?1 COLLATE NOCASE ORDER BY name", Value::of(wanted));
-    };
-    if (auto object = TRY(named(name))) return std::optional<Table>(TRY(table_of(std::move(*object))));
+    // Streams and views; then the tables that come with them.
+    if (auto object = TRY(visible_object(name))) return std::optional<Table>(TRY(table_of(std::move(*object))));
     if (const std::string_view stream = stem(name, dead_letters_suffix); !stream.empty()) {
-        auto object = TRY(named(stream));
+        auto object = TRY(visible_object(stream));
         if (!object || object->is_view) return std::optional<Table>();
         Table table;
         table.kind = Kind::dead_letters;
@@ -210,7 +221,7 @@ Result<std::optional<CatalogReader::Table>> CatalogReader::look_up(std::string_v
         return std::optional<Table>(std::move(table));
     }
     if (const std::string_view view = stem(name, late_suffix); !view.empty()) {
-        auto object = TRY(named(view));
+        auto object = TRY(visible_object(view));
         if (!object || !object->is_view) return std::optional<Table>();
         Table table;
         table.kind = Kind::late;
@@ -224,6 +235,17 @@ Result<std::optional<CatalogReader::Table>> CatalogReader::look_up(std::string_v
         return std::optional<Table>(std::move(table));
     }
     return std::optional<Table>();
+}
+
+// Exact before case-insensitive. Every name of a query passes here, so this is where the scope is enforced.
+Result<std::optional<CatalogReader::Object>> CatalogReader::visible_object(std::string_view name) {
+    auto object = TRY(object_where("name = ?1", Value::of(name)));
+    if (!object) object = TRY(object_where("name = ?1 COLLATE NOCASE ORDER BY name", Value::of(name)));
+    if (!object || !scope_.is_limited()) return object;
+    std::optional<Object> stream = object;
+    if (object->is_view) stream = TRY(object_where("id = ?1", id_value(object->stream)));
+    if (!stream || !scope_.has(stream->name)) object.reset();
+    return object;
 }
 
 Result<std::optional<CatalogReader::Object>> CatalogReader::object_where(const std::string& condition,
@@ -340,12 +362,32 @@ Status CatalogReader::add(const Table& table) {
         case Kind::system:
             break;
     }
-    const SystemTable* system = system_table(table.shape.name);
+    return add_system_table(table.shape.name);
+}
+
+Status CatalogReader::add_system_table(const std::string& name) {
+    const SystemTable* system = system_table(name);
     std::string select = system->select;
-    constexpr std::string_view node = "?node";
-    if (const std::size_t at = select.find(node); at != std::string::npos)
-        select.replace(at, node.size(), store::quote_text(node_));
-    return reader_.add_view(system->name, select);
+    constexpr std::string_view leader = "?leader";
+    if (const std::size_t at = select.find(leader); at != std::string::npos)
+        select.replace(at, leader.size(), store::quote_text(leader_));
+    if (!scope_.is_limited()) return reader_.add_view(name, select);
+    // A limited key gets a copy of its rows. With a view, the reader would let it count the rows of the tables below.
+    std::vector<std::vector<OwnedValue>> rows;
+    if (!system->is_by_object) return add_rows(name, system->columns, std::move(rows));
+    std::set<std::string, std::less<>> visible;
+    TRY(reader_.query_internal(
+        "SELECT o.name, s.name FROM main._objects o JOIN main._objects s ON s.id = coalesce(o.stream, o.id)",
+        [&](const Row& row) {
+            if (scope_.has(row[1].text)) visible.emplace(row[0].text);
+        }));
+    TRY(reader_.query_internal(select, [&](const Row& row) {
+        if (!visible.contains(row[0].text)) return;
+        auto& kept = rows.emplace_back();
+        for (const Value& value : row)
+            kept.push_back({value.type, value.integer, value.real, std::string(value.text)});
+    }));
+    return add_rows(name, system->columns, std::move(rows));
 }
 
 Result<std::shared_ptr<store::TableSource>> CatalogReader::rows_of_stream(const Table& table) {

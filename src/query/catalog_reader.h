@@ -27,19 +27,13 @@ namespace weir::query {
 
 class CatalogReader {
   public:
-    // All outlive this object. `node`: the name that system tables show as a stream's leader. `fingerprint_key`: of the
-    // shard's log.
-    CatalogReader(store::Reader& reader, os::Disk& disk, std::string shard_dir, std::string node,
-                  record::FingerprintKey fingerprint_key)
-        : reader_(reader),
-          disk_(disk),
-          shard_dir_(std::move(shard_dir)),
-          node_(std::move(node)),
-          fingerprint_key_(fingerprint_key) {}
+    // All outlive this object. `fingerprint_key`: of the shard's log.
+    CatalogReader(store::Reader& reader, os::Disk& disk, std::string shard_dir, record::FingerprintKey fingerprint_key)
+        : reader_(reader), disk_(disk), shard_dir_(std::move(shard_dir)), fingerprint_key_(fingerprint_key) {}
 
-    // Behind begin_snapshot(): forgets the query before and reads the applied index. `tables`: what came with the
-    // query. Errors: io, corrupt.
-    Status begin(std::vector<TableRows> tables = {});
+    // Behind begin_snapshot(): forgets the query before and reads the applied index. Of `request` it takes
+    // the tables, the scope and the leader. Errors: io, corrupt.
+    Status begin(const QueryRequest& request = {});
     LogIndex applied() const { return applied_; }
 
     // A name's columns; null: there is none, or status() says what went wrong. Valid until begin().
@@ -97,6 +91,7 @@ class CatalogReader {
     };
 
     Result<std::optional<Table>> look_up(std::string_view name);
+    Result<std::optional<Object>> visible_object(std::string_view name);
     Result<std::optional<Object>> object_where(const std::string& condition, store::Value parameter);
     Result<record::StreamPtr> stream_of(const Object& object);
     Result<Table> table_of(Object object);
@@ -105,6 +100,7 @@ class CatalogReader {
     Result<std::shared_ptr<store::TableSource>> rows_of_stream(const Table& table);
     Status add_dead_letters(const Table& table);
     Status add_view(const Table& table);
+    Status add_system_table(const std::string& name);
     Status add_view_source(const Table& view, const std::string& sorted_by);
     Result<std::vector<std::string>> index_of_view(const std::string& table);  // its columns; empty: there is none
     // `shown`: what EXPLAIN calls it.
@@ -114,7 +110,6 @@ class CatalogReader {
     store::Reader& reader_;
     os::Disk& disk_;
     std::string shard_dir_;
-    std::string node_;
     record::FingerprintKey fingerprint_key_;
     std::vector<std::string>* notes_ = nullptr;
     std::uint64_t cached_bytes_max_ = UINT64_MAX;
@@ -125,6 +120,8 @@ class CatalogReader {
     std::map<std::string, std::optional<Table>, std::less<>> tables_;         // by the name that was asked for
     std::map<std::string, std::shared_ptr<store::TableSource>> stream_rows_;  // added, by the stream's name
     std::vector<TableRows> server_tables_;
+    sql::StreamScope scope_;
+    std::string leader_;
     // Parsed definitions, kept from query to query: by id, checked by version, or by what they were made of.
     std::unordered_map<ObjectId, record::StreamPtr> streams_;
     std::unordered_map<ObjectId, ViewShape> view_shapes_;

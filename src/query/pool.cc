@@ -60,7 +60,10 @@ class WorkerPool final : public Pool {
             bytes += value.text.size() + 16;
         if (bytes > request_bytes_max) return Error{Errc::too_large, "statement and parameters have more than 16 MiB"};
         QueryRequest bounded = request;
-        bounded.tables = mentioned_tables(options_.server_tables, request.sql);
+        for (TableRows& table : mentioned_tables(options_.server_tables, request.sql)) {
+            if (request.scope.is_limited()) table.rows.clear();
+            bounded.tables.push_back(std::move(table));
+        }
         if (size_of(bounded.tables) > request_bytes_max)
             return Error{Errc::too_large, "the rows of the system tables have more than 16 MiB"};
         bounded.timeout_ms = std::clamp<std::int64_t>(request.timeout_ms, 1, timeout_ms_max);
@@ -222,8 +225,7 @@ class WorkerPool final : public Pool {
             return Error{Errc::io, "cannot start a process for the query: " + child.error().detail,
                          child.error().os_errno};
         auto worker = std::make_unique<Worker>(std::move(child).value());
-        const std::string hello =
-            hello_frame({options_.worker_memory_bytes, options_.node_id, options_.fingerprint_key.seed});
+        const std::string hello = hello_frame({options_.worker_memory_bytes, options_.fingerprint_key.seed});
         if (!send_all(*worker, hello, now_us() + std::int64_t{reap_ms} * 1000))
             return Error{Errc::io, "the query's process did not start"};
         return worker;

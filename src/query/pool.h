@@ -7,43 +7,18 @@
 
 #include "base/ids.h"
 #include "base/result.h"
+#include "query/query_log.h"
+#include "query/tables.h"
 #include "record/fingerprint.h"
+#include "sql/stream_scope.h"
 #include "store/value.h"
 
 #include <cstdint>
-#include <functional>
 #include <memory>
 #include <string>
-#include <utility>
 #include <vector>
 
 namespace weir::query {
-
-// A parameter or result value that owns its bytes.
-struct OwnedValue {
-    store::ValueType type = store::ValueType::null;
-    std::int64_t integer = 0;
-    double real = 0;
-    std::string text;
-};
-
-using TableColumns = std::vector<std::pair<std::string, std::string>>;  // name, type as in QueryColumn
-
-// A system table that the server's process fills.
-struct ServerTable {
-    std::string name;  // "sys.config"
-    TableColumns columns;
-    // A value a column. Called on the thread of each query that names the table: thread-safe, does not wait for
-    // queries.
-    std::function<std::vector<std::vector<OwnedValue>>()> rows;
-};
-
-// The same on its way to a worker.
-struct TableRows {
-    std::string name;
-    TableColumns columns;
-    std::vector<std::vector<OwnedValue>> rows;
-};
 
 struct QueryRequest {
     std::string sql;  // one SELECT; names and times as users write them
@@ -52,7 +27,9 @@ struct QueryRequest {
     std::int64_t rows_max = 10'000;
     std::int64_t now_ms = 0;        // what now() means
     std::int64_t append_ms = 0;     // the append clock's time, by which partitions are idle
-    std::vector<TableRows> tables;  // of the server tables that it names; the pool fills this
+    std::vector<TableRows> tables;  // that the caller brings; the pool adds the server tables that `sql` names
+    sql::StreamScope scope = {};    // other streams do not exist for this query
+    std::string leader = {};        // what system tables show as a stream's leader
 };
 
 struct QueryColumn {
@@ -92,7 +69,6 @@ class ResultSink {
 struct PoolOptions {
     std::string program = "/proc/self/exe";
     std::string shard_dir;
-    std::string node_id = "n1";              // what system tables show as a stream's leader
     record::FingerprintKey fingerprint_key;  // of the shard's log: events are looked up by their ids
     std::uint32_t workers_max = 2;
     std::uint32_t waiting_max = 64;  // above: overloaded
@@ -119,6 +95,11 @@ class Pool {
     // Queries that have a worker or are getting one; those that wait do not count. At 0 under hold(true) no worker has
     // a snapshot open.
     virtual std::uint32_t running() const { return 0; }
+    // Filled by the caller of run(), which knows whose query it is and which queries are its own.
+    QueryLog& log() { return log_; }
+
+  private:
+    QueryLog log_;
 };
 
 // The child's whole life: speaks the pool's protocol on file descriptor `fd` until it closes. Returns the exit code.

@@ -36,6 +36,10 @@ std::vector<TableRows> mentioned_tables(const std::vector<ServerTable>& tables, 
     return mentioned;
 }
 
+bool mentions_table(std::string_view sql, std::string_view table) {
+    return std::ranges::any_of(names_in(sql), [table](const std::string& name) { return sql::same_word(name, table); });
+}
+
 std::size_t size_of(const std::vector<TableRows>& tables) {
     std::size_t bytes = 0;
     for (const TableRows& table : tables) {

@@ -14,6 +14,9 @@ namespace weir::query {
 // what is wrong with it. Thread-safe as far as the tables' own functions are.
 std::vector<TableRows> mentioned_tables(const std::vector<ServerTable>& tables, std::string_view sql);
 
+// Whether `sql` mentions this table, by the same rule.
+bool mentions_table(std::string_view sql, std::string_view table);
+
 // About what the rows take on their way.
 std::size_t size_of(const std::vector<TableRows>& tables);
 

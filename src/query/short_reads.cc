@@ -63,7 +63,7 @@ class ViewPages final : public ShortReads {
     Status open() {
         reader_ = TRY(store::Reader::open(shard_dir_ + "/view.db", [this] { return clock_.monotonic_us(); }));
         // A page names no system table and looks no event up: neither the node's name nor the key is used.
-        catalog_ = std::make_unique<CatalogReader>(*reader_, disk_, shard_dir_, "", record::FingerprintKey{});
+        catalog_ = std::make_unique<CatalogReader>(*reader_, disk_, shard_dir_, record::FingerprintKey{});
         return {};
     }
 

@@ -21,7 +21,7 @@ constexpr std::size_t keys_of_statement = 64;
 class ShardViewRows final : public ViewRows {
   public:
     ShardViewRows(os::Disk& disk, const std::string& shard_dir, std::unique_ptr<store::Reader> reader)
-        : reader_(std::move(reader)), catalog_(*reader_, disk, shard_dir, "", {}) {}
+        : reader_(std::move(reader)), catalog_(*reader_, disk, shard_dir, {}) {}
 
     Result<ViewShape> shape(const std::string& name) override {
         TRY(reader_->begin_snapshot());

@@ -66,6 +66,7 @@ QueryRequest request_of(const WhereQuery& query, std::string sql, std::int64_t r
     request.timeout_ms = query.timeout_ms;
     request.rows_max = rows;
     request.now_ms = query.now_ms;
+    request.scope = query.scope;
     return request;
 }
 

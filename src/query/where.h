@@ -21,7 +21,8 @@ struct WhereQuery {
     std::string where;
     std::uint32_t scan_max = 4096;  // events that are looked at; at most 65,536
     std::int64_t timeout_ms = 1000;
-    std::int64_t now_ms = 0;  // what now() means
+    std::int64_t now_ms = 0;      // what now() means
+    sql::StreamScope scope = {};  // of the caller: `x IN name` reads another table
 };
 
 // That it is one expression over the stream's columns and nothing more. Errors: invalid_argument with the position,

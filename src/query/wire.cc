@@ -104,7 +104,6 @@ std::string hello_frame(const Hello& hello) {
     const std::size_t start = begin_frame(out, FrameType::hello);
     WireWriter writer(out);
     writer.u64(hello.memory_bytes);
-    writer.bytes(hello.node);
     writer.u64(hello.fingerprint_seed);
     end_frame(out, start);
     return out;
@@ -114,7 +113,6 @@ Result<Hello> read_hello(std::string_view body) {
     WireReader reader(body);
     Hello hello;
     hello.memory_bytes = reader.u64();
-    hello.node = reader.bytes();
     hello.fingerprint_seed = reader.u64();
     if (!reader.ok() || !reader.at_end()) return broken("hello");
     return hello;
@@ -129,6 +127,10 @@ std::string query_frame(const QueryRequest& request) {
     writer.i64(request.rows_max);
     writer.i64(request.now_ms);
     writer.i64(request.append_ms);
+    writer.bytes(request.leader);
+    writer.u32(static_cast<std::uint32_t>(request.scope.patterns().size()));
+    for (const std::string& pattern : request.scope.patterns())
+        writer.bytes(pattern);
     writer.u32(static_cast<std::uint32_t>(request.parameters.size()));
     const auto put_owned = [&](const OwnedValue& value) {
         put_value(writer, {value.type, value.integer, value.real, value.text});
@@ -160,6 +162,15 @@ Result<QueryRequest> read_query(std::string_view body) {
     request.rows_max = reader.i64();
     request.now_ms = reader.i64();
     request.append_ms = reader.i64();
+    request.leader = reader.bytes();
+    std::vector<std::string> patterns;
+    for (std::uint32_t left = reader.u32(); left > 0 && reader.ok(); --left)
+        patterns.emplace_back(reader.bytes());
+    if (!patterns.empty()) {
+        auto scope = sql::StreamScope::of(std::move(patterns));
+        if (!scope) return broken("query");
+        request.scope = std::move(scope).value();
+    }
     const std::uint32_t count = reader.u32();
     if (count > reader.left()) return broken("query");  // a value takes a byte at least
     bool ok = true;

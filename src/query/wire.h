@@ -1,9 +1,10 @@
 // What the pool and a worker say to each other over their socket: length-prefixed frames. Private to query/.
 //
 //   frame: length u32 (of type and body) | type u8 | body         all little-endian, base/wire.h
-//   parent to worker   hello: memory bytes u64, node name, fingerprint seed u64     once, first
-//                      query: sql, timeout ms i64, rows max i64, now ms i64, parameter count u32, values, table count
-//                      u32,
+//   parent to worker   hello: memory bytes u64, fingerprint seed u64     once, first
+//                      query: sql, timeout ms i64, rows max i64, now ms i64, append ms i64, leader,
+//                             count u32 of the scope's patterns (0: all streams), patterns,
+//                             parameter count u32, values, table count u32,
 //                             {name, column count u32, {name, type}, row count u32, values row by row}
 //   worker to parent   columns: count u32, {name, type}            once a query
 //                      rows: count u32, values row by row
@@ -76,7 +77,6 @@ void end_frame(std::string& out, std::size_t start);
 
 struct Hello {
     std::uint64_t memory_bytes = 0;
-    std::string node;
     std::uint64_t fingerprint_seed = 0;
 };
 

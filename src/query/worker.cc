@@ -259,7 +259,7 @@ class QueryWorker {
         reader_ = std::move(reader).value();
         TRY(reader_->begin_snapshot());
         reader_->end_snapshot();
-        catalog_ = std::make_unique<CatalogReader>(*reader_, *disk_, shard_dir_, hello.node,
+        catalog_ = std::make_unique<CatalogReader>(*reader_, *disk_, shard_dir_,
                                                    record::FingerprintKey{hello.fingerprint_seed});
         const std::uint64_t memory = os::memory_of_this_machine();
         if (memory > 0) catalog_->set_cached_bytes_max(memory / cached_part_of_memory);
@@ -325,7 +325,7 @@ class QueryWorker {
     }
 
     Result<Done> run_in_snapshot(const QueryRequest& request, std::int64_t deadline_us) {
-        TRY(catalog_->begin(request.tables));
+        TRY(catalog_->begin(request));
         const auto explain = read_explain(request.sql);
         if (explain && explain->is_view) return answer_lines(TRY(catalog_->explain_view(explain->text)));
         std::vector<std::string> notes;

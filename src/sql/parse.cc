@@ -7,6 +7,7 @@
 
 #include <algorithm>
 #include <array>
+#include <charconv>
 
 namespace weir::sql {
 namespace {
@@ -110,7 +111,20 @@ Result<Statement> parse_show(Cursor& cursor) {
     if (cursor.accept({"STREAMS"})) return Statement(Show{Show::What::streams});
     if (cursor.accept({"VIEWS"}) || cursor.accept({"MATERIALIZED", "VIEWS"})) return Statement(Show{Show::What::views});
     if (cursor.accept({"WATERMARKS"})) return Statement(Show{Show::What::watermarks});
-    return cursor.unexpected({"STREAMS", "VIEWS", "WATERMARKS"});
+    if (cursor.accept({"QUERIES"})) return Statement(Show{Show::What::queries});
+    return cursor.unexpected({"STREAMS", "VIEWS", "WATERMARKS", "QUERIES"});
+}
+
+Result<Statement> parse_cancel(Cursor& cursor) {
+    TRY(cursor.expect({"QUERY"}));
+    const Token& id = cursor.peek();
+    CancelQuery cancel;
+    const char* const end = id.text.data() + id.text.size();
+    const auto read = std::from_chars(id.text.data(), end, cancel.id);
+    if (id.kind != TokenKind::number || read.ec != std::errc() || read.ptr != end)
+        return cursor.error(id, place_of(id) + ": expected the id of a query, as SHOW QUERIES lists it");
+    cursor.advance();
+    return Statement(cancel);
 }
 
 bool begins_query(const Cursor& cursor) {
@@ -144,6 +158,7 @@ Result<Statement> parse_first(Cursor& cursor, std::string_view text) {
     if (cursor.accept({"ALTER"})) return parse_alter(cursor);
     if (cursor.accept({"DROP"})) return parse_drop(cursor);
     if (cursor.accept({"SHOW"})) return parse_show(cursor);
+    if (cursor.accept({"CANCEL"})) return parse_cancel(cursor);
     if (cursor.accept({"FLUSH"})) return Statement(FlushView{TRY(cursor.name("a view after FLUSH"))});
     if (begins_query(cursor) || cursor.sees({"EXPLAIN"})) return parse_query(cursor, text);
     for (const Refused& statement : refused) {
@@ -175,6 +190,7 @@ struct IsRead {
     bool operator()(const AlterStream&) const { return false; }
     bool operator()(const DropObject&) const { return false; }
     bool operator()(const FlushView&) const { return false; }
+    bool operator()(const CancelQuery&) const { return false; }
 };
 
 }  // namespace
@@ -239,6 +255,8 @@ std::string show_sql(const Show& statement) {
             return "SELECT * FROM sys.views ORDER BY name";
         case Show::What::watermarks:
             return "SELECT * FROM sys.watermarks ORDER BY view, partition";
+        case Show::What::queries:
+            return "SELECT * FROM sys.query_log ORDER BY state <> 'running', id DESC";
     }
     return {};
 }

@@ -16,6 +16,12 @@
 namespace weir::sql {
 
 // schema.lenient has a clause of its own, LENIENT, which canonical() writes for undeclared streams; people need not.
+// Who sent a statement, and its text as it was sent, for the stream's list of changes. parse() leaves it empty.
+struct Sent {
+    std::string key;  // its name; "": unknown, or the server has no keys
+    std::string text;
+};
+
 struct CreateStream {
     std::string name;
     bool if_not_exists = false;
@@ -26,6 +32,7 @@ struct CreateStream {
     // Of each column: where its CHECK's text stands in the statement that was parsed; empty: it has none.
     std::vector<Places> check_places;
     std::vector<Places> default_places;  // the same of its DEFAULT
+    Sent sent = {};
 };
 
 enum class AggregateKind : std::uint8_t {
@@ -96,6 +103,7 @@ struct CreateView {
     std::int64_t emit_every_ms = 0;  // of changes; 0: at once
     bool from_now = false;           // FROM NOW: what the stream held before the view is not in it
     int semantics = 0;               // SEMANTICS: see view_semantics; 0: not said
+    Sent sent = {};
 };
 
 // What a view's text leaves to defaults and functions is fixed when the view is created: its definition names the
@@ -112,6 +120,7 @@ struct DropObject {
     std::string name;
     bool if_exists = false;
     bool cascade = false;  // what depends on it goes too
+    Sent sent = {};
 };
 
 // What changes of a stream; the rest stays. Positions are bytes of the statement.
@@ -135,6 +144,7 @@ struct AlterStream {
     std::optional<Setting> max_future_ms;
     std::optional<Setting> idle_after_ms;  // -1: never
     std::optional<Setting> dedup_within_ms;
+    Sent sent = {};
 };
 
 struct FlushView {
@@ -142,14 +152,18 @@ struct FlushView {
 };
 
 struct Show {
-    enum class What : std::uint8_t { streams, views, watermarks } what = What::streams;
+    enum class What : std::uint8_t { streams, views, watermarks, queries } what = What::streams;
+};
+
+struct CancelQuery {
+    std::int64_t id = 0;
 };
 
 struct Select {
     std::string text;  // SELECT, WITH, VALUES; EXPLAIN and EXPLAIN QUERY PLAN before one; EXPLAIN VIEW name
 };
 
-using Statement = std::variant<CreateStream, CreateView, AlterStream, DropObject, FlushView, Show, Select>;
+using Statement = std::variant<CreateStream, CreateView, AlterStream, DropObject, FlushView, Show, Select, CancelQuery>;
 
 // One statement, a trailing ';' allowed. Errors: invalid_argument with position and what was expected; unsupported for
 // statements that are understood and not built, named.

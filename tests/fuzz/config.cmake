@@ -1,1 +1,1 @@
-fuzz_target(config SOURCE config.cc USES node tcp cluster http os base)
+fuzz_target(config SOURCE config.cc USES node tcp cluster http sql os base)

@@ -126,7 +126,7 @@ def test_a_view_where_a_stream_is_expected_says_so():
         server.sql("CREATE STREAM a (id TEXT, n INTEGER)")
         server.sql("CREATE MATERIALIZED VIEW v AS SELECT window_start, count(*) AS n FROM TUMBLE(a, 1h) GROUP BY window_start")
         status, told = server.post("v", '{"id":"1"}')
-        assert status == 409 and told["detail"] == "v is a view; events go to streams: it reads a", told
+        assert status == 409 and told["detail"] == "v is a view; send events to the stream that it reads", told
         for path in ("streams/v/tail", "streams/v/events", "streams/v/histogram", "streams/v"):
             status, _, body = server.request("GET", f"/v1/{path}")
             assert status == 404 and "v is a view, not a stream" in json.loads(body)["detail"], (path, body)

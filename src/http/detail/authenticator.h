@@ -6,6 +6,7 @@
 #include "http/auth.h"
 #include "http/detail/parser.h"
 #include "http/detail/problem.h"
+#include "http/detail/routes.h"
 #include "obs/metrics.h"
 
 #include <array>
@@ -31,6 +32,7 @@ struct Caller {
     std::string peer;  // address and port, of the connection
     std::string name;  // of the key, "" where there are none
     Role role = Role::reader;
+    sql::StreamScope streams = {};
     bool only_reads = false;  // a page that may change nothing, whatever its key may
 };
 
@@ -42,15 +44,18 @@ class Authenticator {
     // Other keys from now on. Owner: the loop.
     void change(std::vector<ApiKey> keys) { keys_ = std::move(keys); }
     // Whether the request may go where `needs` is wanted; `caller` is set, but for its peer, unless the answer is a
-    // problem (401, 403). `route` is for the log only. Takes as long for a wrong key as for a right one.
-    // Owner: the loop.
+    // problem (401, 403; 404 for a stream outside of the key's scope). `route` is for the log only. Takes as long for a
+    // wrong key as for a right one. Owner: the loop.
     std::optional<Problem> check(const RequestHead& head, Permission needs, std::string_view route, Caller& caller);
     // 403 where the caller's role is less than `needed`; `what` completes "... needs the role X". Any thread.
     std::optional<Problem> demand(const Caller& caller, Role needed, std::string_view what);
     // 403 where the caller only reads. `what` changes something. Any thread.
     std::optional<Problem> refuse_change(const Caller& caller, std::string_view what);
+    // 403 where the caller's key is limited to some streams; `what` completes "... is not allowed". Any thread.
+    std::optional<Problem> refuse_limited(const Caller& caller, std::string_view what);
 
   private:
+    std::optional<Problem> check_scope(const Caller& caller, const Match& match);
     const ApiKey* find(std::string_view presented);
     void note(AuthFailure reason, const Caller& caller, std::string_view what);
 

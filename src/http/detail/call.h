@@ -101,12 +101,12 @@ std::optional<std::int64_t> events_deadline_us(const Call& call, const Parameter
 
 // Handlers. An answer is ignored when the handler streamed through `reply`.
 Answer handle_sql(const RouteContext& context, const Call& call, const Parameters& parameters, Reply& reply);
-Answer handle_streams(const RouteContext& context, const Parameters& parameters);
+Answer handle_streams(const RouteContext& context, const Call& call, const Parameters& parameters);
 Answer handle_stream(const RouteContext& context, const Call& call);
 Answer handle_events(const RouteContext& context, const Call& call, const Parameters& parameters);
 Answer handle_event(const RouteContext& context, const Call& call, const Parameters& parameters);
 Answer handle_histogram(const RouteContext& context, const Call& call, const Parameters& parameters);
-Answer handle_views(const RouteContext& context);
+Answer handle_views(const RouteContext& context, const Call& call);
 Answer handle_queries(const RouteContext& context, const Call& call, const Parameters& parameters);
 Answer handle_query(const RouteContext& context, const Call& call);
 Answer handle_save_query(const RouteContext& context, const Call& call);

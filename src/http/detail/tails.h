@@ -66,6 +66,7 @@ struct LiveOpen {
     std::string last_event_id;
     std::string headers;           // further lines for the answer (CORS)
     std::string who;               // Loop::who()
+    sql::StreamScope streams;      // of the caller's key
     bool is_event_source = false;  // or says what one does: Accept names text/event-stream
     bool head_only = false;        // HEAD: what GET would be told, and no tail
     bool keep_alive = true;

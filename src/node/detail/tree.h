@@ -41,6 +41,7 @@ struct Words {
     std::string description;
     std::string key_name;
     std::string key_role;
+    std::string key_streams;
     std::string from;
     std::string to;
     std::int64_t buckets = 20;

@@ -288,6 +288,7 @@ TEST_CASE("rule: CREATE over two groups: OR REPLACE of a view: the catalog's ent
     newer.begin("CREATE OR REPLACE " + text + " LATENESS 1h");
     CHECK(newer.proposal<log::CatalogPut>(0).statement ==
           "CREATE OR REPLACE " + text + " LATENESS 1h EMIT CHANGES SEMANTICS 2");
+    newer.shard.apply(0, 70, Error{Errc::conflict, "the statement need not go on"});
     Bench refused;
     refused.know({stream_of(41)}, {view});
     refused.begin(other);

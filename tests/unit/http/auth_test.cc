@@ -6,6 +6,7 @@
 #include <catch2/catch_test_macros.hpp>
 
 #include <map>
+#include <set>
 
 using namespace weir;
 using namespace weir::http;
@@ -35,7 +36,7 @@ double failures(const obs::Metrics& metrics, const std::string& reason) {
 }  // namespace
 
 TEST_CASE("roles have names, and each may what the ones before it may") {
-    for (const Role role : {Role::reader, Role::writer, Role::admin})
+    for (const Role role : roles)
         CHECK(parse_role(role_name(role)) == role);
     for (const char* none : {"", "root", "Admin", "readers"})
         CHECK_FALSE(parse_role(none));
@@ -128,12 +129,13 @@ TEST_CASE("every route x every role: 401, 403 or an answer") {
     Door door(options);
     // From whom on each route answers. A route that is not listed here fails the test.
     const std::map<RouteId, std::string> from{
-        {RouteId::ingest, "w"},  {RouteId::sql, "r"},     {RouteId::streams, "r"},    {RouteId::stream, "r"},
-        {RouteId::events, "r"},  {RouteId::event, "r"},   {RouteId::histogram, "r"},  {RouteId::views, "r"},
-        {RouteId::queries, "r"}, {RouteId::query, "r"},   {RouteId::save_query, "w"}, {RouteId::drop_query, "w"},
-        {RouteId::cluster, "r"}, {RouteId::metrics, "r"}, {RouteId::tail, "r"},       {RouteId::view_tail, "r"},
-        {RouteId::socket, "r"},  {RouteId::history, "r"}, {RouteId::livez, "all"},    {RouteId::readyz, "all"},
-        {RouteId::home, "all"},  {RouteId::shell, "all"}, {RouteId::asset, "all"},    {RouteId::reload, "a"}};
+        {RouteId::ingest, "w"},       {RouteId::sql, "r"},     {RouteId::streams, "r"},    {RouteId::stream, "r"},
+        {RouteId::events, "r"},       {RouteId::event, "r"},   {RouteId::histogram, "r"},  {RouteId::views, "r"},
+        {RouteId::queries, "r"},      {RouteId::query, "r"},   {RouteId::save_query, "w"}, {RouteId::drop_query, "w"},
+        {RouteId::cluster, "r"},      {RouteId::metrics, "r"}, {RouteId::tail, "r"},       {RouteId::view_tail, "r"},
+        {RouteId::socket, "r"},       {RouteId::history, "r"}, {RouteId::livez, "all"},    {RouteId::readyz, "all"},
+        {RouteId::home, "all"},       {RouteId::shell, "all"}, {RouteId::asset, "all"},    {RouteId::reload, "a"},
+        {RouteId::replace_node, "a"}, {RouteId::lead, "a"},    {RouteId::backup, "a"}};
     const std::string order = "rwa";
     for (const Route& route : routes) {
         std::string target(route.pattern);
@@ -171,6 +173,41 @@ TEST_CASE("every route x every role: 401, 403 or an answer") {
         }
     }
     CHECK(door.catalog.shard.bodies.size() == 2);  // of the writer and the admin
+}
+
+TEST_CASE("a sender and a limited admin get only the routes that are listed for them") {
+    FakeClock clock;
+    obs::Metrics metrics;
+    ApiKey limited = key("l", Role::admin, "limited");
+    limited.streams = sql::StreamScope::of({"shop_*"}).value();
+    Authenticator auth({key("s", Role::sender, "sender"), limited}, metrics, clock);
+    const std::set<RouteId> of_a_stream{RouteId::ingest, RouteId::stream,    RouteId::events,
+                                        RouteId::event,  RouteId::histogram, RouteId::tail};
+    const std::set<RouteId> filtered{RouteId::sql,    RouteId::streams, RouteId::views, RouteId::view_tail,
+                                     RouteId::socket, RouteId::queries, RouteId::query, RouteId::cluster};
+    for (const Route& route : routes) {
+        if (route.needs == Permission::open) continue;
+        const auto status = [&](const std::string& secret, const char* name) {
+            std::string target(route.pattern);
+            if (const std::size_t open = target.find('{'); open != std::string::npos)
+                target.replace(open, target.find('}') + 1 - open, name);
+            target += "?shop_a";
+            const std::string field = "Bearer " + secret;
+            RequestHead head;
+            head.method = route.method;
+            head.target = target;
+            head.authorizations = 1;
+            head.authorization = field;
+            Caller caller;
+            const auto problem = auth.check(head, route.needs, route.pattern, caller);
+            return problem ? problem->status : 200;
+        };
+        INFO(route.method << " " << route.pattern);
+        CHECK(status("sender", "other") == (route.id == RouteId::ingest ? 200 : 403));
+        const int elsewhere = filtered.contains(route.id) ? 200 : 403;
+        CHECK(status("limited", "shop%5Fa") == (of_a_stream.contains(route.id) ? 200 : elsewhere));
+        CHECK(status("limited", "shop") == (of_a_stream.contains(route.id) ? 404 : elsewhere));
+    }
 }
 
 TEST_CASE("who has no key learns nothing of what is here") {

@@ -76,7 +76,8 @@ TEST_CASE("What a request to save or drop a query may say") {
     f(put(std::string(100'000, '[')), 400, "deeper");
     f(put("{\"sql\":\"" + std::string(600'000, 'x') + "\"}"), 413, "too_large");
     // An admin who runs it by its name would run it as an admin.
-    f(put(R"({"sql":"drop stream m"})"), 400, "may only read (SELECT, WITH, VALUES, EXPLAIN, SHOW): drop changes");
+    f(put(R"({"sql":"drop stream m"})"), 400,
+      "may only read (SELECT, WITH, VALUES, EXPLAIN, SHOW): drop is not a read-only statement");
     f(put(R"({"sql":"SELECT 1; /* ; */ FLUSH v"})"), 400, "FLUSH is not a read-only statement");
     f(put(R"({"sql":"DELETE FROM m"})"), 400, "only RETAIN removes events");
     f(put(R"({"sql":"SELEKT 1"})"), 400, "SELEKT");

@@ -44,6 +44,20 @@ BatchSection batch_section(const std::string& batch) {
 
 }  // namespace
 
+TEST_CASE("an author follows a definition, and sections of before have none") {
+    const Author author{"ops", "ALTER"};
+    const std::string bytes =
+        entry_of({DefineStream{stream, 2, "s", "text", author}, DefineView{stream, stream, "v", "text", {"", "CREATE"}},
+                  DropView{stream, author}, DropView{stream}});
+    const auto sections = decode_entry(bytes).value().sections;
+    CHECK(std::get<DefineStream>(sections[0]).author.key == "ops");
+    CHECK(std::get<DefineView>(sections[1]).author.text == "CREATE");
+    CHECK(std::get<DropView>(sections[2]).author.text == "ALTER");
+    CHECK(std::get<DropView>(sections[3]).author.text.empty());
+    CHECK(encode_section(DropView{stream}).size() == 16);
+    CHECK(encode_section(DropView{stream, author}).substr(16) == std::string("\3\0\0\0ops\5\0\0\0ALTER", 16));
+}
+
 TEST_CASE("an entry's sections come back as they went in") {
     const auto batch = a_batch(40);
     const auto bytes = entry_of(

@@ -283,7 +283,7 @@ TEST_CASE("all mistakes are told at once, in the file's order; also of what a fl
     CHECK(keys.starts_with("w.toml:3: unknown key auth.keys.nam; did you mean name?"));
     CHECK(keys.find("\nw.toml:4: auth.keys: expected") != std::string::npos);
     CHECK(keys.find("; the key number 2 has no good name\nw.toml:5:") != std::string::npos);
-    CHECK(keys.ends_with("; the key b has no good role (admin, writer or reader)"));
+    CHECK(keys.ends_with("; the key b has no good role (admin, writer, reader or sender)"));
     std::string many;
     for (int i = 0; i < 30; ++i)
         many += "k" + std::to_string(i) + " = 1\n";
@@ -342,7 +342,7 @@ TEST_CASE("a variable without a key takes none away") {
 
 TEST_CASE("a key that is wrong is told by its line and name, never by its digest") {
     const std::string words =
-        "expected keys with a name (of A-Z a-z 0-9 - _ .), a role (reader, writer or admin) and a "
+        "expected keys with a name (of A-Z a-z 0-9 - _ .), a role (sender, reader, writer or admin) and a "
         "sha256 (64 hex digits)";
     const auto says = [&](std::string inside, const std::string& want) {
         while (inside.find("$A") != std::string::npos)
@@ -353,7 +353,7 @@ TEST_CASE("a key that is wrong is told by its line and name, never by its digest
         CHECK(told.find(digest_a) == std::string::npos);
     };
     says("{name=\"a\", role=\"admin\", sha256=\"$A\"},\n{name=\"b\", role=\"root\", sha256=\"$A\"}",
-         "w.toml:4: auth.keys: " + words + "; the key b has no good role (admin, writer or reader)");
+         "w.toml:4: auth.keys: " + words + "; the key b has no good role (admin, writer, reader or sender)");
     says("{name=\"a\", role=\"admin\", sha256=\"my-secret-key\"}",
          "w.toml:3: auth.keys: " + words + "; the key a has no good sha256 (what `printf %s KEY | sha256sum` prints)");
     says("{name=\"a b\", role=\"admin\", sha256=\"$A\"}",
@@ -367,13 +367,15 @@ TEST_CASE("a key that is wrong is told by its line and name, never by its digest
     says("{name=\"a\", role=\"admin\", sha256=\"$A\"},\n{name=\"b\", role=\"reader\", sha256=\"$A\"}",
          "w.toml:4: auth.keys: " + words + "; the key b is the same key as a");
     says("{nam=\"a\", role=\"admin\", sha256=\"$A\"}",
-         "w.toml:3: unknown key auth.keys.nam; did you mean name? (an API key has name, role and sha256)");
+         "w.toml:3: unknown key auth.keys.nam; did you mean name? (an API key has name, role, sha256 and optionally "
+         "streams)");
     says("{name=\"a\", role=7, sha256=\"$A\"}", "w.toml:3: auth.keys.role: expected a string, not an integer");
     says("\"$A\"", "w.toml:3: auth.keys: expected { name = \"...\", role = \"...\", sha256 = \"...\" }, not a string");
     CHECK(mistakes({}, {}, std::string("auth.keys = \"") + digest_a + '"') ==
           "w.toml:1: auth.keys: expected a list of tables (" + words.substr(9) + "), not a string");
     const std::string by_variable = mistakes({}, {{"WEIR_AUTH_KEYS", std::string("ops:boss:") + digest_a}});
-    CHECK(by_variable == "WEIR_AUTH_KEYS: " + words + "; the key ops has no good role (admin, writer or reader)");
+    CHECK(by_variable ==
+          "WEIR_AUTH_KEYS: " + words + "; the key ops has no good role (admin, writer, reader or sender)");
     std::string many;
     for (int i = 0; i < 257; ++i) {
         std::string digest = digest_a;

@@ -27,7 +27,7 @@ class Session {
     explicit Session(SmallShard& shard) : Session(shard, shard.disk()) {}
     Session(SmallShard& shard, os::Disk& disk)
         : reader_(store::Reader::open(shard.dir() + "/view.db", [] { return std::int64_t{0}; }).value()),
-          catalog_(*reader_, disk, shard.dir(), "n7", {}) {}
+          catalog_(*reader_, disk, shard.dir(), {}) {}
 
     // Rows, or "error_name: detail".
     std::string run(const std::string& text) {
@@ -52,7 +52,10 @@ class Session {
 
   private:
     Result<std::string> in_snapshot(const std::string& text) {
-        TRY(catalog_.begin(server_tables));
+        QueryRequest request;
+        request.tables = server_tables;
+        request.leader = "n7";
+        TRY(catalog_.begin(request));
         const auto query = TRY(sql::rewrite_query(text, [this](std::string_view name) { return catalog_.find(name); }));
         TRY(catalog_.add_tables(query.tables));
         TRY(catalog_.keep_joined_views(query.sql, {}));

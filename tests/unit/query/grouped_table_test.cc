@@ -33,7 +33,7 @@ class BothWays {
   public:
     explicit BothWays(SmallShard& shard)
         : reader_(must(store::Reader::open(shard.dir() + "/view.db", [this] { return now_us; }))),
-          catalog_(*reader_, shard.disk(), shard.dir(), "n1", {}) {
+          catalog_(*reader_, shard.disk(), shard.dir(), {}) {
         catalog_.set_grouped_rows_min(0);
     }
 

@@ -112,7 +112,7 @@ class World {
     std::string run(const std::string& sql) {
         auto reader = ok(store::Reader::open(bench.shard() + "/view.db", [] { return std::int64_t{0}; }));
         ok(reader->begin_snapshot());
-        CatalogReader catalog(*reader, *bench.disk, bench.shard(), "n1", hash_key);
+        CatalogReader catalog(*reader, *bench.disk, bench.shard(), hash_key);
         counters = std::make_shared<ScanCounters>();
         catalog.set_counters(counters);
         ok(catalog.begin());
@@ -342,7 +342,7 @@ TEST_CASE("EXPLAIN tells that events are looked up, and how many are looked at b
     const auto explained = [&](const std::string& where) {
         auto reader = ok(store::Reader::open(world.bench.shard() + "/view.db", [] { return std::int64_t{0}; }));
         ok(reader->begin_snapshot());
-        CatalogReader catalog(*reader, *world.bench.disk, world.bench.shard(), "n1", hash_key);
+        CatalogReader catalog(*reader, *world.bench.disk, world.bench.shard(), hash_key);
         ok(catalog.begin());
         std::vector<std::string> notes;
         catalog.explain_into(&notes);

@@ -88,7 +88,11 @@ TEST_CASE("pool: results, types, parameters, limits") {
     CHECK(truncated.value().truncated);
     CHECK(cut.rows == "0;1;2");
     CHECK(run(*pool, "SELECT sum(n) FROM v WHERE window_start > '1970-01-01'") == "60");
-    CHECK(run(*pool, "SELECT leader FROM sys.streams") == "n1");
+    request = request_for("SELECT leader FROM sys.streams");
+    request.leader = "n2";
+    CHECK(run(*pool, request) == "n2");
+    request.scope = sql::StreamScope::of({"other_*"}).value();
+    CHECK(run(*pool, request) == "");
     CHECK(run(*pool, "EXPLAIN QUERY PLAN SELECT 1") != "");
     CHECK(run(*pool, "SELECT 1 WHERE 0") == "");
 }

@@ -66,9 +66,8 @@ TEST_CASE("frames: what is written is read") {
     CHECK(query.tables[0].rows[0][1].integer == INT64_MIN);
     CHECK(query.tables[1].rows.empty());
 
-    frame = only_frame(buffer, hello_frame({77, "n1", 4711}));
+    frame = only_frame(buffer, hello_frame({77, 4711}));
     CHECK(read_hello(frame.body).value().memory_bytes == 77);
-    CHECK(read_hello(frame.body).value().node == "n1");
     CHECK(read_hello(frame.body).value().fingerprint_seed == 4711);
     frame = only_frame(buffer, columns_frame({{"a", "TEXT"}, {"", ""}}));
     CHECK(read_columns(frame.body).value()[0].type == "TEXT");

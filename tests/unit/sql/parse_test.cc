@@ -508,6 +508,11 @@ TEST_CASE("DROP, SHOW, queries") {
     CHECK(std::get<Show>(parse("SHOW STREAMS;").value()).what == Show::What::streams);
     CHECK(std::get<Show>(parse("show views").value()).what == Show::What::views);
     CHECK(std::get<Show>(parse("SHOW WATERMARKS").value()).what == Show::What::watermarks);
+    CHECK(std::get<Show>(parse("SHOW QUERIES").value()).what == Show::What::queries);
+    CHECK(std::get<CancelQuery>(parse("cancel query 17;").value()).id == 17);
+    CHECK_FALSE(check_reads("CANCEL QUERY 17"));
+    for (const std::string id : {"x", "1.5", "-", "'1'", "99999999999999999999"})
+        invalid("CANCEL QUERY " + id, id, "expected the id of a query");
     invalid("SHOW STREAM", "STREAM", "did you mean STREAMS?");
     CHECK(show_sql({Show::What::streams}).find("sys.streams") != std::string::npos);
     CHECK(show_sql({Show::What::views}).find("sys.views") != std::string::npos);
