@@ -39,6 +39,10 @@ def test_demo_of_three_nodes_survives_the_kill_that_it_suggests():
         assert count["rows"][0][0] > before, count
         nodes = json.loads(weir(victim_url, "node", "ls", "-o", "json").stdout)
         assert sorted(node["role"] for node in nodes) == ["follower", "follower", "leader"], nodes
+        assert weir(server, "node", "replace", victim).returncode == 6, "a node that has its data is not replaced"
+        assert weir(server, "node", "transfer-leader", "n9").returncode == 5
+        assert weir(server, "node", "transfer-leader", victim).returncode == 0
+        wait_for(lambda: f"To kill the leader, {victim}" in demo.log(), "the old leader to lead again")
 
         below = demo.processes()
         assert int(re.findall(r"kill -9 (\d+)", demo.log())[-1]) in below, demo.log()
