@@ -249,9 +249,15 @@ class Local final : public LocalCatalog {
 Status Local::may_change() const {
     if (shard_ == nullptr) return Error{Errc::recovering, "the server is still reading its log; try again in a moment"};
     if (!shard_->ready()) return shard_->not_ready();
-    // The statement may name what another node has just created.
-    if (!shard_->knows_read_index()) (void)shard_->catch_up(catch_up_wait);
-    return {};
+    if (shard_->knows_read_index()) return {};
+    // The statement may name what another node has just created or dropped. With old names, IF EXISTS would give a
+    // wrong answer, and a CREATE would wait for entries that this node does not apply.
+    const Result<bool> is_current = shard_->catch_up(catch_up_wait);
+    if (!is_current && is_current.error().code == Errc::not_leader) return is_current.error();
+    if (!is_current) return Error{Errc::not_leader, "the nodes have no leader; nothing was changed: send it again"};
+    if (is_current.value() || shard_->disk_full()) return {};  // a DROP is how room is made
+    return Error{Errc::recovering,
+                 "this node is behind the leader; nothing was changed: send it again, or to another node"};
 }
 
 bool Local::propose(const log::Section& section, std::function<void(LogIndex, Status)> applied, bool gives_id) {

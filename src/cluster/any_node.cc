@@ -118,7 +118,7 @@ class Relaying final : public AnyNode {
     LogIndex known_end() const override { return std::max(steward_.outlook()->known_end, committed()); }
     Result<LogIndex> read_index(std::chrono::milliseconds timeout) override;
     bool knows_read_index() const override { return false; }
-    std::int64_t stale_ms() const override { return (clock_.monotonic_us() - steward_.outlook()->led_at_us) / 1000; }
+    std::int64_t stale_ms() const override;
     void ask_for_copy(std::string_view request, std::function<void(Result<std::string>)> answer) override {
         shard_->ask_for_copy(request, std::move(answer));
     }
@@ -170,6 +170,13 @@ class Relaying final : public AnyNode {
 bool Relaying::disk_full() const {
     const auto outlook = steward_.outlook();
     return !outlook->may_write && outlook->may_write.error().code == Errc::disk_full;
+}
+
+std::int64_t Relaying::stale_ms() const {
+    const auto outlook = steward_.outlook();
+    const std::int64_t unled_ms = (clock_.monotonic_us() - outlook->led_at_us) / 1000;
+    if (outlook->was_led || shard_->last_append_ms() == 0) return unled_ms;
+    return std::max(unled_ms, clock_.wall_ms() - shard_->last_append_ms());  // the node may have been down for days
 }
 
 Error Relaying::not_ready() const {

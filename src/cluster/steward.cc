@@ -245,6 +245,7 @@ void Steward::publish(const Picture& picture) {
     const LogIndex committed = picture.known_committed();
     if (has_majority && !picture.leader.empty()) {
         outlook->led_at_us = now_us;
+        outlook->was_led = true;
         outlook->has_caught_up |= report_.applied >= std::min(committed, committed_before(now_us - second_us));
     }
     const shard::LocalShard* shard = shard_;

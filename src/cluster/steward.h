@@ -33,6 +33,7 @@ struct Outlook {
     Status may_write;                   // Picture::may_write()
     std::int64_t failing_since_us = 0;  // if that is an error; monotonic
     std::int64_t led_at_us = 0;         // when a leader and a majority were last in reach
+    bool was_led = false;               // that has been so since its start; else led_at_us is the start
     bool has_joined = false;            // this node votes, and a cluster that began without data has all its voters
     bool has_caught_up = false;         // with the leader, once since its start
     LogIndex known_end;

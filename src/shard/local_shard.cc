@@ -136,6 +136,7 @@ class Shard final : public LocalShard {
         wake();
     }
     bool can_read() const override { return recovered_; }
+    std::int64_t last_append_ms() const override { return last_append_ms_; }
     std::string trouble() const override;
     void ask_for_copy(std::string_view request, std::function<void(Result<std::string>)> answer) override;
     void watch(log::Watch&& watch) override { (void)apply_inbox_.post(ApplyMessage(std::move(watch))); }
@@ -193,6 +194,7 @@ class Shard final : public LocalShard {
     LogIndex applied_before_;  // this start
     os::Bell raft_bell_, flusher_bell_;
     os::Progress visible_;
+    std::atomic<std::int64_t> last_append_ms_{0};
     std::atomic<std::uint64_t> turned_away_{0};    // by queue 1
     std::atomic<std::size_t> read_back_bytes_{0};  // of the entry at hand, where queue 2 was full
     std::atomic<bool> recovered_{false}, finish_{false}, last_checkpoint_made_{false}, waits_for_room_{false};
@@ -632,6 +634,7 @@ Status Shard::run_apply() {
         }
         if (is_last && entries.empty()) applier_->want_checkpoint();  // the one that was may have come before the end
         wait_us = TRY(applier_->settle(false));
+        last_append_ms_ = std::max<std::int64_t>(applier_->last_append_ms(), 0);
         recovered_ = recovered_ || applier_->recovered();
         flusher_->want_room(applier_->room_wanted());
         last_checkpoint_made_ = is_last && applier_->checkpoint_is_current();

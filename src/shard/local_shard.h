@@ -82,6 +82,7 @@ class LocalShard : public shard::Port {
     virtual const replica::RaftLoop& raft() const = 0;      // for what any thread may ask of it
     virtual void others_applied(LogIndex index) = 0;        // see replica::AdmissionBoard
     virtual bool can_read() const = 0;                      // it shows at least what it showed before the start
+    virtual std::int64_t last_append_ms() const = 0;        // of what it shows; 0: nothing was appended
     virtual std::string trouble() const = 0;                // why another node should lead if one can; "": none
 };
 

@@ -40,8 +40,8 @@ def own_writes_are_on_every_node(nodes, stream):
     for number, (writer, reader) in enumerate(pairs(nodes) * 3):
         name = f"{stream}{number}"
         writer.sql(f"CREATE STREAM {name} (id TEXT)")
-        assert reader.get(f"/v1/streams/{name}")["name"] == name
-        writer.sql(f"DROP STREAM {name}")
+        with tail(reader, f"/v1/streams/{name}/tail"):
+            writer.sql(f"DROP STREAM {name}")
         assert reader.request("GET", f"/v1/streams/{name}")[0] == 404
 
         status, answer = writer.post(stream, f'{{"event_id":"{number}"}}\n' * 2)

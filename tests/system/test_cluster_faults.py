@@ -75,7 +75,7 @@ def test_cluster_links_are_cut():
 
 
 def test_cluster_a_minority_reads_and_says_who_is_missing():
-    with Cluster() as cluster:
+    with Cluster(with_faults=True) as cluster:
         cluster.start()
         load = Load(cluster)
         leader, alone, other = cluster.roles()
@@ -83,15 +83,20 @@ def test_cluster_a_minority_reads_and_says_who_is_missing():
         assert count_and_staleness(alone) == (10, None)
         leader.kill()
         other.kill()
-        for _ in "before and after", "a restart":
+        for seconds_down in 0, 3600:
+            if seconds_down:
+                alone.kill()
+                alone.env["WEIR_TEST_SECONDS_AHEAD"] = str(seconds_down)
+                alone.start()
+                wait_for(lambda: alone.state() and alone.state()["shards"][0]["ready"], "its tables", PATIENCE)
             refuses_writes(load, alone, [leader, other])
             count, stale_ms = count_and_staleness(alone)
-            assert count == 10 and int(stale_ms) > 0
+            assert count == 10 and int(stale_ms) > seconds_down * 1000
             assert "weir-stale-ms" in alone.request("GET", "/v1/streams/s/events?from=beginning")[1]
-            assert alone.sql_answer("CREATE STREAM t (id TEXT)")[0] == 503
-            alone.kill()
-            alone.start()
-            wait_for(lambda: alone.state() and alone.state()["shards"][0]["ready"], "its tables", PATIENCE)
+            for statement in "CREATE STREAM t (id TEXT)", "DROP STREAM IF EXISTS t":
+                assert alone.sql_answer(statement)[0] == 503, statement
+        alone.stop()
+        del alone.env["WEIR_TEST_SECONDS_AHEAD"]
         cluster.start()
         load.check()
 
