@@ -26,6 +26,7 @@ export const pages: Page[] = [
   { id: "dead-letters", title: "Dead letters", path: "/dead-letters", rail: "dead", key: "d", about: "events that did not fit, by reason", manual: "sending#rejected-events" },
   { id: "sql", title: "SQL", path: "/sql", rail: "sql", key: "q", about: "ask anything", manual: "sql" },
   { id: "queries", title: "Saved queries", path: "/queries", rail: "saved", key: "b", about: "queries that were kept", manual: "sql#saved-queries" },
+  { id: "query-log", title: "Query log", path: "/query-log", rail: "clock", key: "l", about: "running and recent queries; cancel a slow one", manual: "sql#slow-queries" },
   { id: "boards", title: "Metrics", path: "/boards", rail: "metrics", key: "m", about: "the server's own metrics", manual: "operating#watching" },
   { id: "cluster", title: "Cluster", path: "/cluster", rail: "cluster", key: "c", about: "nodes and shards", manual: "cluster" },
   { id: "settings", title: "Settings", path: "/settings", rail: "settings", key: "e", about: "every setting and where it came from", manual: "configuration" },

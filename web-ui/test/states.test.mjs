@@ -21,6 +21,7 @@ const views = [
   ["dead-letters", "/dead-letters", ".reasons td"],
   ["sql", "/sql?q=SELECT%201", ".grid-table td"],
   ["queries", "/queries", ".queries li"],
+  ["query-log", "/query-log", ".query-log td"],
   ["boards", "/boards?span=5m", ".chart-box"],
   ["cluster", "/cluster", ".meter"],
   ["settings", "/settings", ".settings td"],

@@ -68,7 +68,7 @@ inline constexpr std::size_t sql_body_bytes_max = 1 * limits::mib;  // a stateme
 
 inline constexpr std::size_t saved_query_body_bytes_max = 512 * limits::kib;  // escaped as JSON may
 
-inline constexpr std::array<Route, 38> routes{{
+inline constexpr std::array<Route, 39> routes{{
     {RouteId::ingest, "POST", "/v1/streams/{stream}/events", Place::ingest, Permission::write, limits::body_bytes_max},
     {RouteId::sql, "POST", "/v1/sql", Place::pool, Permission::read, sql_body_bytes_max},
     {RouteId::streams, "GET", "/v1/streams", Place::pool, Permission::read, 0},
@@ -103,6 +103,7 @@ inline constexpr std::array<Route, 38> routes{{
     {RouteId::shell, "GET", "/dead-letters", Place::probe, Permission::open, 0},
     {RouteId::shell, "GET", "/sql", Place::probe, Permission::open, 0},
     {RouteId::shell, "GET", "/queries", Place::probe, Permission::open, 0},
+    {RouteId::shell, "GET", "/query-log", Place::probe, Permission::open, 0},
     {RouteId::shell, "GET", "/boards", Place::probe, Permission::open, 0},
     {RouteId::shell, "GET", "/cluster", Place::probe, Permission::open, 0},
     {RouteId::shell, "GET", "/settings", Place::probe, Permission::open, 0},

@@ -49,6 +49,15 @@ export default function Overview() {
 function Body({ list }: { list: StreamRow[] }) {
   const totals = useResource((s) => rows<Totals>(counted, { signal: s }).then((r) => r[0]!), 4_000);
   const history = useResource((s) => loadHistory(spanNow(), shownSeries, s), () => spans[spanNow()].everyMs);
+  // Without metrics, the headline and the tiles would claim that nothing arrives.
+  if (history.error.value?.status === 403)
+    return (
+      <>
+        <Says tone="off" head="This key cannot read the server's metrics.">{history.error.value.detail}.</Says>
+        {totals.data.value && <Outcome totals={totals.data.value} />}
+        <TopStreams list={list} />
+      </>
+    );
   return (
     <>
       <Health list={list} history={history.data.value} />

@@ -17,6 +17,7 @@ export interface StreamInfo {
   columns: { name: string; type: string; path: string; not_null: boolean; check?: string; default?: string }[];
   settings: Record<string, string | number | boolean | string[]> & { statement: string; undeclared: boolean };
   counters: { received: number; stored: number; duplicate: number; dead_lettered: number; refused: number };
+  changes: { time: string; key: string | null; statement: string }[];
   bad_times: number; // events of an undeclared stream that got their arrival time
 }
 
@@ -96,6 +97,20 @@ const words: Record<string, [string, string]> = {
   undeclared: ["Created by its first event", "no schema was declared"],
 };
 
+const Changes = ({ of }: { of: StreamInfo["changes"] }) => (
+  <section class="panel">
+    <div class="panel-head"><h2>Changes</h2></div>
+    <Wide name="Changes">
+      <table class="table">
+        <thead><tr><th>Time</th><th>Key</th><th>Statement</th></tr></thead>
+        <tbody>
+          {of.map((c, i) => <tr key={i}><td><Time at={c.time} /></td><td>{c.key ?? "–"}</td><td><pre class="wrap-text">{c.statement}</pre></td></tr>).reverse()}
+        </tbody>
+      </table>
+    </Wide>
+  </section>
+);
+
 export function Settings({ of }: { of: Resource<StreamInfo> }) {
   return (
     <Shown of={of} what="The stream">
@@ -116,6 +131,7 @@ export function Settings({ of }: { of: Resource<StreamInfo> }) {
             <div class="panel-head"><h2>Definition</h2><span class="spring" /><Copy text={info.settings.statement} /></div>
             <pre class="pad wrap-text">{info.settings.statement}</pre>
           </section>
+          {info.changes.length > 0 && <Changes of={info.changes} />}
           <section class="panel">
             <div class="panel-head"><h2>Partitions</h2></div>
             <Wide name="Partitions">
