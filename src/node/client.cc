@@ -105,6 +105,7 @@ Status read_fields(AnswerBytes& bytes, AnswerHead& head) {
         if (is("Transfer-Encoding")) head.is_chunked = ::strcasecmp(value.c_str(), "chunked") == 0;
         if (is("Connection") && ::strcasecmp(value.c_str(), "close") == 0) head.closes = true;
         if (is("Retry-After")) read_number(head.answer.retry_after_s);
+        if (is("Weir-Stale-Ms")) read_number(head.answer.stale_ms);
         if (is("X-Truncated")) head.answer.truncated = value == "true";
         if (is("X-Behind")) head.answer.behind = value == "true";
     }

@@ -30,8 +30,9 @@ void DemoFailover::on_end(std::size_t index) {
     watched_[index].down_at_us = clock_.monotonic_us();
     is_write_awaited_ = true;
     is_whole_ = false;
-    const auto missing = std::ranges::count_if(
-        watched_, [](const Watched& node) { return node.phase == Phase::down || node.phase == Phase::starting; });
+    int missing = 0;
+    for (std::size_t i = 0; i < nodes_.size(); ++i)
+        if (nodes_[i].has_ended() || watched_[i].phase == Phase::starting) ++missing;
     const char* effect = missing > 1        ? "Without a majority, writes wait until a node is back."
                          : index == leader_ ? "It was the leader: the other two elect a new one."
                                             : "It was a follower: the other two continue.";

@@ -275,9 +275,10 @@ Exit run_status(const Console& console, Client& client, OutputFormat format, int
     const std::string how_many = stream_count < 0
                                      ? people_count(static_cast<std::int64_t>(streams.rows.size())) + " or more streams"
                                      : people_count_of(stream_count, "stream");
-    const std::string ready_for = only_reads ? "queries only" : "ready";
-    std::string head = address + "   " + (ready.ok() ? ready_for : "not ready: " + printable(ready.problem.detail)) +
-                       "   " + how_many + "   " +
+    const std::string state = only_reads   ? "not accepting writes"
+                              : ready.ok() ? "ready"
+                                           : "not ready: " + printable(ready.problem.detail);
+    std::string head = address + "   " + state + "   " + how_many + "   " +
                        people_count_of(static_cast<std::int64_t>(views.rows.size()), "view") + "\n";
     if (stored >= 0) {
         head += "ingest " + people_count(static_cast<std::int64_t>(stored)) + " ev/s";

@@ -133,6 +133,12 @@ Exit say_outcome(const Console& console, const Client::Outcome& outcome, const s
         report_problem(console, outcome.problem, statement, line);
         return outcome.problem.exit;
     }
+    if (outcome.answer.stale_ms >= 0) {
+        console.flush();
+        console.say("warning: this node has had no contact with a majority of the cluster for " +
+                    people_duration_ms(static_cast<double>(outcome.answer.stale_ms)) +
+                    ", so the result may miss newer events");
+    }
     if (!outcome.answer.truncated && !outcome.answer.behind) return Exit::ok;
     console.flush();
     if (outcome.answer.truncated)

@@ -126,7 +126,7 @@ TEST_CASE("an answer that nobody wants any more is given up") {
 
 TEST_CASE("one client reads answers of every framing, and connects again after the server closes") {
     const std::vector<std::pair<std::string, bool>> answers{
-        {"HTTP/1.1 200 OK\r\nContent-Length: 3\r\n\r\n[0]", false},
+        {"HTTP/1.1 200 OK\r\nWeir-Stale-Ms: 1500\r\nContent-Length: 3\r\n\r\n[0]", false},
         {"HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n1\r\n[\r\n2\r\n1]\r\n0\r\n\r\n", false},
         {"HTTP/1.1 200 OK\r\nConnection: close\r\nContent-Length: 3\r\n\r\n[2]", true},
         {"HTTP/1.0 200 OK\r\n\r\n[3]", true},
@@ -143,6 +143,7 @@ TEST_CASE("one client reads answers of every framing, and connects again after t
         INFO(outcome.problem.detail);
         CHECK(outcome.ok());
         CHECK(outcome.answer.body == "[" + std::to_string(i) + "]");
+        CHECK(outcome.answer.stale_ms == (i == 0 ? 1500 : -1));
     }
 }
 
