@@ -10,7 +10,9 @@ build_packages=(g++ cmake ninja-build ccache pkg-config libuv1-dev liblmdb-dev l
 backports_packages=(libraft-dev)
 run_packages=(curl jq)
 test_packages=(clang-14 lld-14 clang-format-14 clang-tidy-14 libclang-rt-14-dev libhttp-parser-dev python3 strace
-  flake8 mypy shellcheck git)
+  flake8 mypy shellcheck git openssl python3-psycopg)
+# Servers that some tests run next to Weirhouse. Debian also starts them as services, so they are only installed on request.
+neighbour_packages=(nginx-light rsyslog rsyslog-openssl bsdutils postgresql)
 test_backports_packages=(catch2)
 package_packages=(dpkg-dev git python3)
 
@@ -36,16 +38,19 @@ fi
 
 tests=0
 packaging=0
+neighbours=0
 for argument in "$@"; do
   case "$argument" in
     --tests) tests=1 ;;
     --package) packaging=1 ;;
-    -h | --help) echo "usage: packaging/install-deps.sh [--tests] [--package]"; exit 0 ;;
-    *) echo "usage: packaging/install-deps.sh [--tests] [--package]" >&2; exit 2 ;;
+    --neighbours) neighbours=1 ;;
+    -h | --help) echo "usage: packaging/install-deps.sh [--tests] [--package] [--neighbours]"; exit 0 ;;
+    *) echo "usage: packaging/install-deps.sh [--tests] [--package] [--neighbours]" >&2; exit 2 ;;
   esac
 done
 packages=("${build_packages[@]}" "${run_packages[@]}")
 backports=("${backports_packages[@]}")
+[ "$neighbours" = 0 ] || packages+=("${neighbour_packages[@]}")
 [ "$packaging" = 0 ] || packages+=("${package_packages[@]}")
 if [ "$tests" = 1 ]; then
   packages+=("${test_packages[@]}")

@@ -11,7 +11,7 @@ room(node LEVEL 10
   DECODERS text_file.cc config_file.cc setting_values.cc file_settings.cc settings.cc config_command.cc pipe.cc raw_json.cc access_log.cc json_events.cc event_format.cc
            event_stream.cc tail.cc
   USES ${node_uses}
-  LIBS json cli11 zlib libzstd tomlplusplus libedit)
+  LIBS cpp-httplib json cli11 zlib libzstd tomlplusplus libedit)
 # A debug build's commands run once: to optimise them costs more than it brings, and this is the largest room.
 target_compile_options(weir_node PRIVATE $<$<CONFIG:Debug>:-O0>)
 

@@ -8,6 +8,8 @@
 #include "os/address.h"
 #include "tls/context.h"
 
+#include <httplib.h>
+
 #include <algorithm>
 #include <charconv>
 #include <limits>
@@ -166,6 +168,14 @@ Status send_all(Pipe& pipe, std::string_view bytes, std::int64_t silence_ms, int
     return {};
 }
 
+// httplib does not say why it could not connect, so this asks the kernel again.
+std::string why_unanswered(const ServerAddress& address, httplib::Error error) {
+    if (error == httplib::Error::Write) return "the connection was lost while sending";
+    if (error == httplib::Error::ConnectionTimeout) return "no answer within 5 seconds";
+    const Result<Pipe> again = Pipe::connect(address, client_connect_ms);
+    return again ? httplib::to_string(error) : again.error().detail;
+}
+
 // Of a question whose answer has not come, or not as a whole.
 Problem unanswered(const Error& error, Problem problem) {
     if (error.code != Errc::cancelled) return problem;
@@ -309,7 +319,8 @@ struct Client::State {
     ServerChoice choice;
     std::int64_t read_timeout_ms = read_timeout_ms_default;
     int stop_fd = -1;
-    std::optional<Pipe> idle{};  // kept from the last request
+    std::optional<Pipe> idle{};                // kept from the last request
+    std::unique_ptr<httplib::Client> plain{};  // the same, for ask_plain()
 
     // Sends the request on `idle` or a new connection, and leaves that in `pipe`. False: no answer can come.
     bool send(const std::string& request, int stop, std::optional<Pipe>& pipe, Outcome& out) {
@@ -378,8 +389,47 @@ struct Client::State {
         return out;
     }
 
+    Outcome ask_plain(std::string_view method, const std::string& path, std::string_view type, const std::string& body,
+                      bool wants_json) {
+        if (!plain) {
+            plain = std::make_unique<httplib::Client>(choice.address.host, choice.address.port);
+            plain->set_connection_timeout(std::chrono::milliseconds(client_connect_ms));
+            plain->set_keep_alive(true);
+            plain->set_tcp_nodelay(true);
+            plain->set_url_encode(false);
+        }
+        plain->set_read_timeout(std::chrono::milliseconds(read_timeout_ms));
+        httplib::Request request;
+        request.method = method;
+        request.path = choice.address.prefix + path;
+        request.body = body;
+        if (!type.empty()) request.set_header("Content-Type", std::string(type));
+        if (!choice.api_key.empty()) request.set_header("Authorization", "Bearer " + choice.api_key);
+        const httplib::Result result = plain->send(request);
+        Outcome out;
+        if (!result) {
+            out.problem = result.error() == httplib::Error::Read
+                              ? Problem{Exit::timeout, 0, "", choice.address.text() + ": " + answer_lost, -1}
+                              : cannot_reach(choice.address, why_unanswered(choice.address, result.error()));
+            return out;
+        }
+        out.answered = true;
+        out.answer.status = result->status;
+        out.answer.body = result->body;
+        for (const auto& [name, number] :
+             {std::pair("Retry-After", &out.answer.retry_after_s), std::pair("Weir-Stale-Ms", &out.answer.stale_ms)}) {
+            const std::string value = result->get_header_value(name);
+            std::from_chars(value.data(), value.data() + value.size(), *number);
+        }
+        judge(choice.address, wants_json, out);
+        return out;
+    }
+
+    // httplib takes whole answers over plain HTTP. Over https they go through Pipe, as streamed ones do, so that
+    // certificates are verified in one place.
     Outcome ask(std::string_view method, const std::string& path, std::string_view type, const std::string& body) {
         const bool is_text = path == "/readyz" || path == "/metrics";
+        if (!choice.address.trust) return ask_plain(method, path, type, body, !is_text);
         return exchange(request_head(choice, path, type, body.size(), method) + body, "", nullptr, !is_text);
     }
 };

@@ -18,7 +18,7 @@ def tests_of_all_topics():
     found = []
     for path in sorted(glob.glob(os.path.join(os.path.dirname(os.path.abspath(__file__)), "test_*.py"))):
         topic = importlib.import_module(os.path.basename(path)[:-3])
-        found += [(name, test) for name, test in vars(topic).items() if name.startswith("test_")]
+        found += [(name, test) for name, test in vars(topic).items() if name.startswith("test_") and callable(test)]
     return found
 
 
