@@ -323,7 +323,15 @@ Result<std::string> Steward::run(const Command& command) {
             return sent || sent.error().code != Errc::not_leader || !may_elect;
         },
         command_max);
-    if (!sent && sent.error().code == Errc::not_leader) TRY(outlook()->may_write);
+    if (const Status writes = outlook()->may_write; !sent && sent.error().code == Errc::not_leader && !writes) {
+        Error error = writes.error();
+        if (command.kind == Command::Kind::replace && error.code == Errc::not_leader) {
+            error.detail +=
+                ". If the data of two nodes is lost for good, run `weir backup create` against the last one, "
+                "restore that backup, and grow it to three nodes";
+        }
+        return error;
+    }
     TRY(std::move(sent));
     if (command.kind == Command::Kind::lead) {
         if (wait_until([&] { return state()->leader == name; }, command_max)) return name + " is the leader";

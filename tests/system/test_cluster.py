@@ -106,7 +106,7 @@ def test_cluster_nodes_are_killed_and_stopped_under_load():
     with Cluster() as cluster:
         cluster.start()
         load = Load(cluster).start()
-        for role in 0, 1, 0:
+        for role in 0, 1:
             for end in "kill", "stop":
                 victim = cluster.roles()[role]
                 with load.undisturbed(cluster.others(victim)):

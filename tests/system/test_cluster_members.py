@@ -48,6 +48,17 @@ def test_cluster_is_not_founded_by_mistake():
         assert n2.sql("SELECT count(*) FROM of_n2") == [[1]]
         assert n2.post("of_n2", '{"event_id":"2"}')[0] == 503
 
+        # No majority can readmit them. The way out is a new cluster from a backup of the last node.
+        refused = n2.cli("node", "replace", "n1")
+        assert refused.returncode == 6 and b"weir backup create" in refused.stderr, refused
+        backup = os.path.join(cluster.folder, "backup")
+        n2.command("backup", "create", backup)
+        n2.wipe()
+        n2.command("backup", "restore", backup, "--data", n2.dir)
+        cluster.start()
+        assert n1.post("of_n2", '{"event_id":"1"}')[1]["duplicates"] == 1
+        assert cluster.same_rows("SELECT count(*) FROM of_n2") == [[1]]
+
 
 def test_cluster_grows_from_released_data_while_it_takes_writes():
     with Cluster(with_faults=True) as cluster:
