@@ -6,8 +6,8 @@ import tarfile
 import time
 
 import harness
-import test_released
 from harness import becomes_true, wait_for, wait_live
+from test_released import RELEASED, gives_the_recorded_answers, knows_its_events
 from three_nodes import PATIENCE, VIEW, Cluster, Load
 
 
@@ -63,7 +63,7 @@ def test_cluster_is_not_founded_by_mistake():
 def test_cluster_grows_from_released_data_while_it_takes_writes():
     with Cluster(with_faults=True) as cluster:
         n1, founder, n3 = cluster.nodes
-        with tarfile.open(os.path.join(test_released.RELEASED, "killed.tar.xz")) as tar:
+        with tarfile.open(os.path.join(RELEASED, "killed.tar.xz")) as tar:
             tar.extractall(founder.dir)
             written = max(member.mtime for member in tar)
         for node in cluster.nodes:  # before its events expire
@@ -73,7 +73,7 @@ def test_cluster_grows_from_released_data_while_it_takes_writes():
                 node.start()
             wait_for(founder.is_ready, "the founder", PATIENCE)
             n1.wait_for_output("copy_installed")
-            test_released.gives_the_recorded_answers(founder)
+            gives_the_recorded_answers(founder)
             load = Load(cluster, through=founder).start()
             load.goes_on([founder])
             first = len(load.sent)
@@ -83,7 +83,7 @@ def test_cluster_grows_from_released_data_while_it_takes_writes():
         assert all(sent.status == 200 for sent in load.sent[first:] if sent.node is founder)
         load.check()
         cluster.make_leader(n1)
-        test_released.knows_its_events(n3)
+        knows_its_events(n3)
 
 
 def test_cluster_a_node_that_missed_more_than_the_log_returns_by_itself():
