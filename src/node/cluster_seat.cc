@@ -1,7 +1,6 @@
-#include "node/cluster_seat.h"
-
 #include "cluster/founding.h"
 #include "http/server.h"
+#include "node/cluster_seat.h"
 #include "obs/log.h"
 #include "os/clock.h"
 #include "shard/copy.h"
@@ -201,20 +200,22 @@ Status ClusterSeat::copy_from(const cluster::SeenNode& sender, LogIndex log_end,
     steward_->tell_waiting(Phase::copying, "it is getting a copy from " + sender.name);
     starting.waits_for("this node is getting a copy of the data from " + sender.name);
     std::uint64_t told_percent = 0;
-    const shard::Download download{.dir = shard::incoming_dir(data_dir),
-                                   .name = settings_.node_id + ' ' + std::to_string(os::random_u64()),
-                                   .at_least = log_end,
-                                   .own_files = shard::shard_dir(data_dir, ShardId(0)),
-                                   .progress = [&](std::uint64_t bytes, std::uint64_t total) {
-                                       const std::uint64_t percent = total == 0 ? 0 : bytes * 100 / total;
-                                       if (std::exchange(told_percent, percent) != percent) {
-                                           steward_->tell_waiting(Phase::copying,
-                                                                  "it is getting a copy from " + sender.name + ": " +
-                                                                      std::to_string(percent) + "% of " +
-                                                                      std::to_string(total / limits::mib + 1) + " MiB");
-                                       }
-                                       return !starting.pause(total == 0 ? seat_look_every_ms : 0);
-                                   }};
+    const shard::Download download{
+        .dir = shard::incoming_dir(data_dir),
+        .name = settings_.node_id + ' ' + std::to_string(os::random_u64()),
+        .at_least = log_end,
+        .own_files = shard::shard_dir(data_dir, ShardId(0)),
+        .progress =
+            [&](std::uint64_t bytes, std::uint64_t total) {
+                const std::uint64_t percent = total == 0 ? 0 : bytes * 100 / total;
+                if (std::exchange(told_percent, percent) != percent) {
+                    steward_->tell_waiting(Phase::copying, "it is getting a copy from " + sender.name + ": " +
+                                                               std::to_string(percent) + "% of " +
+                                                               std::to_string(total / limits::mib + 1) + " MiB");
+                }
+                return !starting.pause(total == 0 ? seat_look_every_ms : 0);
+            },
+        .member = address()};
     const shard::CopyManifest manifest =
         TRY(shard::download_copy(disk_, download, [&](const shard::CopyRequest& request) {
             return peers_->ask(sender.name, cluster::link_message(cluster::LinkKind::copy, request.encode()),
