@@ -283,7 +283,6 @@ class ScopeCheck {
         std::shared_ptr<const catalog::CatalogSnapshot> all, visible;
     };
     Sight look() const {
-        (void)catch_up_with_leader(context_);  // another node may just have created the name
         auto all = context_.parts.catalog.snapshot();
         return {all, catalog::within(all, call_.caller.streams)};
     }
@@ -309,6 +308,16 @@ class ScopeCheck {
     const Call& call_;
     const SqlRequest& request_;
 };
+
+// With old names, ScopeCheck could pass a statement about another key's view, or answer IF EXISTS wrongly.
+Status check_names_current(const RouteContext& context, const sql::Statement& statement) {
+    if (sql::is_read(statement)) return {};
+    TRY(check_ready(context));
+    // A node with a full disk cannot catch up, and a DROP is how room is made.
+    if (catch_up_with_leader(context).empty() || context.parts.catalog.home().disk_full()) return {};
+    return Error{Errc::recovering,
+                 "this node is behind the leader or has none; nothing was changed: send it again, or to another node"};
+}
 
 Answer cancel_query(const RouteContext& context, const Call& call, const SqlRequest& request, std::int64_t id) {
     const Status found = context.parts.queries.log().cancel(id, asker_of(call.caller));
@@ -355,8 +364,7 @@ Answer handle_sql(const RouteContext& context, const Call& call, const Parameter
     if (const auto problem = check_role(context, call.caller, request, statement)) return answer_of(*problem);
     if (const auto* s = std::get_if<sql::CancelQuery>(&statement)) return cancel_query(context, call, request, s->id);
     if (call.caller.streams.is_limited()) {
-        // Until the node is ready, its catalog lacks names.
-        if (const Status ready = check_ready(context); !ready) return refused(ready.error());
+        if (const Status known = check_names_current(context, statement); !known) return refused(known.error());
         if (auto answer = std::visit(ScopeCheck(context, call, request), statement)) return std::move(*answer);
     }
     std::visit(

@@ -246,3 +246,7 @@ def test_keys_three_nodes_agree_on_changes_and_on_the_leader():
             cluster.make_leader(expected)
             wait_for(lambda: Client(follower, "ops").sql("SELECT leader FROM sys.streams") == [[expected.name]],
                      f"sys.streams names {expected.name}")
+        leader.kill()
+        other.kill()
+        wait_for(lambda: follower.state()["leader"] == "", "the last node knows that it is alone")
+        assert Client(follower, "shop_admin").attempt("DROP STREAM IF EXISTS shop_b")[0] == 503
