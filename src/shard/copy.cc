@@ -2,6 +2,7 @@
 
 #include "base/crc32c.h"
 #include "base/wire.h"
+#include "record/fingerprint.h"
 
 #include <algorithm>
 #include <set>
@@ -35,6 +36,11 @@ Result<std::set<std::string>> make_folders(os::Disk& disk, const std::string& di
     return folders;
 }
 
+bool has_member(const consensus::Membership& members, const std::string& address) {
+    const auto is_it = [&address](const auto& member) { return member.address == address; };
+    return std::ranges::any_of(members.voters, is_it) || std::ranges::any_of(members.learners, is_it);
+}
+
 class Downloader {
   public:
     Downloader(os::Disk& disk, const Download& download, const AskSender& ask)
@@ -44,6 +50,9 @@ class Downloader {
         TRY(disk_.make_dirs(files_dir_));
         TRY(unmark_complete(disk_, download_.dir));
         manifest_ = TRY(open());
+        // A sender that has restarted may be back before the entry that admitted the receiver.
+        if (!download_.member.empty() && !has_member(manifest_.members, download_.member))
+            return Error{Errc::not_found, "the sender does not know this node as a member yet"};
         total_ = manifest_.bytes();
         std::set<std::string> listed;
         for (const CopyManifest::File& file : manifest_.files)
@@ -89,19 +98,19 @@ class Downloader {
     Status fetch(std::uint32_t number, const std::string& path) {
         const CopyManifest::File& file = manifest_.files[number];
         const auto target = TRY(disk_.open(path, os::OpenMode::create_new));
-        std::uint32_t crc = 0;
+        std::uint64_t checksum = 0;
         for (std::uint64_t at = 0; at < file.bytes;) {
             const std::string piece = TRY(ask_({CopyRequest::Kind::read, download_.name, {}, number, at}));
-            if (piece.empty() || piece.size() > file.bytes - at)
+            if (piece.size() != std::min<std::uint64_t>(file.bytes - at, copy_piece_bytes))
                 return Error{Errc::corrupt, "the sender's " + file.path + " does not have the size that it announced"};
             const std::string_view pieces[] = {piece};
             TRY(target->write_at(at, pieces));
             target->write_behind(at, piece.size());
-            crc = crc32c(crc, piece);
+            checksum = add_to_checksum(checksum, piece);
             at += piece.size();
             TRY(advance(piece.size()));
         }
-        if (crc != file.crc) return Error{Errc::corrupt, file.path + " does not match its checksum"};
+        if (checksum != file.checksum) return Error{Errc::corrupt, file.path + " does not match its checksum"};
         return target->sync();
     }
 
@@ -135,7 +144,7 @@ std::string CopyManifest::encode() const {
     for (const File& file : files) {
         out.bytes(file.path);
         out.u64(file.bytes);
-        out.u32(file.crc);
+        out.u64(file.checksum);
     }
     out.u32(crc32c(0, bytes));
     return bytes;
@@ -157,7 +166,7 @@ Result<CopyManifest> CopyManifest::decode(std::string_view bytes) {
     manifest.hash_seed = in.u64();
     manifest.members = TRY(consensus::Membership::decode(in.bytes()));
     for (std::uint32_t left = in.u32(); left > 0 && in.ok(); left--) {
-        manifest.files.push_back({std::string(in.bytes()), in.u64(), in.u32()});
+        manifest.files.push_back({std::string(in.bytes()), in.u64(), in.u64()});
         if (!apply::is_shard_path(manifest.files.back().path)) return damaged;
     }
     if (!in.ok() || !in.at_end()) return damaged;
@@ -199,15 +208,19 @@ Result<std::optional<CopyManifest>> read_complete(os::Disk& disk, const std::str
     return std::optional(TRY(CopyManifest::decode(TRY(os::read_file(disk, dir + "/complete", manifest_bytes_max)))));
 }
 
+std::uint64_t add_to_checksum(std::uint64_t so_far, std::string_view piece) {
+    return record::fingerprint({so_far}, piece).hi;
+}
+
 Result<bool> file_matches(os::Disk& disk, const std::string& path, const CopyManifest::File& file) {
     if (!TRY(disk.exists(path))) return false;
     const auto present = TRY(disk.open(path, os::OpenMode::read));
     if (TRY(present->size()) != file.bytes) return false;
     std::string block(std::min<std::uint64_t>(file.bytes, copy_piece_bytes), '\0');
-    std::uint32_t crc = 0;
+    std::uint64_t checksum = 0;
     for (std::uint64_t at = 0; at < file.bytes; at += block.size())
-        crc = crc32c(crc, std::string_view(block).substr(0, TRY(present->read_aside(at, block))));
-    return crc == file.crc;
+        checksum = add_to_checksum(checksum, std::string_view(block).substr(0, TRY(present->read_aside(at, block))));
+    return checksum == file.checksum;
 }
 
 Result<std::string> read_piece(os::Disk& disk, const std::string& dir, const CopyManifest& manifest,

@@ -5,7 +5,7 @@
 //   <dir>/complete    the manifest, written last: without it the copy was interrupted
 //
 //   manifest: "weircopy" | format u32 | index u64 | term u64 | append time i64 | hash seed u64 | membership |
-//             count u32, {path | bytes u64 | crc32c u32} | crc32c u32 of all before
+//             count u32, {path | bytes u64 | checksum u64} | crc32c u32 of all before
 //
 // A node downloads into <data>/shards/incoming. A start that finds `complete` there installs the files, then the log's
 // start record, then removes `complete`. Every step can be repeated after a crash.
@@ -33,7 +33,7 @@ struct CopyManifest {
     struct File {
         std::string path;  // below the shard's folder
         std::uint64_t bytes = 0;
-        std::uint32_t crc = 0;
+        std::uint64_t checksum = 0;  // see add_to_checksum()
     };
     apply::CopyPoint point;
     std::uint64_t hash_seed = 0;  // of the dedup fingerprints
@@ -71,15 +71,19 @@ struct Download {
     std::string own_files = {};  // a folder with older files of the shard; those that match are linked, not fetched
     // Called after each piece. While the sender prepares the copy `total` is 0, and it should pause. False: give up.
     std::function<bool(std::uint64_t bytes, std::uint64_t total)> progress;
+    std::string member = {};  // the receiver's address, which the copy's membership must have; "": it is a backup
 };
 // Fetches all files and syncs them. Files that an interrupted download left are kept if their checksums match.
-// Errors: those of `ask`; cancelled, corrupt (a checksum differs), disk_full, io.
+// Errors: those of `ask`; cancelled, corrupt (a checksum differs), not_found (the copy lacks `member`), disk_full, io.
 Result<CopyManifest> download_copy(os::Disk& disk, const Download& download, const AskSender& ask);
 
 // The file `complete` of the copy in `dir`. read: nullopt if there is none.
 Status mark_complete(os::Disk& disk, const std::string& dir, const CopyManifest& manifest);
 Result<std::optional<CopyManifest>> read_complete(os::Disk& disk, const std::string& dir);
 
+// A file's checksum begins at 0, and takes the file in pieces of copy_piece_bytes. It is no CRC: all files of one
+// length whose records end with their own CRC, as those of a segment's index do, have the same one.
+std::uint64_t add_to_checksum(std::uint64_t so_far, std::string_view piece);
 // Whether there is a file at `path` with this size and checksum. Errors: io.
 Result<bool> file_matches(os::Disk& disk, const std::string& path, const CopyManifest::File& file);
 // One piece of a file below `dir`. Errors: invalid_argument (no such piece), corrupt (the file is shorter), io.

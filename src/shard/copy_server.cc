@@ -1,6 +1,5 @@
 #include "shard/copy_server.h"
 
-#include "base/crc32c.h"
 #include "obs/log.h"
 
 #include <algorithm>
@@ -90,7 +89,7 @@ Status CopyServer::sum_piece(Copy& copy) {
     if (file.bytes > 0) {
         const CopyRequest next{CopyRequest::Kind::read, {}, {}, copy.summed_files, copy.summed_bytes};
         const std::string piece = TRY(read_piece(disk_, dir_of(copy.number), manifest, next));
-        file.crc = crc32c(file.crc, piece);
+        file.checksum = add_to_checksum(file.checksum, piece);
         copy.summed_bytes += piece.size();
     }
     if (copy.summed_bytes < file.bytes) return {};

@@ -1,6 +1,7 @@
 # query and catalog too, and the worker that query's tests start: a shard, its names and its readers are looked at together.
 room_test(shard_test
-  SOURCES local_shard_alter_test.cc local_shard_answers_test.cc local_shard_damage_test.cc local_shard_pressure_test.cc local_shard_reads_test.cc local_shard_recovery_test.cc
+  SOURCES copy_server_test.cc copy_test.cc local_shard_peers_test.cc
+          local_shard_alter_test.cc local_shard_answers_test.cc local_shard_damage_test.cc local_shard_pressure_test.cc local_shard_reads_test.cc local_shard_recovery_test.cc
           local_shard_test.cc local_shard_time_test.cc patient_disk_test.cc start_room_test.cc
   USES base record obs os log dedup consensus store sql stream replica apply query shard catalog)
 target_compile_definitions(shard_test PRIVATE WEIR_TEST_WORKER="$<TARGET_FILE:query_test_worker>")

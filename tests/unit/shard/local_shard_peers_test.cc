@@ -1,0 +1,93 @@
+// Three shards with their threads. The test carries their messages.
+#include "life.h"
+#include "os/inbox.h"
+
+#include <catch2/catch_test_macros.hpp>
+
+#include <array>
+
+namespace weir::shard::test {
+namespace {
+
+class ThreeShards {
+  public:
+    struct One {
+        weir::test::TempDir dir;
+        weir::test::GateDisk disk{os::make_real_disk()};
+        obs::Metrics metrics;
+        std::unique_ptr<LocalShard> shard;
+    };
+
+    ThreeShards() {
+        for (consensus::NodeId id = 1; id <= nodes_.size(); id++)
+            open(nodes_[id - 1], id);
+    }
+    ~ThreeShards() {
+        for (One& node : nodes_)
+            node.disk.flush.open();
+    }
+
+    // Null: none within half a minute.
+    One* next_leader(const One* former) {
+        One* found = nullptr;
+        (void)deliver_until([&] {
+            for (One& node : nodes_)
+                if (&node != former && node.shard->ready()) found = &node;
+            return found != nullptr;
+        });
+        return found;
+    }
+    bool deliver_until(const std::function<bool()>& condition) {
+        return eventually([&] {
+            std::vector<std::function<void()>> deliveries;
+            on_way_.drain(deliveries);
+            for (const auto& deliver : deliveries)
+                deliver();
+            return condition();
+        });
+    }
+
+  private:
+    void open(One& node, consensus::NodeId id) {
+        LocalShardOptions options = Life::small();
+        options.data_dir = node.dir.path();
+        options.seed = id * 7919;
+        const consensus::Membership founders{{{1, "1"}, {2, "2"}, {3, "3"}}};
+        must(must(log::Wal::open(node.disk, options.data_dir + "/wal", options.wal))
+                 ->append_start(ShardId(0), {1, {}, 0, founders.encode(), {}, {}}));
+        using Member = replica::PeerLinks::Member;
+        Replication& replication = options.replication.emplace();
+        replication.self = std::to_string(id);
+        replication.wal_keep = limits::mib;
+        replication.peers.reaches = [](const Member&) { return true; };
+        replication.peers.send = [this, id](const Member& to, std::string&& bytes) {
+            (void)on_way_.post([this, id, to, bytes] { nodes_.at(to.id - 1).shard->receive(id, std::string(bytes)); });
+        };
+        replication.check_log = [](std::uint64_t) { return Status(); };
+        node.shard = must(LocalShard::open(std::move(options), node.disk, clock_, node.metrics, [](const auto&) {}));
+        node.shard->start();
+    }
+
+    os::RealClock clock_;
+    os::Inbox<std::function<void()>> on_way_{SIZE_MAX};
+    std::array<One, 3> nodes_;
+};
+
+}  // namespace
+
+TEST_CASE("three shards: a leader whose disk hangs steps down, and answers for its entry when the disk is back") {
+    std::atomic<bool> is_applied{false};
+    ThreeShards three;
+    ThreeShards::One* former = three.next_leader(nullptr);
+    REQUIRE(former != nullptr);
+    former->disk.flush.close();
+    const auto applied = [&is_applied](LogIndex, const Status& status) { is_applied = status.has_value(); };
+    REQUIRE(former->shard->propose({log::encode_section(log::CatalogDrop{}), applied}));
+    REQUIRE(three.next_leader(former) != nullptr);
+    CHECK(former->shard->trouble() == "its disk does not respond");
+    CHECK(!is_applied);
+    former->disk.flush.open();
+    CHECK(three.deliver_until([&] { return is_applied && former->shard->trouble().empty(); }));
+}
+
+}  // namespace weir::shard::test
