@@ -201,7 +201,6 @@ class Applier {
     Parts parts(std::string engine) const;
     Status remove_unlisted_files();
     Status open_database();
-    Status tell_idle_again();
 
     Status apply_entry(const log::Entry& entry, const log::EntryBuffer* buffer, std::vector<log::ControlDone>& done);
     Status apply_batch(const log::BatchSection& section, const log::EntryBuffer::Part* part, std::int64_t append_ms);

@@ -47,15 +47,11 @@ Result<AppliedRecord> AppliedRecord::decode(std::string_view bytes) {
     record.append_time_ms = in.i64();
     const auto format = in.u32();
     record.engine = std::string(in.bytes());
-    if (in.ok() && !in.at_end()) record.after_gap_ms = in.i64();  // earlier versions end before it, or behind it
-    if (in.ok() && !in.at_end()) {
-        for (std::uint32_t left = in.u32(); left > 0 && in.ok(); left--) {
-            log::Leap leap;
-            leap.to_ms = in.i64();
-            leap.by_ms = in.i64();
-            if (!leap.is_possible()) return Error{Errc::corrupt, "the checkpoint has an impossible clock jump"};
-            log::remember(record.leaps, leap);
-        }
+    record.after_gap_ms = in.i64();
+    for (std::uint32_t left = in.u32(); left > 0 && in.ok(); left--) {
+        const log::Leap leap{in.i64(), in.i64()};
+        if (!leap.is_possible()) return Error{Errc::corrupt, "the checkpoint has an impossible leap of its clock"};
+        log::remember(record.leaps, leap);
     }
     if (!in.ok() || format != checkpoint_format) {
         return Error{Errc::corrupt, "the checkpoint has format " + std::to_string(format) +
@@ -129,40 +125,23 @@ Result<StreamRecord> StreamRecord::decode(std::string_view bytes) {
     record.runs = TRY(dedup::decode_runs(runs));
     record.next_run = in.u64();
     record.expired_bucket = in.i64();
-    if (in.ok() && !in.at_end()) {
-        record.first_arrival_ms = in.i64();
-        record.last_tick_ms = in.i64();
-        for (std::uint32_t i = 0; i < partitions; i++)
-            record.last_arrival_ms.push_back(in.i64());
+    record.first_arrival_ms = in.i64();
+    record.last_tick_ms = in.i64();
+    for (std::uint32_t i = 0; i < partitions; i++)
+        record.last_arrival_ms.push_back(in.i64());
+    record.waiting_ids.resize(TRY(count_of(in, 12)));
+    for (auto& ids : record.waiting_ids) {
+        ids.bucket = in.i64();
+        ids.entries.resize(TRY(count_of(in, 24)));
+        for (auto& entry : ids.entries)
+            entry = {{in.u64(), in.u64()}, {in.u64()}};
     }
-    if (in.ok() && !in.at_end()) {
-        record.waiting_ids.resize(TRY(count_of(in, 12)));
-        for (auto& ids : record.waiting_ids) {
-            ids.bucket = in.i64();
-            ids.entries.resize(TRY(count_of(in, 24)));
-            for (auto& entry : ids.entries)
-                entry = {{in.u64(), in.u64()}, {in.u64()}};
-        }
-        record.past_runs = TRY(dedup::decode_runs(in.bytes()));
-        for (std::uint32_t i = 0; i < partitions; i++)
-            record.ids_from.push_back(in.i64());
-    } else {
-        // An earlier version removed runs with their buckets.
-        for (const auto& partition : record.partitions)
-            record.ids_from.push_back(record.expired_bucket == INT64_MIN ? 0 : partition.end_offset);
-    }
-    if (in.ok() && !in.at_end())
-        record.past_max_future_ms = in.i64();
-    else if (record.version > 1)
-        record.past_max_future_ms = INT64_MAX;
-    record.buckets_behind = in.ok() && !in.at_end() ? in.u32() : std::max(record.version, 1u) - 1;
-    if (in.ok() && !in.at_end()) {
-        record.cut_by_max_ms = in.i64();
-    } else {  // an earlier version did not tell who removed what is gone
-        for (const auto& partition : record.partitions)
-            if (partition.start_offset > 0 && !partition.segments.empty())
-                record.cut_by_max_ms = std::max(record.cut_by_max_ms, partition.segments[0].first_append_ms);
-    }
+    record.past_runs = TRY(dedup::decode_runs(in.bytes()));
+    for (std::uint32_t i = 0; i < partitions; i++)
+        record.ids_from.push_back(in.i64());
+    record.past_max_future_ms = in.i64();
+    record.buckets_behind = in.u32();
+    record.cut_by_max_ms = in.i64();
     if (in.ok() && !in.at_end()) record.counters.bad_times = in.u64();
     if (!in.ok() || !in.at_end()) return Error{Errc::corrupt, "a stream's record in the checkpoint is malformed"};
     return record;
@@ -191,9 +170,9 @@ Result<ViewRecord> ViewRecord::decode(std::string_view bytes) {
     record.statement = std::string(in.bytes());
     record.created_at_ms = in.i64();
     record.state = std::string(in.bytes());
-    if (in.ok() && !in.at_end()) record.built_up_to = LogIndex(in.u64());
-    if (in.ok() && !in.at_end()) record.has_one_delay = in.u8() != 0;
-    if (in.ok() && !in.at_end()) record.first_ms = in.i64();
+    record.built_up_to = LogIndex(in.u64());
+    record.has_one_delay = in.u8() != 0;
+    record.first_ms = in.i64();
     if (in.ok() && !in.at_end()) record.engines = std::string(in.bytes());
     if (!in.ok() || !in.at_end()) return Error{Errc::corrupt, "a view's record in the checkpoint is malformed"};
     return record;

@@ -60,17 +60,17 @@ struct StreamRecord {
     std::vector<dedup::RunState> runs;
     std::uint64_t next_run = 1;
     std::int64_t expired_bucket = INT64_MIN;
-    // Append times for ticks; absent in records of before there were any.
+    // Append times for ticks.
     std::int64_t first_arrival_ms = INT64_MIN, last_tick_ms = INT64_MIN;
     std::vector<std::int64_t> last_arrival_ms;  // by partition
-    // Too few for a run, ascending by bucket; absent in records of before they could wait.
+    // Too few for a run, ascending by bucket.
     std::vector<dedup::NewIds> waiting_ids;
-    // For look-ups by id (dedup/known_ids.h); absent likewise.
+    // For look-ups by id (dedup/known_ids.h).
     std::vector<dedup::RunState> past_runs;
     std::vector<std::int64_t> ids_from;  // by partition: ids of events below this offset may be in no run any more
-    // The widest MAX FUTURE that it had before the present one. INT64_MAX: altered in a time whose records have none.
+    // The widest MAX FUTURE that it had before the present one.
     std::int64_t past_max_future_ms = 0;
-    // How far behind their run's bucket ids may be. In earlier records each ALTER may have moved them by one.
+    // How far behind their run's bucket ids may be.
     std::uint32_t buckets_behind = 0;
     // The latest append time of an event that MAX removed, and not RETAIN. INT64_MIN: none.
     std::int64_t cut_by_max_ms = INT64_MIN;
@@ -85,8 +85,7 @@ struct ViewRecord {
     std::int64_t created_at_ms = 0;
     std::string state;          // "live", "building", "stopped: ..."
     LogIndex built_up_to = {};  // while building: the last index that the operator's state has seen
-    // Its stream's DELAY and IDLE AFTER have been the same ones since it is there. False also in records of before
-    // this was written.
+    // Its stream's DELAY and IDLE AFTER have been the same ones since it is there.
     bool has_one_delay = false;
     // Of a view FROM NOW: the append time of the first record that it saw, INT64_MAX before that. Else INT64_MIN: the
     // stream's first counts.

@@ -198,7 +198,7 @@ Status Applier::alter_stream(Stream& stream, const log::DefineStream& define) {
     change_within(stream, old_within_ms, schema.dedup_within_ms);
     for (auto* view : stream.views) {
         view->has_one_delay = view->has_one_delay && !times_change;
-        view->changed = true;  // has_one_delay may not be in its record yet, and is known only now
+        view->changed = true;
         view->touched = view->touched || times_change;
         if (view->plan.tumble.delay_ms == schema.delay_ms) continue;
         view->plan.tumble.delay_ms = schema.delay_ms;

@@ -66,25 +66,6 @@ Status cut_to_whole_pages(os::Disk& disk, const std::string& path) {
     return file.value()->truncate(size - size % page_bytes);
 }
 
-// A record of before there were ticks has no arrivals: the segments tell what is left of them.
-Arrivals arrivals_of(const StreamRecord& record) {
-    Arrivals arrivals{record.first_arrival_ms, record.last_arrival_ms};
-    if (!arrivals.last_ms.empty()) return arrivals;
-    for (const auto& partition : record.partitions) {
-        const auto& segments = partition.segments;
-        std::int64_t last_ms = partition.end_offset > 0 ? record.created_at_ms : INT64_MIN;
-        std::int64_t first_ms = last_ms;
-        if (!segments.empty()) {
-            first_ms = segments.front().first_append_ms;
-            last_ms = segments.back().last_append_ms;
-        }
-        arrivals.last_ms.push_back(last_ms);
-        if (first_ms != INT64_MIN && (arrivals.first_ms == INT64_MIN || first_ms < arrivals.first_ms))
-            arrivals.first_ms = first_ms;
-    }
-    return arrivals;
-}
-
 }  // namespace
 
 Status Applier::recover() {
@@ -192,7 +173,7 @@ Status Applier::recover_streams() {
         }
         stream->had_runs = is_there(stream->dir + "/dedup");
 
-        stream->arrivals = arrivals_of(record);
+        stream->arrivals = {record.first_arrival_ms, record.last_arrival_ms};
         stream->arrivals.leaps = leaps;
         stream->last_tick_ms = record.last_tick_ms;
         stream->past_max_future_ms = record.past_max_future_ms;
@@ -247,7 +228,7 @@ Status Applier::recover_views(const std::string& engine) {
         view->name = record.name;
         view->statement = record.statement;
         view->created_at_ms = record.created_at_ms;
-        view->has_one_delay = record.has_one_delay || stream->second->def->version == 1;
+        view->has_one_delay = record.has_one_delay;
         view->first_ms = record.first_ms;
         const std::string now = view->engines;
         view->engines = record.engines.empty() ? engine : record.engines;
@@ -325,10 +306,8 @@ Status Applier::open_database() {
     auto read = TRY(database_->prepare("PRAGMA user_version"));
     const bool is_told = TRY(read->step()) && read->column(0).integer == tables_version;
     read.reset();
-    if (!is_told) {  // it would write each time, also on a full disk
-        TRY(tell_idle_again());
-        TRY(database_->exec("PRAGMA user_version = " + std::to_string(tables_version)));
-    }
+    // It would write each time, also on a full disk.
+    if (!is_told) TRY(database_->exec("PRAGMA user_version = " + std::to_string(tables_version)));
     read = TRY(database_->prepare("SELECT idx FROM _applied"));
     if (TRY(read->step())) rows_index_ = LogIndex(static_cast<std::uint64_t>(read->column(0).integer));
     read.reset();
@@ -350,24 +329,6 @@ Status Applier::open_database() {
     delete_window_ = TRY(database_->prepare("DELETE FROM _windows WHERE view = ?1 AND window_start = ?2"));
     visible_ = applied_.value;
     return {};
-}
-
-// Version 1 of the tables has no times there.
-Status Applier::tell_idle_again() {
-    const auto update = TRY(database_->prepare("UPDATE _watermarks SET idle = ?3 WHERE view = ?1 AND partition = ?2"));
-    TRY(database_->begin());
-    for (const auto& [id, view] : views_) {
-        const Stream& stream = *streams_.at(view->stream);
-        for (std::size_t p = 0; p < stream.partitions.size(); p++) {
-            const auto partition = static_cast<PartitionNo>(p);
-            update->bind(1, store::Value::of(static_cast<std::int64_t>(id.packed())));
-            update->bind(2, store::Value::of(std::int64_t{partition}));
-            update->bind(3,
-                         store::Value::of(idle_from_ms(stream.arrivals, partition, stream.def->schema.idle_after_ms)));
-            TRY(update->step());
-        }
-    }
-    return database_->commit(false);
 }
 
 }  // namespace weir::apply

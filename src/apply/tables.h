@@ -37,8 +37,7 @@ CREATE TABLE IF NOT EXISTS _changes(stream INTEGER NOT NULL, number INTEGER NOT 
 // changes_kept rows stay. Like the rows of views they are not in the state store.
 constexpr int changes_kept = 100;
 // _objects.kind: 'stream' or 'view'; state: 'live', 'building', 'stopped: <why>'.
-// _watermarks.idle: the append time from which on the partition is idle, unless a record comes; 0: it never is. Up to
-// version 1 whether it was so at the last tick.
+// _watermarks.idle: the append time from which on the partition is idle, unless a record comes; 0: it never is.
 // _windows: those that a view has state of.
 // _ends.partition -1: dead letters. last_segment, last_bytes: log::ReadBound. bytes: the partition's log in all
 // segments. _journals.state: log::JournalState::encode(). _known_ids.state: dedup::KnownIds::encode(), as of the last

@@ -185,8 +185,6 @@ class Comparison {
     Status compare_views() {
         Table views{"_views", {"view", "row_count", "seen", "filtered", "windowed", "late", "open_groups"}, 1, {}};
         Table watermarks{"_watermarks", {"view", "partition", "watermark", "max_event_time", "idle"}, 2, {}};
-        const auto version = TRY(view_db_.prepare("PRAGMA user_version"));
-        const bool has_idle_times = TRY(version->step()) && version->column(0).integer == tables_version;
         for (const auto& [id, view] : records_.views) {
             const auto stream = records_.streams.find(view.stream);
             if (stream == records_.streams.end()) continue;  // the view's own check says so
@@ -208,8 +206,7 @@ class Comparison {
                 watermarks.rows[{field(id), field(std::int64_t{number})}] = {
                     told(time_field(tumble->watermark_ms(number))),
                     told(partition.any ? field(partition.max_event_time_ms) : "NULL"),
-                    told(has_idle_times ? idle_field(view, stream->second, plan.schema.idle_after_ms, number)
-                                        : any_value)};
+                    told(idle_field(view, stream->second, plan.schema.idle_after_ms, number))};
             }
         }
         TRY(compare(std::move(views)));

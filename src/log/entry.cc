@@ -241,7 +241,7 @@ Result<Section> read_body(SectionType type, std::string_view body) {
             s.appended_before_ms = in.i64();
             s.bytes_kept = in.i64();
             s.dedup_bucket = in.i64();
-            if (in.ok() && !in.at_end()) s.version = in.u32();
+            s.version = in.u32();
             return whole(s);
         }
         case SectionType::tick:

@@ -15,7 +15,7 @@
 //   author:        key | text     absent in entries of before it was recorded
 //   retain:   stream u64 | segments whose appends are all before, i64 | bytes to keep i64 (-1: any) | dedup buckets
 //   through, i64
-//             | definition version that it was decided under, u32 (none in entries of before there was ALTER)
+//             | definition version that it was decided under, u32
 //   tick:          stream u64     its quiet partitions' watermarks move with the entry's append time
 //   flush:         view u64       its watermarks move to the highest event time seen minus DELAY
 //   view live:     view u64       a view that was being built is read from here on

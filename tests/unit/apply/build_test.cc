@@ -450,7 +450,7 @@ TEST_CASE("FLUSH: a view FROM NOW goes to its stream's highest event time withou
     CHECK(b.digest() == before);
 }
 
-TEST_CASE("the tables tell from when on a partition is idle, also those that told whether it was") {
+TEST_CASE("the tables tell from when on a partition is idle") {
     Bench b;
     b.settle();
     const auto id = b.make(log::ObjectKind::stream, "s", idle_stream_sql);
@@ -460,7 +460,6 @@ TEST_CASE("the tables tell from when on a partition is idle, also those that tol
     const auto idle = [&b] { return b.rows("SELECT partition, idle FROM _watermarks"); };
     const std::string want = "0|" + std::to_string(b.append_ms + 10'000) + " 1|0";
     CHECK(idle() == want);
-    REQUIRE(b.tables()->exec("UPDATE _watermarks SET idle = 1; PRAGMA user_version = 1").has_value());
     b.reopen_and_replay();
     CHECK(idle() == want);
 }

@@ -75,14 +75,9 @@ TEST_CASE("a checkpoint record that is cut is corrupt") {
         for (std::size_t n = 0; n < bytes.size(); n++)
             CHECK(decode(std::string_view(bytes).substr(0, n)).has_value() == older.contains(bytes.size() - n));
     };
-    const std::size_t arrivals = 16 + 8 * a_record().partitions.size();
-    const std::size_t ids =
-        4 + 2 * 12 + 3 * 24 + 4 + dedup::encode_runs(a_record().past_runs).size() + 8 * a_record().partitions.size();
-    const std::size_t bad_times = 8, mending = 4 + 8 + bad_times;
-    f(a_record().encode(), &StreamRecord::decode,
-      {bad_times, 8 + bad_times, mending, mending + 8, mending + 8 + ids, mending + 8 + ids + arrivals});
-    f(AppliedRecord{}.encode(), &AppliedRecord::decode, {4, 4 + 8});
-    f(ViewRecord{}.encode(), &ViewRecord::decode, {4, 4 + 8, 4 + 8 + 1, 4 + 8 + 1 + 8});
+    f(a_record().encode(), &StreamRecord::decode, {8});
+    f(AppliedRecord{}.encode(), &AppliedRecord::decode);
+    f(ViewRecord{}.encode(), &ViewRecord::decode, {4});
     f(CatalogRecord{}.encode(), &CatalogRecord::decode);
 }
 
@@ -93,25 +88,6 @@ TEST_CASE("a checkpoint's impossible leap of append time is corrupt") {
         REQUIRE_FALSE(read.has_value());
         CHECK(read.error().code == Errc::corrupt);
     }
-}
-
-TEST_CASE("records of before they told of times: what an ALTER changed is not known") {
-    const auto without = [](const std::string& bytes, std::size_t last) {
-        return bytes.substr(0, bytes.size() - last);
-    };
-    StreamRecord record = a_record();
-    CHECK(StreamRecord::decode(without(record.encode(), 20)).value().buckets_behind == 2);
-    CHECK(StreamRecord::decode(without(record.encode(), 28)).value().past_max_future_ms == INT64_MAX);
-    record.version = 1;
-    CHECK(StreamRecord::decode(without(record.encode(), 20)).value().buckets_behind == 0);
-    CHECK(StreamRecord::decode(without(record.encode(), 28)).value().past_max_future_ms == 0);
-    CHECK(StreamRecord::decode(without(record.encode(), 16)).value().cut_by_max_ms == INT64_MIN);
-    record.partitions[1].start_offset = 4;
-    CHECK(StreamRecord::decode(without(record.encode(), 16)).value().cut_by_max_ms ==
-          record.partitions[1].segments[0].first_append_ms);
-    ViewRecord view;
-    view.has_one_delay = true;
-    CHECK_FALSE(ViewRecord::decode(without(view.encode(), 4 + 9)).value().has_one_delay);
 }
 
 TEST_CASE("a checkpoint writes runs and then lists them; merged runs are told as replaced") {

@@ -258,21 +258,4 @@ TEST_CASE(
     CHECK(b.recovered.at(0).runs.size() == 1);
 }
 
-TEST_CASE("a checkpoint of an earlier version: ids are known from there on where some had been forgotten") {
-    Bench b;
-    b.settle();
-    const auto id = b.make(log::ObjectKind::stream, "s", stream_sql);
-    REQUIRE(b.add({b.batch(id, 0, 0, 10, t0), b.batch(id, 1, 0, 7, t0)}));
-    b.checkpoint();
-    const auto known_from = [&](std::int64_t expired_bucket) {
-        StreamRecord record = record_of(b, id);
-        record.expired_bucket = expired_bucket;
-        const std::string bytes = record.encode();
-        const std::size_t added = 4 + 4 + dedup::encode_runs({}).size() + 8 * record.partitions.size() + 8 + 4 + 8 + 8;
-        return StreamRecord::decode(std::string_view(bytes).substr(0, bytes.size() - added)).value().ids_from;
-    };
-    CHECK(known_from(INT64_MIN) == std::vector<std::int64_t>{0, 0});
-    CHECK(known_from(5) == std::vector<std::int64_t>{10, 7});
-}
-
 }  // namespace weir::apply
