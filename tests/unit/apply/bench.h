@@ -50,7 +50,9 @@ struct Bench {
     std::vector<std::string> entries;            // bytes by index - 1
     std::int64_t append_ms = 1'699'999'999'000;  // of the last entry
     std::int64_t step_ms = 1000;                 // to the next one
+    Term term{1};                                // of the next one
     std::vector<Status> answers;
+    std::vector<std::string> told;                            // relayed requests and new terms
     std::map<ObjectId, std::pair<std::int64_t, bool>> needs;  // tick due, keep the log
     std::vector<ObjectId> caught_up;                          // views
 
@@ -80,7 +82,11 @@ struct Bench {
                  needs[id] = {tick_due_ms, keep_log};
              },
              [this](auto id) { caught_up.push_back(id); }, [](auto&&) {},
-             [this](auto&& job) { mends.push_back(std::move(job)); }}));
+             [this](auto&& job) { mends.push_back(std::move(job)); },
+             [this](const log::Relayed& relayed, LogIndex, const Status&) {
+                 told.push_back("request " + std::to_string(relayed.number));
+             },
+             [this](Term began) { told.push_back("term " + std::to_string(began.value)); }}));
         applier->tell_leader(LogIndex(0));
         return {};
     }
@@ -103,7 +109,7 @@ struct Bench {
         REQUIRE(buffer != nullptr);
         log::Committed entry;
         entry.index = LogIndex(index);
-        entry.term = Term(1);
+        entry.term = term;
         entry.buffer = std::move(buffer);
         if (with_answer)
             entry.done.push_back([this](LogIndex, Status status) { answers.push_back(std::move(status)); });

@@ -298,3 +298,41 @@ TEST_CASE("the only voter leads whatever it is asked") {
     CHECK(node.start(0).serves);
     CHECK(node.group->abstain(Abstains::from_all, 1).serves);
 }
+
+// ---------------------------------------------------------------------------------------------------------- notice
+
+TEST_CASE("followers of an idle leader hear of a commit from a notice, long before the next heartbeat") {
+    for (const std::uint32_t notice_ms : {0u, 2u}) {
+        Cluster c(5);
+        for (auto& [id, n] : c.nodes) {
+            n->options.commit_notice_ms = notice_ms;
+            c.handle(id, n->start(c.now));
+        }
+        Node& leader = c.elect();
+        std::uint64_t longest_ms = 0;
+        for (int i = 0; i < 5; i++) {
+            c.run(230);
+            Effects e;
+            const LogIndex index = leader.propose("x", c.now, e);
+            c.handle(leader.options.self, e);
+            while (leader.group->commit_index() < index)
+                c.step();
+            const std::uint64_t committed_ms = c.now;
+            for (auto& [id, n] : c.nodes)
+                while (n->group->commit_index() < index)
+                    c.step();
+            longest_ms = std::max(longest_ms, c.now - committed_ms);
+        }
+        INFO("notice after " << notice_ms << " ms, longest wait " << longest_ms << " ms");
+        CHECK((longest_ms < 45) == (notice_ms > 0));
+        // One notice for each commit: an idle group is back to its heartbeats.
+        c.run(50);
+        std::size_t on_way_max = 0;
+        for (int i = 0; i < 200; i++) {
+            c.step();
+            for (const auto& [link, queue] : c.links)
+                on_way_max = std::max(on_way_max, queue.size());
+        }
+        CHECK(on_way_max == 1);
+    }
+}

@@ -1,0 +1,197 @@
+#include "cluster/picture.h"
+
+#include <catch2/catch_test_macros.hpp>
+
+#include <string>
+
+namespace weir::cluster {
+namespace {
+
+// As n1 sees it, which leads: three voters that serve and are up to date. Node nK has the id K and the directory dK.
+Picture healthy_picture() {
+    Picture picture{"n1", {}};
+    picture.leader = "n1";
+    picture.members.voters = {{1, "n1 d1"}, {2, "n2 d2"}, {3, "n3 d3"}};
+    for (const auto& member : picture.members.voters) {
+        SeenNode node{member_name(member.address), true, "no answer", 0, "d" + std::to_string(member.id)};
+        node.report.phase = Report::Phase::serving;
+        node.report.leads = member.id == 1;
+        node.report.log_end = node.report.committed = node.report.applied = LogIndex(100);
+        node.report.wal_keep = 1'000;
+        node.report.members = picture.members;
+        picture.nodes.push_back(node);
+        if (member.id > 1) picture.progress.push_back({member.id, true, LogIndex(100), 1, true});
+    }
+    return picture;
+}
+
+void wipe(SeenNode& node) {
+    node.directory_id = "new";
+    node.is_new = true;
+    node.report = {};
+}
+
+std::string next_change_of(const Picture& picture) {
+    constexpr const char* kinds[] = {"add ", "promote ", "remove "};
+    const auto change = picture.next_change();
+    return change ? kinds[static_cast<int>(change->kind)] + change->member.address : "none";
+}
+
+std::string roles_of(const Picture& picture) {
+    std::string roles;
+    for (const NodeState& node : picture.state().nodes)
+        roles += (roles.empty() ? "" : " ") + node.role;
+    return roles;
+}
+
+}  // namespace
+
+TEST_CASE("picture: writes need two working voters, and the refusal names the missing ones") {
+    Picture p = healthy_picture();
+    CHECK(p.state().is_highly_available);
+    CHECK(roles_of(p) == "leader follower follower");
+    p.nodes[1].is_reachable = false;
+    CHECK(p.may_write());
+    CHECK(!p.state().is_highly_available);
+    p.nodes[2].report.phase = Report::Phase::copying;
+    p.nodes[2].report.trouble = "it is getting a copy";
+    const Status refused = p.may_write();
+    REQUIRE(!refused);
+    CHECK(refused.error().code == Errc::not_leader);
+    CHECK(refused.error().detail.find("n2 (no answer), n3 (it is getting a copy)") != std::string::npos);
+    CHECK(roles_of(p) == "leader away copying");
+    CHECK(p.state().outlook.starts_with("Writes have stopped"));
+}
+
+TEST_CASE("picture: writes need room on two working voters") {
+    Picture p = healthy_picture();
+    p.nodes[0].report.is_disk_full = true;
+    CHECK(p.may_write());
+    CHECK(!p.state().is_highly_available);
+    p.nodes[2].is_reachable = false;
+    const Status refused = p.may_write();
+    REQUIRE(!refused);
+    CHECK(refused.error().code == Errc::disk_full);
+}
+
+TEST_CASE("picture: a leader in trouble hands over to the most advanced voter that has none") {
+    Picture p = healthy_picture();
+    CHECK(p.successor() == 0);
+    p.nodes[0].report.trouble = "its disk is full";
+    p.nodes[1].report.applied = LogIndex(99);
+    CHECK(p.successor() == 3);
+    p.progress[1].is_caught_up = false;
+    CHECK(p.successor() == 2);
+    p.nodes[1].report.trouble = "its disk is full";
+    CHECK(p.successor() == 0);
+}
+
+TEST_CASE("picture: a founder admits empty nodes, and promotes the first when the second can follow") {
+    Picture p = healthy_picture();
+    const Picture full = p;
+    p.members = {{{1, "1"}}};  // a single node's log has no name for it
+    p.nodes[1].report = p.nodes[2].report = {};
+    CHECK(p.may_write());
+    CHECK(p.state().outlook.starts_with("Not yet highly available"));
+    CHECK(next_change_of(p) == "none");  // they have data of their own
+    p.nodes[1].is_new = p.nodes[2].is_new = true;
+    CHECK(next_change_of(p) == "add n2 d2");
+    p.members = {{{1, "n1 d1"}}, {{2, "n2 d2"}}};
+    CHECK(next_change_of(p) == "add n3 d3");
+    p.members.learners.push_back({3, "n3 d3"});
+    p.nodes[1] = full.nodes[1];
+    CHECK(next_change_of(p) == "none");
+    p.nodes[2] = full.nodes[2];
+    p.progress[1].is_caught_up = false;
+    CHECK(next_change_of(p) == "none");
+    p.progress[1].is_caught_up = true;
+    CHECK(next_change_of(p) == "promote n2 d2");
+    p.members = {{{1, "n1 d1"}, {2, "n2 d2"}}, {{3, "n3 d3"}}};
+    CHECK(next_change_of(p) == "promote n3 d3");
+    CHECK(next_change_of(full) == "none");
+}
+
+TEST_CASE("picture: a wiped voter waits for the operator, and a wiped learner does not") {
+    Picture p = healthy_picture();
+    wipe(p.nodes[2]);
+    CHECK(!p.is_voter(p.nodes[2]));
+    CHECK(next_change_of(p) == "none");
+    CHECK(p.state().nodes[2].problem == "it has lost its data: run `weir node replace n3`");
+    p.members = {{{1, "n1 d1"}, {2, "n2 d2"}}, {{3, "n3 d3"}}};
+    CHECK(next_change_of(p) == "remove n3 d3");
+    p.members.learners.clear();
+    CHECK(next_change_of(p) == "add n3 new");
+}
+
+TEST_CASE("picture: all nodes keep the smallest wal_keep, and the log for a node that gets a copy") {
+    Picture p = healthy_picture();
+    p.nodes[1].report.wal_keep = 500;
+    p.nodes[2].report.wal_keep = 0;  // it has never reported
+    CHECK(p.log_to_keep().bytes == 500);
+    CHECK(p.log_to_keep().from == LogIndex(0));
+    p.nodes[1].report.keep_from = LogIndex(40);
+    p.nodes[2].report.keep_from = LogIndex(30);
+    CHECK(p.log_to_keep().from == LogIndex(30));
+    p.nodes[2].last_contact_ms = 60'001;
+    CHECK(p.log_to_keep().from == LogIndex(40));
+    p.nodes[0].report.is_disk_full = true;
+    CHECK(p.log_to_keep().from == LogIndex(0));
+}
+
+TEST_CASE("picture: ingest is paced by the most advanced other voter, and by nobody if there is none") {
+    Picture p = healthy_picture();
+    p.nodes[1].report.applied = LogIndex(60);
+    p.nodes[2].report.applied = LogIndex(70);
+    CHECK(p.others_applied() == LogIndex(70));
+    CHECK(p.state().nodes[1].lag_entries == 40);
+    p.nodes[2].report.trouble = "its disk is full";
+    CHECK(p.others_applied() == LogIndex(60));
+    p.nodes[1].is_reachable = false;
+    CHECK(p.others_applied() == LogIndex(UINT64_MAX));
+}
+
+TEST_CASE("picture: a view goes live when every voter that keeps up has built it") {
+    Picture p = healthy_picture();
+    const ObjectId first{ShardId(0), LogIndex(3)}, second{ShardId(0), LogIndex(4)};
+    p.nodes[0].report.built_views = {first, second};
+    p.nodes[1].report.built_views = {second};
+    CHECK(p.views_to_go_live().empty());
+    p.progress[1].is_caught_up = false;
+    CHECK(p.views_to_go_live() == std::vector{second});
+    p.nodes[1].is_reachable = false;
+    CHECK(p.views_to_go_live() == std::vector{first, second});
+}
+
+TEST_CASE("picture: a node is removed if a later membership lacks it, not if an earlier one does") {
+    Picture p = healthy_picture();
+    p.nodes[1].report.members = {{{1, "n1 d1"}, {2, "n2 d2"}}};
+    CHECK(!p.has_been_removed(3));
+    p.nodes[1].report.members.removed_id = 3;
+    CHECK(p.has_been_removed(3));
+    CHECK(!p.has_been_removed(1));
+    CHECK(!p.has_been_removed(4));
+}
+
+TEST_CASE("choose_sender: a follower that knows the receiver and is up to date, else whoever can") {
+    std::vector<SeenNode> others = healthy_picture().nodes;
+    others.pop_back();
+    const auto chosen = [&others](const std::string& address = "n3 d3", std::string_view avoid = "") {
+        const SeenNode* sender = choose_sender(others, address, avoid);
+        return sender != nullptr ? sender->name : "nobody";
+    };
+    CHECK(chosen() == "n2");
+    CHECK(chosen("n3 d3", "n2") == "n1");
+    CHECK(chosen("n3 new") == "nobody");
+    others[0].report.members.learners = {{4, "n3 new"}};
+    CHECK(chosen("n3 new", "n1") == "n1");
+    others[0].report.applied = others[0].report.committed = LogIndex(20'000);
+    CHECK(chosen() == "n1");
+    others[0].report.trouble = "its disk is full";
+    CHECK(chosen() == "n2");
+    others[1].report.phase = Report::Phase::copying;
+    CHECK(chosen() == "n1");
+    others[0].is_reachable = false;
+    CHECK(chosen() == "nobody");
+}
+
+}  // namespace weir::cluster
