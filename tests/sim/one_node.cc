@@ -61,9 +61,7 @@ World::World(std::uint64_t seed, os::SimDiskOptions options, Guard guard_off, co
 }
 
 Status Node::open() {
-    log::WalOptions wal_options;
-    wal_options.file_bytes = 64 * 1024;
-    wal_options.wal_bytes = 256 * 1024;
+    log::WalOptions wal_options = small_wal;
     replica::AdmissionOptions admission_options;
     admission_options.dedup_memory = 4 << 20;
     apply::ApplyOptions apply_options;
@@ -102,16 +100,19 @@ Status Node::open() {
                                          applier->tell_leader(after);
                                      }});
     replica::RaftLoop::Options raft_options;
-    raft_options.self = world.self;
-    if (world.send && recovered.start.membership.empty()) recovered.start.membership = world.founders.encode();
     raft_options.seed = world.prng.next();
-    if (world.send) raft_options.keep_bytes = 1 << 20;
+    if (world.seat) {
+        TRY(open_copies());
+        raft_options.self = world.seat->address;
+        raft_options.keep_bytes = world.seat->keep_bytes;
+        raft_options.applied = std::max(TRY(rows_index(apply_options.database)), recovered.start.checkpoint_index);
+    }
     raft = TRY(replica::RaftLoop::start(
         std::move(raft_options), world.clock, world.disk, wal_dir, recovered,
         replica::RaftLoop::Outputs{[this](replica::FlushJob&& job) { to_flusher.push_back(std::move(job)); },
                                    [this](log::Committed&& entry) { on_committed(std::move(entry)); },
                                    [this](replica::AdmissionMessage&& m) { to_admission.push_back(std::move(m)); },
-                                   {world.send, [](const auto&) { return true; }, [](const auto&, LogIndex) {}}}));
+                                   world.seat ? world.seat->peers : replica::PeerLinks()}));
     flusher = std::make_unique<replica::Flusher>(
         std::move(wal), world.disk, data_dir, 0, world.clock,
         replica::Flusher::Outputs{[this](ShardId, replica::message::Persisted&& p) { to_raft.push_back(std::move(p)); },
@@ -124,6 +125,37 @@ Status Node::open() {
     apply_options.wal_checkpoint = recovered.start.checkpoint_index;
     applier = TRY(apply::Applier::open(apply_options, world.disk, world.clock, *state, applier_outputs()));
     return {};
+}
+
+// What apply::look_at_parts() reads from a real disk.
+Result<LogIndex> Node::rows_index(const store::DatabaseOptions& options) {
+    const std::string path = std::string(shard_dir) + "/view.db";
+    if (!TRY(world.disk.exists(path))) return LogIndex();
+    const auto database = TRY(store::Database::open(path, options));
+    const auto read = database->prepare("SELECT idx FROM _applied");
+    if (!read || !TRY(read.value()->step())) return LogIndex();
+    return LogIndex(static_cast<std::uint64_t>(read.value()->column(0).integer));
+}
+
+Status Node::open_copies() {
+    const auto order_copy = [this](std::uint64_t number, apply::CopyOrder&& order) {
+        order.done = [this, number](Result<apply::CopyPoint> point) {
+            to_copies.emplace_back(number, std::move(point));
+        };
+        applier->want_copy(std::move(order));
+    };
+    copies = std::make_unique<shard::CopyServer>(
+        shard::CopyServer::Options{data_dir, ShardId(0)}, world.disk, world.clock,
+        shard::CopyServer::Shard{[this] { return raft->committed(); },
+                                 [this](LogIndex index) { return raft->members_at(index); }, order_copy});
+    return copies->clear();
+}
+
+void Node::serve_copies() {
+    for (; !to_copies.empty(); to_copies.pop_front())
+        copies->laid_out(to_copies.front().first, std::move(to_copies.front().second));
+    for (std::uint64_t n = world.prng.below(16); n > 0 && copies->step(); n--) {
+    }
 }
 
 void Node::see_runs(const std::vector<std::shared_ptr<const dedup::Run>>& runs) {
@@ -175,11 +207,13 @@ apply::Applier::Outputs Node::applier_outputs() {
             [this](ObjectId id, std::int64_t tick_due_ms, bool keep_log) {
                 to_admission.push_back(replica::message::StreamNeeds{id, tick_due_ms, keep_log});
             },
-            [this](ObjectId id) { control(log::ViewLive{id}); }};
+            [this](ObjectId id) { world.seat ? world.seat->view_built(id) : control(log::ViewLive{id}); }};
 }
 
 // A committed entry never changes: what was told once is told again after a crash.
 void Node::on_committed(log::Committed&& entry) {
+    if (world.log->terms.emplace(entry.index.value, entry.term).first->second != entry.term)
+        return world.fail("entry " + std::to_string(entry.index.value) + " was committed in two terms");
     if (entry.is_command) {
         std::string bytes;
         if (entry.buffer) {
@@ -190,7 +224,7 @@ void Node::on_committed(log::Committed&& entry) {
             if (!read) return world.on_error("reading a committed entry", read.error());
             bytes = std::move(read).value();
         }
-        const auto [at, fresh] = world.committed.emplace(entry.index.value, bytes);
+        const auto [at, fresh] = world.log->commands.emplace(entry.index.value, bytes);
         if (!fresh && at->second != bytes)
             return world.fail("entry " + std::to_string(entry.index.value) + " was committed twice, differently");
     }
@@ -225,27 +259,27 @@ void Node::unlink_too_early(const log::Entry& entry) {
 }
 
 bool Node::step(std::uint64_t choice) {
-    switch (choice % 6) {
-        case 0:
+    switch (part_of(choice)) {
+        case Part::admission:
             for (std::size_t n = world.prng.below(4) + 1; n > 0 && !to_admission.empty(); n--) {
                 admission->on_message(std::move(to_admission.front()));
                 to_admission.pop_front();
             }
             (void)admission->step();
             break;
-        case 1:
+        case Part::raft:
             for (std::size_t n = world.prng.below(4) + 1; n > 0 && !to_raft.empty(); n--) {
                 raft->on_message(std::move(to_raft.front()));
                 to_raft.pop_front();
             }
             (void)raft->step();
             break;
-        case 2:
+        case Part::flusher:
             for (; !to_flusher.empty(); to_flusher.pop_front())
                 flusher->on_job(std::move(to_flusher.front()));
             (void)flusher->step();
             break;
-        case 3:
+        case Part::apply:
             for (std::size_t n = world.prng.below(3) + 1; n > 0 && !to_apply.empty() && !world.dead; n--) {
                 auto entry = std::move(to_apply.front());
                 to_apply.pop_front();
@@ -255,19 +289,21 @@ bool Node::step(std::uint64_t choice) {
                     entry.buffer.reset();
                 const auto applied = applier->apply(std::move(entry));
                 if (!applied) world.on_error("apply", applied.error());
+                if (applied && world.seat) world.seat->applied();
                 if (is_command && world.off == Guard::checkpoint_before_unlink) {
-                    const auto decoded = log::decode_entry(world.committed.at(index.value));
+                    const auto decoded = log::decode_entry(world.log->commands.at(index.value));
                     if (decoded) unlink_too_early(decoded.value());
                 }
             }
             break;
-        case 4: {
-            const auto settled = applier->settle(world.prng.chance(0.2));
+        case Part::settle: {
+            const auto settled = applier->settle(world.prng.chance(world.early_rows_chance));
             if (!settled) world.on_error("settle", settled.error());
             break;
         }
-        case 5:
+        case Part::checkpoint:
             if (!to_checkpoint.empty() && world.prng.chance(0.5)) run_checkpoint_job();
+            if (copies && !world.dead) serve_copies();
             break;
     }
     world.clock.mono_us += static_cast<std::int64_t>(world.prng.below(3000));

@@ -13,6 +13,7 @@
 #include "replica/flusher.h"
 #include "replica/leadership.h"
 #include "replica/raft_loop.h"
+#include "shard/copy_server.h"
 #include "stream/state_store.h"
 #include "support/lying_disk.h"
 #include "support/sim_vfs.h"
@@ -21,6 +22,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -48,6 +50,23 @@ enum class Guard {
 constexpr const char* data_dir = "d";
 constexpr const char* wal_dir = "d/wal";
 constexpr const char* shard_dir = "d/shards/0";
+constexpr log::WalOptions small_wal{.file_bytes = 64 * 1024, .wal_bytes = 256 * 1024};
+
+// What was committed, as first told by any node.
+struct CommittedLog {
+    std::map<std::uint64_t, std::string> commands;  // index -> entry bytes
+    std::map<std::uint64_t, Term> terms;            // of consensus' own entries too
+    LogIndex end() const { return LogIndex(terms.empty() ? 0 : terms.rbegin()->first); }
+};
+
+// What makes a node one of several.
+struct Seat {
+    std::string address;  // among the members
+    std::uint64_t keep_bytes = 0;
+    replica::PeerLinks peers;
+    std::function<void(ObjectId)> view_built;
+    std::function<void()> applied;  // after each entry
+};
 
 struct World {
     Prng prng;
@@ -58,18 +77,16 @@ struct World {
     Guard off = Guard::none;
     bool views_spill = false;  // a few changed groups are too many for memory
     bool ids_wait = false;  // few new dedup ids wait in their stream's record for more; else each checkpoint makes runs
-    std::uint64_t cut_at = 0;                        // the power is cut at this operation of the disk; 0: not
-    bool dead = false;                               // the process has ended; its parts must be thrown away
-    std::string violation;                           // the first claim that did not hold
-    std::map<std::uint64_t, std::string> committed;  // index -> entry bytes, as first told
+    std::uint64_t cut_at = 0;  // the power is cut at this operation of the disk; 0: not
+    bool dead = false;         // the process has ended; its parts must be thrown away
+    std::string violation;     // the first claim that did not hold
+    std::shared_ptr<CommittedLog> log = std::make_shared<CommittedLog>();  // the nodes of a cluster share one
     // What a test may want otherwise.
     std::function<void(replica::AdmissionOptions&, log::WalOptions&, apply::ApplyOptions&)> tune;
     double queue_full_chance = 0.2;  // that queue 2 was full: apply reads the entry back from the write-ahead log
+    double early_rows_chance = 0.2;  // that apply writes rows before they are due
     std::function<void(const std::vector<std::shared_ptr<const dedup::Run>>&)> on_runs;
-    // One of several nodes: its address among the founders, and where its messages go.
-    std::string self;
-    consensus::Membership founders;
-    std::function<void(const consensus::Membership::Member&, std::string&&)> send;
+    std::optional<Seat> seat;  // nullopt: the node is alone
 
     World(std::uint64_t seed, os::SimDiskOptions options, Guard guard_off = Guard::none, const char* name = "sim");
     bool power_is_cut() const { return cut_at > 0 && real_disk.operations() >= cut_at; }
@@ -98,11 +115,15 @@ struct Node {
     std::unique_ptr<replica::RaftLoop> raft;
     std::unique_ptr<replica::Flusher> flusher;
     std::unique_ptr<apply::Applier> applier;
+    std::unique_ptr<shard::CopyServer> copies;  // null: the node is alone
+    std::deque<std::pair<std::uint64_t, Result<apply::CopyPoint>>> to_copies;
     std::shared_ptr<const apply::Definitions> definitions;
     std::uint64_t reign = 0;  // that apply was asked about last
 
     explicit Node(World& w) : world(w) {}
     Status open();
+    enum class Part : std::uint8_t { admission, raft, flusher, apply, settle, checkpoint };
+    static Part part_of(std::uint64_t choice) { return static_cast<Part>(choice % 6); }
     // One piece of work; `choice` says whose. False: the process has ended.
     bool step(std::uint64_t choice);
     bool ready() const { return admission->ready() && applier->recovered(); }
@@ -119,7 +140,9 @@ struct Node {
     bool checkpoint();
 
   private:
-    Status open_log(log::RecoveredShard& recovered);
+    Result<LogIndex> rows_index(const store::DatabaseOptions& options);
+    Status open_copies();
+    void serve_copies();
     apply::Applier::Outputs applier_outputs();
     void see_runs(const std::vector<std::shared_ptr<const dedup::Run>>& runs);
     void on_committed(log::Committed&& entry);

@@ -25,6 +25,7 @@ class LyingDisk final : public os::Disk {
     }
     Status remove(const std::string& path) override { return lies(Call::remove, path) ? Status() : real_.remove(path); }
     Status rename(const std::string& from, const std::string& to) override { return real_.rename(from, to); }
+    Status link(const std::string& from, const std::string& to) override { return real_.link(from, to); }
     Result<std::vector<std::string>> list(const std::string& dir) override { return real_.list(dir); }
     Status make_dirs(const std::string& dir) override { return real_.make_dirs(dir); }
     Status make_dir(const std::string& dir) override { return real_.make_dir(dir); }

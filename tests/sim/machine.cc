@@ -1,0 +1,282 @@
+#include "sim/machine.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace weir::sim {
+namespace {
+
+using Phase = cluster::Report::Phase;
+
+constexpr std::array<const char*, machines_count> names = {"n0", "n1", "n2"};
+constexpr const char* member_file = "d/member";  // stands for the cluster's id in weir.identity
+constexpr std::int64_t tick_us = 100'000;
+constexpr std::int64_t reachable_within_us = 1'000'000;
+
+std::size_t number_of(std::string_view name) {
+    return static_cast<std::size_t>(name.at(1) - '0');
+}
+
+os::SimDiskOptions disk_options(std::uint64_t seed) {
+    const double survival = seed % 4 == 0 ? 0.0 : 0.5;
+    return {.sector_survival = survival, .name_survival = survival};
+}
+
+}  // namespace
+
+Machine::Machine(std::size_t number, std::uint64_t seed, std::uint64_t keep_bytes, Network& network, Outputs outputs)
+    : world(seed * 7 + number, disk_options(seed), Guard::none, names[number]),
+      number_(number),
+      keep_bytes_(keep_bytes),
+      network_(network),
+      outputs_(std::move(outputs)) {
+    // SQLite's commits are most of what a history costs.
+    world.early_rows_chance = 0.01;
+    world.tune = [](replica::AdmissionOptions&, log::WalOptions&, apply::ApplyOptions& apply) {
+        apply.rows_every_us = 400'000;
+        apply.checkpoint_every_us = 700'000;
+    };
+}
+
+void Machine::found(bool is_alone) {
+    founds_ = true;
+    is_alone_ = is_alone;
+}
+
+std::string Machine::address() const {
+    return cluster::member_address(names[number_], std::to_string(directory_));
+}
+
+void Machine::start() {
+    is_up_ = true;
+    is_killed_ = is_behind_ = world.dead = false;
+    own_ = {.name = names[number_], .is_reachable = true, .directory_id = std::to_string(directory_)};
+    own_.report.wal_keep = keep_bytes_;
+    for (std::size_t i = 0; i < machines_count; i++)
+        peers_[i] = {{names[i]}};
+    machines_by_id_.clear();
+    network_.disconnect(number_);
+}
+
+void Machine::end() {
+    // First: what destructors still write must not arrive.
+    world.power_is_cut() ? world.real_disk.crash() : world.real_disk.kill_process();
+    world.cut_at = 0;
+    node_.reset();
+    is_up_ = false;
+    counts_.crashes++;
+}
+
+void Machine::wipe() {
+    world.cut_at = 0;
+    if (!world.disk.remove_tree(data_dir) || !world.disk.sync_dir(".")) world.fail("the disk cannot be wiped");
+    directory_++;
+    founds_ = false;
+}
+
+void Machine::step(std::uint64_t choice) {
+    if (is_up_ && is_ending() && !is_entering_) end();
+    if (!is_up_ || is_ending()) {
+        world.clock.advance_ms(2);
+        return;
+    }
+    receive();
+    if (world.clock.mono_us >= next_tick_us_ && !is_alone_) tick();
+    if (node_ && is_behind_) node_.reset();  // it neither votes nor acknowledges until it has its copy
+    if (node_) {
+        node_->step(choice);
+        return;
+    }
+    world.clock.advance_ms(2);
+    if (is_entering_ || world.clock.mono_us < next_try_us_) return;
+    next_try_us_ = world.clock.mono_us + tick_us;
+    is_entering_ = true;
+    if (const Status entered = enter(); !entered) world.on_error("start", entered.error());
+    is_entering_ = false;
+}
+
+void Machine::receive() {
+    for (std::size_t from = 0; from < machines_count; from++) {
+        while (auto packet = network_.receive(from, number_)) {
+            if (const auto* report = std::get_if<ReportPacket>(&*packet)) {
+                peers_[from] = {**report, world.clock.mono_us};
+            } else if (const auto* behind = std::get_if<BehindPacket>(&*packet)) {
+                is_behind_ = is_behind_ || (node_ && node_->raft->committed() < behind->log_start);
+            } else if (auto& raft = std::get<RaftPacket>(*packet); node_ && raft.to == node_->raft->self()) {
+                machines_by_id_[raft.from] = from;
+                node_->to_raft.push_back(replica::message::FromPeer{raft.from, std::move(raft.bytes)});
+            }
+        }
+    }
+}
+
+// ---- before the shard runs ------------------------------------------------------------------------------------------
+
+// One attempt. It is no error that the node has to wait.
+Status Machine::enter() {
+    const bool is_member = TRY(world.disk.exists(member_file));
+    own_.is_new = !is_member && !founds_;
+    if (!own_.is_new && !is_behind_) {
+        if (is_member) TRY(install());
+        return open_node();
+    }
+    own_.report.phase = Phase::copying;
+    own_.report.members = {};
+    const std::vector<cluster::SeenNode> seen = others();
+    const auto needs_one_too = [](const auto& node) {
+        return node.is_reachable && node.report.phase == Phase::copying;
+    };
+    if (is_member && std::ranges::all_of(seen, needs_one_too)) return open_node();
+    const cluster::SeenNode* sender = cluster::choose_sender(seen, address(), failed_sender_);
+    if (sender == nullptr) return {};
+    failed_sender_ = sender->name;
+    const Status copied = copy_from(number_of(sender->name));
+    if (!copied) {
+        counts_.failed_copies++;
+        // The disks damage nothing, so a wrong checksum is a finding.
+        return copied.error().code == Errc::corrupt || copied.error().code == Errc::conflict ? copied : Status();
+    }
+    failed_sender_.clear();
+    own_.is_new = false;
+    counts_.copies++;
+    counts_.copies_when_behind += is_behind_ ? 1 : 0;
+    return open_node();
+}
+
+Status Machine::copy_from(std::size_t sender) {
+    log::WalContents own;
+    TRY(log::read_wal(world.disk, wal_dir, own));
+    const LogIndex log_end = own.shards[ShardId(0)].last_index();
+    own_.report.log_end = log_end;
+    own_.report.keep_from = std::max({log_end, peers_[sender].seen.report.committed, LogIndex(1)});
+    outputs_.copy_begins(sender);
+    const std::int64_t until_us = world.clock.mono_us + 3'000'000;  // the machines around this call wait for its end
+    const shard::Download download{
+        .dir = shard::incoming_dir(data_dir),
+        .name = std::to_string(world.prng.next()),
+        .at_least = log_end,
+        .own_files = shard_dir,
+        .progress = [&](std::uint64_t,
+                        std::uint64_t total) { return !is_ending() && (total > 0 || world.clock.mono_us < until_us); },
+        .member = address()};
+    const shard::CopyManifest manifest =
+        TRY(shard::download_copy(world.disk, download, [&](const shard::CopyRequest& request) {
+            return outputs_.ask_for_copy(sender, request);
+        }));
+    TRY(shard::mark_complete(world.disk, download.dir, manifest));
+    if (own_.is_new) TRY(os::replace_file(world.disk, member_file, ""));
+    return install();
+}
+
+Status Machine::install() {
+    return shard::install_copy(world.disk, data_dir, ShardId(0), small_wal, directory_);
+}
+
+Status Machine::open_node() {
+    is_behind_ = false;
+    built_views_.clear();
+    network_.disconnect(number_);
+    world.seat = is_alone_ ? std::nullopt : std::optional(seat());
+    node_ = std::make_unique<Node>(world);
+    TRY(node_->open());
+    if (founds_ && !TRY(world.disk.exists(member_file))) TRY(os::replace_file(world.disk, member_file, ""));
+    next_tick_us_ = 0;
+    return {};
+}
+
+Seat Machine::seat() {
+    const auto send = [this](const Member& to, Packet packet) {
+        if (const std::size_t machine = machine_of(to); machine < machines_count && !is_ending())
+            network_.send(number_, machine, std::move(packet));
+    };
+    // The raft loop is still being made when it sends its first messages, and then reaches nobody.
+    return {.address = address(),
+            .keep_bytes = keep_bytes_,
+            .peers = {.send =
+                          [this, send](const Member& to, std::string&& bytes) {
+                              send(to, RaftPacket{node_->raft->self(), to.id, std::move(bytes)});
+                          },
+                      .reaches = [this](const Member& to) { return node_->raft && machine_of(to) < machines_count; },
+                      .is_behind = [send](const Member& to, LogIndex log_start) { send(to, BehindPacket{log_start}); }},
+            .view_built = [this](ObjectId view) { built_views_.insert(view); },
+            .applied = outputs_.applied};
+}
+
+std::size_t Machine::machine_of(const Member& member) const {
+    const auto known = machines_by_id_.find(member.id);
+    if (member.address.empty() && known == machines_by_id_.end()) return machines_count;
+    const std::size_t machine = member.address.empty() ? known->second : number_of(member.address);
+    return peers_[machine].seen.report.phase == Phase::serving ? machine : machines_count;
+}
+
+// ---- the steward ----------------------------------------------------------------------------------------------------
+
+std::vector<cluster::SeenNode> Machine::others() const {
+    std::vector<cluster::SeenNode> all;
+    for (std::size_t i = 0; i < machines_count; i++) {
+        if (i == number_) continue;
+        const std::int64_t silent_us = world.clock.mono_us - peers_[i].heard_us;
+        all.push_back(peers_[i].seen);
+        if (all.back().is_reachable) all.back().last_contact_ms = silent_us / 1000;
+        all.back().is_reachable = all.back().is_reachable && silent_us < reachable_within_us;
+    }
+    return all;
+}
+
+void Machine::tick() {
+    next_tick_us_ = world.clock.mono_us + tick_us;
+    if (node_) {
+        update_report();
+        const auto view = node_->raft->view();
+        cluster::Picture picture{own_.name, others(), view->latest, view->progress};
+        picture.nodes.insert(picture.nodes.begin() + static_cast<std::ptrdiff_t>(number_), own_);
+        if (picture.may_write() && node_->raft->leader() != 0 && node_->applier->applied() >= picture.known_committed())
+            own_.report.keep_from = {};
+        node_->to_raft.push_back(picture.log_to_keep());
+        node_->admission->others_applied(picture.others_applied());
+        if (node_->raft->leads()) lead(picture);
+        if (picture.has_been_removed(node_->raft->self())) world.fail("a node that has its data was removed");
+    }
+    const auto report = std::make_shared<const cluster::SeenNode>(own_);
+    for (std::size_t to = 0; to < machines_count; to++)
+        if (to != number_) network_.send(number_, to, report);
+}
+
+void Machine::update_report() {
+    cluster::Report& report = own_.report;
+    report.phase = Phase::serving;
+    report.leads = node_->raft->leads();
+    report.applied = node_->applier->visible();
+    report.committed = node_->raft->committed();
+    report.log_end = std::max(node_->raft->view()->last_index, report.committed);
+    report.members = node_->raft->members_at(report.committed);
+    std::erase_if(built_views_, [&](ObjectId id) {
+        if (!node_->definitions || id.index > report.applied) return false;
+        const apply::ViewPtr view = node_->definitions->view("v");
+        const bool is_loose = std::ranges::count(node_->definitions->loose, id, &apply::Definitions::Loose::id) > 0;
+        return !is_loose && (view == nullptr || view->id != id || view->state == "live");
+    });
+    report.built_views.assign(built_views_.begin(), built_views_.end());
+}
+
+void Machine::lead(const cluster::Picture& picture) {
+    using Change = replica::message::Change;
+    if (auto change = picture.next_change()) node_->to_raft.push_back(std::move(*change));
+    bool copy_needs_entry = false;
+    for (const cluster::SeenNode& node : picture.nodes) {
+        if (!node.is_reachable) continue;
+        copy_needs_entry |= node.report.phase == Phase::copying && node.report.log_end > own_.report.log_end;
+        // What the operator asks for with `weir node replace`.
+        const Member* member = picture.member(node.name);
+        if (node.is_new && member != nullptr && picture.members.is_voter(member->id) && !picture.is_voter(node)) {
+            const auto count = [this](const Status& proposed) { counts_.replaced += proposed ? 1 : 0; };
+            node_->to_raft.push_back(Change{Change::Kind::remove, *member, count});
+        }
+    }
+    if (!node_->ready()) return;
+    for (const ObjectId view : picture.views_to_go_live())
+        node_->control(log::ViewLive{view}, true);
+    if (copy_needs_entry) node_->control(log::CatalogDrop{}, true);
+}
+
+}  // namespace weir::sim
