@@ -1,6 +1,7 @@
+#include "node/cluster_seat.h"
+
 #include "cluster/founding.h"
 #include "http/server.h"
-#include "node/cluster_seat.h"
 #include "obs/log.h"
 #include "os/clock.h"
 #include "shard/copy.h"
