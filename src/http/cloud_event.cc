@@ -76,9 +76,10 @@ Result<std::string> attribute_name(std::string_view name) {
     const bool good = !out.empty() && std::all_of(out.begin(), out.end(), [](char c) {
         return (c >= 'a' && c <= 'z') || (c >= '0' && c <= '9');
     });
-    if (!good) return bad_event(shown(name) + " names no CloudEvents attribute: those are of letters and digits");
-    if (out == "datacontenttype") return bad_event("ce-datacontenttype is not taken: Content-Type says it");
-    if (out == "data") return bad_event("ce-data is not taken: the body is the data");
+    if (!good)
+        return bad_event(shown(name) + " is not a valid CloudEvents attribute: names have only letters and digits");
+    if (out == "datacontenttype") return bad_event("ce-datacontenttype is not allowed: use Content-Type");
+    if (out == "data") return bad_event("ce-data is not allowed: send the data as the body");
     return out;
 }
 
@@ -96,7 +97,7 @@ Result<std::string> decode_attribute(std::string_view value) {
     if (!unquote(value, unquoted)) return bad_event("has a quote that is not closed");
     std::string out = percent_decoded(unquoted);
     if (!record::is_utf8(out)) return bad_event("is not UTF-8");
-    if (has_control(out)) return bad_event("holds a control character");
+    if (has_control(out)) return bad_event("contains a control character");
     return out;
 }
 
@@ -116,7 +117,7 @@ Result<std::string> cloud_event_front(std::span<const CloudField> fields) {
     for (const auto& [field_name, field_value] : fields) {
         std::string name = TRY(attribute_name(field_name));
         if (std::find(names.begin(), names.end(), name) != names.end())
-            return bad_event(shown(name) + " is there twice");
+            return bad_event(shown(name) + " appears twice");
         auto value = decode_attribute(field_value);
         if (!value) return bad_event(shown(name) + " " + value.error().detail);
         const bool is_required = std::find(required.begin(), required.end(), name) != required.end();
@@ -144,7 +145,7 @@ intake::MadeEvent make_cloud_event(std::string_view front, std::string_view cont
     };
     const auto too_large = [&](std::size_t bytes) {
         return refuse(record::Reject::too_large, "makes an event of " + std::to_string(bytes) + " bytes, at most " +
-                                                     std::to_string(limits::event_bytes_max) + " are taken");
+                                                     std::to_string(limits::event_bytes_max) + " are allowed");
     };
     if (body.size() > limits::event_bytes_max) return too_large(body.size());
     std::string& out = made.event;

@@ -18,7 +18,7 @@ void append_names(std::string& out, std::string_view member, const std::vector<s
 }  // namespace
 
 Answer handle_reload(const RouteContext& context) {
-    if (!context.options.reload) return refused({Errc::unsupported, "this server has no settings to read again"});
+    if (!context.options.reload) return refused({Errc::unsupported, "this server has no settings to reload"});
     const auto reloaded = context.options.reload();
     if (!reloaded) return refused(reloaded.error());
     Answer answer;

@@ -24,23 +24,23 @@ constexpr std::size_t discard_bytes_max =
 constexpr std::int64_t unapplied_us_max = 10'000'000;  // that a retry waits for apply to write its answer
 
 constexpr std::string_view home_text =
-    "This is weir: events in over HTTP, deduplicated, logged, windowed, and out again with SQL.\n"
+    "This is weir. It stores the events that you send, removes duplicates, and answers SQL.\n"
     "\n"
     "  POST /v1/streams/{stream}/events      events: a JSON object, an array, NDJSON, or CloudEvents\n"
     "  GET  /v1/streams/{stream}/events      events in log order\n"
     "  GET  /v1/streams/{stream}/event       the bytes of one: ?partition=0&offset=41\n"
-    "  GET  /v1/streams/{stream}/tail        events as they come: server-sent events\n"
-    "  GET  /v1/views/{view}/tail            changed rows as they come\n"
+    "  GET  /v1/streams/{stream}/tail        events as they arrive: server-sent events\n"
+    "  GET  /v1/views/{view}/tail            rows as they change\n"
     "  GET  /v1/ws                           both, over a WebSocket\n"
     "  POST /v1/sql                          SELECT ..., CREATE STREAM ..., SHOW STREAMS\n"
-    "  GET  /v1/streams                      what there is\n"
-    "  GET  /v1/streams/{stream}             one of them\n"
-    "  GET  /v1/streams/{stream}/histogram   when its events came\n"
+    "  GET  /v1/streams                      list of streams\n"
+    "  GET  /v1/streams/{stream}             columns, settings and counters of a stream\n"
+    "  GET  /v1/streams/{stream}/histogram   events over time\n"
     "  GET  /v1/views                        materialized views\n"
     "  GET  /v1/queries                      saved queries; GET, PUT and DELETE of /v1/queries/{name}\n"
     "  GET  /v1/cluster                      nodes and shards\n"
-    "  POST /v1/config/reload                read the settings again\n"
-    "  GET  /v1/metrics/history              the last hour and day of the node\n"
+    "  POST /v1/config/reload                reload the settings\n"
+    "  GET  /v1/metrics/history              metrics of the last hour and day\n"
     "  GET  /metrics                         for Prometheus\n"
     "  GET  /livez, /readyz                  for orchestrators\n"
     "\n"
@@ -168,11 +168,11 @@ void Loop::turn_away(Connection& c) {
             return fail(
                 c,
                 problem_of({Errc::overloaded,
-                            "too many bytes of requests' heads are held; nothing was stored, send it again later"}),
+                            "too much memory is in use for request headers; nothing was stored, send it again later"}),
                 Refusal::head_memory);
         case ConnectionState::upgraded:
             metrics_.refused(Refusal::head_memory);
-            return close_socket(c, WsClose::try_again, "too many messages are on their way");
+            return close_socket(c, WsClose::try_again, "too much memory is in use for incomplete messages");
         case ConnectionState::busy:
         case ConnectionState::sending:
             return pause(c);  // resume() reads on
@@ -236,11 +236,11 @@ void Loop::on_head(Connection& c) {
         Problem p;
         if (match.allow.empty()) {
             p = problem_of({Errc::not_found,
-                            "there is nothing at " + std::string(path.substr(0, 200)) + "; GET / lists what there is"});
+                            "there is nothing at " + std::string(path.substr(0, 200)) + "; GET / lists the routes"});
         } else {
             p.status = 405;
             p.code = "method_not_allowed";
-            p.detail = "this address takes " + match.allow;
+            p.detail = "this route allows " + match.allow;
             p.allow = match.allow;
         }
         return refuse(c, p, reason_of(p.status));
@@ -295,9 +295,7 @@ void Loop::on_head(Connection& c) {
     c.state = ConnectionState::body;
     if (head.expect.empty() || head.http10) return;
     if (!same_text(head.expect, "100-continue")) {
-        Problem p{.status = 417,
-                  .code = "expectation_failed",
-                  .detail = "the only expectation that is met here is 100-continue"};
+        Problem p{.status = 417, .code = "expectation_failed", .detail = "Expect supports only 100-continue"};
         return refuse(c, p, Refusal::bad_request);
     }
     if (!c.parser->complete()) write(c, "HTTP/1.1 100 Continue\r\n\r\n");
@@ -367,7 +365,7 @@ void Loop::probe(Connection& c) {
     } else if (c.route->id == RouteId::livez) {
         reply.body = "ok\n";
     } else if (draining_) {
-        reply = refused({Errc::shutting_down, "this node is leaving"});
+        reply = refused({Errc::shutting_down, "this node is shutting down"});
     } else if (const Status serves = parts_.catalog.home().serves_writes(); !serves) {
         reply = refused(serves.error());
     } else {
@@ -400,7 +398,7 @@ void Loop::start_call(Connection& c) {
 void Loop::turn_call_away(Connection& c) {
     c.flow.reset();
     metrics_.refused(Refusal::pool_queue);
-    answer(c, refused({Errc::overloaded, "too many requests wait for the control plane; try again later"}));
+    answer(c, refused({Errc::overloaded, "too many requests are queued; try again later"}));
 }
 
 void Loop::drop_reply(Connection& c, bool is_whole) {
@@ -411,7 +409,7 @@ void Loop::drop_reply(Connection& c, bool is_whole) {
         c.flow->credits.post(std::int64_t(Flow::gone));
     }
     c.flow.reset();
-    answer(c, refused({Errc::overloaded, "too many answers wait for clients that do not read them; try again later"}));
+    answer(c, refused({Errc::overloaded, "too many responses are waiting for slow clients; try again later"}));
     resume(c);
 }
 
@@ -495,7 +493,7 @@ void Loop::replay_applied() {
         } else if (now_us < one.until_us) {
             unapplied_.push_back(one);
         } else {
-            const Error late{Errc::overloaded, "what was acknowledged is not applied yet"};
+            const Error late{Errc::overloaded, "the first request is stored but not applied yet"};
             answer(*c, replayed_answer(late, c->body_print));
             resume(*c);
         }

@@ -16,7 +16,7 @@ constexpr std::uint8_t kept_answer_version = 1;
 
 Answer unknown_outcome(std::string detail) {
     detail += detail.empty() ? "" : "; ";
-    detail += "part or all of it may be stored: send it again where DEDUP or an Idempotency-Key covers it";
+    detail += "some or all events may be stored; send them again if DEDUP or an Idempotency-Key covers them";
     return refused({Errc::timed_out, std::move(detail)});
 }
 
@@ -66,7 +66,7 @@ Answer key_in_use() {
     Problem p;
     p.status = 409;
     p.code = "idempotency_key_in_use";
-    p.detail = "a request with this Idempotency-Key is under way; ask again for its answer";
+    p.detail = "a request with this Idempotency-Key is still in progress; send it again later to get its response";
     p.retry_after_s = retry_after_s(1);
     p.retryable = true;
     return answer_of(p);
@@ -102,7 +102,8 @@ std::string encode_kept_answer(const Answer& answer, const record::Fingerprint& 
 }
 
 Answer replayed_answer(const Result<std::string>& kept, const record::Fingerprint& body_print) {
-    Error unreadable{Errc::overloaded, "the answer under this Idempotency-Key cannot be read now: ask again later"};
+    Error unreadable{Errc::overloaded,
+                     "the stored response for this Idempotency-Key cannot be read now; try again later"};
     if (!kept) {
         unreadable.detail += "; " + kept.error().detail;
         return refused(unreadable);
@@ -115,14 +116,16 @@ Answer replayed_answer(const Result<std::string>& kept, const record::Fingerprin
     print.lo = in.u64();
     const std::string_view body = in.take(in.left());
     if (!in.ok() || version != kept_answer_version) {
-        unreadable.detail += "; it was kept by another version";
+        unreadable.detail += "; it was stored by another version";
         return refused(unreadable);
     }
     if (print != body_print) {
         Problem p;
         p.status = 422;
         p.code = "idempotency_key_reused";
-        p.detail = "this Idempotency-Key belongs to another body; nothing was stored: take a new key for a new request";
+        p.detail =
+            "this Idempotency-Key was already used with another body; nothing was stored, use a new key for each "
+            "request";
         return answer_of(p);
     }
     Answer answer;
@@ -156,11 +159,11 @@ void append_warnings(std::string& out, const replica::IngestOutcome& outcome,
         out += '}';
     }
     warn(outcome.unreadable_times, "unreadable_time",
-         "the timestamp of these events cannot be read, so they count as of their arrival: declare the stream, with "
-         "FORMAT at its TIMESTAMP column");
+         "the timestamp of these events cannot be read, so their time of arrival is used; declare the stream, with "
+         "FORMAT on its TIMESTAMP column");
     warn(outcome.future_times, "future_time",
-         "the timestamp of these events lies in the future, so they count as of their arrival: a local time needs an "
-         "offset, or a declared stream with ZONE at its TIMESTAMP column");
+         "the timestamp of these events is in the future, so their time of arrival is used; a local time needs an "
+         "offset, or a declared stream with ZONE on its TIMESTAMP column");
     out += ']';
 }
 

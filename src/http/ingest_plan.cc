@@ -56,15 +56,15 @@ Result<std::string> key_of(const RequestHead& head) {
     const auto bad = [](const char* why) {
         return Error{Errc::invalid_argument, std::string("Idempotency-Key ") + why};
     };
-    if (head.idempotency_key_twice) return bad("is there twice");
+    if (head.idempotency_key_twice) return bad("appears twice");
     std::string_view text = trimmed(head.idempotency_key);
     std::string key;
     if (text.size() >= 2 && text.front() == '"' && text.back() == '"') {
         text = text.substr(1, text.size() - 2);
         for (std::size_t i = 0; i < text.size(); ++i) {
-            if (text[i] == '"') return bad("holds a quote that is not escaped");
+            if (text[i] == '"') return bad("contains a quote that is not escaped");
             if (text[i] == '\\' && (++i == text.size() || (text[i] != '"' && text[i] != '\\')))
-                return bad("holds a backslash that escapes nothing");
+                return bad("contains a backslash that escapes nothing");
             key += text[i];
         }
     } else {
@@ -73,7 +73,7 @@ Result<std::string> key_of(const RequestHead& head) {
     if (key.empty()) return bad("is empty");
     if (key.size() > key_bytes_max) return bad("is longer than 256 bytes");
     if (std::any_of(key.begin(), key.end(), [](char c) { return c < 0x20 || c > 0x7e; }))
-        return bad("holds what is not printable ASCII");
+        return bad("contains characters other than printable ASCII");
     return key;
 }
 
@@ -91,7 +91,7 @@ Result<bool> wants_dry_run(std::string_view target) {
         if (letters != "dryrun") continue;
         const bool yes = value == "true" || value == "1", no = value == "false" || value == "0";
         if (name != "dry_run" || !(yes || no) || wanted)
-            return Error{Errc::invalid_argument, "a dry run is asked for with dry_run=true, once; nothing was stored"};
+            return Error{Errc::invalid_argument, "for a dry run, write dry_run=true exactly once; nothing was stored"};
         wanted = yes;
     }
     return wanted.value_or(false);
@@ -129,8 +129,8 @@ Problem unsupported_type(std::string_view type) {
 
 Problem unsupported_coding(std::string_view coding) {
     Problem p =
-        unsupported_media("Content-Encoding " + std::string(coding.substr(0, 100)) +
-                          " is not taken; it may be one of " + std::string(codings_taken) + ", once, or identity");
+        unsupported_media("Content-Encoding " + std::string(coding.substr(0, 100)) + " is not supported; use one of " +
+                          std::string(codings_taken) + ", applied once, or identity");
     p.headers = "Accept-Encoding: " + std::string(codings_taken) + "\r\n";
     return p;
 }
@@ -149,7 +149,7 @@ std::optional<Problem> plan_ingest(const RequestHead& head, std::string stream, 
     const auto coding = coding_of(head.content_encoding);
     if (!coding) return unsupported_coding(head.content_encoding);
     plan.coding = *coding;
-    if (head.content_type_twice) return unsupported_media("Content-Type is there twice");
+    if (head.content_type_twice) return unsupported_media("Content-Type appears twice");
 
     const MediaType type = media_type_of(head.content_type);
     const bool structured = starts_with_text(type.name, "application/cloudevents");
@@ -166,15 +166,15 @@ std::optional<Problem> plan_ingest(const RequestHead& head, std::string stream, 
                               std::string_view body) { return event_of_binary_mode(attributes, sent_type, body); };
         const auto kind = cloud_data_of(head.content_type).kind;
         if (kind == CloudData::json && !is_utf8_charset(type.charset))
-            return unsupported_media("JSON is UTF-8; this body says " + type.charset.substr(0, 50));
+            return unsupported_media("JSON must be UTF-8, but the charset is " + type.charset.substr(0, 50));
         return std::nullopt;
     }
     if (same_text(type.name, table_type)) {
         plan.shape = record::BodyShape::ndjson;
         plan.table = type.charset.empty() ? record::TextEncoding::utf8 : record::parse_text_encoding(type.charset);
         if (plan.table) return std::nullopt;
-        return unsupported_media("tables are read in " + std::string(record::text_encodings_read) +
-                                 "; this body says " + type.charset.substr(0, 50));
+        return unsupported_media("the charset of a table must be one of " + std::string(record::text_encodings_read) +
+                                 ", but it is " + type.charset.substr(0, 50));
     }
     const auto known = std::find_if(known_types.begin(), known_types.end(),
                                     [&](const KnownType& k) { return same_text(k.name, type.name); });
@@ -182,7 +182,7 @@ std::optional<Problem> plan_ingest(const RequestHead& head, std::string stream, 
     if (known == known_types.end() && !is_other_json) return unsupported_type(head.content_type);
     plan.shape = is_other_json ? record::BodyShape::json : known->shape;
     if (!is_utf8_charset(type.charset))
-        return unsupported_media("JSON is UTF-8; this body says " + type.charset.substr(0, 50));
+        return unsupported_media("JSON must be UTF-8, but the charset is " + type.charset.substr(0, 50));
     return std::nullopt;
 }
 

@@ -34,9 +34,9 @@ constexpr unsigned vanished_ms_max = 120'000;  // a peer that acknowledges nothi
 
 std::string too_slow(const BodyPace& pace) {
     const std::int64_t bytes_a_second = static_cast<std::int64_t>(pace.bytes) * 1'000'000 / pace.window_us;
-    std::string text = "the body came slower than " + std::to_string(bytes_a_second / 1024) + " KiB a second";
+    std::string text = "the body arrived more slowly than " + std::to_string(bytes_a_second / 1024) + " KiB per second";
     if (pace.window_us != body_pace(0, false).window_us)
-        text += ", the least for its size while others find no room; nothing was stored, send it again later";
+        text += ", the minimum for its size while memory is short; nothing was stored, send it again later";
     return text;
 }
 
@@ -472,7 +472,7 @@ void Loop::check_deadlines(Connection& c, std::int64_t now_us) {
             if (since <= head_us_max) return;
             Problem p{.status = 408,
                       .code = "request_timeout",
-                      .detail = "the head of the request took longer than 10 s",
+                      .detail = "the request's headers took longer than 10 s to arrive",
                       .retryable = true};
             return fail(c, p, Refusal::header_time);
         }
@@ -580,7 +580,7 @@ void Loop::on(RulesChanged&& mail) {
         Connection& c = *connection;
         if (!may_last(c) || is_welcome(c, *before)) continue;
         if (c.state == ConnectionState::upgraded)
-            close_socket(c, WsClose::policy, "who may come in has changed");
+            close_socket(c, WsClose::policy, "the API key or origin is no longer allowed");
         else
             close(c);
     }

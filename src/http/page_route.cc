@@ -93,7 +93,7 @@ Answer page_asset(const RequestHead& head, std::string_view path) {
     if (path.substr(0, slash) == page::version() && slash != std::string_view::npos)
         file = page::find(path.substr(slash + 1));
     if (file == nullptr)
-        return refused({Errc::not_found, "the page has no such file; load it anew where the server was replaced"});
+        return refused({Errc::not_found, "the page has no such file; reload the page if the server was upgraded"});
     Answer answer{.status = 200, .content_type = file->content_type, .headers = {}, .body = {}};
     answer.headers = "Cache-Control: public, max-age=31536000, immutable\r\nVary: Accept-Encoding\r\n";
     answer.headers += fences;

@@ -120,11 +120,11 @@ Problem problem_of_beast(const beast::error_code& ec) {
     if (ec == bhttp::error::header_limit) {
         p.status = 431;
         p.code = "header_too_large";
-        p.detail = "the request's head is larger than 64 KiB";
+        p.detail = "the request's headers are larger than 64 KiB";
     } else if (ec == bhttp::error::body_limit || ec == bhttp::error::buffer_overflow) {
         p.status = 413;
         p.code = errc_name(Errc::too_large);
-        p.detail = "the request's body is larger than this route takes; split it";
+        p.detail = "the request's body is too large for this route; split it";
     }
     return p;
 }
@@ -351,7 +351,7 @@ RequestParser::Put RequestParser::put(std::string_view bytes) {
         beast::error_code ec;
         const std::size_t n = s.beast->put(boost::asio::buffer(bytes.data(), bytes.size()), ec);
         if (!s.head_done && !s.scan(bytes.substr(0, n)))
-            s.fail(bad_request("the head holds a folded line, a NUL, or a CR or LF on its own"));
+            s.fail(bad_request("the headers contain a folded line, a NUL, or a CR or LF on its own"));
         else if (ec && ec != bhttp::error::need_more)
             s.fail(problem_of_beast(ec));
         out.consumed += n;

@@ -80,7 +80,7 @@ Result<Parameters> parse_query(std::string_view text) {
         std::string name, value;
         if (!percent_decode(std::string_view(spaced).substr(0, equals), name) ||
             !percent_decode(std::string_view(spaced).substr(std::min(equals + 1, spaced.size())), value))
-            return Error{Errc::invalid_argument, "a '%' in the query needs two hex digits behind it, and not 00"};
+            return Error{Errc::invalid_argument, "a '%' in the query must be followed by two hex digits other than 00"};
         out.emplace_back(std::move(name), std::move(value));
     }
     return out;

@@ -67,7 +67,7 @@ void Loop::on_socket_bytes(Connection& c, std::string_view bytes) {
             const std::string too_big = "a message has at most " + std::to_string(ws_message_bytes_max) + " bytes";
             return close_socket(
                 c, *put.failure,
-                *put.failure == WsClose::too_big ? std::string_view(too_big) : "that is no frame of a client's");
+                *put.failure == WsClose::too_big ? std::string_view(too_big) : "invalid WebSocket frame");
         }
         if (!put.message) break;
         switch (put.message->opcode) {
@@ -87,7 +87,7 @@ void Loop::on_socket_bytes(Connection& c, std::string_view bytes) {
                 return close_socket(c, WsClose::normal, {});
             case WsOpcode::binary:
             case WsOpcode::continuation:
-                return close_socket(c, WsClose::unsupported, "messages are text");
+                return close_socket(c, WsClose::unsupported, "only text messages are supported");
         }
     }
     if (c.state == ConnectionState::upgraded && c.flow->incoming.load() > Flow::incoming_max) pause(c);

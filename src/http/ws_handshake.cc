@@ -75,12 +75,12 @@ std::optional<Answer> refuse_upgrade(const RequestHead& head) {
         return [wanted](std::string_view element) { return same_text(element, wanted); };
     };
     if (!any_element(head.upgrade, is("websocket")))
-        return refusal(426, "upgrade_required", "this address speaks WebSocket alone: wss or ws, not HTTP",
+        return refusal(426, "upgrade_required", "this route needs a WebSocket: connect with ws:// or wss://",
                        "Upgrade: websocket\r\n");
     if (head.http10 || head.method != "GET" || !any_element(head.connection, is("upgrade")))
         return refusal(400, "bad_request", "a WebSocket begins with GET in HTTP/1.1 and Connection: Upgrade", "");
     if (head.ws_version != "13")
-        return refusal(426, "upgrade_required", "the only WebSocket version that is spoken here is 13",
+        return refusal(426, "upgrade_required", "only WebSocket version 13 is supported",
                        "Upgrade: websocket\r\nSec-WebSocket-Version: 13\r\n");
     if (!is_nonce(head.ws_key)) return refusal(400, "bad_request", "Sec-WebSocket-Key must be 16 bytes in base64", "");
     return std::nullopt;

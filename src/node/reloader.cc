@@ -29,7 +29,7 @@ Reloader::~Reloader() {
 
 Result<http::Reloaded> Reloader::reload() {
     const auto answer = std::make_shared<Answer>(0);
-    if (!asked_.post(std::shared_ptr<Answer>(answer))) return Error{Errc::shutting_down, "this node is leaving"};
+    if (!asked_.post(std::shared_ptr<Answer>(answer))) return Error{Errc::shutting_down, "this node is shutting down"};
     std::vector<Result<http::Reloaded>> came;
     answer->wait_for(patience);
     answer->drain(came);

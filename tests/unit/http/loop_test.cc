@@ -573,7 +573,7 @@ TEST_CASE("A shard that does not answer within 30 seconds: outcome unknown") {
     CHECK(r.field("Content-Type") == "application/problem+json");
     CHECK(r.field("Connection") == "close");
     CHECK(has(r.body, "\"code\":\"outcome_unknown\""));
-    CHECK(has(r.body, "part or all of it may be stored: send it again where DEDUP"));
+    CHECK(has(r.body, "some or all events may be stored; send them again if DEDUP"));
     CHECK(client.closed());
     // The outcome comes while the connection lingers (this client has not closed its side), and after it has gone.
     Client gone = door.client();

@@ -17,7 +17,7 @@ TEST_CASE("parse_query") {
     f("a=1&&b=%20x+y&c&d=1=2&%3D=", "a=1;b= x y;c=;d=1=2;==;");
     // A NUL has its two hex digits: it is the NUL that is refused.
     for (const std::string_view text : {"where=a%00b", "a%00", "a=%", "a=%4", "a=%4g"})
-        f(text, "a '%' in the query needs two hex digits behind it, and not 00");
+        f(text, "a '%' in the query must be followed by two hex digits other than 00");
 }
 
 TEST_CASE("match_route") {
