@@ -27,10 +27,9 @@ Result<std::string> inflated(std::string_view body, Coding coding, std::size_t b
     Error error = std::move(plain).error();
     const bool in_mib = bytes_max % limits::mib == 0;
     if (error.code == Errc::too_large)
-        error.detail =
-            "Content-Encoding: " + error.detail + "; a body may have " +
-            std::to_string(bytes_max / (in_mib ? limits::mib : limits::kib)) + (in_mib ? " MiB" : " KiB") +
-            " after decompression (split it), and a zstd window may have 8 MiB (compress it at a lower level)";
+        error.detail = "Content-Encoding: " + error.detail + "; a body may have " +
+                       std::to_string(bytes_max / (in_mib ? limits::mib : limits::kib)) + (in_mib ? " MiB" : " KiB") +
+                       " inflated here (split it), and a zstd window 8 MiB (compress it at a lower level)";
     else
         error.detail = std::string("Content-Encoding is ") + (is_gzip ? "gzip" : "zstd") +
                        ", and the body is not: " + error.detail;
@@ -58,7 +57,7 @@ std::string_view json_hint(std::string_view body) {
         if (next == std::string_view::npos) return {};
         if (body[next] != '{') continue;
         return body.substr(close, next - close).find('\n') != std::string_view::npos
-                   ? "; this looks like one object per line: send it with Content-Type: application/x-ndjson"
+                   ? "; this looks like one object a line: send it with Content-Type: application/x-ndjson"
                    : "; this looks like several objects without line ends (curl -d removes them): use "
                      "--data-binary and Content-Type: application/x-ndjson";
     }

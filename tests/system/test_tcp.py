@@ -11,6 +11,7 @@ import threading
 from harness import Server, counters, wait_for
 from neighbours import HOST, certificate, curl, free_port, nginx, program, running
 from test_tls import TlsServer
+from three_nodes import Cluster
 
 
 def listeners(*formats, tls=False):
@@ -66,6 +67,27 @@ def test_tcp_a_client_that_resends_after_its_last_acknowledgement_loses_nothing_
                 sender.join()
             assert server.sql(f"SELECT count(*) FROM lines WHERE n < {done}") == [[done]]
         assert server.sql("SELECT count(*), sum(n = _offset) FROM lines") == [[total, total]]
+
+
+def test_tcp_lines_to_a_follower_survive_the_death_of_the_leader_over_encrypted_links():
+    with tempfile.NamedTemporaryFile("w") as secret:
+        print("s" * 32, file=secret, flush=True)
+        with Cluster(env={**listeners("lines"), "WEIR_CLUSTER_SECRET_FILE": secret.name}) as cluster:
+            cluster.start()
+            leader, follower, _ = cluster.roles()
+            port = int(re.search(r":(\d+) \(TCP\)", follower.output()).group(1))
+            total, done = 30_000, 0
+            while done < total:
+                first = done
+                with socket.create_connection(("127.0.0.1", port), timeout=60) as connection:
+                    connection.sendall(events(first, total))
+                    connection.shutdown(socket.SHUT_WR)
+                    for answer in map(json.loads, connection.makefile()):
+                        assert answer.get("error") in (None, "outcome_unknown"), answer
+                        done = first + answer["received"]
+                        if leader.is_running():
+                            leader.kill()
+            assert counters(follower, "lines")["stored"] == total
 
 
 def test_tcp_bad_lines_are_dead_letters_and_count_as_received():

@@ -184,7 +184,9 @@ Step Decoder::decode(Work& work) {
         record::JsonDecoder::refuse(stream.schema, work.body, work.refused, work.refused_message, *events);
     } else {
         // The append clock follows a jump of the wall clock only after a while, but senders have the new time at once.
-        const std::int64_t now_ms = std::max(shard.append_clock_ms(), parts_.clock.wall_ms());
+        // In a cluster, this node's clock does not count: it may be wrong alone.
+        const bool is_alone = shard.knows_read_index();
+        const std::int64_t now_ms = std::max(shard.append_clock_ms(), is_alone ? parts_.clock.wall_ms() : 0);
         decoder_.decode(stream.schema, work.shape, work.body, now_ms, shard.fingerprint_key(), check.value(), *events);
     }
     if (events->unchecked) {

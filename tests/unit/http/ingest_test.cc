@@ -132,6 +132,9 @@ TEST_CASE("An event time that the wall clock has reached is taken while the appe
     const std::int64_t hour_ms = 3'600'000;
     f(2 * hour_ms, 400);
     door.clock.advance_s(2 * 3600);
+    door.catalog.shard.is_current = false;  // a node of a cluster
+    f(2 * hour_ms, 400);
+    door.catalog.shard.is_current = true;
     f(2 * hour_ms, 200);
     f(4 * hour_ms, 400);
 }
@@ -541,7 +544,7 @@ TEST_CASE("A dry run makes no stream, keeps no answer, and stores nothing of any
     // What is nearly a dry run must not store anything.
     for (const char* query : {"dry_run=yes", "dry_run", "dry_run=", "dryrun=true", "dry-run=1", "DRY_RUN=true",
                               "dry_run=true&dry_run=false", "dry%5Frun=maybe"})
-        f(std::string("clicks?") + query, json, "{}", 400, "dry_run=true, once; nothing was stored");
+        f(std::string("clicks?") + query, json, "{}", 400, "dry_run=true exactly once");
     CHECK(dry.size() == 4);
     f("clicks?dry_run=false&utm=x", json, R"({"event_id":"a"})", 200, "");
     CHECK(dry.back() == false);
