@@ -1,1 +1,1 @@
-fuzz_target(client_streams SOURCE client_streams.cc USES node record base LIBS json)
+fuzz_target(client_streams SOURCE client_streams.cc USES cli server record base LIBS json)

@@ -1,7 +1,7 @@
 // Any text as a configuration file. A mistake names the file and its line, on lines that a terminal can show; what is
 // accepted prints as a file that says the same, and never a key's digest.
-#include "node/config_command.h"
-#include "node/settings.h"
+#include "cli/config_command.h"
+#include "server/settings.h"
 
 #include <algorithm>
 #include <cstddef>
@@ -11,7 +11,7 @@
 #include <string_view>
 
 using namespace weir;
-using namespace weir::node;
+using namespace weir::server;
 
 namespace {
 

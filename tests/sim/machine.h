@@ -1,6 +1,6 @@
 // One machine of a simulated cluster: a World, and the process on it. The process does without threads what
-// node/cluster_seat.cc and cluster/steward.cc do with them: it gets and installs a copy, runs its Node, reports to the
-// others, and acts on a cluster::Picture.
+// server/cluster_seat.cc and cluster/steward.cc do with them: it gets and installs a copy, runs its Node, reports to
+// the others, and acts on a cluster::Picture.
 #pragma once
 
 #include "cluster/picture.h"

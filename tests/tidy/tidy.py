@@ -17,17 +17,17 @@ THIRD_PARTY = {
     r"sqlite3\.h": {"store"},
     r"lmdb\.h": {"stream"},
     r"simdjson\.h": {"record"},
-    r"zstd\.h|lz4\w*\.h|zlib\.h|snappy[-\w]*\.h": {"record", "node"},
+    r"zstd\.h|lz4\w*\.h|zlib\.h|snappy[-\w]*\.h": {"record", "cli"},
     r"xxhash\.h": {"record", "stream"},
-    r"httplib\.h": {"node"},
+    r"httplib\.h": {"cli"},
     r"boost/.*": {"http"},
-    r"nlohmann/.*": {"intake", "http", "node"},
+    r"nlohmann/.*": {"intake", "http", "server", "cli"},
     r"prometheus/.*": {"obs"},
     r"spdlog/.*": {"obs"},
-    r"CLI/.*": {"node"},
-    r"toml\+\+/.*": {"node"},
+    r"CLI/.*": {"cli"},
+    r"toml\+\+/.*": {"server"},
     r"openssl/.*": {"os", "tls"},
-    r"histedit\.h": {"node"},
+    r"histedit\.h": {"cli"},
     r"raft\.h": {"consensus"},
 }
 
@@ -43,9 +43,9 @@ BANS = [
     (r"\bthrow\b(?!\s*\()", set(), "Result<T>"),
     (r"\bTODO\b(?!\()|\bFIXME\b|\bXXX\b|\bHACK\b", set(), "TODO(issue), or do it"),
     (r"\b(dynamic_cast|typeid)\b", set(), "no RTTI"),
-    (r"\bfork\s*\(\)", {"node"}, "os::Child (os/process.h); only commands with one thread fork: bench, demo"),
+    (r"\bfork\s*\(\)", {"cli"}, "os::Child (os/process.h); only commands with one thread fork: bench, demo"),
     (r"\bassert\s*\(", set(), "CHECK or DCHECK"),
-    (r"\bstd::(cout|cerr)\b", set(), "obs::log, or stdio in node"),
+    (r"\bstd::(cout|cerr)\b", set(), "obs::log, or stdio in cli"),
 ]
 
 failures = []
@@ -100,7 +100,7 @@ def cmake_rooms():
         if not os.path.exists(path):
             fail(f"src/{room}", "has no CMakeLists.txt")
             continue
-        text = re.sub(r"^include\((\S+)\)", lambda m: read(os.path.join(SRC, room, m.group(1))), read(path), flags=re.M)
+        text = read(path)
         variables = {m.group(1): m.group(2) for m in re.finditer(r"set\((\w+)\s+([^)]*)\)", text)}
         text = re.sub(r"\$\{(\w+)\}", lambda m: variables.get(m.group(1), ""), text)
         call = re.search(r"\broom\(\s*(\w+)\s+LEVEL\s+(\d+)(.*?)\)", text, re.S)

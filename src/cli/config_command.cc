@@ -1,0 +1,249 @@
+#include "cli/config_command.h"
+
+#include "cli/detail/json.h"
+
+#include <algorithm>
+#include <array>
+#include <cstdio>
+#include <utility>
+
+namespace weir::cli {
+namespace {
+
+constexpr std::size_t origin_column = 44;
+
+// A basic string of TOML.
+std::string in_quotes(std::string_view text) {
+    std::string out = "\"";
+    for (const char c : text) {
+        if (c == '"' || c == '\\') {
+            out += '\\';
+            out += c;
+        } else if (static_cast<unsigned char>(c) < 0x20 || c == 0x7f) {
+            std::array<char, 8> escape{};
+            std::snprintf(escape.data(), escape.size(), "\\u%04x", static_cast<unsigned>(c));
+            out += escape.data();
+        } else {
+            out += c;
+        }
+    }
+    return out + '"';
+}
+
+std::string toml_value(server::SettingType type, const std::string& value) {
+    switch (type) {
+        case server::SettingType::boolean:
+        case server::SettingType::listeners:
+            return value;
+        case server::SettingType::list: {
+            std::string out;
+            for (const std::string& item : server::parse_list(value))
+                out += (out.empty() ? "" : ", ") + in_quotes(item);
+            return '[' + out + ']';
+        }
+        case server::SettingType::text:
+        case server::SettingType::size:
+        case server::SettingType::choice:
+        case server::SettingType::address:
+        case server::SettingType::keys:
+            return in_quotes(value);
+    }
+    return in_quotes(value);
+}
+
+std::string origin_text(const server::EffectiveSetting& setting) {
+    return server::origin_name(setting.origin) + (setting.source.empty() ? std::string() : ' ' + setting.source);
+}
+
+RowSet rows_of(const server::LoadedSettings& loaded) {
+    RowSet rows;
+    rows.names = {"key", "value", "origin", "source"};
+    rows.types = {"TEXT", "TEXT", "TEXT", "TEXT"};
+    for (const server::EffectiveSetting& setting : loaded.effective) {
+        const auto text = [](const std::string& value) { return Cell{Cell::Kind::text, value}; };
+        rows.rows.push_back(
+            {text(setting.name), text(setting.value), text(server::origin_name(setting.origin)), text(setting.source)});
+    }
+    return rows;
+}
+
+// The words among those of `allowed` that the setting takes.
+Json choices_of(const server::SettingRecord& record) {
+    Json choices = Json::array();
+    const std::string_view text = record.allowed;
+    constexpr const char* letters = "abcdefghijklmnopqrstuvwxyz";
+    for (std::size_t at = text.find_first_of(letters); at != std::string_view::npos;) {
+        const std::size_t end = std::min(text.find_first_not_of(letters, at), text.size());
+        const std::string word(text.substr(at, end - at));
+        server::Settings ignored;
+        if (record.apply({.text = word}, ignored)) choices.push_back(word);
+        at = text.find_first_of(letters, end);
+    }
+    return choices;
+}
+
+Json schema_of(const server::SettingRecord& record) {
+    Json schema = Json::object();
+    schema["description"] = std::string(record.help) + " (" + record.allowed + ")";
+    switch (record.type) {
+        case server::SettingType::boolean:
+            schema["type"] = "boolean";
+            schema["default"] = std::string_view(record.default_text) == "true";
+            return schema;
+        case server::SettingType::list:
+            schema["type"] = "array";
+            schema["items"]["type"] = "string";
+            return schema;
+        case server::SettingType::keys: {
+            Json key = Json::parse(R"({"type": "object", "additionalProperties": false, "properties": {
+                "name": {"type": "string"}, "role": {"enum": []}, "sha256": {"type": "string"},
+                "streams": {"type": "array", "items": {"type": "string"}, "minItems": 1}},
+                "required": ["name", "role", "sha256"]})");
+            for (const http::Role role : http::roles)
+                key["properties"]["role"]["enum"].push_back(http::role_name(role));
+            schema["type"] = "array";
+            schema["items"] = std::move(key);
+            return schema;
+        }
+        case server::SettingType::listeners:
+            schema["type"] = "array";
+            schema["items"] = Json::parse(R"({"type": "object", "additionalProperties": false, "properties": {
+                "address": {"type": "string"}, "stream": {"type": "string"}, "format": {"enum": ["lines", "syslog"]},
+                "from": {"type": "array", "items": {"type": "string"}}, "tls": {"type": "boolean"}},
+                "required": ["address", "stream"]})");
+            return schema;
+        case server::SettingType::choice:
+            schema["enum"] = choices_of(record);
+            break;
+        case server::SettingType::text:
+        case server::SettingType::size:
+        case server::SettingType::address:
+            schema["type"] = "string";
+            break;
+    }
+    if (record.default_text[0] != '\0') schema["default"] = record.default_text;
+    return schema;
+}
+
+}  // namespace
+
+std::string config_schema() {
+    Json schema = Json::object();
+    schema["$schema"] = "http://json-schema.org/draft-07/schema#";
+    schema["title"] = "weir.toml of weir " WEIR_VERSION;
+    schema["type"] = "object";
+    schema["additionalProperties"] = false;
+    for (const server::SettingRecord& record : server::setting_records()) {
+        Json* table = &schema;
+        if (record.section[0] != '\0') {
+            table = &schema["properties"][record.section];
+            (*table)["type"] = "object";
+            (*table)["additionalProperties"] = false;
+        }
+        (*table)["properties"][record.key] = schema_of(record);
+    }
+    return schema.dump(2) + '\n';
+}
+
+Result<PrintFormat> parse_print_format(std::string_view text) {
+    for (const auto& [word, format] : {std::pair{"toml", PrintFormat::toml}, std::pair{"table", PrintFormat::table},
+                                       std::pair{"json", PrintFormat::json}, std::pair{"ndjson", PrintFormat::ndjson},
+                                       std::pair{"csv", PrintFormat::csv}})
+        if (text == word) return format;
+    return Error{Errc::invalid_argument, "-o takes toml, table, json, ndjson or csv, not \"" + printable(text) + "\""};
+}
+
+std::string settings_as_toml(const server::LoadedSettings& loaded, bool origin) {
+    std::string out;
+    for (std::size_t i = 0; i < loaded.effective.size(); ++i) {
+        const server::EffectiveSetting& setting = loaded.effective[i];
+        const server::SettingType type = server::setting_records()[i].type;
+        std::string line = (type == server::SettingType::keys ? "# " : "") + setting.name + " = ";
+        // "keys" would follow from keys that stand here as a comment alone: a server would refuse the file.
+        const bool follows = setting.name == "auth.mode" && loaded.settings.auth_mode == server::AuthMode::automatic;
+        line += toml_value(type, follows ? "auto" : setting.value);
+        if (type == server::SettingType::keys && !setting.value.empty()) line += " (name:role; digests are not shown)";
+        if (origin) {
+            line.resize(std::max(line.size() + 2, origin_column), ' ');
+            line += "# " + printable(origin_text(setting));
+            if (follows && setting.value != "auto") line += "; it means " + setting.value + " here";
+        }
+        out += line + '\n';
+    }
+    return out;
+}
+
+Exit run_config_print(const Console& console, const server::LoadedSettings& loaded, const ConfigPrintOptions& options) {
+    std::string text;
+    switch (options.format) {
+        case PrintFormat::toml:
+            text = settings_as_toml(loaded, options.origin);
+            break;
+        case PrintFormat::table:
+            text = format_table(rows_of(loaded), 0, console.line_width_max());
+            break;
+        case PrintFormat::json:
+            text = format_rows(rows_of(loaded), OutputFormat::json);
+            break;
+        case PrintFormat::ndjson:
+            text = format_ndjson(rows_of(loaded));
+            break;
+        case PrintFormat::csv:
+            text = format_csv(rows_of(loaded));
+            break;
+    }
+    console.write(text);
+    console.flush();
+    if (options.format == PrintFormat::toml && !console.out_is_terminal && !loaded.settings.auth_keys.empty())
+        console.say(
+            "warning: the API keys are only a comment in this output; add them, or a server that uses it will not "
+            "require a key");
+    return Exit::ok;
+}
+
+Exit run_config_check(const Console& console, const server::LoadedSettings& loaded, const std::string& path) {
+    const auto told = [&](server::Origin origin) {
+        return std::ranges::count(loaded.effective, origin, &server::EffectiveSetting::origin);
+    };
+    console.say("good: " +
+                (path.empty()
+                     ? std::string()
+                     : people_count_of(told(server::Origin::file), "setting") + " from " + printable(path) + ", ") +
+                people_count(told(server::Origin::environment)) + " from the environment, " +
+                people_count(told(server::Origin::flag)) + " from flags, " +
+                people_count(told(server::Origin::built_in)) + " by default");
+    return Exit::ok;
+}
+
+Exit run_config_reload(const Console& console, Client& client, OutputFormat format) {
+    Client::Outcome answer = client.post("/v1/config/reload", "application/json", "");
+    if (answer.problem.code == "invalid_argument") {
+        answer.problem.exit = Exit::usage;  // as of `config check`
+        if (!console.wants_json) {
+            console.errors(answer.problem.detail);
+            return answer.problem.exit;
+        }
+    }
+    if (!answer.ok()) return report(console, answer.problem);
+    const Result<Json> parsed = parse_json(answer.answer.body);
+    RowSet rows;
+    rows.names = {"key", "counts"};
+    rows.types = {"TEXT", "TEXT"};
+    for (const auto& [list, counts] :
+         {std::pair{"changed", "now"}, std::pair{"at_next_start", "from the next start"}}) {
+        if (!parsed || !member(parsed.value(), list).is_array()) {
+            console.error("the server's response does not list the changed settings");
+            return Exit::failed;
+        }
+        for (const Json& name : member(parsed.value(), list))
+            rows.rows.push_back({{Cell::Kind::text, string_of(name)}, {Cell::Kind::text, counts}});
+    }
+    if (rows.rows.empty() && format == OutputFormat::table)
+        console.say("settings reloaded; nothing has changed");
+    else
+        console.write(format_rows(rows, format, console.line_width_max()));
+    console.flush();
+    return Exit::ok;
+}
+
+}  // namespace weir::cli

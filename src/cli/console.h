@@ -1,0 +1,42 @@
+// Where a command speaks: data on `out`, words for people on `err`. Files, so that tests can read both.
+#pragma once
+
+#include "base/clock.h"
+#include "base/result.h"
+#include "base/text.h"
+#include "cli/exit_code.h"
+
+#include <cstdint>
+#include <cstdio>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace weir::cli {
+
+struct Console {
+    std::FILE* out = stdout;  // borrowed
+    std::FILE* err = stderr;  // borrowed
+    bool out_is_terminal = false;
+    bool err_is_terminal = false;
+    int width = 80;           // columns of a terminal that does not say it
+    Clock* clock = nullptr;   // borrowed; never null in a command
+    bool wants_json = false;  // -o json: why a command failed is a document on `out`, too
+    // errno of the first write to `out` that failed; EPIPE: its reader has gone, which is no fault.
+    mutable int write_error = 0;
+
+    // Whole text or nothing more: false once the reader has gone (closed pipe), which ends a command quietly.
+    bool write(std::string_view data) const;
+    bool flush() const;
+    // Columns of the terminal as it is now: a session outlives a change of its window.
+    int columns() const;
+    // What a line may take; 0: as much as it wants, in pipes and files.
+    int line_width_max() const { return out_is_terminal ? columns() : 0; }
+    void say(std::string_view line) const;  // one line to err
+    // "error: ..." and, where `next` is not empty, "  try: ...".
+    void error(std::string_view text, std::string_view next = {}) const;
+    // An error a line, made printable(); `next` stands behind the last.
+    void errors(std::string_view lines, std::string_view next = {}) const;
+};
+
+}  // namespace weir::cli

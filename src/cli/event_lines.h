@@ -1,0 +1,57 @@
+// Events that were read and not sent yet, one a line, each with the line of its file in which it begins.
+//
+// Owner: one thread.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace weir::cli {
+
+struct LineBatch {
+    std::string body;                 // an event a line, each with its LF
+    std::vector<std::int64_t> lines;  // of the file, from 1: where each event begins
+    std::string file{};               // "" where the input is one file
+};
+
+// Records that were not sent.
+struct LeftOut {
+    std::int64_t count = 0;
+    std::int64_t first_line = 0;
+    std::string why;  // the first one's
+};
+
+class EventLines {
+  public:
+    // Longer ones are left out: no request may hold them.
+    static constexpr std::size_t event_bytes_max = std::size_t{60} << 20;
+
+    // `event` has no LF.
+    void add(std::string_view event, std::int64_t line);
+    void leave_out(const std::string& reason, std::int64_t line, std::string_view why);
+
+    bool empty() const { return first_ == events_.size(); }
+    std::size_t bytes_added() const { return bytes_added_; }
+    // Up to `events_max` and, unless one event alone is longer, `bytes_max`. Empty: there are fewer and `take_less` is
+    // false, or there are none.
+    LineBatch take(std::size_t events_max, std::size_t bytes_max, bool take_less);
+    // By reason.
+    std::map<std::string, LeftOut> take_left_out();
+
+  private:
+    struct Event {
+        std::size_t end = 0;  // in text_, behind its LF
+        std::int64_t line = 1;
+    };
+    std::string text_;
+    std::vector<Event> events_;
+    std::size_t first_ = 0;  // of events_ that was not taken
+    std::size_t bytes_added_ = 0;
+    std::map<std::string, LeftOut> left_out_;
+};
+
+}  // namespace weir::cli

@@ -1,0 +1,410 @@
+#include "cli/detail/tree.h"
+
+#include "cli/console.h"
+
+#include <algorithm>
+#include <sstream>
+#include <type_traits>
+
+namespace weir::cli {
+namespace {
+
+constexpr const char* data_dir_text = "data directory; default ./weir-data (WEIR_NODE_DATA_DIR)";
+constexpr const char* output_text = "table (default), json, ndjson, csv";
+
+// A value the command takes: `argument` is its name in the help.
+template <typename T>
+CLI::Option* value(CLI::App* command, const char* names, T& into, const char* argument, const std::string& text) {
+    return command->add_option(names, into, text)->type_name(argument);
+}
+
+// Without a description, which CLI11 would add to the argument's name, and in other words than its own: "Value abc not
+// in range 0.001000 to 1000000000.000000".
+template <typename T>
+CLI::Validator between(T least, T most) {
+    std::ostringstream wanted;
+    wanted << "expected " << (std::is_integral_v<T> ? "a whole number" : "a number") << " from " << least << " to "
+           << most;
+    const auto check = [range = CLI::Range(least, most), wanted = wanted.str()](std::string& said) {
+        return range(said).empty() ? std::string() : wanted + ", not \"" + said + "\"";
+    };
+    return CLI::Validator(check, "");
+}
+CLI::Validator from_1_to(std::int64_t most) {
+    return between(std::int64_t{1}, most);
+}
+
+void add_client_options(CLI::App* command, Words& words) {
+    value(command, "--server", words.server, "URL", "server address; default http://127.0.0.1:8080 (WEIR_SERVER)");
+    value(command, "--ca", words.ca_file, "FILE", "https: trust these certificates, not the system's (WEIR_CA)");
+    value(command, "--api-key", words.api_key, "KEY", "API key, sent as a bearer token (WEIR_API_KEY)");
+    value(command, "--api-key-file", words.api_key_file, "FILE", "read the API key from FILE (WEIR_API_KEY_FILE)");
+}
+
+void add_setting_options(CLI::App* command, Words& words) {
+    value(command, "--config", words.config_file, "FILE", "configuration file in TOML (WEIR_CONFIG)");
+    for (const server::SettingRecord& record : server::setting_records()) {
+        if (record.flag[0] == '\0') continue;
+        const std::string flag = record.flag;
+        const auto note = [&words, flag](const std::string& said) { words.serve_flags[flag] = said; };
+        std::string text = record.help;
+        if (record.default_text[0] != '\0' && record.type != server::SettingType::boolean) {
+            text += "; default " + std::string(record.default_text);
+        }
+        text += " (" + server::setting_name(record) + ")";
+        if (record.argument[0] == '\0') {
+            command->add_flag_callback(
+                flag, [note] { note("true"); }, text);
+        } else {
+            command->add_option_function<std::string>(flag, note, text)->type_name(record.argument);
+        }
+    }
+}
+
+// What every measurement takes; `events` says what one is and how many by default.
+void add_bench_options(CLI::App* command, Words& words, const std::string& events) {
+    value(command, "--events", words.bench.load.events, "N", events)->check(from_1_to(load_events_max));
+    value(command, "--dir", words.bench.dir, "DIR", "folder on the disk to measure; default .");
+    command->add_flag("--json", words.bench.json, "print the result as one JSON object");
+}
+
+void add_load_options(CLI::App* command, Words& words) {
+    BenchOptions& bench = words.bench;
+    value(command, "--batch", bench.load.batch, "N", "events per request; default 1000")->check(from_1_to(100'000));
+    value(command, "--connections", bench.connections, "N", "parallel connections; default 8")
+        ->check(from_1_to(10'000));
+    value(command, "--seed", bench.load.seed, "N", "seed for the generated events; default 42");
+}
+
+void add_duplicates_option(CLI::App* command, Words& words, const std::string& by_default) {
+    value(command, "--duplicates", words.bench.load.duplicates_percent, "P",
+          "percentage of duplicate events; default " + by_default)
+        ->check(between(0.0, 99.0));
+}
+
+void plant_bench_commands(Tree& tree, Words& words) {
+    BenchOptions& bench = words.bench;
+    tree.bench = tree.app.add_subcommand("bench", "benchmark a server and verify the counts");
+    tree.bench->require_subcommand(1);
+    const auto plant = [&](BenchKind kind, const char* name, const char* what, const std::string& events) {
+        CLI::App* command = tree.bench->add_subcommand(name, what);
+        command->parse_complete_callback([&bench, kind] { bench.kind = kind; });
+        add_bench_options(command, words, events);
+        return command;
+    };
+    CLI::App* ingest = plant(BenchKind::ingest, "ingest", "measure ingest throughput and latency",
+                             "events to send (about 264 bytes each, held in memory); default 1000000");
+    CLI::App* e2e = plant(BenchKind::e2e, "e2e", "measure the time until an event is visible in a view",
+                          "events to send (about 264 bytes each, held in memory); default 1000000");
+    CLI::App* sql = plant(BenchKind::sql, "sql", "measure stream scans, and view queries during ingest",
+                          "events to send (about 264 bytes each, held in memory); default 4000000");
+    CLI::App* dedup = plant(BenchKind::dedup, "dedup", "measure deduplication against many ids, after a restart",
+                            "ids to store first (a fifth as many events follow); default 10000000");
+    CLI::App* nexmark = plant(BenchKind::nexmark, "nexmark", "run the supported queries of the Nexmark benchmark",
+                              "bids to send (about 260 bytes each, held in memory); default 1000000");
+    plant(BenchKind::wal, "wal", "compare the write-ahead log with plain disk writes",
+          "appends per size; default 2000");
+    CLI::App* cluster = plant(BenchKind::cluster, "cluster", "compare ingest on three nodes with ingest on one",
+                              "events to send (about 264 bytes each, held in memory); default 1000000");
+    for (CLI::App* command : {ingest, e2e, cluster}) {
+        add_load_options(command, words);
+        add_duplicates_option(command, words, "2");
+        value(command, "--rate", bench.events_per_s, "N", "events per second; default unlimited")
+            ->check(between(0.0, 1e9));
+        value(command, "--runs", bench.runs, "N", "report the median of N runs; default 1")->check(from_1_to(100));
+    }
+    for (CLI::App* command : {ingest, e2e}) {
+        value(command, "--server", words.server, "URL", "use this server; a bench_ stream remains on it");
+        value(command, "--ca", words.ca_file, "FILE", "https: certificates to trust for --server (WEIR_CA)");
+        value(command, "--api-key", words.api_key, "KEY", "API key for --server (WEIR_API_KEY)");
+        value(command, "--api-key-file", words.api_key_file, "FILE", "read that key from FILE (WEIR_API_KEY_FILE)");
+    }
+    add_load_options(sql, words);
+    value(sql, "--rate", bench.events_per_s, "N", "events per second during the view queries; default 200000")
+        ->check(between(1.0, 1e9));
+    add_load_options(dedup, words);
+    add_load_options(nexmark, words);
+    add_duplicates_option(dedup, words, "5");
+}
+
+void plant_server_commands(Tree& tree, Words& words) {
+    tree.serve = tree.app.add_subcommand("serve", "run a server in the foreground; SIGTERM or Ctrl-C stops it cleanly");
+    tree.demo = tree.app.add_subcommand("demo", "run a server with generated live traffic");
+    value(tree.demo, "--nodes", words.demo.nodes, "N", "1 (default), or 3 for a cluster")
+        ->check(CLI::Validator(
+            [](const std::string& said) {
+                return said == "1" || said == "3" ? std::string() : "expected 1 or 3, not \"" + said + "\"";
+            },
+            ""));
+    value(tree.demo, "--rate", words.demo.events_per_s, "N", "events per second; default 200")
+        ->check(from_1_to(demo_rate_max));
+    value(tree.demo, "--seed", words.demo.seed, "N", "seed for the generated events; default 42");
+    value(tree.demo, "--data", words.demo.data_dir, "DIR",
+          "keep the data in DIR and reuse it next time; default: a temporary folder");
+    value(tree.demo, "--http", words.demo.http_listen, "HOST:PORT",
+          "HTTP address; default 127.0.0.1:8080, or a free port if that is in use");
+    tree.demo->add_flag("--no-open", words.no_open, "do not open the web UI in a browser");
+    tree.config = tree.app.add_subcommand("config", "check, print or reload the settings");
+    tree.config->require_subcommand(1);
+    tree.config_check = tree.config->add_subcommand("check", "report all errors in the settings");
+    tree.config_print = tree.config->add_subcommand("print", "print the effective settings");
+    tree.config_schema =
+        tree.config->add_subcommand("schema", "print a JSON Schema of the configuration file, for editors");
+    tree.config_reload = tree.config->add_subcommand("reload", "make a running server read its settings again");
+    value(tree.config_reload, "-o,--output", words.output, "FORMAT", output_text);
+    add_client_options(tree.config_reload, words);
+    for (CLI::App* command : {tree.serve, tree.config_check, tree.config_print})
+        add_setting_options(command, words);
+    tree.config_print->add_flag("--origin", words.origin, "show where each value comes from");
+    value(tree.config_print, "-o,--output", words.output, "FORMAT", "toml (default), table, json, ndjson, csv");
+    tree.key = tree.app.add_subcommand("key", "create API keys");
+    tree.key->require_subcommand(1);
+    tree.key_create = tree.key->add_subcommand("create", "create a key and print its line for the configuration file");
+    value(tree.key_create, "NAME", words.key_name, "", "who or what uses it; appears in logs")->required();
+    value(tree.key_create, "--role", words.key_role, "ROLE", "sender, reader, writer or admin")->required();
+    value(tree.key_create, "--streams", words.key_streams, "LIST", "limit the key to these streams: 'shop_*,orders'");
+    value(tree.key_create, "-o,--output", words.output, "FORMAT",
+          "table (default); json, ndjson, csv: name, role, key and sha256");
+}
+
+void plant_client_commands(Tree& tree, Words& words) {
+    CLI::App& app = tree.app;
+    tree.sql = app.add_subcommand("sql", "run SQL statements and queries");
+    value(tree.sql, "STATEMENT", words.statement, "", "SQL, with ';' between statements; - reads from stdin");
+    value(tree.sql, "-f,--file", words.file, "FILE", "read the statements from FILE");
+    value(tree.sql, "-o,--output", words.output, "FORMAT", output_text);
+    value(tree.sql, "--min-index", words.min_index, "INDEX",
+          "wait until the node has applied shard:index (read your writes)");
+    value(tree.sql, "--timeout", words.timeout, "TIME", "time limit, such as 30s; default 10s");
+    value(tree.sql, "--max-rows", words.rows_max, "N", "maximum number of rows; default 10000")
+        ->check(from_1_to(std::int64_t{1} << 40));
+
+    tree.produce = app.add_subcommand("produce", "send JSON, CSV, access logs or text to a stream, in order");
+    value(tree.produce, "STREAM", words.stream, "", "target stream; the first event creates it if it does not exist")
+        ->required();
+    value(tree.produce, "FILE", words.files, "", "one or more files, also compressed; default - (stdin)");
+    value(tree.produce, "--format", words.input_format, "FORMAT",
+          "ndjson (default; any JSON), csv, combined (access log) or raw (text lines)");
+    value(tree.produce, "--encoding", words.encoding, "NAME",
+          "utf-8, utf-16, windows-1252 or macintosh; default: detected");
+    value(tree.produce, "--separator", words.separator, "CHAR",
+          "csv: field separator, a character or tab; default: detected");
+    value(tree.produce, "--decimal", words.decimal_mark, "MARK", "csv: decimal mark, ',' or '.'; default: detected");
+    value(tree.produce, "--title-rows", words.title_rows, "N", "csv: rows above the header; default: detected")
+        ->check(between(0, 1'000'000));
+    value(tree.produce, "--rate", words.rate, "N", "maximum events per second; default unlimited")
+        ->check(between(0.001, 1e9));
+    value(tree.produce, "--batch", words.batch, "N", "lines per request, up to 1 MiB; default 1000")
+        ->check(from_1_to(100'000));
+    value(tree.produce, "--in-flight", words.in_flight, "N", "maximum unanswered requests; default 8")
+        ->check(from_1_to(256));
+    value(tree.produce, "--retry-for", words.retry_for, "TIME",
+          "once connected, how long to retry without progress; default 30s");
+    tree.produce->add_flag("--dry-run", words.dry_run, "check the events and report the outcome without storing them");
+    value(tree.produce, "-o,--output", words.output, "FORMAT",
+          "table (default); json, ndjson, csv: one row with the counts");
+
+    tree.tail = app.add_subcommand("tail", "print the events of one or more streams");
+    value(tree.tail, "STREAM", words.streams, "", "one or more streams")->required();
+    value(tree.tail, "--from", words.from, "WHERE",
+          "beginning, end, a cursor (shard:index:ordinal), a time, or an age such as 5m");
+    value(tree.tail, "-n", words.count, "N", "number of events per stream")
+        ->check(between(std::int64_t{0}, std::int64_t{1} << 60));
+    value(tree.tail, "--where", words.where, "SQL",
+          "only events that match this SQL condition on the stream's columns");
+    tree.tail->add_flag("-f,-F,--follow", words.follow, "keep printing new events until Ctrl-C");
+    value(tree.tail, "-o,--output", words.output, "FORMAT", "raw (default), pretty, table, json, ndjson, csv");
+
+    tree.stream = app.add_subcommand("stream", "list and inspect streams");
+    tree.stream->require_subcommand(1);
+    tree.stream_ls = tree.stream->add_subcommand("ls", "list the streams with their counters");
+    value(tree.stream_ls, "--prefix", words.prefix, "TEXT", "only names that start with TEXT");
+    value(tree.stream_ls, "-o,--output", words.output, "FORMAT", output_text);
+    tree.stream_info =
+        tree.stream->add_subcommand("info", "show a stream's columns, settings, partitions and counters");
+    value(tree.stream_info, "STREAM", words.stream, "", "name of the stream")->required();
+    value(tree.stream_info, "-o,--output", words.output, "FORMAT", output_text);
+    tree.stream_histogram = tree.stream->add_subcommand("histogram", "chart a stream's events by arrival time");
+    value(tree.stream_histogram, "STREAM", words.stream, "", "name of the stream")->required();
+    value(tree.stream_histogram, "--from", words.from, "TIME",
+          "start, as a time or an age such as 15m; default: first event");
+    value(tree.stream_histogram, "--to", words.to, "TIME", "end, as a time or an age; default: last event");
+    value(tree.stream_histogram, "--buckets", words.buckets, "N", "maximum number of bars; default 20")
+        ->check(from_1_to(1000));
+    value(tree.stream_histogram, "-o,--output", words.output, "FORMAT", output_text);
+    tree.stream_event = tree.stream->add_subcommand("event", "print one event exactly as it was sent");
+    value(tree.stream_event, "STREAM", words.stream, "", "name of the stream")->required();
+    value(tree.stream_event, "PLACE", words.place, "", "partition and offset, such as 0:41")->required();
+
+    tree.query = app.add_subcommand("query", "save queries and run them by name");
+    tree.query->require_subcommand(1);
+    tree.query_ls = tree.query->add_subcommand("ls", "list the saved queries");
+    tree.query_show = tree.query->add_subcommand("show", "print the SQL of a saved query");
+    tree.query_save = tree.query->add_subcommand("save", "save a query, replacing any with the same name");
+    tree.query_rm = tree.query->add_subcommand("rm", "delete a saved query");
+    tree.query_run = tree.query->add_subcommand("run", "run a saved query");
+    for (CLI::App* command : {tree.query_show, tree.query_save, tree.query_rm, tree.query_run})
+        value(command, "NAME", words.query, "", "name of the query")->required();
+    value(tree.query_save, "STATEMENT", words.statement, "", "the SQL; - reads it from stdin");
+    value(tree.query_save, "-f,--file", words.file, "FILE", "read the SQL from FILE");
+    value(tree.query_save, "--description", words.description, "TEXT", "what the query is for");
+    value(tree.query_run, "--timeout", words.timeout, "TIME", "time limit, such as 30s; default 10s");
+    value(tree.query_run, "--max-rows", words.rows_max, "N", "maximum number of rows; default 10000")
+        ->check(from_1_to(std::int64_t{1} << 40));
+    for (CLI::App* command : {tree.query_ls, tree.query_show, tree.query_run})
+        value(command, "-o,--output", words.output, "FORMAT", output_text);
+    for (CLI::App* command : {tree.query_ls, tree.query_show, tree.query_save, tree.query_rm, tree.query_run})
+        add_client_options(command, words);
+
+    tree.status = app.add_subcommand("status", "show a server's health, cluster, streams, views and ingest rate");
+    value(tree.status, "-o,--output", words.output, "FORMAT", output_text);
+    for (CLI::App* command : {tree.sql, tree.produce, tree.tail, tree.stream_ls, tree.stream_info,
+                              tree.stream_histogram, tree.stream_event, tree.status})
+        add_client_options(command, words);
+}
+
+void plant_node_commands(Tree& tree, Words& words) {
+    tree.node = tree.app.add_subcommand("node", "list and manage the nodes of a cluster");
+    tree.node->require_subcommand(1);
+    tree.node_ls = tree.node->add_subcommand("ls", "list the nodes with their roles and lag");
+    value(tree.node_ls, "-o,--output", words.output, "FORMAT", output_text);
+    tree.node_replace = tree.node->add_subcommand("replace", "readmit a node whose data was lost");
+    value(tree.node_replace, "NAME", words.node_name, "", "name of the node")->required();
+    tree.node_transfer_leader = tree.node->add_subcommand("transfer-leader", "make another node the leader");
+    value(tree.node_transfer_leader, "NAME", words.node_name, "", "new leader; default: the most up-to-date follower");
+    for (CLI::App* command : {tree.node_ls, tree.node_replace, tree.node_transfer_leader})
+        add_client_options(command, words);
+}
+
+void plant_backup_commands(Tree& tree, Words& words) {
+    CLI::App* backup = tree.app.add_subcommand("backup", "back up a running server, and restore it");
+    backup->require_subcommand(1);
+    tree.backup_create = backup->add_subcommand("create", "write a backup of a running server to a new folder");
+    tree.backup_verify = backup->add_subcommand("verify", "check that a backup is complete and intact");
+    tree.backup_restore = backup->add_subcommand("restore", "make a new data directory from a backup");
+    for (CLI::App* command : {tree.backup_create, tree.backup_verify, tree.backup_restore})
+        value(command, "DIR", words.backup_dir, "", "folder of the backup")->required();
+    add_client_options(tree.backup_create, words);
+    value(tree.backup_restore, "--data", words.data_dir, "DIR", data_dir_text);
+}
+
+void plant_inspect(Tree& tree, Words& words) {
+    tree.inspect = tree.app.add_subcommand("inspect", "show the contents of a stopped server's files");
+    tree.inspect->require_subcommand(1);
+    tree.inspect_wal =
+        tree.inspect->add_subcommand("wal", "list the write-ahead log entries after the last checkpoint");
+    tree.inspect_segment = tree.inspect->add_subcommand("segment", "list the batches in a segment file");
+    value(tree.inspect_segment, "FILE", words.file, "", "DIR/shards/0/streams/ID/pN/OFFSET.log")->required();
+    tree.inspect_checkpoint = tree.inspect->add_subcommand(
+        "checkpoint", "show the checkpoint's streams, views, partitions, journals and dedup runs");
+    tree.inspect_state = tree.inspect->add_subcommand("state", "count the values in the state store by kind");
+    for (CLI::App* command : {tree.inspect_wal, tree.inspect_checkpoint, tree.inspect_state})
+        value(command, "--data", words.data_dir, "DIR", data_dir_text);
+    for (CLI::App* command : {tree.inspect_wal, tree.inspect_segment, tree.inspect_checkpoint, tree.inspect_state})
+        value(command, "-o,--output", words.output, "FORMAT", output_text);
+}
+
+// The commands right below, but for those that no help tells of.
+std::vector<std::string> names_of(const CLI::App& app) {
+    std::vector<std::string> names;
+    for (const CLI::App* part : app.get_subcommands([](const CLI::App* a) { return !a->get_group().empty(); }))
+        names.push_back(part->get_name());
+    return names;
+}
+
+}  // namespace
+
+std::string did_you_mean(std::string_view word, const std::vector<std::string>& candidates) {
+    const std::string meant = nearest(word, candidates);
+    return meant.empty() ? std::string() : "; did you mean " + meant + "?";
+}
+
+void plant(Tree& tree, Words& words) {
+    CLI::App& app = tree.app;
+    app.set_help_flag("-h,--help", "show examples and options");
+    app.set_version_flag("--version", "weir " WEIR_VERSION, "print the version");
+    app.require_subcommand(0, 1);
+    plant_server_commands(tree, words);
+    plant_client_commands(tree, words);
+    plant_node_commands(tree, words);
+    plant_backup_commands(tree, words);
+    tree.doctor = app.add_subcommand("doctor", "check a stopped server's data for corruption");
+    value(tree.doctor, "--data", words.data_dir, "DIR", data_dir_text);
+    value(tree.doctor, "-o,--output", words.output, "FORMAT", output_text);
+    plant_inspect(tree, words);
+    plant_bench_commands(tree, words);
+    tree.completion = app.add_subcommand("completion", "print a shell's completion script");
+    value(tree.completion, "SHELL", words.topic, "", "bash, zsh, fish")->required();
+    tree.man = app.add_subcommand("man", "print the man page");
+    tree.version = app.add_subcommand("version", "print the version");
+    tree.help = app.add_subcommand("help", "show help for a command");
+    value(tree.help, "TOPIC", words.topics, "", "a command, or exit-codes");
+    tree.worker = app.add_subcommand("sql-worker", "")->group("");
+    value(tree.worker, "--fd", words.worker_fd, "N", "")->required();
+    value(tree.worker, "--dir", words.worker_dir, "DIR", "")->required();
+}
+
+std::string path_of(const Tree& tree) {
+    std::string path;
+    const CLI::App* at = &tree.app;
+    while (!at->get_subcommands().empty()) {
+        at = at->get_subcommands().front();
+        path += (path.empty() ? "" : " ") + at->get_name();
+    }
+    return path;
+}
+
+std::string wanted_help(const Tree& tree) {
+    const CLI::App* at = &tree.app;
+    for (;;) {
+        for (const std::string& said : at->get_help_ptr()->results())
+            if (said != "true") return said;  // CLI11's word for a switch alone
+        if (at->get_subcommands().empty()) return "";
+        at = at->get_subcommands().front();
+    }
+}
+
+WrongCommand wrong_command(const Tree& tree, const std::vector<std::string>& words) {
+    const CLI::App* at = &tree.app;
+    std::string path;
+    for (const std::string& word : words) {
+        std::vector<const CLI::App*> parts = at->get_subcommands([](const CLI::App*) { return true; });
+        if (parts.empty() || word.starts_with('-')) return {};
+        const auto found = std::ranges::find(parts, word, [](const CLI::App* part) { return part->get_name(); });
+        if (found == parts.end()) {
+            return {"unknown command \"" + path + printable(word) + "\"" + did_you_mean(word, names_of(*at)),
+                    path.substr(0, path.size() - (path.empty() ? 0 : 1))};
+        }
+        at = *found;
+        path += word + " ";
+    }
+    return {};
+}
+
+std::string explain(const CLI::ParseError& failure, const Tree& tree) {
+    const CLI::App* at = &tree.app;
+    while (at->remaining().empty() && !at->get_subcommands().empty())
+        at = at->get_subcommands().front();
+    if (failure.get_exit_code() == static_cast<int>(CLI::ExitCodes::RequiredError)) {
+        if (const std::vector<std::string> parts = names_of(*at); !parts.empty()) {
+            std::string text;
+            for (std::size_t i = 0; i < parts.size(); ++i)
+                text += (i == 0 ? "" : i + 1 == parts.size() ? " or " : ", ") + parts[i];
+            return "expected a subcommand: " + text;
+        }
+    }
+    if (failure.get_exit_code() != static_cast<int>(CLI::ExitCodes::ExtrasError)) return failure.what();
+    // The words that nothing wanted are kept by the command that met them.
+    const std::vector<std::string> extra = at->remaining();
+    if (extra.empty()) return failure.what();
+    const std::string word = extra.front().substr(0, extra.front().find('='));
+    if (!word.starts_with('-')) return "unexpected argument \"" + printable(word) + "\"";
+    std::vector<std::string> known{"--help"};
+    for (const CLI::Option* option : at->get_options()) {
+        for (const std::string& name : option->get_lnames())
+            known.push_back("--" + name);
+    }
+    return "unknown option " + printable(word) + did_you_mean(word, known);
+}
+
+}  // namespace weir::cli

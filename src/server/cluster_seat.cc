@@ -1,0 +1,307 @@
+#include "server/cluster_seat.h"
+
+#include "cluster/founding.h"
+#include "http/server.h"
+#include "obs/log.h"
+#include "os/clock.h"
+#include "shard/copy.h"
+
+#include <algorithm>
+#include <filesystem>
+#include <utility>
+#include <vector>
+
+namespace weir::server {
+namespace {
+
+using Phase = cluster::Report::Phase;
+
+constexpr std::uint32_t entry_version = 1, expression_version = 1;
+constexpr int seat_look_every_ms = 10;
+constexpr int copy_again_after_ms = 1'000;
+constexpr std::chrono::milliseconds copy_piece_max{30'000};
+constexpr std::chrono::milliseconds first_entry_max{30'000};
+constexpr std::uint64_t wal_keep_disk_share = 8;
+
+Error stopped_early() {
+    return {Errc::cancelled, "stopped before this node had joined its cluster"};
+}
+
+std::uint64_t log_to_keep(const Settings& settings) {
+    std::error_code failed;
+    const auto space = std::filesystem::space(settings.data_dir, failed);
+    if (failed || space.capacity == 0) return settings.wal_keep_bytes;
+    return std::min<std::uint64_t>(settings.wal_keep_bytes, space.capacity / wal_keep_disk_share);
+}
+
+Result<log::RecoveredShard> read_own_log(os::Disk& disk, const std::string& data_dir) {
+    log::WalContents found;
+    TRY(log::read_wal(disk, data_dir + "/wal", found));
+    return found.shards[ShardId(0)];
+}
+
+}  // namespace
+
+ClusterSeat::ClusterSeat(Settings settings, Identity identity, os::Disk& disk, catalog::LocalCatalog& names)
+    : settings_(std::move(settings)), identity_(std::move(identity)), disk_(disk), names_(names) {}
+
+ClusterSeat::~ClusterSeat() {
+    stop();
+    close();
+}
+
+void ClusterSeat::stop() {
+    shard_ = nullptr;
+    if (steward_) steward_->stop();
+    if (any_node_) any_node_->stop();
+}
+
+void ClusterSeat::close() {
+    if (peers_) peers_->close();
+}
+
+Result<std::unique_ptr<ClusterSeat>> ClusterSeat::take(const Settings& settings, Identity identity, os::Disk& disk,
+                                                       Clock& clock, catalog::LocalCatalog& names,
+                                                       const Starting& starting) {
+    auto seat = std::unique_ptr<ClusterSeat>(new ClusterSeat(settings, std::move(identity), disk, names));
+    TRY(seat->connect(TRY(seat->prepare_directory()), clock));
+    TRY(seat->enter(starting));
+    return seat;
+}
+
+// Returns whether the node is empty: in no cluster, and with nothing in its log but the entry that every log begins
+// with.
+Result<bool> ClusterSeat::prepare_directory() {
+    if (!identity_.cluster_id.empty()) {
+        TRY(install());
+        return false;
+    }
+    const log::RecoveredShard own = TRY(read_own_log(disk_, settings_.data_dir));
+    TRY(make_directory_id(disk_, settings_.data_dir, own.start.incarnation, identity_));
+    const bool has_shard = TRY(disk_.exists(shard::shard_dir(settings_.data_dir, ShardId(0))));
+    return own.last_index().value <= 1 && (own.start.incarnation != 0 || !has_shard);
+}
+
+Status ClusterSeat::connect(bool is_empty, Clock& clock) {
+    hello_.node = settings_.node_id;
+    hello_.members = settings_.cluster_nodes;
+    hello_.cluster_id = identity_.cluster_id;
+    hello_.directory_id = identity_.directory_id;
+    hello_.start = os::random_u64() | 1;
+    hello_.entry_version = entry_version;
+    hello_.expression_version = expression_version;
+    hello_.dedup_memory_bytes = settings_.dedup_memory_bytes;
+    hello_.is_empty = is_empty;
+    wal_keep_ = log_to_keep(settings_);
+
+    cluster::LinksOptions links;
+    links.hello = hello_;
+    links.secret = settings_.cluster_secret;
+    cluster::Peers::Events events{.raft =
+                                      [this](consensus::NodeId from, consensus::NodeId to, std::string&& bytes) {
+                                          shard::LocalShard* shard = shard_;
+                                          if (shard != nullptr && to == own_id_)
+                                              (void)shard->receive(from, std::move(bytes));
+                                      },
+                                  .behind =
+                                      [this](LogIndex log_start) {
+                                          const shard::LocalShard* shard = shard_;
+                                          if (shard == nullptr || shard->committed() >= log_start) return;
+                                          interrupt(Interruption::Kind::behind,
+                                                    "the leader no longer has the log that this node has missed");
+                                      },
+                                  .called = [this](cluster::IncomingCall call) { on_call(std::move(call)); },
+                                  .changed = [this] { steward_->wake(); }};
+    auto listener = TRY(cluster::Listener::open(settings_.peer_listen));
+    peers_ = TRY(cluster::Peers::open(std::move(links), std::move(listener), std::move(events), clock));
+
+    cluster::StewardOptions steward{
+        .hello = hello_,
+        .version = WEIR_VERSION,
+        .wal_keep = wal_keep_,
+        .is_building =
+            [this](ObjectId id) {
+                const auto present = names_.snapshot();
+                return std::ranges::count(present->loose, id, &apply::Definitions::Loose::id) > 0 ||
+                       std::any_of(present->views.begin(), present->views.end(), [id](const auto& view) {
+                           return view.value->id == id && view.value->state != "live";
+                       });
+            },
+        .finish_statements = [this] { names_.finish_abandoned(); },
+        .removed =
+            [this] {
+                interrupt(Interruption::Kind::removed,
+                          "`weir node replace " + settings_.node_id +
+                              "` has removed this data directory from the "
+                              "cluster: move it away and start the node with an empty one");
+            }};
+    steward_ = std::make_unique<cluster::Steward>(std::move(steward), *peers_);
+    any_node_ =
+        cluster::AnyNode::make({.start = hello_.start,
+                                .stream = [this](std::string_view name) { return names_.snapshot()->stream(name); },
+                                .answer = http::kept_answer},
+                               *peers_, *steward_);
+    peers_->start();
+    return {};
+}
+
+Status ClusterSeat::enter(const Starting& starting) {
+    using Act = cluster::Decision::Act;
+    const bool needs_copy = starting.after && !identity_.cluster_id.empty();
+    const LogIndex log_end = needs_copy ? TRY(own_log_end()) : LogIndex();
+    std::string failed_sender, told;
+    for (;;) {  // until the process is asked to stop
+        const cluster::Decision decision = cluster::decide_founding(hello_, peers_->links().status());
+        if (decision.act == Act::refuse) return Error{Errc::conflict, decision.text()};
+        if (decision.act == Act::found || (decision.act == Act::serve && !needs_copy)) return {};
+        std::string waits_for = decision.text();
+        int pause_ms = seat_look_every_ms;
+        if (decision.act != Act::wait) {
+            const std::vector<cluster::SeenNode> others = peers_->seen();
+            const auto needs_one_too = [](const auto& node) {
+                return node.is_reachable && node.report.phase == Phase::copying;
+            };
+            if (needs_copy && std::ranges::all_of(others, needs_one_too)) return {};  // nobody has better data
+            waits_for = needs_copy ? "this node needs a copy, and no other node can send one yet"
+                                   : "the leader has not admitted this node yet";
+            if (const cluster::SeenNode* sender = cluster::choose_sender(others, address(), failed_sender)) {
+                Status copied = copy_from(*sender, log_end, starting);
+                if (copied || copied.error().code == Errc::cancelled) return copied;
+                failed_sender = sender->name;
+                waits_for = "the copy from " + sender->name + " failed and is tried again: " + copied.error().detail;
+                pause_ms = copy_again_after_ms;
+            }
+        }
+        if (waits_for != told) {
+            told = waits_for;
+            steward_->tell_waiting(decision.act == Act::wait ? Phase::waiting : Phase::copying, waits_for);
+            starting.waits_for(waits_for);
+        }
+        if (starting.pause(pause_ms)) return stopped_early();
+    }
+}
+
+// The log holds the node's votes and what it acknowledged, and no copy can bring those back.
+Result<LogIndex> ClusterSeat::own_log_end() const {
+    const auto own = read_own_log(disk_, settings_.data_dir);
+    if (!own && own.error().code != Errc::corrupt) return own.error();
+    if (!own) {
+        return Error{Errc::corrupt, own.error().detail +
+                                        ". To mend it: move the data directory away, start the node "
+                                        "with an empty one, and run `weir node replace " +
+                                        settings_.node_id + "`"};
+    }
+    TRY(check_log(settings_.node_id, identity_, own.value().start.incarnation));
+    return own.value().last_index();
+}
+
+Status ClusterSeat::copy_from(const cluster::SeenNode& sender, LogIndex log_end, const Starting& starting) {
+    const std::string& data_dir = settings_.data_dir;
+    steward_->expect_copy(log_end, sender.report.committed);
+    steward_->tell_waiting(Phase::copying, "it is getting a copy from " + sender.name);
+    starting.waits_for("this node is getting a copy of the data from " + sender.name);
+    std::uint64_t told_percent = 0;
+    const shard::Download download{
+        .dir = shard::incoming_dir(data_dir),
+        .name = settings_.node_id + ' ' + std::to_string(os::random_u64()),
+        .at_least = log_end,
+        .own_files = shard::shard_dir(data_dir, ShardId(0)),
+        .progress =
+            [&](std::uint64_t bytes, std::uint64_t total) {
+                const std::uint64_t percent = total == 0 ? 0 : bytes * 100 / total;
+                if (std::exchange(told_percent, percent) != percent) {
+                    steward_->tell_waiting(Phase::copying, "it is getting a copy from " + sender.name + ": " +
+                                                               std::to_string(percent) + "% of " +
+                                                               std::to_string(total / limits::mib + 1) + " MiB");
+                }
+                return !starting.pause(total == 0 ? seat_look_every_ms : 0);
+            },
+        .member = address()};
+    const shard::CopyManifest manifest =
+        TRY(shard::download_copy(disk_, download, [&](const shard::CopyRequest& request) {
+            return peers_->ask(sender.name, cluster::link_message(cluster::LinkKind::copy, request.encode()),
+                               copy_piece_max);
+        }));
+    const std::vector<cluster::PeerStatus> peers = peers_->links().status();
+    const cluster::ClusterIdentity shared{
+        std::ranges::find(peers, sender.name, &cluster::PeerStatus::name)->hello->cluster_id, manifest.hash_seed};
+    if (shared.cluster_id.empty()) return Error{Errc::conflict, sender.name + " is no longer in a cluster"};
+    if (identity_.cluster_id.empty()) {  // what an empty node has from the time when it ran alone
+        TRY(disk_.remove_tree(shard::shard_dir(data_dir, ShardId(0))));
+        TRY(disk_.sync_dir(data_dir + "/shards"));
+        TRY(disk_.remove_tree(data_dir + "/wal"));
+    }
+    TRY(shard::mark_complete(disk_, download.dir, manifest));
+    TRY(enter_cluster(disk_, data_dir, shared, hello_.is_empty, identity_));
+    TRY(install());
+    obs::log(obs::Level::info, "copy_installed",
+             {{"from", sender.name},
+              {"index", std::to_string(manifest.point.index.value)},
+              {"bytes", std::to_string(manifest.bytes())}});
+    return {};
+}
+
+Status ClusterSeat::install() {
+    return shard::install_copy(disk_, settings_.data_dir, ShardId(0), {}, incarnation_of(identity_));
+}
+
+void ClusterSeat::set_up(shard::LocalShardOptions& options, bool may_repair) {
+    using Member = cluster::Peers::Member;
+    options.wal.wal_bytes += wal_keep_;
+    options.replication = shard::Replication{
+        .self = address(),
+        .wal_keep = wal_keep_,
+        .peers = {.send = [this](const Member& to,
+                                 std::string&& bytes) { peers_->send_raft(own_id_, to, std::move(bytes)); },
+                  .reaches = [this](const Member& to) { return shard_ != nullptr && peers_->reaches(to); },
+                  .is_behind =
+                      [this](const Member& to, LogIndex log_start) {
+                          if (shard_ != nullptr) peers_->tell_behind(to, log_start);
+                      }},
+        .check_log = [this](std::uint64_t incarnation) { return check_log(settings_.node_id, identity_, incarnation); },
+        .start = hello_.start,
+        .relayed = [this](const log::Relayed& relayed, LogIndex index,
+                          const Status& status) { any_node_->on_relayed(relayed, index, status); },
+        .term_applied = [this](Term term) { any_node_->on_term(term); },
+        .view_built = [this](ObjectId view) { steward_->view_built(view); },
+        .damaged = [this](const Error& error) { interrupt(Interruption::Kind::damaged, error.detail); }};
+    if (!may_repair) options.replication->damaged = nullptr;
+}
+
+void ClusterSeat::attach(shard::LocalShard& shard) {
+    own_id_ = shard.raft().self();
+    any_node_->attach(shard);
+    shard_ = &shard;
+}
+
+Status ClusterSeat::announce() {
+    shard::LocalShard& shard = *shard_;
+    const bool founds = identity_.cluster_id.empty();
+    if (founds) {
+        // A directory that is in a cluster and has no log counts as lost, so the log comes first.
+        if (hello_.is_empty && !shard.wait_visible(LogIndex(1), first_entry_max))
+            return Error{Errc::io, "the first entry of the log was not written within 30 s: check the disk"};
+        TRY(enter_cluster(disk_, settings_.data_dir, {new_cluster_id(), identity_.hash_seed}, false, identity_));
+        obs::log(obs::Level::info, "cluster_founded", {{"cluster", identity_.cluster_id}});
+    }
+    steward_->attach(shard, identity_.cluster_id, founds && hello_.is_empty);
+    return {};
+}
+
+void ClusterSeat::on_call(cluster::IncomingCall call) {
+    const auto kind = static_cast<cluster::LinkKind>(call.request.kind);
+    shard::LocalShard* shard = shard_;
+    cluster::Links& links = peers_->links();
+    if (shard == nullptr) return links.answer(call, Error{Errc::not_leader, settings_.node_id + " is not serving"});
+    if (kind == cluster::LinkKind::command) return steward_->called(call);
+    if (kind != cluster::LinkKind::copy) return any_node_->called(std::move(call));
+    shard->ask_for_copy(call.request.bytes,
+                        [&links, call](Result<std::string> answer) { links.answer(call, std::move(answer)); });
+}
+
+void ClusterSeat::interrupt(Interruption::Kind kind, std::string why) {
+    if (interruption() == nullptr)
+        interruption_.set(std::make_shared<Interruption>(Interruption{kind, std::move(why)}));
+}
+
+}  // namespace weir::server

@@ -1,0 +1,93 @@
+// This node's seat in a cluster of three: how it gets in, and what connects its shard and its doors to the other nodes.
+//
+//   take() --> founds the cluster, as its only voter      --> set_up(), the shard opens, attach()
+//          --> is new, damaged or behind: gets a copy     -/
+//          --> is a member with its data                  -/
+//
+// take() lasts as long as the others need to come up the first time, or as a copy takes. Until then the node has no
+// shard, so it neither votes nor acknowledges. The seat outlives the shard.
+#pragma once
+
+#include "base/clock.h"
+#include "base/result.h"
+#include "catalog/local_catalog.h"
+#include "cluster/any_node.h"
+#include "cluster/peers.h"
+#include "cluster/steward.h"
+#include "os/disk.h"
+#include "os/snapshot.h"
+#include "server/identity.h"
+#include "server/settings.h"
+#include "shard/local_shard.h"
+
+#include <atomic>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+
+namespace weir::server {
+
+// Why a node of a cluster cannot go on with the data that it has.
+struct Interruption {
+    enum class Kind : std::uint8_t { behind, damaged, removed };
+    Kind kind = Kind::behind;
+    std::string why;
+};
+
+// What a start needs of the process that runs it.
+struct Starting {
+    std::function<bool(int ms)> pause;                  // waits up to so long; true: the process is asked to stop
+    std::function<void(const std::string&)> waits_for;  // a sentence for the operator, whenever it changes
+    std::optional<Interruption> after = std::nullopt;   // of the node that ran before in this process: get a copy
+    bool may_repair = true;                             // false: it has had a copy for damage already
+};
+
+class ClusterSeat {
+  public:
+    // `names` and the arguments by reference outlive the seat.
+    // Errors: conflict (refused: the detail says what to do), cancelled, corrupt, io, invalid_argument.
+    static Result<std::unique_ptr<ClusterSeat>> take(const Settings& settings, Identity identity, os::Disk& disk,
+                                                     Clock& clock, catalog::LocalCatalog& names,
+                                                     const Starting& starting);
+    ~ClusterSeat();
+
+    const Identity& identity() const { return identity_; }
+    Clock& agreed_clock() { return peers_->agreed_clock(); }
+    cluster::Steward& steward() { return *steward_; }
+    shard::Port& port() { return *any_node_; }
+    void set_up(shard::LocalShardOptions& options, bool may_repair);
+    void attach(shard::LocalShard& shard);  // before it starts
+    Status announce();                      // once it runs: from here on the others count on this node
+    std::shared_ptr<const Interruption> interruption() const { return interruption_.get(); }  // null: none
+
+    void stop();   // before the shard stops: nothing reaches it any more
+    void close();  // after that, and before it is destroyed
+
+  private:
+    ClusterSeat(Settings settings, Identity identity, os::Disk& disk, catalog::LocalCatalog& names);
+    Result<bool> prepare_directory();
+    Status connect(bool is_empty, Clock& clock);
+    Status enter(const Starting& starting);
+    Result<LogIndex> own_log_end() const;
+    Status copy_from(const cluster::SeenNode& sender, LogIndex log_end, const Starting& starting);
+    Status install();
+    void on_call(cluster::IncomingCall call);
+    void interrupt(Interruption::Kind kind, std::string why);
+    std::string address() const { return cluster::member_address(settings_.node_id, identity_.directory_id); }
+
+    const Settings settings_;
+    Identity identity_;
+    os::Disk& disk_;
+    catalog::LocalCatalog& names_;
+    std::uint64_t wal_keep_ = 0;
+    cluster::Hello hello_;
+    std::atomic<shard::LocalShard*> shard_{nullptr};  // from attach() to stop()
+    std::atomic<consensus::NodeId> own_id_{0};
+    os::Snapshot<Interruption> interruption_{nullptr};
+    std::unique_ptr<cluster::Peers> peers_;
+    std::unique_ptr<cluster::Steward> steward_;
+    std::unique_ptr<cluster::AnyNode> any_node_;
+};
+
+}  // namespace weir::server

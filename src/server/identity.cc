@@ -1,0 +1,150 @@
+#include "server/identity.h"
+
+#include "base/check.h"
+#include "base/crc32c.h"
+#include "os/clock.h"
+#include "shard/copy.h"
+
+#include <algorithm>
+#include <charconv>
+#include <cstdio>
+#include <string_view>
+
+namespace weir::server {
+namespace {
+
+constexpr const char* identity_head = "weirhouse data directory, format ";
+
+std::string hex(std::uint64_t value) {
+    char text[17];
+    std::snprintf(text, sizeof text, "%016llx", static_cast<unsigned long long>(value));
+    return text;
+}
+
+std::string random_id() {
+    return hex(os::random_u64()) + hex(os::random_u64());
+}
+
+std::string identity_file(const std::string& data_dir) {
+    return data_dir + "/weir.identity";
+}
+
+std::string identity_text(const Identity& identity) {
+    std::string text = identity_head;
+    text += identity.directory_id.empty() ? "1\n" : "2\n";
+    text += "id " + identity.id + "\nhash_seed " + hex(identity.hash_seed) + "\n";
+    if (!identity.directory_id.empty()) text += "directory " + identity.directory_id + "\n";
+    if (!identity.cluster_id.empty()) text += "cluster " + identity.cluster_id + "\n";
+    return text;
+}
+
+// One flipped digit of the seed would turn deduplication off, and nothing else would tell.
+std::string with_checksum(const std::string& text) {
+    char line[24];
+    std::snprintf(line, sizeof line, "crc32c %08x\n", crc32c(0, text));
+    return text + line;
+}
+
+Status save(os::Disk& disk, const std::string& data_dir, const Identity& identity) {
+    return os::replace_file(disk, identity_file(data_dir), with_checksum(identity_text(identity)));
+}
+
+// The value of the line `name`, "" if there is none.
+std::string value_of(std::string_view text, const std::string& name) {
+    const std::size_t line = text.find('\n' + name + ' ');
+    if (line == std::string_view::npos) return {};
+    const std::size_t from = line + name.size() + 2;
+    return std::string(text.substr(from, text.find('\n', from) - from));
+}
+
+}  // namespace
+
+Result<Identity> make_identity(os::Disk& disk, const std::string& data_dir, std::uint64_t hash_seed) {
+    const Identity identity{random_id(), hash_seed};
+    TRY(disk.make_dirs(data_dir));
+    TRY(save(disk, data_dir, identity));
+    return identity;
+}
+
+Result<Identity> load_identity(os::Disk& disk, const std::string& data_dir) {
+    const std::string path = identity_file(data_dir);
+    if (!TRY(disk.exists(path))) {
+        if (TRY(disk.exists(data_dir + "/wal"))) {
+            return Error{Errc::corrupt,
+                         path + " is missing, but " + data_dir +
+                             "/wal is there: restore it from a backup; without it the dedup index cannot be read"};
+        }
+        return make_identity(disk, data_dir, os::random_u64());
+    }
+    const std::string text = TRY(os::read_file(disk, path, 4096));
+    Identity identity;
+    identity.id = value_of(text, "id");
+    identity.directory_id = value_of(text, "directory");
+    identity.cluster_id = value_of(text, "cluster");
+    const std::string seed = value_of(text, "hash_seed");
+    std::from_chars(seed.data(), seed.data() + seed.size(), identity.hash_seed, 16);
+    // Writing it again must give the same bytes.
+    const bool has_good_ids = cluster::is_random_id(identity.id) &&
+                              (identity.directory_id.empty() || cluster::is_random_id(identity.directory_id)) &&
+                              (identity.cluster_id.empty() || cluster::is_random_id(identity.cluster_id));
+    if (has_good_ids && text == with_checksum(identity_text(identity))) return identity;
+    return Error{
+        Errc::corrupt,
+        path +
+            " is not what was written there (its checksum differs), or not readable by this version: restore it "
+            "from a backup; with another hash_seed the dedup index would know no event"};
+}
+
+std::uint64_t incarnation_of(const Identity& identity) {
+    if (identity.directory_id.empty()) return os::random_u64() | 1;
+    std::uint64_t incarnation = 0;
+    std::from_chars(identity.directory_id.data(), identity.directory_id.data() + 16, incarnation, 16);
+    return incarnation;
+}
+
+Status check_log(const std::string& node, const Identity& identity, std::uint64_t incarnation) {
+    return cluster::check_promises(node, identity.directory_id.substr(0, 16), incarnation == 0 ? "" : hex(incarnation),
+                                   !identity.cluster_id.empty());
+}
+
+Status make_directory_id(os::Disk& disk, const std::string& data_dir, std::uint64_t incarnation, Identity& identity) {
+    if (!identity.directory_id.empty() && (incarnation == 0 || incarnation == incarnation_of(identity))) return {};
+    Identity with_id = identity;
+    with_id.directory_id = hex(incarnation != 0 ? incarnation : os::random_u64() | 1) + hex(os::random_u64());
+    TRY(save(disk, data_dir, with_id));
+    identity = std::move(with_id);
+    return {};
+}
+
+std::string new_cluster_id() {
+    return random_id();
+}
+
+Status enter_cluster(os::Disk& disk, const std::string& data_dir, const cluster::ClusterIdentity& shared, bool is_empty,
+                     Identity& identity) {
+    CHECK(!identity.directory_id.empty());
+    if (!identity.cluster_id.empty() && identity.cluster_id != shared.cluster_id)
+        return Error{Errc::conflict, data_dir + " belongs to the cluster " + identity.cluster_id + " and cannot join " +
+                                         shared.cluster_id + ": start this node with an empty data directory"};
+    if (!is_empty && identity.hash_seed != shared.hash_seed)
+        return Error{Errc::conflict, data_dir +
+                                         " holds events that were hashed with another seed, so the cluster could not "
+                                         "recognise duplicates: start this node with an empty data directory"};
+    Identity entered = identity;
+    entered.cluster_id = shared.cluster_id;
+    entered.hash_seed = shared.hash_seed;
+    TRY(save(disk, data_dir, entered));
+    identity = std::move(entered);
+    return {};
+}
+
+Result<bool> is_half_restored(os::Disk& disk, const std::string& data_dir) {
+    return TRY(disk.exists(shard::incoming_dir(data_dir))) && TRY(load_identity(disk, data_dir)).directory_id.empty();
+}
+
+Result<bool> has_only_identity(os::Disk& disk, const std::string& data_dir) {
+    return TRY(disk.exists(identity_file(data_dir))) && !TRY(disk.exists(data_dir + "/wal")) &&
+           !TRY(disk.exists(data_dir + "/shards"));
+}
+
+}  // namespace weir::server

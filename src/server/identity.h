@@ -1,0 +1,59 @@
+// The identity of a data directory, and of the cluster it belongs to.
+//
+// <data>/weir.identity, one line each:
+//   weirhouse data directory, format 1 | id | hash_seed | crc32c of the lines above
+//   weirhouse data directory, format 2 | id | hash_seed | directory | cluster (once it is in one) | crc32c
+// A directory changes to format 2 at its first start as a node of a cluster.
+#pragma once
+
+#include "base/result.h"
+#include "cluster/founding.h"
+#include "os/disk.h"
+
+#include <cstdint>
+#include <string>
+
+namespace weir::server {
+
+struct Identity {
+    std::string id;               // 32 hex digits; made once
+    std::uint64_t hash_seed = 0;  // keys the dedup fingerprints; the same on all nodes of a cluster
+    // 32 hex digits. It names the directory that voted and acknowledged. The first 16 are the incarnation of the
+    // write-ahead log, so a log that was lost or exchanged is noticed. This is not `id`, because a backup from before
+    // the cluster has the same `id` and none of the votes. "": the directory was never used in a cluster.
+    std::string directory_id = {};
+    std::string cluster_id = {};  // 32 hex digits; "": not in a cluster
+};
+
+// Reads the identity, or makes it in a directory that has no data yet. Errors: corrupt (unreadable, or data without an
+// identity), io, disk_full.
+Result<Identity> load_identity(os::Disk& disk, const std::string& data_dir);
+
+// Gives a directory that is in no cluster a directory_id that fits its log (`incarnation`; 0: it has none yet). Call it
+// before the node answers any other node. The change is durable when the call returns, also that of enter_cluster().
+// Errors: io, disk_full.
+Status make_directory_id(os::Disk& disk, const std::string& data_dir, std::uint64_t incarnation, Identity& identity);
+// For a log that is made now.
+std::uint64_t incarnation_of(const Identity& identity);
+// Whether the log belongs to this identity. Errors: as cluster::check_promises().
+Status check_log(const std::string& node, const Identity& identity, std::uint64_t incarnation);
+
+// For a restored backup: a new identity whose fingerprints have `hash_seed`. Errors: io, disk_full.
+Result<Identity> make_identity(os::Disk& disk, const std::string& data_dir, std::uint64_t hash_seed);
+
+std::string new_cluster_id();
+
+// Stores that the directory belongs to the cluster `shared`, and takes over its hash seed. `is_empty`: the directory
+// holds no events. Errors: conflict (it belongs to another cluster, or holds events that were hashed with another
+// seed), io, disk_full.
+Status enter_cluster(os::Disk& disk, const std::string& data_dir, const cluster::ClusterIdentity& shared, bool is_empty,
+                     Identity& identity);
+
+// Whether `weir backup restore` was interrupted here. Errors: as load_identity().
+Result<bool> is_half_restored(os::Disk& disk, const std::string& data_dir);
+
+// Whether it has its identity, and neither a log nor shards: a first start that ended early leaves that, and so does
+// who removed them.
+Result<bool> has_only_identity(os::Disk& disk, const std::string& data_dir);
+
+}  // namespace weir::server

@@ -1,0 +1,197 @@
+#include "server/node.h"
+
+#include "base/limits.h"
+#include "obs/log.h"
+#include "os/clock.h"
+#include "os/heap.h"
+#include "os/process.h"
+#include "os/usage.h"
+#include "server/identity.h"
+#include "server/server_tables.h"
+
+#include <algorithm>
+#include <array>
+#include <charconv>
+#include <cmath>
+#include <cstdio>
+#include <string_view>
+#include <utility>
+
+namespace weir::server {
+namespace {
+
+constexpr std::int64_t drain_ms = 5'000;
+constexpr std::uint64_t tail_worker_bytes = 256ull << 20;
+constexpr std::uint64_t open_files_wanted = 16'384;  // connections_max and some thousand of the log
+constexpr std::uint64_t open_files_min = 64;         // fewer are gone with the first clients, and the log with them
+constexpr std::uint64_t other_files = 128;           // databases, dedup runs, workers
+
+// What the machine says of this process and its disk.
+void register_machine(obs::Metrics& metrics, os::Disk& disk, const std::string& data_dir) {
+    const auto one = [&metrics](const char* name, const char* help, bool is_counter, auto read) {
+        metrics.on_scrape(name, help, is_counter, [read] {
+            return std::vector<obs::Metrics::Sample>{{{}, static_cast<double>(read())}};
+        });
+    };
+    one("process_resident_memory_bytes", "Resident memory of the server process, without its query workers.", false,
+        [] { return os::usage_of_this_process().resident_bytes; });
+    one("process_cpu_seconds_total", "User and system CPU time of the server process.", true,
+        [] { return static_cast<double>(os::usage_of_this_process().cpu_us) / 1e6; });
+    one("weir_disk_free_bytes", "Free space on the disk of the data directory.", false, [&disk, data_dir] {
+        const auto free_bytes = disk.free_bytes(data_dir);
+        return free_bytes ? static_cast<double>(free_bytes.value()) : std::nan("");
+    });
+}
+
+}  // namespace
+
+Result<std::unique_ptr<Node>> Node::start(const LoadedSettings& loaded, ReadSettings read_again,
+                                          const Starting& starting) {
+    const Settings& settings = loaded.settings;
+    os::begin_heap();
+    const std::uint64_t files = os::raise_open_files();
+    if (files > 0 && files < open_files_min)
+        return Error{Errc::unsupported, "this process may have " + std::to_string(files) + " files open and needs " +
+                                            std::to_string(open_files_min) + " at least: ulimit -n 65536"};
+    if (files < open_files_wanted) {
+        obs::log(obs::Level::warning, "few_open_files",
+                 {{"limit", std::to_string(files)},
+                  {"wanted", std::to_string(open_files_wanted)},
+                  {"try", "ulimit -n 65536"}});
+    }
+    const std::uint64_t log_files = std::clamp<std::uint64_t>(files / 8, 32, 8'192);
+    auto node = std::unique_ptr<Node>(new Node(loaded));
+    node->disk_ = os::make_real_disk();
+    TRY(node->disk_->make_dirs(settings.data_dir));
+    node->lock_ = std::make_unique<os::DirLock>(TRY(os::DirLock::take(settings.data_dir)));
+    if (TRY(has_only_identity(*node->disk_, settings.data_dir))) {
+        obs::log(obs::Level::warning, "data_missing",
+                 {{"data", settings.data_dir},
+                  {"what", "weir.identity is there, wal and shards are not: this node begins without events"},
+                  {"try", "if it had any, stop it and restore the folder from a backup"}});
+    }
+    if (TRY(is_half_restored(*node->disk_, settings.data_dir)))
+        return Error{Errc::conflict,
+                     "a restore to " + settings.data_dir + " was interrupted: run `weir backup restore` again"};
+    Identity identity = TRY(load_identity(*node->disk_, settings.data_dir));
+    node->catalog_ = catalog::LocalCatalog::make(settings.undeclared_streams);
+    if (settings.cluster_nodes.size() > 1) {
+        node->seat_ = TRY(ClusterSeat::take(settings, identity, *node->disk_, node->clock_, *node->catalog_, starting));
+        identity = node->seat_->identity();
+    } else if (!identity.cluster_id.empty()) {
+        return Error{Errc::conflict, settings.data_dir +
+                                         " belongs to a cluster: start this node with its --node-id and --cluster. To "
+                                         "make a single node of it, run `weir backup create` and restore that backup"};
+    }
+    const std::uint64_t hash_seed = identity.hash_seed;
+    node->metrics_ = std::make_unique<obs::Metrics>();
+    register_machine(*node->metrics_, *node->disk_, settings.data_dir);
+    node->history_ = std::make_unique<obs::History>(*node->metrics_, obs::node_series());
+
+    query::PoolOptions pool;
+    pool.shard_dir = settings.data_dir + "/shards/0";
+    pool.fingerprint_key = {hash_seed};
+    // Told where its door listens once that is open.
+    const auto self = std::make_shared<cluster::NodeState>();
+    *self = {.name = settings.node_id,
+             .address = {},
+             .role = "leader",
+             .version = WEIR_VERSION,
+             .started_at_ms = node->clock_.wall_ms()};
+    const cluster::ReadState state = [n = node.get(), self] {
+        if (n->seat_) return *n->seat_->steward().state();
+        cluster::ClusterState alone{self->name, {*self}};
+        alone.nodes[0].applied = n->shard_->visible().value;
+        return alone;
+    };
+    pool.workers_max = http::ServerOptions().pool_threads;  // who may run is decided at the door
+    pool.server_tables = {config_table([&now = node->settings_] { return now.now()->effective; }), nodes_table(state),
+                          metrics_table(*node->metrics_), history_table(*node->history_, node->clock_, last_hour),
+                          history_table(*node->history_, node->clock_, last_day)};
+    node->queries_ = query::Pool::make(pool);
+    pool.workers_max = 1;
+    node->own_queries_ = query::Pool::make(pool);
+    pool.server_tables.clear();
+    pool.worker_memory_bytes = tail_worker_bytes;
+    node->tail_queries_ = query::Pool::make(pool);
+
+    // With less, caches are smaller, and that is all. Who goes by what is taken looks every few ms: a sixteenth is for
+    // what comes between.
+    const std::size_t memory_bytes = std::max<std::size_t>(settings.memory_bytes, limits::memory_default) / 16 * 15;
+    shard::LocalShardOptions shard;
+    shard.hold_readers =
+        [pools = std::array{node->queries_.get(), node->own_queries_.get(), node->tail_queries_.get()}](bool on) {
+            for (query::Pool* each : pools)
+                each->hold(on);
+        };
+    shard.data_dir = settings.data_dir;
+    shard.dedup_memory = settings.dedup_memory_bytes;
+    shard.views_cache_bytes = settings.memory_bytes / 16 * 3;
+    shard.memory_bytes = memory_bytes;
+    shard.apply_lag_bytes = settings.apply_lag_bytes;
+    shard.wal.wal_bytes = settings.wal_bytes;
+    shard.log_files_max = log_files;
+    shard.incarnation = incarnation_of(identity);
+    shard.seed = os::random_u64();
+    shard.fingerprint_key = {hash_seed};
+    if (node->seat_) node->seat_->set_up(shard, starting.may_repair);
+    auto* catalog = node->catalog_.get();
+    node->shard_ = TRY(shard::LocalShard::open(
+        std::move(shard), *node->disk_, node->seat_ ? node->seat_->agreed_clock() : node->clock_, *node->metrics_,
+        [catalog](std::shared_ptr<const apply::Definitions> definitions) {
+            catalog->on_definitions(std::move(definitions));
+        }));
+    if (node->seat_) node->seat_->attach(*node->shard_);
+    catalog->attach(node->seat_ ? node->seat_->port() : *node->shard_);
+    node->shard_->start();
+
+    node->short_reads_ = query::ShortReads::make(pool.shard_dir, *node->disk_, node->clock_);
+    http::ServerOptions http;
+    http.listen = settings.http_listen;
+    http.rules = settings.door;
+    http.memory.memory_bytes = memory_bytes;
+    http.undeclared_streams = settings.undeclared_streams;
+    http.node_id = settings.node_id;
+    http.version = WEIR_VERSION;
+    http.cluster_state = state;
+    if (node->seat_)
+        http.cluster_command = [&steward = node->seat_->steward()](const auto& command) {
+            return steward.run(command);
+        };
+    // Clients can take what is left, and no file that the log needs.
+    http.connections_max =
+        std::clamp<std::uint64_t>(files - std::min(files, log_files + other_files), 16, limits::connections_max);
+    http.reload = [n = node.get()] { return n->reloader_->reload(); };
+    node->tcp_ = TRY(open_tcp_door(settings, http, {*node->catalog_, *node->metrics_, node->clock_}, node->ledger_));
+    node->http_ = TRY(http::Server::open(
+        http, {*node->catalog_, *node->queries_, *node->metrics_, *node->disk_, node->clock_, node->tail_queries_.get(),
+               node->history_.get(), node->own_queries_.get(), node->short_reads_.get(), &node->ledger_}));
+    node->reloader_ =
+        std::make_unique<Reloader>(node->settings_, std::move(read_again), [n = node.get()](http::DoorRules rules) {
+            if (n->tcp_) n->tcp_->set_certificate(rules.tls);
+            n->http_->change(std::move(rules));
+        });
+    self->address = node->http_->address();
+    if (node->seat_) {
+        node->seat_->steward().set_http(self->address);
+        TRY(node->seat_->announce());
+    }
+    node->http_->start();
+    if (node->tcp_) node->tcp_->start();
+    node->sampler_ = std::make_unique<Sampler>(*node->history_, node->clock_);
+    return node;
+}
+
+Node::~Node() {
+    sampler_.reset();
+    if (seat_) seat_->steward().step_down();  // first, so that clients of the other nodes wait for no election
+    if (tcp_) tcp_->stop(drain_ms);
+    if (http_) http_->stop(drain_ms);
+    for (query::Pool* pool : {queries_.get(), own_queries_.get(), tail_queries_.get()})
+        if (pool != nullptr) pool->stop();
+    if (seat_) seat_->stop();
+    if (shard_) shard_->stop();
+    if (seat_) seat_->close();
+}
+
+}  // namespace weir::server

@@ -1,0 +1,66 @@
+// The server as one value. Members stand in start order; destruction is the stop order.
+#pragma once
+
+#include "base/result.h"
+#include "catalog/local_catalog.h"
+#include "http/server.h"
+#include "obs/metrics.h"
+#include "os/clock.h"
+#include "os/disk.h"
+#include "os/real_disk.h"
+#include "query/pool.h"
+#include "server/cluster_seat.h"
+#include "server/current_settings.h"
+#include "server/reloader.h"
+#include "server/sampler.h"
+#include "server/settings.h"
+#include "server/tcp_door.h"
+#include "shard/local_shard.h"
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <string>
+
+namespace weir::server {
+
+class Node {
+  public:
+    // Opens everything and listens; reads its log in the background: ready() says when it serves.
+    // Errors: conflict (another process has the directory), io (address in use), corrupt, invalid_argument, disk_full.
+    static Result<std::unique_ptr<Node>> start(const LoadedSettings& loaded, ReadSettings read_again,
+                                               const Starting& starting);
+    ~Node();  // drains, checkpoints, stops
+
+    // A single node reads on a full disk, too; one of a cluster is ready when it has joined and caught up.
+    bool ready() const { return seat_ ? catalog_->home().serves_writes().has_value() : catalog_->home().ready(); }
+    std::shared_ptr<const Interruption> interruption() const { return seat_ ? seat_->interruption() : nullptr; }
+    LoadedSettings settings() const { return *settings_.now(); }
+    std::string http_address() const { return http_->address(); }
+    const tcp::Door* tcp_door() const { return tcp_.get(); }
+    void reload() { reloader_->ask(); }  // has the settings read again; the log tells what came of it
+
+  private:
+    explicit Node(const LoadedSettings& loaded) : settings_(loaded) {}
+
+    CurrentSettings settings_;
+    std::unique_ptr<os::Disk> disk_;
+    os::RealClock clock_;
+    std::unique_ptr<os::DirLock> lock_;  // nobody else touches the directory
+    std::unique_ptr<obs::Metrics> metrics_;
+    std::unique_ptr<obs::History> history_;
+    std::unique_ptr<catalog::LocalCatalog> catalog_;
+    std::unique_ptr<query::Pool> queries_;            // worker processes, made when the first query comes
+    std::unique_ptr<query::Pool> own_queries_;        // one for lists and SHOW
+    std::unique_ptr<query::Pool> tail_queries_;       // one more, for the expressions of filtered tails
+    std::unique_ptr<query::ShortReads> short_reads_;  // pages of views, for the door's loop
+    std::unique_ptr<ClusterSeat> seat_;               // links to the other nodes; null: this node is alone
+    std::unique_ptr<shard::LocalShard> shard_;        // log, consensus, apply: everything durable
+    intake::Ledger ledger_;                           // memory that both doors hold
+    std::unique_ptr<tcp::Door> tcp_;                  // null: there are no listeners
+    std::unique_ptr<http::Server> http_;              // the door opens last
+    std::unique_ptr<Reloader> reloader_;              // changes its rules
+    std::unique_ptr<Sampler> sampler_;                // reads metrics of all of them
+};
+
+}  // namespace weir::server

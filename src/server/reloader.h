@@ -1,0 +1,36 @@
+// Reads the settings of a running node again, on a thread of its own: they are files, and several may ask at once.
+#pragma once
+
+#include "os/inbox.h"
+#include "server/current_settings.h"
+
+#include <functional>
+#include <memory>
+#include <thread>
+
+namespace weir::server {
+
+class Reloader {
+  public:
+    // `change` is told the door's new rules, on that thread. `settings` outlives this object.
+    Reloader(CurrentSettings& settings, ReadSettings read_again, std::function<void(http::DoorRules)> change);
+    ~Reloader();  // whoever waits is answered first
+
+    void ask() { asked_.post(nullptr); }  // the log tells what came of it. Any thread
+    // Asks, and waits for what comes of it. Errors: invalid_argument: a mistake in the settings, a line each, and
+    // nothing has changed; deadline, shutting_down. Any thread.
+    Result<http::Reloaded> reload();
+
+  private:
+    using Answer = os::Inbox<Result<http::Reloaded>>;
+    void run();
+    Result<http::Reloaded> read();
+
+    CurrentSettings& settings_;
+    const ReadSettings read_again_;
+    const std::function<void(http::DoorRules)> change_;
+    os::Inbox<std::shared_ptr<Answer>> asked_{0};  // null: nobody waits. As many as there are threads of the door
+    std::jthread thread_;
+};
+
+}  // namespace weir::server

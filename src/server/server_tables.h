@@ -1,0 +1,40 @@
+// System tables whose rows only this process knows: settings, nodes, metrics. query/ sends them to its workers.
+#pragma once
+
+#include "base/clock.h"
+#include "cluster/state.h"
+#include "obs/history.h"
+#include "obs/metrics.h"
+#include "query/pool.h"
+#include "server/settings.h"
+
+#include <cstdint>
+#include <functional>
+#include <string>
+#include <vector>
+
+namespace weir::server {
+
+// sys.config(key, value, origin, source, default_value, about): what is in force. `source` is the place in the file,
+// the variable or the flag, NULL of a default.
+query::ServerTable config_table(std::function<std::vector<EffectiveSetting>()> effective);
+
+// sys.nodes(name, address, role, version, started_at, applied, problem): all of the cluster, or this one alone.
+query::ServerTable nodes_table(cluster::ReadState state);
+
+// sys.metrics(name, labels, value): what /metrics shows when the query comes. `metrics` outlives the table.
+query::ServerTable metrics_table(const obs::Metrics& metrics);
+
+// sys.history(time, events_stored, ...) and sys.history_day: a column a series of /v1/metrics/history, in the steps
+// that the page draws. Few rows each: they travel with every query that names the table. `history` and `clock` outlive
+// it.
+struct HistorySpan {
+    const char* table;
+    std::int64_t past_ms;
+    std::int64_t step_ms;
+};
+inline constexpr HistorySpan last_hour{"sys.history", 3'600'000, 10'000};
+inline constexpr HistorySpan last_day{"sys.history_day", 86'400'000, 300'000};
+query::ServerTable history_table(const obs::History& history, Clock& clock, const HistorySpan& span);
+
+}  // namespace weir::server

@@ -1,0 +1,384 @@
+// The table of settings: names, bounds, words, and what a good value becomes.
+#include "base/limits.h"
+#include "base/text.h"
+#include "os/address.h"
+#include "record/json.h"
+#include "server/root_key.h"
+#include "server/settings.h"
+#include "server/tcp_settings.h"
+#include "sql/tokens.h"
+
+#include <algorithm>
+#include <array>
+
+namespace weir::server {
+namespace {
+
+constexpr std::size_t keys_max = 256;
+constexpr std::ptrdiff_t label_letters_max = 40;
+
+// The value is not what `allowed` says, and nothing more is to be said.
+Error not_allowed(std::string more = {}, std::int64_t item = -1) {
+    return Error{Errc::invalid_argument, std::move(more), 0, item};
+}
+
+// A zero would end it early.
+bool is_path(std::string_view text) {
+    return text.find('\0') == std::string_view::npos;
+}
+
+std::string size_text(std::uint64_t bytes) {
+    return sql::format_size(static_cast<std::int64_t>(bytes));
+}
+
+Status apply_size(const SettingInput& input, std::uint64_t least, std::uint64_t& out) {
+    const Result<std::uint64_t> bytes = parse_size(input.text);
+    if (!bytes || bytes.value() < least) return not_allowed();
+    out = bytes.value();
+    return {};
+}
+
+Status apply_switch(const SettingInput& input, bool& out) {
+    const Result<bool> yes = parse_bool(input.text);
+    if (!yes) return not_allowed();
+    out = yes.value();
+    return {};
+}
+
+Status apply_data_dir(const SettingInput& input, Settings& settings) {
+    if (input.text.empty() || !is_path(input.text)) return not_allowed();
+    settings.data_dir = input.text;
+    return {};
+}
+
+Status apply_node_id(const SettingInput& input, Settings& settings) {
+    if (!is_name(input.text)) return not_allowed();
+    settings.node_id = input.text;
+    return {};
+}
+
+Status apply_http_listen(const SettingInput& input, Settings& settings) {
+    if (!os::parse_host_port(input.text)) return not_allowed();
+    settings.http_listen = input.text;
+    return {};
+}
+
+Status apply_listeners(const SettingInput& input, Settings& settings) {
+    auto listeners = input.tables.empty() ? parse_listeners(input.text) : read_listeners(input.tables);
+    if (!listeners) return not_allowed("; " + listeners.error().detail, listeners.error().position);
+    settings.tcp_listeners = std::move(listeners).value();
+    return {};
+}
+
+Status apply_cluster_nodes(const SettingInput& input, Settings& settings) {
+    settings.cluster_nodes = {};
+    if (input.items.empty()) return {};
+    Result<cluster::Members> nodes = cluster::Members::parse(input.items);
+    // Without its position, or the list would be checked again without the wrong node and be too short.
+    if (!nodes) return not_allowed("; " + nodes.error().detail);
+    settings.cluster_nodes = std::move(nodes).value();
+    return {};
+}
+
+std::string show_cluster_nodes(const Settings& settings) {
+    std::vector<std::string> nodes;
+    for (const cluster::Member& member : settings.cluster_nodes.all())
+        nodes.push_back(member.text());
+    return list_text(nodes);
+}
+
+Status apply_peer_listen(const SettingInput& input, Settings& settings) {
+    if (!input.text.empty() && !os::parse_host_port(input.text)) return not_allowed();
+    settings.peer_listen = input.text;
+    return {};
+}
+
+Status apply_hosts(const SettingInput& input, Settings& settings) {
+    for (std::size_t i = 0; i < input.items.size(); ++i) {
+        const std::string& host = input.items[i];
+        if (is_host(host)) continue;
+        const bool is_quoted = host.find_first_of("\"'") != std::string::npos;  // as the file has them
+        return not_allowed(
+            is_quoted ? "; in a variable, write them without brackets and quotes: a.example,b.example" : "",
+            static_cast<std::int64_t>(i));
+    }
+    settings.door.hosts = input.items;
+    return {};
+}
+
+Status apply_origins(const SettingInput& input, Settings& settings) {
+    for (std::size_t i = 0; i < input.items.size(); ++i) {
+        const std::string& origin = input.items[i];
+        const std::size_t scheme = origin.starts_with("http://") ? 7 : origin.starts_with("https://") ? 8 : 0;
+        if (scheme == 0 || scheme == origin.size() || !os::is_host_text(origin) ||
+            origin.find_first_of("/,", scheme) != std::string::npos)
+            return not_allowed({}, static_cast<std::int64_t>(i));
+    }
+    settings.door.origins = input.items;
+    return {};
+}
+
+Status apply_base_path(const SettingInput& input, Settings& settings) {
+    const std::string& path = input.text;
+    if (!path.empty() && (!http::is_plain_path(path) || path.ends_with('/'))) return not_allowed();
+    settings.door.base_path = path;
+    return {};
+}
+
+Status apply_auth_mode(const SettingInput& input, Settings& settings) {
+    for (const auto& [word, mode] : {std::pair{"auto", AuthMode::automatic}, std::pair{"none", AuthMode::none},
+                                     std::pair{"keys", AuthMode::keys}}) {
+        if (input.text != word) continue;
+        settings.auth_mode = mode;
+        return {};
+    }
+    return not_allowed();
+}
+
+// What is in force; without keys what was said, so that a printed file does not switch off keys that it gets later.
+std::string show_auth_mode(const Settings& settings) {
+    if (!settings.door.keys.empty()) return "keys";
+    return settings.auth_mode == AuthMode::none ? "none" : "auto";
+}
+
+Status apply_keys(const SettingInput& input, Settings& settings) {
+    std::vector<http::ApiKey> keys;
+    for (std::size_t i = 0; i < input.keys.size(); ++i) {
+        const KeyInput& key = input.keys[i];
+        const auto wrong = [&](std::string why) {
+            return not_allowed("; the key " + (is_name(key.name) ? key.name : "number " + std::to_string(key.number)) +
+                                   ' ' + std::move(why),
+                               static_cast<std::int64_t>(i));
+        };
+        if (i >= keys_max) return wrong("is one too many");
+        if (!is_name(key.name)) return wrong("has no good name");
+        if (key.name == root_key_name) return wrong("has the name of the key in auth.root_key_file");
+        const auto role = http::parse_role(key.role);
+        if (!role) return wrong("has no good role (admin, writer, reader or sender)");
+        const auto digest = os::parse_digest(key.sha256);
+        if (!digest) return wrong("has no good sha256 (what `printf %s KEY | sha256sum` prints)");
+        for (const http::ApiKey& other : keys) {
+            if (other.name == key.name) return wrong("is there twice");
+            if (other.sha256 == *digest) return wrong("is the same key as " + other.name);
+        }
+        const Result<sql::StreamScope> scope = key.streams ? sql::StreamScope::of(*key.streams) : sql::StreamScope();
+        if (!scope) return wrong("has wrong streams: " + scope.error().detail);
+        keys.push_back({key.name, *digest, *role, scope.value()});
+    }
+    settings.auth_keys = std::move(keys);
+    return {};
+}
+
+std::string show_keys(const Settings& settings) {
+    std::vector<std::string> keys;
+    for (const http::ApiKey& key : settings.auth_keys)
+        keys.push_back(key.name + ':' + http::role_name(key.role) +
+                       (key.streams.is_limited() ? ':' + key.streams.text(":") : ""));
+    return list_text(keys);
+}
+
+template <std::string Settings::*Path>
+Status apply_path(const SettingInput& input, Settings& settings) {
+    if (!is_path(input.text)) return not_allowed();
+    settings.*Path = input.text;
+    return {};
+}
+
+constexpr std::uint64_t memory_min = 64 * limits::mib;
+constexpr std::uint64_t memory_max = std::uint64_t{1} << 47;  // what a process can address
+// Fewer than four files leave nothing to reuse while a checkpoint runs.
+constexpr std::uint64_t wal_bytes_min = 4 * limits::wal_file_bytes;
+// The words of the table below say these numbers.
+static_assert(memory_min == 64 * limits::mib && limits::dedup_memory_min == 4 * limits::mib);
+static_assert(wal_bytes_min == 256 * limits::mib && limits::entry_bytes_max == 80 * limits::mib);
+
+Status apply_memory(const SettingInput& input, Settings& settings) {
+    TRY(apply_size(input, memory_min, settings.memory_bytes));
+    return settings.memory_bytes <= memory_max ? Status() : not_allowed(" and at most 128TiB");
+}
+
+Status apply_dedup_memory(const SettingInput& input, Settings& settings) {
+    if (input.text == "memory/4") return {};  // settled once every value is known
+    return apply_size(input, limits::dedup_memory_min, settings.dedup_memory_bytes);
+}
+
+Status apply_wal_bytes(const SettingInput& input, Settings& settings) {
+    return apply_size(input, wal_bytes_min, settings.wal_bytes);
+}
+
+Status apply_lag_bytes(const SettingInput& input, Settings& settings) {
+    return apply_size(input, limits::entry_bytes_max, settings.apply_lag_bytes);
+}
+
+Status apply_wal_keep(const SettingInput& input, Settings& settings) {
+    return apply_size(input, limits::mib, settings.wal_keep_bytes);
+}
+
+Status apply_fsync(const SettingInput& input, Settings& /*settings*/) {
+    return input.text == "quorum" ? Status() : not_allowed();
+}
+
+Status apply_undeclared(const SettingInput& input, Settings& settings) {
+    if (input.text != "allow" && input.text != "deny") return not_allowed();
+    settings.undeclared_streams = input.text == "allow";
+    return {};
+}
+
+Status apply_label(const SettingInput& input, Settings& settings) {
+    const std::string& text = input.text;
+    const auto letters =
+        std::ranges::count_if(text, [](char c) { return (static_cast<unsigned char>(c) & 0xc0) != 0x80; });
+    if (letters > label_letters_max || !record::is_utf8(text) || printable(text) != text) return not_allowed();
+    settings.door.label = text;
+    return {};
+}
+
+Status apply_colour(const SettingInput& input, Settings& settings) {
+    constexpr std::array<std::string_view, 6> colours{"none", "red", "orange", "green", "blue", "violet"};
+    if (std::ranges::find(colours, input.text) == colours.end()) return not_allowed();
+    settings.door.colour = input.text == "none" ? "" : input.text;
+    return {};
+}
+
+Status apply_read_only(const SettingInput& input, Settings& settings) {
+    return apply_switch(input, settings.door.page_reads_only);
+}
+
+Status apply_insecure(const SettingInput& input, Settings& settings) {
+    return apply_switch(input, settings.insecure);
+}
+
+// In the order of --help, `weir config print` and sys.config.
+constexpr std::array records{
+    SettingRecord{"node", "data_dir", SettingType::text, "--data", "DIR", "./weir-data", "directory for all data",
+                  "a folder", apply_data_dir, [](const Settings& s) { return s.data_dir; }},
+    SettingRecord{"node", "id", SettingType::text, "--node-id", "NAME", "n1", "name of this node",
+                  "1 to 64 of the characters A-Z a-z 0-9 - _ .", apply_node_id,
+                  [](const Settings& s) { return s.node_id; }},
+    SettingRecord{"http", "listen", SettingType::address, "--http", "HOST:PORT", "127.0.0.1:8080",
+                  "HTTP address; port 0 picks one", "an address such as 127.0.0.1:8080 or [::1]:8080",
+                  apply_http_listen, [](const Settings& s) { return s.http_listen; }},
+    SettingRecord{"", "insecure", SettingType::boolean, "--insecure", "", "false",
+                  "allow a non-loopback address without API keys", "true or false", apply_insecure,
+                  [](const Settings& s) { return std::string(s.insecure ? "true" : "false"); }},
+    SettingRecord{"http", "hosts", SettingType::list, "", "", "",
+                  "host names that clients may use, besides localhost and IP addresses", "host names, without http://",
+                  apply_hosts, [](const Settings& s) { return list_text(s.door.hosts); }, true},
+    SettingRecord{"http", "origins", SettingType::list, "", "", "", "origins of other web pages that may use the API",
+                  "origins such as https://app.example.com, without a path", apply_origins,
+                  [](const Settings& s) { return list_text(s.door.origins); }, true},
+    SettingRecord{"http", "base_path", SettingType::text, "", "", "", "path prefix that a proxy forwards unchanged",
+                  "a path such as /weir, of the characters A-Z a-z 0-9 - _ . ~ /, without a trailing slash",
+                  apply_base_path, [](const Settings& s) { return s.door.base_path; }, true},
+    SettingRecord{"tls", "cert_file", SettingType::text, "", "", "",
+                  "certificate chain of the server; switches HTTP to HTTPS", "a PEM file",
+                  apply_path<&Settings::tls_cert_file>, [](const Settings& s) { return s.tls_cert_file; }, true},
+    SettingRecord{"tls", "key_file", SettingType::text, "", "", "", "private key of the certificate",
+                  "a PEM file without a passphrase", apply_path<&Settings::tls_key_file>,
+                  [](const Settings& s) { return s.tls_key_file; }, true},
+    SettingRecord{"tcp", "listeners", SettingType::listeners, "", "", "[]",
+                  "ports that take lines of JSON or syslog, each for one stream",
+                  R"(listeners such as [{ address = "127.0.0.1:5514", stream = "logs", format = "syslog" }])",
+                  apply_listeners, [](const Settings& s) { return listeners_text(s.tcp_listeners); }},
+    SettingRecord{"cluster", "nodes", SettingType::list, "--cluster", "NODES", "",
+                  "all nodes of the cluster, as NAME@HOST:PORT,...",
+                  "three nodes such as n1@10.0.0.1:7400,n2@10.0.0.2:7400,n3@10.0.0.3:7400", apply_cluster_nodes,
+                  show_cluster_nodes},
+    SettingRecord{"cluster", "listen", SettingType::address, "--peer", "HOST:PORT", "",
+                  "address for other nodes; default from --cluster", "an address such as 0.0.0.0:7400 or [::]:7400",
+                  apply_peer_listen, [](const Settings& s) { return s.peer_listen; }},
+    SettingRecord{"cluster", "secret_file", SettingType::text, "", "", "", "file with the secret that all nodes share",
+                  "a file that only its owner can read", apply_path<&Settings::cluster_secret_file>,
+                  [](const Settings& s) { return s.cluster_secret_file; }},
+    SettingRecord{"auth", "mode", SettingType::choice, "", "", "auto",
+                  "whether API keys are required; auto requires them if any are configured", "none, keys or auto",
+                  apply_auth_mode, show_auth_mode, true},
+    SettingRecord{
+        "auth", "keys", SettingType::keys, "", "", "",
+        "API keys, each name:role:sha256[:stream...]; roles are sender, reader, writer, admin",
+        "keys with a name (of A-Z a-z 0-9 - _ .), a role (sender, reader, writer or admin) and a sha256 (64 hex "
+        "digits)",
+        apply_keys, show_keys, true},
+    SettingRecord{"auth", "root_key_file", SettingType::text, "", "", "",
+                  "file with the API key of one more admin, in plain text", "a file that only its owner can read",
+                  apply_path<&Settings::root_key_file>, [](const Settings& s) { return s.root_key_file; }, true},
+    SettingRecord{"limits", "memory", SettingType::size, "", "", "512MiB", "memory budget for caches and queues",
+                  "a size such as 512MiB, at least 64MiB", apply_memory,
+                  [](const Settings& s) { return size_text(s.memory_bytes); }},
+    SettingRecord{"limits", "dedup_memory", SettingType::size, "", "", "memory/4",
+                  "part of the memory budget for finding duplicates",
+                  "memory/4, or a size such as 128MiB, at least 4MiB", apply_dedup_memory,
+                  [](const Settings& s) { return size_text(s.dedup_memory_bytes); }},
+    SettingRecord{"storage", "wal_bytes", SettingType::size, "", "", "1GiB",
+                  "start a checkpoint when the write-ahead log reaches this size",
+                  "a size such as 1GiB, at least 256MiB", apply_wal_bytes,
+                  [](const Settings& s) { return size_text(s.wal_bytes); }},
+    SettingRecord{"storage", "apply_lag_bytes", SettingType::size, "", "", "1GiB",
+                  "pause ingest when tables lag behind the log by more than this",
+                  "a size such as 1GiB, at least 80MiB", apply_lag_bytes,
+                  [](const Settings& s) { return size_text(s.apply_lag_bytes); }},
+    SettingRecord{
+        "storage", "wal_keep", SettingType::size, "", "", "4GiB",
+        "recent log that each node of a cluster keeps, so that a node that was away can catch up without a copy",
+        "a size such as 4GiB, at least 1MiB", apply_wal_keep,
+        [](const Settings& s) { return size_text(s.wal_keep_bytes); }},
+    SettingRecord{"storage", "fsync", SettingType::choice, "", "", "quorum",
+                  "when events are acknowledged; quorum: once a majority of the nodes have them on disk",
+                  "quorum: nothing is acknowledged before it is on the disks of a majority", apply_fsync,
+                  [](const Settings&) { return std::string("quorum"); }},
+    SettingRecord{"streams", "undeclared", SettingType::choice, "", "", "allow",
+                  "whether the first event for an unknown stream creates it", "allow or deny", apply_undeclared,
+                  [](const Settings& s) { return std::string(s.undeclared_streams ? "allow" : "deny"); }},
+    SettingRecord{"ui", "label", SettingType::text, "", "", "",
+                  "name shown on every screen of the web UI, such as prod or test", "up to 40 characters on one line",
+                  apply_label, [](const Settings& s) { return s.door.label; }, true},
+    SettingRecord{"ui", "colour", SettingType::choice, "", "", "none", "colour of the band at the top of the web UI",
+                  "none, red, orange, green, blue or violet", apply_colour,
+                  [](const Settings& s) { return s.door.colour.empty() ? "none" : s.door.colour; }, true},
+    SettingRecord{"ui", "read_only", SettingType::boolean, "", "", "false",
+                  "make the web UI read-only, even for admin keys", "true or false", apply_read_only,
+                  [](const Settings& s) { return std::string(s.door.page_reads_only ? "true" : "false"); }, true},
+};
+
+std::string upper(std::string_view text) {
+    std::string out(text);
+    for (char& c : out) {
+        if (c >= 'a' && c <= 'z') c = static_cast<char>(c - 'a' + 'A');
+    }
+    return out;
+}
+
+}  // namespace
+
+const char* setting_type_in_file(SettingType type) {
+    switch (type) {
+        case SettingType::size:
+            return "a size in quotes, with its unit";
+        case SettingType::boolean:
+            return "a boolean";
+        case SettingType::list:
+            return "a list of strings";
+        case SettingType::keys:
+        case SettingType::listeners:
+            return "a list of tables";
+        case SettingType::text:
+        case SettingType::choice:
+        case SettingType::address:
+            return "a string";
+    }
+    return "a string";
+}
+
+std::span<const SettingRecord> setting_records() {
+    return records;
+}
+
+std::string setting_name(const SettingRecord& record) {
+    return record.section[0] == '\0' ? record.key : std::string(record.section) + "." + record.key;
+}
+
+std::string environment_name(const SettingRecord& record) {
+    return "WEIR_" + (record.section[0] == '\0' ? std::string() : upper(record.section) + "_") + upper(record.key);
+}
+
+}  // namespace weir::server

@@ -1,0 +1,119 @@
+// What `weir serve` can be told: one record an option, with its name, type, default, bounds and words. Flags,
+// variables, the file's keys, --help, `weir config` and sys.config are all made from this table.
+//
+// Precedence: flag, then environment (WEIR_SECTION_KEY), then file, then default. A value keeps its origin.
+#pragma once
+
+#include "base/result.h"
+#include "cluster/members.h"
+#include "http/door_rules.h"
+#include "server/config_file.h"
+#include "server/setting_values.h"
+#include "tcp/listener.h"
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace weir::server {
+
+enum class AuthMode : std::uint8_t { automatic, none, keys };
+
+struct Settings {
+    std::string data_dir;
+    std::string node_id;
+    std::string http_listen;          // host:port
+    cluster::Members cluster_nodes;   // empty: a single node
+    std::string peer_listen;          // host:port; by default this node's address in cluster_nodes
+    std::string cluster_secret_file;  // "" none
+    std::string cluster_secret;       // the content of that file
+    // Its keys are those that count: auth_keys, and the root key's. None: everybody is an admin.
+    http::DoorRules door;
+    AuthMode auth_mode = AuthMode::automatic;
+    std::vector<http::ApiKey> auth_keys;      // as configured
+    std::string root_key_file;                // "" none
+    std::string tls_cert_file, tls_key_file;  // "" none; door.tls is loaded from them
+    std::vector<tcp::Listener> tcp_listeners;
+    std::uint64_t memory_bytes = 0;
+    std::uint64_t dedup_memory_bytes = 0;  // a quarter of memory_bytes unless told
+    std::uint64_t wal_bytes = 0;
+    std::uint64_t wal_keep_bytes = 0;
+    std::uint64_t apply_lag_bytes = 0;
+    bool undeclared_streams = true;
+    bool insecure = false;
+};
+
+enum class SettingType : std::uint8_t { text, size, boolean, choice, address, list, keys, listeners };
+// A value of the type as the file has it: "a string", "a size in quotes, such as \"512MiB\"".
+const char* setting_type_in_file(SettingType type);
+
+// One key of auth.keys, unchecked.
+struct KeyInput {
+    std::string name{}, role{}, sha256{};
+    std::size_t number = 1;                             // its place among them, from 1
+    std::optional<std::vector<std::string>> streams{};  // absent: all
+};
+// A value as it came, by the record's type.
+struct SettingInput {
+    std::string text{};                // all but list and keys
+    std::vector<std::string> items{};  // list
+    std::vector<KeyInput> keys{};      // keys
+    std::vector<FileItem> tables{};    // listeners in the file; those of a variable are `text`
+};
+
+struct SettingRecord {
+    const char* section;  // "" for a key outside of all sections
+    const char* key;
+    SettingType type;
+    const char* flag;          // "--data", or "" where there is none
+    const char* argument;      // "DIR", "" for a switch
+    const char* default_text;  // as a user would write it in a variable
+    const char* help;          // one line
+    const char* allowed;       // what a value may be, behind "expected"
+    // The first mistake. Errors: invalid_argument; its detail adds to `allowed` ("" nothing). Of a list: position = the
+    // item, from 0.
+    Status (*apply)(const SettingInput& input, Settings& settings);
+    std::string (*show)(const Settings& settings);  // the value in effect; never a secret
+    bool reloads = false;                           // may change while a node runs
+};
+
+std::span<const SettingRecord> setting_records();
+std::string setting_name(const SettingRecord& record);      // "limits.memory"
+std::string environment_name(const SettingRecord& record);  // "WEIR_LIMITS_MEMORY"
+
+enum class Origin : std::uint8_t { built_in, file, environment, flag };
+const char* origin_name(Origin origin);  // "default", "file", "env", "flag"
+
+struct EffectiveSetting {
+    std::string name;   // "limits.memory"
+    std::string value;  // in effect; never a secret
+    Origin origin = Origin::built_in;
+    std::string source = {};  // "weir.toml:7", "WEIR_LIMITS_MEMORY", "--data", "" the default
+};
+
+struct LoadedSettings {
+    Settings settings;
+    std::vector<EffectiveSetting> effective;  // in the records' order
+    std::vector<std::string> warnings;        // unknown WEIR_ variables, keys that travel in the clear
+};
+
+// Reads them again from where they came: the same flags and variables, and the file as it is now.
+using ReadSettings = std::function<Result<LoadedSettings>()>;
+
+using TextMap = std::map<std::string, std::string, std::less<>>;
+
+// `flags`: by flag ("--data"), values as given, "true" for a switch. `environment`: every variable; others than WEIR_
+// are ignored. Reads the files that auth.root_key_file and WEIR_AUTH_KEYS_FILE name. Errors: invalid_argument; the
+// detail has a line for each mistake, which names the flag, the variable or file:line, the key, the value (not of keys)
+// and what is expected. An unknown WEIR_ variable is a warning, but a mistake where it seems to be about API keys.
+Result<LoadedSettings> load_settings(const TextMap& flags, const TextMap& environment, const ConfigFile& file = {});
+
+TextMap process_environment();
+std::string variable_of(const TextMap& environment, std::string_view name);  // "": it is not set
+
+}  // namespace weir::server

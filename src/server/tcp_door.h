@@ -1,0 +1,21 @@
+// The TCP door of a node: how it is opened beside the HTTP door, and what the banner says about it.
+#pragma once
+
+#include "base/result.h"
+#include "http/server.h"
+#include "server/settings.h"
+#include "tcp/door.h"
+
+#include <memory>
+#include <string>
+
+namespace weir::server {
+
+// Null if there are no listeners. Takes its connections out of `http.connections_max`, because both doors share the
+// process's limit of open files. Errors: those of tcp::Door::open().
+Result<std::unique_ptr<tcp::Door>> open_tcp_door(const Settings& settings, http::ServerOptions& http,
+                                                 const intake::Parts& parts, intake::Ledger& ledger);
+
+std::string tcp_banner(const tcp::Door* door);  // a line for each listener
+
+}  // namespace weir::server

@@ -1,0 +1,123 @@
+#include "server/tcp_settings.h"
+
+#include "base/text.h"
+#include "sql/statement.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace weir::server {
+namespace {
+
+constexpr std::size_t listeners_max = 64;
+
+Error bad_listener(std::string why) {
+    return Error{Errc::invalid_argument, std::move(why)};
+}
+
+Status expect_kind(const FileField& field, FileKind kind) {
+    if (field.value.kind == kind) return {};
+    return bad_listener(field.key + " must be " + file_kind_name(kind) + ", not " + file_kind_name(field.value.kind));
+}
+
+Error bad_value(const std::string& key, const std::string& value, const std::string& why) {
+    return bad_listener(key + " \"" + printable(value.substr(0, 100)) + "\" " + why);
+}
+
+Status read_networks(const FileField& field, std::vector<tcp::Network>& out) {
+    TRY(expect_kind(field, FileKind::list));
+    if (field.items.empty()) return bad_listener("from is empty, so nobody could send");
+    for (const FileScalar& item : field.items) {
+        Result<tcp::Network> network = tcp::Network::parse(item.text);
+        if (!network) return bad_value("from", item.text, network.error().detail);
+        out.push_back(std::move(network).value());
+    }
+    return {};
+}
+
+Status read_listener_field(const FileField& field, tcp::Listener& listener) {
+    const std::string& text = field.value.text;
+    if (field.key == "from") return read_networks(field, listener.from);
+    if (field.key == "tls") {
+        listener.uses_tls = text == "true";
+        return expect_kind(field, FileKind::boolean);
+    }
+    if (field.key != "address" && field.key != "stream" && field.key != "format") {
+        const std::string meant = nearest(field.key, {"address", "stream", "format", "from", "tls"});
+        return bad_listener("unknown key " + printable(field.key) +
+                            (meant.empty() ? "" : "; did you mean " + meant + "?"));
+    }
+    TRY(expect_kind(field, FileKind::text));
+    if (field.key == "address") {
+        const Result<os::HostPort> address = os::parse_host_port(text);
+        os::SocketAddress ignored;
+        if (!address || !os::parse_literal(address.value(), ignored))
+            return bad_value("address", text, "is not an IP address with a port, such as 0.0.0.0:5514");
+        listener.address = address.value();
+    } else if (field.key == "stream") {
+        if (const Status good = sql::check_name(text); !good)
+            return bad_value("stream", text, "is not a valid name: " + printable(good.error().detail));
+        listener.stream = text;
+    } else {
+        if (text != "lines" && text != "syslog") return bad_value("format", text, "is neither lines nor syslog");
+        listener.format = text == "lines" ? tcp::Format::lines : tcp::Format::syslog;
+    }
+    return {};
+}
+
+Result<tcp::Listener> read_listener(const FileItem& table, const std::vector<tcp::Listener>& before) {
+    if (before.size() == listeners_max) return bad_listener("there can be at most 64 listeners");
+    if (table.value.kind != FileKind::table)
+        return bad_listener(std::string("it is ") + file_kind_name(table.value.kind));
+    tcp::Listener listener;
+    for (const FileField& field : table.fields)
+        TRY(read_listener_field(field, listener));
+    if (listener.address.host.empty()) return bad_listener("address is missing");
+    if (listener.stream.empty()) return bad_listener("stream is missing");
+    if (listener.from.empty() && !os::is_loopback(listener.address.host))
+        return bad_listener(
+            "other machines can reach " + listener.address.text() +
+            " and API keys do not apply there, so it needs the networks that may send: from = [\"10.0.0.0/8\"]");
+    if (listener.address.port != 0 && std::ranges::count(before, listener.address, &tcp::Listener::address) > 0)
+        return bad_listener("another listener already has the address " + listener.address.text());
+    return listener;
+}
+
+}  // namespace
+
+Result<std::vector<tcp::Listener>> read_listeners(const std::vector<FileItem>& tables) {
+    std::vector<tcp::Listener> listeners;
+    for (const FileItem& table : tables) {
+        Result<tcp::Listener> listener = read_listener(table, listeners);
+        if (!listener)
+            return Error{Errc::invalid_argument,
+                         "listener " + std::to_string(listeners.size() + 1) + ": " + listener.error().detail, 0,
+                         static_cast<std::int64_t>(listeners.size())};
+        listeners.push_back(std::move(listener).value());
+    }
+    return listeners;
+}
+
+Result<std::vector<tcp::Listener>> parse_listeners(std::string_view text) {
+    if (text.empty()) return std::vector<tcp::Listener>();
+    const Result<ConfigFile> file = parse_config("listeners = " + std::string(text), "");
+    if (!file || file.value().entries.size() != 1 || file.value().entries[0].value.kind != FileKind::list)
+        return bad_listener("this is not a list in TOML");
+    return read_listeners(file.value().entries[0].items);
+}
+
+// No value needs an escape: addresses, names and networks have no quotes or backslashes.
+std::string listeners_text(const std::vector<tcp::Listener>& listeners) {
+    std::string text;
+    for (const tcp::Listener& listener : listeners) {
+        text += std::string(text.empty() ? "" : ", ") + "{ address = \"" + listener.address.text() + "\", stream = \"" +
+                listener.stream + "\", format = \"" + tcp::format_name(listener.format) + '"';
+        for (const tcp::Network& network : listener.from)
+            text += (&network == listener.from.data() ? ", from = [\"" : ", \"") + network.text() + '"';
+        if (!listener.from.empty()) text += ']';
+        text += listener.uses_tls ? ", tls = true }" : " }";
+    }
+    return '[' + text + ']';
+}
+
+}  // namespace weir::server
