@@ -166,7 +166,7 @@ function NodeBanner({ saysItself }: { saysItself: boolean }) {
       {socketBlocked.value && (
         <div class="banner warn" role="status">
           <Icon name="warn" />
-          <span>No live updates: HTTP works, but the WebSocket at /v1/ws cannot connect. A proxy in front of the server must forward the Upgrade and Connection headers. <Link to="/manual/tls#behind-a-proxy">How to configure a proxy</Link></span>
+          <span>No live updates: HTTP works, but the WebSocket at /v1/ws cannot connect. A proxy in front of the server must forward the Upgrade, Connection and Host headers, and its name must be in http.hosts. <Link to="/manual/tls#behind-a-proxy">How to configure a proxy</Link></span>
         </div>
       )}
       {Math.abs(n.skewMs) > 2000 && (

@@ -74,7 +74,7 @@ test("three nodes; then the leader is killed; then another one", async () => {
 
 test("behind a proxy without WebSockets, the page says so and still has numbers", async () => {
   const page = await tab(`${await proxy(node, "", {}, { webSockets: false })}/`, { expectErrors: true });
-  await page.locator(".banner").getByText("must forward the Upgrade and Connection headers").waitFor();
+  await page.locator(".banner").getByText("must forward the Upgrade, Connection and Host headers").waitFor();
   await page.locator(".headline.warn").getByText("this page gets no live updates").waitFor();
   await page.locator(".tile-value", { hasText: "MiB" }).first().waitFor();
   await accessible(page);

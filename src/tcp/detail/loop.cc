@@ -165,6 +165,8 @@ Status Loop::open_port(Listener& listener) {
                                           "Syslog messages that were received but could not be stored.", labels);
     port.retries = parts_.metrics.counter("weir_tcp_retries_total",
                                           "Batches that could not be stored and are tried again.", labels);
+    port.resets = parts_.metrics.counter("weir_tcp_resets_total",
+                                         "Connections that a sender of lines reset, which can lose lines.", labels);
     uv_tcp_init(&loop_, &port.tcp);
     uv_udp_init(&loop_, &port.udp);
     port.tcp.data = port.udp.data = &port;
@@ -269,6 +271,7 @@ void Loop::on_receipts() {
         } else if (Sender* sender = find(receipt.owner); sender != nullptr && sender->state != SenderState::closing) {
             if (const Status settled = settle(*sender, receipt.outcome.status); !settled)
                 fail(*sender, settled.error());
+            if (!receipt.outcome.status) leave_to_port(*sender);
             advance(*sender);
         }
     }
@@ -300,6 +303,18 @@ bool Loop::account(Source& source, std::size_t other_bytes) {
     const std::size_t bytes = source.backlog.memory_bytes() + other_bytes;
     held_bytes_ = held_bytes_ - source.memory.bytes() + bytes;
     return budget_.hold_body(source.memory, bytes) && held_bytes_ <= share_bytes;
+}
+
+// `logger` connects once for each message. While its stream is stuck, those connections would use up the limit, which
+// all listeners share. Requires that no batch of the sender is in the intake.
+void Loop::leave_to_port(Sender& sender) {
+    Source& heir = sender.port->datagrams;
+    if (sender.state != SenderState::storing || sender.port->listener->format != Format::syslog ||
+        heir.backlog.size() + sender.backlog.size() > udp_backlog_bytes_max)
+        return;
+    heir.backlog.lines() += sender.backlog.lines();
+    sender.backlog.clear();
+    account(heir, 0);
 }
 
 void Loop::give_up(Source& source) {

@@ -52,8 +52,8 @@ struct Port {
     const Listener* listener = nullptr;
     uv_tcp_t tcp{};
     uv_udp_t udp{};
-    Source datagrams;
-    obs::Counter received, dropped, retries;
+    Source datagrams;  // also the messages that ended syslog connections have left behind
+    obs::Counter received, dropped, retries, resets;
     std::int64_t next_warning_us = 0;
 };
 
@@ -115,6 +115,7 @@ class Loop {
     Status settle(Source& source, const Status& outcome);   // an error: the sender has to be told
     void store(Source& source);                             // submits a batch if one is due
     bool account(Source& source, std::size_t other_bytes);  // false: memory is short
+    void leave_to_port(Sender& sender);
     void give_up(Source& source);
     void warn(Port& port, std::string_view event, const std::string& why);
     void refuse(Port& port, Refusal reason, const std::string& why);
@@ -124,6 +125,7 @@ class Loop {
     // sender.cc
     void on_connection(Port& port);
     void on_read(Sender& sender, const char* data, ssize_t size);
+    void on_reset(const Sender& sender);
     void on_handshake_bytes(Sender& sender, std::string_view bytes);
     void on_handshake_step(Sender& sender, const Result<bool>& is_complete);
     void decrypt(Sender& sender);

@@ -95,6 +95,7 @@ void Loop::set_reading(Sender& sender, bool is_on) {
 void Loop::on_read(Sender& sender, const char* data, ssize_t size) {
     if (size < 0) {
         sender.has_ended = true;
+        if (size == UV_ECONNRESET) on_reset(sender);
         if (sender.state == SenderState::handshake) return close(sender);
         set_reading(sender, false);
         stop_reading(sender, size != UV_EOF);
@@ -110,6 +111,15 @@ void Loop::on_read(Sender& sender, const char* data, ssize_t size) {
         on_bytes(sender, bytes);
     }
     advance(sender);
+}
+
+// Only the first read or write after a reset reports it. A reset that follows the end of the input is EPIPE instead.
+void Loop::on_reset(const Sender& sender) {
+    if (sender.port->listener->format != Format::lines || sender.backlog.received() == 0) return;
+    sender.port->resets.add();
+    warn(*sender.port, "tcp_reset",
+         sender.address +
+             " reset its connection, so its last lines may be lost; a client must read the answers before it closes");
 }
 
 void Loop::on_handshake_bytes(Sender& sender, std::string_view bytes) {
@@ -277,7 +287,9 @@ void Loop::flush(Sender& sender) {
             writer.writing.clear();
             // A client that has closed its socket cannot be answered, but what it sent is still read and stored.
             writer.can_write = status == 0;
-            static_cast<Loop*>(writer.tcp.loop->data)->flush(writer);
+            Loop& loop = *static_cast<Loop*>(writer.tcp.loop->data);
+            if (status == UV_ECONNRESET) loop.on_reset(writer);
+            loop.flush(writer);
         });
         if (failed == 0) return;
         sender.writing.clear();

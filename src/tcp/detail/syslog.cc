@@ -205,12 +205,21 @@ std::string_view whole_characters(std::string_view text) {
     return text;
 }
 
+// Senders cut long messages after a number of bytes. Latin-1 can end the same way, but has no UTF-8 before that.
+bool is_cut_utf8(std::string_view text) {
+    const std::string_view whole = whole_characters(text), rest = text.substr(whole.size());
+    const auto is_high = [](char c) { return static_cast<unsigned char>(c) >= 0x80; };
+    return !rest.empty() && static_cast<unsigned char>(rest.front()) >= 0xc2 && std::ranges::all_of(rest, is_high) &&
+           std::ranges::any_of(whole, is_high);
+}
+
 }  // namespace
 
 void append_syslog_event(std::string_view message, const Arrival& arrival, bool is_truncated, std::string& out) {
     while (message.ends_with('\n') || message.ends_with('\r') || message.ends_with('\0'))
         message.remove_suffix(1);
     if (message.empty()) return;
+    is_truncated = is_truncated || is_cut_utf8(message);
     if (is_truncated) message = whole_characters(message);
     const std::string converted = record::is_utf8(message) ? std::string() : from_latin1(message);
     if (!converted.empty()) message = converted;

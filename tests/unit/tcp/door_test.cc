@@ -151,6 +151,29 @@ TEST_CASE("An unknown outcome ends a connection of lines, and repeats syslog") {
     CHECK(both.substr(0, both.size() / 2) == both.substr(both.size() / 2));
 }
 
+TEST_CASE("A client that closes with an answer unread is reported") {
+    Served served(Format::lines);
+    {
+        const Client client = served.client();
+        client.send("{}\n");
+        REQUIRE(client.has_input(20'000));
+    }
+    served.wait_for("weir_tcp_resets_total", 1);
+}
+
+TEST_CASE("Syslog connections that have ended are closed while their messages wait") {
+    Served served(Format::syslog);
+    served.shard.full = true;
+    const Client client = served.client();
+    client.send("a\nb\n");
+    client.end();
+    served.wait_for("weir_tcp_retries_total", 3);
+    CHECK(client.line().empty());
+    served.shard.full = false;
+    served.wait_for("weir_tcp_lines_total", 2);
+    CHECK(served.metrics.read("weir_tcp_dropped_total").value == 0);
+}
+
 TEST_CASE("Senders outside `from`, beyond the limit, or that speak HTTP store nothing") {
     Served elsewhere(Format::syslog, {}, "10.0.0.0/8");
     const Client stranger = elsewhere.client();

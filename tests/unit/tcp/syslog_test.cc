@@ -44,6 +44,8 @@ TEST_CASE("What is not syslog, or not UTF-8, loses nothing") {
         becomes(text, R"("timestamp":"now","message":")" + text + '"');
     becomes("caf\xe9!", "\"timestamp\":\"now\",\"message\":\"caf\xc3\xa9!\",\"encoding\":\"latin1\"");
     becomes("caf\xc3", R"("timestamp":"now","message":"caf","truncated":true)", true);
+    becomes("süß\xe2\x82", R"("timestamp":"now","message":"süß","truncated":true)");
+    becomes("caf\xe9", R"("timestamp":"now","message":"café","encoding":"latin1")");
     std::string out;
     append_syslog_event("\r\n", {}, false, out);
     CHECK(out.empty());
