@@ -131,6 +131,7 @@ Exit tell_backup(const Console& console, const Result<shard::CopyManifest>& mani
 Exit run_backup_create(const Console& console, Client& client, const std::string& dir) {
     const auto disk = os::make_real_disk();
     std::optional<Problem> problem;  // the first; it has the right exit code
+    std::int64_t stale_ms = -1;
     const auto ask = [&](const shard::CopyRequest& request) -> Result<std::string> {
         std::string bytes;
         const Client::Outcome outcome = client.post_streamed("/v1/backup", request.encode(), "application/octet-stream",
@@ -138,6 +139,7 @@ Exit run_backup_create(const Console& console, Client& client, const std::string
                                                                  bytes += piece;
                                                                  return true;
                                                              });
+        stale_ms = std::max(stale_ms, outcome.answer.stale_ms);
         if (outcome.ok()) return outcome.answer.status == 202 ? Result<std::string>(Error{Errc::building, {}}) : bytes;
         if (!problem && request.kind != shard::CopyRequest::Kind::close) problem = outcome.problem;
         return Error{Errc::io, outcome.problem.detail};
@@ -149,6 +151,11 @@ Exit run_backup_create(const Console& console, Client& client, const std::string
         return manifest;
     };
     const Result<shard::CopyManifest> manifest = create();
+    if (manifest && stale_ms >= 0) {
+        console.say("warning: this node has had no contact with a majority of the cluster for " +
+                    people_duration_ms(static_cast<double>(stale_ms)) +
+                    ", so the backup may miss acknowledged events: back up another node if one is running");
+    }
     return problem ? report(console, *problem) : tell_backup(console, manifest, "backup written to " + dir);
 }
 

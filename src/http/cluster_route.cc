@@ -93,10 +93,12 @@ Answer handle_node_command(const RouteContext& context, const Call& call, cluste
 // The body and the answer are those of shard::CopyRequest. 202: the copy is being prepared.
 Answer handle_backup(const RouteContext& context, const Call& call) {
     if (const Status ready = check_ready(context); !ready) return refused(ready.error());
-    // A backup has what any node acknowledged before it. Without a majority it has what this node has.
+    // A backup has what any node acknowledged before it. Without a majority it has what this node has, and the
+    // answer says so.
     const auto request = shard::CopyRequest::decode(call.body);
     const bool opens = request && request.value().kind == shard::CopyRequest::Kind::open;
-    if (opens && catch_up_with_leader(context).starts_with("X-Behind")) return {202, "application/octet-stream"};
+    const std::string staleness = opens ? catch_up_with_leader(context) : "";
+    if (staleness.starts_with("X-Behind")) return {202, "application/octet-stream"};
     const auto answered = std::make_shared<std::promise<Result<std::string>>>();
     auto future = answered->get_future();
     context.parts.catalog.home().ask_for_copy(
@@ -105,7 +107,7 @@ Answer handle_backup(const RouteContext& context, const Call& call) {
         return refused({Errc::overloaded, "the server's disk did not deliver a part of the backup in time"});
     Result<std::string> bytes = future.get();
     if (!bytes && bytes.error().code != Errc::building) return refused(bytes.error());
-    return {bytes ? 200 : 202, "application/octet-stream", {}, bytes ? std::move(bytes).value() : std::string()};
+    return {bytes ? 200 : 202, "application/octet-stream", staleness, bytes ? std::move(bytes).value() : std::string()};
 }
 
 }  // namespace weir::http

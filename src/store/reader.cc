@@ -375,7 +375,40 @@ class SqliteReader final : public Reader {
         if (sqlite3_stmt_isexplain(raw) == 1) {
             return Error{Errc::forbidden, "EXPLAIN shows the engine's program; use EXPLAIN QUERY PLAN"};
         }
+        if (sqlite3_stmt_isexplain(raw) == 0) TRY(check_joined_tables(sql));
         return statement;
+    }
+
+    // SQLite does not ask the authoriser about the columns of USING and NATURAL, and a FULL JOIN returns their values.
+    // So the program of such a statement may open no other table than those that the added views stand on.
+    Status check_joined_tables(const std::string& sql) {
+        const std::string words = lower_ascii(sql);
+        if (words.find("using") == std::string::npos && words.find("natural") == std::string::npos) return {};
+        const Trusted trusted(*this);
+        std::set<std::pair<std::int64_t, std::int64_t>> opened;  // database (0: main), root page of a table or index
+        const Prepared program = TRY(detail::prepare_own(db_.get(), "EXPLAIN " + sql));
+        const auto note = [&opened](const std::vector<Value>& op) {  // address, opcode, p1, p2, p3
+            if (op[1].text == "OpenRead" || op[1].text == "ReopenIdx") opened.emplace(op[4].integer, op[3].integer);
+            return true;
+        };
+        TRY(run_prepared(program.get(), note, {}));
+        for (const auto& [database, page] : opened) {
+            std::string table = "sqlite_master";  // it does not list itself, and is the only table of temp
+            if (database == 0) {
+                TRY(query_internal("SELECT tbl_name FROM main.sqlite_schema WHERE rootpage = ?1",
+                                   [&table](const std::vector<Value>& row) { table = lower_ascii(row[0].text); },
+                                   {Value::of(page)}));
+            }
+            if (!is_below_a_view(table)) return Error{Errc::not_found, "no such table: " + table};
+        }
+        return {};
+    }
+
+    bool is_below_a_view(const std::string& table) const {
+        for (const auto& [key, name] : names_) {
+            if (name.in_use && name.tables.contains(table)) return true;
+        }
+        return false;
     }
 
     static Error out_of_time() { return {Errc::deadline, "the query ran out of time"}; }
@@ -548,7 +581,7 @@ class SqliteReader final : public Reader {
         for (const auto& [key, name] : names_) {
             if (name.in_use && !name.hidden.empty() && (view == name.hidden || table == name.hidden)) return true;
         }
-        const bool is_main = schema == "main";
+        const bool is_main = lower_ascii(schema) == "main";  // of `count(*)`, it is spelled as the user did
         const auto added = names_.find(table);
         if (!is_main && added != names_.end() && added->second.in_use) return true;
         if (table == "json_each" || table == "json_tree") return true;
@@ -556,9 +589,7 @@ class SqliteReader final : public Reader {
         // and of a WITH, without telling which. The number of rows of a table that an added view stands on is no
         // secret.
         if (!column.empty()) return false;
-        for (const auto& [key, name] : names_) {
-            if (name.in_use && name.tables.contains(table)) return true;
-        }
+        if (is_below_a_view(table)) return true;
         return !is_main && !internal_tables_.contains(table) && !is_engine_table(table);
     }
 

@@ -52,7 +52,8 @@ def test_cluster_is_not_founded_by_mistake():
         refused = n2.cli("node", "replace", "n1")
         assert refused.returncode == 6 and b"weir backup create" in refused.stderr, refused
         backup = os.path.join(cluster.folder, "backup")
-        n2.command("backup", "create", backup)
+        created = n2.cli("backup", "create", backup)
+        assert created.returncode == 0 and b"may miss acknowledged events" in created.stderr, created
         n2.wipe()
         n2.command("backup", "restore", backup, "--data", n2.dir)
         cluster.start()

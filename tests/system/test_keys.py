@@ -125,6 +125,8 @@ def test_keys_a_limited_key_reads_its_streams_and_learns_nothing_of_others():
         for table in ("queries", "config", "metrics", "history", "history_day", "nodes"):
             assert shop.sql(f"SELECT * FROM sys.{table}") == [], table
         assert shop.attempt("SELECT count(*) FROM _objects, sys.streams")[0] == 404
+        assert shop.attempt("SELECT name FROM (SELECT NULL AS name) FULL JOIN _objects USING (name)")[0] == 404
+        assert shop.sql("SELECT stream FROM hourly, sys.views JOIN sys.counters USING (stream)") == [["shop_orders"]]
         assert [row[0] for row in shop.sql("SHOW STREAMS")] == ["returns", "shop_orders"]
         assert {row[0] for row in shop.sql("SELECT key FROM sys.query_log")} == {"shop_reader"}
         assert "secret" not in str(shop.get("/v1/cluster"))

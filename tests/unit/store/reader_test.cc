@@ -97,6 +97,25 @@ TEST_CASE("internal tables stay internal, whatever the disguise") {
     CHECK(f.error("SELECT access_1h.absent FROM access_1h").detail.find("w_") == std::string::npos);
 }
 
+TEST_CASE("USING and NATURAL read no internal table") {
+    ReaderFixture f;
+    REQUIRE(f.writer->exec("CREATE INDEX by_path ON v0_17(c2); CREATE TABLE v0_18(c0); CREATE INDEX hid ON v0_18(c0)"));
+    f.add_view();
+    for (const char* sql : {"SELECT idx FROM (SELECT NULL AS idx) FULL JOIN _applied USING (idx)",
+                            "SELECT idx FROM (SELECT NULL AS idx) natural FULL JOIN main._applied",
+                            "SELECT count(*) FROM (SELECT 42 AS idx) JOIN _applied USING (idx), access_1h",
+                            "SELECT count(*) FROM (SELECT 1 AS c0) JOIN v0_18 USING (c0)",
+                            "SELECT name FROM (SELECT NULL AS name) FULL JOIN sqlite_master USING (name)",
+                            "SELECT name FROM (SELECT NULL AS name) FULL JOIN sqlite_temp_master USING (name)"}) {
+        INFO(sql);
+        CHECK(f.run(sql) == "error: not_found");
+    }
+    CHECK(f.run("SELECT status FROM (SELECT ?1 AS path) NATURAL JOIN access_1h;", {Value::of(std::string_view("b"))}) ==
+          "404");
+    REQUIRE(f.reader->add_view("_applied", "SELECT c0 FROM main.v0_17"));
+    CHECK(f.run("SELECT count(*) FROM MAIN._applied") == "error: not_found");
+}
+
 TEST_CASE("only reading") {
     ReaderFixture f;
     f.add_view();
