@@ -1,5 +1,7 @@
 // The tables of a shard's view.db: what apply writes in one transaction with the applied index, and query reads in one
 // snapshot. Object ids are ObjectId::packed(). Times are epoch milliseconds.
+//
+// A view's rows have a BLOB key, because a PRIMARY KEY cannot hold the NULL that a group may have.
 #pragma once
 
 #include "base/ids.h"

@@ -119,8 +119,8 @@ class Relaying final : public AnyNode {
     Result<LogIndex> read_index(std::chrono::milliseconds timeout) override;
     bool knows_read_index() const override { return false; }
     std::int64_t stale_ms() const override;
-    void ask_for_copy(std::string_view request, std::function<void(Result<std::string>)> answer) override {
-        shard_->ask_for_copy(request, std::move(answer));
+    void ask_for_copy(std::string_view request, const std::function<void(Result<std::string>)>& answer) override {
+        shard_->ask_for_copy(request, answer);
     }
     LogIndex visible() const override { return shard_->visible(); }
     bool wait_visible(LogIndex index, std::chrono::milliseconds timeout) override {

@@ -34,9 +34,9 @@ query::ServerTable config_table(std::function<std::vector<EffectiveSetting>()> e
             [effective = std::move(effective)] {
                 Rows rows;
                 for (const EffectiveSetting& setting : effective()) {
-                    const auto records = setting_records();
-                    const auto record = std::ranges::find(records, setting.name, setting_name);
-                    const bool is_known = record != records.end();
+                    const auto known = setting_records();
+                    const auto record = std::ranges::find(known, setting.name, setting_name);
+                    const bool is_known = record != known.end();
                     rows.push_back({text_value(setting.name), text_value(setting.value),
                                     text_value(origin_name(setting.origin)),
                                     setting.source.empty() ? query::OwnedValue() : text_value(setting.source),

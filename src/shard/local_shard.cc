@@ -138,7 +138,7 @@ class Shard final : public LocalShard {
     bool can_read() const override { return recovered_; }
     std::int64_t last_append_ms() const override { return last_append_ms_; }
     std::string trouble() const override;
-    void ask_for_copy(std::string_view request, std::function<void(Result<std::string>)> answer) override;
+    void ask_for_copy(std::string_view request, const std::function<void(Result<std::string>)>& answer) override;
     void watch(log::Watch&& watch) override { (void)apply_inbox_.post(ApplyMessage(std::move(watch))); }
     std::string data_dir() const override { return dir_; }
 
@@ -540,7 +540,7 @@ bool Shard::receive(consensus::NodeId from, std::string&& message) {
     return true;
 }
 
-void Shard::ask_for_copy(std::string_view request, std::function<void(Result<std::string>)> answer) {
+void Shard::ask_for_copy(std::string_view request, const std::function<void(Result<std::string>)>& answer) {
     const auto decoded = CopyRequest::decode(request);
     if (!decoded) return answer(decoded.error());
     const auto work = [this, asked = decoded.value(), answer] { answer(copies_->answer(asked)); };

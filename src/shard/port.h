@@ -75,8 +75,7 @@ class Port {
     // Waits until this node shows all that was committed anywhere before the call. False: `timeout` passed first.
     Result<bool> catch_up(std::chrono::milliseconds timeout) { return wait_visible(TRY(read_index(timeout)), timeout); }
     // Answers a request for a copy (copy.h), on another thread. Errors: as CopyServer::answer().
-    // NOLINTNEXTLINE(performance-unnecessary-value-param): overrides keep it
-    virtual void ask_for_copy(std::string_view /*request*/, std::function<void(Result<std::string>)> answer) {
+    virtual void ask_for_copy(std::string_view /*request*/, const std::function<void(Result<std::string>)>& answer) {
         answer(Error{Errc::unsupported, "this shard makes no copies"});
     }
     virtual LogIndex visible() const = 0;  // applied and committed in SQLite
