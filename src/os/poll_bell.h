@@ -15,7 +15,9 @@ class PollBell {
     int descriptor() const { return descriptor_; }  // readable after ring(), until hear()
     // Makes a system call only for the first ring since the last hear().
     void ring();
-    // The loop calls this after each wait and before it looks for work. A ring() after that ends the next wait.
+    // The loop calls this when the descriptor is readable, before it looks for work. A ring() after that ends the next
+    // wait. Called at another time, it could miss a write that is under way, and leave the descriptor readable for
+    // good.
     void hear();
 
   private:
