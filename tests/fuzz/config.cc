@@ -50,7 +50,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
         check_mistakes(loaded.error(), text);
         return 0;
     }
-    const std::string printed = settings_as_toml(loaded.value(), true);
+    const std::string printed = cli::settings_as_toml(loaded.value(), true);
     for (const http::ApiKey& key : loaded.value().settings.auth_keys) {
         const std::string digest = os::hex_of(key.sha256);
         require(printed.find(digest) == std::string::npos);
