@@ -6,6 +6,7 @@
 #include "dedup/run.h"
 #include "log/wal.h"
 #include "os/real_disk.h"
+#include "server/identity.h"
 #include "stream/state_store.h"
 #include "support/temp_dir.h"
 
@@ -31,8 +32,7 @@ TEST_CASE("a folder without data is no data directory, and nothing is made in it
 
 TEST_CASE("a directory whose server never got beyond its identity has nothing to check") {
     const ::weir::test::TempDir dir;
-    std::ofstream(dir.path() + "/weir.identity") << "weirhouse data directory, format 1\nid " << std::string(32, 'a')
-                                                 << "\nhash_seed " << std::string(16, '1') << "\n";
+    const std::string id = server::load_identity(*os::make_real_disk(), dir.path()).value().id;
     const auto checks = examine(dir.path());
     REQUIRE(checks);
     REQUIRE(checks.value().size() == 7);
@@ -53,7 +53,7 @@ TEST_CASE("a directory whose server never got beyond its identity has nothing to
     narrow.console.width = 40;
     CHECK(run_doctor(narrow.console, dir.path(), OutputFormat::table) == Exit::ok);
     CHECK(narrow.out().starts_with("check            result\n    found\n"));
-    CHECK(narrow.out().find("\nidentity         ok\n    node " + std::string(32, 'a') + "\n") != std::string::npos);
+    CHECK(narrow.out().find("\nidentity         ok\n    node " + id + "\n") != std::string::npos);
 }
 
 TEST_CASE("a damaged copy of a header of the log is told as what the next start mends") {
