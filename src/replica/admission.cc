@@ -238,6 +238,8 @@ void Admission::on_message(AdmissionMessage&& any) {
                 self.define(std::move(stream));
             self.clock_.begin(m.last_append_ms, m.after_gap_ms, std::move(m.leaps));
             self.recovered_ = true;
+            // Apply may tell this before the raft loop tells of the commit. Its ids would look as if in flight.
+            if (self.leading_) self.committed_ = std::max(self.committed_, LogIndex(self.next_index_.value - 1));
         }
         void operator()(message::StreamDefined&& m) const { self.define(std::move(m.stream)); }
         void operator()(message::StreamAltered&& m) const {
@@ -728,7 +730,8 @@ bool Admission::was_answered(IngestRequest& request) {
     outcome.shard = options_.shard;
     outcome.in_progress = found[0].in_flight > committed_;
     if (!outcome.in_progress) outcome.answered_at = found[0].place.offset();
-    outcome.applied_index = found[0].in_flight;
+    // An id in a run has no index, and the node that took the request may not have applied its entry yet.
+    outcome.applied_index = request.relay ? std::max(found[0].in_flight, committed_) : found[0].in_flight;
     counters_.answered_again.fetch_add(1, std::memory_order_relaxed);
     request.done(std::move(outcome));
     return true;

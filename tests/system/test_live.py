@@ -604,7 +604,7 @@ def test_history_keeps_what_happened():
         memory = [v for v in names["memory_bytes"]["values"] if v is not None]
         assert memory and all(v > 1e6 for v in memory), memory
         assert any(v and v > 0 for v in names["flush_seconds_mean"]["values"]), names["flush_seconds_mean"]
-        for query, word in (("?series=none", "no series"), ("?from=soon", "from"), ("?step=500ms", "multiple"), ("?form=1h", "unknown"), ("?from=2h&to=1d", "behind"),
+        for query, word in (("?series=none", "no series"), ("?from=soon", "from"), ("?step=500ms", "multiple"), ("?form=1h", "unknown"), ("?from=2h&to=1d", "later than"),
                             ("?from=1970-01-01T00:00:00Z&step=1s", "points")):
             status, _, body = ask(query)
             assert status == 400 and word in json.loads(body)["detail"], (query, status, body)

@@ -104,6 +104,22 @@ TEST_CASE("a retry does nothing: while the first is in flight it is told so, aft
     CHECK(KeyBench::values(b.kept()[1]) == std::vector<std::string>{"0/1/0@11"});
 }
 
+TEST_CASE("a new leader knows a key of the former one as answered, before the raft loop has told it of a commit") {
+    KeyBench b;
+    b.admission.on_message(message::Leading{LogIndex(21), Term(5), LogIndex(19)});
+    message::Recovered recovered;
+    StreamAdmission& kept = recovered.streams.emplace_back();
+    kept.stream = answers();
+    kept.end_offsets = {8};
+    kept.recent = {{dedup::bucket_of(b.clock.wall, 86'400'000), {{{5, 1}, dedup::Place::of(0, 7)}}}};
+    kept.recent_index = LogIndex(20);
+    b.admission.on_message(std::move(recovered));
+    b.send_with_key(5, R"({"id":"a"})");
+    REQUIRE(b.outcomes.size() == 1);
+    CHECK_FALSE(b.outcomes[0].in_progress);
+    CHECK(b.outcomes[0].answered_at == 7);
+}
+
 TEST_CASE("duplicates and refusals alone are answers too, and wait for their own entry") {
     KeyBench b(a_stream(1, record::OnError::reject));
     b.send(R"({"id":"a"})");
