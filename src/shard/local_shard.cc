@@ -92,7 +92,7 @@ class Shard final : public LocalShard {
           checkpoint_inbox_(SIZE_MAX),
           copy_inbox_(copy_requests_max) {}
 
-    ~Shard() override { stop(); }
+    ~Shard() override { stop(); }  // NOLINT(bugprone-exception-escape): TRY takes only values that are there
 
     Status open(obs::Metrics& metrics, std::function<void(std::shared_ptr<const apply::Definitions>)> on_definitions);
     void start() override;

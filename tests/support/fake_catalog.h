@@ -160,7 +160,7 @@ inline record::StreamPtr make_stream(std::string name, std::uint64_t index, bool
 class FakeCatalog : public catalog::Catalog {
   public:
     FakeCatalog() { set({make_stream("clicks", 3), make_stream("checked", 4, true)}); }
-    void set(std::vector<record::StreamPtr> streams, std::vector<catalog::ViewPtr> views = {}) {
+    void set(const std::vector<record::StreamPtr>& streams, const std::vector<catalog::ViewPtr>& views = {}) {
         auto next = std::make_shared<catalog::CatalogSnapshot>();
         for (auto& s : streams)
             next->streams.put(s->name, s);

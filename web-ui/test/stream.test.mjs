@@ -24,7 +24,7 @@ test("the tabs of a stream, in every theme and size", async () => {
     await page.getByText("Dead letters not caused by a single column: malformed_json").waitFor();
   });
   await everyLook(`${url}/settings`, "settings", async (page) => {
-    await page.getByText("CREATE STREAM").waitFor();
+    await page.getByText("CREATE STREAM").first().waitFor();
     assert.equal(await page.locator(".facts div", { hasText: "Created by its first event" }).innerText(), "Created by its first event\nno schema was declared\nno");
   });
   await everyLook(`${url}/send`, "send", (page) => page.getByRole("button", { name: /Try it/ }).waitFor());
