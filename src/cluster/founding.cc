@@ -127,7 +127,7 @@ Decision decide_founding(const Hello& own, const std::vector<PeerStatus>& peers)
             start_empty);
     if (!decision.reasons.empty()) return decision;
     const std::string& founder = with_data.empty() ? first : with_data.front();
-    if (founder != own.node) return wait_for("waiting for " + founder + " to found the cluster");
+    if (founder != own.node) return wait_for(founder + " has not founded the cluster yet");
     return {Decision::Act::found};
 }
 

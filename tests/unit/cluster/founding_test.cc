@@ -62,8 +62,8 @@ void refuses(const Decision& decision, std::string_view what, std::string_view t
 TEST_CASE("of three empty nodes the one with the smallest name founds, and the others join it") {
     Three t;
     CHECK(t.of(t.n1).act == Act::found);
-    waits(t.of(t.n2), "waiting for n1 to found the cluster");
-    waits(t.of(t.n3), "waiting for n1 to found the cluster");
+    waits(t.of(t.n2), "n1 has not founded the cluster yet");
+    waits(t.of(t.n3), "n1 has not founded the cluster yet");
     t.found_by(t.n1);
     CHECK(t.of(t.n1).act == Act::serve);
     for (const Hello* other : {&t.n2, &t.n3}) {
@@ -91,7 +91,7 @@ TEST_CASE("the one node with data founds, whatever its name") {
     Three t;
     t.n3.is_empty = false;
     CHECK(t.of(t.n3).act == Act::found);
-    waits(t.of(t.n1), "waiting for n3 to found the cluster");
+    waits(t.of(t.n1), "n3 has not founded the cluster yet");
     t.down = {"n1"};  // which might have data, too
     waits(t.of(t.n3), "n1 has not answered: 10.0.0.1:7400, connection refused");
     t.down = {};
