@@ -32,7 +32,7 @@ class Node {
                                                const Starting& starting);
     ~Node();  // drains, checkpoints, stops
 
-    // A single node reads on a full disk, too; one of a cluster is ready when it has joined and caught up.
+    // A single node is ready even with a full disk. A node of a cluster is ready once it has joined and caught up.
     bool ready() const { return seat_ ? catalog_->home().serves_writes().has_value() : catalog_->home().ready(); }
     std::shared_ptr<const Interruption> interruption() const { return seat_ ? seat_->interruption() : nullptr; }
     LoadedSettings settings() const { return *settings_.now(); }

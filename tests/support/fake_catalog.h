@@ -112,7 +112,7 @@ class FakeShard : public shard::Port {
     std::atomic<std::size_t> backlog{0};
     std::atomic<bool> is_current{true};
     std::atomic<std::int64_t> waited_ms{0};
-    weir::test::Gate waiting;  // whoever waits for an index stops here
+    weir::test::Gate waiting;  // a wait for an index stops here
     std::string dir = "/nowhere";
 
   private:

@@ -1,7 +1,7 @@
 // The pool of the control plane: a fixed number of threads, each with an inbox for one job at a time. The loop
 // knows who is free and keeps what waits, so nothing here is shared but inboxes. Queries of users have threads of their
-// own, for they may compute until their deadline: lists and definitions do not wait behind them. What a
-// long statement is, a thread finds out that reads it: a query comes back to the loop (QueryFound) and is submitted
+// own, because they may compute until their deadline, and lists and definitions must not wait behind them. A long
+// statement is parsed on a pool thread. If it is a query, it comes back to the loop (QueryFound) and is submitted
 // again. Short ones are read here.
 //
 // Of those threads one caller (Call::who) has half at most, and the last one that is free goes only to a caller who has
