@@ -1,4 +1,4 @@
-# Weirhouse: one binary, `weir`. Each folder of src/ is a room (see src/README.md); room() below refuses a wrong edge.
+# Weirhouse: one binary, `weir`. Each folder src/GROUP/NAME is a room (see src/README.md); room() below refuses a wrong edge.
 cmake_minimum_required(VERSION 3.25)
 project(weirhouse VERSION 0.1.0 LANGUAGES C CXX ASM)
 
@@ -75,7 +75,7 @@ endif()
 target_compile_definitions(weir_flags INTERFACE WEIR_VERSION="${PROJECT_VERSION}")
 
 # room(NAME LEVEL n SOURCES a.cc ... [DECODERS a.cc ...] USES room ... LIBS library ...)
-#   One folder of src/ = one static library weir_NAME. A room uses only rooms of a LOWER level, and only those it
+#   One folder src/GROUP/NAME = one static library weir_NAME. A room uses only rooms of a LOWER level, and only those it
 #   names: configure stops otherwise. Each room has its own include root that holds one symlink, so that including
 #   a header of a room not named in USES does not compile.
 #   DECODERS: those of its sources that a fuzz target feeds. Only their branches are counted: to count costs a quarter of the
@@ -93,7 +93,7 @@ function(room name)
   endforeach()
   set(root ${CMAKE_BINARY_DIR}/rooms/${name})
   file(MAKE_DIRECTORY ${root})
-  file(CREATE_LINK ${CMAKE_SOURCE_DIR}/src/${name} ${root}/${name} SYMBOLIC)
+  file(CREATE_LINK ${CMAKE_CURRENT_SOURCE_DIR} ${root}/${name} SYMBOLIC)
   set(parts weir_${name})
   if(WEIR_FUZZ AND R_DECODERS)
     list(REMOVE_ITEM R_SOURCES ${R_DECODERS})
@@ -179,10 +179,16 @@ function(fuzz_target name)
 endfunction()
 
 enable_testing()
-foreach(dir IN ITEMS base record page obs os tls log dedup consensus store sql stream replica apply query shard catalog cluster intake http tcp server cli)
-  if(EXISTS ${CMAKE_SOURCE_DIR}/src/${dir}/CMakeLists.txt)
-    add_subdirectory(src/${dir})
-  endif()
+# A room comes after the rooms that it uses.
+foreach(dir IN ITEMS
+    platform/base platform/obs platform/os platform/tls
+    storage/record storage/log storage/dedup storage/store
+    engine/sql engine/stream engine/apply engine/query
+    replication/consensus replication/replica replication/shard replication/cluster
+    service/catalog service/intake
+    protocol/page protocol/http protocol/tcp
+    app/server app/cli)
+  add_subdirectory(src/${dir})
 endforeach()
 if(WEIR_LIBRARY_SOURCES)
   link_portable_programs()
@@ -190,14 +196,10 @@ endif()
 
 if(WEIR_TESTS)
   find_package(Catch2 3 REQUIRED)
-  foreach(dir IN ITEMS base record page obs os tls log dedup consensus store sql stream replica apply query shard catalog cluster intake http tcp server cli)
-    if(EXISTS ${CMAKE_SOURCE_DIR}/tests/unit/${dir}/CMakeLists.txt)
-      add_subdirectory(tests/unit/${dir})
-    endif()
+  get_property(rooms GLOBAL PROPERTY WEIR_ROOMS)
+  foreach(name IN LISTS rooms)
+    add_subdirectory(tests/unit/${name})
   endforeach()
-  foreach(dir IN ITEMS fuzz sim)
-    if(EXISTS ${CMAKE_SOURCE_DIR}/tests/${dir}/CMakeLists.txt)
-      add_subdirectory(tests/${dir})
-    endif()
-  endforeach()
+  add_subdirectory(tests/fuzz)
+  add_subdirectory(tests/sim)
 endif()

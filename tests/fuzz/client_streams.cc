@@ -1,11 +1,11 @@
 // Any bytes as what the commands read: answers of a server over one connection, server-sent events, JSON, tables,
 // access logs and lines of text. In any cuts they say the same. All but JSON become events that are JSON to nlohmann's
 // parser, but for bytes that are no UTF-8. The first byte picks the size of the pieces.
-#include "cli/event_format.h"
-#include "cli/event_stream.h"
-#include "cli/pipe.h"
-#include "cli/raw_json.h"
-#include "cli/tail.h"
+#include "cli/client/event_stream.h"
+#include "cli/client/pipe.h"
+#include "cli/client/raw_json.h"
+#include "cli/client/tail.h"
+#include "cli/produce/event_format.h"
 #include "require.h"
 
 #include <nlohmann/json.hpp>

@@ -1,7 +1,7 @@
 // Any bytes as a cursor, a place to begin at, and a message of /v1/ws. A cursor that is read is written so that it
 // is the same; a
 // message that is taken has names and numbers within their bounds.
-#include "http/detail/live_request.h"
+#include "http/live/live_request.h"
 
 #include "base/limits.h"
 #include "query/events.h"

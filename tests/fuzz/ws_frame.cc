@@ -1,6 +1,6 @@
 // Any bytes as what a client sends over a WebSocket. The messages, and how it ends, must be the same in any cuts; what
 // is held of them stays within the bound. The first byte picks the size of the pieces, the second the bound.
-#include "http/detail/ws_frame.h"
+#include "http/live/ws_frame.h"
 
 #include <algorithm>
 #include <cstdint>

@@ -11,6 +11,7 @@ All files of a room are read as one: most of the time goes into what they includ
 """
 import argparse
 import concurrent.futures
+import glob
 import hashlib
 import json
 import os
@@ -25,7 +26,7 @@ import time
 from lint import exempt_files, project_files
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-SRC = os.path.join(ROOT, "src")
+GROUPS = sorted(glob.glob(os.path.join(ROOT, "src", "*", "")))
 TESTS = os.path.join(ROOT, "tests")
 EXEMPT = exempt_files()
 TOOL = "clang-tidy-14"
@@ -100,7 +101,7 @@ class Inputs:
         found = []
         for name in re.findall(rb'^\s*#\s*include\s*"([^"]+)"', text, re.M):
             name = name.decode()
-            for candidate in (os.path.join(SRC, name), os.path.join(here, name), os.path.join(TESTS, name)):
+            for candidate in (os.path.join(folder, name) for folder in (*GROUPS, here, TESTS)):
                 if os.path.exists(candidate):
                     found.append(os.path.realpath(candidate))
                     break

@@ -11,6 +11,9 @@ import sys
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 SRC = os.path.join(ROOT, "src")
 
+# From the bottom up. A room uses only rooms of its own group and of the groups before it.
+GROUPS = ["platform", "storage", "engine", "replication", "service", "protocol", "app"]
+
 # Which rooms a third-party header belongs to, and that it stays out of other rooms and out of every room header.
 THIRD_PARTY = {
     r"uv\.h": {"http", "tcp"},
@@ -78,16 +81,22 @@ def strip_comments_and_strings(text):
 
 
 def rooms():
-    return sorted(d for d in os.listdir(SRC) if os.path.isdir(os.path.join(SRC, d)))
+    """name -> folder, such as src/storage/log"""
+    folders = sorted(glob.glob(os.path.join(SRC, "*", "*", "")))
+    return {os.path.basename(folder[:-1]): os.path.relpath(folder, ROOT) for folder in folders}
+
+
+def group_of(room):
+    return rooms()[room].split(os.sep)[1]
 
 
 def fuzzed_sources():
     """room -> the sources whose headers the fuzz targets include. Of base and os they use tools, such as the simulated disk."""
     found = collections.defaultdict(set)
     for path in glob.glob(os.path.join(ROOT, "tests", "fuzz", "*.cc")):
-        for room, name in re.findall(r'^#include "(\w+)/(?:detail/)?(\w+)\.h"', read(path), re.M):
+        for room, name in re.findall(r'^#include "(\w+)/(?:\w+/)?(\w+)\.h"', read(path), re.M):
             if room not in ("base", "os"):
-                found[room] |= {f"{name}.cc", f"detail/{name}.cc"}
+                found[room].add(f"{name}.cc")
     return found
 
 
@@ -95,17 +104,17 @@ def cmake_rooms():
     """name -> (level, uses, sources) from the room() calls."""
     found = {}
     fuzzed = fuzzed_sources()
-    for room in rooms():
-        path = os.path.join(SRC, room, "CMakeLists.txt")
+    for room, folder in rooms().items():
+        path = os.path.join(ROOT, folder, "CMakeLists.txt")
         if not os.path.exists(path):
-            fail(f"src/{room}", "has no CMakeLists.txt")
+            fail(folder, "has no CMakeLists.txt")
             continue
         text = read(path)
         variables = {m.group(1): m.group(2) for m in re.finditer(r"set\((\w+)\s+([^)]*)\)", text)}
         text = re.sub(r"\$\{(\w+)\}", lambda m: variables.get(m.group(1), ""), text)
         call = re.search(r"\broom\(\s*(\w+)\s+LEVEL\s+(\d+)(.*?)\)", text, re.S)
         if not call or call.group(1) != room:
-            fail(f"src/{room}/CMakeLists.txt", "has no room() call of its own name")
+            fail(f"{folder}/CMakeLists.txt", "has no room() call of its own name")
             continue
         words = call.group(3).split()
         groups = {"SOURCES": [], "DECODERS": [], "USES": [], "LIBS": []}
@@ -116,28 +125,30 @@ def cmake_rooms():
             elif current:
                 groups[current].append(word)
         for name in set(groups["DECODERS"]) - set(groups["SOURCES"]):
-            fail(f"src/{room}/CMakeLists.txt", f"DECODERS names {name}, SOURCES does not")
-        for name in (fuzzed[room] & set(groups["SOURCES"])) - set(groups["DECODERS"]):
-            fail(f"src/{room}/CMakeLists.txt", f"DECODERS lacks {name}, which a fuzz target feeds")
+            fail(f"{folder}/CMakeLists.txt", f"DECODERS names {name}, SOURCES does not")
+        for name in {s for s in groups["SOURCES"] if os.path.basename(s) in fuzzed[room]} - set(groups["DECODERS"]):
+            fail(f"{folder}/CMakeLists.txt", f"DECODERS lacks {name}, which a fuzz target feeds")
         found[room] = (int(call.group(2)), groups["USES"], groups["SOURCES"])
     return found
 
 
 def check_sources(cmake):
     for room, (_, uses, sources) in cmake.items():
-        folder = os.path.join(SRC, room)
+        folder = rooms()[room]
         present = set()
-        for where, _, names in os.walk(folder):
+        for where, _, names in os.walk(os.path.join(ROOT, folder)):
             for name in names:
                 if name.endswith((".cc", ".c")):
-                    present.add(os.path.relpath(os.path.join(where, name), folder))
+                    present.add(os.path.relpath(os.path.join(where, name), os.path.join(ROOT, folder)))
         for name in sorted(present - set(sources) - {"main.cc"}):
-            fail(f"src/{room}/{name}", "is not listed in its room's CMakeLists.txt")
+            fail(f"{folder}/{name}", "is not listed in its room's CMakeLists.txt")
         for name in sorted(set(sources) - present):
-            fail(f"src/{room}/CMakeLists.txt", f"lists {name}, which is not there")
+            fail(f"{folder}/CMakeLists.txt", f"lists {name}, which is not there")
         for used in uses:
             if used in cmake and cmake[used][0] >= cmake[room][0]:
-                fail(f"src/{room}/CMakeLists.txt", f"uses {used}, which is not of a lower level")
+                fail(f"{folder}/CMakeLists.txt", f"uses {used}, which is not of a lower level")
+            if used in cmake and GROUPS.index(group_of(used)) > GROUPS.index(group_of(room)):
+                fail(f"{folder}/CMakeLists.txt", f"uses {used}, which is in a higher group")
 
 
 def check_files(cmake):
@@ -147,13 +158,13 @@ def check_files(cmake):
                 continue
             path = os.path.join(where, name)
             shown = os.path.relpath(path, ROOT)
-            room = os.path.relpath(path, SRC).split(os.sep)[0]
+            room = os.path.relpath(path, SRC).split(os.sep)[1]
             text = read(path)
             if name.endswith(".h") and "#pragma once" not in text and "#ifndef" not in text:
                 fail(shown, "no #pragma once")
             if name.endswith(".h") and re.search(r"^namespace \{", text, re.M):
                 fail(shown, "an unnamed namespace in a header: each file would have its own")
-            public_header = name.endswith(".h") and f"{os.sep}detail{os.sep}" not in path
+            public_header = name.endswith(".h") and os.path.dirname(shown) == rooms()[room]
             if public_header and not text.startswith(("// ", "/* ")):
                 fail(shown, "does not begin with a sentence on what it is for")
             for number, line in enumerate(text.split("\n"), 1):
@@ -176,7 +187,7 @@ def check_files(cmake):
                 used = target.split("/")[0]
                 if line.startswith('#include "') and used in cmake and used != room and used not in cmake[room][1]:
                     fail(f"{shown}:{number}", f"includes {target}, but {room} does not name {used} in USES")
-                if line.startswith('#include "') and used in cmake and used != room and "/detail/" in target:
+                if line.startswith('#include "') and used in cmake and used != room and target.count("/") > 1:
                     fail(f"{shown}:{number}", f"includes {target}, which is private to {used}")
             code = strip_comments_and_strings(text)
             for match in re.finditer(r"^using (?:\w+::)+(\w+);", code, re.M) if name.endswith(".cc") else []:

@@ -1,4 +1,4 @@
-// The tab's one WebSocket, /v1/ws: events of streams, rows of views, points of metrics. Messages: http/detail/live_request.h.
+// The tab's one WebSocket, /v1/ws: events of streams, rows of views, points of metrics. Messages: http/live/live_request.h.
 // It is opened with the first subscription, closed with the last and while the tab is hidden, and comes back by itself:
 // a stream's subscription goes on from the last cursor heard, so nothing is missed or doubled.
 import { effect, signal } from "@preact/signals";

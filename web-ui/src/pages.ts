@@ -1,5 +1,5 @@
 // Every view of the page: its address, its place in the rail, its keys. src/pages/ID.tsx is the view itself. The server
-// serves the shell at these addresses too: src/http/detail/routes.h.
+// serves the shell at these addresses too: src/protocol/http/detail/routes.h.
 import type { IconName } from "./ui/icons.tsx";
 
 export interface PageProps {

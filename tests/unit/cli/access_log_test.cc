@@ -1,4 +1,4 @@
-#include "cli/access_log.h"
+#include "cli/produce/access_log.h"
 
 #include <catch2/catch_test_macros.hpp>
 

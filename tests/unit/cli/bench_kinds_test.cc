@@ -1,7 +1,7 @@
 // The measurements that start a server of their own: here it is a script that names a fake one.
 #include "capture.h"
-#include "cli/bench.h"
-#include "cli/nexmark_queries.h"
+#include "cli/bench/bench.h"
+#include "cli/bench/nexmark_queries.h"
 #include "fake_server.h"
 
 #include <catch2/catch_test_macros.hpp>

@@ -1,7 +1,7 @@
-#include "cli/bench.h"
+#include "cli/bench/bench.h"
 
 #include "capture.h"
-#include "cli/detail/bench_parts.h"
+#include "cli/bench/bench_parts.h"
 #include "cli/detail/json.h"
 #include "fake_server.h"
 

@@ -1,4 +1,4 @@
-#include "cli/demo.h"
+#include "cli/demo/demo.h"
 
 #include "capture.h"
 #include "support/temp_dir.h"

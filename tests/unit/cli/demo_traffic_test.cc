@@ -1,4 +1,4 @@
-#include "cli/demo_traffic.h"
+#include "cli/demo/demo_traffic.h"
 
 #include "cli/detail/json.h"
 #include "record/time.h"

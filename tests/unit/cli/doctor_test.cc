@@ -1,4 +1,4 @@
-#include "cli/doctor.h"
+#include "cli/offline/doctor.h"
 
 #include "apply/checkpoint.h"
 #include "apply/tables.h"

@@ -1,4 +1,4 @@
-#include "cli/dump.h"
+#include "cli/offline/dump.h"
 
 #include "base/prng.h"
 #include "capture.h"

@@ -1,4 +1,4 @@
-#include "cli/event_format.h"
+#include "cli/produce/event_format.h"
 
 #include <catch2/catch_test_macros.hpp>
 

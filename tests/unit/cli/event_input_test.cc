@@ -1,4 +1,4 @@
-#include "cli/event_input.h"
+#include "cli/produce/event_input.h"
 
 #include "record/compress.h"
 #include "support/packed.h"

@@ -1,4 +1,4 @@
-#include "cli/event_lines.h"
+#include "cli/produce/event_lines.h"
 
 #include <catch2/catch_test_macros.hpp>
 

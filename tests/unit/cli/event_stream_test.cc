@@ -1,4 +1,4 @@
-#include "cli/event_stream.h"
+#include "cli/client/event_stream.h"
 
 #include "fake_server.h"
 

@@ -1,7 +1,7 @@
 // An HTTP server for tests of clients: real sockets, answers from a function, and faults that a real server has.
 #pragma once
 
-#include "cli/client.h"
+#include "cli/client/client.h"
 
 #include <arpa/inet.h>
 #include <cstdlib>

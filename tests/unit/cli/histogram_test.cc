@@ -1,4 +1,4 @@
-#include "cli/histogram.h"
+#include "cli/client/histogram.h"
 
 #include "capture.h"
 #include "fake_server.h"

@@ -1,4 +1,4 @@
-#include "cli/inspect.h"
+#include "cli/client/inspect.h"
 
 #include "capture.h"
 #include "fake_server.h"

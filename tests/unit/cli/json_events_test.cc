@@ -1,4 +1,4 @@
-#include "cli/json_events.h"
+#include "cli/produce/json_events.h"
 
 #include <catch2/catch_test_macros.hpp>
 

@@ -1,4 +1,4 @@
-#include "cli/load_run.h"
+#include "cli/bench/load_run.h"
 
 #include "capture.h"
 #include "fake_server.h"

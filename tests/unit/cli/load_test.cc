@@ -1,6 +1,6 @@
-#include "cli/load.h"
+#include "cli/bench/load.h"
 
-#include "cli/nexmark.h"
+#include "cli/bench/nexmark.h"
 #include "record/time.h"
 
 #include <catch2/catch_test_macros.hpp>

@@ -1,4 +1,4 @@
-#include "cli/nexmark.h"
+#include "cli/bench/nexmark.h"
 
 #include <catch2/catch_test_macros.hpp>
 

@@ -1,4 +1,4 @@
-#include "cli/node_command.h"
+#include "cli/client/node_command.h"
 
 #include "capture.h"
 #include "fake_server.h"

@@ -1,4 +1,4 @@
-#include "cli/own_server.h"
+#include "cli/demo/own_server.h"
 
 #include "os/clock.h"
 

@@ -1,4 +1,4 @@
-#include "cli/pipe.h"
+#include "cli/client/pipe.h"
 
 #include "fake_server.h"
 

@@ -1,4 +1,4 @@
-#include "cli/produce.h"
+#include "cli/produce/produce.h"
 
 #include "capture.h"
 #include "fake_server.h"

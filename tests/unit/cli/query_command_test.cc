@@ -1,4 +1,4 @@
-#include "cli/query_command.h"
+#include "cli/client/query_command.h"
 
 #include "capture.h"
 #include "fake_server.h"

@@ -1,4 +1,4 @@
-#include "cli/raw_json.h"
+#include "cli/client/raw_json.h"
 
 #include <catch2/catch_test_macros.hpp>
 

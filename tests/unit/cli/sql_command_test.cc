@@ -1,4 +1,4 @@
-#include "cli/sql_command.h"
+#include "cli/shell/sql_command.h"
 
 #include "capture.h"
 #include "fake_server.h"

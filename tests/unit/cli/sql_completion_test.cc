@@ -1,4 +1,4 @@
-#include "cli/sql_completion.h"
+#include "cli/shell/sql_completion.h"
 
 #include <catch2/catch_test_macros.hpp>
 

@@ -1,4 +1,4 @@
-#include "cli/statement_history.h"
+#include "cli/shell/statement_history.h"
 
 #include "support/temp_dir.h"
 

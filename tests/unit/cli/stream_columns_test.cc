@@ -1,4 +1,4 @@
-#include "cli/stream_columns.h"
+#include "cli/produce/stream_columns.h"
 
 #include "capture.h"
 #include "fake_server.h"

@@ -1,4 +1,4 @@
-#include "cli/tail.h"
+#include "cli/client/tail.h"
 
 #include "capture.h"
 #include "fake_server.h"

@@ -1,4 +1,4 @@
-#include "http/detail/filter_thread.h"
+#include "http/live/filter_thread.h"
 
 #include "fakes.h"
 #include "http/detail/recent_time.h"

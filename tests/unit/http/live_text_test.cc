@@ -1,4 +1,4 @@
-#include "http/detail/live_text.h"
+#include "http/live/live_text.h"
 
 #include <catch2/catch_test_macros.hpp>
 

@@ -1,4 +1,4 @@
-#include "http/detail/page_route.h"
+#include "http/routes/page_route.h"
 
 #include "page/page.h"
 

@@ -1,5 +1,5 @@
 // /v1/ws: frames, subscriptions, credit.
-#include "http/detail/tails.h"
+#include "http/live/tails.h"
 #include "live_world.h"
 #include "os/process.h"
 

@@ -1,5 +1,5 @@
 // Tails over server-sent events: GET /v1/streams/{s}/tail and /v1/views/{v}/tail.
-#include "http/detail/tails.h"
+#include "http/live/tails.h"
 
 #include "live_world.h"
 

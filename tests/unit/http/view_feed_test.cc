@@ -1,4 +1,4 @@
-#include "http/detail/view_feed.h"
+#include "http/live/view_feed.h"
 
 #include <catch2/catch_test_macros.hpp>
 

@@ -1,4 +1,4 @@
-#include "http/detail/ws_frame.h"
+#include "http/live/ws_frame.h"
 
 #include <catch2/catch_test_macros.hpp>
 

@@ -1,4 +1,4 @@
-#include "http/detail/ws_handshake.h"
+#include "http/live/ws_handshake.h"
 
 #include <catch2/catch_test_macros.hpp>
 

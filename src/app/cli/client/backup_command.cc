@@ -1,0 +1,170 @@
+#include "cli/client/backup_command.h"
+
+#include "os/clock.h"
+#include "os/progress.h"
+#include "os/real_disk.h"
+#include "record/time.h"
+#include "server/identity.h"
+#include "shard/copy.h"
+
+#include <algorithm>
+#include <cstdio>
+#include <optional>
+
+namespace weir::cli {
+namespace {
+
+// On a terminal only: one line that is drawn again and again, and removed at the end.
+class ProgressBar {
+  public:
+    explicit ProgressBar(const Console& console) : console_(console) {}
+    ProgressBar(const ProgressBar&) = delete;
+    ProgressBar& operator=(const ProgressBar&) = delete;
+    ~ProgressBar() {
+        if (next_us_ != 0) std::fputs("\r\033[K", console_.err);
+    }
+
+    // `total` 0: not known yet.
+    void show(std::uint64_t bytes, std::uint64_t total) {
+        constexpr std::uint64_t cells = 30;
+        if (!console_.err_is_terminal || console_.clock->monotonic_us() < next_us_) return;
+        next_us_ = console_.clock->monotonic_us() + 100'000;
+        std::string line = "the server is preparing the backup";
+        if (total > 0) {
+            const std::uint64_t full = bytes * cells / total;
+            line = '[' + std::string(full, '#') + std::string(cells - full, '.') + "] " +
+                   people_bytes(static_cast<double>(bytes)) + " of " + people_bytes(static_cast<double>(total));
+        }
+        std::fprintf(console_.err, "\r\033[K%s", std::string(beginning_within(line, console_.columns() - 1)).c_str());
+        std::fflush(console_.err);
+    }
+
+  private:
+    const Console& console_;
+    std::int64_t next_us_ = 0;
+};
+
+Result<shard::CopyManifest> fetch_copy(const Console& console, os::Disk& disk, const std::string& dir,
+                                       const shard::AskSender& ask) {
+    ProgressBar bar(console);
+    const auto progress = [&bar](std::uint64_t bytes, std::uint64_t total) {
+        bar.show(bytes, total);
+        if (total == 0) (void)os::Progress().wait_for(1, std::chrono::milliseconds(50));
+        return true;
+    };
+    return shard::download_copy(disk, {dir, "backup " + std::to_string(os::random_u64()), {}, {}, progress}, ask);
+}
+
+std::string describe_backup(const shard::CopyManifest& manifest) {
+    const std::int64_t last_ms = manifest.point.append_time_ms;
+    return people_count_of(std::ssize(manifest.files), "file") + ", " +
+           people_bytes(static_cast<double>(manifest.bytes())) +
+           ", up to index 0:" + std::to_string(manifest.point.index.value) +
+           (last_ms == INT64_MIN ? "" : " of " + record::format_rfc3339(last_ms));
+}
+
+Result<shard::CopyManifest> read_backup(os::Disk& disk, const std::string& dir) {
+    if (auto manifest = TRY(shard::read_complete(disk, dir))) return std::move(*manifest);
+    if (TRY(disk.exists(dir + "/files")))
+        return Error{Errc::corrupt, "the backup in " + dir + " was interrupted: run `weir backup create` again"};
+    return Error{Errc::not_found, "there is no backup in " + dir};
+}
+
+Status check_backup_folder(os::Disk& disk, const std::string& dir) {
+    if (!TRY(disk.exists(dir))) return {};
+    for (const std::string& name : TRY(disk.list(dir))) {
+        if (name == "complete") return Error{Errc::conflict, dir + " holds a backup already: choose a new folder"};
+        if (name != "files" && name != "complete.tmp" && name != "lost+found")
+            return Error{Errc::conflict, dir + " is not empty: choose a new folder"};
+    }
+    return {};
+}
+
+Result<shard::CopyManifest> verify_backup(const Console& console, const std::string& dir) {
+    const auto disk = os::make_real_disk();
+    shard::CopyManifest manifest = TRY(read_backup(*disk, dir));
+    ProgressBar bar(console);
+    const std::uint64_t total = manifest.bytes();
+    std::uint64_t done = 0;
+    for (const shard::CopyManifest::File& file : manifest.files) {
+        const std::string path = dir + "/files/" + file.path;
+        if (!TRY(shard::file_matches(*disk, path, file)))
+            return Error{Errc::corrupt, path + " is missing or does not match its checksum: use another backup"};
+        bar.show(done += file.bytes, total);
+    }
+    return manifest;
+}
+
+// Until the folder `incoming` is gone, no server starts on the directory, and this can be run again.
+Result<shard::CopyManifest> restore_backup(const Console& console, const std::string& dir,
+                                           const std::string& data_dir) {
+    const auto disk = os::make_real_disk();
+    const shard::CopyManifest backup = TRY(read_backup(*disk, dir));
+    TRY(disk->make_dirs(data_dir));
+    const os::DirLock lock = TRY(os::DirLock::take(data_dir));
+    const bool has_data = TRY(disk->exists(data_dir + "/wal")) || TRY(disk->exists(data_dir + "/shards"));
+    if (has_data && !TRY(server::is_half_restored(*disk, data_dir))) {
+        return Error{Errc::conflict,
+                     data_dir + " holds the data of a node: move it away, or choose another folder with --data"};
+    }
+    const server::Identity identity = TRY(server::make_identity(*disk, data_dir, backup.hash_seed));
+    const auto read = [&](const shard::CopyRequest& request) -> Result<std::string> {
+        if (request.kind != shard::CopyRequest::Kind::read) return backup.encode();
+        return shard::read_piece(*disk, dir + "/files", backup, request);
+    };
+    shard::CopyManifest manifest = TRY(fetch_copy(console, *disk, shard::incoming_dir(data_dir), read));
+    manifest.members = {{{1, consensus::GroupOptions().address}}};
+    TRY(disk->remove_tree(data_dir + "/wal"));
+    TRY(shard::mark_complete(*disk, shard::incoming_dir(data_dir), manifest));
+    TRY(shard::install_copy(*disk, data_dir, ShardId(0), {}, server::incarnation_of(identity)));
+    return manifest;
+}
+
+Exit tell_backup(const Console& console, const Result<shard::CopyManifest>& manifest, const std::string& what) {
+    if (!manifest) return report(console, problem_of(manifest.error()));
+    console.say(printable(what) + ": " + describe_backup(manifest.value()));
+    return Exit::ok;
+}
+
+}  // namespace
+
+Exit run_backup_create(const Console& console, Client& client, const std::string& dir) {
+    const auto disk = os::make_real_disk();
+    std::optional<Problem> problem;  // the first; it has the right exit code
+    std::int64_t stale_ms = -1;
+    const auto ask = [&](const shard::CopyRequest& request) -> Result<std::string> {
+        std::string bytes;
+        const Client::Outcome outcome = client.post_streamed("/v1/backup", request.encode(), "application/octet-stream",
+                                                             [&](std::string_view piece) {
+                                                                 bytes += piece;
+                                                                 return true;
+                                                             });
+        stale_ms = std::max(stale_ms, outcome.answer.stale_ms);
+        if (outcome.ok()) return outcome.answer.status == 202 ? Result<std::string>(Error{Errc::building, {}}) : bytes;
+        if (!problem && request.kind != shard::CopyRequest::Kind::close) problem = outcome.problem;
+        return Error{Errc::io, outcome.problem.detail};
+    };
+    const auto create = [&]() -> Result<shard::CopyManifest> {
+        TRY(check_backup_folder(*disk, dir));
+        shard::CopyManifest manifest = TRY(fetch_copy(console, *disk, dir, ask));
+        TRY(shard::mark_complete(*disk, dir, manifest));
+        return manifest;
+    };
+    const Result<shard::CopyManifest> manifest = create();
+    if (manifest && stale_ms >= 0) {
+        console.say("warning: this node has had no contact with a majority of the cluster for " +
+                    people_duration_ms(static_cast<double>(stale_ms)) +
+                    ", so the backup may miss acknowledged events: back up another node if one is running");
+    }
+    return problem ? report(console, *problem) : tell_backup(console, manifest, "backup written to " + dir);
+}
+
+Exit run_backup_verify(const Console& console, const std::string& dir) {
+    return tell_backup(console, verify_backup(console, dir), "the backup in " + dir + " is complete and intact");
+}
+
+Exit run_backup_restore(const Console& console, const std::string& dir, const std::string& data_dir) {
+    return tell_backup(console, restore_backup(console, dir, data_dir), "restored to " + data_dir);
+}
+
+}  // namespace weir::cli

@@ -1,0 +1,95 @@
+#include "cli/client/histogram.h"
+
+#include "cli/detail/json.h"
+#include "record/time.h"
+
+#include <algorithm>
+
+namespace weir::cli {
+namespace {
+
+// A line a slice: when it begins, how many events, and a bar that is as long as the width leaves.
+std::string bars_of(const RowSet& rows, int width) {
+    std::int64_t most = 1;
+    std::size_t digits = 1;
+    std::vector<std::int64_t> counts;
+    for (const auto& row : rows.rows) {
+        counts.push_back(std::strtoll(row[1].text.c_str(), nullptr, 10));
+        most = std::max(most, counts.back());
+        digits = std::max(digits, people_count(counts.back()).size());
+    }
+    const std::size_t time_width = rows.rows.empty() ? 0 : rows.rows[0][0].text.size();
+    const auto room = static_cast<std::int64_t>(width) - static_cast<std::int64_t>(time_width + digits) - 5;
+    const std::int64_t longest = std::clamp<std::int64_t>(room, 10, 100);
+    std::string out;
+    for (std::size_t i = 0; i < counts.size(); ++i) {
+        const std::string count = people_count(counts[i]);
+        const auto length = static_cast<double>(counts[i]) * static_cast<double>(longest) / static_cast<double>(most);
+        // What is not nothing is seen.
+        const auto bar = counts[i] == 0 ? std::size_t{0} : std::max<std::size_t>(1, static_cast<std::size_t>(length));
+        out += rows.rows[i][0].text + "  " + std::string(digits - count.size(), ' ') + count;
+        if (bar > 0) out += "  " + std::string(bar, '#');
+        out += '\n';
+    }
+    return out;
+}
+
+Result<RowSet> parse_buckets(const Json& answer) {
+    const Error wrong{Errc::corrupt, "the server's answer is not a histogram"};
+    const Json& buckets = member(answer, "buckets");
+    if (!buckets.is_array()) return wrong;
+    RowSet rows;
+    rows.names = {"from", "events"};
+    rows.types = {"TIMESTAMP", "INTEGER"};
+    for (const Json& bucket : buckets) {
+        const Json& from = member(bucket, "from_ms");
+        const Json& events = member(bucket, "events");
+        if (!from.is_number_integer() || !events.is_number_integer()) return wrong;
+        rows.rows.push_back({{Cell::Kind::text, record::format_rfc3339(from.get<std::int64_t>())},
+                             {Cell::Kind::number, to_text(events)}});
+    }
+    return rows;
+}
+
+}  // namespace
+
+Exit run_histogram(const Console& console, Client& client, const HistogramOptions& options) {
+    std::string path =
+        "/v1/streams/" + url_escape(options.stream) + "/histogram?buckets=" + std::to_string(options.buckets);
+    if (!options.from.empty()) path += "&from=" + url_escape(options.from);
+    if (!options.to.empty()) path += "&to=" + url_escape(options.to);
+    const Client::Outcome answer = client.get(path);
+    if (!answer.ok()) return report(console, answer.problem);
+    if (options.format == OutputFormat::json) {
+        console.write(answer.answer.body.ends_with('\n') ? answer.answer.body : answer.answer.body + '\n');
+        console.flush();
+        return Exit::ok;
+    }
+    const Result<Json> parsed = parse_json(answer.answer.body);
+    const Result<RowSet> rows = parsed ? parse_buckets(parsed.value()) : Result<RowSet>(parsed.error());
+    if (!rows) {
+        console.error(rows.error().detail);
+        return Exit::failed;
+    }
+    const bool is_table = options.format == OutputFormat::table;
+    console.write(is_table ? bars_of(rows.value(), console.columns()) : format_rows(rows.value(), options.format));
+    console.flush();
+    const Json& said = parsed.value();
+    const std::int64_t untimed = integer_of(member(said, "untimed"));
+    if (rows.value().rows.empty()) {
+        console.say("no event there");
+    } else if (is_table) {
+        console.say(people_count(integer_of(member(said, "events"))) + " events by arrival time, " +
+                    people_duration_ms(static_cast<double>(integer_of(member(said, "bucket_ms")))) + " per line");
+    }
+    const std::int64_t granularity_ms = integer_of(member(said, "granularity_ms"));
+    if (granularity_ms > 0)
+        console.say("approximate: interpolated between index points up to " +
+                    people_duration_ms(static_cast<double>(granularity_ms)) +
+                    " apart; a shorter range is counted exactly");
+    if (untimed > 0)
+        console.say(people_count(untimed) + " older events are not shown: RETAIN has removed their arrival times");
+    return Exit::ok;
+}
+
+}  // namespace weir::cli

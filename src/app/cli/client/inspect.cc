@@ -1,0 +1,298 @@
+#include "cli/client/inspect.h"
+
+#include "cli/client/node_command.h"
+#include "cli/detail/json.h"
+
+#include <algorithm>
+#include <poll.h>
+
+namespace weir::cli {
+namespace {
+
+constexpr std::int64_t rate_over_ms = 1000;
+constexpr std::int64_t status_timeout_ms = 15'000;               // Ctrl-C is looked at between requests
+constexpr const char* streams_path = "/v1/streams?limit=10000";  // as many as the server lists at once
+
+std::string plain_text(const Json& value) {
+    return printable(value.is_string() ? string_of(value) : to_text(value));
+}
+
+// name -> flat cells of one stream. Nested objects give their members (counters), lists their length.
+std::vector<std::pair<std::string, Cell>> flatten(const Json& stream) {
+    std::vector<std::pair<std::string, Cell>> cells;
+    for (const auto& [key, value] : stream.items()) {
+        if (value.is_object()) {
+            if (key != "counters") continue;
+            for (const auto& [inner, count] : value.items())
+                cells.emplace_back(inner, cell_of(count));
+        } else if (value.is_array()) {
+            cells.emplace_back(key, Cell{Cell::Kind::number, std::to_string(value.size())});
+        } else {
+            cells.emplace_back(key, cell_of(value));
+        }
+    }
+    return cells;
+}
+
+std::int64_t sum_of(const RowSet& rows, const char* name) {
+    const auto column = std::ranges::find(rows.names, name);
+    if (column == rows.names.end()) return -1;
+    const auto at = static_cast<std::size_t>(column - rows.names.begin());
+    std::int64_t sum = 0;
+    for (const auto& row : rows.rows) {
+        if (row[at].kind == Cell::Kind::number) sum += std::strtoll(row[at].text.c_str(), nullptr, 10);
+    }
+    return sum;
+}
+
+RowSet streams_of(Client& client) {
+    const Client::Outcome answer = client.get(streams_path);
+    if (!answer.ok()) return {};
+    Result<RowSet> rows = parse_stream_list(answer.answer.body);
+    return rows ? std::move(rows).value() : RowSet();
+}
+
+RowSet views_of(Client& client) {
+    const Client::Outcome answer = client.post("/v1/sql", "text/plain", "SHOW VIEWS");
+    if (!answer.ok()) return {};
+    Result<RowSet> rows = parse_sql_answer(answer.answer.body);
+    return rows ? std::move(rows).value() : RowSet();
+}
+
+// How many streams there are, also where `listed` has not all of them. -1: the server does not say.
+std::int64_t count_streams(Client& client, const RowSet& listed) {
+    if (!listed.truncated) return static_cast<std::int64_t>(listed.rows.size());
+    const Client::Outcome answer = client.post("/v1/sql", "text/plain", "SELECT count(*) FROM sys.streams");
+    if (!answer.ok()) return -1;
+    const Result<RowSet> rows = parse_sql_answer(answer.answer.body);
+    if (!rows || rows.value().rows.size() != 1 || rows.value().rows[0].size() != 1) return -1;
+    const Cell& count = rows.value().rows[0][0];
+    return count.kind == Cell::Kind::number ? std::strtoll(count.text.c_str(), nullptr, 10) : -1;
+}
+
+// Every member by its path ("settings.retain", "columns.0.name"), for who wants CSV. Recursion ends at
+// limits::json_depth_max.
+void add_members(const std::string& path, const Json& value, RowSet& rows) {
+    if (!value.is_structured() || value.empty()) {
+        rows.rows.push_back({Cell{Cell::Kind::text, path}, cell_of(value)});
+        return;
+    }
+    std::size_t number = 0;
+    for (const auto& [key, inner] : value.items()) {
+        const std::string name = value.is_array() ? std::to_string(number++) : key;
+        add_members(path.empty() ? name : path + "." + name, inner, rows);
+    }
+}
+
+void say_there_are_more(const Console& console, const RowSet& streams) {
+    if (streams.truncated)
+        console.say("note: only the first " +
+                    people_count_of(static_cast<std::int64_t>(streams.rows.size()), "stream") +
+                    " are listed; use weir stream ls --prefix TEXT for the others");
+}
+
+}  // namespace
+
+Result<RowSet> parse_stream_list(std::string_view body) {
+    const Result<Json> parsed = parse_json(body);
+    const Error wrong{Errc::corrupt, "the server's answer is not a list of streams"};
+    if (!parsed) return wrong;
+    const Json& list = parsed.value().is_array() ? parsed.value() : member(parsed.value(), "streams");
+    if (!list.is_array()) return wrong;
+    RowSet rows;
+    for (const Json& stream : list) {
+        if (!stream.is_object()) return wrong;
+        const auto cells = flatten(stream);
+        if (rows.names.empty()) {
+            for (const auto& [name, cell] : cells)
+                rows.names.push_back(name);
+        }
+        std::vector<Cell> row;
+        for (const std::string& name : rows.names) {
+            const auto found = std::ranges::find(cells, name, &std::pair<std::string, Cell>::first);
+            row.push_back(found == cells.end() ? Cell() : found->second);
+        }
+        rows.rows.push_back(std::move(row));
+    }
+    rows.truncated = member(parsed.value(), "next").is_string();
+    return rows;
+}
+
+Exit run_stream_list(const Console& console, Client& client, const std::string& prefix, OutputFormat format) {
+    std::string path = streams_path;
+    if (!prefix.empty()) path += "&prefix=" + url_escape(prefix);
+    const Client::Outcome answer = client.get(path);
+    if (!answer.ok()) return report(console, answer.problem);
+    if (format == OutputFormat::json) {
+        std::string body = answer.answer.body;
+        if (!body.ends_with('\n')) body += '\n';
+        console.write(body);
+        console.flush();
+        return Exit::ok;
+    }
+    const Result<RowSet> rows = parse_stream_list(answer.answer.body);
+    if (!rows) {
+        console.error(rows.error().detail);
+        return Exit::failed;
+    }
+    console.write(format_rows(rows.value(), format, console.line_width_max()));
+    console.flush();
+    say_there_are_more(console, rows.value());
+    if (rows.value().rows.empty() && !prefix.empty() && format == OutputFormat::table) {
+        console.say("no stream name starts with \"" + printable(prefix) + "\"");
+    } else if (rows.value().rows.empty() && format == OutputFormat::table) {
+        console.say("there are no streams yet; the first event creates one:");
+        console.say("  curl -d '{\"hello\":\"world\"}' " + client.choice().address.text() + "/v1/streams/test/events");
+    }
+    return Exit::ok;
+}
+
+Exit run_stream_info(const Console& console, Client& client, const std::string& name, OutputFormat format) {
+    const Client::Outcome answer = client.get("/v1/streams/" + url_escape(name));
+    if (!answer.ok()) return report(console, answer.problem);
+    const Result<Json> parsed = parse_json(answer.answer.body);
+    if (format == OutputFormat::csv && parsed) {
+        RowSet rows;
+        rows.names = {"member", "value"};
+        add_members("", parsed.value(), rows);
+        console.write(format_csv(rows));
+        console.flush();
+        return Exit::ok;
+    }
+    if (format != OutputFormat::table || !parsed || !parsed.value().is_object()) {
+        console.write(answer.answer.body + (answer.answer.body.ends_with('\n') ? "" : "\n"));
+        console.flush();
+        return Exit::ok;
+    }
+    std::vector<std::pair<std::string, std::string>> facts;
+    std::string tables;
+    for (const auto& [key, value] : parsed.value().items()) {
+        if (value.is_array() && !value.empty() && value.front().is_object()) {
+            RowSet rows;
+            for (const auto& [column, unused] : value.front().items())
+                rows.names.push_back(column);
+            for (const Json& item : value) {
+                std::vector<Cell> row;
+                for (const std::string& column : rows.names)
+                    row.push_back(cell_of(member(item, column.c_str())));
+                rows.rows.push_back(std::move(row));
+            }
+            tables += "\n" + printable(key) + "\n" + format_table(rows, 0, console.line_width_max());
+        } else if (value.is_object()) {
+            for (const auto& [inner, item] : value.items()) {
+                facts.emplace_back(printable(key) + "." + printable(inner), plain_text(item));
+            }
+        } else {
+            facts.emplace_back(printable(key), plain_text(value));
+        }
+    }
+    std::size_t widest = 0;
+    for (const auto& fact : facts)
+        widest = std::max(widest, fact.first.size());
+    std::string text;
+    for (auto& [label, value] : facts) {
+        label.resize(widest + 2, ' ');
+        text += label + value + "\n";
+    }
+    console.write(text + tables);
+    console.flush();
+    return Exit::ok;
+}
+
+Exit run_stream_event(const Console& console, Client& client, const std::string& name, std::string_view place) {
+    const std::size_t colon = std::min(place.find(':'), place.size());
+    const std::string_view offset = place.substr(std::min(colon + 1, place.size()));
+    const Client::Outcome answer =
+        client.get("/v1/streams/" + url_escape(name) + "/event?partition=" + url_escape(place.substr(0, colon)) +
+                   "&offset=" + url_escape(offset));
+    if (!answer.ok()) return report(console, answer.problem);
+    console.write(answer.answer.body);
+    if (console.out_is_terminal) console.write("\n");
+    console.flush();
+    return Exit::ok;
+}
+
+Exit run_status(const Console& console, Client& client, OutputFormat format, int stop_fd) {
+    client.set_read_timeout_ms(status_timeout_ms);
+    const Client::Outcome ready = client.get("/readyz");
+    if (!ready.answered || !ready.is_weir) return report(console, ready.problem);
+    // Many programs answer /readyz; the list of streams tells weir from them. It wants a key, too, where there are
+    // keys.
+    const Client::Outcome list = client.get("/v1/streams?limit=1");
+    const bool has_no_key = list.problem.exit == Exit::unauthorised;
+    const bool is_elsewhere = list.answer.status == 404;  // the address has a path that this server does not know
+    if (list.answered && !list.ok() && (!list.is_weir || has_no_key || is_elsewhere))
+        return report(console, list.problem);
+    const std::int64_t start_us = console.clock->monotonic_us();
+    const RowSet before = streams_of(client);
+    pollfd stop{stop_fd, POLLIN, 0};
+    ::poll(&stop, 1, static_cast<int>(rate_over_ms));
+    const RowSet streams = streams_of(client);
+    const RowSet views = views_of(client);
+    const double seconds = std::max(0.001, static_cast<double>(console.clock->monotonic_us() - start_us) / 1e6);
+
+    const auto rate_of = [&](const char* counter) {
+        const std::int64_t first = sum_of(before, counter);
+        const std::int64_t last = sum_of(streams, counter);
+        return first < 0 || last < 0 ? -1.0 : static_cast<double>(std::max<std::int64_t>(0, last - first)) / seconds;
+    };
+    const double stored = rate_of("stored");
+    const double duplicate = rate_of("duplicate");
+    const double dead = rate_of("dead_lettered");
+    const std::int64_t stream_count = count_streams(client, streams);
+    const std::string address = client.choice().address.text();
+    const std::string cluster_body = client.get("/v1/cluster").answer.body;
+    const Result<ClusterReport> cluster = parse_cluster(cluster_body);
+    const bool is_cluster = cluster && cluster.value().nodes.size() > 1;
+    const bool only_reads = is_cluster && !cluster.value().accepts_writes();
+    const Exit exit = only_reads ? Exit::conflict : ready.ok() ? Exit::ok : Exit::failed;
+    if (format != OutputFormat::table) {
+        RowSet node;
+        const auto add = [&node](const char* name, Cell cell) {
+            if (node.rows.empty()) node.rows.emplace_back();
+            node.names.emplace_back(name);
+            node.rows[0].push_back(std::move(cell));
+        };
+        const auto rate = [](double per_s) { return per_s < 0 ? Cell() : cell_of(Json(per_s)); };
+        add("server", cell_of(Json(address)));
+        add("ready", cell_of(Json(ready.ok())));
+        add("reason", ready.ok() ? Cell() : cell_of(Json(ready.problem.code)));
+        add("stored_per_s", rate(stored));
+        add("duplicate_per_s", rate(duplicate));
+        add("dead_lettered_per_s", rate(dead));
+        // CSV has no place for lists: `weir stream ls` and SHOW VIEWS have them.
+        const auto all_of = [&](const RowSet& members, std::int64_t count) {
+            if (format != OutputFormat::csv) return Cell{Cell::Kind::json, format_array(members)};
+            return count < 0 ? Cell() : Cell{Cell::Kind::number, std::to_string(count)};
+        };
+        add("streams", all_of(streams, stream_count));
+        add("views", all_of(views, static_cast<std::int64_t>(views.rows.size())));
+        if (cluster && format != OutputFormat::csv) add("cluster", cell_of(parse_json(cluster_body).value()));
+        console.write(format == OutputFormat::csv ? format_csv(node) : format_ndjson(node));
+        console.flush();
+        return exit;
+    }
+    const std::string how_many = stream_count < 0
+                                     ? people_count(static_cast<std::int64_t>(streams.rows.size())) + " or more streams"
+                                     : people_count_of(stream_count, "stream");
+    const std::string state = only_reads   ? "not accepting writes"
+                              : ready.ok() ? "ready"
+                                           : "not ready: " + printable(ready.problem.detail);
+    std::string head = address + "   " + state + "   " + how_many + "   " +
+                       people_count_of(static_cast<std::int64_t>(views.rows.size()), "view") + "\n";
+    if (stored >= 0) {
+        head += "ingest " + people_count(static_cast<std::int64_t>(stored)) + " ev/s";
+        if (duplicate >= 0) head += "   duplicates " + people_count(static_cast<std::int64_t>(duplicate)) + " ev/s";
+        if (dead >= 0) head += "   dead letters " + people_count(static_cast<std::int64_t>(dead)) + " ev/s";
+        head += "\n";
+    }
+    if (is_cluster) head += format_cluster(cluster.value(), console.line_width_max());
+    console.write(head);
+    if (!streams.rows.empty()) console.write("\n" + format_table(streams, 40, console.line_width_max()));
+    if (!views.rows.empty()) console.write("\n" + format_table(views, 40, console.line_width_max()));
+    console.flush();
+    say_there_are_more(console, streams);
+    return exit;
+}
+
+}  // namespace weir::cli

@@ -1,0 +1,162 @@
+#include "cli/client/node_command.h"
+
+#include "cli/detail/json.h"
+
+#include <algorithm>
+#include <cstdio>
+#include <optional>
+
+namespace weir::cli {
+namespace {
+
+Cell known_number(std::int64_t value) {
+    return value < 0 ? Cell() : Cell{Cell::Kind::number, std::to_string(value)};
+}
+
+Cell known_text(const std::string& text) {
+    return text.empty() ? Cell() : Cell{Cell::Kind::text, text};
+}
+
+Cell seconds_for_people(std::int64_t ms) {
+    char text[32] = "?";
+    if (ms >= 0) std::snprintf(text, sizeof text, "%.1f s", static_cast<double>(ms) / 1000);
+    return {Cell::Kind::number, text};
+}
+
+RowSet node_rows_for_programs(const ClusterReport& cluster) {
+    RowSet rows;
+    rows.names = {"name",    "role",        "address", "version",         "voter",
+                  "applied", "lag_entries", "lag_ms",  "last_contact_ms", "problem"};
+    for (const ClusterReport::Node& node : cluster.nodes) {
+        rows.rows.push_back({known_text(node.name), known_text(node.role), known_text(node.address),
+                             known_text(node.version), cell_of(Json(node.is_voter)), known_number(node.applied),
+                             known_number(node.lag_entries), known_number(node.lag_ms),
+                             known_number(node.last_contact_ms), known_text(node.problem)});
+    }
+    return rows;
+}
+
+RowSet node_rows_for_people(const ClusterReport& cluster) {
+    RowSet rows;
+    rows.names = {"node", "role", "address", "version", "lag (entries)", "lag (time)", "last contact"};
+    for (const ClusterReport::Node& node : cluster.nodes) {
+        const auto text = [](const std::string& said) { return Cell{Cell::Kind::text, said.empty() ? "?" : said}; };
+        const bool is_learner = !node.is_voter && node.role == "follower";
+        rows.rows.push_back({text(node.name), text(is_learner ? "follower, no vote" : node.role), text(node.address),
+                             text(node.version),
+                             Cell{Cell::Kind::number, node.lag_entries < 0 ? "?" : people_count(node.lag_entries)},
+                             seconds_for_people(node.lag_ms), seconds_for_people(node.last_contact_ms)});
+    }
+    return rows;
+}
+
+// Nothing: `problem` says why.
+std::optional<ClusterReport> ask_for_cluster(Client& client, Problem& problem) {
+    const Client::Outcome outcome = client.get("/v1/cluster");
+    if (!outcome.ok()) {
+        problem = outcome.problem;
+        return std::nullopt;
+    }
+    Result<ClusterReport> cluster = parse_cluster(outcome.answer.body);
+    if (cluster) return std::move(cluster).value();
+    problem = not_weir(client.choice().address, outcome.answer);
+    return std::nullopt;
+}
+
+Exit act_on_node(const Console& console, Client& client, const std::string& name, const char* action) {
+    const Client::Outcome outcome =
+        client.post("/v1/cluster/nodes/" + url_escape(name) + "/" + action, "application/json", "");
+    if (!outcome.ok()) {
+        Problem problem = outcome.problem;
+        // Whatever its code, a 503 of these routes means that no majority agreed.
+        if (outcome.is_weir && problem.status == 503 && problem.exit == Exit::failed) problem.exit = Exit::conflict;
+        return report(console, problem);
+    }
+    const Result<Json> answer = parse_json(outcome.answer.body);
+    if (!answer) return report(console, not_weir(client.choice().address, outcome.answer));
+    console.say(printable(string_of(member(answer.value(), "message"))));
+    return Exit::ok;
+}
+
+}  // namespace
+
+bool ClusterReport::accepts_writes() const {
+    const auto voters = std::ranges::count_if(nodes, &Node::is_voter);
+    const auto present =
+        std::ranges::count_if(nodes, [](const Node& node) { return node.is_voter && node.role != "away"; });
+    return std::ranges::count(nodes, "leader", &Node::role) > 0 && 2 * present > voters;
+}
+
+Result<ClusterReport> parse_cluster(std::string_view body) {
+    const Result<Json> parsed = parse_json(body);
+    if (!parsed || !member(parsed.value(), "nodes").is_array())
+        return Error{Errc::corrupt, "the server's answer is not a list of nodes"};
+    const Json& said = parsed.value();
+    ClusterReport cluster;
+    cluster.leader = string_of(member(said, "leader"));
+    cluster.outlook = string_of(member(said, "outlook"));
+    for (const Json& node : member(said, "nodes")) {
+        cluster.nodes.push_back({.name = string_of(member(node, "name")),
+                                 .role = string_of(member(node, "role")),
+                                 .address = string_of(member(node, "address")),
+                                 .version = string_of(member(node, "version")),
+                                 .is_voter = member(node, "voter") != false,
+                                 .applied = integer_of(member(node, "applied")),
+                                 .lag_entries = integer_of(member(node, "lag_entries"), -1),
+                                 .lag_ms = integer_of(member(node, "lag_ms"), -1),
+                                 .last_contact_ms = integer_of(member(node, "last_contact_ms"), -1),
+                                 .problem = string_of(member(node, "problem"))});
+    }
+    if (const Json& elections = member(said, "elections"); elections.is_array() && !elections.empty()) {
+        const Json& last = elections.front();
+        cluster.last_election = string_of(member(last, "leader")) + " at " + string_of(member(last, "time")) +
+                                ", term " + std::to_string(integer_of(member(last, "term"))) + " (" +
+                                string_of(member(last, "reason")) + ")";
+    }
+    return cluster;
+}
+
+std::string format_cluster(const ClusterReport& cluster, int line_width_max) {
+    const auto count = static_cast<std::int64_t>(cluster.nodes.size());
+    const std::int64_t away = std::ranges::count(cluster.nodes, "away", &ClusterReport::Node::role);
+    std::string text = "cluster: " + std::to_string(count - away) + " of " + people_count_of(count, "node") + " up   " +
+                       (cluster.accepts_writes() ? "leader " + printable(cluster.leader) : "no leader") + "\n";
+    if (!cluster.outlook.empty()) text += printable(cluster.outlook) + "\n";
+    if (!cluster.last_election.empty()) text += "last election: " + printable(cluster.last_election) + "\n";
+    text += "\n" + format_table(node_rows_for_people(cluster), 0, line_width_max);
+    for (const ClusterReport::Node& node : cluster.nodes)
+        if (!node.problem.empty()) text += printable(node.name) + ": " + printable(node.problem) + "\n";
+    return text;
+}
+
+Exit run_node_list(const Console& console, Client& client, OutputFormat format) {
+    Problem problem;
+    const std::optional<ClusterReport> cluster = ask_for_cluster(client, problem);
+    if (!cluster) return report(console, problem);
+    console.write(format == OutputFormat::table ? format_cluster(*cluster, console.line_width_max())
+                                                : format_rows(node_rows_for_programs(*cluster), format));
+    console.flush();
+    return cluster->accepts_writes() ? Exit::ok : Exit::conflict;
+}
+
+Exit run_node_replace(const Console& console, Client& client, const std::string& name) {
+    return act_on_node(console, client, name, "replace");
+}
+
+Exit run_node_transfer_leader(const Console& console, Client& client, const std::string& name) {
+    if (!name.empty()) return act_on_node(console, client, name, "lead");
+    Problem problem;
+    const std::optional<ClusterReport> cluster = ask_for_cluster(client, problem);
+    if (!cluster) return report(console, problem);
+    const ClusterReport::Node* best = nullptr;
+    for (const ClusterReport::Node& node : cluster->nodes) {
+        if (node.role == "follower" && node.is_voter && (best == nullptr || node.applied > best->applied)) best = &node;
+    }
+    if (best != nullptr) return act_on_node(console, client, best->name, "lead");
+    console.error(cluster->nodes.size() == 1 ? "this server is not part of a cluster, so no other node can lead"
+                                             : "no follower can take over: the other nodes are away or still copying",
+                  "weir node ls");
+    return Exit::conflict;
+}
+
+}  // namespace weir::cli

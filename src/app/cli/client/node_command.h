@@ -1,0 +1,50 @@
+// `weir node ls|replace|transfer-leader`, and what `weir status` says about a cluster.
+#pragma once
+
+#include "cli/client/client.h"
+#include "cli/client/rows.h"
+#include "cli/console.h"
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace weir::cli {
+
+// An answer to GET /v1/cluster.
+struct ClusterReport {
+    struct Node {
+        std::string name;
+        std::string role;  // leader, follower, copying or away
+        std::string address;
+        std::string version;
+        bool is_voter = true;
+        std::int64_t applied = 0;
+        std::int64_t lag_entries = -1;  // -1 here and below: unknown
+        std::int64_t lag_ms = -1;
+        std::int64_t last_contact_ms = -1;
+        std::string problem;
+    };
+    std::vector<Node> nodes;
+    std::string leader;         // "": there is none
+    std::string outlook;        // what still works if one more node fails
+    std::string last_election;  // as a line for people; "": there was none
+
+    // A leader is known, and a majority of the voters can be reached.
+    bool accepts_writes() const;
+};
+// Errors: corrupt.
+Result<ClusterReport> parse_cluster(std::string_view body);
+
+// For people: how many nodes are up, the outlook, the last election, a row for each node, and their problems.
+std::string format_cluster(const ClusterReport& cluster, int line_width_max);
+
+// Exit code 6 if the cluster accepts no writes; the nodes are listed all the same.
+Exit run_node_list(const Console& console, Client& client, OutputFormat format);
+// Readmits a node whose data was lost.
+Exit run_node_replace(const Console& console, Client& client, const std::string& name);
+// `name` "": the voting follower that has applied the most. Exit code 6 if there is none.
+Exit run_node_transfer_leader(const Console& console, Client& client, const std::string& name);
+
+}  // namespace weir::cli

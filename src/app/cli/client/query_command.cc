@@ -1,0 +1,146 @@
+#include "cli/client/query_command.h"
+
+#include "base/utf8.h"
+#include "cli/detail/json.h"
+#include "sql/statement.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace weir::cli {
+namespace {
+
+constexpr std::size_t sql_shown_bytes = 60;  // of one line, in a table
+
+std::string path_of(const std::string& name) {
+    return "/v1/queries/" + url_escape(name);
+}
+
+Exit not_understood(const Console& console) {
+    console.error("the server's answer is not a saved query");
+    return Exit::failed;
+}
+
+// SQL on one line, as far as a table shows it.
+std::string one_line(const std::string& sql) {
+    std::string out;
+    for (const char c : sql) {
+        const bool is_space = c == ' ' || c == '\n' || c == '\t' || c == '\r';
+        if (!is_space) out += c;
+        if (is_space && !out.empty() && out.back() != ' ') out += ' ';
+    }
+    if (out.size() <= sql_shown_bytes) return out;
+    return std::string(cut_utf8(out, sql_shown_bytes)) + "...";
+}
+
+RowSet rows_of(const Json& queries, bool is_table) {
+    RowSet rows;
+    rows.names = is_table ? std::vector<std::string>{"name", "description", "sql"}
+                          : std::vector<std::string>{"name", "sql", "description", "created_at", "updated_at"};
+    rows.types.assign(rows.names.size(), "TEXT");
+    for (const Json& query : queries) {
+        std::vector<Cell> row;
+        for (const std::string& name : rows.names) {
+            std::string text = string_of(member(query, name.c_str()));
+            row.push_back({Cell::Kind::text, is_table && name == "sql" ? one_line(text) : std::move(text)});
+        }
+        rows.rows.push_back(std::move(row));
+    }
+    return rows;
+}
+
+void write(const Console& console, const Json& queries, OutputFormat format) {
+    console.write(format_rows(rows_of(queries, format == OutputFormat::table), format, console.line_width_max()));
+}
+
+void write_body(const Console& console, const std::string& body) {
+    console.write(body.ends_with('\n') ? body : body + '\n');
+    console.flush();
+}
+
+}  // namespace
+
+Exit run_query_list(const Console& console, Client& client, OutputFormat format) {
+    const Client::Outcome answer = client.get("/v1/queries");
+    if (!answer.ok()) return report(console, answer.problem);
+    if (format == OutputFormat::json) {
+        write_body(console, answer.answer.body);
+        return Exit::ok;
+    }
+    const Result<Json> parsed = parse_json(answer.answer.body);
+    if (!parsed || !member(parsed.value(), "queries").is_array()) return not_understood(console);
+    const Json& queries = member(parsed.value(), "queries");
+    write(console, queries, format);
+    console.flush();
+    if (queries.empty() && format == OutputFormat::table)
+        console.say("no query is saved yet; weir query save NAME 'SELECT ...' saves one");
+    return Exit::ok;
+}
+
+Exit run_query_show(const Console& console, Client& client, const std::string& name, OutputFormat format) {
+    const Client::Outcome answer = client.get(path_of(name));
+    if (!answer.ok()) return report(console, answer.problem);
+    const Result<Json> parsed = parse_json(answer.answer.body);
+    if (!parsed || !member(parsed.value(), "sql").is_string()) return not_understood(console);
+    if (format == OutputFormat::json) {
+        write_body(console, answer.answer.body);
+    } else if (format == OutputFormat::table) {
+        const std::string description = string_of(member(parsed.value(), "description"));
+        if (!description.empty()) console.say(printable(description));
+        const std::string sql = string_of(member(parsed.value(), "sql"));
+        // On a terminal what somebody else saved must not move the cursor; a pipe gets it as it is.
+        std::string shown;
+        for (std::size_t at = 0; console.out_is_terminal && at <= sql.size();) {
+            const std::size_t end = std::min(sql.find('\n', at), sql.size());
+            shown += printable(sql.substr(at, end - at)) + (end < sql.size() ? "\n" : "");
+            at = end + 1;
+        }
+        write_body(console, console.out_is_terminal ? shown : sql);
+    } else {
+        write(console, Json::array({parsed.value()}), format);
+        console.flush();
+    }
+    return Exit::ok;
+}
+
+Exit run_query_save(const Console& console, Client& client, const std::string& name, const std::string& description,
+                    const SqlOptions& options) {
+    std::string sql = options.statement;
+    if (!options.file.empty() || sql == "-") {
+        Result<std::string> read = read_script(options.file.empty() ? "-" : options.file);
+        if (!read) {
+            console.error(read.error().detail);
+            return Exit::usage;
+        }
+        sql = std::move(read).value();
+    }
+    Json body = Json::object();
+    body["sql"] = sql;
+    body["description"] = description;
+    const Client::Outcome answer = client.put(path_of(name), "application/json", to_text(body));
+    if (!answer.ok()) return report(console, answer.problem);
+    console.say("saved; weir query run " + name);
+    return Exit::ok;
+}
+
+Exit run_query_remove(const Console& console, Client& client, const std::string& name) {
+    const Client::Outcome answer = client.remove(path_of(name));
+    return answer.ok() ? Exit::ok : report(console, answer.problem);
+}
+
+Exit run_query(const Console& console, Client& client, const std::string& name, SqlOptions options) {
+    const Client::Outcome answer = client.get(path_of(name));
+    if (!answer.ok()) return report(console, answer.problem);
+    const Result<Json> parsed = parse_json(answer.answer.body);
+    if (!parsed || !member(parsed.value(), "sql").is_string()) return not_understood(console);
+    options.statement = string_of(member(parsed.value(), "sql"));
+    // Servers before this version kept any statement, and it would run with the key of who asks.
+    if (const Status reads = sql::check_reads(options.statement); !reads) {
+        return report(console, problem_of(Error{Errc::invalid_argument,
+                                                "nothing was run, because a saved query must be read-only: " +
+                                                    reads.error().detail + "; weir query show " + name + " shows it"}));
+    }
+    return run_sql(console, client, options);
+}
+
+}  // namespace weir::cli

@@ -1,0 +1,628 @@
+#include "cli/offline/doctor.h"
+
+#include "apply/checkpoint.h"
+#include "apply/look.h"
+#include "apply/parts.h"
+#include "apply/recompute.h"
+#include "apply/tables.h"
+#include "apply/tables_check.h"
+#include "base/crc32c.h"
+#include "base/wire.h"
+#include "cli/detail/json.h"
+#include "cli/offline/offline.h"
+#include "dedup/run.h"
+#include "log/journal.h"
+#include "log/partition.h"
+#include "log/wal.h"
+#include "record/batch.h"
+#include "server/identity.h"
+#include "store/database.h"
+#include "stream/state_store.h"
+
+#include <algorithm>
+#include <cstring>
+#include <map>
+#include <optional>
+#include <utility>
+
+namespace weir::cli {
+namespace {
+
+constexpr std::uint64_t pages_at_once = 256;
+constexpr std::size_t index_entry_bytes = 40;
+constexpr std::size_t index_block_bytes = index_entry_bytes * 1024;
+
+constexpr const char* restore = apply::lost_part_advice;
+// Starts the detail of a not_found error which means that a check has nothing to look at.
+constexpr std::string_view skip_mark = "nothing: ";
+
+class Doctor {
+  public:
+    Doctor(os::Disk& disk, const std::string& data_dir)
+        : disk_(disk), data_dir_(data_dir), shard_dir_(data_dir + "/shards/0") {
+        parts_.dir = shard_dir_;
+        parts_.wal_dir = data_dir + "/wal";
+    }
+
+    std::vector<DoctorCheck> examine();
+
+  private:
+    // `check` says what it looked at. A failure is noted, and the next check follows. `when_gone`: the advice where a
+    // file is missing, if it is another.
+    template <typename Check>
+    void note(const std::string& name, const std::string& advice, Check check, const std::string& when_gone = {}) {
+        Result<std::string> found = check();
+        if (found) {
+            checks_.push_back({name, CheckResult::ok, std::move(found).value(), ""});
+        } else if (found.error().code == Errc::not_found && found.error().detail.starts_with(skip_mark)) {
+            checks_.push_back({name, CheckResult::skipped, found.error().detail.substr(skip_mark.size()), ""});
+        } else {
+            const std::string to_look = advice_to_look(found.error());
+            const bool is_gone = found.error().code == Errc::not_found && !when_gone.empty();
+            checks_.push_back({name, CheckResult::failed, named(std::move(found).error()).detail,
+                               !to_look.empty() ? to_look
+                               : is_gone        ? when_gone
+                                                : advice});
+        }
+    }
+    // Of what cannot be read where it stands without being written to.
+    Result<apply::SideCopy*> copies() {
+        if (!copies_) {
+            copies_.emplace(TRY(apply::SideCopy::make(disk_, data_dir_)));
+            heir_.watch(copies_->folder());
+        }
+        return &*copies_;
+    }
+    Error named(Error error) const { return copies_ ? copies_->named(std::move(error)) : error; }
+    Result<std::string> check_identity();
+    Result<std::string> check_wal();
+    Result<std::string> check_checkpoint();
+    Result<std::string> check_segments(ObjectId id, const apply::StreamRecord& stream);
+    Result<std::string> check_indexes(ObjectId id, const apply::StreamRecord& stream);
+    Status check_index(const std::string& path, std::uint64_t bytes) const;
+    Result<std::string> check_journal(ObjectId id, const apply::StreamRecord& stream);
+    Result<std::string> check_runs(ObjectId id, const apply::StreamRecord& stream);
+    Result<std::string> check_database();
+    Result<std::string> check_parts();
+    Result<std::string> check_engine();
+    Result<std::string> check_tables();
+    Result<std::string> check_view(ObjectId id, const apply::ViewRecord& view);
+    std::string other_time() const;
+    Result<std::int64_t> number_of(const std::string& sql);
+    bool has_failed(const std::string& check) const;
+
+    os::Disk& disk_;
+    const std::string& data_dir_;
+    std::string shard_dir_;
+    std::vector<DoctorCheck> checks_;
+    apply::Parts parts_;     // what the first checks found
+    std::string broken_at_;  // of the write-ahead log
+    Heir heir_;              // of the copies
+    std::optional<apply::SideCopy> copies_;
+    std::vector<std::string> damaged_headers_;  // of the write-ahead log's files
+    std::vector<std::string> damaged_spares_;
+    bool stopped_in_peace_ = false;
+    std::unique_ptr<stream::StateStore> state_;  // null without a checkpoint
+    apply::CheckpointRecords records_;
+    std::unique_ptr<store::Database> database_;
+};
+
+Error nothing(const std::string& what) {
+    return Error{Errc::not_found, std::string(skip_mark) + what};
+}
+
+Error corrupt(const std::string& what) {
+    return Error{Errc::corrupt, what};
+}
+
+// What is said of a damaged file names it.
+Result<std::string> in_file(const std::string& path, Result<std::string> found) {
+    const std::string name = path.substr(path.rfind('/') + 1);
+    if (found || found.error().code != Errc::corrupt || found.error().detail.find(name) != std::string::npos)
+        return found;
+    return corrupt(path + ": " + found.error().detail);
+}
+
+Result<std::string> Doctor::check_identity() {
+    // It completes a file of an older version, and fails where there is none.
+    std::string dir = data_dir_;
+    if (TRY(disk_.exists(dir + "/weir.identity"))) dir = os::parent_of(TRY(TRY(copies())->file("weir.identity")));
+    return "node " + TRY(server::load_identity(disk_, dir)).id;
+}
+
+// Reading it checks every record's CRC and that the files follow on each other; here each entry is read as apply would.
+Result<std::string> Doctor::check_wal() {
+    if (!TRY(disk_.exists(parts_.wal_dir))) return nothing("there is no log");
+    log::WalContents wal;
+    TRY(log::read_wal(disk_, parts_.wal_dir, wal));
+    broken_at_ = wal.broken_at;
+    damaged_headers_ = wal.damaged_headers;
+    damaged_spares_ = wal.damaged_spares;
+    stopped_in_peace_ = wal.closed_in_peace;
+    const auto shard = wal.shards.find(ShardId(0));
+    if (shard == wal.shards.end()) return nothing("the log is empty");
+    const log::RecoveredShard& recovered = shard->second;
+    double bytes = 0;
+    for (const log::RecoveredEntry& entry : recovered.entries)
+        bytes += static_cast<double>(TRY(log::read_entry(disk_, parts_.wal_dir, entry.place)).size());
+    parts_.log_end = recovered.last_index();
+    parts_.log_checkpoint = recovered.start.checkpoint_index;
+    return people_count(static_cast<std::int64_t>(recovered.entries.size())) +
+           (recovered.entries.size() == 1 ? " entry" : " entries") + " after the checkpoint, " + people_bytes(bytes) +
+           "; the last index is " + std::to_string(parts_.log_end.value);
+}
+
+Result<std::string> Doctor::check_checkpoint() {
+    if (!TRY(disk_.exists(shard_dir_ + "/state/data.mdb"))) return nothing("there is no checkpoint");
+    const std::string dir = TRY(TRY(copies())->state("shards/0/state"));
+    TRY(try_state(disk_, dir));
+    std::unique_ptr<stream::StateStore> state = TRY(stream::open_lmdb(dir, state_map_bytes));
+    const std::optional<std::string> applied = TRY(state->get(apply::applied_key));
+    if (!applied) return nothing("there is no checkpoint");
+    records_.applied = TRY(apply::AppliedRecord::decode(*applied));
+    std::int64_t values = 0;
+    Status wrong;
+    TRY(state->scan("", [&](std::string_view key, std::string_view value) {
+        ++values;
+        if (key.starts_with('q')) {
+            if (Result<apply::QueryRecord> record = apply::QueryRecord::decode(value))
+                records_.queries.emplace(key.substr(1), std::move(record).value());
+            else
+                wrong = std::move(record).error();
+            return static_cast<bool>(wrong);
+        }
+        if (key.size() != 9 || (key[0] != 's' && key[0] != 'v' && key[0] != 'c')) return true;
+        beu64 packed;
+        std::memcpy(&packed, key.data() + 1, sizeof packed);
+        const ObjectId id = ObjectId::from_packed(packed);
+        if (key[0] == 's') {
+            if (Result<apply::StreamRecord> record = apply::StreamRecord::decode(value))
+                records_.streams.emplace(id, std::move(record).value());
+            else
+                wrong = std::move(record).error();
+        } else if (key[0] == 'v') {
+            if (Result<apply::ViewRecord> record = apply::ViewRecord::decode(value))
+                records_.views.emplace(id, std::move(record).value());
+            else
+                wrong = std::move(record).error();
+        } else if (const auto record = apply::CatalogRecord::decode(value); !record) {
+            wrong = record.error();
+        }
+        return static_cast<bool>(wrong);
+    }));
+    TRY(std::move(wrong));
+    state_ = std::move(state);
+    parts_.checkpoint = records_.applied.index;
+    parts_.engine = records_.applied.engine;
+    parts_.has_views =
+        std::ranges::any_of(records_.views, [](const auto& view) { return !view.second.state.starts_with("stopped"); });
+    return "index " + std::to_string(records_.applied.index.value) + ", " +
+           people_count_of(static_cast<std::int64_t>(records_.streams.size()), "stream") + ", " +
+           people_count_of(static_cast<std::int64_t>(records_.views.size()), "view") + ", " + people_count(values) +
+           " values; SQLite " + records_.applied.engine;
+}
+
+// Every entry's own checksum (log/partition.h).
+Status Doctor::check_index(const std::string& path, std::uint64_t bytes) const {
+    const auto file = TRY(disk_.open(path, os::OpenMode::read));
+    std::string block(index_block_bytes, '\0');
+    for (std::uint64_t at = 0; at < bytes;) {
+        const std::size_t wanted = static_cast<std::size_t>(std::min<std::uint64_t>(block.size(), bytes - at));
+        const std::size_t got = TRY(file->read_aside(at, std::span<char>(block.data(), wanted)));
+        if (got < wanted)
+            return corrupt(path + " has " + std::to_string(at + got) + " bytes of " + std::to_string(bytes));
+        for (std::size_t entry = 0; entry + index_entry_bytes <= got; entry += index_entry_bytes) {
+            le32 crc;
+            std::memcpy(&crc, block.data() + entry + 36, sizeof crc);
+            if (crc32c(0, std::string_view(block.data() + entry, 36)) != crc) {
+                return corrupt(path + ", byte " + std::to_string(at + entry) +
+                               ": the entry does not match its checksum");
+            }
+        }
+        at += got;
+    }
+    return {};
+}
+
+const log::PartitionState& partition_of(const apply::StreamRecord& stream, PartitionNo number) {
+    return number == dead_letter_partition ? stream.dead : stream.partitions[static_cast<std::size_t>(number)];
+}
+
+Result<std::string> Doctor::check_segments(ObjectId id, const apply::StreamRecord& stream) {
+    std::int64_t events = 0, dead = 0, files = 0;
+    double bytes = 0;
+    const auto partition_count = static_cast<PartitionNo>(stream.partitions.size());
+    for (PartitionNo number = dead_letter_partition; number < partition_count; ++number) {
+        const bool is_dead = number == dead_letter_partition;
+        const log::PartitionState& state = partition_of(stream, number);
+        const std::string dir = apply::partition_dir(shard_dir_, id, number);
+        const auto reader = TRY(log::PartitionReader::open(disk_, dir, log::read_bound(state), {.aside = true}, true));
+        std::int64_t next = -1;
+        for (;;) {
+            const std::optional<std::string_view> bytes_of_batch = TRY(reader->next());
+            if (!bytes_of_batch) break;
+            const record::BatchView batch = TRY(record::read_batch(*bytes_of_batch));
+            const std::int64_t base = batch.header.base_offset;
+            // The first batch is the one that holds the log start.
+            if (next < 0 && base <= state.start_offset) next = base;
+            if (base != next) {
+                return corrupt(dir + ": the batch at offset " + std::to_string(base) + " should begin at " +
+                               std::to_string(next));
+            }
+            const std::int64_t count = batch.next_offset() - base;
+            next += count;
+            (is_dead ? dead : events) += count;
+            bytes += static_cast<double>(bytes_of_batch->size());
+        }
+        if (state.start_offset < state.end_offset && next != state.end_offset) {
+            return corrupt(dir + " ends at offset " + std::to_string(std::max<std::int64_t>(next, 0)) +
+                           ", the checkpoint says " + std::to_string(state.end_offset));
+        }
+        files += static_cast<std::int64_t>(state.segments.size());
+    }
+    return people_count_of(events, "event") + ", " + people_count_of(dead, "dead letter") + ", " +
+           people_count_of(files, "segment") + ", " + people_bytes(bytes);
+}
+
+Result<std::string> Doctor::check_indexes(ObjectId id, const apply::StreamRecord& stream) {
+    std::int64_t files = 0, missing = 0;
+    const auto partition_count = static_cast<PartitionNo>(stream.partitions.size());
+    for (PartitionNo number = dead_letter_partition; number < partition_count; ++number) {
+        for (const log::SegmentState& segment : partition_of(stream, number).segments) {
+            if (segment.index_bytes == 0) continue;
+            std::string name = std::to_string(segment.base_offset);
+            name.insert(0, 20 - std::min<std::size_t>(20, name.size()), '0');
+            const Status index =
+                check_index(apply::partition_dir(shard_dir_, id, number) + "/" + name + ".idx", segment.index_bytes);
+            // Only an aid. Who removed one that was damaged, as the advice says, hears that it was right.
+            const bool is_missing = !index && index.error().code == Errc::not_found;
+            if (!index && !is_missing) return index.error();
+            ++(is_missing ? missing : files);
+        }
+    }
+    if (files + missing == 0) return nothing("the segments are too small to have indexes");
+    const std::string whole = people_count_of(files, "file");
+    return missing == 0 ? whole
+                        : whole + ", and " + std::to_string(missing) + " missing, which only makes reads slower";
+}
+
+Result<std::string> Doctor::check_journal(ObjectId id, const apply::StreamRecord& stream) {
+    const std::string dir = apply::stream_dir(shard_dir_, id) + "/journal";
+    const auto reader = TRY(log::JournalReader::open(disk_, dir, stream.journal, LogIndex(0)));
+    std::int64_t records = 0;
+    LogIndex last;
+    for (;;) {
+        const std::optional<log::JournalRecord> record = TRY(reader->next());
+        if (!record) break;
+        if (record->index < last)
+            return corrupt(dir + ": index " + std::to_string(record->index.value) + " is out of order");
+        last = record->index;
+        ++records;
+    }
+    if (records > 0 && last != stream.journal.last_index) {
+        return corrupt(dir + " ends at index " + std::to_string(last.value) + ", the checkpoint says " +
+                       std::to_string(stream.journal.last_index.value));
+    }
+    return people_count_of(records, "record");
+}
+
+Result<std::string> Doctor::check_runs(ObjectId id, const apply::StreamRecord& stream) {
+    std::vector<dedup::RunState> runs = stream.runs;
+    runs.insert(runs.end(), stream.past_runs.begin(), stream.past_runs.end());
+    if (runs.empty()) return nothing("no ids on disk");
+    std::int64_t ids = 0;
+    const std::string dir = apply::stream_dir(shard_dir_, id) + "/dedup";
+    for (const dedup::RunState& state : runs) {
+        const auto run = TRY(dedup::Run::open(disk_, dedup::run_path(dir, state.number), state, true));
+        std::uint64_t count = 0;
+        std::vector<dedup::RunEntry> entries;
+        for (std::uint64_t page = 0; page < run->page_count(); page += pages_at_once) {
+            entries.clear();
+            TRY(run->read_pages(page, std::min(pages_at_once, run->page_count() - page), entries));
+            for (const dedup::RunEntry& entry : entries) {
+                if (!run->may_hold(entry.id))
+                    return corrupt(run->path() + ": the filter lacks an id that the run contains");
+            }
+            count += entries.size();
+        }
+        if (count != state.count) {
+            return corrupt(run->path() + " holds " + std::to_string(count) + " ids, the checkpoint says " +
+                           std::to_string(state.count));
+        }
+        ids += static_cast<std::int64_t>(count);
+    }
+    return people_count_of(ids, "id") + " in " + people_count_of(static_cast<std::int64_t>(runs.size()), "run");
+}
+
+Result<std::int64_t> Doctor::number_of(const std::string& sql) {
+    const std::unique_ptr<store::Statement> statement = TRY(database_->prepare(sql));
+    if (!TRY(statement->step())) return std::int64_t{0};
+    return statement->column(0).integer;
+}
+
+Result<std::string> Doctor::check_database() {
+    const std::string path = shard_dir_ + "/view.db";
+    if (!TRY(disk_.exists(path))) return nothing("there is no database");
+    database_ = TRY(store::Database::open(TRY(TRY(copies())->database("shards/0/view.db")), {}));
+    std::string first;
+    {
+        const std::unique_ptr<store::Statement> statement = TRY(database_->prepare("PRAGMA integrity_check(1)"));
+        if (TRY(statement->step())) first = std::string(statement->column(0).text);
+    }
+    if (first != "ok") return corrupt(path + ": " + first);
+    parts_.rows = LogIndex(static_cast<std::uint64_t>(TRY(number_of("SELECT idx FROM _applied"))));
+    return "index " + std::to_string(parts_.rows.value);
+}
+
+bool Doctor::has_failed(const std::string& check) const {
+    const auto found = std::ranges::find(checks_, check, &DoctorCheck::name);
+    return found != checks_.end() && found->result == CheckResult::failed;
+}
+
+// Whether a server would start on them. A part that is not there stands at 0, as it would at a start.
+Result<std::string> Doctor::check_parts() {
+    for (const char* part : {"write-ahead log", "checkpoint", "database"})
+        if (has_failed(part)) return nothing(std::string("the ") + part + " could not be read");
+    TRY(apply::check_parts_agree(parts_));
+    if (parts_.log_end == LogIndex(0)) return nothing("nothing was ever written");
+    return "the log ends at index " + std::to_string(parts_.log_end.value) + ", the checkpoint is at " +
+           std::to_string(parts_.checkpoint.value) + ", the rows at " + std::to_string(parts_.rows.value);
+}
+
+Result<std::string> Doctor::check_engine() {
+    if (!state_) return nothing("there is no checkpoint");
+    TRY(apply::check_engine(parts_));
+    return parts_.engine +
+           (parts_.engine == store::Database::engine_version()
+                ? " computed the rows and is the current version"
+                : " computed the rows; " + store::Database::engine_version() + " can continue from them");
+}
+
+std::string parts_listed(const std::vector<std::string>& parts) {
+    std::string all;
+    for (const std::string& part : parts)
+        all += (all.empty() ? "" : "; ") + part;
+    return all;
+}
+
+// Why view.db is not compared with what stands at the checkpoint.
+std::string Doctor::other_time() const {
+    const std::uint64_t ahead = parts_.rows.value - std::min(parts_.rows, parts_.checkpoint).value;
+    if (ahead == 0) return "view.db is behind the checkpoint";
+    return "view.db is " + people_count(static_cast<std::int64_t>(ahead)) + (ahead == 1 ? " entry" : " entries") +
+           " ahead of the checkpoint, which is normal after a crash: start the server, stop it, and run weir doctor "
+           "again";
+}
+
+// What view.db says twice must be the same both times: it was written in one transaction. And it says what the
+// checkpoint says, where both stand at one index.
+Result<std::string> Doctor::check_tables() {
+    if (!database_) return nothing("no database");
+    const std::int64_t streams = TRY(number_of("SELECT count(*) FROM _counters"));
+    const std::int64_t wrong = TRY(number_of(
+        "SELECT count(*) FROM _counters c WHERE stored <> (SELECT coalesce(sum(end_offset), 0) FROM _ends e WHERE "
+        "e.stream = c.stream AND e.partition >= 0) OR dead_lettered <> (SELECT coalesce(sum(end_offset), 0) FROM _ends "
+        "e "
+        "WHERE e.stream = c.stream AND e.partition = -1)"));
+    if (wrong > 0) {
+        return corrupt(people_count_of(wrong, "stream") + " whose counters do not match the partitions");
+    }
+    const std::int64_t uneven = TRY(number_of("SELECT count(*) FROM _views WHERE seen <> filtered + windowed + late"));
+    if (uneven > 0) return corrupt(people_count_of(uneven, "view") + " whose counters do not add up");
+    std::int64_t rows = 0;
+    std::vector<std::pair<std::int64_t, std::int64_t>> views;
+    {
+        const std::unique_ptr<store::Statement> list = TRY(database_->prepare("SELECT view, row_count FROM _views"));
+        while (TRY(list->step()))
+            views.emplace_back(list->column(0).integer, list->column(1).integer);
+    }
+    for (const auto& [packed, count] : views) {
+        const ObjectId id = ObjectId::from_packed(static_cast<std::uint64_t>(packed));
+        const std::string table = apply::view_table(id);
+        const std::int64_t found = TRY(number_of("SELECT count(*) FROM " + store::quote_name(table)));
+        if (found != count) {
+            return corrupt("view " + table + " has " + std::to_string(found) + " rows, but its counter says " +
+                           std::to_string(count));
+        }
+        rows += found;
+    }
+    const std::string whole = people_count_of(streams, "stream") + ", " +
+                              people_count_of(static_cast<std::int64_t>(views.size()), "view") + ", " +
+                              people_count_of(rows, "row");
+    if (!state_) return whole;
+    if (parts_.rows != parts_.checkpoint) return whole + "; not compared with the checkpoint: " + other_time();
+    const apply::TableDifferences found = TRY(apply::compare_tables(*database_, *state_, records_, stopped_in_peace_));
+    if (found.count > 0) {
+        return corrupt(people_count_of(static_cast<std::int64_t>(found.count), "row") +
+                       " of view.db's internal tables " + (found.count == 1 ? "does" : "do") +
+                       " not match the checkpoint: " + parts_listed(found.told) +
+                       (found.count > found.told.size() ? "; ..." : ""));
+    }
+    return whole + ", matching the checkpoint";
+}
+
+// The rows of a view, made again from the log and compared one by one.
+Result<std::string> Doctor::check_view(ObjectId id, const apply::ViewRecord& view) {
+    if (!database_ || !state_) return nothing("no database");
+    const auto stream = records_.streams.find(view.stream);
+    if (stream == records_.streams.end()) return corrupt("its stream is missing from the checkpoint");
+    const std::string name = printable(stream->second.name);
+    for (const std::string& needed : {std::string("database"), "segments of " + name, "journal of " + name})
+        if (has_failed(needed)) return nothing(needed + " failed its check");
+    if (parts_.rows != parts_.checkpoint) return nothing(other_time());
+    const std::string engines = view.engines.empty() ? parts_.engine : view.engines;
+    if (engines != store::Database::engine_version())
+        return nothing("its rows were computed by SQLite " + printable(engines) + ", and this program has " +
+                       store::Database::engine_version() + ", which may give different results");
+    Heir heir;
+    const apply::TempFolder spill = TRY(apply::TempFolder::make());
+    heir.watch(spill);
+    TRY(take_lock_room(disk_, spill.path() + "/state"));  // where apply/recompute.cc opens one
+    const apply::RecomputedView found = TRY(apply::recompute_view(
+        disk_, *database_, {shard_dir_, spill.path(), id, view, stream->second, records_.applied.leaps_followed()}));
+    if (!found.why_not.empty()) return nothing(found.why_not);
+    const auto count = [](std::uint64_t number, const char* noun) {
+        return people_count_of(static_cast<std::int64_t>(number), noun);
+    };
+    std::string unchecked;
+    if (found.unchecked > 0)
+        unchecked = "; " + count(found.unchecked, "row") +
+                    " not compared: their events were removed, or EMIT CHANGES EVERY has not written them yet";
+    std::string wrong;
+    if (found.differences > 0) {
+        wrong = count(found.differences, "row") + " of " + people_count(static_cast<std::int64_t>(found.rows)) +
+                " differ from the events: " + parts_listed(found.told) +
+                (found.differences > found.told.size() ? "; ..." : "");
+    }
+    if (!found.beside.empty()) wrong += (wrong.empty() ? "" : "; ") + parts_listed(found.beside);
+    if (!wrong.empty()) return corrupt(wrong + unchecked);
+    return count(found.rows, "row") + " recomputed from " + count(found.events, "event") + unchecked;
+}
+
+std::vector<DoctorCheck> Doctor::examine() {
+    note("identity", restore, [this] { return check_identity(); });
+    note("write-ahead log", restore, [this] { return check_wal(); });
+    // No fault for sure: a first start that ended early leaves the same.
+    if (const Result<bool> is_bare = server::has_only_identity(disk_, data_dir_); is_bare && is_bare.value()) {
+        checks_.back().advice =
+            "there are no shards either; if events were ever stored here, restore the folder from a backup, because a "
+            "server would start empty";
+    }
+    // Nearly always what a kill left, which a start puts right: no fault of its own. An entry that is applied already
+    // and cannot be read is one, and "parts" finds it.
+    if (!broken_at_.empty()) {
+        checks_.push_back({"end of the log", CheckResult::ok,
+                           broken_at_ + ": the last record is incomplete or damaged. This is normal after a crash or a "
+                                        "power cut, and then it was never acknowledged",
+                           "if there was no crash, keep a copy of " + parts_.wal_dir +
+                               " before you start a server, because it overwrites that record"});
+    }
+    for (const std::string& path : damaged_headers_) {
+        checks_.push_back(
+            {"header of the log", CheckResult::ok,
+             path + ": one of the two copies of its header is damaged or incomplete; the intact copy is used",
+             "nothing is lost: the next start writes both again"});
+    }
+    for (const std::string& path : damaged_spares_) {
+        checks_.push_back({"header of the log", CheckResult::ok,
+                           path + ": both copies of its header are damaged, but the file is no longer needed",
+                           "nothing is lost: the next start removes the file"});
+    }
+    note("checkpoint", restore, [this] { return in_file(shard_dir_ + "/state/data.mdb", check_checkpoint()); });
+    for (const auto& item : records_.streams) {
+        const ObjectId id = item.first;
+        const apply::StreamRecord& stream = item.second;
+        const std::string name = printable(stream.name);
+        note("segments of " + name, restore, [&] { return check_segments(id, stream); });
+        note("indexes of " + name, "remove that file before the next start: reads work without it, but are slower",
+             [&] { return check_indexes(id, stream); });
+        note("journal of " + name, restore, [&] { return check_journal(id, stream); });
+        // Whether the server can rebuild ids also depends on WITHIN and on when it starts (apply/mend.cc).
+        const bool cut_by_max = stream.cut_by_max_ms != INT64_MIN;
+        note(
+            "dedup runs of " + name,
+            cut_by_max ? "leave that file: MAX has removed events, so the server may not be able to rebuild its ids. "
+                         "With the file, only requests that need the damaged part get a 503 until WITHIN is over. "
+                         "Without it, every request with a new id would"
+                       : "leave that file: the server rebuilds its ids from the stream's events when a request needs "
+                         "the damaged part",
+            [&] { return check_runs(id, stream); },
+            cut_by_max ? "restore that file from a backup: MAX has removed events, so the server may not be able to "
+                         "rebuild its ids. Requests with new ids would then get a 503 until WITHIN is over"
+                       : "start a server: it rebuilds those ids from the stream's events");
+    }
+    note("database", restore, [this] { return check_database(); });
+    note("parts", restore, [this] { return check_parts(); });
+    note("SQLite", apply::other_engine_advice, [this] { return check_engine(); });
+    note("tables",
+         "if a view is affected, DROP and CREATE it to rebuild it from the log; for a stream, restore the data "
+         "directory from a backup",
+         [this] { return check_tables(); });
+    for (const auto& item : records_.views) {
+        const std::string name = printable(item.second.name);
+        note("view " + name, "DROP and CREATE it: it is rebuilt from the events that are still retained",
+             [&] { return check_view(item.first, item.second); });
+    }
+    return std::move(checks_);
+}
+
+Cell text_cell(const std::string& text) {
+    return {text.empty() ? Cell::Kind::null : Cell::Kind::text, text};
+}
+
+}  // namespace
+
+const char* check_result_name(CheckResult result) {
+    switch (result) {
+        case CheckResult::ok:
+            return "ok";
+        case CheckResult::failed:
+            return "failed";
+        case CheckResult::skipped:
+            return "skipped";
+    }
+    return "";
+}
+
+Result<os::DirLock> share_data_dir(os::Disk& disk, const std::string& data_dir) {
+    if (!TRY(disk.exists(data_dir + "/weir.identity")) && !TRY(disk.exists(data_dir + "/wal"))) {
+        return Error{Errc::not_found,
+                     data_dir + " is not a Weirhouse data directory: it contains neither weir.identity nor wal"};
+    }
+    return os::DirLock::share(data_dir);
+}
+
+Result<std::vector<DoctorCheck>> examine(const std::string& data_dir) {
+    const std::unique_ptr<os::Disk> disk = os::make_real_disk();
+    const os::DirLock lock = TRY(share_data_dir(*disk, data_dir));
+    return Doctor(*disk, data_dir).examine();
+}
+
+Exit run_doctor(const Console& console, const std::string& data_dir, OutputFormat format) {
+    const Result<std::vector<DoctorCheck>> examined = examine(data_dir);
+    if (!examined) return tell_unlocked(console, examined.error());
+    const std::vector<DoctorCheck>& checks = examined.value();
+    const auto failed = std::ranges::count(checks, CheckResult::failed, &DoctorCheck::result);
+    if (format == OutputFormat::json) {
+        Json list = Json::array();
+        for (const DoctorCheck& check : checks) {
+            Json one = Json::object();
+            one["check"] = check.name;
+            one["result"] = check_result_name(check.result);
+            one["found"] = check.found;
+            if (!check.advice.empty()) one["advice"] = check.advice;
+            list.push_back(std::move(one));
+        }
+        Json document = Json::object();
+        document["data"] = data_dir;
+        document["healthy"] = failed == 0;
+        document["checks"] = std::move(list);
+        console.write(to_text(document) + "\n");
+    } else {
+        RowSet rows;
+        rows.names = {"check", "result", "found"};
+        rows.types = {"TEXT", "TEXT", "TEXT"};
+        const bool for_programs = format != OutputFormat::table;
+        if (for_programs) {
+            rows.names.emplace_back("advice");
+            rows.types.emplace_back("TEXT");
+        }
+        for (const DoctorCheck& check : checks) {
+            rows.rows.push_back(
+                {text_cell(check.name), text_cell(check_result_name(check.result)), text_cell(check.found)});
+            if (for_programs) rows.rows.back().push_back(text_cell(check.advice));
+        }
+        console.write(format_rows(rows, format, console.line_width_max()));
+    }
+    console.flush();
+    for (const DoctorCheck& check : checks) {
+        if (check.result == CheckResult::failed)
+            console.error(check.name + ": " + printable(check.found), check.advice);
+        else if (!check.advice.empty())
+            console.say("note: " + check.name + ": " + printable(check.found) + "; " + printable(check.advice));
+    }
+    console.say(failed == 0 ? "all is well" : people_count_of(failed, "check") + " failed");
+    return failed == 0 ? Exit::ok : Exit::failed;
+}
+
+}  // namespace weir::cli

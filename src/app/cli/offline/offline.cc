@@ -1,0 +1,103 @@
+#include "cli/offline/offline.h"
+
+#include "cli/client/client.h"
+#include "os/process.h"
+#include "stream/state_store.h"
+
+#include <cerrno>
+#include <cstring>
+#include <fcntl.h>
+#include <filesystem>
+#include <signal.h>
+#include <sys/prctl.h>
+#include <sys/wait.h>
+#include <system_error>
+#include <unistd.h>
+
+namespace weir::cli {
+namespace {
+
+// No signal ends this process before `maker` has ended, and it holds open nothing of the maker's: neither the lock of a
+// data directory nor the pipe that somebody reads to its end.
+[[noreturn]] void inherit(const std::string& folder, pid_t maker) {
+    sigset_t all;
+    sigfillset(&all);
+    sigprocmask(SIG_BLOCK, &all, nullptr);
+    prctl(PR_SET_PDEATHSIG, SIGTERM);
+    setsid();
+    close_range(0, ~0u, 0);
+    for (int signal = 0; getppid() == maker;)
+        sigwait(&all, &signal);
+    std::error_code ignored;
+    std::filesystem::remove_all(folder, ignored);
+    _exit(0);
+}
+
+}  // namespace
+
+Exit tell_unlocked(const Console& console, const Error& why) {
+    std::string next = advice_to_look(why);
+    if (next.empty()) next = "--data DIR";
+    if (why.code == Errc::conflict)
+        next = "stop the server first (SIGTERM); to check a running server, use: weir status";
+    if (console.wants_json) console.write(error_document(problem_of(why)) + '\n');
+    console.error(printable(why.detail), next);
+    return exit_of(why.code);
+}
+
+std::string advice_to_look(const Error& why) {
+    if (why.code == Errc::disk_full) return "set TMPDIR to a folder with more free space";
+    if (why.detail.ends_with(apply::elsewhere_advice)) return "set TMPDIR to a folder that can be written to";
+    if (why.os_errno == EACCES || why.os_errno == EPERM) return "run this as the user that owns the data directory";
+    return {};
+}
+
+void Heir::watch(const apply::TempFolder& folder) {
+    const pid_t maker = getpid();
+    pid_ = fork();
+    if (pid_ == 0) inherit(folder.path(), maker);
+}
+
+Heir::~Heir() {
+    if (pid_ < 0) return;
+    kill(pid_, SIGKILL);
+    waitpid(pid_, nullptr, 0);
+}
+
+Status take_lock_room(os::Disk& disk, const std::string& dir) {
+    constexpr std::uint64_t lock_bytes = 4096;
+    const auto take = [&]() -> Status {
+        TRY(disk.make_dirs(dir));
+        return TRY(disk.open(dir + "/lock.mdb", os::OpenMode::create))->allocate(lock_bytes);
+    };
+    const Status taken = take();
+    if (taken) return {};
+    const Error& why = taken.error();
+    return Error{
+        why.code,
+        std::string("allocate the state store's lock file: ") + std::strerror(why.os_errno) + apply::elsewhere_advice,
+        why.os_errno};
+}
+
+Status try_state(os::Disk& disk, const std::string& dir) {
+    TRY(take_lock_room(disk, dir));
+    const int child = fork();
+    if (child < 0) return Error{Errc::io, std::string("fork: ") + std::strerror(errno), errno};
+    if (child == 0) {
+        (void)os::die_with_parent();
+        for (const int signal : {SIGBUS, SIGSEGV, SIGABRT})
+            ::signal(signal, SIG_DFL);
+        const int silence = ::open("/dev/null", O_WRONLY | O_CLOEXEC);
+        dup2(silence, STDERR_FILENO);
+        const auto state = stream::open_lmdb(dir, state_map_bytes);
+        if (state) static_cast<void>(state.value()->scan("", [](std::string_view, std::string_view) { return true; }));
+        _exit(0);
+    }
+    int status = 0;
+    while (waitpid(child, &status, 0) < 0 && errno == EINTR) {
+    }
+    if (WIFEXITED(status) && WEXITSTATUS(status) == 0) return {};
+    return Error{Errc::corrupt, dir + "/data.mdb is damaged: reading it crashes the reader"};
+}
+
+}  // namespace weir::cli

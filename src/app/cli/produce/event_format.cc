@@ -1,0 +1,163 @@
+#include "cli/produce/event_format.h"
+
+#include "cli/console.h"
+#include "cli/produce/access_log.h"
+#include "record/json_string.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace weir::cli {
+namespace {
+
+constexpr const char* too_long = "as JSON longer than a request may be; not sent";
+
+bool is_blank(std::string_view text) {
+    return text.find_first_not_of(" \t\r\n") == std::string_view::npos;
+}
+
+}  // namespace
+
+Result<EventFormat> parse_event_format(std::string_view text) {
+    if (text == "ndjson" || text == "json") return EventFormat::ndjson;
+    if (text == "csv") return EventFormat::csv;
+    if (text == "combined") return EventFormat::combined;
+    if (text == "raw") return EventFormat::raw;
+    return Error{Errc::invalid_argument,
+                 "--format takes ndjson, csv, combined or raw, not \"" + printable(text) + "\""};
+}
+
+FormatReader::FormatReader(const InputOptions& options, EventLines& out)
+    : format_(options.format),
+      out_(out),
+      decoder_(options.encoding),
+      json_(out),
+      table_(options.table, options.columns, *this),
+      has_told_encoding_(options.encoding.has_value()) {}
+FormatReader::~FormatReader() = default;
+
+Status FormatReader::feed(std::string_view bytes) {
+    return take(bytes, More::soon);
+}
+Status FormatReader::settle() {
+    return take({}, More::later);
+}
+Status FormatReader::finish() {
+    return take({}, More::never);
+}
+
+Status FormatReader::take(std::string_view bytes, More more) {
+    std::string text;
+    Status decoded = more == More::soon    ? decoder_.decode(bytes, text)
+                     : more == More::later ? decoder_.settle(text)
+                                           : decoder_.finish(text);
+    TRY(decoded);
+    TRY(take_text(text));
+    if (more == More::soon) return {};
+    switch (format_) {
+        case EventFormat::ndjson:
+            return more == More::later ? json_.settle() : json_.finish();
+        case EventFormat::csv:
+            return more == More::later ? table_.settle() : table_.finish();
+        case EventFormat::combined:
+        case EventFormat::raw:
+            break;
+    }
+    if (more == More::never && (!line_.empty() || is_too_long_)) end_line();
+    return {};
+}
+
+Status FormatReader::take_text(std::string_view text) {
+    switch (format_) {
+        case EventFormat::ndjson:
+            return json_.feed(text);
+        case EventFormat::csv:
+            return table_.feed(text);
+        case EventFormat::combined:
+        case EventFormat::raw:
+            break;
+    }
+    take_lines(text);
+    return {};
+}
+
+Status FormatReader::take(const record::CsvRow& row) {
+    if (!row.fault.empty())
+        out_.leave_out(row.json.empty() ? "too_large" : "bad_csv", row.line, std::string(row.fault) + "; not sent");
+    else if (!row.json.empty())
+        out_.add(row.json, row.line);
+    return {};
+}
+
+void FormatReader::take_lines(std::string_view text) {
+    while (!text.empty()) {
+        if (std::exchange(is_behind_cr_, false) && text[0] == '\n') {
+            text.remove_prefix(1);
+            continue;
+        }
+        // An access log escapes a CR within a line, so a bare one ends the line.
+        const std::size_t feed = format_ == EventFormat::combined ? text.find_first_of("\r\n") : text.find('\n');
+        const std::string_view part = text.substr(0, feed);
+        is_too_long_ = is_too_long_ || line_.size() + part.size() > EventLines::event_bytes_max;
+        if (is_too_long_)
+            line_.clear();
+        else
+            line_ += part;
+        if (feed == std::string_view::npos) return;
+        end_line();
+        is_behind_cr_ = text[feed] == '\r';
+        text.remove_prefix(feed + 1);
+    }
+}
+
+void FormatReader::end_line() {
+    std::string_view line = line_;
+    if (line.ends_with('\r')) line.remove_suffix(1);
+    if (std::exchange(is_too_long_, false) || record::json_string_bytes(line) > EventLines::event_bytes_max)
+        out_.leave_out("too_large", line_number_, too_long);
+    else if (!is_blank(line))
+        add_line(line);
+    line_.clear();
+    ++line_number_;
+}
+
+void FormatReader::add_line(std::string_view line) {
+    if (format_ == EventFormat::combined) {
+        if (const auto event = access_log_event(line))
+            out_.add(*event, line_number_);
+        else
+            out_.leave_out("bad_line", line_number_, "not a line of an access log (combined); not sent");
+        return;
+    }
+    std::string event = "{\"message\":";
+    record::append_json_string(line, event);
+    out_.add(event + '}', line_number_);
+}
+
+// "fields separated by ';', decimal comma, header in line 3"
+std::string FormatReader::layout_text(const record::CsvLayout& layout) const {
+    const std::string separator = layout.separator == '\t' ? "tabs" : std::string("'") + layout.separator + "'";
+    std::string text = "fields separated by " + separator;
+    if (layout.decimal_mark != 0) text += layout.decimal_mark == ',' ? ", decimal comma" : ", decimal point";
+    return text + ", header in line " + std::to_string(layout.header_line);
+}
+
+std::vector<std::string> FormatReader::take_notes() {
+    std::vector<std::string> notes;
+    const auto encoding = decoder_.encoding();
+    const bool is_other = encoding && *encoding != record::TextEncoding::utf8 && !has_told_encoding_;
+    const auto layout = format_ == EventFormat::csv ? table_.layout() : std::nullopt;
+    if (layout && !std::exchange(has_told_layout_, true)) {
+        has_told_encoding_ = has_told_encoding_ || is_other;
+        const auto known = encoding.value_or(record::TextEncoding::utf8);
+        notes.push_back(std::string(record::encoding_name(known)) + ", " + layout_text(*layout));
+    } else if (is_other && (format_ != EventFormat::csv || has_told_layout_)) {
+        has_told_encoding_ = true;
+        notes.push_back("read as " + std::string(record::encoding_name(*encoding)) + "; --encoding overrides that");
+    }
+    for (; table_notes_told_ < table_.notes().size(); ++table_notes_told_)
+        notes.push_back(table_.notes()[table_notes_told_]);
+    return notes;
+}
+
+}  // namespace weir::cli

@@ -1,0 +1,76 @@
+// What `weir produce` makes of its input: text to JSON events.
+//
+//   ndjson     JSON, whatever its layout (json_events.h)
+//   csv        a table with a header (record/csv.h)
+//   combined   an access log of nginx or Apache (access_log.h)
+//   raw        a line as {"message": "..."}; blank lines are none
+//
+// Owner: one thread.
+#pragma once
+
+#include "base/result.h"
+#include "cli/produce/event_lines.h"
+#include "cli/produce/json_events.h"
+#include "record/csv.h"
+#include "record/text_encoding.h"
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace weir::cli {
+
+enum class EventFormat : std::uint8_t { ndjson, csv, combined, raw };
+Result<EventFormat> parse_event_format(std::string_view text);  // invalid_argument
+
+struct InputOptions {
+    EventFormat format = EventFormat::ndjson;
+    std::optional<record::TextEncoding> encoding{};  // nullopt: told by the text
+    record::CsvOptions table{.separator = {}, .decimal_mark = {}, .title_rows = {}, .detects_all = true};
+    record::CsvColumns columns{};  // of the stream, for tables
+};
+
+class FormatReader : private record::CsvSink {
+  public:
+    // Events go to `out`, which has to stay where it is, and so has this.
+    FormatReader(const InputOptions& options, EventLines& out);
+    FormatReader(const FormatReader&) = delete;
+    FormatReader& operator=(const FormatReader&) = delete;
+    ~FormatReader() override;
+
+    // The bytes of a file as they are. Errors: corrupt: nothing behind the place can be read.
+    Status feed(std::string_view bytes);
+    // Nothing more comes for a while: what waits to be understood has to be understood as it is.
+    Status settle();
+    // The end of the file. Errors: as feed.
+    Status finish();
+
+    // What people should know of how the file is read, since it was asked before: a line each.
+    std::vector<std::string> take_notes();
+
+  private:
+    enum class More : std::uint8_t { soon, later, never };
+    Status take(std::string_view bytes, More more);
+    Status take_text(std::string_view text);
+    Status take(const record::CsvRow& row) override;
+    void take_lines(std::string_view text);
+    void end_line();
+    void add_line(std::string_view line);
+    std::string layout_text(const record::CsvLayout& layout) const;
+
+    const EventFormat format_;
+    EventLines& out_;
+    record::TextDecoder decoder_;
+    JsonEvents json_;
+    record::CsvReader table_;
+    std::string line_;  // raw, combined: begun and not ended
+    bool is_too_long_ = false, is_behind_cr_ = false;
+    std::int64_t line_number_ = 1;
+    bool has_told_layout_ = false, has_told_encoding_ = false;
+    std::size_t table_notes_told_ = 0;
+};
+
+}  // namespace weir::cli

@@ -1,0 +1,314 @@
+#include "cli/produce/event_input.h"
+
+#include "base/limits.h"
+
+#include <algorithm>
+#include <array>
+#include <cerrno>
+#include <cstring>
+#include <deque>
+#include <fcntl.h>
+#include <sys/stat.h>
+#include <unistd.h>
+#include <zlib.h>
+#include <zstd.h>
+
+namespace weir::cli {
+namespace {
+
+constexpr std::size_t read_bytes = 256 * limits::kib;
+constexpr std::size_t inflate_bytes = 256 * limits::kib;  // of output in one step: a bomb fills no more than this
+static_assert(EventLines::event_bytes_max < limits::body_bytes_max);
+
+enum class Packing : std::uint8_t { none, gzip, zstd };
+
+// Told by the first bytes; nullopt: a pipe may still bring the others.
+std::optional<Packing> packing_of(std::string_view first) {
+    constexpr std::string_view gzip_mark = "\x1f\x8b", zstd_mark = "\x28\xb5\x2f\xfd";
+    if (first.starts_with(gzip_mark)) return Packing::gzip;
+    if (first.starts_with(zstd_mark)) return Packing::zstd;
+    if (gzip_mark.starts_with(first) || zstd_mark.starts_with(first)) return std::nullopt;
+    return Packing::none;
+}
+
+struct FreeZstd {
+    void operator()(ZSTD_DCtx* context) const { ZSTD_freeDCtx(context); }
+};
+
+}  // namespace
+
+struct EventInput::State {
+    int fd = -1;
+    std::string name;
+    std::deque<std::string> to_come;  // files behind this one
+    bool is_one_of_many = false;
+    std::int64_t total = -1;
+    std::int64_t read = 0;
+    std::size_t made = 0;  // bytes of events, of the files before this one
+    bool file_ended = false;
+    bool failed = false;
+
+    // Compressed input.
+    std::optional<Packing> packing;
+    bool in_member = false;  // or frame
+    bool has_zlib = false;
+    z_stream zlib{};
+    std::unique_ptr<ZSTD_DCtx, FreeZstd> zstd;
+    std::string raw;  // read and not yet inflated
+    std::size_t raw_at = 0;
+
+    // Events.
+    InputOptions options;
+    EventLines lines;
+    std::optional<FormatReader> format;
+    std::map<std::string, LeftOut> left_out;
+    std::vector<std::string> notes;
+
+    State() = default;
+    State(const State&) = delete;
+    State& operator=(const State&) = delete;
+    ~State() {
+        if (has_zlib) inflateEnd(&zlib);
+        if (fd > STDIN_FILENO) ::close(fd);
+    }
+
+    bool has_buffered() const { return raw_at < raw.size(); }
+    // Every byte of this file was read.
+    bool file_is_read() const { return file_ended && !has_buffered(); }
+    void take_file(int descriptor, std::string path);
+    Status open_next();
+    Status read_more();
+    Status read_text(std::string& text);
+    Status read_raw();
+    Status unpack_some(std::string& text) { return packing == Packing::zstd ? unzstd_some(text) : inflate_some(text); }
+    Status inflate_some(std::string& text);
+    Status unzstd_some(std::string& text);
+    Status understood(const Status& done);
+};
+
+EventInput::EventInput(std::unique_ptr<State> state) : state_(std::move(state)) {}
+EventInput::EventInput(EventInput&&) noexcept = default;
+EventInput::~EventInput() = default;
+
+namespace {
+
+Error cannot_open(const std::string& path) {
+    return Error{errno == ENOENT ? Errc::not_found : Errc::io, path + ": " + std::strerror(errno), errno};
+}
+
+// Its size; -1: stdin, or what is no regular file. A pipe is not opened for that: closed again, it would have lost its
+// writer.
+Result<std::int64_t> size_of(const std::string& path) {
+    if (path == "-") return -1;
+    struct stat facts {};
+    if (::stat(path.c_str(), &facts) != 0 || ::access(path.c_str(), R_OK) != 0) return cannot_open(path);
+    if (S_ISDIR(facts.st_mode)) return Error{Errc::invalid_argument, path + " is a folder, not a file"};
+    return S_ISREG(facts.st_mode) ? facts.st_size : -1;
+}
+
+}  // namespace
+
+Result<EventInput> EventInput::open(const std::vector<std::string>& paths, const InputOptions& options) {
+    auto state = std::make_unique<State>();
+    state->options = options;
+    state->is_one_of_many = paths.size() > 1;
+    if (std::ranges::count(paths, "-") > 1) return Error{Errc::invalid_argument, "- (stdin) can be read only once"};
+    state->total = 0;
+    for (const std::string& path : paths) {
+        const std::int64_t size = TRY(size_of(path));
+        state->total = size < 0 || state->total < 0 ? -1 : state->total + size;
+        state->to_come.push_back(path);
+    }
+    TRY(state->open_next());
+    return EventInput(std::move(state));
+}
+
+EventInput EventInput::of_descriptor(int fd, std::string name, const InputOptions& options) {
+    auto state = std::make_unique<State>();
+    state->options = options;
+    struct stat facts {};
+    if (::fstat(fd, &facts) == 0 && S_ISREG(facts.st_mode)) state->total = facts.st_size;
+    state->take_file(fd, std::move(name));
+    return EventInput(std::move(state));
+}
+
+void EventInput::State::take_file(int descriptor, std::string path) {
+    if (fd > STDIN_FILENO) ::close(fd);
+    fd = descriptor;
+    name = std::move(path);
+    file_ended = in_member = false;
+    packing.reset();
+    raw.clear();
+    raw_at = 0;
+    made += lines.bytes_added();
+    lines = {};
+    format.emplace(options, lines);
+}
+
+Status EventInput::State::open_next() {
+    std::string path = to_come.front();
+    to_come.pop_front();
+    const int descriptor = path == "-" ? STDIN_FILENO : ::open(path.c_str(), O_RDONLY | O_CLOEXEC);
+    if (descriptor < 0) return cannot_open(path);
+    take_file(descriptor, path == "-" ? "stdin" : std::move(path));
+    return {};
+}
+
+// Keeps what the reader left out and has to say, and names the file in its error.
+Status EventInput::State::understood(const Status& done) {
+    for (const auto& [reason, more] : lines.take_left_out()) {
+        LeftOut& all = left_out[reason];
+        const std::int64_t before = all.count;
+        if (before == 0) all = more;
+        if (before == 0 && is_one_of_many) all.why = name + ", " + all.why;
+        all.count = before + more.count;
+    }
+    for (const std::string& note : format->take_notes())
+        notes.push_back(name + ": " + note);
+    if (!done) {
+        failed = true;
+        return Error{done.error().code, name + ": " + done.error().detail};
+    }
+    return {};
+}
+
+int EventInput::fd() const {
+    return state_->fd;
+}
+bool EventInput::has_buffered() const {
+    return state_->has_buffered();
+}
+bool EventInput::is_at_end() const {
+    return state_->file_is_read() && state_->to_come.empty();
+}
+std::int64_t EventInput::bytes_read() const {
+    return state_->read - static_cast<std::int64_t>(state_->raw.size() - state_->raw_at);
+}
+std::int64_t EventInput::bytes_made() const {
+    return static_cast<std::int64_t>(state_->made + state_->lines.bytes_added());
+}
+std::int64_t EventInput::bytes_total() const {
+    return state_->total;
+}
+std::map<std::string, LeftOut> EventInput::left_out() const {
+    return state_->left_out;
+}
+std::vector<std::string> EventInput::take_notes() {
+    return std::exchange(state_->notes, {});
+}
+
+Status EventInput::State::read_raw() {
+    std::array<char, read_bytes> bytes;
+    const ssize_t got = ::read(fd, bytes.data(), bytes.size());
+    if (got < 0 && (errno == EINTR || errno == EAGAIN)) return {};
+    if (got < 0) return Error{Errc::io, name + ": " + std::strerror(errno), errno};
+    file_ended = got == 0;
+    read += got;
+    raw.append(bytes.data(), static_cast<std::size_t>(got));
+    return {};
+}
+
+Status EventInput::State::inflate_some(std::string& text) {
+    if (!in_member && raw_at < raw.size()) {
+        // Members may follow one another; zeros behind the last one are a tape's padding.
+        if (raw[raw_at] == '\0') {
+            raw_at = std::min(raw.find_first_not_of('\0', raw_at), raw.size());
+            return {};
+        }
+        const int code = has_zlib ? inflateReset(&zlib) : inflateInit2(&zlib, 15 + 16);
+        if (code != Z_OK) return Error{Errc::io, name + ": zlib does not start"};
+        has_zlib = true;
+        in_member = true;
+    }
+    const std::size_t before = text.size();
+    text.resize(before + inflate_bytes);
+    zlib.next_in = reinterpret_cast<Bytef*>(raw.data() + raw_at);
+    zlib.avail_in = static_cast<uInt>(raw.size() - raw_at);
+    zlib.next_out = reinterpret_cast<Bytef*>(text.data() + before);
+    zlib.avail_out = static_cast<uInt>(inflate_bytes);
+    const int code = inflate(&zlib, Z_NO_FLUSH);
+    raw_at = raw.size() - zlib.avail_in;
+    text.resize(before + inflate_bytes - zlib.avail_out);
+    if (code == Z_STREAM_END) in_member = false;
+    if (code != Z_OK && code != Z_STREAM_END && code != Z_BUF_ERROR) {
+        return Error{Errc::corrupt,
+                     name + ": broken gzip (" + (zlib.msg != nullptr ? zlib.msg : "no reason given") + ")"};
+    }
+    return {};
+}
+
+// A window above 128 MiB, which `zstd --long=28` and more make, is refused by the library: it would have to be kept.
+Status EventInput::State::unzstd_some(std::string& text) {
+    if (!zstd) zstd.reset(ZSTD_createDCtx());
+    if (!zstd) return Error{Errc::io, name + ": zstd does not start"};
+    if (!in_member) ZSTD_DCtx_reset(zstd.get(), ZSTD_reset_session_only);
+    const std::size_t before = text.size();
+    text.resize(before + inflate_bytes);
+    ZSTD_inBuffer in{raw.data(), raw.size(), raw_at};
+    ZSTD_outBuffer out{text.data() + before, inflate_bytes, 0};
+    const std::size_t wanted = ZSTD_decompressStream(zstd.get(), &out, &in);
+    text.resize(before + out.pos);
+    raw_at = in.pos;
+    in_member = wanted != 0;
+    if (ZSTD_isError(wanted) == 0) return {};
+    return Error{Errc::corrupt, name + ": broken zstd (" + ZSTD_getErrorName(wanted) + ")"};
+}
+
+Status EventInput::read_some() {
+    Status read = state_->read_more();
+    if (!read) state_->failed = true;
+    return read;
+}
+
+Status EventInput::State::read_more() {
+    if (file_is_read()) {
+        if (to_come.empty() || !lines.empty()) return {};  // what is there is taken first
+        TRY(open_next());
+    }
+    std::string text;
+    TRY(read_text(text));
+    Status done = format->feed(text);
+    if (done && file_is_read()) done = format->finish();
+    return understood(done);
+}
+
+Status EventInput::State::read_text(std::string& text) {
+    if (!has_buffered() && !file_ended) {
+        raw.clear();
+        raw_at = 0;
+        TRY(read_raw());
+        while (!packing) {
+            packing = packing_of(raw);
+            if (!packing && file_ended) packing = Packing::none;
+            if (!packing) TRY(read_raw());
+        }
+    }
+    if (packing == Packing::none) {
+        text.append(raw, raw_at);
+        raw_at = raw.size();
+    } else if (has_buffered()) {
+        TRY(unpack_some(text));
+    }
+    // Both may still hold output for input that they have taken whole; it comes at the next call, as a member that has
+    // not ended shows.
+    while (file_ended && !has_buffered() && in_member) {
+        const std::size_t before = text.size();
+        TRY(unpack_some(text));
+        if (in_member && text.size() == before)
+            return Error{Errc::corrupt,
+                         name + ": the " + (packing == Packing::zstd ? "zstd" : "gzip") + " file is cut off"};
+    }
+    return {};
+}
+
+Result<std::optional<LineBatch>> EventInput::take(std::int64_t events_max, std::size_t bytes_max, bool take_less) {
+    State& s = *state_;
+    if (take_less && !s.failed && !s.file_is_read()) TRY(s.understood(s.format->settle()));
+    LineBatch batch =
+        s.lines.take(static_cast<std::size_t>(events_max), bytes_max, take_less || s.failed || s.file_is_read());
+    if (batch.lines.empty()) return std::optional<LineBatch>();
+    if (s.is_one_of_many) batch.file = s.name;
+    return std::optional(std::move(batch));
+}
+
+}  // namespace weir::cli

@@ -1,0 +1,53 @@
+#include "cli/produce/event_lines.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace weir::cli {
+
+void EventLines::add(std::string_view event, std::int64_t line) {
+    text_ += event;
+    text_ += '\n';
+    bytes_added_ += event.size() + 1;
+    events_.push_back({text_.size(), line});
+}
+
+void EventLines::leave_out(const std::string& reason, std::int64_t line, std::string_view why) {
+    LeftOut& left = left_out_[reason];
+    if (left.count++ > 0) return;
+    left.first_line = line;
+    left.why = why;
+}
+
+LineBatch EventLines::take(std::size_t events_max, std::size_t bytes_max, bool take_less) {
+    LineBatch batch;
+    const std::size_t start = first_ == 0 ? 0 : events_[first_ - 1].end;
+    std::size_t last = first_;
+    bool is_full = false;
+    while (last < events_.size() && !is_full) {
+        is_full = last > first_ && events_[last].end - start > bytes_max;
+        if (is_full) break;
+        ++last;
+        is_full = last - first_ >= events_max || events_[last - 1].end - start >= bytes_max;
+    }
+    if (last == first_ || !(is_full || take_less)) return batch;
+    const std::size_t end = events_[last - 1].end;
+    batch.body.assign(text_, start, end - start);
+    batch.lines.reserve(last - first_);
+    for (; first_ < last; ++first_)
+        batch.lines.push_back(events_[first_].line);
+    // What is gone is given back once it is the larger part.
+    if (end >= text_.size() / 2) {
+        text_.erase(0, end);
+        events_.erase(events_.begin(), events_.begin() + static_cast<std::ptrdiff_t>(std::exchange(first_, 0)));
+        for (Event& event : events_)
+            event.end -= end;
+    }
+    return batch;
+}
+
+std::map<std::string, LeftOut> EventLines::take_left_out() {
+    return std::exchange(left_out_, {});
+}
+
+}  // namespace weir::cli

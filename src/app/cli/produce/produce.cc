@@ -1,0 +1,618 @@
+#include "cli/produce/produce.h"
+
+#include "cli/client/pipe.h"
+#include "cli/detail/json.h"
+
+#include <algorithm>
+#include <array>
+#include <deque>
+#include <optional>
+#include <poll.h>
+#include <unistd.h>
+
+namespace weir::cli {
+namespace {
+
+constexpr std::int64_t linger_ms = 20;  // a live pipe's lines wait this long for company
+constexpr std::int64_t connect_timeout_ms = 5'000;
+// silence with requests on their way: the connection is taken for lost
+constexpr std::int64_t answer_timeout_ms = 60'000;
+constexpr std::int64_t backoff_first_ms = 100;
+constexpr std::int64_t backoff_max_ms = 2'000;
+constexpr std::int64_t retry_after_default_ms = 1'000;
+constexpr std::int64_t retry_after_max_ms = 30'000;
+constexpr std::int64_t progress_every_ms = 200;
+constexpr std::int64_t stop_grace_ms = 5'000;  // for the answers that are still coming after Ctrl-C
+constexpr std::int64_t rejections_shown_max = 10;
+constexpr std::size_t warning_codes_max = 32;
+// What --rate may have been late with and makes up for: more would be a burst behind a pause.
+constexpr std::int64_t rate_late_us_max = 100'000;
+constexpr double batches_per_s_least = 10;  // of --rate: so that it is no rate of bursts
+
+struct Request {
+    std::uint64_t number = 0;  // order of the input
+    std::string bytes;         // head and body
+    std::int64_t events = 0;
+    std::int64_t event_bytes = 0;
+    std::vector<std::int64_t> lines;  // of the file, in which its events begin
+    std::string file;
+    bool in_doubt = false;  // sent once with its fate unknown: it may be stored, whatever a later answer says
+};
+
+class Producer {
+  public:
+    Producer(const Console& console, const ServerChoice& server, EventInput input, const ProduceOptions& options)
+        : console_(console), server_(server), options_(options), input_(std::move(input)) {
+        path_ = "/v1/streams/" + url_escape(options.stream) + "/events" + (options.dry_run ? "?dry_run=true" : "");
+        // Over lines that somebody types it would only be in the way.
+        shows_progress_ = console.err_is_terminal && isatty(input_.fd()) == 0;
+        batch_lines_ = options.batch_lines;
+        if (options.events_per_s > 0) {
+            const double most = std::max(1.0, options.events_per_s / batches_per_s_least);
+            batch_lines_ = static_cast<std::int64_t>(std::min(static_cast<double>(batch_lines_), most));
+        }
+    }
+
+    Exit run();
+
+  private:
+    std::int64_t now_us() { return console_.clock->monotonic_us(); }
+    std::int64_t now_ms() { return now_us() / 1000; }
+    bool is_connected() const { return pipe_.has_value(); }
+    bool has_unanswered() const { return !waiting_.empty() || !sent_.empty() || !refused_.empty(); }
+    bool may_write();
+    bool wants_input() const {
+        return !stopping_ && !input_failed_ && !input_done_ && waiting_.size() < options_.in_flight;
+    }
+
+    void say(const std::string& text) const;  // while the progress may be on the screen
+    void take_input(bool take_less);
+    void read_input();
+    Status connect_if_due();
+    void write_ahead();
+    void read_answers();
+    void on_answer(PipeAnswer& answer);
+    void stop();
+    void count(Request& request, const PipeAnswer& answer);
+    void count_warnings(const Json& warnings);
+    void refuse(Request request, const PipeAnswer& answer, bool fate_unknown);
+    void count_missing(const Request& request);
+    void doubt(Request& request);
+    void hinder(Exit exit, std::string why);
+    void connection_lost(const std::string& why);
+    void leave_connection(std::int64_t wait_ms);
+    void give_up(Exit exit, std::string why, std::string next = {});
+    void wait_for_something();
+    void show_progress(bool last);
+    void say_missing() const;
+    Exit finish();
+
+    const Console& console_;
+    const ServerChoice& server_;
+    const ProduceOptions& options_;
+    EventInput input_;
+    std::string path_;
+
+    // A request is in exactly one of these, each in the input's order.
+    std::deque<Request> waiting_;  // not written; the front one perhaps in part (written_)
+    std::deque<Request> sent_;     // written, answer to come
+    std::deque<Request> refused_;  // answered "later"
+    std::size_t written_ = 0;
+    std::uint64_t next_number_ = 0;
+    std::int64_t batch_lines_ = 0;
+    std::int64_t send_at_us_ = 0;  // of --rate: the next request
+
+    std::optional<Pipe> pipe_;
+    AnswerParser answers_;
+    bool was_connected_ = false;
+    std::int64_t connect_at_ms_ = 0;
+    std::int64_t backoff_ms_ = backoff_first_ms;
+    std::int64_t resume_at_ms_ = 0;  // Retry-After
+    std::int64_t progress_ms_ = 0;   // last answer that settled a request
+    std::int64_t heard_ms_ = 0;      // last byte from the server
+
+    bool input_done_ = false;
+    bool input_failed_ = false;
+    bool stopping_ = false;
+    std::int64_t stop_at_ms_ = 0;
+    std::optional<Exit> gave_up_;
+    // What keeps the next request from being stored, and what it would be as an end. Empty: nothing.
+    std::string hindrance_;
+    Exit hindered_as_ = Exit::failed;
+    std::optional<Problem> refusal_;  // the first that waiting does not help
+    std::string why_;
+    std::string next_step_;
+    std::string input_error_;
+
+    ProduceReport report_;
+    std::int64_t in_doubt_ = 0;  // of report_.unsent: events that may be stored
+    std::int64_t rejections_shown_ = 0;
+    std::int64_t start_ms_ = 0;
+    std::int64_t shown_ms_ = 0;
+    bool shows_progress_ = false;
+    bool progress_on_screen_ = false;
+};
+
+void Producer::say(const std::string& text) const {
+    if (progress_on_screen_) std::fputs("\r\033[K", console_.err);
+    console_.say(text);
+}
+
+void Producer::take_input(bool take_less) {
+    while (waiting_.size() < options_.in_flight) {
+        Result<std::optional<LineBatch>> taken = input_.take(batch_lines_, options_.batch_bytes, take_less);
+        for (const std::string& note : input_.take_notes())
+            say(printable(note));
+        if (!taken) {
+            input_failed_ = true;
+            input_error_ = taken.error().detail;
+            continue;  // what came before the error
+        }
+        std::optional<LineBatch>& batch = taken.value();
+        if (!batch) {
+            input_done_ = input_.is_at_end();
+            return;
+        }
+        waiting_.push_back({
+            .number = next_number_++,
+            .bytes = request_head(server_, path_, "application/x-ndjson", batch->body.size()) + batch->body,
+            .events = static_cast<std::int64_t>(batch->lines.size()),
+            .event_bytes = static_cast<std::int64_t>(batch->body.size()),
+            .lines = std::move(batch->lines),
+            .file = std::move(batch->file),
+        });
+    }
+}
+
+void Producer::read_input() {
+    if (const Status read = input_.read_some(); !read) {
+        input_failed_ = true;
+        input_error_ = read.error().detail;
+    }
+    take_input(input_failed_);
+}
+
+Status Producer::connect_if_due() {
+    if (is_connected() || waiting_.empty() || now_ms() < connect_at_ms_) return {};
+    Result<Pipe> made = Pipe::connect(server_.address, connect_timeout_ms);
+    if (!made) {
+        connect_at_ms_ = now_ms() + backoff_ms_;
+        backoff_ms_ = std::min(backoff_ms_ * 2, backoff_max_ms);
+        return std::move(made).error();
+    }
+    pipe_.emplace(std::move(made).value());
+    answers_.reset();
+    written_ = 0;
+    was_connected_ = true;
+    heard_ms_ = now_ms();
+    // It is reached: --rate may take its time again. A proxy is also while the node behind it is away, and that is no
+    // progress.
+    if (hindered_as_ == Exit::unreachable && now_ms() >= resume_at_ms_) hindrance_.clear();
+    return {};
+}
+
+bool Producer::may_write() {
+    if (!is_connected() || waiting_.empty()) return false;
+    if (written_ > 0) return true;  // a request once begun is finished: what follows half of one cannot be understood
+    return !stopping_ && refused_.empty() && sent_.size() < options_.in_flight && now_ms() >= resume_at_ms_ &&
+           now_us() >= send_at_us_;
+}
+
+void Producer::write_ahead() {
+    while (may_write()) {
+        const Request& front = waiting_.front();
+        const Result<std::size_t> taken = pipe_->write(std::string_view(front.bytes).substr(written_));
+        if (!taken) {
+            // The server may have said why before it hung up: its answer is read first.
+            hinder(Exit::unreachable, taken.error().detail);
+            read_answers();
+            if (is_connected()) connection_lost(taken.error().detail);
+            return;
+        }
+        if (taken.value() == 0) return;
+        written_ += taken.value();
+        if (written_ < front.bytes.size()) continue;
+        if (sent_.empty()) heard_ms_ = now_ms();
+        if (options_.events_per_s > 0) {
+            send_at_us_ = std::max(send_at_us_, now_us() - rate_late_us_max) +
+                          static_cast<std::int64_t>(static_cast<double>(front.events) * 1e6 / options_.events_per_s);
+        }
+        sent_.push_back(std::move(waiting_.front()));
+        waiting_.pop_front();
+        written_ = 0;
+    }
+}
+
+void Producer::read_answers() {
+    for (;;) {
+        const Result<bool> got = pipe_->read_into(answers_);
+        if (got && got.value()) heard_ms_ = now_ms();
+        for (;;) {
+            PipeAnswer answer;
+            const Result<bool> whole = answers_.next(answer);
+            if (!whole) {
+                give_up(Exit::failed, server_.address.text() + ": " + whole.error().detail);
+                return;
+            }
+            if (!whole.value()) break;
+            on_answer(answer);
+            if (gave_up_ || !is_connected()) return;
+        }
+        if (!got) {
+            connection_lost(got.error().detail);
+            return;
+        }
+        if (!got.value()) return;
+    }
+}
+
+void Producer::on_answer(PipeAnswer& answer) {
+    if (sent_.empty()) {
+        // An answer to a request that is not whole yet (413, 408): it is the front one's.
+        if (written_ == 0) {
+            hinder(Exit::failed, "the server sent a response without a request");
+            leave_connection(backoff_ms_);
+            return;
+        }
+        sent_.push_back(waiting_.front());
+        waiting_.pop_front();
+        written_ = 0;
+        answer.closes = true;
+    }
+    Request request = std::move(sent_.front());
+    sent_.pop_front();
+    const bool closes = answer.closes;
+    if (answer.status == 503 || answer.status == 429 || answer.status == 408) {  // nothing was stored
+        refuse(std::move(request), answer, false);
+    } else if (answer.status == 504 || (answer.status == 502 && report_.batches > 0)) {
+        refuse(std::move(request), answer, true);
+    } else {
+        count(request, answer);
+    }
+    // Nothing behind this answer was looked at. Why the server closes, the answer has said.
+    if (closes) leave_connection(0);
+}
+
+void Producer::count(Request& request, const PipeAnswer& answer) {
+    const Result<Json> parsed = parse_json(answer.body);
+    const Json body = parsed ? parsed.value() : Json();
+    const bool has_counts =
+        member(body, "accepted").is_number_integer() && member(body, "rejected").is_number_integer();
+    if (!has_counts || (answer.status != 200 && answer.status != 400)) {
+        const Answer said{answer.status, answer.body, answer.retry_after_s};
+        // What else is on its way may be stored, or refused as well: that is heard before the end.
+        if (!refusal_)
+            refusal_ = answer.status < 300 ? not_weir(server_.address, said) : problem_of(server_.address, said);
+        request.in_doubt = request.in_doubt || answer.status < 400 || answer.status >= 500;
+        count_missing(request);
+        stop();
+        return;
+    }
+    const std::int64_t rejected = integer_of(member(body, "rejected"));
+    report_.accepted += integer_of(member(body, "accepted"));
+    report_.duplicates += integer_of(member(body, "duplicates"));
+    report_.rejected += rejected;
+    report_.lines += request.events;
+    report_.bytes += request.event_bytes;
+    report_.batches += 1;
+    if (!refused_.empty()) report_.out_of_order += 1;
+    if (const Json& index = member(body, "applied_index"); index.is_string()) {
+        report_.applied_index = index.get<std::string>();
+    }
+    const Json& errors = member(body, "errors");
+    std::int64_t listed = 0;
+    if (errors.is_array()) {
+        for (const Json& error : errors) {
+            ++listed;
+            const std::string reason = string_of(member(error, "code"));
+            report_.rejected_by_reason[reason.empty() ? "unknown" : reason] += 1;
+            if (rejections_shown_++ < rejections_shown_max) {
+                const auto index = static_cast<std::size_t>(integer_of(member(error, "index")));
+                const std::int64_t line = index < request.lines.size() ? request.lines[index] : 0;
+                say((request.file.empty() ? "" : printable(request.file) + ", ") + "line " + std::to_string(line) +
+                    ": " + printable(reason) + ": " + printable(string_of(member(error, "message"))));
+                if (rejections_shown_ == rejections_shown_max) {
+                    say("(further rejected lines are only counted)");
+                }
+            }
+        }
+    }
+    report_.rejected_unlisted += std::max<std::int64_t>(0, rejected - listed);
+    count_warnings(member(body, "warnings"));
+    progress_ms_ = now_ms();
+    backoff_ms_ = backoff_first_ms;
+    if (refused_.empty()) hinder(Exit::failed, {});
+}
+
+// Each kind is shown when it first occurs, because a pipe may never end. The summary has the totals.
+void Producer::count_warnings(const Json& warnings) {
+    if (!warnings.is_array()) return;
+    for (const Json& warning : warnings) {
+        const std::string code = string_of(member(warning, "code"));
+        if (report_.warnings.size() == warning_codes_max && !report_.warnings.contains(code)) continue;
+        const auto [known, is_new] = report_.warnings.try_emplace(code, 0);
+        known->second += integer_of(member(warning, "count"));
+        if (is_new) say("warning: " + printable(code) + ": " + printable(string_of(member(warning, "message"))));
+    }
+}
+
+void Producer::refuse(Request request, const PipeAnswer& answer, bool fate_unknown) {
+    std::int64_t wait_ms = answer.retry_after_s >= 0 ? answer.retry_after_s * 1000 : retry_after_default_ms;
+    wait_ms = std::clamp<std::int64_t>(wait_ms, 0, retry_after_max_ms);
+    resume_at_ms_ = std::max(resume_at_ms_, now_ms() + wait_ms);
+    Problem problem = problem_of(server_.address, Answer{answer.status, answer.body, -1});
+    hinder(problem.exit, std::move(problem.detail));
+    report_.resent_batches += 1;
+    if (fate_unknown) doubt(request);
+    refused_.push_back(std::move(request));
+}
+
+void Producer::count_missing(const Request& request) {
+    report_.unsent += request.events;
+    if (request.in_doubt) in_doubt_ += request.events;
+}
+
+void Producer::doubt(Request& request) {
+    if (!request.in_doubt) report_.maybe_twice += request.events;
+    request.in_doubt = true;
+}
+
+void Producer::hinder(Exit exit, std::string why) {
+    hindered_as_ = exit;
+    hindrance_ = std::move(why);
+}
+
+void Producer::connection_lost(const std::string& why) {
+    // One that had nothing on it is no loss, and what a server said before it still holds.
+    if (!sent_.empty() || written_ > 0) hinder(Exit::unreachable, why);
+    for (Request& request : sent_)
+        doubt(request);
+    leave_connection(backoff_ms_);
+    backoff_ms_ = std::min(backoff_ms_ * 2, backoff_max_ms);
+}
+
+// Everything that is not settled is to be sent again, in order.
+void Producer::leave_connection(std::int64_t wait_ms) {
+    pipe_.reset();
+    report_.resent_batches += static_cast<std::int64_t>(sent_.size());
+    for (std::deque<Request>* part : {&sent_, &refused_}) {
+        for (Request& request : *part)
+            waiting_.push_back(std::move(request));
+        part->clear();
+    }
+    std::ranges::sort(waiting_, {}, &Request::number);
+    written_ = 0;
+    connect_at_ms_ = now_ms() + wait_ms;
+}
+
+// Nothing new is sent; the answers that are still coming have a while.
+void Producer::stop() {
+    if (stopping_) return;
+    stopping_ = true;
+    stop_at_ms_ = now_ms() + stop_grace_ms;
+}
+
+void Producer::give_up(Exit exit, std::string why, std::string next) {
+    gave_up_ = exit;
+    why_ = std::move(why);
+    next_step_ = std::move(next);
+}
+
+void Producer::wait_for_something() {
+    std::array<pollfd, 3> fds{};
+    const std::int64_t now = now_ms();
+    std::int64_t until = now + 1000;
+    const bool reads = wants_input();
+    fds[0] = {reads && !input_.has_buffered() ? input_.fd() : -1, POLLIN, 0};
+    fds[1] = {is_connected() ? pipe_->fd() : -1, POLLIN, 0};
+    if (may_write()) fds[1].events |= POLLOUT;
+    fds[2] = {stopping_ ? -1 : options_.stop_fd, POLLIN, 0};
+    if (reads) until = std::min(until, now + (input_.has_buffered() ? 0 : linger_ms));
+    if (!waiting_.empty() && !is_connected()) until = std::min(until, connect_at_ms_);
+    if (is_connected() && sent_.empty() && !waiting_.empty() && resume_at_ms_ > now) {
+        until = std::min(until, resume_at_ms_);
+    }
+    if (is_connected() && !waiting_.empty() && send_at_us_ > now * 1000) {
+        until = std::min(until, send_at_us_ / 1000 + 1);
+    }
+    if (shows_progress_) until = std::min(until, now + progress_every_ms);
+    ::poll(fds.data(), fds.size(), static_cast<int>(std::max<std::int64_t>(0, until - now)));
+
+    if (fds[2].revents != 0) stop();
+    if (is_connected() && (fds[1].revents & (POLLIN | POLLHUP | POLLERR)) != 0) read_answers();
+    if (gave_up_) return;
+    if (reads && (input_.has_buffered() || fds[0].revents != 0)) {
+        read_input();
+    } else if (reads) {
+        take_input(true);  // the pipe is quiet: what is there goes now
+    }
+}
+
+void Producer::show_progress(bool last) {
+    if (!shows_progress_) return;
+    const std::int64_t now = now_ms();
+    if (!last && now - shown_ms_ < progress_every_ms) return;
+    shown_ms_ = now;
+    if (last) {
+        if (progress_on_screen_) std::fputs("\r\033[K", console_.err);
+        progress_on_screen_ = false;
+        return;
+    }
+    progress_on_screen_ = true;
+    std::string line;
+    if (input_.bytes_total() > 0) {
+        // What was read, as far as its lines are answered: a small file is read at once.
+        const double read = static_cast<double>(input_.bytes_read()) / static_cast<double>(input_.bytes_total());
+        const double answered =
+            static_cast<double>(report_.bytes) / static_cast<double>(std::max<std::int64_t>(1, input_.bytes_made()));
+        const auto percent = static_cast<std::int64_t>(std::min(1.0, read * answered) * 100);  // a file may grow
+        constexpr std::int64_t cells = 10;
+        const auto filled = static_cast<std::size_t>(percent * cells / 100);
+        line +=
+            "[" + std::string(filled, '#') + std::string(cells - filled, '-') + "] " + std::to_string(percent) + " %  ";
+    }
+    const double seconds = std::max(0.001, static_cast<double>(now - start_ms_) / 1000);
+    line += people_count(report_.lines) + " events  " + people_bytes(static_cast<double>(report_.bytes)) + "  " +
+            people_count(static_cast<std::int64_t>(static_cast<double>(report_.lines) / seconds)) + " ev/s";
+    if (report_.duplicates > 0) line += "  " + people_count_of(report_.duplicates, "duplicate");
+    if (report_.rejected > 0) line += "  " + people_count(report_.rejected) + " rejected";
+    if (!is_connected() && was_connected_) line += "  reconnecting";
+    if (!hindrance_.empty()) line += "  waiting: " + printable(hindrance_);
+    // One that wraps would stay, and the next stand below it. In the last column \033[K takes what stands there.
+    line = "\r" + std::string(beginning_within(line, console_.columns() - 1)) + "\033[K";
+    std::fputs(line.c_str(), console_.err);
+    std::fflush(console_.err);
+}
+
+Exit Producer::run() {
+    start_ms_ = progress_ms_ = now_ms();
+    while (!gave_up_) {
+        if (input_.has_buffered() && wants_input()) read_input();
+        // Everything on its way is answered: what was refused goes first again.
+        if (sent_.empty() && !refused_.empty() && written_ == 0) {
+            waiting_.insert(waiting_.begin(), std::make_move_iterator(refused_.begin()),
+                            std::make_move_iterator(refused_.end()));
+            refused_.clear();
+        }
+        if ((input_done_ || input_failed_) && !has_unanswered()) break;
+        if (stopping_ && ((sent_.empty() && written_ == 0) || now_ms() > stop_at_ms_)) break;
+        // Nothing to be slow with; or --rate alone holds the next request back.
+        const bool holds_back = sent_.empty() && written_ == 0 && hindrance_.empty();
+        if (!has_unanswered() || holds_back) progress_ms_ = now_ms();
+        if (now_ms() - progress_ms_ > options_.retry_for_ms && !(sent_.size() > 0 && is_connected())) {
+            give_up(hindered_as_, "no progress for " + people_duration_ms(static_cast<double>(options_.retry_for_ms)) +
+                                      ": " + (hindrance_.empty() ? "the server has stopped reading" : hindrance_));
+            break;
+        }
+        if (const Status connected = connect_if_due(); !connected) {
+            hinder(Exit::unreachable, connected.error().detail);
+            if (!was_connected_) {
+                const Problem problem = cannot_reach(server_.address, hindrance_);
+                give_up(problem.exit, problem.detail, problem.next);
+                break;
+            }
+        }
+        if (is_connected()) write_ahead();
+        if (gave_up_) break;
+        wait_for_something();
+        if (!gave_up_ && is_connected() && !sent_.empty() && now_ms() - heard_ms_ > answer_timeout_ms) {
+            connection_lost("no answer for " + people_duration_ms(answer_timeout_ms));
+        }
+        show_progress(false);
+    }
+    show_progress(true);
+    return finish();
+}
+
+void Producer::say_missing() const {
+    const std::int64_t refused = report_.unsent - in_doubt_;
+    const std::string at_least = input_done_ ? "  " : "  at least ";  // what the input still holds was never counted
+    if (refused > 0)
+        console_.say(at_least + people_count_of(refused, "event") + (refused == 1 ? " was" : " were") + " not stored");
+    if (in_doubt_ > 0)
+        console_.say("  " + people_count_of(in_doubt_, "event") + (in_doubt_ == 1 ? " has" : " have") +
+                     " no answer, and may be stored");
+}
+
+Exit Producer::finish() {
+    for (Request& request : sent_)
+        request.in_doubt = true;
+    for (const std::deque<Request>* part : {&waiting_, &sent_, &refused_}) {
+        for (const Request& request : *part)
+            count_missing(request);
+    }
+    if (refusal_) give_up(refusal_->exit, refusal_->detail);
+    for (const auto& [reason, left] : input_.left_out()) {
+        report_.rejected += left.count;
+        report_.lines += left.count;
+        report_.rejected_by_reason[reason] += left.count;
+        console_.say("line " + std::to_string(left.first_line) + ": " + reason + ": " + left.why);
+    }
+    const double seconds = std::max(0.001, static_cast<double>(now_ms() - start_ms_) / 1000);
+    if (report_.lines > 0 || !(gave_up_ || input_failed_)) {
+        console_.say((options_.dry_run ? "dry run, nothing was stored: " : "") + people_count(report_.accepted) +
+                     " accepted, " + people_count_of(report_.duplicates, "duplicate") + ", " +
+                     people_count(report_.rejected) + " rejected: " + people_count_of(report_.lines, "event") + ", " +
+                     people_bytes(static_cast<double>(report_.bytes)) + " in " + people_duration_ms(seconds * 1000) +
+                     " (" + people_count(static_cast<std::int64_t>(static_cast<double>(report_.lines) / seconds)) +
+                     " ev/s)");
+    }
+    for (const auto& [reason, count] : report_.rejected_by_reason) {
+        console_.say("  " + people_count(count) + " " + printable(reason));
+    }
+    if (report_.rejected_unlisted > 0) {
+        console_.say("  " + people_count(report_.rejected_unlisted) + " more, reasons not listed here" +
+                     (options_.dry_run ? ""
+                                       : "; see: weir sql 'SELECT reason, count(*) FROM \"" + options_.stream +
+                                             "_dead_letters\" GROUP BY 1'"));
+    }
+    for (const auto& [code, events] : report_.warnings) {
+        if (events > 0) console_.say("  " + people_count(events) + " accepted with the warning " + printable(code));
+    }
+    if (report_.accepted + report_.duplicates == 0 && report_.rejected_by_reason.contains("malformed_json"))
+        console_.say("note: if the input is not JSON, name its format: --format csv, combined or raw");
+    if (report_.maybe_twice > 0 && !options_.dry_run) {
+        console_.say("note: " + people_count_of(report_.maybe_twice, "event") +
+                     (report_.maybe_twice == 1 ? " was" : " were") +
+                     " resent without a known outcome; they may be stored twice if the stream has no DEDUP KEY");
+    }
+    if (report_.out_of_order > 0 && !options_.dry_run) {
+        console_.say("note: " + people_count_of(report_.out_of_order, "request") +
+                     (report_.out_of_order == 1 ? " was" : " were") + " stored before one that was sent earlier");
+    }
+    Exit exit = Exit::ok;
+    const bool has_some = report_.accepted + report_.duplicates > 0;
+    if (gave_up_ || input_failed_) {
+        if (input_failed_) console_.error(input_error_);
+        if (gave_up_) console_.error(why_, next_step_);
+        say_missing();
+        // A failure also when some of it arrived: what is missing is nowhere else to be seen, and who hears `partial`
+        // goes on.
+        exit = input_failed_ ? Exit::failed : gave_up_.value_or(Exit::failed);
+    } else if (stopping_) {
+        console_.say("interrupted");
+        say_missing();
+        exit = Exit::interrupted;
+    } else if (report_.rejected > 0) {
+        exit = has_some ? Exit::partial : Exit::failed;
+    }
+    report_.dry_run = options_.dry_run;
+    const std::string document = report_document(report_);
+    if (options_.format == OutputFormat::csv)
+        console_.write(format_csv(parse_object(document).value()));
+    else if (options_.format != OutputFormat::table)
+        console_.write(document + "\n");
+    console_.flush();
+    return exit;
+}
+
+}  // namespace
+
+std::string report_document(const ProduceReport& report) {
+    Json out = Json::object();
+    out["accepted"] = report.accepted;
+    out["duplicates"] = report.duplicates;
+    out["rejected"] = report.rejected;
+    out["lines"] = report.lines;
+    out["bytes"] = report.bytes;
+    out["batches"] = report.batches;
+    out["applied_index"] = report.applied_index;
+    Json reasons = Json::object();
+    for (const auto& [reason, count] : report.rejected_by_reason)
+        reasons[reason] = count;
+    out["rejected_by_reason"] = std::move(reasons);
+    out["rejected_unlisted"] = report.rejected_unlisted;
+    out["unsent"] = report.unsent;
+    out["resent_batches"] = report.resent_batches;
+    out["maybe_twice"] = report.maybe_twice;
+    out["out_of_order"] = report.out_of_order;
+    if (!report.warnings.empty()) out["warnings"] = report.warnings;
+    if (report.dry_run) out["dry_run"] = true;
+    return to_text(out);
+}
+
+Exit run_produce(const Console& console, const ServerChoice& server, EventInput input, const ProduceOptions& options) {
+    return Producer(console, server, std::move(input), options).run();
+}
+
+}  // namespace weir::cli

@@ -1,0 +1,59 @@
+#include "cli/produce/stream_columns.h"
+
+#include "cli/console.h"
+#include "cli/detail/json.h"
+#include "record/path.h"
+
+#include <algorithm>
+#include <array>
+#include <poll.h>
+#include <utility>
+
+namespace weir::cli {
+namespace {
+
+constexpr std::int64_t ask_again_ms = 500;
+
+}  // namespace
+
+Result<record::CsvColumns> parse_stream_columns(std::string_view answer) {
+    const Error bad{Errc::corrupt, "the server's answer is not a stream"};
+    const Result<Json> parsed = parse_json(answer);
+    if (!parsed || !member(parsed.value(), "columns").is_array()) return bad;
+    record::CsvColumns columns;
+    // The first events of an undeclared stream come before it has columns: all are read alike.
+    if (member(member(parsed.value(), "settings"), "undeclared") == true) return columns;
+    using enum record::ColumnType;
+    constexpr std::array types{text, integer, real, boolean, timestamp, json, blob};
+    for (const Json& column : member(parsed.value(), "columns")) {
+        const std::string type = string_of(member(column, "type"));
+        const auto* const known = std::find_if(types.begin(), types.end(),
+                                               [&](record::ColumnType t) { return record::type_name(t) == type; });
+        auto path = record::parse_path(string_of(member(column, "path")));
+        if (known == types.end() || !path) return bad;
+        columns.push_back({string_of(member(column, "name")), *known, std::move(path).value()});
+    }
+    return columns;
+}
+
+std::optional<record::CsvColumns> stream_columns(const Console& console, Client& client, const std::string& stream,
+                                                 std::int64_t patience_ms, Problem& problem) {
+    const std::int64_t until_us = console.clock->monotonic_us() + patience_ms * 1000;
+    while (true) {
+        const Client::Outcome outcome = client.get("/v1/streams/" + url_escape(stream));
+        if (outcome.ok()) {
+            auto columns = parse_stream_columns(outcome.answer.body);
+            if (columns) return std::move(columns).value();
+            problem = problem_of(columns.error());
+            return std::nullopt;
+        }
+        if (outcome.is_weir && outcome.answer.status == 404) return record::CsvColumns{};
+        problem = outcome.problem;
+        const int status = outcome.answer.status;
+        const bool may_pass = outcome.answered && (status == 503 || status == 429);
+        if (!may_pass || console.clock->monotonic_us() >= until_us) return std::nullopt;
+        ::poll(nullptr, 0, static_cast<int>(ask_again_ms));
+    }
+}
+
+}  // namespace weir::cli

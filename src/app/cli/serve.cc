@@ -1,0 +1,248 @@
+#include "cli/serve.h"
+
+#include "base/limits.h"
+#include "cli/client/client.h"
+#include "cli/console.h"
+#include "cli/exit_code.h"
+#include "cli/port_holder.h"
+#include "log/wal.h"
+#include "obs/log.h"
+#include "os/clock.h"
+#include "os/service_manager.h"
+#include "os/signals.h"
+#include "server/node.h"
+
+#include <algorithm>
+#include <cerrno>
+#include <cstdio>
+#include <filesystem>
+#include <memory>
+#include <signal.h>
+#include <string>
+#include <unistd.h>
+
+namespace weir::cli {
+namespace {
+
+constexpr int stop_look_every_ms = 2;
+constexpr int interruption_look_every_ms = 50;
+
+void print_banner(const server::Settings& settings, const std::string& http, const std::string& listeners) {
+    const std::string url = (settings.door.tls ? "https://" : "http://") + http;
+    const std::string server = url == default_server ? "" : " --server " + url;
+    const bool wants_key = !settings.door.keys.empty();
+    const char* const bearer = wants_key ? "-H \"Authorization: Bearer $WEIR_API_KEY\" " : "";
+    const std::string keys =
+        wants_key ? "  API keys   " + std::to_string(settings.door.keys.size()) + "; without one nothing is served\n"
+                  : "";
+    const std::size_t nodes = settings.cluster_nodes.size();
+    const std::string kind =
+        nodes > 1 ? "one of " + std::to_string(nodes) + " nodes, replicated" : "single node, durable";
+    std::fprintf(stderr,
+                 "weir %s  node %s  data %s  (%s)\n\n"
+                 "  Page       %s/\n"
+                 "  HTTP       %s/v1/streams/{name}/events\n"
+                 "  SQL        %s/v1/sql\n"
+                 "  Metrics    %s/metrics\n%s\n"
+                 "  Try:  curl %s-d '{\"hello\":\"world\"}' %s/v1/streams/test/events\n"
+                 "        weir sql 'SELECT * FROM test'%s\n\n"
+                 "  Ctrl-C to stop\n",
+                 WEIR_VERSION, settings.node_id.c_str(), settings.data_dir.c_str(), kind.c_str(), url.c_str(),
+                 url.c_str(), url.c_str(), url.c_str(), (listeners + keys).c_str(), bearer, url.c_str(),
+                 server.c_str());
+}
+
+// What named the folder, for an error about it.
+std::string data_dir_source(const server::LoadedSettings& loaded) {
+    const auto setting = std::ranges::find(loaded.effective, "node.data_dir", &server::EffectiveSetting::name);
+    if (setting == loaded.effective.end() || setting->source.empty()) return "--data";
+    return setting->origin == server::Origin::file ? setting->source + ": node.data_dir" : setting->source;
+}
+
+std::string try_doctor(const server::Settings& settings) {
+    return "\n  try: weir doctor --data " + printable(settings.data_dir);
+}
+
+// How much room would do for a start, and for events to be taken.
+std::string full_disk(const Error& error, const std::string& data_dir) {
+    constexpr std::uint64_t wanted = log::WalOptions().file_bytes + limits::disk_reserve_bytes;
+    std::error_code failed;
+    const auto space = std::filesystem::space(data_dir, failed);
+    const std::uint64_t free_bytes = failed ? 0 : space.available;
+    if (free_bytes >= wanted) return error.detail;  // a quota, or a limit of files
+    return "the disk of " + printable(data_dir) + " is full, and a start has to write there: free " +
+           std::to_string((wanted - free_bytes + limits::mib - 1) / limits::mib) + " MiB, then start again";
+}
+
+std::string why_not_started(const Error& error, const server::Settings& settings) {
+    if (error.code == Errc::disk_full) return full_disk(error, settings.data_dir);
+    const bool is_advised = error.detail.find("To fix it: ") != std::string::npos;
+    if (error.code == Errc::corrupt && !is_advised) return error.detail + try_doctor(settings);
+    const std::string holder = error.os_errno == EADDRINUSE ? port_holder(settings.http_listen) : "";
+    if (holder.empty()) return error.detail;
+    const std::string port = settings.http_listen.substr(settings.http_listen.rfind(':') + 1);
+    return "port " + port + " is in use by " + holder + "\n  try: stop it, or choose another address with --http";
+}
+
+os::ServiceManager service_manager() {
+    const server::TextMap environment = server::process_environment();
+    return {server::variable_of(environment, "NOTIFY_SOCKET"), server::variable_of(environment, "WATCHDOG_USEC"),
+            server::variable_of(environment, "WATCHDOG_PID")};
+}
+
+// Whether the loop that owns all connections is alive: it answers /livez itself. A connection that is closed early also
+// shows that it is: above its limit of connections the loop accepts and closes them.
+bool door_answers(const std::string& http, int patience_ms, Clock& clock) {
+    constexpr int closed_within_ms = 4'000;  // less than Client waits for a connection
+    const auto address = parse_server(http);
+    if (!address) return false;
+    const std::int64_t asked_us = clock.monotonic_us();
+    Client client({address.value(), ""});
+    client.set_read_timeout_ms(patience_ms);
+    if (client.get("/livez").answered) return true;
+    return clock.monotonic_us() - asked_us < std::min(patience_ms, closed_within_ms) * std::int64_t{1000};
+}
+
+// The process: one node after the other. A node of a cluster that needs a copy is stopped, and the next one fetches it.
+class Process {
+  public:
+    Process(server::LoadedSettings loaded, const server::ReadSettings& read_again, os::StopSignals& signals,
+            Clock& clock, std::int64_t started_us)
+        : loaded_(std::move(loaded)),
+          read_again_(read_again),
+          signals_(signals),
+          clock_(clock),
+          started_us_(started_us),
+          // Three tries may fail before the manager restarts this process.
+          watch_every_ms_(static_cast<int>(std::min<std::int64_t>(manager_.watchdog_ms() / 4, 60'000))) {
+        starting_.pause = [this](int ms) { return pause(ms); };
+        starting_.waits_for = [this](const std::string& what) {
+            std::fprintf(stderr, "waiting: %s\n", what.c_str());
+            manager_.tell("READY=1\nSTATUS=waiting: " + what.substr(0, what.find('\n')));
+        };
+    }
+
+    int run() {
+        for (;;) {  // each further round follows a copy, or a first damage
+            auto started = server::Node::start(loaded_, read_again_, starting_);
+            if (!started && started.error().code == Errc::cancelled) return stopped();
+            if (!started && (started.error().code != Errc::corrupt || !is_clustered() || !starting_.may_repair))
+                return failed(started.error());
+            if (!started) {
+                get_copy({server::Interruption::Kind::damaged, started.error().detail});
+                continue;
+            }
+            std::unique_ptr<server::Node> node = std::move(started).value();
+            const auto interruption = watch(*node);
+            if (!interruption) return failed(interruption.error());
+            if (interruption.value() == nullptr) {
+                manager_.tell("STOPPING=1\nSTATUS=finishing what is in flight");
+                std::fprintf(stderr, "stopping: finishing what is in flight\n");
+                node.reset();
+                return stopped();
+            }
+            if (interruption.value()->kind == server::Interruption::Kind::removed)
+                return failed({Errc::conflict, interruption.value()->why});
+            get_copy(*interruption.value());
+            loaded_ = node->settings();
+            loaded_.settings.http_listen = node->http_address();  // the same port, also where any was asked for
+        }
+    }
+
+  private:
+    bool is_clustered() const { return loaded_.settings.cluster_nodes.size() > 1; }
+
+    // Until a signal asks for the end (null), or the node cannot go on.
+    Result<std::shared_ptr<const server::Interruption>> watch(server::Node& node) {
+        print_banner(loaded_.settings, node.http_address(), server::tcp_banner(node.tcp_door()));
+        // Nodes of a cluster wait for each other, so the start of one must not.
+        manager_.tell(is_clustered() ? "READY=1\nSTATUS=joining the cluster" : "STATUS=recovering: reading the log");
+        const int idle_ms = is_clustered() ? interruption_look_every_ms : watch_every_ms_ > 0 ? watch_every_ms_ : -1;
+        for (bool is_ready = false;;) {
+            const int signal = TRY(signals_.wait(is_ready ? idle_ms : stop_look_every_ms));
+            if (!is_ready && node.ready()) {
+                is_ready = true;
+                std::fprintf(stderr, "ready in %lld ms\n",
+                             static_cast<long long>((clock_.monotonic_us() - started_us_) / 1000));
+                const std::string scheme = loaded_.settings.door.tls ? "https://" : "http://";
+                manager_.tell("READY=1\nSTATUS=serving " + scheme + node.http_address());
+            }
+            if (signal == SIGHUP)
+                node.reload();
+            else if (signal != 0)
+                return std::shared_ptr<const server::Interruption>();
+            if (auto interruption = node.interruption()) return interruption;
+            if ((is_ready || is_clustered()) && is_watch_due() &&
+                door_answers(node.http_address(), watch_every_ms_, clock_))
+                manager_.tell("WATCHDOG=1");
+        }
+    }
+
+    bool is_watch_due() {
+        if (watch_every_ms_ <= 0 || clock_.monotonic_us() < next_watch_us_) return false;
+        next_watch_us_ = clock_.monotonic_us() + watch_every_ms_ * std::int64_t{1000};
+        return true;
+    }
+
+    bool pause(int ms) {
+        if (is_watch_due()) manager_.tell("WATCHDOG=1");
+        const auto signal = signals_.wait(ms);
+        return signal && signal.value() != 0 && signal.value() != SIGHUP;
+    }
+
+    // Damage that is still there after a copy is on the sender too, and is then treated as on a single node.
+    void get_copy(const server::Interruption& after) {
+        obs::log(obs::Level::warning, "needs_copy", {{"why", after.why}});
+        starting_.after = after;
+        starting_.may_repair = starting_.may_repair && after.kind != server::Interruption::Kind::damaged;
+        started_us_ = clock_.monotonic_us();
+    }
+
+    int failed(const Error& error) const {
+        std::fprintf(stderr, "error: %s\n", why_not_started(error, loaded_.settings).c_str());
+        return code_of(exit_of(error.code));
+    }
+
+    static int stopped() {
+        std::fprintf(stderr, "stopped\n");
+        return code_of(Exit::ok);
+    }
+
+    server::LoadedSettings loaded_;
+    const server::ReadSettings& read_again_;
+    os::StopSignals& signals_;
+    Clock& clock_;
+    std::int64_t started_us_;
+    const os::ServiceManager manager_ = service_manager();
+    const int watch_every_ms_;
+    std::int64_t next_watch_us_ = 0;
+    server::Starting starting_;
+};
+
+}  // namespace
+
+int serve(const server::LoadedSettings& loaded, const server::ReadSettings& read_again) {
+    os::RealClock clock;
+    const std::int64_t started_us = clock.monotonic_us();
+    os::ignore_write_signals();
+    auto signals = os::StopSignals::take({SIGHUP});  // before any thread: they inherit the mask
+    if (!signals) {
+        std::fprintf(stderr, "error: %s\n", signals.error().detail.c_str());
+        return code_of(Exit::failed);
+    }
+    std::error_code ignored;
+    if (const auto facts = std::filesystem::status(loaded.settings.data_dir, ignored);
+        std::filesystem::exists(facts) && !std::filesystem::is_directory(facts)) {
+        std::fprintf(stderr, "error: %s %s is a file, not a folder\n", data_dir_source(loaded).c_str(),
+                     printable(loaded.settings.data_dir).c_str());
+        return code_of(Exit::usage);
+    }
+    // Somebody who looks on wants the banner first; a log file keeps every line.
+    if (isatty(STDERR_FILENO) != 0) obs::set_log_level(obs::Level::warning);
+    const std::string as_damage = ", as a damaged file can make it" + try_doctor(loaded.settings) + '\n';
+    os::say_at_crash("error: reading memory that is not there ended this process" + as_damage,
+                     "error: a check that failed ended this process" + as_damage);
+    return Process(loaded, read_again, signals.value(), clock, started_us).run();
+}
+
+}  // namespace weir::cli

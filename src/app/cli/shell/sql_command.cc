@@ -1,0 +1,218 @@
+#include "cli/shell/sql_command.h"
+
+#include "base/limits.h"
+#include "cli/detail/json.h"
+#include "record/json.h"
+#include "server/text_file.h"
+#include "sql/statement.h"
+
+#include <algorithm>
+#include <cstdio>
+#include <utility>
+
+namespace weir::cli {
+namespace {
+
+constexpr std::size_t script_bytes_max = 16 * limits::mib;
+constexpr std::int64_t default_deadline_ms = 10'000;  // the server's; the socket waits longer than the deadline
+constexpr std::int64_t deadline_slack_ms = 20'000;
+constexpr int terminal_cell_width_max = 80;  // lest one long cell tears the columns beside it apart
+// A table is printed in sections of so much: as many rows as an answer has that nobody asked to be longer.
+constexpr std::size_t section_rows_max = limits::sql_rows_default;
+constexpr std::size_t section_bytes_max = 32 * limits::mib;
+
+// For people: how many rows in what time.
+void say_end(const Console& console, const RowSet& last, std::int64_t count) {
+    std::string note = last.names.empty() ? "ok" : people_count(count) + (count == 1 ? " row" : " rows");
+    console.flush();
+    console.say(note + " in " + people_duration_ms(last.elapsed_ms));
+}
+
+Client::Outcome print_table(const Console& console, Client& client, const std::string& request) {
+    AnswerSections sections(section_rows_max, section_bytes_max);
+    TableLayout layout;
+    layout.line_width_max = console.line_width_max();
+    std::int64_t count = 0;
+    Result<RowSet> rows = RowSet();
+    const auto print = [&](std::string_view section) {
+        rows = parse_sql_answer(section);
+        if (!rows) return false;
+        count += static_cast<std::int64_t>(rows.value().rows.size());
+        // A column that is alone runs on, as in psql: EXPLAIN answers in sentences.
+        const bool is_cut = console.out_is_terminal && rows.value().names.size() > 1;
+        const int cell_width_max = is_cut ? terminal_cell_width_max : 0;
+        return console.write(format_table(rows.value(), cell_width_max, layout));
+    };
+    const auto take = [&](std::string_view piece) { return sections.feed(piece, print); };
+    Client::Outcome outcome = client.post_streamed("/v1/sql", request, "application/json", take);
+    if (!outcome.ok()) return outcome;
+    if (rows && console.write_error == 0 && print(sections.last())) {
+        say_end(console, rows.value(), count);
+        outcome.answer.truncated = rows.value().truncated;
+    }
+    if (!rows) {
+        outcome.is_weir = false;
+        outcome.problem = Problem{Exit::failed, outcome.answer.status, "", rows.error().detail, -1};
+    }
+    return outcome;
+}
+
+// At once: the server gathers what is worth a write, and who reads waits for the first row.
+bool print_now(const Console& console, std::string_view text) {
+    return console.write(text) && console.flush();
+}
+
+// The server's own rows, printed as they come: a result may be larger than the memory.
+Client::Outcome print_streamed(const Console& console, Client& client, const std::string& request,
+                               OutputFormat format) {
+    const bool is_csv = format == OutputFormat::csv;
+    TerminalText terminal;
+    const auto take = [&](std::string_view piece) {
+        return print_now(console, console.out_is_terminal ? terminal.shown(piece) : piece);
+    };
+    return client.post_streamed(is_csv ? "/v1/sql?format=csv" : "/v1/sql?format=ndjson", request,
+                                is_csv ? "text/csv" : "application/x-ndjson", take);
+}
+
+std::string without_last_spaces(std::string text) {
+    while (!text.empty() && (text.back() == '\n' || text.back() == ' ' || text.back() == '\r'))
+        text.pop_back();
+    return text;
+}
+
+// -o json: the server's own document, printed as it comes. What stands from the last ']' on waits for more, or for the
+// end of the answer: one that breaks off is not closed. `is_torn`: that happened.
+Client::Outcome print_document(const Console& console, Client& client, const std::string& request, bool& is_torn) {
+    std::string held;
+    bool has_begun = false;
+    const auto take = [&](std::string_view piece) {
+        const std::size_t end = piece.rfind(']');
+        held += piece.substr(0, end);
+        if (end == std::string_view::npos) return true;
+        has_begun = true;
+        const bool is_printed = print_now(console, held);
+        held = piece.substr(end);
+        return is_printed;
+    };
+    Client::Outcome outcome = client.post_streamed("/v1/sql", request, "application/json", take);
+    is_torn = has_begun && !outcome.ok();
+    if (outcome.ok()) {
+        outcome.answer.truncated = held.find("\"truncated\":true") != std::string::npos;  // behind the rows
+        console.write(without_last_spaces(std::move(held)));
+    }
+    return outcome;
+}
+
+}  // namespace
+
+void report_problem(const Console& console, const Problem& problem, const std::string& statement, std::int64_t line) {
+    tell_problem(console, problem);
+    const std::string where = point_at(statement, problem.position, line);
+    std::fwrite(where.data(), 1, where.size(), console.err);
+}
+
+Client::Outcome print_answer(const Console& console, Client& client, const std::string& statement,
+                             const SqlOptions& options, bool& is_torn) {
+    const std::string request = sql_request(statement, options);
+    is_torn = false;
+    switch (options.format) {
+        case OutputFormat::table:
+            return print_table(console, client, request);
+        case OutputFormat::json:
+            return print_document(console, client, request, is_torn);
+        case OutputFormat::ndjson:
+        case OutputFormat::csv:
+            break;
+    }
+    return print_streamed(console, client, request, options.format);
+}
+
+Exit say_outcome(const Console& console, const Client::Outcome& outcome, const std::string& statement,
+                 std::int64_t line) {
+    if (!outcome.ok()) {
+        report_problem(console, outcome.problem, statement, line);
+        return outcome.problem.exit;
+    }
+    if (outcome.answer.stale_ms >= 0) {
+        console.flush();
+        console.say("warning: this node has had no contact with a majority of the cluster for " +
+                    people_duration_ms(static_cast<double>(outcome.answer.stale_ms)) +
+                    ", so the result may miss newer events");
+    }
+    if (!outcome.answer.truncated && !outcome.answer.behind) return Exit::ok;
+    console.flush();
+    if (outcome.answer.truncated)
+        console.say("the result has more rows than were returned; --max-rows N raises the limit");
+    if (outcome.answer.behind)
+        console.say(
+            "the result misses the most recent events, because the server's tables lag behind the log; run the query "
+            "again later");
+    return Exit::partial;
+}
+
+std::int64_t silence_max_ms(const SqlOptions& options) {
+    return (options.timeout_ms > 0 ? options.timeout_ms : default_deadline_ms) + deadline_slack_ms;
+}
+
+Result<std::string> read_script(const std::string& path) {
+    std::string script = TRY(server::read_text_file(path, script_bytes_max, "a script"));
+    if (!record::is_utf8(script))
+        return Error{Errc::invalid_argument, path + ": the script is not UTF-8; save it as UTF-8"};
+    return script;
+}
+
+std::string sql_request(const std::string& statement, const SqlOptions& options) {
+    Json request = Json::object();
+    request["query"] = statement;
+    if (!options.min_index.empty()) request["min_index"] = options.min_index;
+    if (options.timeout_ms > 0) request["timeout_ms"] = options.timeout_ms;
+    if (options.rows_max > 0) request["max_rows"] = options.rows_max;
+    return to_text(request);
+}
+
+Exit run_sql(const Console& console, Client& client, const SqlOptions& options) {
+    std::string script = options.statement;
+    if (!options.file.empty() || options.statement == "-") {
+        const Result<std::string> read = read_script(options.file.empty() ? "-" : options.file);
+        if (!read) {
+            console.error(read.error().detail);
+            return Exit::usage;
+        }
+        script = read.value();
+    }
+    const std::vector<std::string> statements = sql::split_statements(script);
+    if (statements.empty()) {
+        console.error("there is no statement", "weir sql 'SHOW STREAMS'");
+        return Exit::usage;
+    }
+    client.set_read_timeout_ms(silence_max_ms(options));
+
+    const bool is_json = options.format == OutputFormat::json;
+    const bool is_array = is_json && statements.size() > 1;
+    if (is_array) console.write("[");
+    Exit exit = Exit::ok;
+    std::size_t searched = 0;
+    for (const std::string& statement : statements) {
+        // Where the statement stands in the script, so that an error names the file's line.
+        const std::size_t found = script.find(statement, searched);
+        const std::size_t start = found == std::string::npos ? searched : found;
+        searched = found == std::string::npos ? searched : found + statement.size();
+        const std::int64_t line = 1 + std::ranges::count(std::string_view(script).substr(0, start), '\n');
+
+        bool is_torn = false;
+        const Client::Outcome outcome = print_answer(console, client, statement, options, is_torn);
+        if (console.write_error != 0) return exit;  // the reader of our output has gone
+        if (is_json && !is_torn) {
+            if (!outcome.ok()) console.write(error_document(outcome.problem));
+            const bool goes_on = outcome.ok() && &statement != &statements.back();
+            console.write(goes_on ? ",\n" : is_array ? "]\n" : "\n");
+        }
+        const Exit said = say_outcome(console, outcome, statement, line);
+        if (said != Exit::ok) exit = said;
+        if (!outcome.ok()) break;
+    }
+    console.flush();
+    return exit;
+}
+
+}  // namespace weir::cli

@@ -1,0 +1,46 @@
+// `weir sql`: statements to the server, one after the other, and their results in the wanted shape.
+#pragma once
+
+#include "cli/client/client.h"
+#include "cli/client/rows.h"
+#include "cli/console.h"
+
+#include <cstdint>
+#include <string>
+
+namespace weir::cli {
+
+struct SqlOptions {
+    std::string statement{};  // the text itself; "-" reads stdin
+    std::string file{};       // -f; "" none
+    OutputFormat format = OutputFormat::table;
+    std::string min_index{};      // "shard:index", "" none
+    std::int64_t timeout_ms = 0;  // 0: the server's default
+    std::int64_t rows_max = 0;    // 0: the server's default
+};
+
+// Stops at the first statement that fails; its code is the result. Exit::partial: a result had more rows than were
+// returned. `-o json` prints one document: the answer, or an
+// array of answers where the script has several statements; an error is {"error": {...}} in the place of an answer.
+Exit run_sql(const Console& console, Client& client, const SqlOptions& options);
+
+// One statement: its rows are printed as they come, so that a result may be larger than the memory. For people, how
+// many rows in what time. json: without its last line end. `is_torn`: a part of a document was printed, and no more
+// came.
+Client::Outcome print_answer(const Console& console, Client& client, const std::string& statement,
+                             const SqlOptions& options, bool& is_torn);
+// Says why it failed, and where (`line` is that of its first byte in what the user wrote), or that rows are missing.
+// Returns the exit code for it.
+Exit say_outcome(const Console& console, const Client::Outcome& outcome, const std::string& statement,
+                 std::int64_t line);
+void report_problem(const Console& console, const Problem& problem, const std::string& statement, std::int64_t line);
+// How long the socket may be silent: longer than the statement's deadline.
+std::int64_t silence_max_ms(const SqlOptions& options);
+
+// A whole file, or stdin for "-". Errors: not_found, io, too_large (over 16 MiB), invalid_argument (not UTF-8).
+Result<std::string> read_script(const std::string& path);
+
+// The JSON body of POST /v1/sql.
+std::string sql_request(const std::string& statement, const SqlOptions& options);
+
+}  // namespace weir::cli

@@ -1,0 +1,297 @@
+#include "cli/shell/sql_shell.h"
+
+#include "base/limits.h"
+#include "cli/shell/line_editor.h"
+#include "cli/shell/sql_completion.h"
+#include "cli/shell/statement_history.h"
+#include "sql/statement.h"
+#include "sql/tokens.h"
+
+#include <algorithm>
+#include <array>
+#include <utility>
+
+namespace weir::cli {
+namespace {
+
+constexpr std::int64_t catalog_silence_ms = 2'000;
+constexpr std::size_t catalog_columns_max = 256;  // tables whose columns are kept
+constexpr std::size_t catalog_bytes_max = 16 * limits::mib;
+constexpr std::size_t statement_bytes_max = std::size_t{16} << 20;
+
+constexpr const char* shell_help =
+    "  statements end with ';' and can span several lines\n"
+    "  \\d               list streams, views and system tables\n"
+    "  \\d NAME          show the columns of a table\n"
+    "  \\f FORMAT        show results as table, json, ndjson or csv\n"
+    "  \\c               discard the current statement (also Ctrl-C)\n"
+    "  \\?               show this help\n"
+    "  \\q               quit (also Ctrl-D)\n"
+    "  Tab completes, the arrow keys recall earlier statements, Ctrl-R searches them, Ctrl-C cancels a query.\n";
+
+// No table of the server lists these; a test compares them with the manual's.
+constexpr auto system_tables = std::to_array<std::string_view>(
+    {"sys.streams", "sys.counters", "sys.views", "sys.watermarks", "sys.open_windows", "sys.queries", "sys.nodes",
+     "sys.config", "sys.metrics", "sys.history", "sys.history_day", "sys.changes", "sys.query_log"});
+
+class Shell {
+  public:
+    Shell(const Console& console, const ServerChoice& server, const SqlOptions& options,
+          const std::string& history_file, os::StopSignals& signals)
+        : console_(console), client_(server), options_(options), signals_(signals), history_(history_file) {
+        client_.stop_when_readable(signals.fd());
+    }
+
+    Exit run();
+
+  private:
+    Client::Outcome ask(const std::string& statement, std::int64_t silence_ms);
+    bool was_interrupted();
+    std::vector<std::string> first_column(const std::string& statement);
+    Problem read_catalog();
+    SqlCompletion complete(std::string_view line);
+    // Whether the line is one, and no part of a string that an earlier line began.
+    bool is_command(std::string_view line) const {
+        const std::size_t first = line.find_first_not_of(" \t");
+        return first != std::string_view::npos && line[first] == '\\' && !is_inside(typed_);
+    }
+    // False: leave.
+    bool take_line(LineEditor& editor, const std::string& line);
+    bool obey(const std::string& words);
+    void run_statements();
+    bool run_one(const std::string& statement);
+    void keep(LineEditor& editor, const std::string& text);
+
+    const Console& console_;
+    Client client_;
+    SqlOptions options_;
+    os::StopSignals& signals_;
+    StatementHistory history_;
+    SqlCatalog catalog_;
+    bool catalog_is_old_ = false;
+    bool history_failed_ = false;
+    std::string typed_;  // of the statement so far, its lines
+};
+
+// What the shell itself wants to know: a few rows, which are in the outcome.
+Client::Outcome Shell::ask(const std::string& statement, std::int64_t silence_ms) {
+    client_.set_read_timeout_ms(silence_ms);
+    std::string body;
+    const auto take = [&body](std::string_view piece) {
+        body += piece;
+        return body.size() <= catalog_bytes_max;
+    };
+    Client::Outcome outcome =
+        client_.post_streamed("/v1/sql", sql_request(statement, options_), "application/json", take);
+    if (outcome.ok()) outcome.answer.body = std::move(body);
+    return outcome;
+}
+
+// While something ran: the signal was meant for that, and not for the line that is typed next.
+bool Shell::was_interrupted() {
+    const Result<int> signal = signals_.wait(0);
+    return signal && signal.value() != 0;
+}
+
+// Of a query for completion: nothing where it fails.
+std::vector<std::string> Shell::first_column(const std::string& statement) {
+    const Client::Outcome outcome = ask(statement, catalog_silence_ms);
+    std::vector<std::string> found;
+    if (!outcome.ok()) return found;
+    const Result<RowSet> rows = parse_sql_answer(outcome.answer.body);
+    if (!rows) return found;
+    for (const std::vector<Cell>& row : rows.value().rows) {
+        if (!row.empty()) found.push_back(row.front().text);
+    }
+    return found;
+}
+
+// Names for completion. The problem of the first question, exit ok where there was none.
+Problem Shell::read_catalog() {
+    catalog_is_old_ = false;
+    const Client::Outcome outcome = ask("SELECT name FROM sys.streams", catalog_silence_ms);
+    Problem none;
+    none.exit = Exit::ok;
+    if (!outcome.ok()) return outcome.problem.exit == Exit::interrupted ? none : outcome.problem;
+    SqlCatalog fresh;
+    if (const Result<RowSet> rows = parse_sql_answer(outcome.answer.body)) {
+        for (const std::vector<Cell>& row : rows.value().rows) {
+            fresh.tables.push_back(row.front().text);
+            fresh.tables.push_back(row.front().text + "_dead_letters");
+        }
+    }
+    for (const std::string& view : first_column("SELECT name FROM sys.views")) {
+        fresh.tables.push_back(view);
+        fresh.tables.push_back(view + "_late");
+    }
+    fresh.tables.insert(fresh.tables.end(), system_tables.begin(), system_tables.end());
+    catalog_ = std::move(fresh);
+    return none;
+}
+
+SqlCompletion Shell::complete(std::string_view line) {
+    if (catalog_is_old_) read_catalog();
+    if (is_command(line)) return complete_command(line, catalog_);
+    const std::string text = typed_ + std::string(line);
+    for (const std::string& table : tables_named(text, catalog_)) {
+        if (catalog_.columns.contains(table) || catalog_.columns.size() >= catalog_columns_max) continue;
+        const Client::Outcome outcome =
+            ask("SELECT * FROM " + sql::quoted_if_needed(table) + " LIMIT 0", catalog_silence_ms);
+        std::vector<std::string>& columns = catalog_.columns[table];
+        if (!outcome.ok()) continue;
+        if (const Result<RowSet> rows = parse_sql_answer(outcome.answer.body)) columns = rows.value().names;
+    }
+    SqlCompletion completion = complete_sql(text, catalog_);
+    // Lines before this one cannot be changed any more.
+    if (completion.from < typed_.size()) return {line.size(), {}};
+    completion.from -= typed_.size();
+    return completion;
+}
+
+bool Shell::run_one(const std::string& statement) {
+    client_.set_read_timeout_ms(silence_max_ms(options_));
+    bool is_torn = false;
+    const Client::Outcome outcome = print_answer(console_, client_, statement, options_, is_torn);
+    if (options_.format == OutputFormat::json && (outcome.ok() || is_torn)) console_.write("\n");
+    console_.flush();
+    if (was_interrupted()) {
+        console_.say("cancelled");
+        return false;
+    }
+    say_outcome(console_, outcome, statement, 1);
+    constexpr auto changes = std::to_array<std::string_view>({"CREATE", "ALTER", "DROP"});
+    catalog_is_old_ |= sql::next_token(statement, 0).is_one_of(changes);
+    return outcome.ok();
+}
+
+void Shell::run_statements() {
+    const std::string script = std::exchange(typed_, {});
+    for (const std::string& statement : sql::split_statements(script)) {
+        if (!run_one(statement)) return;
+    }
+}
+
+bool Shell::obey(const std::string& words) {
+    const std::size_t gap = std::min(words.find(' '), words.size());
+    const std::string word = words.substr(0, gap);
+    const std::size_t from = words.find_first_not_of(' ', gap);
+    std::string rest = from == std::string::npos ? std::string() : words.substr(from);
+    while (!rest.empty() && (rest.back() == ' ' || rest.back() == ';'))
+        rest.pop_back();
+    if (word == "\\q") return false;
+    if (word == "\\c") {
+        typed_.clear();
+    } else if (word == "\\?" || word == "\\h") {
+        std::fputs(shell_help, console_.err);
+    } else if (word == "\\d" && rest.empty()) {
+        run_one(
+            "SELECT name, 'stream' AS kind, events AS rows FROM sys.streams UNION ALL "
+            "SELECT name, 'view of ' || stream, rows FROM sys.views ORDER BY 1");
+        std::string tables;
+        for (const std::string_view table : system_tables)
+            tables += (tables.empty() ? "" : ", ") + std::string(table);
+        console_.say("system tables: " + tables);
+    } else if (word == "\\d") {
+        const Client::Outcome answered =
+            ask("SELECT * FROM " + sql::quoted_if_needed(rest) + " LIMIT 0", silence_max_ms(options_));
+        if (was_interrupted()) return true;
+        if (!answered.ok()) {
+            console_.error(printable(answered.problem.detail), "\\d");
+            return true;
+        }
+        if (const Result<RowSet> rows = parse_sql_answer(answered.answer.body)) {
+            RowSet columns;
+            columns.names = {"column", "type"};
+            columns.types = {"TEXT", "TEXT"};
+            for (std::size_t i = 0; i < rows.value().names.size(); ++i) {
+                const std::string type = i < rows.value().types.size() ? rows.value().types[i] : "";
+                columns.rows.push_back({{Cell::Kind::text, rows.value().names[i]}, {Cell::Kind::text, type}});
+            }
+            console_.write(format_table(columns, 0, console_.line_width_max()));
+            console_.flush();
+        }
+    } else if (word == "\\f") {
+        const Result<OutputFormat> format = parse_output_format(rest);
+        if (format) {
+            options_.format = format.value();
+        } else {
+            console_.error("\\f takes table, json, ndjson or csv, not \"" + printable(rest) + "\"");
+        }
+    } else {
+        console_.error("there is no command " + printable(word), "\\?");
+    }
+    return true;
+}
+
+void Shell::keep(LineEditor& editor, const std::string& text) {
+    editor.remember(text);
+    const Status kept = history_.add(text);
+    if (!kept && !std::exchange(history_failed_, true))
+        console_.say("warning: cannot save the history: " + kept.error().detail);
+}
+
+bool Shell::take_line(LineEditor& editor, const std::string& line) {
+    const std::size_t first = line.find_first_not_of(" \t");
+    if (typed_.empty()) {
+        if (first == std::string::npos) return true;
+        std::string word = sql::lower_ascii(line.substr(first));
+        while (!word.empty() && (word.back() == ';' || word.back() == ' '))
+            word.pop_back();
+        if (word == "exit" || word == "quit") return false;
+        if (word == "help") return obey("\\?");
+    }
+    if (is_command(line)) {
+        const std::string words = line.substr(first);
+        if (typed_.empty()) keep(editor, words);
+        return obey(words);
+    }
+    if (typed_.size() + line.size() > statement_bytes_max) {
+        typed_.clear();
+        console_.error("a statement is limited to 16 MiB", "weir sql -f FILE");
+        return true;
+    }
+    typed_ += line + '\n';
+    if (!ends_statement(typed_)) return true;
+    keep(editor, typed_.substr(0, typed_.size() - 1));
+    run_statements();
+    return true;
+}
+
+Exit Shell::run() {
+    if (const Problem problem = read_catalog(); problem.exit != Exit::ok) {
+        report_problem(console_, problem, "", 1);
+        return problem.exit;
+    }
+    Result<LineEditor> opened = LineEditor::open(stdin, console_.out, console_.err, signals_,
+                                                 [this](std::string_view line) { return complete(line); });
+    if (!opened) {
+        console_.error(opened.error().detail, "weir sql 'SHOW STREAMS'");
+        return Exit::failed;
+    }
+    LineEditor editor = std::move(opened).value();
+    for (const std::string& entry : history_.entries())
+        editor.remember(entry);
+    console_.say("weir " WEIR_VERSION " at " + client_.choice().address.text() + "   \\? for help, Ctrl-D to quit");
+    for (;;) {
+        std::string line;
+        switch (editor.read(typed_.empty() ? "weir> " : "  ... ", line)) {
+            case LineEditor::Read::line:
+                if (!take_line(editor, line)) return Exit::ok;
+                break;
+            case LineEditor::Read::interrupted:
+                typed_.clear();
+                break;
+            case LineEditor::Read::ended:
+                return Exit::ok;
+        }
+    }
+}
+
+}  // namespace
+
+Exit run_sql_shell(const Console& console, const ServerChoice& server, const SqlOptions& options,
+                   const std::string& history_file, os::StopSignals& signals) {
+    return Shell(console, server, options, history_file, signals).run();
+}
+
+}  // namespace weir::cli

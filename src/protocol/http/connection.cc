@@ -1,0 +1,541 @@
+// What the bytes of a connection mean: heads, bodies, answers, and what goes on where.
+#include "base/check.h"
+#include "base/limits.h"
+#include "http/detail/body_pace.h"
+#include "http/detail/ingest_answer.h"
+#include "http/detail/ingest_plan.h"
+#include "http/detail/json_text.h"
+#include "http/detail/loop.h"
+#include "http/detail/media_type.h"
+#include "http/live/ws_handshake.h"
+#include "http/routes/page_route.h"
+#include "sql/statement.h"
+
+#include <algorithm>
+#include <array>
+#include <utility>
+
+namespace weir::http {
+namespace {
+
+constexpr std::size_t discard_bytes_max =
+    256 * limits::kib;  // a refused body up to this is read, so that the connection lives
+
+constexpr std::int64_t unapplied_us_max = 10'000'000;  // that a retry waits for apply to write its answer
+
+constexpr std::string_view home_text =
+    "This is weir. It stores the events that you send, removes duplicates, and answers SQL.\n"
+    "\n"
+    "  POST /v1/streams/{stream}/events      events: a JSON object, an array, NDJSON, or CloudEvents\n"
+    "  GET  /v1/streams/{stream}/events      events in log order\n"
+    "  GET  /v1/streams/{stream}/event       the bytes of one: ?partition=0&offset=41\n"
+    "  GET  /v1/streams/{stream}/tail        events as they arrive: server-sent events\n"
+    "  GET  /v1/views/{view}/tail            rows as they change\n"
+    "  GET  /v1/ws                           both, over a WebSocket\n"
+    "  POST /v1/sql                          SELECT ..., CREATE STREAM ..., SHOW STREAMS\n"
+    "  GET  /v1/streams                      list of streams\n"
+    "  GET  /v1/streams/{stream}             columns, settings and counters of a stream\n"
+    "  GET  /v1/streams/{stream}/histogram   events over time\n"
+    "  GET  /v1/views                        materialized views\n"
+    "  GET  /v1/queries                      saved queries; GET, PUT and DELETE of /v1/queries/{name}\n"
+    "  GET  /v1/cluster                      nodes and shards\n"
+    "  POST /v1/config/reload                reload the settings\n"
+    "  GET  /v1/metrics/history              metrics of the last hour and day\n"
+    "  GET  /metrics                         for Prometheus\n"
+    "  GET  /livez, /readyz                  for orchestrators\n"
+    "\n"
+    "  In a browser this address shows the page: streams, live events, metrics, SQL.\n"
+    "\n"
+    "  curl -X POST 'http://HOST/v1/streams/clicks/events' -d '{\"event_id\":\"1\",\"event_type\":\"click\"}'\n"
+    "  curl -X POST 'http://HOST/v1/sql' -d 'SELECT count(*) FROM clicks'\n";
+
+Refusal reason_of(int status) {
+    switch (status) {
+        case 413:
+            return Refusal::too_large;
+        case 415:
+            return Refusal::media_type;
+        case 404:
+            return Refusal::route;
+        case 405:
+            return Refusal::method;
+        case 421:
+            return Refusal::host;
+        case 403:
+            return Refusal::cross_origin;
+        default:
+            return Refusal::bad_request;
+    }
+}
+
+// Whether a person is there, in a browser, when nothing else is: the page tells them so, with ways on. What asks below
+// /v1/ is a program, even if it would take HTML, as Java's does by itself.
+bool is_page_address(const RequestHead& head, std::string_view path) {
+    const bool reads = head.method == "GET" || head.method == "HEAD";
+    return reads && wants_html(head.accept) && !path.starts_with("/v1/");
+}
+
+Problem too_large(std::size_t bytes_max) {
+    if (bytes_max == 0) return problem_of({Errc::too_large, "this route takes no body"});
+    return problem_of({Errc::too_large, "the body is larger than " + std::to_string(bytes_max) + " bytes; split it"});
+}
+
+}  // namespace
+
+std::size_t Loop::drive(Connection& c, std::string_view bytes) {
+    std::size_t used = 0;
+    c.in_drive = true;
+    while (used < bytes.size()) {
+        const ConnectionState s = c.state;
+        if (s == ConnectionState::busy || s == ConnectionState::sending || s == ConnectionState::lingering ||
+            s == ConnectionState::upgraded || s == ConnectionState::closed)
+            break;
+        if (s == ConnectionState::idle) {
+            if (!c.parser) c.parser = std::make_unique<RequestParser>();
+            c.state = ConnectionState::head;
+            c.head_bytes = 0;
+            c.mark_us = parts_.clock.monotonic_us();
+            c.began_us = 0;
+        }
+        const RequestParser::Put put = c.parser->put(bytes.substr(used));
+        used += put.consumed;
+        if (c.state == ConnectionState::head) c.head_bytes += put.consumed;
+        if (put.step == ParseStep::failed) {
+            const Problem problem = c.parser->failure();
+            fail(c, problem, problem.status == 413 ? Refusal::too_large : Refusal::bad_request);
+            break;
+        }
+        if (put.step == ParseStep::head) {
+            on_head(c);
+            if ((c.state == ConnectionState::body || c.state == ConnectionState::discarding) && c.parser->complete())
+                on_complete(c);
+            continue;
+        }
+        if (c.state == ConnectionState::body && !budget_.hold_body(c.body, c.parser->body_memory())) {
+            const std::int64_t now_us = parts_.clock.monotonic_us();
+            if (now_us >= short_until_us_) short_since_us_ = now_us;
+            short_until_us_ = now_us + shortage_us;
+            Problem p =
+                problem_of({Errc::overloaded,
+                            "too many bytes of requests are in flight; nothing was stored, send it again later"});
+            fail(c, p, Refusal::body_memory);
+            break;
+        }
+        if (put.step == ParseStep::need_more) {
+            if (!c.parser->begun()) c.state = ConnectionState::idle;
+            break;
+        }
+        on_complete(c);
+    }
+    c.in_drive = false;
+    return used;
+}
+
+void Loop::resume(Connection& c) {
+    if (c.in_drive || c.state != ConnectionState::idle) return;
+    if (!c.pending.empty()) {
+        const std::size_t used = drive(c, c.pending);
+        c.pending.erase(0, std::min(used, c.pending.size()));
+        if (c.state == ConnectionState::upgraded) on_socket_bytes(c, std::exchange(c.pending, {}));
+    }
+    if (c.is_live && c.half_closed) return close(c);  // as in on_read()
+    const bool waits_for_input = c.state == ConnectionState::idle || c.state == ConnectionState::head ||
+                                 c.state == ConnectionState::body || c.state == ConnectionState::discarding;
+    if (waits_for_input && c.half_closed) return close(c);
+    const bool has_room = hold(c);
+    if (waits_for_input || (c.pending.size() < pending_bytes_max && has_room)) read_on(c);
+}
+
+bool Loop::hold(Connection& c) {
+    if (c.state == ConnectionState::closed) return true;
+    if (c.pending.empty() && c.pending.capacity() > intake::buffer_bytes_free) c.pending.shrink_to_fit();
+    std::size_t bytes = c.head_bytes + c.pending.capacity();
+    if (c.tls && c.state == ConnectionState::handshake) bytes += tls::handshake_bytes;
+    if (c.socket) bytes += c.socket->decoder.held_bytes();
+    return budget_.hold_buffers(c.buffers, bytes);
+}
+
+// Over the budget of what is held beside bodies.
+void Loop::turn_away(Connection& c) {
+    switch (c.state) {
+        case ConnectionState::handshake:
+            metrics_.refused(Refusal::head_memory);
+            return close(c);
+        case ConnectionState::idle:
+        case ConnectionState::head:
+        case ConnectionState::body:
+        case ConnectionState::discarding:
+            return fail(
+                c,
+                problem_of({Errc::overloaded,
+                            "too much memory is in use for request headers; nothing was stored, send it again later"}),
+                Refusal::head_memory);
+        case ConnectionState::upgraded:
+            metrics_.refused(Refusal::head_memory);
+            return close_socket(c, WsClose::try_again, "too much memory is in use for incomplete messages");
+        case ConnectionState::busy:
+        case ConnectionState::sending:
+            return pause(c);  // resume() reads on
+        case ConnectionState::lingering:
+        case ConnectionState::closed:
+            return;
+    }
+}
+
+void Loop::on_head(Connection& c) {
+    const RequestHead& head = c.parser->head();
+    c.began_us = c.mark_us = parts_.clock.monotonic_us();
+    c.mark_bytes = 0;
+    c.keep_alive = head.keep_alive && !draining_;
+    c.http10 = head.http10;
+    c.head_only = head.method == "HEAD";
+    c.head_bytes += head.upgrade.size() + head.connection.size() + head.ws_protocols.size() +
+                    head.content_encoding.size();  // copies
+    c.answered = c.cut_short = false;
+    c.route = nullptr;
+    c.origin.clear();
+    c.cors.clear();
+    if (!head.origin.empty() && browsers_.allows_origin(head.origin)) {
+        c.origin = head.origin;
+        c.cors = cors_fields(head.origin);
+    }
+
+    c.parser->drop_prefix(rules_->base_path);
+    const std::string_view path = head.target.substr(0, head.target.find('?'));
+    Match match = match_route(head.method, path);
+    const bool is_lost = match.route == nullptr && match.allow.empty() && is_page_address(head, path);
+    const bool is_page =
+        is_lost || (match.route != nullptr && (match.route->id == RouteId::home || match.route->id == RouteId::shell));
+    if (auto problem = browsers_.check(head, is_page)) return refuse(c, *problem, reason_of(problem->status));
+    if (is_lost) {
+        metrics_.refused(Refusal::route);
+        if (!c.parser->complete()) c.keep_alive = false;
+        Answer shell = page_shell(head, path);  // asks for no key, as at the page's own addresses
+        if (shell.status == 200) shell.status = 404;
+        return answer(c, shell);
+    }
+    if (match.route == nullptr && head.method == "OPTIONS" && !c.cors.empty() && !match.allow.empty()) {
+        // The preflight of a configured origin.
+        c.cors += "Access-Control-Allow-Methods: " + match.allow +
+                  "\r\nAccess-Control-Allow-Headers: " + fields_allowed(head.requested_fields) + "\r\n";
+        if (!c.parser->complete()) c.keep_alive = false;
+        return answer(c, {.status = 204, .content_type = {}, .headers = {}, .body = {}});
+    }
+    if (match.route == nullptr && head.method == "OPTIONS" && !head.webhook_request_origin.empty()) {
+        // Before keys: the consent says nothing but that events are taken here, from whoever may send them.
+        const Match events = match_route("POST", path);
+        if (events.route != nullptr && events.route->place == Place::ingest) {
+            if (!c.parser->complete()) c.keep_alive = false;
+            return answer(c, webhook_consent(match.allow));
+        }
+    }
+    // Before 404 and 405: whoever has no key learns nothing of what is here.
+    c.route = match.route;
+    if (!authenticate(c)) return;
+    if (match.route == nullptr) {
+        Problem p;
+        if (match.allow.empty()) {
+            p = problem_of({Errc::not_found,
+                            "there is nothing at " + std::string(path.substr(0, 200)) + "; GET / lists the routes"});
+        } else {
+            p.status = 405;
+            p.code = "method_not_allowed";
+            p.detail = "this route allows " + match.allow;
+            p.allow = match.allow;
+        }
+        return refuse(c, p, reason_of(p.status));
+    }
+    if (!match.parameter.empty() && match.route->pattern.find("{node}") == std::string_view::npos) {
+        if (const Status good = sql::check_name(match.parameter); !good) {
+            const bool read = match.route->id != RouteId::ingest && match.route->id != RouteId::save_query;
+            Error error = good.error();
+            error.position = -1;
+            const char* what = match.route->id == RouteId::view_tail             ? "there is no view "
+                               : match.route->pattern.starts_with("/v1/queries") ? "there is no saved query "
+                                                                                 : "there is no stream ";
+            if (read) error = {Errc::not_found, what + match.parameter.substr(0, 300)};
+            return refuse(c, problem_of(error), Refusal::bad_request);
+        }
+    }
+    if (match.route->place == Place::ingest) {
+        c.plan = {};
+        if (auto problem = plan_ingest(head, std::move(match.parameter), c.plan))
+            return refuse(c, *problem, reason_of(problem->status));
+        if (!c.plan.key.empty()) c.plan.principal = c.caller.name;
+    } else if (!coding_of(head.content_encoding)) {
+        return refuse(c, unsupported_coding(head.content_encoding), Refusal::media_type);
+    }
+    const std::size_t bytes_max = match.route->body_bytes_max;
+    if (head.content_length.value_or(0) > bytes_max) return refuse(c, too_large(bytes_max), Refusal::too_large);
+    c.parser->limit_body(bytes_max);
+    if (match.route->id == RouteId::socket) {
+        if (auto refusal = refuse_upgrade(head)) {
+            metrics_.refused(Refusal::bad_request);
+            if (!c.parser->complete()) c.keep_alive = false;
+            return answer(c, *refusal);
+        }
+    }
+    c.live_parameter.clear();
+    if (match.route->place == Place::live) c.live_parameter = std::move(match.parameter);
+    if (match.route->place == Place::pool) {
+        c.call = std::make_unique<Call>();
+        c.call->connection = c.id;
+        c.call->route = match.route;
+        c.call->method = head.method;
+        c.call->parameter = std::move(match.parameter);
+        if (const std::size_t query = head.target.find('?'); query != std::string_view::npos)
+            c.call->query = head.target.substr(query + 1, head.target.find('#') - query - 1);
+        c.call->content_type = head.content_type.substr(0, 200);
+        c.call->coding = coding_of(head.content_encoding).value_or(Coding::identity);
+        c.call->is_browser = is_browser(head);
+        c.call->caller = c.caller;
+        c.call->rules = rules_;
+        c.call->who = who(c);
+    }
+    c.state = ConnectionState::body;
+    if (head.expect.empty() || head.http10) return;
+    if (!same_text(head.expect, "100-continue")) {
+        Problem p{.status = 417, .code = "expectation_failed", .detail = "Expect supports only 100-continue"};
+        return refuse(c, p, Refusal::bad_request);
+    }
+    if (!c.parser->complete()) write(c, "HTTP/1.1 100 Continue\r\n\r\n");
+}
+
+void Loop::refuse(Connection& c, const Problem& problem, Refusal reason) {
+    const RequestHead& head = c.parser->head();
+    // A client that waits for 100 Continue sends no body now, or does: only the end of the connection is unambiguous.
+    const bool small = head.content_length.value_or(0) <= discard_bytes_max && !head.chunked && head.expect.empty();
+    if (!c.parser->complete() && !small) return fail(c, problem, reason);
+    metrics_.refused(reason);
+    c.parser->discard_body();
+    c.refusal = answer_of(problem);
+    c.state = ConnectionState::discarding;
+    // With no body to come, drive() sees complete() and goes on.
+}
+
+void Loop::fail(Connection& c, const Problem& problem, Refusal reason) {
+    metrics_.refused(reason);
+    if (c.began_us == 0) {  // the head never became one
+        c.began_us = c.mark_us;
+        c.route = nullptr;
+        c.cors.clear();
+        c.head_only = c.http10 = false;
+    }
+    c.keep_alive = false;
+    answer(c, answer_of(problem));
+}
+
+void Loop::on_complete(Connection& c) {
+    if (c.state == ConnectionState::discarding) {
+        Answer refusal = std::move(c.refusal);
+        return answer(c, std::move(refusal));
+    }
+    CHECK(c.state == ConnectionState::body && c.route != nullptr);
+    c.state = ConnectionState::busy;
+    c.mark_us = parts_.clock.monotonic_us();
+    switch (c.route->place) {
+        case Place::ingest:
+            c.ticket = intake_.submit(c.id.value, std::move(c.plan), c.parser->take_body(), c.body.take());
+            return;
+        case Place::probe:
+            return probe(c);
+        case Place::pool:
+            return start_call(c);
+        case Place::live:
+            return start_live(c);
+    }
+}
+
+void Loop::probe(Connection& c) {
+    const RequestHead& head = c.parser->head();
+    const std::string_view path = head.target.substr(0, head.target.find('?'));
+    Answer reply{.status = 200, .content_type = "text/plain; charset=utf-8", .headers = {}, .body = {}};
+    if (c.route->id == RouteId::shell || (c.route->id == RouteId::home && wants_html(head.accept))) {
+        reply = page_shell(head, path);
+    } else if (c.route->id == RouteId::asset) {
+        reply = page_asset(head, path);
+    } else if (c.route->id == RouteId::home) {
+        reply.headers = "Vary: Accept\r\n";
+        reply.body = home_text;
+        const std::string_view placeholder = "http://HOST";
+        const std::string url = (c.tls ? "https://" : "http://") + address_;
+        for (std::size_t at = reply.body.find(placeholder); at != std::string::npos;
+             at = reply.body.find(placeholder, at))
+            reply.body.replace(at, placeholder.size(), url);
+    } else if (c.route->id == RouteId::livez) {
+        reply.body = "ok\n";
+    } else if (draining_) {
+        reply = refused({Errc::shutting_down, "this node is shutting down"});
+    } else if (const Status serves = parts_.catalog.home().serves_writes(); !serves) {
+        reply = refused(serves.error());
+    } else {
+        reply.body = "ready\n";
+    }
+    answer(c, std::move(reply));
+}
+
+void Loop::start_call(Connection& c) {
+    Call& call = *c.call;
+    call.body = c.parser->take_body();
+    call.headers = c.cors;
+    call.keep_alive = c.keep_alive;
+    call.http10 = c.http10;
+    call.arrived_us = parts_.clock.monotonic_us();
+    call.committed = parts_.catalog.home().committed();
+    if (c.route->id == RouteId::sql) {
+        if (const auto known = short_sql_.answer(call)) {
+            c.call.reset();
+            return answer(c, *known);
+        }
+    }
+    call.flow = c.flow = std::make_shared<Flow>();
+    call.flow->hung_up.store(c.half_closed);
+    budget_.hold_body(c.body, call.body.capacity());
+    if (workers_->submit(std::shared_ptr<Call>(std::move(c.call)))) return;
+    turn_call_away(c);
+}
+
+void Loop::turn_call_away(Connection& c) {
+    c.flow.reset();
+    metrics_.refused(Refusal::pool_queue);
+    answer(c, refused({Errc::overloaded, "too many requests are queued; try again later"}));
+}
+
+void Loop::drop_reply(Connection& c, bool is_whole) {
+    answers_short_us_ = parts_.clock.monotonic_us() + shortage_us;
+    metrics_.refused(Refusal::answer_memory);
+    if (!is_whole) {  // its worker goes on until it hears of this; what it says meanwhile must not meet a later request
+        c.keep_alive = false;
+        c.flow->credits.post(std::int64_t(Flow::gone));
+    }
+    c.flow.reset();
+    answer(c, refused({Errc::overloaded, "too many responses are waiting for slow clients; try again later"}));
+    resume(c);
+}
+
+void Loop::drop_line(const Connection& c) {
+    if (c.route->method != "GET") return;  // a statement may be a short one
+    for (const auto& call : workers_->take_waiting(who(c), c.route->id))
+        if (Connection* next = find(call->connection)) drop_reply(*next, true);
+}
+
+void Loop::answer(Connection& c, Answer reply) {
+    if (c.state == ConnectionState::closed) return;
+    // Senders that pipeline keep their order by this: behind events that were turned away for now, or whose fate is
+    // unknown, nothing more of the connection is looked at. What is already here is dropped by finish().
+    if (c.route != nullptr && c.route->place == Place::ingest && (reply.status == 503 || reply.status == 504)) {
+        c.cut_short = c.keep_alive && !draining_;
+        c.keep_alive = false;
+    }
+    c.status = reply.status;
+    c.state = ConnectionState::sending;
+    c.answered = true;
+    write(c, whole_answer(std::move(reply),
+                          {.keep_alive = c.keep_alive, .http10 = c.http10, .date = date_, .headers = c.cors},
+                          c.head_only));
+    if (c.state == ConnectionState::sending && c.unsent_bytes == 0) finish(c);
+}
+
+void Loop::finish(Connection& c) {
+    const RouteId id = c.route != nullptr ? c.route->id : RouteId::none;
+    const std::int64_t now = parts_.clock.monotonic_us();
+    metrics_.answered(id, c.status, static_cast<double>(now - c.began_us) / 1e6);
+    c.body.resize(0);
+    c.flow.reset();
+    c.is_live = false;
+    c.call.reset();
+    c.head_bytes = 0;
+    if (!c.keep_alive || draining_) {
+        // Unread input would turn the close into a reset, which can overtake the answer.
+        return c.parser->complete() && c.pending.empty() && !c.cut_short ? close(c) : linger(c);
+    }
+    c.parser->reset();
+    c.answered = false;
+    c.state = ConnectionState::idle;
+    c.mark_us = now;
+    c.mark_bytes = 0;
+}
+
+void Loop::on_receipts() {
+    intake_.collect(receipts_);
+    for (const intake::Receipt& receipt : receipts_)
+        if (Connection* c = find(ConnectionId(receipt.owner))) on_receipt(*c, receipt);
+    receipts_.clear();
+}
+
+void Loop::on_receipt(Connection& c, const intake::Receipt& receipt) {
+    CHECK(c.state == ConnectionState::busy);
+    if (receipt.outcome.answered_at < 0) {
+        answer(c, ingest_answer(receipt));
+        return resume(c);
+    }
+    c.body_print = receipt.body_print;
+    unapplied_.push_back({{c.id, receipt.shard, receipt.outcome.applied_index, receipt.outcome.answered_at},
+                          parts_.clock.monotonic_us() + unapplied_us_max});
+}
+
+// The answer to the first request with this key is in a file: not for the loop.
+void Loop::replay(Connection& c, const ReadAnswer& kept) {
+    if (workers_->submit(kept)) return;
+    metrics_.refused(Refusal::pool_queue);
+    answer(c, replayed_answer(Error{Errc::overloaded, "too many requests wait"}, c.body_print));
+    resume(c);
+}
+
+void Loop::replay_applied() {
+    if (unapplied_.empty()) return;
+    const std::int64_t now_us = parts_.clock.monotonic_us();
+    for (const Unapplied& one : std::exchange(unapplied_, {})) {
+        Connection* c = find(one.kept.connection);
+        if (c == nullptr || c->state != ConnectionState::busy) continue;  // given up
+        if (one.kept.shard->visible() >= one.kept.index) {
+            replay(*c, one.kept);
+        } else if (now_us < one.until_us) {
+            unapplied_.push_back(one);
+        } else {
+            const Error late{Errc::overloaded, "the first request is stored but not applied yet"};
+            answer(*c, replayed_answer(late, c->body_print));
+            resume(*c);
+        }
+    }
+}
+
+void Loop::on(AnswerRead&& mail) {
+    Connection* c = find(mail.connection);
+    if (c == nullptr || c->state != ConnectionState::busy) return;  // given up
+    answer(*c, replayed_answer(mail.kept, c->body_print));
+    resume(*c);
+}
+
+void Loop::on(ReplyPart&& mail) {
+    Connection* c = find(mail.connection);
+    if (c == nullptr) return;
+    // A WebSocket that has said its last, or an answer that was dropped: the thread that makes it did not know yet.
+    const bool is_dropped = c->state == ConnectionState::sending && c->answered;
+    if (c->state == ConnectionState::lingering || is_dropped) return;
+    CHECK(c->flow != nullptr);
+    if (mail.cut) return close(*c);
+    if (c->state == ConnectionState::busy && !c->is_live) {
+        // Of a streamed one as much may come to wait.
+        const std::size_t bytes = std::max<std::size_t>(mail.bytes.size(), mail.last ? 0 : Reply::unsent_max);
+        if (bytes > answer_bytes_tried && !budget_.may_queue_answer(bytes)) {
+            drop_line(*c);
+            return drop_reply(*c, mail.last);
+        }
+    }
+    if (c->state == ConnectionState::upgraded) {
+        write(*c, std::move(mail.bytes));
+        if (mail.last) end_socket(*c);
+        return;
+    }
+    if (mail.close) c->keep_alive = false;
+    c->status = mail.status;
+    c->state = ConnectionState::sending;
+    c->answered = mail.last;
+    if (!mail.bytes.empty()) write(*c, std::move(mail.bytes));
+    if (c->state != ConnectionState::sending || !c->answered || c->unsent_bytes > 0) return;
+    finish(*c);
+    resume(*c);
+}
+
+}  // namespace weir::http
