@@ -209,7 +209,8 @@ std::size_t Machine::machine_of(const Member& member) const {
     return peers_[machine].seen.report.phase == Phase::serving ? machine : machines_count;
 }
 
-// ---- the steward ----------------------------------------------------------------------------------------------------
+// ---- the controller
+// ----------------------------------------------------------------------------------------------------
 
 std::vector<cluster::SeenNode> Machine::others() const {
     std::vector<cluster::SeenNode> all;
@@ -228,14 +229,15 @@ void Machine::tick() {
     if (node_) {
         update_report();
         const auto view = node_->raft->view();
-        cluster::Picture picture{own_.name, others(), view->latest, view->progress};
-        picture.nodes.insert(picture.nodes.begin() + static_cast<std::ptrdiff_t>(number_), own_);
-        if (picture.may_write() && node_->raft->leader() != 0 && node_->applier->applied() >= picture.known_committed())
+        cluster::ClusterView cluster_view{own_.name, others(), view->latest, view->progress};
+        cluster_view.nodes.insert(cluster_view.nodes.begin() + static_cast<std::ptrdiff_t>(number_), own_);
+        if (cluster_view.may_write() && node_->raft->leader() != 0 &&
+            node_->applier->applied() >= cluster_view.known_committed())
             own_.report.keep_from = {};
-        node_->to_raft.push_back(picture.log_to_keep());
-        node_->admission->others_applied(picture.others_applied());
-        if (node_->raft->leads()) lead(picture);
-        if (picture.has_been_removed(node_->raft->self())) world.fail("a node that has its data was removed");
+        node_->to_raft.push_back(cluster_view.log_to_keep());
+        node_->admission->others_applied(cluster_view.others_applied());
+        if (node_->raft->leads()) lead(cluster_view);
+        if (cluster_view.has_been_removed(node_->raft->self())) world.fail("a node that has its data was removed");
     }
     const auto report = std::make_shared<const cluster::SeenNode>(own_);
     for (std::size_t to = 0; to < machines_count; to++)
@@ -259,22 +261,23 @@ void Machine::update_report() {
     report.built_views.assign(built_views_.begin(), built_views_.end());
 }
 
-void Machine::lead(const cluster::Picture& picture) {
+void Machine::lead(const cluster::ClusterView& cluster_view) {
     using Change = replica::message::Change;
-    if (auto change = picture.next_change()) node_->to_raft.push_back(std::move(*change));
+    if (auto change = cluster_view.next_change()) node_->to_raft.push_back(std::move(*change));
     bool copy_needs_entry = false;
-    for (const cluster::SeenNode& node : picture.nodes) {
+    for (const cluster::SeenNode& node : cluster_view.nodes) {
         if (!node.is_reachable) continue;
         copy_needs_entry |= node.report.phase == Phase::copying && node.report.log_end > own_.report.log_end;
         // What the operator asks for with `weir node replace`.
-        const Member* member = picture.member(node.name);
-        if (node.is_new && member != nullptr && picture.members.is_voter(member->id) && !picture.is_voter(node)) {
+        const Member* member = cluster_view.member(node.name);
+        if (node.is_new && member != nullptr && cluster_view.members.is_voter(member->id) &&
+            !cluster_view.is_voter(node)) {
             const auto count = [this](const Status& proposed) { counts_.replaced += proposed ? 1 : 0; };
             node_->to_raft.push_back(Change{Change::Kind::remove, *member, count});
         }
     }
     if (!node_->ready()) return;
-    for (const ObjectId view : picture.views_to_go_live())
+    for (const ObjectId view : cluster_view.views_to_go_live())
         node_->control(log::ViewLive{view}, true);
     if (copy_needs_entry) node_->control(log::CatalogDrop{}, true);
 }

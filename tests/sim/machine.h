@@ -1,9 +1,9 @@
 // One machine of a simulated cluster: a World, and the process on it. The process does without threads what
-// server/cluster_seat.cc and cluster/steward.cc do with them: it gets and installs a copy, runs its Node, reports to
-// the others, and acts on a cluster::Picture.
+// server/cluster_member.cc and cluster/controller.cc do with them: it gets and installs a copy, runs its Node, reports
+// to the others, and acts on a cluster::ClusterView.
 #pragma once
 
-#include "cluster/picture.h"
+#include "cluster/cluster_view.h"
 #include "shard/copy.h"
 #include "sim/network.h"
 #include "sim/one_node.h"
@@ -70,7 +70,7 @@ class Machine {
     std::vector<cluster::SeenNode> others() const;
     void tick();
     void update_report();
-    void lead(const cluster::Picture& picture);
+    void lead(const cluster::ClusterView& cluster_view);
 
     const std::size_t number_;
     const std::uint64_t keep_bytes_;

@@ -3,7 +3,7 @@
 #pragma once
 
 #include "base/prng.h"
-#include "cluster/picture.h"
+#include "cluster/cluster_view.h"
 
 #include <array>
 #include <cstdint>

@@ -96,7 +96,7 @@ Status Node::open() {
                                       },
                                       [this](const Error& error) { world.on_error("dedup index", error); }},
                                      [this](LogIndex after, std::uint64_t of) {
-                                         reign = of;
+                                         leadership_id = of;
                                          applier->tell_leader(after);
                                      }});
     replica::RaftLoop::Options raft_options;
@@ -169,7 +169,7 @@ apply::Applier::Outputs Node::applier_outputs() {
     return {[this](std::shared_ptr<const apply::Definitions> d) { definitions = std::move(d); },
             [this](std::vector<apply::StreamFacts>&& facts) {
                 replica::message::Recovered m;
-                m.reign = reign;
+                m.leadership_id = leadership_id;
                 m.last_append_ms = applier->last_append_ms();
                 for (auto& f : facts) {
                     if (world.off == Guard::ids_above_the_runs) f.recent.clear();

@@ -118,7 +118,7 @@ struct Node {
     std::unique_ptr<shard::CopyServer> copies;  // null: the node is alone
     std::deque<std::pair<std::uint64_t, Result<apply::CopyPoint>>> to_copies;
     std::shared_ptr<const apply::Definitions> definitions;
-    std::uint64_t reign = 0;  // that apply was asked about last
+    std::uint64_t leadership_id = 0;  // that apply was asked about last
 
     explicit Node(World& w) : world(w) {}
     Status open();

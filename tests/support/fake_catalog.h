@@ -27,7 +27,7 @@ class FakeClock : public Clock {
 };
 
 // Answers every request at once, on the caller's thread, unless told to hold it.
-class FakeShard : public shard::Port {
+class FakeShard : public shard::Handle {
   public:
     ShardId id() const override { return ShardId(0); }
     bool take(replica::IngestRequest&& request) override {
@@ -173,8 +173,8 @@ class FakeCatalog : public catalog::Catalog {
         std::lock_guard lock(mutex_);
         return snapshot_;
     }
-    shard::Port& shard_of(const record::Stream&) override { return shard; }
-    shard::Port& home() override { return shard; }
+    shard::Handle& shard_of(const record::Stream&) override { return shard; }
+    shard::Handle& home() override { return shard; }
     Result<catalog::Changed> create(const sql::CreateStream& s) override { return change(s.name, s.if_not_exists); }
     Result<catalog::Changed> create(const sql::CreateView& s) override { return change(s.name, s.if_not_exists); }
     Result<catalog::Changed> alter(const sql::AlterStream& s) override {

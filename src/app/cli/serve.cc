@@ -154,7 +154,7 @@ class Process {
 
     // Until a signal asks for the end (null), or the node cannot go on.
     Result<std::shared_ptr<const server::Interruption>> watch(server::Node& node) {
-        print_banner(loaded_.settings, node.http_address(), server::tcp_banner(node.tcp_door()));
+        print_banner(loaded_.settings, node.http_address(), server::tcp_banner(node.tcp_server()));
         // Nodes of a cluster wait for each other, so the start of one must not.
         manager_.tell(is_clustered() ? "READY=1\nSTATUS=joining the cluster" : "STATUS=recovering: reading the log");
         const int idle_ms = is_clustered() ? interruption_look_every_ms : watch_every_ms_ > 0 ? watch_every_ms_ : -1;

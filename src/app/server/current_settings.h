@@ -3,7 +3,7 @@
 #pragma once
 
 #include "base/result.h"
-#include "http/door_rules.h"
+#include "http/access_rules.h"
 #include "os/snapshot.h"
 #include "server/settings.h"
 

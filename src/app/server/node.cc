@@ -76,8 +76,9 @@ Result<std::unique_ptr<Node>> Node::start(const LoadedSettings& loaded, ReadSett
     Identity identity = TRY(load_identity(*node->disk_, settings.data_dir));
     node->catalog_ = catalog::LocalCatalog::make(settings.undeclared_streams);
     if (settings.cluster_nodes.size() > 1) {
-        node->seat_ = TRY(ClusterSeat::take(settings, identity, *node->disk_, node->clock_, *node->catalog_, starting));
-        identity = node->seat_->identity();
+        node->member_ =
+            TRY(ClusterMember::take(settings, identity, *node->disk_, node->clock_, *node->catalog_, starting));
+        identity = node->member_->identity();
     } else if (!identity.cluster_id.empty()) {
         return Error{Errc::conflict, settings.data_dir +
                                          " belongs to a cluster: start this node with its --node-id and --cluster. To "
@@ -99,7 +100,7 @@ Result<std::unique_ptr<Node>> Node::start(const LoadedSettings& loaded, ReadSett
              .version = WEIR_VERSION,
              .started_at_ms = node->clock_.wall_ms()};
     const cluster::ReadState state = [n = node.get(), self] {
-        if (n->seat_) return *n->seat_->steward().state();
+        if (n->member_) return *n->member_->controller().state();
         cluster::ClusterState alone{self->name, {*self}};
         alone.nodes[0].applied = n->shard_->visible().value;
         return alone;
@@ -134,15 +135,15 @@ Result<std::unique_ptr<Node>> Node::start(const LoadedSettings& loaded, ReadSett
     shard.incarnation = incarnation_of(identity);
     shard.seed = os::random_u64();
     shard.fingerprint_key = {hash_seed};
-    if (node->seat_) node->seat_->set_up(shard, starting.may_repair);
+    if (node->member_) node->member_->set_up(shard, starting.may_repair);
     auto* catalog = node->catalog_.get();
     node->shard_ = TRY(shard::LocalShard::open(
-        std::move(shard), *node->disk_, node->seat_ ? node->seat_->agreed_clock() : node->clock_, *node->metrics_,
+        std::move(shard), *node->disk_, node->member_ ? node->member_->agreed_clock() : node->clock_, *node->metrics_,
         [catalog](std::shared_ptr<const apply::Definitions> definitions) {
             catalog->on_definitions(std::move(definitions));
         }));
-    if (node->seat_) node->seat_->attach(*node->shard_);
-    catalog->attach(node->seat_ ? node->seat_->port() : *node->shard_);
+    if (node->member_) node->member_->attach(*node->shard_);
+    catalog->attach(node->member_ ? node->member_->port() : *node->shard_);
     node->shard_->start();
 
     node->short_reads_ = query::ShortReads::make(pool.shard_dir, *node->disk_, node->clock_);
@@ -154,27 +155,27 @@ Result<std::unique_ptr<Node>> Node::start(const LoadedSettings& loaded, ReadSett
     http.node_id = settings.node_id;
     http.version = WEIR_VERSION;
     http.cluster_state = state;
-    if (node->seat_)
-        http.cluster_command = [&steward = node->seat_->steward()](const auto& command) {
-            return steward.run(command);
+    if (node->member_)
+        http.cluster_command = [&controller = node->member_->controller()](const auto& command) {
+            return controller.run(command);
         };
     // Clients can take what is left, and no file that the log needs.
     http.connections_max =
         std::clamp<std::uint64_t>(files - std::min(files, log_files + other_files), 16, limits::connections_max);
     http.reload = [n = node.get()] { return n->reloader_->reload(); };
-    node->tcp_ = TRY(open_tcp_door(settings, http, {*node->catalog_, *node->metrics_, node->clock_}, node->ledger_));
+    node->tcp_ = TRY(open_tcp_server(settings, http, {*node->catalog_, *node->metrics_, node->clock_}, node->ledger_));
     node->http_ = TRY(http::Server::open(
         http, {*node->catalog_, *node->queries_, *node->metrics_, *node->disk_, node->clock_, node->tail_queries_.get(),
                node->history_.get(), node->own_queries_.get(), node->short_reads_.get(), &node->ledger_}));
     node->reloader_ =
-        std::make_unique<Reloader>(node->settings_, std::move(read_again), [n = node.get()](http::DoorRules rules) {
+        std::make_unique<Reloader>(node->settings_, std::move(read_again), [n = node.get()](http::AccessRules rules) {
             if (n->tcp_) n->tcp_->set_certificate(rules.tls);
             n->http_->change(std::move(rules));
         });
     self->address = node->http_->address();
-    if (node->seat_) {
-        node->seat_->steward().set_http(self->address);
-        TRY(node->seat_->announce());
+    if (node->member_) {
+        node->member_->controller().set_http(self->address);
+        TRY(node->member_->announce());
     }
     node->http_->start();
     if (node->tcp_) node->tcp_->start();
@@ -184,14 +185,14 @@ Result<std::unique_ptr<Node>> Node::start(const LoadedSettings& loaded, ReadSett
 
 Node::~Node() {
     sampler_.reset();
-    if (seat_) seat_->steward().step_down();  // first, so that clients of the other nodes wait for no election
+    if (member_) member_->controller().step_down();  // first, so that clients of the other nodes wait for no election
     if (tcp_) tcp_->stop(drain_ms);
     if (http_) http_->stop(drain_ms);
     for (query::Pool* pool : {queries_.get(), own_queries_.get(), tail_queries_.get()})
         if (pool != nullptr) pool->stop();
-    if (seat_) seat_->stop();
+    if (member_) member_->stop();
     if (shard_) shard_->stop();
-    if (seat_) seat_->close();
+    if (member_) member_->close();
 }
 
 }  // namespace weir::server

@@ -9,12 +9,12 @@
 #include "os/disk.h"
 #include "os/real_disk.h"
 #include "query/pool.h"
-#include "server/cluster_seat.h"
+#include "server/cluster_member.h"
 #include "server/current_settings.h"
 #include "server/reloader.h"
 #include "server/sampler.h"
 #include "server/settings.h"
-#include "server/tcp_door.h"
+#include "server/tcp_server.h"
 #include "shard/local_shard.h"
 
 #include <cstdint>
@@ -33,11 +33,11 @@ class Node {
     ~Node();  // drains, checkpoints, stops
 
     // A single node is ready even with a full disk. A node of a cluster is ready once it has joined and caught up.
-    bool ready() const { return seat_ ? catalog_->home().serves_writes().has_value() : catalog_->home().ready(); }
-    std::shared_ptr<const Interruption> interruption() const { return seat_ ? seat_->interruption() : nullptr; }
+    bool ready() const { return member_ ? catalog_->home().serves_writes().has_value() : catalog_->home().ready(); }
+    std::shared_ptr<const Interruption> interruption() const { return member_ ? member_->interruption() : nullptr; }
     LoadedSettings settings() const { return *settings_.now(); }
     std::string http_address() const { return http_->address(); }
-    const tcp::Door* tcp_door() const { return tcp_.get(); }
+    const tcp::Server* tcp_server() const { return tcp_.get(); }
     void reload() { reloader_->ask(); }  // has the settings read again; the log tells what came of it
 
   private:
@@ -54,10 +54,10 @@ class Node {
     std::unique_ptr<query::Pool> own_queries_;        // one for lists and SHOW
     std::unique_ptr<query::Pool> tail_queries_;       // one more, for the expressions of filtered tails
     std::unique_ptr<query::ShortReads> short_reads_;  // pages of views, for the door's loop
-    std::unique_ptr<ClusterSeat> seat_;               // links to the other nodes; null: this node is alone
+    std::unique_ptr<ClusterMember> member_;           // links to the other nodes; null: this node is alone
     std::unique_ptr<shard::LocalShard> shard_;        // log, consensus, apply: everything durable
     intake::Ledger ledger_;                           // memory that both doors hold
-    std::unique_ptr<tcp::Door> tcp_;                  // null: there are no listeners
+    std::unique_ptr<tcp::Server> tcp_;                // null: there are no listeners
     std::unique_ptr<http::Server> http_;              // the door opens last
     std::unique_ptr<Reloader> reloader_;              // changes its rules
     std::unique_ptr<Sampler> sampler_;                // reads metrics of all of them

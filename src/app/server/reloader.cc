@@ -17,7 +17,7 @@ constexpr std::chrono::seconds patience{30};
 
 }  // namespace
 
-Reloader::Reloader(CurrentSettings& settings, ReadSettings read_again, std::function<void(http::DoorRules)> change)
+Reloader::Reloader(CurrentSettings& settings, ReadSettings read_again, std::function<void(http::AccessRules)> change)
     : settings_(settings),
       read_again_(std::move(read_again)),
       change_(std::move(change)),

@@ -13,7 +13,7 @@ namespace weir::server {
 class Reloader {
   public:
     // `change` is told the door's new rules, on that thread. `settings` outlives this object.
-    Reloader(CurrentSettings& settings, ReadSettings read_again, std::function<void(http::DoorRules)> change);
+    Reloader(CurrentSettings& settings, ReadSettings read_again, std::function<void(http::AccessRules)> change);
     ~Reloader();  // whoever waits is answered first
 
     void ask() { asked_.post(nullptr); }  // the log tells what came of it. Any thread
@@ -28,7 +28,7 @@ class Reloader {
 
     CurrentSettings& settings_;
     const ReadSettings read_again_;
-    const std::function<void(http::DoorRules)> change_;
+    const std::function<void(http::AccessRules)> change_;
     os::Inbox<std::shared_ptr<Answer>> asked_{0};  // null: nobody waits. As many as there are threads of the door
     std::jthread thread_;
 };

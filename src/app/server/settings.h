@@ -6,7 +6,7 @@
 
 #include "base/result.h"
 #include "cluster/members.h"
-#include "http/door_rules.h"
+#include "http/access_rules.h"
 #include "server/config_file.h"
 #include "server/setting_values.h"
 #include "tcp/listener.h"
@@ -33,7 +33,7 @@ struct Settings {
     std::string cluster_secret_file;  // "" none
     std::string cluster_secret;       // the content of that file
     // Its keys are those that count: auth_keys, and the root key's. None: everybody is an admin.
-    http::DoorRules door;
+    http::AccessRules door;
     AuthMode auth_mode = AuthMode::automatic;
     std::vector<http::ApiKey> auth_keys;      // as configured
     std::string root_key_file;                // "" none

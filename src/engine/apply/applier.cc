@@ -43,7 +43,7 @@ Applier::Applier(ApplyOptions options, os::Disk& disk, Clock& clock, stream::Sta
     : options_(std::move(options)),
       disk_(disk),
       clock_(clock),
-      room_(options_.memory_bytes, clock),
+      free_memory_(options_.memory_bytes, clock),
       state_(state),
       drafts_(state),
       outputs_(std::move(outputs)) {
@@ -139,27 +139,27 @@ Status Applier::look_ahead(const log::Committed& entry) {
 }
 
 // Nothing is begun that may find no room half way: rows and checkpoints wait for it, as the doors do.
-bool Applier::has_room() {
+bool Applier::has_disk_space() {
     const auto free_bytes = disk_.free_bytes(options_.dir);
     // What changed of views is written to view.db, its log and the state store, each with pages around it.
-    room_needed_ = options_.disk_min_bytes == 0 ? 0 : room_for_log() + 6 * dirty_bytes();
-    const bool room = !free_bytes || free_bytes.value() >= room_needed_;
-    if (room != had_room_) {
-        had_room_ = room;
+    disk_space_needed_ = options_.disk_min_bytes == 0 ? 0 : disk_space_for_log() + 6 * dirty_bytes();
+    const bool room = !free_bytes || free_bytes.value() >= disk_space_needed_;
+    if (room != had_disk_space_) {
+        had_disk_space_ = room;
         obs::log(room ? obs::Level::info : obs::Level::error, room ? "apply_goes_on" : "apply_waits_for_disk",
-                 {{"dir", options_.dir}, {"min_free_bytes", std::to_string(room_needed_)}});
+                 {{"dir", options_.dir}, {"min_free_bytes", std::to_string(disk_space_needed_)}});
     }
     return room;
 }
 
 // Copying SQLite's log to view.db needs so much free space. A slow reader may have kept it from being copied for long.
-std::uint64_t Applier::room_for_log() const {
+std::uint64_t Applier::disk_space_for_log() const {
     return options_.disk_min_bytes == 0 ? 0 : options_.disk_min_bytes + database_->growth_bytes();
 }
 
 bool Applier::may_copy_log() const {
     const auto free_bytes = disk_.free_bytes(options_.dir);
-    return !free_bytes || free_bytes.value() >= room_for_log();
+    return !free_bytes || free_bytes.value() >= disk_space_for_log();
 }
 
 Status Applier::apply_entry(const log::Entry& entry, const log::EntryBuffer* buffer,
@@ -475,8 +475,8 @@ Status Applier::keep_late(View& view, std::string_view bytes) {
 Status Applier::spill_views() {
     fed_bytes_ = 0;
     // What is written here needs no sync, so that it can be less at once.
-    const std::uint64_t most = room_.is_tight() ? options_.checkpoint_dirty_bytes / 2 : dirty_bytes_max();
-    if (dirty_bytes() < most || !has_room()) return {};
+    const std::uint64_t most = free_memory_.is_tight() ? options_.checkpoint_dirty_bytes / 2 : dirty_bytes_max();
+    if (dirty_bytes() < most || !has_disk_space()) return {};
     counters_.spills.fetch_add(1, std::memory_order_relaxed);
     checkpoint_wanted_ = true;
     if (writes_rows()) TRY(begin_rows());
@@ -491,7 +491,7 @@ Status Applier::spill_views() {
         // What cannot be written stays in memory; LMDB calls a full disk by other names, too.
         if (!spilled && spilled.error().code == Errc::corrupt) return spilled;
     }
-    if (room_.is_tight()) os::return_freed_memory();  // a group is small blocks
+    if (free_memory_.is_tight()) os::return_freed_memory();  // a group is small blocks
     return {};
 }
 
@@ -782,7 +782,7 @@ Status Applier::sync_logs() {
 
 Result<std::int64_t> Applier::settle(bool force) {
     const std::int64_t now_us = clock_.monotonic_us();
-    const bool room = has_room();
+    const bool room = has_disk_space();
     // After a clean stop the tables hold everything, and reads begin on a full disk too.
     const bool writes_nothing = !recovered_ && !unsettled_ && row_changes_.empty();
     if (!room) {
@@ -810,7 +810,7 @@ Result<std::int64_t> Applier::settle(bool force) {
         last_rows_us_ =
             before_us + took_us + std::clamp<std::int64_t>(took_us * 2 - options_.rows_every_us, 0, rows_pause_us_max);
     }
-    TRY(begin_mend());
+    TRY(begin_repair());
     if (recovered_ && !checkpoint_running_ && (!checkpoint_is_current() || is_copy_due())) {
         if (checkpoint_wanted_ || is_copy_due() || recent_ids_ >= recent_ids_max() ||
             dirty_bytes() >= options_.checkpoint_dirty_bytes || log_bytes_ >= options_.checkpoint_log_bytes ||
@@ -887,11 +887,11 @@ std::uint64_t Applier::dirty_bytes() const {
 
 // It stays in memory, where it takes up to three times as much.
 std::uint64_t Applier::dirty_bytes_max() {
-    return options_.checkpoint_dirty_bytes * (room_.is_tight() ? 1 : 2);
+    return options_.checkpoint_dirty_bytes * (free_memory_.is_tight() ? 1 : 2);
 }
 
 bool Applier::is_full() {
-    if (!checkpoint_running_ && had_room_) return false;
+    if (!checkpoint_running_ && had_disk_space_) return false;
     return (checkpoint_running_ ? checkpoint_bytes_ : 0) + dirty_bytes() >= dirty_bytes_max();
 }
 
@@ -1047,7 +1047,7 @@ void Applier::checkpoint_done(CheckpointDone&& done) {
         stream.runs = std::move(result.runs);
         rebucket(stream.runs, stream.checkpoint_within_ms, stream.def->schema.dedup_within_ms);
         for (const auto& run : stream.runs)
-            mend_wanted_ = mend_wanted_ || run->is_damaged();
+            repair_wanted_ = repair_wanted_ || run->is_damaged();
         stream.past_runs = std::move(result.past_runs);
         for (const dedup::RunState& run : result.replaced_past_runs)
             unlink_past_run(stream, run.number);
@@ -1060,7 +1060,7 @@ void Applier::checkpoint_done(CheckpointDone&& done) {
         tell_known_ids(stream);
         outputs_.runs_adopted(facts_of(stream, false), result.has_all_ids ? done.applied.index : LogIndex(0));
     }
-    adopt_mended();
+    adopt_repaired();
     outputs_.checkpointed(done.applied.index, done.applied.term);
     copy_log();
 }

@@ -13,8 +13,8 @@
 #include "apply/checkpoint.h"
 #include "apply/copy.h"
 #include "apply/definitions.h"
-#include "apply/mend.h"
 #include "apply/parts.h"
+#include "apply/repair.h"
 #include "apply/view_plan.h"
 #include "base/clock.h"
 #include "base/ids.h"
@@ -24,7 +24,7 @@
 #include "log/committed.h"
 #include "log/entry.h"
 #include "os/disk.h"
-#include "os/memory_room.h"
+#include "os/free_memory.h"
 #include "record/stream.h"
 #include "store/database.h"
 #include "stream/state_drafts.h"
@@ -75,7 +75,7 @@ struct ApplyOptions {
     std::int64_t rows_every_us = 20'000;  // between SQLite transactions
     std::int64_t checkpoint_every_us = 5'000'000;
     std::uint64_t checkpoint_dirty_bytes = 32u << 20;
-    std::size_t memory_bytes = 0;  // of this process: see os/memory_room.h; 0: any
+    std::size_t memory_bytes = 0;  // of this process: see os/free_memory.h; 0: any
     std::uint64_t checkpoint_log_bytes =
         512u << 20;  // a start has so much to apply again at most, beside what comes meanwhile
     std::int64_t unlink_after_us = 15'000'000;  // the longest read deadline: readers may still hold the list of files
@@ -119,7 +119,7 @@ class Applier {
         std::function<void(ObjectId)> view_caught_up =
             {};  // an entry "view live" is due; said again to each new leader
         std::function<void(StreamFacts&&)> stream_altered = {};  // has another definition; recent is empty here
-        std::function<void(MendJob&&)> mend_run = {};            // answers with run_mended(), whenever it is done
+        std::function<void(RepairJob&&)> repair_run = {};        // answers with run_repaired(), whenever it is done
         // A request that this process took and another node stored: told when it is visible where it has no outcome of
         // its own, else at once. And the first entry of each term, behind all that is told of the terms before.
         std::function<void(const log::Relayed&, LogIndex, const Status&)> relayed = {};
@@ -142,16 +142,16 @@ class Applier {
     void checkpoint_done(CheckpointDone&& done);
     void want_checkpoint() { checkpoint_wanted_ = true; }
     void want_copy(CopyOrder&& order) { copy_orders_.push_back(std::move(order)); }  // each at a checkpoint of its own
-    bool ids_are_damaged() const { return mending_; }
+    bool ids_are_damaged() const { return repairing_; }
     // This node leads from the entry behind `after` on: once that is applied and may be read, recovered() says what the
     // log holds, and what the leader should propose is said again.
     void tell_leader(LogIndex after) { leader_waits_ = after; }
-    // Somebody met a dedup run that is damaged (mend.h).
-    void want_mend() {
-        mend_wanted_ = true;
-        next_mend_us_ = 0;
+    // Somebody met a dedup run that is damaged (repair.h).
+    void want_repair() {
+        repair_wanted_ = true;
+        next_repair_us_ = 0;
     }
-    void run_mended(MendDone&& done);
+    void run_repaired(RepairDone&& done);
     // The node stops: views that are being built go on after the next start, from the last checkpoint, but for those
     // whose entry "view live" may be among what is still applied; a dedup run that is not made again yet begins anew.
     void pause() {
@@ -163,10 +163,10 @@ class Applier {
     // room on the disk; or a view's build is behind what comes in, or waits for room as its entry "view live" would.
     // For neither while the log is read at a start: nobody could read before.
     bool must_wait() {
-        return is_full() || (builds_ > 0 && recovered_ && (build_is_behind_ || (!had_room_ && !paused_)));
+        return is_full() || (builds_ > 0 && recovered_ && (build_is_behind_ || (!had_disk_space_ && !paused_)));
     }
     // What must be free before anything more is written; 0: it is. Nobody should send more events until then.
-    std::uint64_t room_wanted() const { return had_room_ ? 0 : room_needed_; }
+    std::uint64_t disk_space_wanted() const { return had_disk_space_ ? 0 : disk_space_needed_; }
     // The last act of a node that stops, once no entry and no checkpoint comes: what readers have not been told yet.
     Status finish() { return unsettled_ ? commit_rows(false) : Status(); }
     bool checkpoint_is_current() const {
@@ -229,9 +229,9 @@ class Applier {
     Status recover_known_ids();
     void forget_past_runs(Stream& stream, std::int64_t through_ms);
     Status forget_missing_past_runs(Stream& stream);
-    // mend.cc
-    Status begin_mend();
-    void adopt_mended();
+    // repair.cc
+    Status begin_repair();
+    void adopt_repaired();
     static void give_up_run(Stream& stream, const dedup::RunState& lost, const std::string& why);
     Status define_view(const log::DefineView& define, std::int64_t append_ms);
     View* view_named(const std::string& name) const;
@@ -272,8 +272,8 @@ class Applier {
     void begin_copy(CheckpointJob& job);
     Status let_readers_in();
     void hold_readers(bool hold);
-    bool has_room();
-    std::uint64_t room_for_log() const;
+    bool has_disk_space();
+    std::uint64_t disk_space_for_log() const;
     bool may_copy_log() const;
     void copy_log();
     void touch(Stream& stream);
@@ -303,7 +303,7 @@ class Applier {
     ApplyOptions options_;
     os::Disk& disk_;
     Clock& clock_;
-    os::MemoryRoom room_;
+    os::FreeMemory free_memory_;
     stream::StateStore& state_;
     stream::StateDrafts drafts_;
     Outputs outputs_;
@@ -340,8 +340,8 @@ class Applier {
     std::size_t late_bytes_ = 0;
     bool readers_held_ = false;
     bool log_waits_ = false;  // SQLite's, for room in view.db
-    bool had_room_ = true;
-    std::uint64_t room_needed_ = 0;
+    bool had_disk_space_ = true;
+    std::uint64_t disk_space_needed_ = 0;
     bool in_transaction_ = false;  // late rows were spilled: the next row commit closes it
     std::vector<std::pair<LogIndex, std::vector<std::pair<log::ControlDone, Status>>>>
         answers_;                                                // told after the next row commit
@@ -350,7 +350,7 @@ class Applier {
     std::size_t held_bytes_ = 0;
     std::int64_t last_rows_us_ = 0, last_checkpoint_us_ = 0;
     bool unsettled_ = false, checkpoint_wanted_ = false, checkpoint_running_ = false;
-    // Builds moved, or runs were mended, since the last checkpoint began: that adds nothing to the log.
+    // Builds moved, or runs were repaired, since the last checkpoint began: that adds nothing to the log.
     bool changed_beside_log_ = false;
     bool paused_ = false;
     std::uint64_t recent_ids_ = 0;
@@ -362,10 +362,10 @@ class Applier {
     std::size_t builds_ = 0;              // of them
     bool build_is_behind_ = false;        // of one of them, after its last slice: entries wait
     bool busy_ = false;                   // an entry was applied since the last slice of a build
-    bool mend_wanted_ = false, mending_ = false;
-    std::int64_t next_mend_us_ = 0;
-    std::optional<MendDone> mended_;                                // waits for the end of a checkpoint
-    std::vector<std::shared_ptr<const dedup::Run>> replaced_runs_;  // by mended ones, since the last checkpoint began
+    bool repair_wanted_ = false, repairing_ = false;
+    std::int64_t next_repair_us_ = 0;
+    std::optional<RepairDone> repaired_;                            // waits for the end of a checkpoint
+    std::vector<std::shared_ptr<const dedup::Run>> replaced_runs_;  // by repaired ones, since the last checkpoint began
     struct Unlink {
         std::int64_t due_us = 0;
         LogIndex after;  // once a checkpoint at or past this index is durable

@@ -131,14 +131,15 @@ struct StreamRuns {
 
 struct CheckpointJob {
     AppliedRecord applied;
-    log::Unsynced unsynced;                                        // of the logs
-    stream::StateSource drafts;                                    // come first; null: there are none
-    std::vector<stream::StateChange> changes;                      // everything but the streams below
-    std::vector<StreamRuns> streams;                               // whose records change
-    std::vector<std::shared_ptr<const dedup::Run>> replaced_runs;  // already (mend.h): from here on nothing lists them
-    std::size_t run_bytes_held = 0;                                // fences and filters of all streams' runs, now
-    std::function<void()> afterwards = nullptr;                    // once it is durable: see copy.h
-    std::size_t run_bytes_max = SIZE_MAX;                          // what loading filters may bring that to
+    log::Unsynced unsynced;                    // of the logs
+    stream::StateSource drafts;                // come first; null: there are none
+    std::vector<stream::StateChange> changes;  // everything but the streams below
+    std::vector<StreamRuns> streams;           // whose records change
+    std::vector<std::shared_ptr<const dedup::Run>>
+        replaced_runs;                           // already (repair.h): from here on nothing lists them
+    std::size_t run_bytes_held = 0;              // fences and filters of all streams' runs, now
+    std::function<void()> afterwards = nullptr;  // once it is durable: see copy.h
+    std::size_t run_bytes_max = SIZE_MAX;        // what loading filters may bring that to
 };
 
 struct CheckpointDone {

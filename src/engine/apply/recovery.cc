@@ -206,7 +206,7 @@ Status Applier::recover_streams() {
         if (!runs) return at(runs.error(), "dedup index of stream " + record.name);
         stream.runs = std::move(runs).value();
         for (const auto& run : stream.runs)
-            mend_wanted_ = mend_wanted_ || run->is_damaged();
+            repair_wanted_ = repair_wanted_ || run->is_damaged();
         TRY(forget_missing_past_runs(stream));
     }
     return {};
@@ -295,8 +295,8 @@ Status Applier::open_database() {
     const std::string path = options_.dir + "/view.db";
     TRY(cut_to_whole_pages(disk_, path));
     store::DatabaseOptions database = options_.database;
-    if (database.wait_for_room) {
-        database.wait_for_room = [this, wait = options_.database.wait_for_room] {
+    if (database.wait_for_disk_space) {
+        database.wait_for_disk_space = [this, wait = options_.database.wait_for_disk_space] {
             hold_readers(false);  // the log cannot be emptied before there is room
             return wait();
         };

@@ -127,7 +127,7 @@ class LmdbStore final : public StateStore {
         map_bytes_ = map_bytes;
         TRY(open_environment(map_bytes));
         TRY(check_end(dir + "/data.mdb"));
-        return with_room([this] { return finish_commit(); });
+        return with_disk_space([this] { return finish_commit(); });
     }
 
     // A file without a name: it goes with the process, however that ends.
@@ -169,7 +169,7 @@ class LmdbStore final : public StateStore {
     }
 
     Status commit_after(const StateSource& before, const std::vector<StateChange>& changes) override {
-        return with_room([&] { return try_to_commit(before, changes); });
+        return with_disk_space([&] { return try_to_commit(before, changes); });
     }
 
     Result<std::unique_ptr<StateStore>> make_scratch() override {
@@ -182,7 +182,7 @@ class LmdbStore final : public StateStore {
     // Again with a larger map where `commit` finds it full. After a failed write LMDB refuses all transactions: then
     // the environment is opened again, so that the same commit can be made again.
     template <class Commit>
-    Status with_room(Commit&& commit) {
+    Status with_disk_space(Commit&& commit) {
         for (;;) {
             Status done = commit();
             if (done || is_scratch_) return done;

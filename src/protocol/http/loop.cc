@@ -102,7 +102,7 @@ Loop::Loop(const ServerOptions& options, ServerParts parts, Authenticator& auth,
     : options_(options),
       parts_(parts),
       mailbox_(std::move(mailbox)),
-      rules_(std::make_shared<const DoorRules>(options.rules)),
+      rules_(std::make_shared<const AccessRules>(options.rules)),
       auth_(auth),
       live_(live),
       browsers_(rules_->hosts, rules_->origins),
@@ -425,7 +425,7 @@ void Loop::on_tick() {
     metrics_.body_bytes_in_flight(budget_.bytes(Account::bodies));
     workers_->expire(now);
     intake_.expire();
-    if (budget_.room().is_tight()) return_memory();
+    if (budget_.free_memory().is_tight()) return_memory();
     // close() only marks: the map changes in on_closed.
     for (auto& [id, connection] : connections_)
         check_deadlines(*connection, now);
@@ -595,7 +595,7 @@ bool Loop::may_last(const Connection& c) {
     return c.route->place == Place::pool || c.route->place == Place::live;
 }
 
-bool Loop::is_welcome(const Connection& c, const DoorRules& before) const {
+bool Loop::is_welcome(const Connection& c, const AccessRules& before) const {
     if (!c.origin.empty() && !browsers_.allows_origin(c.origin)) return false;
     const auto key = std::ranges::find(rules_->keys, c.caller.name, &ApiKey::name);
     return rules_->keys.empty() || (key != rules_->keys.end() && std::ranges::count(before.keys, *key) > 0);

@@ -44,12 +44,12 @@ std::string index_text(ShardId shard, LogIndex index) {
 }
 
 Status check_ready(const RouteContext& context) {
-    const shard::Port& shard = context.parts.catalog.home();
+    const shard::Handle& shard = context.parts.catalog.home();
     if (shard.ready()) return {};
     return shard.not_ready();
 }
 
-Status check_room(const RouteContext& context) {
+Status check_disk_space(const RouteContext& context) {
     if (!context.parts.catalog.home().disk_full()) return {};
     return Error{Errc::disk_full, "the disk is full; nothing was made: free space, then send it again"};
 }
@@ -61,7 +61,7 @@ std::shared_ptr<const catalog::CatalogSnapshot> definitions_with(catalog::Catalo
     return catalog.snapshot();
 }
 
-Status check_place(const query::Cursor& place, shard::Port& shard) {
+Status check_place(const query::Cursor& place, shard::Handle& shard) {
     const auto is_within = [&place](LogIndex end) {
         return place.index <= end || (place.index.value - end.value == 1 && place.ordinal == 0);
     };
@@ -81,19 +81,19 @@ Status check_place(const query::Cursor& place, shard::Port& shard) {
                                              "let `from` be beginning, end or a time"};
 }
 
-std::string stale_header(const shard::Port& shard) {
+std::string stale_header(const shard::Handle& shard) {
     return "Weir-Stale-Ms: " + std::to_string(shard.stale_ms()) + "\r\n";
 }
 
 std::string catch_up_with_leader(const RouteContext& context) {
-    shard::Port& shard = context.parts.catalog.home();
+    shard::Handle& shard = context.parts.catalog.home();
     if (shard.knows_read_index() || !shard.ready()) return {};
     const Result<bool> has_all = shard.catch_up(std::chrono::milliseconds(leader_wait_ms));
     if (!has_all) return stale_header(shard);
     return has_all.value() ? "" : "X-Behind: true\r\n";
 }
 
-bool wait_visible(const RouteContext& context, shard::Port& shard, LogIndex index, std::int64_t timeout_ms) {
+bool wait_visible(const RouteContext& context, shard::Handle& shard, LogIndex index, std::int64_t timeout_ms) {
     // In slices, so that a stopping server waits for none of them to its end.
     constexpr std::int64_t slice_ms = 100;
     while (true) {
@@ -105,7 +105,7 @@ bool wait_visible(const RouteContext& context, shard::Port& shard, LogIndex inde
     }
 }
 
-Result<std::unique_ptr<store::Reader>> open_tables(const RouteContext& context, const shard::Port& shard) {
+Result<std::unique_ptr<store::Reader>> open_tables(const RouteContext& context, const shard::Handle& shard) {
     return store::Reader::open(shard.data_dir() + "/view.db",
                                [&clock = context.parts.clock] { return clock.monotonic_us(); });
 }

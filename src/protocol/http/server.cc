@@ -36,8 +36,8 @@ class HttpServer : public Server {
         thread_ = os::start_thread("weir-http", [this] { loop_->run(*workers_); });
     }
 
-    void change(DoorRules rules) override {
-        mailbox_->post(RulesChanged{std::make_shared<const DoorRules>(std::move(rules))});
+    void change(AccessRules rules) override {
+        mailbox_->post(RulesChanged{std::make_shared<const AccessRules>(std::move(rules))});
     }
 
     void stop(std::int64_t drain_ms) override {

@@ -9,7 +9,7 @@
 #include "base/result.h"
 #include "catalog/catalog.h"
 #include "cluster/state.h"
-#include "http/door_rules.h"
+#include "http/access_rules.h"
 #include "intake/budget.h"
 #include "obs/history.h"
 #include "obs/metrics.h"
@@ -32,7 +32,7 @@ struct ServerOptions {
     cluster::ReadState cluster_state;       // empty: this node is alone
     cluster::RunCommand cluster_command;    // the same
     std::string listen = "127.0.0.1:8080";  // host:port, port 0: any
-    DoorRules rules;                        // at first
+    AccessRules rules;                      // at first
     bool undeclared_streams = true;
     std::string node_id = "n1";
     std::string version;
@@ -70,7 +70,7 @@ class Server {
     virtual void start() = 0;
     // For every request that comes later. Bodies, queries and tails are cut off whose key is gone or another now, or
     // whose origin is. Any thread.
-    virtual void change(DoorRules rules) = 0;
+    virtual void change(AccessRules rules) = 0;
     // Stops accepting and lets requests in flight finish up to `drain_ms`. Then stops the query pool: what still runs
     // is answered `shutting_down` (or, if its rows have begun, cut off), within a second more. Closes everything, joins
     // its threads. The pool is stopped in any case.

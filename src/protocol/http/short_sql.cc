@@ -32,7 +32,7 @@ class TextSink final : public query::ResultSink {
 };
 
 // What the caller asked to see, or what was committed when it came. A worker's thread can wait for it.
-bool is_visible(const Call& call, const SqlRequest& request, const shard::Port& shard) {
+bool is_visible(const Call& call, const SqlRequest& request, const shard::Handle& shard) {
     const LogIndex visible = shard.visible();
     if (request.min_index.empty()) return visible >= call.committed;
     return std::ranges::all_of(request.min_index, [&](const ShardIndex& wanted) {
@@ -68,7 +68,7 @@ Result<Answer> ShortSql::read(const Call& call) {
     const bool asks_for_more =
         request.rows_max > limits::sql_rows_default || request.timeout_ms > limits::sql_timeout_ms_default;
     if (asks_for_more && call.caller.role != Role::admin) return not_here;
-    const shard::Port& shard = parts_.catalog.home();
+    const shard::Handle& shard = parts_.catalog.home();
     const bool is_current = shard.ready() && shard.knows_read_index() && is_visible(call, request, shard);
     if (!is_current || parts_.queries.held()) return not_here;
     query::QueryRequest query;

@@ -162,7 +162,7 @@ void Workers::run(std::size_t index) {
         if (jobs.empty() && inbox.closed()) return;
         for (Job& job : jobs) {
             if (auto* read = std::get_if<ReadAnswer>(&job)) {
-                const shard::Port& shard = *read->shard;
+                const shard::Handle& shard = *read->shard;
                 mailbox_->post(AnswerRead{read->connection, query::read_answer(context_.parts.disk, shard.data_dir(),
                                                                                shard.id(), read->offset)});
             } else if (std::holds_alternative<ReturnMemory>(job)) {

@@ -7,8 +7,8 @@
 #pragma once
 
 #include "base/clock.h"
+#include "cluster/cluster_view.h"
 #include "cluster/links.h"
-#include "cluster/picture.h"
 #include "consensus/group.h"
 #include "os/snapshot.h"
 

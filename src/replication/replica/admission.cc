@@ -228,7 +228,7 @@ void Admission::on_message(AdmissionMessage&& any) {
             self.leading_ = true;
             self.next_index_ = m.next_index;
             self.term_ = m.term;
-            self.reign_ = m.reign;
+            self.leadership_id_ = m.leadership_id;
             self.committed_ = std::max(self.committed_, m.committed);
         }
         void operator()(message::Resigned&&) const { self.resign(); }
@@ -480,7 +480,7 @@ void Admission::admit(IngestRequest&& request) {
     if (request.dry_run) return try_out(*state, std::move(request));
     if (request.key && was_answered(request)) return;
     Waiter waiter;
-    waiter.reign = reign_;
+    waiter.leadership_id = leadership_id_;
     waiter.outcome.shard = options_.shard;
     LogIndex wait_on;  // 0: nothing to wait for
     admit_events(*state, request, waiter.outcome, wait_on);
@@ -834,7 +834,7 @@ void Admission::seal_and_propose() {
 
     Proposal proposal;
     proposal.index = next_index_;
-    proposal.reign = reign_;
+    proposal.leadership_id = leadership_id_;
     proposal.buffer = std::move(buffer);
     proposal.waiters = std::move(pending_->waiters);
     proposal.controls = std::move(pending_->controls);

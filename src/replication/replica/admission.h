@@ -38,13 +38,13 @@ namespace weir::replica {
 struct Waiter {
     std::function<void(IngestOutcome&&)> done;
     IngestOutcome outcome;
-    std::uint64_t reign = 0;  // of message::Leading
+    std::uint64_t leadership_id = 0;  // of message::Leading
 };
 
 // One entry to commit.
 struct Proposal {
-    LogIndex index;           // where it will stand
-    std::uint64_t reign = 0;  // of message::Leading
+    LogIndex index;                   // where it will stand
+    std::uint64_t leadership_id = 0;  // of message::Leading
     std::shared_ptr<log::EntryBuffer> buffer;
     std::vector<Waiter> waiters;
     std::vector<log::ControlDone> controls;  // one a control section
@@ -78,12 +78,12 @@ struct Leading {  // the raft loop: this node leads from here
     LogIndex next_index;
     Term term;
     LogIndex committed;
-    // Which time that is. A change of members puts an entry between those of admission: that ends a reign, too.
-    std::uint64_t reign = 0;
+    // Which time that is. A change of members puts an entry between those of admission: that ends a leadership, too.
+    std::uint64_t leadership_id = 0;
 };
 struct Resigned {};  // the raft loop: this node leads no more
-struct Recovered {   // apply: everything before this reign is applied
-    std::uint64_t reign = 0;
+struct Recovered {   // apply: everything before this leadership is applied
+    std::uint64_t leadership_id = 0;
     std::vector<StreamAdmission> streams;
     std::int64_t last_append_ms = INT64_MIN;
     std::int64_t after_gap_ms = INT64_MIN;  // the last append that came 30 days after the one before
@@ -245,7 +245,7 @@ class Admission {
     bool leading_ = false, recovered_ = false, stopping_ = false;
     std::atomic<bool>&ready_, &idle_, &disk_full_;  // the board's
     Term term_;
-    std::uint64_t reign_ = 0;
+    std::uint64_t leadership_id_ = 0;
     LogIndex next_index_;  // of the pending entry
     LogIndex committed_;
     Backlog unapplied_;     // bytes that this node has not applied

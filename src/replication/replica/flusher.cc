@@ -43,7 +43,7 @@ void Flusher::watch_disk() {
     }
     const auto free_bytes = disk_.free_bytes(data_dir_);
     if (!free_bytes) return;
-    const std::uint64_t reserve_bytes = std::max(disk_reserve_bytes_, room_wanted_.load());
+    const std::uint64_t reserve_bytes = std::max(disk_reserve_bytes_, disk_space_wanted_.load());
     const bool full = free_bytes.value() < reserve_bytes;
     if (full == full_) return;
     full_ = full;

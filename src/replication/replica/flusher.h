@@ -44,7 +44,7 @@ class Flusher {
     bool has_jobs() const { return !jobs_.empty(); }  // after step(): the disk is full
 
     // Events are turned away with less than this free, too. Any thread.
-    void want_room(std::uint64_t bytes) { room_wanted_ = bytes; }
+    void want_disk_space(std::uint64_t bytes) { disk_space_wanted_ = bytes; }
     const FlusherCounters& counters() const { return counters_; }
 
   private:
@@ -58,7 +58,7 @@ class Flusher {
     Outputs outputs_;
     FlusherCounters counters_;
     std::deque<FlushJob> jobs_;
-    std::atomic<std::uint64_t> room_wanted_{0};
+    std::atomic<std::uint64_t> disk_space_wanted_{0};
     bool full_ = false;
     std::int64_t next_watch_us_ = 0;
     std::uint64_t bytes_since_watch_ = 0;

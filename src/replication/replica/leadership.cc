@@ -34,8 +34,8 @@ void Leadership::on_message(AdmissionMessage&& message) {
     if (const auto* leading = std::get_if<message::Leading>(&message)) {
         if (term_) term_->resign();
         term_ = std::make_unique<Admission>(options_, clock_, outputs_.admission);
-        reign_ = leading->reign;
-        outputs_.recover(LogIndex(leading->next_index.value - 1), reign_);
+        leadership_id_ = leading->leadership_id;
+        outputs_.recover(LogIndex(leading->next_index.value - 1), leadership_id_);
         term_->on_message(std::move(message));
         if (stopping_) term_->on_message(message::Stop{});
         return;
@@ -45,7 +45,8 @@ void Leadership::on_message(AdmissionMessage&& message) {
         term_.reset();
         return;
     }
-    if (const auto* recovered = std::get_if<message::Recovered>(&message); recovered && recovered->reign != reign_)
+    if (const auto* recovered = std::get_if<message::Recovered>(&message);
+        recovered && recovered->leadership_id != leadership_id_)
         return;
     if (const auto* disk = std::get_if<message::DiskState>(&message)) options_.board->disk_full = disk->full;
     stopping_ = stopping_ || std::holds_alternative<message::Stop>(message);

@@ -1,7 +1,7 @@
 // Who admits while this node leads, and nobody while it does not. An Admission is one term's; this makes it when the
-// raft loop says that a reign begins, has apply tell it what the log holds, and drops it when the reign ends. Requests
-// that come while another node leads are told so at once. A state machine without threads (see admission.h). Owner: the
-// admission thread.
+// raft loop says that a leadership begins, has apply tell it what the log holds, and drops it when the leadership ends.
+// Requests that come while another node leads are told so at once. A state machine without threads (see admission.h).
+// Owner: the admission thread.
 #pragma once
 
 #include "base/clock.h"
@@ -17,8 +17,8 @@ class Leadership {
   public:
     struct Outputs {
         Admission::Outputs admission;
-        // To apply: once everything up to `after` is applied, a message::Recovered of this reign.
-        std::function<void(LogIndex after, std::uint64_t reign)> recover;
+        // To apply: once everything up to `after` is applied, a message::Recovered of this leadership.
+        std::function<void(LogIndex after, std::uint64_t leadership_id)> recover;
     };
     Leadership(AdmissionOptions options, Clock& clock, Outputs outputs);
     ~Leadership();
@@ -37,7 +37,7 @@ class Leadership {
     Clock& clock_;
     Outputs outputs_;
     std::unique_ptr<Admission> term_;  // null: another node leads, or none
-    std::uint64_t reign_ = 0;
+    std::uint64_t leadership_id_ = 0;
     bool stopping_ = false;
 };
 

@@ -177,8 +177,8 @@ void RaftLoop::truncate_from(LogIndex index) {
     }
 }
 
-// A reign lasts as long as each proposal becomes the next entry, because admission counts on that for offsets and ids.
-// So it also ends when leadership is being handed over, and when consensus puts an entry of its own into the log.
+// A leadership lasts as long as each proposal becomes the next entry, because admission counts on that for offsets and
+// ids. So it also ends when leadership is being handed over, and when consensus puts an entry of its own into the log.
 void RaftLoop::tell_role(bool has_own_entry) {
     const bool is_leader = group_->is_leader() && group_->transferee() == 0;
     const bool did_lead = leads_;
@@ -186,7 +186,7 @@ void RaftLoop::tell_role(bool has_own_entry) {
     leads_ = is_leader;
     if (is_leader && (!did_lead || has_own_entry)) {
         outputs_.admission(message::Leading{LogIndex(group_->last_index().value + 1), group_->term(),
-                                            LogIndex(committed_.load()), ++reign_});
+                                            LogIndex(committed_.load()), ++leadership_id_});
     }
 }
 
@@ -378,8 +378,8 @@ void RaftLoop::on_message(RaftMessage&& any) {
             auto& proposal = m.proposal;
             consensus::Effects effects;
             Result<LogIndex> index = not_stored();
-            // Of a former reign: its index is somebody else's.
-            if (self.leads_ && proposal.reign == self.reign_)
+            // Of a former leadership: its index is somebody else's.
+            if (self.leads_ && proposal.leadership_id == self.leadership_id_)
                 index = self.group_->propose(proposal.buffer->bytes, self.now_ms(), effects);
             if (!index) return fail({std::move(proposal.waiters), std::move(proposal.controls)}, index.error());
             // Admission gave offsets and dedup places for this very index.
@@ -390,8 +390,9 @@ void RaftLoop::on_message(RaftMessage&& any) {
             self.in_flight_.back().followed = {std::move(proposal.waiters), std::move(proposal.controls)};
         }
         void operator()(message::WaitOn&& m) const {
-            // The entry that a former reign had in mind may never have been in the log, or have been truncated.
-            if (!self.leads_ || m.waiter.reign != self.reign_) return fail({{std::move(m.waiter)}, {}}, not_stored());
+            // The entry that a former leadership had in mind may never have been in the log, or have been truncated.
+            if (!self.leads_ || m.waiter.leadership_id != self.leadership_id_)
+                return fail({{std::move(m.waiter)}, {}}, not_stored());
             for (auto& flight : self.in_flight_) {
                 if (flight.index == m.index) {
                     flight.followed.waiters.push_back(std::move(m.waiter));

@@ -226,7 +226,7 @@ class RaftLoop {
     LogIndex last_at_start_, readable_from_;
     LogIndex keep_from_;
     LogIndex checkpointed_;  // by apply; the log goes back to start_.checkpoint_index
-    std::uint64_t reign_ = 0;
+    std::uint64_t leadership_id_ = 0;
     std::atomic<std::uint64_t> committed_{0}, term_{0}, leader_{0};
     std::atomic<bool> leads_{false};
 };

@@ -16,7 +16,7 @@
 #include "shard/copy_server.h"
 #include "shard/patient_disk.h"
 #include "shard/shard_metrics.h"
-#include "shard/start_room.h"
+#include "shard/start_disk_space.h"
 #include "shard/stream_facts.h"
 
 #include <atomic>
@@ -40,10 +40,10 @@ struct WantMend {};
 struct PauseBuilds {};
 struct LeaderBegins {  // this node leads from the entry behind `after` on
     LogIndex after;
-    std::uint64_t reign = 0;
+    std::uint64_t leadership_id = 0;
 };
 using ApplyMessage = std::variant<log::Committed, CheckpointFinished, WantCheckpoint, WantMend, PauseBuilds,
-                                  LeaderBegins, apply::MendDone, log::Watch, apply::CopyOrder>;
+                                  LeaderBegins, apply::RepairDone, log::Watch, apply::CopyOrder>;
 
 // An entry up to this is written and synced by the admission thread itself: nothing else could be proposed meanwhile
 // (replica/admission.cc), and waking the flusher takes as long as a fast disk. Larger ones overlap with what comes in.
@@ -52,7 +52,7 @@ constexpr std::size_t flush_here_bytes_max = 64 * limits::kib;
 constexpr std::size_t apply_bytes_min = 8 * limits::kib;
 constexpr std::int64_t apply_sleep_us_max = 20'000;
 constexpr std::int64_t flush_patience_us = 1'000'000;
-constexpr std::int64_t room_log_every_us = 60'000'000;
+constexpr std::int64_t disk_space_log_every_us = 60'000'000;
 constexpr std::chrono::milliseconds drain_max{5'000};
 constexpr std::size_t copy_requests_max = 16;
 constexpr std::chrono::milliseconds final_checkpoint_max{20'000};
@@ -81,7 +81,7 @@ class Shard final : public LocalShard {
           clock_(clock),
           dir_(shard_dir(options_.data_dir, options_.shard)),
           wal_dir_(options_.data_dir + "/wal"),
-          start_room_(disk, options_.data_dir, options_.disk_reserve_bytes / 3, options_.disk_reserve_bytes),
+          start_disk_space_(disk, options_.data_dir, options_.disk_reserve_bytes / 3, options_.disk_reserve_bytes),
           apply_disk_(patient_disk(disk, [this](const Error& full) { return commit_waits(full.detail); })),
           checkpoint_disk_(patient_disk(disk, [this](const Error& full) { return checkpoint_waits(full); })),
           request_inbox_(options_.inbox_bytes_max),
@@ -158,8 +158,8 @@ class Shard final : public LocalShard {
     void apply_thread();
     Status run_apply();
     void checkpoint_thread();
-    bool wait_for_room(const char* who, const std::string& why);
-    bool checkpoint_waits(const Error& full) { return wait_for_room("checkpoint_waits_for_disk", full.detail); }
+    bool wait_for_disk_space(const char* who, const std::string& why);
+    bool checkpoint_waits(const Error& full) { return wait_for_disk_space("checkpoint_waits_for_disk", full.detail); }
     bool commit_waits(const std::string& why);
     // Less free: rows and checkpoints wait.
     std::uint64_t disk_min_bytes() const { return options_.disk_reserve_bytes / 6; }
@@ -168,9 +168,9 @@ class Shard final : public LocalShard {
     os::Disk& disk_;
     Clock& clock_;
     std::string dir_, wal_dir_;
-    StartRoom start_room_;  // the checkpoint thread's, once it runs
+    StartDiskSpace start_disk_space_;  // the checkpoint thread's, once it runs
     std::unique_ptr<os::Disk> apply_disk_, checkpoint_disk_;
-    std::atomic<std::int64_t> next_room_log_us_{0};
+    std::atomic<std::int64_t> next_disk_space_log_us_{0};
 
     os::Inbox<replica::IngestRequest> request_inbox_;       // queue 1
     os::Inbox<replica::AdmissionMessage> admission_inbox_;  // what the shard's own threads tell admission
@@ -197,7 +197,7 @@ class Shard final : public LocalShard {
     std::atomic<std::int64_t> last_append_ms_{0};
     std::atomic<std::uint64_t> turned_away_{0};    // by queue 1
     std::atomic<std::size_t> read_back_bytes_{0};  // of the entry at hand, where queue 2 was full
-    std::atomic<bool> recovered_{false}, finish_{false}, last_checkpoint_made_{false}, waits_for_room_{false};
+    std::atomic<bool> recovered_{false}, finish_{false}, last_checkpoint_made_{false}, waits_for_disk_space_{false};
     bool started_ = false, stopped_ = false;
 
     std::unique_ptr<stream::StateStore> state_;
@@ -206,18 +206,18 @@ class Shard final : public LocalShard {
     std::unique_ptr<replica::RaftLoop> raft_;
     std::unique_ptr<apply::Applier> applier_;
     std::unique_ptr<CopyServer> copies_;
-    std::uint64_t reign_ = 0;  // that apply was asked about last; the apply thread's
+    std::uint64_t leadership_id_ = 0;  // that apply was asked about last; the apply thread's
     obs::Histogram flush_seconds_;
 
     std::jthread threads_[6];
-    std::jthread mend_thread_;  // the apply thread's; there is one while a dedup run is made again
+    std::jthread repair_thread_;  // the apply thread's; there is one while a dedup run is made again
 };
 
 Status Shard::open(obs::Metrics& metrics,
                    std::function<void(std::shared_ptr<const apply::Definitions>)> on_definitions) {
     flush_seconds_ = metrics.histogram("weir_wal_flush_seconds", "Disk sync latency of the write-ahead log.",
                                        {0.0001, 0.0002, 0.0005, 0.001, 0.002, 0.005, 0.01, 0.02, 0.05, 0.1, 0.5, 1, 5});
-    start_room_.give();
+    start_disk_space_.give();
     copies_ = std::make_unique<CopyServer>(
         CopyServer::Options{options_.data_dir, options_.shard, options_.fingerprint_key.seed,
                             options_.disk_reserve_bytes},
@@ -256,8 +256,8 @@ Status Shard::open(obs::Metrics& metrics,
                                   (void)apply_inbox_.post(WantMend{});
                                   apply_inbox_.interrupt();
                               }},
-            .recover = [this](LogIndex after, std::uint64_t reign) {
-                (void)apply_inbox_.post(LeaderBegins{after, reign});
+            .recover = [this](LogIndex after, std::uint64_t leadership_id) {
+                (void)apply_inbox_.post(LeaderBegins{after, leadership_id});
                 apply_inbox_.interrupt();
             }});
 
@@ -308,7 +308,7 @@ Status Shard::open(obs::Metrics& metrics,
     }
     apply.wal_checkpoint = wal_checkpoint;
     apply.disk_min_bytes = disk_min_bytes();
-    apply.database.wait_for_room = [this] { return commit_waits("a commit of SQLite found no room"); };
+    apply.database.wait_for_disk_space = [this] { return commit_waits("a commit of SQLite found no room"); };
     apply.checkpoint_every_us = options_.checkpoint_every_us;
     apply.sqlite_log_bytes_max = options_.sqlite_log_bytes_max;
     apply.log_files_max = options_.log_files_max;
@@ -359,7 +359,7 @@ apply::Applier::Outputs Shard::applier_outputs(
     out.recovered = [this](std::vector<apply::StreamFacts>&& facts) {
         recovered_ = true;  // before anybody sees the shard ready: a stop right then makes a checkpoint, too
         replica::message::Recovered recovered;
-        recovered.reign = reign_;
+        recovered.leadership_id = leadership_id_;
         recovered.last_append_ms = applier_->last_append_ms();
         recovered.after_gap_ms = applier_->after_gap_ms();
         recovered.leaps = applier_->leaps();
@@ -409,9 +409,9 @@ apply::Applier::Outputs Shard::applier_outputs(
         out.term_began = options_.replication->term_applied;
         out.view_caught_up = options_.replication->view_built;
     }
-    out.mend_run = [this](apply::MendJob&& job) {
-        mend_thread_ = os::start_thread("weir-mend", [this, job = std::move(job)] {
-            (void)apply_inbox_.post(apply::mend_run(disk_, job, [this] { return !finish_; }));
+    out.repair_run = [this](apply::RepairJob&& job) {
+        repair_thread_ = os::start_thread("weir-repair", [this, job = std::move(job)] {
+            (void)apply_inbox_.post(apply::repair_run(disk_, job, [this] { return !finish_; }));
             apply_inbox_.interrupt();
         });
     };
@@ -604,16 +604,16 @@ Status Shard::run_apply() {
                 applier_->checkpoint_done(std::move(finished->done));
             } else if (auto* watch = std::get_if<log::Watch>(&message)) {
                 applier_->watch(std::move(*watch));
-            } else if (auto* mended = std::get_if<apply::MendDone>(&message)) {
-                applier_->run_mended(std::move(*mended));
+            } else if (auto* repaired = std::get_if<apply::RepairDone>(&message)) {
+                applier_->run_repaired(std::move(*repaired));
             } else if (auto* order = std::get_if<apply::CopyOrder>(&message)) {
                 applier_->want_copy(std::move(*order));
             } else if (std::holds_alternative<WantMend>(message)) {
-                applier_->want_mend();
+                applier_->want_repair();
             } else if (std::holds_alternative<PauseBuilds>(message)) {
                 applier_->pause();
             } else if (const auto* leader = std::get_if<LeaderBegins>(&message)) {
-                reign_ = leader->reign;
+                leadership_id_ = leader->leadership_id;
                 applier_->tell_leader(leader->after);
             } else {
                 is_last = is_last || std::get<WantCheckpoint>(message).is_last;
@@ -636,9 +636,9 @@ Status Shard::run_apply() {
         wait_us = TRY(applier_->settle(false));
         last_append_ms_ = std::max<std::int64_t>(applier_->last_append_ms(), 0);
         recovered_ = recovered_ || applier_->recovered();
-        flusher_->want_room(applier_->room_wanted());
+        flusher_->want_disk_space(applier_->disk_space_wanted());
         last_checkpoint_made_ = is_last && applier_->checkpoint_is_current();
-        waits_for_room_ = applier_->room_wanted() > 0;
+        waits_for_disk_space_ = applier_->disk_space_wanted() > 0;
         ids_are_damaged_ = applier_->ids_are_damaged();
     }
     // What the last checkpoint tells readers of its runs waits for a row commit.
@@ -647,9 +647,9 @@ Status Shard::run_apply() {
 }
 
 // In the midst of something that cannot begin anew. False: the shard stops.
-bool Shard::wait_for_room(const char* who, const std::string& why) {
-    if (const std::int64_t now_us = clock_.monotonic_us(); now_us >= next_room_log_us_) {
-        next_room_log_us_ = now_us + room_log_every_us;
+bool Shard::wait_for_disk_space(const char* who, const std::string& why) {
+    if (const std::int64_t now_us = clock_.monotonic_us(); now_us >= next_disk_space_log_us_) {
+        next_disk_space_log_us_ = now_us + disk_space_log_every_us;
         obs::log(obs::Level::error, who, {{"error", why}});
     }
     os::Progress never;
@@ -665,8 +665,8 @@ bool Shard::wait_for_room(const char* who, const std::string& why) {
 // ends.
 bool Shard::commit_waits(const std::string& why) {
     if (!started_) return false;
-    waits_for_room_ = true;
-    return wait_for_room("apply_waits_for_disk", why);
+    waits_for_disk_space_ = true;
+    return wait_for_disk_space("apply_waits_for_disk", why);
 }
 
 void Shard::checkpoint_thread() {
@@ -674,7 +674,7 @@ void Shard::checkpoint_thread() {
     std::vector<apply::CheckpointJob> jobs;
     while (!finish_) {
         checkpoint_inbox_.wait_for(std::chrono::seconds(1));
-        start_room_.keep();
+        start_disk_space_.keep();
         jobs.clear();
         checkpoint_inbox_.drain(jobs);
         for (auto& job : jobs) {
@@ -704,12 +704,12 @@ void Shard::stop() {
     if (recovered_ && !apply_has_ended_) {
         wait_until(
             [this] {
-                const bool is_visible = visible_.value() >= raft_->committed().value || waits_for_room_;
+                const bool is_visible = visible_.value() >= raft_->committed().value || waits_for_disk_space_;
                 return !admission_->ready() && admission_->idle() && is_visible;
             },
             drain_max);
         (void)apply_inbox_.post(WantCheckpoint{.is_last = true});
-        wait_until([this] { return last_checkpoint_made_ || waits_for_room_; }, final_checkpoint_max);
+        wait_until([this] { return last_checkpoint_made_ || waits_for_disk_space_; }, final_checkpoint_max);
     }
     finish_ = true;
     admission_inbox_.interrupt();
@@ -721,7 +721,7 @@ void Shard::stop() {
     for (auto& thread : threads_) {
         if (thread.joinable()) thread.join();
     }
-    if (mend_thread_.joinable()) mend_thread_.join();
+    if (repair_thread_.joinable()) repair_thread_.join();
     (void)copies_->clear();
 }
 

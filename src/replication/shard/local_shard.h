@@ -14,7 +14,7 @@
 #include "obs/metrics.h"
 #include "os/disk.h"
 #include "replica/raft_loop.h"
-#include "shard/port.h"
+#include "shard/handle.h"
 #include "stream/state_store.h"
 
 #include <chrono>
@@ -47,7 +47,7 @@ struct LocalShardOptions {
     std::string data_dir;  // <data>
     std::size_t dedup_memory = 128u << 20;
     std::uint64_t views_cache_bytes = limits::views_cache_bytes;
-    std::size_t memory_bytes = 0;  // of this process: see os/memory_room.h; 0: any
+    std::size_t memory_bytes = 0;  // of this process: see os/free_memory.h; 0: any
     std::uint64_t apply_lag_bytes = 1ull << 30;
     std::size_t inbox_bytes_max = limits::inbox_bytes_max;              // queue 1
     std::size_t apply_queue_bytes_max = limits::apply_queue_bytes_max;  // queue 2
@@ -65,7 +65,7 @@ struct LocalShardOptions {
         hold_readers;  // SQLite's log is too long: new queries wait; on the apply thread; may be empty
 };
 
-class LocalShard : public shard::Port {
+class LocalShard : public shard::Handle {
   public:
     // Opens the shard; start() starts its threads, then it answers `recovering` until ready(). `on_definitions` is
     // called on the apply thread whenever a definition changed, first when everything is recovered. Errors: corrupt,

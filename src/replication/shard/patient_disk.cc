@@ -7,7 +7,7 @@ namespace weir::shard {
 namespace {
 
 template <class Act>
-auto once_there_is_room(const WaitForRoom& wait, Act&& act) {
+auto once_there_is_disk_space(const WaitForDiskSpace& wait, Act&& act) {
     for (;;) {
         auto done = act();
         if (done || done.error().code != Errc::disk_full) return done;
@@ -18,7 +18,7 @@ auto once_there_is_room(const WaitForRoom& wait, Act&& act) {
 
 class PatientFile final : public os::File {
   public:
-    PatientFile(std::unique_ptr<os::File> file, const WaitForRoom& wait) : file_(std::move(file)), wait_(wait) {}
+    PatientFile(std::unique_ptr<os::File> file, const WaitForDiskSpace& wait) : file_(std::move(file)), wait_(wait) {}
 
     Result<std::size_t> read_at(std::uint64_t offset, std::span<char> out) override {
         return file_->read_at(offset, out);
@@ -27,15 +27,15 @@ class PatientFile final : public os::File {
         return file_->read_aside(offset, out);
     }
     Status write_at(std::uint64_t offset, std::span<const std::string_view> pieces) override {
-        return once_there_is_room(wait_, [&] { return file_->write_at(offset, pieces); });
+        return once_there_is_disk_space(wait_, [&] { return file_->write_at(offset, pieces); });
     }
     Status sync() override { return file_->sync(); }  // never again: what failed may be forgotten
     Result<std::uint64_t> size() override { return file_->size(); }
     Status truncate(std::uint64_t bytes) override {
-        return once_there_is_room(wait_, [&] { return file_->truncate(bytes); });
+        return once_there_is_disk_space(wait_, [&] { return file_->truncate(bytes); });
     }
     Status allocate(std::uint64_t bytes) override {
-        return once_there_is_room(wait_, [&] { return file_->allocate(bytes); });
+        return once_there_is_disk_space(wait_, [&] { return file_->allocate(bytes); });
     }
     void write_behind(std::uint64_t offset, std::uint64_t bytes) override { file_->write_behind(offset, bytes); }
     void drop_cache(std::uint64_t offset, std::uint64_t bytes) override { file_->drop_cache(offset, bytes); }
@@ -43,28 +43,28 @@ class PatientFile final : public os::File {
 
   private:
     std::unique_ptr<os::File> file_;
-    const WaitForRoom wait_;
+    const WaitForDiskSpace wait_;
 };
 
 class PatientDisk final : public os::Disk {
   public:
-    PatientDisk(os::Disk& disk, WaitForRoom wait) : disk_(disk), wait_(std::move(wait)) {}
+    PatientDisk(os::Disk& disk, WaitForDiskSpace wait) : disk_(disk), wait_(std::move(wait)) {}
 
     Result<std::unique_ptr<os::File>> open(const std::string& path, os::OpenMode mode) override {
-        auto file = TRY(once_there_is_room(wait_, [&] { return disk_.open(path, mode); }));
+        auto file = TRY(once_there_is_disk_space(wait_, [&] { return disk_.open(path, mode); }));
         if (mode == os::OpenMode::read) return file;
         return std::unique_ptr<os::File>(std::make_unique<PatientFile>(std::move(file), wait_));
     }
     Status remove(const std::string& path) override { return disk_.remove(path); }
     Status rename(const std::string& from, const std::string& to) override {
-        return once_there_is_room(wait_, [&] { return disk_.rename(from, to); });
+        return once_there_is_disk_space(wait_, [&] { return disk_.rename(from, to); });
     }
     Result<std::vector<std::string>> list(const std::string& dir) override { return disk_.list(dir); }
     Status make_dirs(const std::string& dir) override {
-        return once_there_is_room(wait_, [&] { return disk_.make_dirs(dir); });
+        return once_there_is_disk_space(wait_, [&] { return disk_.make_dirs(dir); });
     }
     Status make_dir(const std::string& dir) override {
-        return once_there_is_room(wait_, [&] { return disk_.make_dir(dir); });
+        return once_there_is_disk_space(wait_, [&] { return disk_.make_dir(dir); });
     }
     Status remove_tree(const std::string& dir) override { return disk_.remove_tree(dir); }
     Status sync_dir(const std::string& dir) override { return disk_.sync_dir(dir); }
@@ -73,12 +73,12 @@ class PatientDisk final : public os::Disk {
 
   private:
     os::Disk& disk_;
-    const WaitForRoom wait_;
+    const WaitForDiskSpace wait_;
 };
 
 class PatientStore final : public stream::StateStore {
   public:
-    PatientStore(stream::StateStore& store, WaitForRoom wait) : store_(store), wait_(std::move(wait)) {}
+    PatientStore(stream::StateStore& store, WaitForDiskSpace wait) : store_(store), wait_(std::move(wait)) {}
 
     Result<std::optional<std::string>> get(std::string_view key) override { return store_.get(key); }
     Status scan(std::string_view prefix,
@@ -86,22 +86,22 @@ class PatientStore final : public stream::StateStore {
         return store_.scan(prefix, on_item);
     }
     Status commit_after(const stream::StateSource& before, const std::vector<stream::StateChange>& changes) override {
-        return once_there_is_room(wait_, [&] { return store_.commit_after(before, changes); });
+        return once_there_is_disk_space(wait_, [&] { return store_.commit_after(before, changes); });
     }
     Result<std::unique_ptr<StateStore>> make_scratch() override { return store_.make_scratch(); }
 
   private:
     stream::StateStore& store_;
-    const WaitForRoom wait_;
+    const WaitForDiskSpace wait_;
 };
 
 }  // namespace
 
-std::unique_ptr<os::Disk> patient_disk(os::Disk& disk, WaitForRoom wait) {
+std::unique_ptr<os::Disk> patient_disk(os::Disk& disk, WaitForDiskSpace wait) {
     return std::make_unique<PatientDisk>(disk, std::move(wait));
 }
 
-std::unique_ptr<stream::StateStore> patient_store(stream::StateStore& store, WaitForRoom wait) {
+std::unique_ptr<stream::StateStore> patient_store(stream::StateStore& store, WaitForDiskSpace wait) {
     return std::make_unique<PatientStore>(store, std::move(wait));
 }
 

@@ -14,10 +14,10 @@ namespace weir::shard {
 
 // Is told what found no room, and returns once another try may be worth it. False: there will be none, and the error is
 // passed on.
-using WaitForRoom = std::function<bool(const Error& full)>;
+using WaitForDiskSpace = std::function<bool(const Error& full)>;
 
 // `disk` and `store` must outlive what is made of them.
-std::unique_ptr<os::Disk> patient_disk(os::Disk& disk, WaitForRoom wait);
-std::unique_ptr<stream::StateStore> patient_store(stream::StateStore& store, WaitForRoom wait);
+std::unique_ptr<os::Disk> patient_disk(os::Disk& disk, WaitForDiskSpace wait);
+std::unique_ptr<stream::StateStore> patient_store(stream::StateStore& store, WaitForDiskSpace wait);
 
 }  // namespace weir::shard

@@ -10,7 +10,7 @@
 #include "base/result.h"
 #include "log/entry.h"
 #include "record/stream.h"
-#include "shard/port.h"
+#include "shard/handle.h"
 #include "sql/statement.h"
 #include "sql/stream_scope.h"
 
@@ -46,8 +46,8 @@ class Catalog {
   public:
     virtual ~Catalog() = default;
     virtual std::shared_ptr<const CatalogSnapshot> snapshot() const = 0;
-    virtual shard::Port& shard_of(const record::Stream& stream) = 0;
-    virtual shard::Port& home() = 0;  // shard 0
+    virtual shard::Handle& shard_of(const record::Stream& stream) = 0;
+    virtual shard::Handle& home() = 0;  // shard 0
 
     // Errors: already_exists, invalid_argument, conflict, not_found, timed_out, overloaded, recovering.
     virtual Result<Changed> create(const sql::CreateStream& statement) = 0;

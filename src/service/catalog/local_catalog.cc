@@ -42,7 +42,7 @@ using Promise = std::shared_ptr<std::promise<Outcome>>;
 // A DEFAULT that fails its own column's CHECK would refuse every event without the column. Only a CHECK that reads no
 // other column says so before there is an event. Errors: invalid_argument, with the place of the DEFAULT.
 Status check_default(const sql::CreateStream& statement, std::size_t c) {
-    // Without a place it is one of a stream that is there: an ALTER cannot mend it, and has other things to do.
+    // Without a place it is one of a stream that is there: an ALTER cannot repair it, and has other things to do.
     if (c >= statement.default_places.size() || statement.default_places[c].empty()) return {};
     record::Schema alone;
     alone.columns = {statement.schema.columns[c]};
@@ -201,12 +201,12 @@ class Local final : public LocalCatalog {
   public:
     explicit Local(bool undeclared) : undeclared_(undeclared), snapshot_(std::make_shared<CatalogSnapshot>()) {}
 
-    void attach(shard::Port& shard) override { shard_ = &shard; }
+    void attach(shard::Handle& shard) override { shard_ = &shard; }
     void on_definitions(std::shared_ptr<const apply::Definitions> definitions) override;
     void finish_abandoned() override;
     std::shared_ptr<const CatalogSnapshot> snapshot() const override { return snapshot_.get(); }
-    shard::Port& shard_of(const record::Stream&) override { return *shard_; }
-    shard::Port& home() override { return *shard_; }
+    shard::Handle& shard_of(const record::Stream&) override { return *shard_; }
+    shard::Handle& home() override { return *shard_; }
 
     Result<Changed> create(const sql::CreateStream& statement) override;
     Result<Changed> create(const sql::CreateView& statement) override;
@@ -237,7 +237,7 @@ class Local final : public LocalCatalog {
     void wait_built(ObjectId view);
 
     const bool undeclared_;
-    shard::Port* shard_ = nullptr;
+    shard::Handle* shard_ = nullptr;
     os::Snapshot<CatalogSnapshot> snapshot_;
     mutable os::Progress changes_;  // of the snapshot
     std::atomic<bool> resumed_{false};

@@ -6,7 +6,7 @@
 #include "base/limits.h"
 #include "catalog/catalog.h"
 #include "intake/ledger.h"
-#include "os/memory_room.h"
+#include "os/free_memory.h"
 
 #include <algorithm>
 #include <cstddef>
@@ -14,7 +14,7 @@
 namespace weir::intake {
 
 struct Limits {
-    std::size_t memory_bytes = 0;                     // of this process, see os/memory_room.h; 0: any
+    std::size_t memory_bytes = 0;                     // of this process, see os/free_memory.h; 0: any
     std::size_t body_bytes_max = 96 * limits::mib;    // Account::bodies
     std::size_t answer_bytes_max = 64 * limits::mib;  // Account::answers
 };
@@ -38,11 +38,11 @@ constexpr std::size_t body_budget(std::size_t bytes_max, std::size_t streams, st
 class Budget {
   public:
     Budget(const Limits& limits, Ledger& ledger, catalog::Catalog& catalog, Clock& clock)
-        : limits_(limits), ledger_(ledger), catalog_(catalog), room_(limits.memory_bytes, clock) {}
+        : limits_(limits), ledger_(ledger), catalog_(catalog), free_memory_(limits.memory_bytes, clock) {}
 
     Lease lease(Account account, std::size_t bytes = 0) { return {ledger_, account, bytes}; }
     std::size_t bytes(Account account) const { return ledger_.bytes(account); }
-    os::MemoryRoom& room() { return room_; }
+    os::FreeMemory& free_memory() { return free_memory_; }
 
     // These two resize the lease in any case, because the bytes are already there. False: over the limit, so the caller
     // must refuse the client or stop reading from it.
@@ -56,7 +56,7 @@ class Budget {
     const Limits limits_;
     Ledger& ledger_;
     catalog::Catalog& catalog_;
-    os::MemoryRoom room_;
+    os::FreeMemory free_memory_;
 };
 
 }  // namespace weir::intake

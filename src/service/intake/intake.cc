@@ -113,7 +113,7 @@ class Intake::State {
     std::deque<Ticket> line_;         // large bodies; also some that have ended
     bool is_decoding_large_ = false;  // how much memory that takes is known only afterwards
     std::int64_t next_return_us_ = 0;
-    shard::Port* asleep_ = nullptr;  // has requests that it was not woken for
+    shard::Handle* asleep_ = nullptr;  // has requests that it was not woken for
     std::size_t asleep_bytes_ = 0;
     Decoder loop_decoder_, batch_decoder_, large_decoder_;
     // Last, because their tasks use what is above.
@@ -192,7 +192,7 @@ void Intake::State::make_stream(Ticket ticket, Job& job) {
 void Intake::State::hand_over(Ticket ticket, Job& job) {
     std::optional<replica::IngestRequest>& request = job.work->request;
     CHECK(request.has_value());
-    shard::Port& shard = parts_.catalog.shard_of(*request->stream);
+    shard::Handle& shard = parts_.catalog.shard_of(*request->stream);
     request->done = [reports = reports_, ticket](replica::IngestOutcome&& outcome) {
         reports->inbox.post({ticket, std::move(outcome)});
     };
@@ -247,7 +247,7 @@ Intake::State::Turn Intake::State::begin_large(Ticket ticket, Job& job) {
     // One uncompressed event of the largest size is taken however little memory there is.
     const bool is_alone = others == 0 && backlog <= batch_bytes_max && bytes <= one_event_bytes_max;
     const std::int64_t now_us = parts_.clock.monotonic_us();
-    if (!is_alone && !budget_.room().fits(needed)) {
+    if (!is_alone && !budget_.free_memory().fits(needed)) {
         if (now_us >= next_return_us_) {
             next_return_us_ = now_us + return_every_us;
             large_thread_.post(os::return_freed_memory);

@@ -51,7 +51,7 @@ struct Receipt {
     Plan plan;
     std::vector<Warning> warnings;
     record::Fingerprint body_print;  // if the plan has a key
-    shard::Port* shard = nullptr;    // null: the events reached none
+    shard::Handle* shard = nullptr;  // null: the events reached none
 };
 
 struct Options {

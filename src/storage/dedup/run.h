@@ -97,7 +97,7 @@ class Run {
     virtual ~Run() = default;
     virtual const RunState& state() const = 0;
     virtual const std::string& path() const = 0;
-    // Whether a read, of whatever thread, has met damage: the run is to be made again from the events (apply/mend.h).
+    // Whether a read, of whatever thread, has met damage: the run is to be made again from the events (apply/repair.h).
     virtual bool is_damaged() const = 0;
     // Expires when nobody reads the file through this run any more: it must not be unlinked before.
     virtual std::weak_ptr<const void> use() const = 0;

@@ -203,7 +203,8 @@ class SqliteDatabase final : public Database {
 
 Result<std::unique_ptr<Database>> Database::open(const std::string& path, const DatabaseOptions& options) {
     std::unique_ptr<detail::PatientVfs> vfs;
-    if (options.wait_for_room) vfs = std::make_unique<detail::PatientVfs>(options.vfs, options.wait_for_room);
+    if (options.wait_for_disk_space)
+        vfs = std::make_unique<detail::PatientVfs>(options.vfs, options.wait_for_disk_space);
     Connection db =
         TRY(detail::open_connection(path, SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE, vfs ? vfs->name() : options.vfs));
     auto database = std::make_unique<SqliteDatabase>(std::move(vfs), std::move(db));

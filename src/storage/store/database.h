@@ -31,7 +31,7 @@ struct DatabaseOptions {
     int cache_kib = 8192;
     // Is called when a commit or a checkpoint finds no room on the disk, and returns once another try may be worth it.
     // False, or none: it fails.
-    std::function<bool()> wait_for_room = {};
+    std::function<bool()> wait_for_disk_space = {};
 };
 
 class Database {

@@ -42,7 +42,7 @@ struct PatientVfs::Vfs : sqlite3_vfs {
         for (;;) {
             const int code = methods.real->xWrite(file, bytes, size, offset);
             if (code == SQLITE_OK || !is_full(file, code)) return code;
-            if (!methods.vfs->wait_for_room()) return SQLITE_FULL;
+            if (!methods.vfs->wait_for_disk_space()) return SQLITE_FULL;
         }
     }
     // A frame of the log begins with the number of its page and, where it ends a commit, of all pages that the database
@@ -70,24 +70,25 @@ struct PatientVfs::Vfs : sqlite3_vfs {
             errno = 0;
             const int code = methods.real->xShmMap(file, page, page_bytes, extends, at);
             const bool is_full = code == SQLITE_IOERR_SHMSIZE && (errno == ENOSPC || errno == EDQUOT);
-            if (!is_full || !methods.vfs->wait_for_room()) return code;
+            if (!is_full || !methods.vfs->wait_for_disk_space()) return code;
         }
     }
 
     sqlite3_vfs* base = nullptr;
     std::string name;
-    std::function<bool()> wait_for_room;
+    std::function<bool()> wait_for_disk_space;
     mutable std::uint64_t pages = 0;
 };
 
-PatientVfs::PatientVfs(const std::string& base, std::function<bool()> wait_for_room) : vfs_(std::make_unique<Vfs>()) {
+PatientVfs::PatientVfs(const std::string& base, std::function<bool()> wait_for_disk_space)
+    : vfs_(std::make_unique<Vfs>()) {
     static std::atomic<int> made{0};
     sqlite3_vfs* const found = sqlite3_vfs_find(base.empty() ? nullptr : base.c_str());
     CHECK(found != nullptr);
     static_cast<sqlite3_vfs&>(*vfs_) = *found;
     vfs_->base = found;
     vfs_->name = "patient-" + std::to_string(++made);
-    vfs_->wait_for_room = std::move(wait_for_room);
+    vfs_->wait_for_disk_space = std::move(wait_for_disk_space);
     vfs_->pNext = nullptr;
     vfs_->zName = vfs_->name.c_str();
     vfs_->xOpen = &Vfs::open;

@@ -45,7 +45,7 @@ struct Bench {
     std::vector<StreamFacts> adopted;
     std::vector<ObjectId> dropped;
     std::vector<CheckpointJob> jobs;
-    std::vector<MendJob> mends;
+    std::vector<RepairJob> repairs;
     std::vector<LogIndex> checkpointed;
     std::vector<std::string> entries;            // bytes by index - 1
     std::int64_t append_ms = 1'699'999'999'000;  // of the last entry
@@ -61,7 +61,7 @@ struct Bench {
     Status try_open(LogIndex last_at_start) {
         applier.reset();
         jobs.clear();
-        mends.clear();
+        repairs.clear();
         ApplyOptions options;
         options.dir = shard();
         options.wal_dir = dir.path() + "/wal";
@@ -82,7 +82,7 @@ struct Bench {
                  needs[id] = {tick_due_ms, keep_log};
              },
              [this](auto id) { caught_up.push_back(id); }, [](auto&&) {},
-             [this](auto&& job) { mends.push_back(std::move(job)); },
+             [this](auto&& job) { repairs.push_back(std::move(job)); },
              [this](const log::Relayed& relayed, LogIndex, const Status&) {
                  told.push_back("request " + std::to_string(relayed.number));
              },

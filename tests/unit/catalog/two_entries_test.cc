@@ -23,7 +23,7 @@ constexpr const char* view_sql =
     "CREATE MATERIALIZED VIEW v AS SELECT window_start, count(*) AS n FROM TUMBLE(s, 1m) GROUP BY window_start";
 
 // The shard, played by the test: keeps what is proposed until apply() says how it ended.
-class FakeShard final : public shard::Port {
+class FakeShard final : public shard::Handle {
   public:
     ShardId id() const override { return ShardId(0); }
     bool take(replica::IngestRequest&&) override { return false; }

@@ -56,7 +56,7 @@ TEST_CASE("a directory whose server never got beyond its identity has nothing to
     CHECK(narrow.out().find("\nidentity         ok\n    node " + id + "\n") != std::string::npos);
 }
 
-TEST_CASE("a damaged copy of a header of the log is told as what the next start mends") {
+TEST_CASE("a damaged copy of a header of the log is told as what the next start repairs") {
     const ::weir::test::TempDir dir;
     const auto disk = os::make_real_disk();
     const auto open = [&] { return log::Wal::open(*disk, dir.path() + "/wal", {.file_bytes = 64 << 10}); };

@@ -325,7 +325,7 @@ TEST_CASE("other keys count from the next request on, and end what would last wi
     query.send(request("POST", "/v1/sql?format=ndjson", bearer("two") + "Content-Type: text/plain\r\n", "SELECT 1"));
     REQUIRE(has(query.read_until("\r\n\r\n"), " 200 "));
 
-    DoorRules rules;
+    AccessRules rules;
     rules.keys = {key("stays", Role::reader, "one"), key("turns", Role::reader, "other"),
                   key("shrinks", Role::reader, "four"), key("new", Role::admin, "five")};
     w.door->server->change(rules);

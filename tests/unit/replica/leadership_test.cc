@@ -21,13 +21,14 @@ struct Seat {
         AdmissionOptions{},
         maker.clock,
         {{[this](Proposal&& p) { proposals.push_back(std::move(p)); }, [](LogIndex, Waiter&&) {}, [](const Error&) {}},
-         [this](LogIndex after, std::uint64_t reign) { asked.emplace_back(after, reign); }}};
+         [this](LogIndex after, std::uint64_t leadership_id) { asked.emplace_back(after, leadership_id); }}};
 
-    void begin(std::uint64_t next_index, std::uint64_t reign, std::vector<dedup::NewIds> recent = {},
+    void begin(std::uint64_t next_index, std::uint64_t leadership_id, std::vector<dedup::NewIds> recent = {},
                std::size_t sealed = 0) {
-        leadership.on_message(message::Leading{LogIndex(next_index), Term(reign), LogIndex(next_index - 1), reign});
+        leadership.on_message(
+            message::Leading{LogIndex(next_index), Term(leadership_id), LogIndex(next_index - 1), leadership_id});
         message::Recovered recovered;
-        recovered.reign = reign;
+        recovered.leadership_id = leadership_id;
         StreamAdmission facts;
         facts.stream = maker.stream;
         facts.end_offsets = {100, 100};
@@ -64,7 +65,7 @@ TEST_CASE("leadership: who asks a node that does not lead hears so at once, and 
     CHECK_FALSE(s.leadership.ready());
 }
 
-TEST_CASE("leadership: what is in no proposal when a reign ends was never stored, and its sender is told") {
+TEST_CASE("leadership: what is in no proposal when a leadership ends was never stored, and its sender is told") {
     Seat s;
     s.begin(50, 1);
     REQUIRE(s.leadership.ready());
@@ -77,29 +78,29 @@ TEST_CASE("leadership: what is in no proposal when a reign ends was never stored
     CHECK(s.maker.outcomes[0].status.error().code == Errc::not_leader);
 }
 
-TEST_CASE("leadership: a reign begins from what the log holds, not from what the one before had admitted") {
+TEST_CASE("leadership: a leadership begins from what the log holds, not from what the one before had admitted") {
     Seat s;
     s.begin(50, 1);
     s.send("lost");  // its entry is truncated
     REQUIRE(s.proposals.size() == 1);
-    CHECK(s.proposals[0].reign == 1);
+    CHECK(s.proposals[0].leadership_id == 1);
     s.leadership.on_message(message::Resigned{});
     s.begin(70, 2);
     CHECK(s.asked == std::vector<std::pair<LogIndex, std::uint64_t>>{{LogIndex(49), 1}, {LogIndex(69), 2}});
     s.send("lost");
     REQUIRE(s.proposals.size() == 2);
     CHECK(s.proposals[1].index == LogIndex(70));
-    CHECK(s.proposals[1].reign == 2);
+    CHECK(s.proposals[1].leadership_id == 2);
     CHECK(s.proposals[1].waiters.at(0).outcome.accepted == 1);  // no duplicate of what was never stored
     CHECK(s.proposals[1].waiters.at(0).outcome.partitions.at(0).base_offset == 100);
 }
 
-TEST_CASE("leadership: facts for a reign that has ended are of no use") {
+TEST_CASE("leadership: facts for a leadership that has ended are of no use") {
     Seat s;
     s.begin(50, 1);
     s.leadership.on_message(message::Leading{LogIndex(60), Term(2), LogIndex(59), 2});
     message::Recovered late;
-    late.reign = 1;
+    late.leadership_id = 1;
     s.leadership.on_message(std::move(late));
     (void)s.leadership.step();
     CHECK_FALSE(s.leadership.ready());

@@ -113,7 +113,7 @@ TEST_CASE("three loops: without a majority the outcome of an entry is unknown, a
     CHECK(is_error(fate, Errc::timed_out));
 }
 
-TEST_CASE("three loops: after a hand-over that fails, a new reign begins where the log ends") {
+TEST_CASE("three loops: after a hand-over that fails, a new leadership begins where the log ends") {
     ThreeLoops three;
     Voter& leader = three.elect();
     const message::Leading before = leader.leading;

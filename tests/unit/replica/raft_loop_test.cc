@@ -23,7 +23,7 @@ struct RaftBench {
     std::vector<AdmissionMessage> told;
     std::unique_ptr<RaftLoop> loop;
     LogIndex next;
-    std::uint64_t reign = 0;
+    std::uint64_t leadership_id = 0;
 
     RaftBench() { open(); }
     void open() {
@@ -40,7 +40,7 @@ struct RaftBench {
                                         [this](AdmissionMessage&& m) {
                                             if (auto* leading = std::get_if<message::Leading>(&m)) {
                                                 next = leading->next_index;
-                                                reign = leading->reign;
+                                                leadership_id = leading->leadership_id;
                                             }
                                             told.push_back(std::move(m));
                                         }});
@@ -82,7 +82,7 @@ struct RaftBench {
     Proposal proposal(int& answered) {
         Proposal p;
         p.index = next;
-        p.reign = reign;
+        p.leadership_id = leadership_id;
         next = LogIndex(next.value + 1);
         p.buffer = std::make_shared<log::EntryBuffer>();
         p.buffer->owned.push_back(log::encode_entry_head(1, 0));
@@ -127,7 +127,7 @@ TEST_CASE("raft loop: a waiter on an entry in flight is told with it, one on a c
     const auto index = p.index;
     b.loop->on_message(message::Propose{std::move(p)});
     auto waiter = [&] {
-        return Waiter{[&waited](IngestOutcome&& outcome) { waited += outcome.status ? 1 : 100; }, {}, b.reign};
+        return Waiter{[&waited](IngestOutcome&& outcome) { waited += outcome.status ? 1 : 100; }, {}, b.leadership_id};
     };
     b.loop->on_message(message::WaitOn{index, waiter()});
     CHECK(waited == 0);

@@ -38,10 +38,11 @@ struct Voter {
     bool is_cut_off = false, disk_hangs = false, was_told_behind = false;
 
     Waiter waiter(Fate& fate) const {
-        return {[&fate](IngestOutcome&& outcome) { fate = outcome.status; }, {}, leading.reign};
+        return {[&fate](IngestOutcome&& outcome) { fate = outcome.status; }, {}, leading.leadership_id};
     }
     Proposal proposal(Fate& fate) {
-        Proposal made{leading.next_index, leading.reign, std::make_shared<log::EntryBuffer>(), {waiter(fate)}, {}};
+        Proposal made{
+            leading.next_index, leading.leadership_id, std::make_shared<log::EntryBuffer>(), {waiter(fate)}, {}};
         leading.next_index.value++;
         made.buffer->owned.push_back(log::encode_entry_head(1, 0));
         made.buffer->bytes = made.buffer->owned[0].size();

@@ -290,7 +290,7 @@ std::string why_refused(const std::string& dir) {
 
 }  // namespace
 
-TEST_CASE("shard: a start that refuses has changed no byte, and what it refused for can be mended") {
+TEST_CASE("shard: a start that refuses has changed no byte, and what it refused for can be repaired") {
     weir::test::TempDir dir, left;
     const std::string killed = left.path() + "/killed";
     {

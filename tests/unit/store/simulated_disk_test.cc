@@ -89,11 +89,12 @@ TEST_CASE("a commit that finds the disk full, or a quota used up, goes on where 
     const test::SimVfs vfs("simpatient", disk);
     int asked = 0;
     bool hopes = true;
-    const auto wait_for_room = [&] {
+    const auto wait_for_disk_space = [&] {
         if (++asked % 3 == 0) disk.set_capacity(UINT64_MAX);
         return hopes;
     };
-    auto db = Database::open("/d/view.db", {.vfs = vfs.name(), .exclusive = true, .wait_for_room = wait_for_room});
+    auto db = Database::open("/d/view.db",
+                             {.vfs = vfs.name(), .exclusive = true, .wait_for_disk_space = wait_for_disk_space});
     REQUIRE(db);
     REQUIRE(
         db.value()->exec("CREATE TABLE t(i INTEGER PRIMARY KEY, pad TEXT); CREATE TABLE sums(total, last);"
@@ -117,11 +118,12 @@ TEST_CASE("a checkpoint of SQLite says how much room it needs, and waits for it"
     REQUIRE(disk.make_dirs("/d"));
     const test::SimVfs vfs("simgrowth", disk);
     int asked = 0;
-    const auto wait_for_room = [&] {
+    const auto wait_for_disk_space = [&] {
         if (++asked % 2 == 0) disk.set_capacity(UINT64_MAX);
         return true;
     };
-    auto opened = Database::open("/d/view.db", {.vfs = vfs.name(), .exclusive = true, .wait_for_room = wait_for_room});
+    auto opened = Database::open("/d/view.db",
+                                 {.vfs = vfs.name(), .exclusive = true, .wait_for_disk_space = wait_for_disk_space});
     REQUIRE(opened);
     Database& db = *opened.value();
     const auto file_bytes = [&] { return disk.open("/d/view.db", os::OpenMode::read).value()->size().value(); };

@@ -69,7 +69,7 @@ class Doctor {
     Result<apply::SideCopy*> copies() {
         if (!copies_) {
             copies_.emplace(TRY(apply::SideCopy::make(disk_, data_dir_)));
-            heir_.watch(copies_->folder());
+            temp_cleaner_.watch(copies_->folder());
         }
         return &*copies_;
     }
@@ -95,9 +95,9 @@ class Doctor {
     const std::string& data_dir_;
     std::string shard_dir_;
     std::vector<DoctorCheck> checks_;
-    apply::Parts parts_;     // what the first checks found
-    std::string broken_at_;  // of the write-ahead log
-    Heir heir_;              // of the copies
+    apply::Parts parts_;        // what the first checks found
+    std::string broken_at_;     // of the write-ahead log
+    TempCleaner temp_cleaner_;  // of the copies
     std::optional<apply::SideCopy> copies_;
     std::vector<std::string> damaged_headers_;  // of the write-ahead log's files
     std::vector<std::string> damaged_spares_;
@@ -454,10 +454,10 @@ Result<std::string> Doctor::check_view(ObjectId id, const apply::ViewRecord& vie
     if (engines != store::Database::engine_version())
         return nothing("its rows were computed by SQLite " + printable(engines) + ", and this program has " +
                        store::Database::engine_version() + ", which may give different results");
-    Heir heir;
+    TempCleaner temp_cleaner;
     const apply::TempFolder spill = TRY(apply::TempFolder::make());
-    heir.watch(spill);
-    TRY(take_lock_room(disk_, spill.path() + "/state"));  // where apply/recompute.cc opens one
+    temp_cleaner.watch(spill);
+    TRY(take_lock_disk_space(disk_, spill.path() + "/state"));  // where apply/recompute.cc opens one
     const apply::RecomputedView found = TRY(apply::recompute_view(
         disk_, *database_, {shard_dir_, spill.path(), id, view, stream->second, records_.applied.leaps_followed()}));
     if (!found.why_not.empty()) return nothing(found.why_not);
@@ -517,7 +517,7 @@ std::vector<DoctorCheck> Doctor::examine() {
         note("indexes of " + name, "remove that file before the next start: reads work without it, but are slower",
              [&] { return check_indexes(id, stream); });
         note("journal of " + name, restore, [&] { return check_journal(id, stream); });
-        // Whether the server can rebuild ids also depends on WITHIN and on when it starts (apply/mend.cc).
+        // Whether the server can rebuild ids also depends on WITHIN and on when it starts (apply/repair.cc).
         const bool cut_by_max = stream.cut_by_max_ms != INT64_MIN;
         note(
             "dedup runs of " + name,

@@ -52,19 +52,19 @@ std::string advice_to_look(const Error& why) {
     return {};
 }
 
-void Heir::watch(const apply::TempFolder& folder) {
+void TempCleaner::watch(const apply::TempFolder& folder) {
     const pid_t maker = getpid();
     pid_ = fork();
     if (pid_ == 0) inherit(folder.path(), maker);
 }
 
-Heir::~Heir() {
+TempCleaner::~TempCleaner() {
     if (pid_ < 0) return;
     kill(pid_, SIGKILL);
     waitpid(pid_, nullptr, 0);
 }
 
-Status take_lock_room(os::Disk& disk, const std::string& dir) {
+Status take_lock_disk_space(os::Disk& disk, const std::string& dir) {
     constexpr std::uint64_t lock_bytes = 4096;
     const auto take = [&]() -> Status {
         TRY(disk.make_dirs(dir));
@@ -80,7 +80,7 @@ Status take_lock_room(os::Disk& disk, const std::string& dir) {
 }
 
 Status try_state(os::Disk& disk, const std::string& dir) {
-    TRY(take_lock_room(disk, dir));
+    TRY(take_lock_disk_space(disk, dir));
     const int child = fork();
     if (child < 0) return Error{Errc::io, std::string("fork: ") + std::strerror(errno), errno};
     if (child == 0) {

@@ -21,12 +21,12 @@ std::string advice_to_look(const Error& why);
 // Removes a folder where this process ends before it has done so: a signal strikes within long calls of SQLite and
 // LMDB, which look at no flag. It is a small process beside this one. Make it before the folder, which goes first then.
 // Only where there is one thread.
-class Heir {
+class TempCleaner {
   public:
-    Heir() = default;
-    Heir(const Heir&) = delete;
-    Heir& operator=(const Heir&) = delete;
-    ~Heir();
+    TempCleaner() = default;
+    TempCleaner(const TempCleaner&) = delete;
+    TempCleaner& operator=(const TempCleaner&) = delete;
+    ~TempCleaner();
     void watch(const apply::TempFolder& folder);  // once
 
   private:
@@ -35,7 +35,7 @@ class Heir {
 
 // Takes room for the locks of a state store that is opened next in `dir`, a folder below TMPDIR: LMDB writes them
 // through a map, and where the disk is full just then that ends the process. Errors: disk_full, io.
-Status take_lock_room(os::Disk& disk, const std::string& dir);
+Status take_lock_disk_space(os::Disk& disk, const std::string& dir);
 
 // Reads all of the state store in a child process: LMDB maps its file and believes it, so a page that was cut off or
 // overwritten ends the process that reads it. Only where there is one thread. Errors: corrupt, disk_full, io.

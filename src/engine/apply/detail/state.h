@@ -28,9 +28,9 @@ struct Applier::Stream {
     StreamCounters counters;
     std::vector<std::shared_ptr<const dedup::Run>> runs;
     std::uint64_t next_run = 1;
-    std::set<std::uint64_t> unmendable;                // damaged runs whose ids are nowhere else (mend.h)
-    std::int64_t next_mend_us = 0, mend_pause_us = 0;  // after a try that failed
-    bool had_runs = false;                             // a folder for them, at the start
+    std::set<std::uint64_t> unmendable;                    // damaged runs whose ids are nowhere else (repair.h)
+    std::int64_t next_repair_us = 0, repair_pause_us = 0;  // after a try that failed
+    bool had_runs = false;                                 // a folder for them, at the start
     std::int64_t expired_bucket = INT64_MIN;
     std::int64_t checkpoint_within_ms = 0;  // WITHIN, by which the runs of the checkpoint under way are bucketed
     std::map<std::int64_t, std::vector<dedup::RunEntry>> recent;  // by bucket: ids that no run holds
@@ -49,7 +49,7 @@ struct Applier::Stream {
     Arrivals arrivals;
     std::int64_t last_tick_ms = INT64_MIN;
     std::int64_t past_max_future_ms = 0;     // checkpoint.h, for doctor
-    std::uint32_t buckets_behind = 0;        // likewise, for mend.cc
+    std::uint32_t buckets_behind = 0;        // likewise, for repair.cc
     std::int64_t cut_by_max_ms = INT64_MIN;  // likewise
     std::int64_t told_due_ms = INT64_MAX;    // what stream_needs said last
     bool told_keep = false;

@@ -35,7 +35,7 @@ struct Call {
     bool http10 = false;
     bool is_browser = false;  // who sends what was answered 408 again, by itself
     Caller caller;
-    std::shared_ptr<const DoorRules> rules;
+    std::shared_ptr<const AccessRules> rules;
     std::string who;              // Loop::who()
     std::int64_t arrived_us = 0;  // with its whole body; monotonic
     // Of a query of a user: when its time is over, and with it the wait for a thread. Monotonic.

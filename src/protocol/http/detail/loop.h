@@ -24,7 +24,7 @@
 #include "http/detail/short_sql.h"
 #include "http/detail/workers.h"
 #include "http/live/live_door.h"
-#include "http/live/socket.h"
+#include "http/live/web_socket.h"
 #include "http/server.h"
 #include "intake/intake.h"
 #include "tls/handshake_thread.h"
@@ -101,7 +101,7 @@ struct Connection {
     intake::Lease body;          // Account::bodies
     bool is_live = false;        // a tail or a WebSocket: the live thread answers, for as long as the client stays
     std::string live_parameter;  // of the path, until then
-    std::unique_ptr<Socket> socket;
+    std::unique_ptr<WebSocket> socket;
 
     // Deadlines: since when, and how much had been done then.
     std::int64_t mark_us = 0;
@@ -167,7 +167,7 @@ class Loop {
     void finish(Connection& c);
     bool authenticate(Connection& c);  // false: refused
     static bool may_last(const Connection& c);
-    bool is_welcome(const Connection& c, const DoorRules& before) const;  // still, as it came in under other rules
+    bool is_welcome(const Connection& c, const AccessRules& before) const;  // still, as it came in under other rules
     // Among whom time is shared out fairly: a key and the address that it is used from.
     static std::string who(const Connection& c);
     void probe(Connection& c);
@@ -207,7 +207,7 @@ class Loop {
     ServerParts parts_;
     std::shared_ptr<Mailbox> mailbox_;
     Workers* workers_ = nullptr;
-    std::shared_ptr<const DoorRules> rules_;
+    std::shared_ptr<const AccessRules> rules_;
     Authenticator& auth_;
     LiveDoor& live_;
     BrowserRules browsers_;

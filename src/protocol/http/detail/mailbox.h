@@ -5,7 +5,7 @@
 
 #include "base/ids.h"
 #include "base/result.h"
-#include "http/door_rules.h"
+#include "http/access_rules.h"
 #include "os/inbox.h"
 
 #include <atomic>
@@ -51,7 +51,7 @@ struct HandshakeStep {  // from weir-tls
     Result<bool> is_complete;
 };
 struct RulesChanged {  // from any thread
-    std::shared_ptr<const DoorRules> rules;
+    std::shared_ptr<const AccessRules> rules;
 };
 struct StopRequested {
     std::int64_t drain_ms = 0;

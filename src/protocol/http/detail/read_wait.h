@@ -5,7 +5,7 @@
 #include "base/result.h"
 #include "http/detail/call.h"
 #include "query/events.h"
-#include "shard/port.h"
+#include "shard/handle.h"
 #include "store/reader.h"
 
 #include <atomic>
@@ -27,25 +27,25 @@ struct ShardIndex {
 Result<std::vector<ShardIndex>> parse_min_index(std::string_view text);
 std::string index_text(ShardId shard, LogIndex index);  // "0:17"
 
-// Errors: Port::not_ready().
+// Errors: Handle::not_ready().
 Status check_ready(const RouteContext& context);
 
 // For whatever makes something: apply waits for room, so it would be committed, answered with 504 and done whenever
 // there is some. Errors: disk_full.
-Status check_room(const RouteContext& context);
+Status check_disk_space(const RouteContext& context);
 
 // A place that a client kept must be one of this log: at most behind the end of what is committed here, for whoever
 // waits beyond that would miss what comes until then. Not behind the applied end: apply may be on its way there.
 // In a cluster it may be news from another node, so the leader is asked, briefly.
 // invalid_argument: it is of another log; recovering: no leader could tell.
-Status check_place(const query::Cursor& place, shard::Port& shard);
+Status check_place(const query::Cursor& place, shard::Handle& shard);
 
 // The definitions, for a tail of `name`. In a cluster an unknown name may just have been created through another node,
 // so this waits briefly until this node has caught up.
 std::shared_ptr<const catalog::CatalogSnapshot> definitions_with(catalog::Catalog& catalog, std::string_view name);
 
 // True once `shard` shows `index`; false: `timeout_ms` has passed or the server is stopping.
-bool wait_visible(const RouteContext& context, shard::Port& shard, LogIndex index, std::int64_t timeout_ms);
+bool wait_visible(const RouteContext& context, shard::Handle& shard, LogIndex index, std::int64_t timeout_ms);
 
 // How long a read without min_index waits for what was committed when it came: a client that writes and then reads sees
 // its write, and a shard that lags does not hold readers up for longer.
@@ -55,12 +55,12 @@ inline constexpr std::int64_t own_writes_wait_ms = 1000;
 inline constexpr std::int64_t leader_wait_ms = 3000;
 
 // Header lines for an answer from a node that no majority has told what is committed.
-std::string stale_header(const shard::Port& shard);
+std::string stale_header(const shard::Handle& shard);
 // On a node of a cluster: waits until it shows what any node has acknowledged. Returns header lines for the answer.
 std::string catch_up_with_leader(const RouteContext& context);
 
 // The tables of `shard`, for statements of our own that read little. What users ask runs in a worker.
-Result<std::unique_ptr<store::Reader>> open_tables(const RouteContext& context, const shard::Port& shard);
+Result<std::unique_ptr<store::Reader>> open_tables(const RouteContext& context, const shard::Handle& shard);
 
 // Digits only, at most `max`.
 std::optional<std::int64_t> parse_unsigned(std::string_view text, std::int64_t max);

@@ -31,7 +31,7 @@ namespace weir::http {
 
 struct ReadAnswer {
     ConnectionId connection;
-    shard::Port* shard = nullptr;
+    shard::Handle* shard = nullptr;
     LogIndex index;  // that brought it: visible, when a worker hears of this
     std::int64_t offset = 0;
 };

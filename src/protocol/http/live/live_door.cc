@@ -20,7 +20,7 @@ LiveDoor::LiveDoor(const ServerOptions& options, ServerParts parts, std::shared_
       tails_(options, parts,
              {[this](Mail&& mail) { mailbox_->post(std::move(mail)); },
               [this](FilterJob&& job) { filter_.post(std::move(job)); },
-              [this](shard::Port& port, std::uint64_t number, std::set<ObjectId> views) {
+              [this](shard::Handle& port, std::uint64_t number, std::set<ObjectId> views) {
                   watch(port, number, std::move(views));
               }}),
       filter_(parts, [inbox = inbox_](FilterDone&& done) { (void)inbox->post(Message(std::move(done))); }) {}
@@ -71,7 +71,7 @@ void LiveDoor::on(Lost&& lost) {
     tails_.lost_changes(lost.shard);
 }
 
-void LiveDoor::watch(shard::Port& port, std::uint64_t number, std::set<ObjectId> views) {
+void LiveDoor::watch(shard::Handle& port, std::uint64_t number, std::set<ObjectId> views) {
     log::Watch watch;
     if (number == 0) return port.watch(std::move(watch));
     watch.number = number;

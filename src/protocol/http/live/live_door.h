@@ -49,7 +49,7 @@ class LiveDoor {
     using Inbox = os::Inbox<Message>;
 
     void run();
-    void watch(shard::Port& port, std::uint64_t number, std::set<ObjectId> views);
+    void watch(shard::Handle& port, std::uint64_t number, std::set<ObjectId> views);
     void on(LiveOpen&& open) { tails_.open(std::move(open)); }
     void on(Text&& text) { tails_.text(text.connection, std::move(text.message)); }
     void on(Credited&& credited) { tails_.credited(credited.connection); }

@@ -127,7 +127,7 @@ Status Tails::begin_stream(Tail& tail, Subscribe&& subscribe) {
     const auto snapshot = catalog::within(definitions_with(parts_.catalog, tail.name), client_of(tail).open.streams);
     const auto stream = snapshot->stream(tail.name);
     if (!stream) return catalog::no_stream(*snapshot, tail.name);
-    shard::Port& port = parts_.catalog.shard_of(*stream);
+    shard::Handle& port = parts_.catalog.shard_of(*stream);
     tail.name = stream->name;
     tail.object = stream->id;
     tail.shard = port.id();
@@ -163,7 +163,7 @@ Status Tails::begin_view(Tail& tail, const Subscribe& subscribe) {
     const auto snapshot = catalog::within(definitions_with(parts_.catalog, tail.name), client_of(tail).open.streams);
     const auto view = snapshot->view(tail.name);
     if (!view) return catalog::no_view(*snapshot, tail.name);
-    shard::Port* port = &parts_.catalog.home();
+    shard::Handle* port = &parts_.catalog.home();
     for (const auto& stream : snapshot->streams)
         if (stream.value->id == view->stream) port = &parts_.catalog.shard_of(*stream.value);
     Shard& shard = shard_of(*port);
@@ -517,7 +517,7 @@ Tails::Tail* Tails::find(TailId id) {
     return found == tails_.end() ? nullptr : &found->second;
 }
 
-Tails::Shard& Tails::shard_of(shard::Port& port) {
+Tails::Shard& Tails::shard_of(shard::Handle& port) {
     Shard& shard = shards_[port.id().value];
     if (shard.port == nullptr) {
         shard.port = &port;

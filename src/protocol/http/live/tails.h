@@ -25,7 +25,7 @@
 #include "http/live/view_feed.h"
 #include "http/server.h"
 #include "log/changes.h"
-#include "shard/port.h"
+#include "shard/handle.h"
 
 #include <atomic>
 #include <cstddef>
@@ -80,7 +80,7 @@ class Tails {
         std::function<void(Mail&&)> mail;
         std::function<void(FilterJob&&)> filter;
         // Look on at a shard's changes of these views and all streams, or (no `number`) no more.
-        std::function<void(shard::Port&, std::uint64_t number, std::set<ObjectId> views)> watch;
+        std::function<void(shard::Handle&, std::uint64_t number, std::set<ObjectId> views)> watch;
     };
     Tails(const ServerOptions& options, ServerParts parts, Outputs outputs);
     ~Tails();
@@ -155,7 +155,7 @@ class Tails {
         std::int64_t unused_since_us = 0;
     };
     struct Shard {
-        shard::Port* port = nullptr;
+        shard::Handle* port = nullptr;
         std::uint64_t asked = 0;  // number of the last watch
         std::uint64_t heard = 0;  // number of the last one that has answered
         bool outdated = false;    // who is followed has changed since
@@ -215,7 +215,7 @@ class Tails {
     void count_unsent(Client& client, std::int64_t more);
     Client& client_of(const Tail& tail) { return clients_.at(tail.client.value); }
     Tail* find(TailId id);
-    Shard& shard_of(shard::Port& port);
+    Shard& shard_of(shard::Handle& port);
     static bool is_at_beginning(const Tail& tail);
     std::string beat_id(const Tail& tail) const;
     std::string place_text(const Tail& tail) const;

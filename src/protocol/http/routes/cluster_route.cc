@@ -43,7 +43,7 @@ std::string leader_name(const RouteContext& context) {
 }
 
 Answer handle_cluster(const RouteContext& context, const Call& call) {
-    const shard::Port& shard = context.parts.catalog.home();
+    const shard::Handle& shard = context.parts.catalog.home();
     const cluster::ClusterState state = cluster_state(context);
     Answer answer;
     std::string& out = answer.body;

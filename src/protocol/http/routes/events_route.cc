@@ -90,7 +90,7 @@ Answer handle_events(const RouteContext& context, const Call& call, const Parame
     const auto snapshot = catalog::within(context.parts.catalog.snapshot(), call.caller.streams);
     const auto stream = snapshot->stream(call.parameter);
     if (!stream) return refused(catalog::no_stream(*snapshot, call.parameter));
-    shard::Port& shard = context.parts.catalog.shard_of(*stream);
+    shard::Handle& shard = context.parts.catalog.shard_of(*stream);
     query::EventQuery query;
     query.shard_dir = shard.data_dir();
     query.stream = stream->id;
@@ -188,7 +188,7 @@ Answer handle_event(const RouteContext& context, const Call& call, const Paramet
                                              " has " + std::to_string(partitions) + ", counted from 0"});
     const auto bytes_max = parameter(parameters, "bytes") ? number("bytes", INT64_MAX) : INT64_MAX;
     if (!bytes_max) return answer_of(bad_parameter("bytes is a number: as many of the event's first ones"));
-    shard::Port& shard = context.parts.catalog.shard_of(*stream);
+    shard::Handle& shard = context.parts.catalog.shard_of(*stream);
     [[maybe_unused]] const bool seen = wait_visible(context, shard, call.committed, own_writes_wait_ms);
     const query::EventPlace place{shard.data_dir(), stream->id, static_cast<PartitionNo>(*partition), *offset};
     auto event = query::read_event(context.parts.disk, place, static_cast<std::uint64_t>(*bytes_max));

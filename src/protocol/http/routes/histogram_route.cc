@@ -52,7 +52,7 @@ Answer handle_histogram(const RouteContext& context, const Call& call, const Par
     const auto snapshot = catalog::within(context.parts.catalog.snapshot(), call.caller.streams);
     const auto stream = snapshot->stream(call.parameter);
     if (!stream) return refused(catalog::no_stream(*snapshot, call.parameter));
-    shard::Port& shard = context.parts.catalog.shard_of(*stream);
+    shard::Handle& shard = context.parts.catalog.shard_of(*stream);
     query::HistogramQuery query;
     query.shard_dir = shard.data_dir();
     query.stream = stream->id;

@@ -1,8 +1,8 @@
 #include "http/routes/page_route.h"
 
 #include "base/check.h"
+#include "http/access_rules.h"
 #include "http/detail/media_type.h"
-#include "http/door_rules.h"
 #include "page/page.h"
 #include "record/inflate.h"
 

@@ -19,7 +19,7 @@ namespace {
 Result<std::string> read_queries(const RouteContext& context, const Call& call, const std::string& where) {
     if (call.caller.streams.is_limited()) return std::string();
     TRY(check_ready(context));
-    shard::Port& shard = context.parts.catalog.home();
+    shard::Handle& shard = context.parts.catalog.home();
     [[maybe_unused]] const bool seen = wait_visible(context, shard, call.committed, own_writes_wait_ms);
     const auto reader = TRY(open_tables(context, shard));
     std::string out;
@@ -84,7 +84,7 @@ Answer handle_query(const RouteContext& context, const Call& call) {
 Answer handle_save_query(const RouteContext& context, const Call& call) {
     const auto query = parse_saved_query(call);
     if (!query) return refused(query.error());
-    if (const Status room = check_room(context); !room) return refused(room.error());
+    if (const Status room = check_disk_space(context); !room) return refused(room.error());
     const auto saved = context.parts.catalog.save_query(query.value());
     if (!saved) return refused(saved.error());
     Answer answer;

@@ -94,7 +94,7 @@ std::int64_t deadline_us_of(const Call& call, const SqlRequest& request) {
 // returns the header lines that say so. The time it took counts.
 Result<std::string> wait_for_reads(const RouteContext& context, const Call& call, const SqlRequest& request,
                                    std::int64_t& left_ms) {
-    shard::Port& shard = context.parts.catalog.home();
+    shard::Handle& shard = context.parts.catalog.home();
     if (!shard.ready()) return shard.not_ready();
     const std::int64_t began_us = context.parts.clock.monotonic_us();
     for (const ShardIndex& wanted : request.min_index) {
@@ -194,7 +194,7 @@ Answer run_read(const RouteContext& context, const Call& call, const SqlRequest&
 
 Answer changed_answer(const RouteContext& context, const Call& call, const SqlRequest& request,
                       const Result<catalog::Changed>& changed) {
-    shard::Port& shard = context.parts.catalog.home();
+    shard::Handle& shard = context.parts.catalog.home();
     if (!changed) {
         Error error = changed.error();
         if (error.code == Errc::timed_out && shard.disk_full())
@@ -374,10 +374,10 @@ Answer handle_sql(const RouteContext& context, const Call& call, const Parameter
         statement);
     catalog::Catalog& catalog = context.parts.catalog;
     // DROP, and ALTER with less to RETAIN, are how room is made.
-    const bool makes_room =
+    const bool frees_disk_space =
         std::holds_alternative<sql::DropObject>(statement) || std::holds_alternative<sql::AlterStream>(statement);
-    if (!sql::is_read(statement) && !makes_room && !is_there(*catalog.snapshot(), statement)) {
-        if (const Status room = check_room(context); !room) return refused(room.error());
+    if (!sql::is_read(statement) && !frees_disk_space && !is_there(*catalog.snapshot(), statement)) {
+        if (const Status room = check_disk_space(context); !room) return refused(room.error());
     }
     if (const auto* s = std::get_if<sql::CreateStream>(&statement))
         return changed_answer(context, call, request, catalog.create(*s));

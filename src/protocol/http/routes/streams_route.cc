@@ -361,7 +361,7 @@ Answer handle_stream(const RouteContext& context, const Call& call) {
     const auto snapshot = catalog::within(context.parts.catalog.snapshot(), call.caller.streams);
     const auto stream = snapshot->stream(call.parameter);
     if (!stream) return refused(catalog::no_stream(*snapshot, call.parameter));
-    shard::Port& shard = context.parts.catalog.shard_of(*stream);
+    shard::Handle& shard = context.parts.catalog.shard_of(*stream);
     [[maybe_unused]] const bool seen = wait_visible(context, shard, call.committed, own_writes_wait_ms);
     const auto read = read_stream_state(context, *stream);
     if (!read) return refused(read.error());

@@ -14,7 +14,7 @@
 #include "os/snapshot.h"
 #include "tcp/detail/backlog.h"
 #include "tcp/detail/framer.h"
-#include "tcp/door.h"
+#include "tcp/server.h"
 #include "tls/handshake_thread.h"
 
 #include <uv.h>

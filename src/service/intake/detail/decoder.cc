@@ -46,13 +46,13 @@ Step end_with(Work& work, Error error) {
 }
 
 // For bodies that never reach the shard although nothing is wrong with them.
-void begin_outcome(Work& work, const shard::Port& shard) {
+void begin_outcome(Work& work, const shard::Handle& shard) {
     work.outcome.dry_run = work.plan.dry_run;
     work.outcome.shard = shard.id();
     work.outcome.applied_index = shard.visible();
 }
 
-Step end_without_events(Work& work, const shard::Port& shard) {
+Step end_without_events(Work& work, const shard::Handle& shard) {
     work.warnings.clear();
     begin_outcome(work, shard);
     return Step::ended;
@@ -91,7 +91,7 @@ Step Decoder::begin(Work& work) {
 }
 
 Step Decoder::find_stream(Work& work) {
-    shard::Port& home = parts_.catalog.home();
+    shard::Handle& home = parts_.catalog.home();
     const bool names_known = home.ready();  // asked first, so that the snapshot then has all names
     const auto snapshot = parts_.catalog.snapshot();
     const std::string& name = work.plan.stream;
@@ -172,7 +172,7 @@ Step Decoder::decode(Work& work) {
         }
     }
     const record::Stream& stream = *work.stream;
-    shard::Port& shard = parts_.catalog.shard_of(stream);
+    shard::Handle& shard = parts_.catalog.shard_of(stream);
     if (work.body.empty()) return end_without_events(work, shard);
     const auto check = checks_of(work.stream);
     // CREATE STREAM accepted it, so this is not the sender's fault.
@@ -202,7 +202,7 @@ Step Decoder::decode(Work& work) {
     return make_request(work, std::move(events), shard);
 }
 
-Step Decoder::make_request(Work& work, record::EventsPtr events, shard::Port& shard) const {
+Step Decoder::make_request(Work& work, record::EventsPtr events, shard::Handle& shard) const {
     if (work.shape == record::BodyShape::json && events->raw.empty() && events->rejected.size() == 1 &&
         events->rejected[0].reason == record::Reject::malformed_json) {
         std::string& message = events->rejected[0].message;
@@ -233,7 +233,7 @@ Step Decoder::make_request(Work& work, record::EventsPtr events, shard::Port& sh
 }
 
 // A key is valid for one stream and one principal, so nobody can read another's responses by guessing keys.
-std::unique_ptr<replica::RequestKey> Decoder::key_of(Work& work, shard::Port& shard) const {
+std::unique_ptr<replica::RequestKey> Decoder::key_of(Work& work, shard::Handle& shard) const {
     const record::FingerprintKey hash_key = shard.fingerprint_key();
     work.body_print = record::fingerprint(hash_key, work.body);
     std::string scope;

@@ -62,9 +62,9 @@ class Decoder {
     Step begin(Work& work);
     Step find_stream(Work& work);
     Step decode(Work& work);
-    Step make_request(Work& work, record::EventsPtr events, shard::Port& shard) const;
+    Step make_request(Work& work, record::EventsPtr events, shard::Handle& shard) const;
     Status make_lines(Work& work) const;
-    std::unique_ptr<replica::RequestKey> key_of(Work& work, shard::Port& shard) const;
+    std::unique_ptr<replica::RequestKey> key_of(Work& work, shard::Handle& shard) const;
     Result<record::ColumnCheck*> checks_of(const record::StreamPtr& stream);
 
     const Options options_;

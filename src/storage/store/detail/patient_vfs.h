@@ -13,9 +13,9 @@ namespace weir::store::detail {
 
 class PatientVfs {
   public:
-    // As the VFS `base` (empty: the operating system's) in all else. `wait_for_room` returns once another try may be
-    // worth it; false: there will be none, and the write fails. Connections on it must be closed before it goes.
-    PatientVfs(const std::string& base, std::function<bool()> wait_for_room);
+    // As the VFS `base` (empty: the operating system's) in all else. `wait_for_disk_space` returns once another try may
+    // be worth it; false: there will be none, and the write fails. Connections on it must be closed before it goes.
+    PatientVfs(const std::string& base, std::function<bool()> wait_for_disk_space);
     ~PatientVfs();
     PatientVfs(const PatientVfs&) = delete;
     PatientVfs& operator=(const PatientVfs&) = delete;

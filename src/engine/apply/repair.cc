@@ -1,4 +1,4 @@
-#include "apply/mend.h"
+#include "apply/repair.h"
 
 #include "apply/applier.h"
 #include "apply/detail/state.h"
@@ -26,7 +26,7 @@ using Offsets = dedup::KnownIds::Offsets;
 
 // Which events, by partition, were appended in each of the job's buckets. Append times never go back, so they are
 // neighbours.
-Result<std::map<std::int64_t, std::vector<Offsets>>> events_by_bucket(os::Disk& disk, const MendJob& job) {
+Result<std::map<std::int64_t, std::vector<Offsets>>> events_by_bucket(os::Disk& disk, const RepairJob& job) {
     const std::int64_t within_ms = job.stream->schema.dedup_within_ms;
     const auto bucket_of = [&](std::int64_t append_ms) { return dedup::bucket_of(append_ms, within_ms); };
     log::JournalState journal = job.journal;
@@ -59,7 +59,7 @@ Result<std::map<std::int64_t, std::vector<Offsets>>> events_by_bucket(os::Disk& 
 // Any number of ids to one run, by way of smaller ones.
 class RunMaker {
   public:
-    RunMaker(os::Disk& disk, const MendJob& job, std::int64_t bucket, std::uint64_t& next_run)
+    RunMaker(os::Disk& disk, const RepairJob& job, std::int64_t bucket, std::uint64_t& next_run)
         : disk_(disk),
           dir_(stream_dir(job.shard_dir, job.stream->id) + "/dedup"),
           ids_at_once_(job.ids_at_once),
@@ -102,7 +102,7 @@ class RunMaker {
     std::vector<std::shared_ptr<const dedup::Run>> parts_;
 };
 
-Status read_ids(os::Disk& disk, const MendJob& job, PartitionNo partition, const Offsets& events, RunMaker& out,
+Status read_ids(os::Disk& disk, const RepairJob& job, PartitionNo partition, const Offsets& events, RunMaker& out,
                 const std::function<bool()>& may_go_on) {
     const record::Schema& schema = job.stream->schema;
     std::vector<bool> wanted(schema.columns.size());
@@ -139,7 +139,7 @@ Status read_ids(os::Disk& disk, const MendJob& job, PartitionNo partition, const
     return {};
 }
 
-Result<std::vector<std::shared_ptr<const dedup::Run>>> make_again(os::Disk& disk, const MendJob& job,
+Result<std::vector<std::shared_ptr<const dedup::Run>>> make_again(os::Disk& disk, const RepairJob& job,
                                                                   std::uint64_t& next_run,
                                                                   const std::function<bool()>& may_go_on) {
     std::vector<std::shared_ptr<const dedup::Run>> runs;
@@ -156,8 +156,8 @@ Result<std::vector<std::shared_ptr<const dedup::Run>>> make_again(os::Disk& disk
 
 }  // namespace
 
-MendDone mend_run(os::Disk& disk, const MendJob& job, const std::function<bool()>& may_go_on) {
-    MendDone done{job.stream->id, job.lost, job.stream->schema.dedup_within_ms, job.next_run, {}, {}};
+RepairDone repair_run(os::Disk& disk, const RepairJob& job, const std::function<bool()>& may_go_on) {
+    RepairDone done{job.stream->id, job.lost, job.stream->schema.dedup_within_ms, job.next_run, {}, {}};
     std::uint64_t next_run = job.next_run;
     auto runs = make_again(disk, job, next_run, may_go_on);
     if (runs) {
@@ -173,14 +173,15 @@ MendDone mend_run(os::Disk& disk, const MendJob& job, const std::function<bool()
 // ---- what the applier does about it ---------------------------------------------------------------------------------
 
 // One run at a time, between checkpoints: those number runs too.
-Status Applier::begin_mend() {
-    if (paused_ || !mend_wanted_ || mending_ || checkpoint_running_ || !recovered_ || !outputs_.mend_run) return {};
+Status Applier::begin_repair() {
+    if (paused_ || !repair_wanted_ || repairing_ || checkpoint_running_ || !recovered_ || !outputs_.repair_run)
+        return {};
     const std::int64_t now_us = clock_.monotonic_us();
-    if (now_us < next_mend_us_) return {};
-    next_mend_us_ = INT64_MAX;
+    if (now_us < next_repair_us_) return {};
+    next_repair_us_ = INT64_MAX;
     for (auto& [id, stream] : streams_) {
-        if (now_us < stream->next_mend_us) {  // others do not wait for it
-            next_mend_us_ = std::min(next_mend_us_, stream->next_mend_us);
+        if (now_us < stream->next_repair_us) {  // others do not wait for it
+            next_repair_us_ = std::min(next_repair_us_, stream->next_repair_us);
             continue;
         }
         for (const auto& run : stream->runs) {
@@ -188,7 +189,7 @@ Status Applier::begin_mend() {
             if (!run->is_damaged() || stream->unmendable.contains(lost.number)) continue;
             const record::Stream& def = *stream->def;
             const std::int64_t within_ms = def.schema.dedup_within_ms;
-            MendJob job;
+            RepairJob job;
             // A change of WITHIN may have counted ids to the next bucket, and a checkpoint what had expired to its
             // last.
             const std::int64_t oldest_bucket = lost.bucket - std::int64_t{stream->buckets_behind};
@@ -211,15 +212,15 @@ Status Applier::begin_mend() {
             job.journal = stream->journal->state();
             job.lost = lost;
             job.next_run = stream->next_run;
-            stream->next_run += mend_numbers;
-            mending_ = true;
-            next_mend_us_ = 0;
-            outputs_.mend_run(std::move(job));
+            stream->next_run += repair_numbers;
+            repairing_ = true;
+            next_repair_us_ = 0;
+            outputs_.repair_run(std::move(job));
             return {};
         }
     }
-    mend_wanted_ = next_mend_us_ != INT64_MAX;
-    if (!mend_wanted_) next_mend_us_ = 0;
+    repair_wanted_ = next_repair_us_ != INT64_MAX;
+    if (!repair_wanted_) next_repair_us_ = 0;
     return {};
 }
 
@@ -233,18 +234,18 @@ void Applier::give_up_run(Stream& stream, const dedup::RunState& lost, const std
               {"try", "restore the data directory from a backup, or send to another stream"}});
 }
 
-void Applier::run_mended(MendDone&& done) {
+void Applier::run_repaired(RepairDone&& done) {
     if (paused_) return;  // the last checkpoint may be made already; the next start removes the files
-    mended_ = std::move(done);
-    adopt_mended();
+    repaired_ = std::move(done);
+    adopt_repaired();
 }
 
 // A checkpoint that is running has a list of runs of its own: after it.
-void Applier::adopt_mended() {
-    if (!mended_ || checkpoint_running_) return;
-    MendDone done = std::move(*mended_);
-    mended_.reset();
-    mending_ = false;
+void Applier::adopt_repaired() {
+    if (!repaired_ || checkpoint_running_) return;
+    RepairDone done = std::move(*repaired_);
+    repaired_.reset();
+    repairing_ = false;
     const auto it = streams_.find(done.stream);
     if (it == streams_.end()) return;  // dropped meanwhile; its folder goes as a whole
     Stream& stream = *it->second;
@@ -254,13 +255,13 @@ void Applier::adopt_mended() {
     if (!done.status) {
         const Error& error = done.status.error();
         if (error.code == Errc::corrupt) return give_up_run(stream, done.lost, error.detail);
-        stream.mend_pause_us = std::clamp(stream.mend_pause_us * 2, try_again_us, try_again_us_max);
-        stream.next_mend_us = clock_.monotonic_us() + stream.mend_pause_us;
+        stream.repair_pause_us = std::clamp(stream.repair_pause_us * 2, try_again_us, try_again_us_max);
+        stream.next_repair_us = clock_.monotonic_us() + stream.repair_pause_us;
         obs::log(obs::Level::error, "dedup_run_not_mended",
                  {{"stream", stream.def->name},
                   {"file", (*old)->path()},
                   {"error", error.detail},
-                  {"again_in_s", std::to_string(stream.mend_pause_us / 1'000'000)}});
+                  {"again_in_s", std::to_string(stream.repair_pause_us / 1'000'000)}});
         return;
     }
     std::uint64_t ids = 0;

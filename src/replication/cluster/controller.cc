@@ -1,4 +1,4 @@
-#include "cluster/steward.h"
+#include "cluster/controller.h"
 
 #include "log/entry.h"
 #include "obs/log.h"
@@ -43,17 +43,21 @@ const NodeState& state_of(const ClusterState& state, const std::string& name) {
 
 }  // namespace
 
-Steward::Steward(StewardOptions options, Peers& peers)
-    : options_(std::move(options)), peers_(peers), clock_(peers.agreed_clock()), outlook_(nullptr), state_(nullptr) {
+Controller::Controller(ControllerOptions options, Peers& peers)
+    : options_(std::move(options)),
+      peers_(peers),
+      clock_(peers.agreed_clock()),
+      write_health_(nullptr),
+      state_(nullptr) {
     report_.version = options_.version;
     report_.started_at_ms = clock_.wall_ms();
     report_.wal_keep = options_.wal_keep;
     report_.trouble = "it is starting";
-    Outlook first;
+    WriteHealth first;
     first.led_at_us = first.failing_since_us = clock_.monotonic_us();
-    outlook_.set(std::make_shared<Outlook>(std::move(first)));
+    write_health_.set(std::make_shared<WriteHealth>(std::move(first)));
     tick();
-    thread_ = os::start_thread("weir-steward", [this] {
+    thread_ = os::start_thread("weir-controller", [this] {
         std::vector<std::function<void()>> work;
         while (!stopping_) {
             inbox_.wait_for(report_every);
@@ -66,20 +70,20 @@ Steward::Steward(StewardOptions options, Peers& peers)
     });
 }
 
-void Steward::stop() {
+void Controller::stop() {
     stopping_ = true;
     inbox_.close();
     if (thread_.joinable()) thread_.join();
 }
 
-void Steward::tell_waiting(Report::Phase phase, std::string for_what) {
+void Controller::tell_waiting(Report::Phase phase, std::string for_what) {
     post([this, phase, text = std::move(for_what)] {
         report_.phase = phase;
         report_.trouble = text;
     });
 }
 
-void Steward::expect_copy(LogIndex log_end, LogIndex from) {
+void Controller::expect_copy(LogIndex log_end, LogIndex from) {
     post([this, log_end, from] {
         report_.log_end = log_end;
         report_.keep_from = std::max({log_end, from, LogIndex(1)});
@@ -87,7 +91,7 @@ void Steward::expect_copy(LogIndex log_end, LogIndex from) {
     });
 }
 
-void Steward::attach(shard::LocalShard& shard, std::string cluster_id, bool is_new) {
+void Controller::attach(shard::LocalShard& shard, std::string cluster_id, bool is_new) {
     post([this, &shard, id = std::move(cluster_id), is_new] {
         shard_ = &shard;
         options_.hello.cluster_id = id;
@@ -95,38 +99,38 @@ void Steward::attach(shard::LocalShard& shard, std::string cluster_id, bool is_n
     });
 }
 
-void Steward::set_http(std::string address) {
+void Controller::set_http(std::string address) {
     post([this, http = std::move(address)] { report_.http = http; });
 }
 
-void Steward::view_built(ObjectId view) {
+void Controller::view_built(ObjectId view) {
     post([this, view] { built_views_.insert(view); });
 }
 
-std::string Steward::leader_name() const {
+std::string Controller::leader_name() const {
     const shard::LocalShard* shard = shard_;
     const consensus::NodeId leader = shard == nullptr ? 0 : shard->raft().leader();
     if (leader == 0) return {};
     return leader == shard->raft().self() ? options_.hello.node : peers_.name_of(leader);
 }
 
-void Steward::tick() {
+void Controller::tick() {
     shard::LocalShard* shard = shard_;
     if (shard != nullptr) update_report();
-    const Picture picture = take_picture();
+    const ClusterView cluster_view = take_view();
     if (shard != nullptr) {
-        shard->tell(picture.log_to_keep());
-        shard->others_applied(picture.others_applied());
-        if (shard->raft().leads()) lead(picture);
-        if (picture.has_been_removed(shard->raft().self())) options_.removed();
+        shard->tell(cluster_view.log_to_keep());
+        shard->others_applied(cluster_view.others_applied());
+        if (shard->raft().leads()) lead(cluster_view);
+        if (cluster_view.has_been_removed(shard->raft().self())) options_.removed();
     }
-    note_links(picture);
+    note_links(cluster_view);
     peers_.send_report(report_);
-    publish(picture);
+    publish(cluster_view);
     ticks_.advance(ticks_.value() + 1);
 }
 
-void Steward::update_report() {
+void Controller::update_report() {
     const shard::LocalShard& shard = *shard_;
     const bool was_serving = std::exchange(report_.phase, Report::Phase::serving) == Report::Phase::serving;
     report_.trouble = is_leaving_ ? "it is stopping" : shard.trouble();
@@ -136,7 +140,7 @@ void Steward::update_report() {
     report_.applied = shard.visible();
     report_.committed = shard.committed();
     report_.log_end = std::max(shard.raft().view()->last_index, report_.committed);
-    if (outlook_.get()->has_caught_up || clock_.monotonic_us() > keep_until_us_) report_.keep_from = {};
+    if (write_health_.get()->has_caught_up || clock_.monotonic_us() > keep_until_us_) report_.keep_from = {};
     std::erase_if(built_views_, [&](ObjectId view) {  // a build may end before its view is shown
         return view.index <= report_.applied && !options_.is_building(view);
     });
@@ -148,37 +152,37 @@ void Steward::update_report() {
     report_.members = std::move(members);
 }
 
-Picture Steward::take_picture() const {
-    Picture picture{options_.hello.node, peers_.seen()};
-    picture.nodes.push_back({picture.self, true, "", 0, options_.hello.directory_id, false, report_});
-    std::ranges::sort(picture.nodes, {}, &SeenNode::name);
+ClusterView Controller::take_view() const {
+    ClusterView cluster_view{options_.hello.node, peers_.seen()};
+    cluster_view.nodes.push_back({cluster_view.self, true, "", 0, options_.hello.directory_id, false, report_});
+    std::ranges::sort(cluster_view.nodes, {}, &SeenNode::name);
     if (const shard::LocalShard* shard = shard_) {
         const auto view = shard->raft().view();
-        picture.members = view->latest;
-        picture.progress = view->progress;
-        picture.leader = leader_name();
+        cluster_view.members = view->latest;
+        cluster_view.progress = view->progress;
+        cluster_view.leader = leader_name();
     }
-    return picture;
+    return cluster_view;
 }
 
-void Steward::note_links(const Picture& picture) {
+void Controller::note_links(const ClusterView& cluster_view) {
     report_.reaches.clear();
-    for (const SeenNode& node : picture.nodes)
-        if (node.is_reachable && node.name != picture.self) report_.reaches.push_back(node.name);
+    for (const SeenNode& node : cluster_view.nodes)
+        if (node.is_reachable && node.name != cluster_view.self) report_.reaches.push_back(node.name);
     const std::int64_t now_us = clock_.monotonic_us();
-    cut_off_from_ = picture.cut_off_from();
+    cut_off_from_ = cluster_view.cut_off_from();
     if (cut_off_from_.empty()) links_fine_at_us_ = now_us;
     if (now_us - links_fine_at_us_ < cut_off_after_us) cut_off_from_.clear();
 }
 
-void Steward::lead(const Picture& picture) {
+void Controller::lead(const ClusterView& cluster_view) {
     shard::LocalShard& shard = *shard_;
     const std::int64_t now_us = clock_.monotonic_us();
-    if (const consensus::NodeId successor = picture.successor(); successor != 0 && now_us >= next_hand_over_us_) {
+    if (const consensus::NodeId successor = cluster_view.successor(); successor != 0 && now_us >= next_hand_over_us_) {
         next_hand_over_us_ = now_us + 2 * second_us;  // an attempt that fails holds writes up
         return hand_over(successor, report_.trouble, nullptr);
     }
-    if (auto change = picture.next_change()) {
+    if (auto change = cluster_view.next_change()) {
         change->proposed = [kind = change->kind, name = member_name(change->member.address)](const Status& proposed) {
             constexpr const char* events[] = {"node_admitted", "node_votes", "node_removed"};
             if (proposed) obs::log(obs::Level::info, events[static_cast<int>(kind)], {{"node", name}});
@@ -191,7 +195,7 @@ void Steward::lead(const Picture& picture) {
         proposed_live_.clear();
         options_.finish_statements();
     }
-    for (const ObjectId view : picture.views_to_go_live()) {
+    for (const ObjectId view : cluster_view.views_to_go_live()) {
         if (std::ranges::count(proposed_live_, view) > 0) continue;
         proposed_live_.push_back(view);
         propose(shard, log::ViewLive{view});
@@ -201,10 +205,10 @@ void Steward::lead(const Picture& picture) {
         return node.is_reachable && node.report.phase == Report::Phase::copying &&
                node.report.log_end > report_.log_end;
     };
-    if (std::ranges::any_of(picture.nodes, needs_entry)) propose(shard, log::CatalogDrop{});
+    if (std::ranges::any_of(cluster_view.nodes, needs_entry)) propose(shard, log::CatalogDrop{});
 }
 
-void Steward::hand_over(consensus::NodeId to, std::string reason, std::function<void(Status)> begun) {
+void Controller::hand_over(consensus::NodeId to, std::string reason, std::function<void(Status)> begun) {
     shard::LocalShard& shard = *shard_;
     report_.handed_over = shard.raft().term();
     report_.hand_over_reason = std::move(reason);
@@ -212,7 +216,7 @@ void Steward::hand_over(consensus::NodeId to, std::string reason, std::function<
     shard.tell(replica::message::HandOver{to, std::move(begun)});
 }
 
-void Steward::step_down() {
+void Controller::step_down() {
     post([this] {
         is_leaving_ = true;
         next_hand_over_us_ = 0;
@@ -224,7 +228,7 @@ void Steward::step_down() {
     (void)wait_until([&] { return state()->leader != options_.hello.node || has_no_successor(); }, hand_over_max);
 }
 
-bool Steward::wait_until(const std::function<bool()>& condition, milliseconds timeout) {
+bool Controller::wait_until(const std::function<bool()>& condition, milliseconds timeout) {
     const std::int64_t until_us = clock_.monotonic_us() + timeout.count() * 1000;
     while (!condition()) {
         if (stopping_ || clock_.monotonic_us() >= until_us) return false;
@@ -235,24 +239,24 @@ bool Steward::wait_until(const std::function<bool()>& condition, milliseconds ti
 
 // ---- what is shown
 
-void Steward::publish(const Picture& picture) {
+void Controller::publish(const ClusterView& cluster_view) {
     const std::int64_t now_us = clock_.monotonic_us();
-    auto outlook = std::make_shared<Outlook>(*outlook_.get());
-    const bool could_write = outlook->may_write.has_value();
-    outlook->may_write = picture.may_write();
-    if (could_write && !outlook->may_write) outlook->failing_since_us = now_us;
-    const bool has_majority = outlook->may_write || outlook->may_write.error().code == Errc::disk_full;
-    const LogIndex committed = picture.known_committed();
-    if (has_majority && !picture.leader.empty()) {
-        outlook->led_at_us = now_us;
-        outlook->was_led = true;
-        outlook->has_caught_up |= report_.applied >= std::min(committed, committed_before(now_us - second_us));
+    auto health = std::make_shared<WriteHealth>(*write_health_.get());
+    const bool could_write = health->may_write.has_value();
+    health->may_write = cluster_view.may_write();
+    if (could_write && !health->may_write) health->failing_since_us = now_us;
+    const bool has_majority = health->may_write || health->may_write.error().code == Errc::disk_full;
+    const LogIndex committed = cluster_view.known_committed();
+    if (has_majority && !cluster_view.leader.empty()) {
+        health->led_at_us = now_us;
+        health->was_led = true;
+        health->has_caught_up |= report_.applied >= std::min(committed, committed_before(now_us - second_us));
     }
     const shard::LocalShard* shard = shard_;
-    outlook->has_joined |= shard != nullptr && report_.members.is_voter(shard->raft().self()) &&
-                           (!waits_for_voters_ || report_.members.voters.size() == picture.nodes.size());
-    outlook->known_end = picture.known_end();
-    outlook_.set(std::move(outlook));
+    health->has_joined |= shard != nullptr && report_.members.is_voter(shard->raft().self()) &&
+                          (!waits_for_voters_ || report_.members.voters.size() == cluster_view.nodes.size());
+    health->known_end = cluster_view.known_end();
+    write_health_.set(std::move(health));
 
     if (has_majority && (commits_.empty() || commits_.back().first < committed))
         commits_.emplace_back(committed, now_us);
@@ -260,8 +264,8 @@ void Steward::publish(const Picture& picture) {
         std::size_t at = 0;
         std::erase_if(commits_, [&at](const auto&) { return ++at % 2 == 0 && at < commits_max / 2; });
     }
-    note_election(picture);
-    auto state = std::make_shared<ClusterState>(picture.state());
+    note_election(cluster_view);
+    auto state = std::make_shared<ClusterState>(cluster_view.state());
     state->elections = elections_;
     for (NodeState& node : state->nodes)
         node.lag_ms = lag_ms(node, now_us);
@@ -269,30 +273,31 @@ void Steward::publish(const Picture& picture) {
 }
 
 // UINT64_MAX if nothing was known then.
-LogIndex Steward::committed_before(std::int64_t at_us) const {
+LogIndex Controller::committed_before(std::int64_t at_us) const {
     const auto after = std::ranges::upper_bound(commits_, at_us, {}, &decltype(commits_)::value_type::second);
     return after == commits_.begin() ? LogIndex(UINT64_MAX) : std::prev(after)->first;
 }
 
-std::int64_t Steward::lag_ms(const NodeState& node, std::int64_t now_us) const {
+std::int64_t Controller::lag_ms(const NodeState& node, std::int64_t now_us) const {
     if (node.last_contact_ms < 0) return -1;
     const auto first =
         std::ranges::upper_bound(commits_, LogIndex(node.applied), {}, &decltype(commits_)::value_type::first);
     return first == commits_.end() ? 0 : (now_us - first->second) / 1000;
 }
 
-void Steward::note_election(const Picture& picture) {
-    if (picture.leader.empty()) return;
+void Controller::note_election(const ClusterView& cluster_view) {
+    if (cluster_view.leader.empty()) return;
     const std::uint64_t term = shard_.load()->raft().term().value;
     if (!elections_.empty() && elections_.front().term == term) return;
-    if (picture.leader != leader_name()) return;  // the term is newer than the picture
-    std::string reason = picture.leader == picture.self ? "the cluster started" : "it led when this node started";
+    if (cluster_view.leader != leader_name()) return;  // the term is newer than the cluster view
+    std::string reason =
+        cluster_view.leader == cluster_view.self ? "the cluster started" : "it led when this node started";
     if (!elections_.empty()) {
         const Election& last = elections_.front();
-        const SeenNode& before = *picture.node(last.leader);
+        const SeenNode& before = *cluster_view.node(last.leader);
         // A short term may have passed between two pictures.
         const SeenNode& giver = *std::ranges::max_element(
-            picture.nodes, {}, [](const SeenNode& node) { return node.report.handed_over.value; });
+            cluster_view.nodes, {}, [](const SeenNode& node) { return node.report.handed_over.value; });
         if (giver.report.handed_over.value >= last.term && giver.report.handed_over.value < term)
             reason = giver.name + " handed over because " + giver.report.hand_over_reason;
         else if (!before.is_reachable || before.report.started_at_ms > last.at_ms)
@@ -302,15 +307,15 @@ void Steward::note_election(const Picture& picture) {
         else
             reason = last.leader + " did not reach a majority in time";
     }
-    elections_.insert(elections_.begin(), {clock_.wall_ms(), term, picture.leader, reason});
+    elections_.insert(elections_.begin(), {clock_.wall_ms(), term, cluster_view.leader, reason});
     if (elections_.size() > elections_max) elections_.pop_back();
     obs::log(obs::Level::info, "leader_elected",
-             {{"leader", picture.leader}, {"term", std::to_string(term)}, {"why", reason}});
+             {{"leader", cluster_view.leader}, {"term", std::to_string(term)}, {"why", reason}});
 }
 
 // ---- commands
 
-Result<std::string> Steward::run(const Command& command) {
+Result<std::string> Controller::run(const Command& command) {
     const std::string& name = command.node;
     if (options_.hello.members.find(name) == nullptr)
         return Error{Errc::not_found,
@@ -319,11 +324,11 @@ Result<std::string> Steward::run(const Command& command) {
     (void)wait_until(
         [&] {
             sent = send_to_leader(command);
-            const bool may_elect = outlook()->may_write.has_value();
+            const bool may_elect = write_health()->may_write.has_value();
             return sent || sent.error().code != Errc::not_leader || !may_elect;
         },
         command_max);
-    if (const Status writes = outlook()->may_write; !sent && sent.error().code == Errc::not_leader && !writes) {
+    if (const Status writes = write_health()->may_write; !sent && sent.error().code == Errc::not_leader && !writes) {
         Error error = writes.error();
         if (command.kind == Command::Kind::replace && error.code == Errc::not_leader) {
             error.detail +=
@@ -343,7 +348,7 @@ Result<std::string> Steward::run(const Command& command) {
     return "the old data directory of " + name + " is no longer a member: start " + name + " with an empty one";
 }
 
-Status Steward::send_to_leader(const Command& command) {
+Status Controller::send_to_leader(const Command& command) {
     const std::string leader = leader_name();
     if (leader.empty()) return Error{Errc::not_leader, "the nodes are electing a leader: try again"};
     if (leader != options_.hello.node) {
@@ -359,7 +364,7 @@ Status Steward::send_to_leader(const Command& command) {
 }
 
 // Call: kind u8 | the node's name.
-void Steward::called(const IncomingCall& call) {
+void Controller::called(const IncomingCall& call) {
     post([this, call] {
         const auto answer = [this, call](const Status& status) {
             peers_.links().answer(call, status ? Result<std::string>(std::string()) : status.error());
@@ -370,28 +375,29 @@ void Steward::called(const IncomingCall& call) {
     });
 }
 
-void Steward::carry_out(const Command& command, const std::function<void(Status)>& done) {
+void Controller::carry_out(const Command& command, const std::function<void(Status)>& done) {
     shard::LocalShard* shard = shard_;
     if (shard == nullptr || !shard->raft().leads()) return done(Error{Errc::not_leader, "another node leads now"});
-    const Picture picture = take_picture();
+    const ClusterView cluster_view = take_view();
     const std::string& name = command.node;
-    const SeenNode* node = picture.node(name);
+    const SeenNode* node = cluster_view.node(name);
     if (node == nullptr) return done(Error{Errc::not_found, "the leader does not know a node " + name});
-    const auto* member = picture.member(name);
+    const auto* member = cluster_view.member(name);
     if (command.kind == Command::Kind::lead) {
-        if (name == picture.self) return done({});
-        const std::string problem = state_of(picture.state(), name).problem;
-        if (!picture.is_working(*node) || !problem.empty())
+        if (name == cluster_view.self) return done({});
+        const std::string problem = state_of(cluster_view.state(), name).problem;
+        if (!cluster_view.is_working(*node) || !problem.empty())
             return done(Error{Errc::conflict, name + " cannot lead now: " + problem});
         return hand_over(member->id, "an operator asked for it", done);
     }
-    if (member == nullptr || !picture.members.is_voter(member->id)) return done({});  // an empty node may join already
-    if (node->is_reachable && picture.is_voter(*node)) {
+    if (member == nullptr || !cluster_view.members.is_voter(member->id))
+        return done({});  // an empty node may join already
+    if (node->is_reachable && cluster_view.is_voter(*node)) {
         return done(Error{Errc::conflict, name + " is running and has its data, so there is nothing to replace. To "
                                                  "replace its machine or disk, stop it first"});
     }
     // The one voter that was left would hold the only copy of what it acknowledges.
-    if (picture.members.voters.size() < picture.nodes.size()) {
+    if (cluster_view.members.voters.size() < cluster_view.nodes.size()) {
         return done(Error{Errc::conflict,
                           "another node is still being added or replaced, and the cluster cannot do "
                           "without " +

@@ -1,19 +1,20 @@
-// This node's seat in a cluster of three: how it gets in, and what connects its shard and its doors to the other nodes.
+// This node as a member of a cluster of three: how it gets in, and what connects its shard and its doors to the other
+// nodes.
 //
 //   take() --> founds the cluster, as its only voter      --> set_up(), the shard opens, attach()
 //          --> is new, damaged or behind: gets a copy     -/
 //          --> is a member with its data                  -/
 //
 // take() lasts as long as the others need to come up the first time, or as a copy takes. Until then the node has no
-// shard, so it neither votes nor acknowledges. The seat outlives the shard.
+// shard, so it neither votes nor acknowledges. The member outlives the shard.
 #pragma once
 
 #include "base/clock.h"
 #include "base/result.h"
 #include "catalog/local_catalog.h"
-#include "cluster/any_node.h"
+#include "cluster/controller.h"
+#include "cluster/leader_proxy.h"
 #include "cluster/peers.h"
-#include "cluster/steward.h"
 #include "os/disk.h"
 #include "os/snapshot.h"
 #include "server/identity.h"
@@ -43,19 +44,19 @@ struct Starting {
     bool may_repair = true;                             // false: it has had a copy for damage already
 };
 
-class ClusterSeat {
+class ClusterMember {
   public:
-    // `names` and the arguments by reference outlive the seat.
+    // `names` and the arguments by reference outlive the member.
     // Errors: conflict (refused: the detail says what to do), cancelled, corrupt, io, invalid_argument.
-    static Result<std::unique_ptr<ClusterSeat>> take(const Settings& settings, Identity identity, os::Disk& disk,
-                                                     Clock& clock, catalog::LocalCatalog& names,
-                                                     const Starting& starting);
-    ~ClusterSeat();
+    static Result<std::unique_ptr<ClusterMember>> take(const Settings& settings, Identity identity, os::Disk& disk,
+                                                       Clock& clock, catalog::LocalCatalog& names,
+                                                       const Starting& starting);
+    ~ClusterMember();
 
     const Identity& identity() const { return identity_; }
     Clock& agreed_clock() { return peers_->agreed_clock(); }
-    cluster::Steward& steward() { return *steward_; }
-    shard::Port& port() { return *any_node_; }
+    cluster::Controller& controller() { return *controller_; }
+    shard::Handle& port() { return *leader_proxy_; }
     void set_up(shard::LocalShardOptions& options, bool may_repair);
     void attach(shard::LocalShard& shard);  // before it starts
     Status announce();                      // once it runs: from here on the others count on this node
@@ -65,7 +66,7 @@ class ClusterSeat {
     void close();  // after that, and before it is destroyed
 
   private:
-    ClusterSeat(Settings settings, Identity identity, os::Disk& disk, catalog::LocalCatalog& names);
+    ClusterMember(Settings settings, Identity identity, os::Disk& disk, catalog::LocalCatalog& names);
     Result<bool> prepare_directory();
     Status connect(bool is_empty, Clock& clock);
     Status enter(const Starting& starting);
@@ -86,8 +87,8 @@ class ClusterSeat {
     std::atomic<consensus::NodeId> own_id_{0};
     os::Snapshot<Interruption> interruption_{nullptr};
     std::unique_ptr<cluster::Peers> peers_;
-    std::unique_ptr<cluster::Steward> steward_;
-    std::unique_ptr<cluster::AnyNode> any_node_;
+    std::unique_ptr<cluster::Controller> controller_;
+    std::unique_ptr<cluster::LeaderProxy> leader_proxy_;
 };
 
 }  // namespace weir::server

@@ -1,4 +1,4 @@
-#include "cli/offline/dump.h"
+#include "cli/offline/inspect.h"
 
 #include "apply/checkpoint.h"
 #include "apply/look.h"
@@ -161,9 +161,9 @@ Status dump_wal(os::Disk& disk, const std::string& data_dir, Output& out) {
 Status with_state(os::Disk& disk, const std::string& data_dir, const std::function<Status(stream::StateStore&)>& read) {
     const std::string name = "shards/0/state";
     if (!TRY(disk.exists(data_dir + "/" + name + "/data.mdb"))) return {};
-    Heir heir;
+    TempCleaner temp_cleaner;
     apply::SideCopy copies = TRY(apply::SideCopy::make(disk, data_dir));
-    heir.watch(copies.folder());
+    temp_cleaner.watch(copies.folder());
     const auto look = [&]() -> Status {
         const std::string dir = TRY(copies.state(name));
         TRY(try_state(disk, dir));

@@ -1,4 +1,4 @@
-#include "cluster/picture.h"
+#include "cluster/cluster_view.h"
 
 #include <algorithm>
 #include <functional>
@@ -17,36 +17,36 @@ bool is_serving(const SeenNode& node) {
 }
 
 // Whether the log has another directory under this node's name. The founder has none until it admits the first node.
-bool has_other_directory(const Picture& picture, const SeenNode& node) {
-    const auto* member = picture.member(node.name);
+bool has_other_directory(const ClusterView& view, const SeenNode& node) {
+    const auto* member = view.member(node.name);
     return member != nullptr && member->address.find(' ') != std::string::npos && !node.directory_id.empty() &&
            member->address != member_address(node.name, node.directory_id);
 }
 
-bool is_caught_up(const Picture& picture, consensus::NodeId id) {
-    const auto peer = std::ranges::find(picture.progress, id, &consensus::PeerProgress::id);
-    return peer != picture.progress.end() && peer->is_caught_up;
+bool is_caught_up(const ClusterView& view, consensus::NodeId id) {
+    const auto peer = std::ranges::find(view.progress, id, &consensus::PeerProgress::id);
+    return peer != view.progress.end() && peer->is_caught_up;
 }
 
-std::string problem_of(const Picture& picture, const SeenNode& node) {
+std::string problem_of(const ClusterView& view, const SeenNode& node) {
     if (!node.is_reachable) return node.why_away;
-    if (has_other_directory(picture, node)) return "it has lost its data: run `weir node replace " + node.name + "`";
-    if (node.report.trouble.empty() && !picture.is_voter(node)) return "it is catching up, and does not vote yet";
+    if (has_other_directory(view, node)) return "it has lost its data: run `weir node replace " + node.name + "`";
+    if (node.report.trouble.empty() && !view.is_voter(node)) return "it is catching up, and does not vote yet";
     return node.report.trouble;
 }
 
-std::string role_of(const Picture& picture, const SeenNode& node) {
-    if (!node.is_reachable || has_other_directory(picture, node)) return "away";
-    if (picture.is_working(node)) return node.name == picture.leader ? "leader" : "follower";
-    return node.report.phase == Report::Phase::waiting && picture.is_voter(node) ? "away" : "copying";
+std::string role_of(const ClusterView& view, const SeenNode& node) {
+    if (!node.is_reachable || has_other_directory(view, node)) return "away";
+    if (view.is_working(node)) return node.name == view.leader ? "leader" : "follower";
+    return node.report.phase == Report::Phase::waiting && view.is_voter(node) ? "away" : "copying";
 }
 
 // "n2 (connection refused), n3 (its disk is full)"
 template <class Predicate>
-std::string problems_of(const Picture& picture, Predicate is_named) {
+std::string problems_of(const ClusterView& view, Predicate is_named) {
     std::string text;
-    for (const SeenNode& node : picture.nodes)
-        if (is_named(node)) text += (text.empty() ? "" : ", ") + node.name + " (" + problem_of(picture, node) + ")";
+    for (const SeenNode& node : view.nodes)
+        if (is_named(node)) text += (text.empty() ? "" : ", ") + node.name + " (" + problem_of(view, node) + ")";
     return text;
 }
 
@@ -72,12 +72,12 @@ const SeenNode* choose_sender(const std::vector<SeenNode>& others, const std::st
     return best;
 }
 
-const SeenNode* Picture::node(std::string_view name) const {
+const SeenNode* ClusterView::node(std::string_view name) const {
     const auto at = std::ranges::find(nodes, name, &SeenNode::name);
     return at == nodes.end() ? nullptr : &*at;
 }
 
-const consensus::Membership::Member* Picture::member(std::string_view name) const {
+const consensus::Membership::Member* ClusterView::member(std::string_view name) const {
     if (members.voters.size() == 1 && members.learners.empty()) return name == self ? &members.voters[0] : nullptr;
     for (const auto* list : {&members.voters, &members.learners})
         for (const auto& one : *list)
@@ -85,16 +85,16 @@ const consensus::Membership::Member* Picture::member(std::string_view name) cons
     return nullptr;
 }
 
-bool Picture::is_voter(const SeenNode& seen) const {
+bool ClusterView::is_voter(const SeenNode& seen) const {
     const auto* one = member(seen.name);
     return one != nullptr && members.is_voter(one->id) && !has_other_directory(*this, seen);
 }
 
-bool Picture::is_working(const SeenNode& seen) const {
+bool ClusterView::is_working(const SeenNode& seen) const {
     return is_serving(seen) && is_voter(seen);
 }
 
-Status Picture::may_write() const {
+Status ClusterView::may_write() const {
     const auto is_missing = [this](const SeenNode& one) { return !is_working(one); };
     const auto has_room = [this](const SeenNode& one) { return is_working(one) && !one.report.is_disk_full; };
     const auto majority = static_cast<std::ptrdiff_t>(members.voters.size() / 2 + 1);
@@ -109,7 +109,7 @@ Status Picture::may_write() const {
                      "; nothing was stored. Free some space, then send it again"};
 }
 
-std::string Picture::cut_off_from() const {
+std::string ClusterView::cut_off_from() const {
     for (const SeenNode& missing : nodes) {
         const auto reaches_it = [&](const SeenNode& one) {
             return one.name != self && is_working(one) && std::ranges::count(one.report.reaches, missing.name) > 0;
@@ -120,7 +120,7 @@ std::string Picture::cut_off_from() const {
     return {};
 }
 
-consensus::NodeId Picture::successor() const {
+consensus::NodeId ClusterView::successor() const {
     if (node(self)->report.trouble.empty()) return 0;
     const SeenNode* best = nullptr;
     for (const SeenNode& one : nodes) {
@@ -130,7 +130,7 @@ consensus::NodeId Picture::successor() const {
     return best == nullptr ? 0 : member(best->name)->id;
 }
 
-std::optional<Change> Picture::next_change() const {
+std::optional<Change> ClusterView::next_change() const {
     std::vector<consensus::Membership::Member> ready;
     for (const SeenNode& one : nodes) {
         if (one.name == self || !one.is_reachable) continue;
@@ -147,7 +147,7 @@ std::optional<Change> Picture::next_change() const {
     return Change{Change::Kind::promote, ready.front()};
 }
 
-replica::message::KeepLog Picture::log_to_keep() const {
+replica::message::KeepLog ClusterView::log_to_keep() const {
     replica::message::KeepLog keep{node(self)->report.wal_keep, {}};
     for (const SeenNode& one : nodes) {
         if (one.report.wal_keep > 0) keep.bytes = std::min(keep.bytes, one.report.wal_keep);
@@ -158,7 +158,7 @@ replica::message::KeepLog Picture::log_to_keep() const {
     return keep;
 }
 
-LogIndex Picture::others_applied() const {
+LogIndex ClusterView::others_applied() const {
     std::optional<LogIndex> applied;
     for (const SeenNode& one : nodes)
         if (one.name != self && is_working(one) && one.report.trouble.empty())
@@ -167,7 +167,7 @@ LogIndex Picture::others_applied() const {
 }
 
 // A node that has not finished a build at the entry "view live" finishes it there, and applies nothing until then.
-std::vector<ObjectId> Picture::views_to_go_live() const {
+std::vector<ObjectId> ClusterView::views_to_go_live() const {
     std::vector<ObjectId> views = node(self)->report.built_views;
     for (const SeenNode& one : nodes) {
         if (one.name == self || !is_working(one) || !one.report.trouble.empty()) continue;
@@ -178,21 +178,21 @@ std::vector<ObjectId> Picture::views_to_go_live() const {
 }
 
 // Ids only grow, so a membership from before this node was added has removed no id as high as its own.
-bool Picture::has_been_removed(consensus::NodeId own_id) const {
+bool ClusterView::has_been_removed(consensus::NodeId own_id) const {
     return std::ranges::any_of(nodes, [own_id](const SeenNode& one) {
         return one.report.members.removed_id >= own_id && !one.report.members.contains(own_id);
     });
 }
 
-LogIndex Picture::known_committed() const {
+LogIndex ClusterView::known_committed() const {
     return std::ranges::max(nodes, {}, [](const SeenNode& one) { return one.report.committed; }).report.committed;
 }
 
-LogIndex Picture::known_end() const {
+LogIndex ClusterView::known_end() const {
     return std::ranges::max(nodes, {}, [](const SeenNode& one) { return one.report.log_end; }).report.log_end;
 }
 
-ClusterState Picture::state() const {
+ClusterState ClusterView::state() const {
     ClusterState state{leader, {}};
     const LogIndex committed = known_committed();
     for (const SeenNode& one : nodes) {

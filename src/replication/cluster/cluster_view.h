@@ -1,5 +1,5 @@
-// What one node knows of its cluster at a moment, and what follows from that. No threads, no I/O: the steward
-// (steward.h) takes a picture ten times a second and acts on it.
+// What one node knows of its cluster at a moment, and what follows from that. No threads, no I/O: the controller
+// (controller.h) takes a view ten times a second and acts on it.
 #pragma once
 
 #include "cluster/report.h"
@@ -37,7 +37,7 @@ struct SeenNode {
 // neither leads nor is `avoid`. Null: there is none.
 const SeenNode* choose_sender(const std::vector<SeenNode>& others, const std::string& address, std::string_view avoid);
 
-struct Picture {
+struct ClusterView {
     std::string self;
     std::vector<SeenNode> nodes;                         // all of the list, this one included
     consensus::Membership members = {};                  // as of the end of this node's log

@@ -1,13 +1,13 @@
-#include "server/tcp_door.h"
+#include "server/tcp_server.h"
 
 #include <algorithm>
 #include <utility>
 
 namespace weir::server {
 
-Result<std::unique_ptr<tcp::Door>> open_tcp_door(const Settings& settings, http::ServerOptions& http,
-                                                 const intake::Parts& parts, intake::Ledger& ledger) {
-    if (settings.tcp_listeners.empty()) return std::unique_ptr<tcp::Door>();
+Result<std::unique_ptr<tcp::Server>> open_tcp_server(const Settings& settings, http::ServerOptions& http,
+                                                     const intake::Parts& parts, intake::Ledger& ledger) {
+    if (settings.tcp_listeners.empty()) return std::unique_ptr<tcp::Server>();
     tcp::Options options;
     options.listeners = settings.tcp_listeners;
     options.certificate = settings.door.tls;
@@ -15,10 +15,10 @@ Result<std::unique_ptr<tcp::Door>> open_tcp_door(const Settings& settings, http:
     options.memory = http.memory;
     options.connections_max = std::min(tcp::connections_max, http.connections_max / 2);
     http.connections_max -= options.connections_max;
-    return tcp::Door::open(std::move(options), parts, ledger);
+    return tcp::Server::open(std::move(options), parts, ledger);
 }
 
-std::string tcp_banner(const tcp::Door* door) {
+std::string tcp_banner(const tcp::Server* door) {
     if (door == nullptr) return {};
     std::string text;
     for (const tcp::Listener& listener : door->listeners()) {

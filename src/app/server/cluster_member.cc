@@ -1,4 +1,4 @@
-#include "server/cluster_seat.h"
+#include "server/cluster_member.h"
 
 #include "cluster/founding.h"
 #include "http/server.h"
@@ -17,7 +17,7 @@ namespace {
 using Phase = cluster::Report::Phase;
 
 constexpr std::uint32_t entry_version = 1, expression_version = 1;
-constexpr int seat_look_every_ms = 10;
+constexpr int member_look_every_ms = 10;
 constexpr int copy_again_after_ms = 1'000;
 constexpr std::chrono::milliseconds copy_piece_max{30'000};
 constexpr std::chrono::milliseconds first_entry_max{30'000};
@@ -42,36 +42,36 @@ Result<log::RecoveredShard> read_own_log(os::Disk& disk, const std::string& data
 
 }  // namespace
 
-ClusterSeat::ClusterSeat(Settings settings, Identity identity, os::Disk& disk, catalog::LocalCatalog& names)
+ClusterMember::ClusterMember(Settings settings, Identity identity, os::Disk& disk, catalog::LocalCatalog& names)
     : settings_(std::move(settings)), identity_(std::move(identity)), disk_(disk), names_(names) {}
 
-ClusterSeat::~ClusterSeat() {
+ClusterMember::~ClusterMember() {
     stop();
     close();
 }
 
-void ClusterSeat::stop() {
+void ClusterMember::stop() {
     shard_ = nullptr;
-    if (steward_) steward_->stop();
-    if (any_node_) any_node_->stop();
+    if (controller_) controller_->stop();
+    if (leader_proxy_) leader_proxy_->stop();
 }
 
-void ClusterSeat::close() {
+void ClusterMember::close() {
     if (peers_) peers_->close();
 }
 
-Result<std::unique_ptr<ClusterSeat>> ClusterSeat::take(const Settings& settings, Identity identity, os::Disk& disk,
-                                                       Clock& clock, catalog::LocalCatalog& names,
-                                                       const Starting& starting) {
-    auto seat = std::unique_ptr<ClusterSeat>(new ClusterSeat(settings, std::move(identity), disk, names));
-    TRY(seat->connect(TRY(seat->prepare_directory()), clock));
-    TRY(seat->enter(starting));
-    return seat;
+Result<std::unique_ptr<ClusterMember>> ClusterMember::take(const Settings& settings, Identity identity, os::Disk& disk,
+                                                           Clock& clock, catalog::LocalCatalog& names,
+                                                           const Starting& starting) {
+    auto member = std::unique_ptr<ClusterMember>(new ClusterMember(settings, std::move(identity), disk, names));
+    TRY(member->connect(TRY(member->prepare_directory()), clock));
+    TRY(member->enter(starting));
+    return member;
 }
 
 // Returns whether the node is empty: in no cluster, and with nothing in its log but the entry that every log begins
 // with.
-Result<bool> ClusterSeat::prepare_directory() {
+Result<bool> ClusterMember::prepare_directory() {
     if (!identity_.cluster_id.empty()) {
         TRY(install());
         return false;
@@ -82,7 +82,7 @@ Result<bool> ClusterSeat::prepare_directory() {
     return own.last_index().value <= 1 && (own.start.incarnation != 0 || !has_shard);
 }
 
-Status ClusterSeat::connect(bool is_empty, Clock& clock) {
+Status ClusterMember::connect(bool is_empty, Clock& clock) {
     hello_.node = settings_.node_id;
     hello_.members = settings_.cluster_nodes;
     hello_.cluster_id = identity_.cluster_id;
@@ -111,11 +111,11 @@ Status ClusterSeat::connect(bool is_empty, Clock& clock) {
                                                     "the leader no longer has the log that this node has missed");
                                       },
                                   .called = [this](cluster::IncomingCall call) { on_call(std::move(call)); },
-                                  .changed = [this] { steward_->wake(); }};
+                                  .changed = [this] { controller_->wake(); }};
     auto listener = TRY(cluster::Listener::open(settings_.peer_listen));
     peers_ = TRY(cluster::Peers::open(std::move(links), std::move(listener), std::move(events), clock));
 
-    cluster::StewardOptions steward{
+    cluster::ControllerOptions controller{
         .hello = hello_,
         .version = WEIR_VERSION,
         .wal_keep = wal_keep_,
@@ -135,17 +135,17 @@ Status ClusterSeat::connect(bool is_empty, Clock& clock) {
                               "` has removed this data directory from the "
                               "cluster: move it away and start the node with an empty one");
             }};
-    steward_ = std::make_unique<cluster::Steward>(std::move(steward), *peers_);
-    any_node_ =
-        cluster::AnyNode::make({.start = hello_.start,
-                                .stream = [this](std::string_view name) { return names_.snapshot()->stream(name); },
-                                .answer = http::kept_answer},
-                               *peers_, *steward_);
+    controller_ = std::make_unique<cluster::Controller>(std::move(controller), *peers_);
+    leader_proxy_ =
+        cluster::LeaderProxy::make({.start = hello_.start,
+                                    .stream = [this](std::string_view name) { return names_.snapshot()->stream(name); },
+                                    .answer = http::kept_answer},
+                                   *peers_, *controller_);
     peers_->start();
     return {};
 }
 
-Status ClusterSeat::enter(const Starting& starting) {
+Status ClusterMember::enter(const Starting& starting) {
     using Act = cluster::Decision::Act;
     const bool needs_copy = starting.after && !identity_.cluster_id.empty();
     const LogIndex log_end = needs_copy ? TRY(own_log_end()) : LogIndex();
@@ -155,7 +155,7 @@ Status ClusterSeat::enter(const Starting& starting) {
         if (decision.act == Act::refuse) return Error{Errc::conflict, decision.text()};
         if (decision.act == Act::found || (decision.act == Act::serve && !needs_copy)) return {};
         std::string waits_for = decision.text();
-        int pause_ms = seat_look_every_ms;
+        int pause_ms = member_look_every_ms;
         if (decision.act != Act::wait) {
             const std::vector<cluster::SeenNode> others = peers_->seen();
             const auto needs_one_too = [](const auto& node) {
@@ -174,7 +174,7 @@ Status ClusterSeat::enter(const Starting& starting) {
         }
         if (waits_for != told) {
             told = waits_for;
-            steward_->tell_waiting(decision.act == Act::wait ? Phase::waiting : Phase::copying, waits_for);
+            controller_->tell_waiting(decision.act == Act::wait ? Phase::waiting : Phase::copying, waits_for);
             starting.waits_for(waits_for);
         }
         if (starting.pause(pause_ms)) return stopped_early();
@@ -182,7 +182,7 @@ Status ClusterSeat::enter(const Starting& starting) {
 }
 
 // The log holds the node's votes and what it acknowledged, and no copy can bring those back.
-Result<LogIndex> ClusterSeat::own_log_end() const {
+Result<LogIndex> ClusterMember::own_log_end() const {
     const auto own = read_own_log(disk_, settings_.data_dir);
     if (!own && own.error().code != Errc::corrupt) return own.error();
     if (!own) {
@@ -195,10 +195,10 @@ Result<LogIndex> ClusterSeat::own_log_end() const {
     return own.value().last_index();
 }
 
-Status ClusterSeat::copy_from(const cluster::SeenNode& sender, LogIndex log_end, const Starting& starting) {
+Status ClusterMember::copy_from(const cluster::SeenNode& sender, LogIndex log_end, const Starting& starting) {
     const std::string& data_dir = settings_.data_dir;
-    steward_->expect_copy(log_end, sender.report.committed);
-    steward_->tell_waiting(Phase::copying, "it is getting a copy from " + sender.name);
+    controller_->expect_copy(log_end, sender.report.committed);
+    controller_->tell_waiting(Phase::copying, "it is getting a copy from " + sender.name);
     starting.waits_for("this node is getting a copy of the data from " + sender.name);
     std::uint64_t told_percent = 0;
     const shard::Download download{
@@ -210,11 +210,11 @@ Status ClusterSeat::copy_from(const cluster::SeenNode& sender, LogIndex log_end,
             [&](std::uint64_t bytes, std::uint64_t total) {
                 const std::uint64_t percent = total == 0 ? 0 : bytes * 100 / total;
                 if (std::exchange(told_percent, percent) != percent) {
-                    steward_->tell_waiting(Phase::copying, "it is getting a copy from " + sender.name + ": " +
-                                                               std::to_string(percent) + "% of " +
-                                                               std::to_string(total / limits::mib + 1) + " MiB");
+                    controller_->tell_waiting(Phase::copying, "it is getting a copy from " + sender.name + ": " +
+                                                                  std::to_string(percent) + "% of " +
+                                                                  std::to_string(total / limits::mib + 1) + " MiB");
                 }
-                return !starting.pause(total == 0 ? seat_look_every_ms : 0);
+                return !starting.pause(total == 0 ? member_look_every_ms : 0);
             },
         .member = address()};
     const shard::CopyManifest manifest =
@@ -241,11 +241,11 @@ Status ClusterSeat::copy_from(const cluster::SeenNode& sender, LogIndex log_end,
     return {};
 }
 
-Status ClusterSeat::install() {
+Status ClusterMember::install() {
     return shard::install_copy(disk_, settings_.data_dir, ShardId(0), {}, incarnation_of(identity_));
 }
 
-void ClusterSeat::set_up(shard::LocalShardOptions& options, bool may_repair) {
+void ClusterMember::set_up(shard::LocalShardOptions& options, bool may_repair) {
     using Member = cluster::Peers::Member;
     options.wal.wal_bytes += wal_keep_;
     options.replication = shard::Replication{
@@ -261,20 +261,20 @@ void ClusterSeat::set_up(shard::LocalShardOptions& options, bool may_repair) {
         .check_log = [this](std::uint64_t incarnation) { return check_log(settings_.node_id, identity_, incarnation); },
         .start = hello_.start,
         .relayed = [this](const log::Relayed& relayed, LogIndex index,
-                          const Status& status) { any_node_->on_relayed(relayed, index, status); },
-        .term_applied = [this](Term term) { any_node_->on_term(term); },
-        .view_built = [this](ObjectId view) { steward_->view_built(view); },
+                          const Status& status) { leader_proxy_->on_relayed(relayed, index, status); },
+        .term_applied = [this](Term term) { leader_proxy_->on_term(term); },
+        .view_built = [this](ObjectId view) { controller_->view_built(view); },
         .damaged = [this](const Error& error) { interrupt(Interruption::Kind::damaged, error.detail); }};
     if (!may_repair) options.replication->damaged = nullptr;
 }
 
-void ClusterSeat::attach(shard::LocalShard& shard) {
+void ClusterMember::attach(shard::LocalShard& shard) {
     own_id_ = shard.raft().self();
-    any_node_->attach(shard);
+    leader_proxy_->attach(shard);
     shard_ = &shard;
 }
 
-Status ClusterSeat::announce() {
+Status ClusterMember::announce() {
     shard::LocalShard& shard = *shard_;
     const bool founds = identity_.cluster_id.empty();
     if (founds) {
@@ -284,22 +284,22 @@ Status ClusterSeat::announce() {
         TRY(enter_cluster(disk_, settings_.data_dir, {new_cluster_id(), identity_.hash_seed}, false, identity_));
         obs::log(obs::Level::info, "cluster_founded", {{"cluster", identity_.cluster_id}});
     }
-    steward_->attach(shard, identity_.cluster_id, founds && hello_.is_empty);
+    controller_->attach(shard, identity_.cluster_id, founds && hello_.is_empty);
     return {};
 }
 
-void ClusterSeat::on_call(cluster::IncomingCall call) {
+void ClusterMember::on_call(cluster::IncomingCall call) {
     const auto kind = static_cast<cluster::LinkKind>(call.request.kind);
     shard::LocalShard* shard = shard_;
     cluster::Links& links = peers_->links();
     if (shard == nullptr) return links.answer(call, Error{Errc::not_leader, settings_.node_id + " is not serving"});
-    if (kind == cluster::LinkKind::command) return steward_->called(call);
-    if (kind != cluster::LinkKind::copy) return any_node_->called(std::move(call));
+    if (kind == cluster::LinkKind::command) return controller_->called(call);
+    if (kind != cluster::LinkKind::copy) return leader_proxy_->called(std::move(call));
     shard->ask_for_copy(call.request.bytes,
                         [&links, call](Result<std::string> answer) { links.answer(call, std::move(answer)); });
 }
 
-void ClusterSeat::interrupt(Interruption::Kind kind, std::string why) {
+void ClusterMember::interrupt(Interruption::Kind kind, std::string why) {
     if (interruption() == nullptr)
         interruption_.set(std::make_shared<Interruption>(Interruption{kind, std::move(why)}));
 }

@@ -15,12 +15,12 @@
 
 namespace weir::os {
 
-class MemoryRoom {
+class FreeMemory {
   public:
     using Resident = std::uint64_t (*)();  // bytes that the process has; 0: unknown
 
     // `memory_bytes` 0: there is always room.
-    MemoryRoom(
+    FreeMemory(
         std::size_t memory_bytes, Clock& clock, Resident resident = [] { return resident_bytes_of_this_process(); })
         : memory_bytes_(memory_bytes), clock_(clock), resident_(resident) {}
 

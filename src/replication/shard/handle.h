@@ -28,9 +28,9 @@ struct Control {
 };
 
 // Thread-safe.
-class Port {
+class Handle {
   public:
-    virtual ~Port() = default;
+    virtual ~Handle() = default;
     virtual ShardId id() const = 0;
     // Queue 1. False: full; nothing was taken and `request` is untouched.
     bool submit(replica::IngestRequest&& request) {

@@ -15,7 +15,7 @@ class Context;
 namespace weir::http {
 
 // Who may come in, and what the page says of whose server it is.
-struct DoorRules {
+struct AccessRules {
     std::vector<std::string> hosts;    // further names that Host may carry
     std::vector<std::string> origins;  // further origins that browsers may come from
     std::string base_path;             // that a proxy leaves in front of every path, "/weir"; "" none

@@ -1,4 +1,4 @@
-#include "tcp/door.h"
+#include "tcp/server.h"
 
 #include "os/thread.h"
 #include "tcp/detail/loop.h"
@@ -7,31 +7,31 @@
 
 namespace weir::tcp {
 
-Door::Door(std::unique_ptr<Loop> loop) : loop_(std::move(loop)) {}
+Server::Server(std::unique_ptr<Loop> loop) : loop_(std::move(loop)) {}
 
-Door::~Door() {
+Server::~Server() {
     stop(0);
 }
 
-Result<std::unique_ptr<Door>> Door::open(Options options, const intake::Parts& parts, intake::Ledger& ledger) {
+Result<std::unique_ptr<Server>> Server::open(Options options, const intake::Parts& parts, intake::Ledger& ledger) {
     auto loop = std::make_unique<Loop>(std::move(options), parts, ledger);
     TRY(loop->listen());
-    return std::unique_ptr<Door>(new Door(std::move(loop)));
+    return std::unique_ptr<Server>(new Server(std::move(loop)));
 }
 
-void Door::start() {
+void Server::start() {
     thread_ = os::start_thread("weir-tcp", [this] { loop_->run(); });
 }
 
-const std::vector<Listener>& Door::listeners() const {
+const std::vector<Listener>& Server::listeners() const {
     return loop_->listeners();
 }
 
-void Door::set_certificate(tls::ContextPtr certificate) {
+void Server::set_certificate(tls::ContextPtr certificate) {
     loop_->set_certificate(std::move(certificate));
 }
 
-void Door::stop(std::int64_t drain_ms) {
+void Server::stop(std::int64_t drain_ms) {
     if (!thread_.joinable()) return;
     loop_->post(StopRequested{drain_ms});
     thread_.join();

@@ -1,10 +1,10 @@
-#include "shard/start_room.h"
+#include "shard/start_disk_space.h"
 
 #include "obs/log.h"
 
 namespace weir::shard {
 
-void StartRoom::give() {
+void StartDiskSpace::give() {
     const auto free_bytes = disk_.free_bytes(dir_);
     if (!free_bytes || free_bytes.value() >= bytes_ || !disk_.remove(path())) return;
     obs::log(
@@ -12,7 +12,7 @@ void StartRoom::give() {
         {{"free_bytes", std::to_string(free_bytes.value())}, {"given_up", path()}, {"bytes", std::to_string(bytes_)}});
 }
 
-void StartRoom::keep() {
+void StartDiskSpace::keep() {
     if (is_kept_ || bytes_ == 0) return;
     const auto free_bytes = disk_.free_bytes(dir_);
     if (!free_bytes || free_bytes.value() < free_bytes_min_ + bytes_) return;

@@ -1,5 +1,5 @@
 // A dedup run that is damaged or gone, and the log that has all its ids.
-#include "apply/mend.h"
+#include "apply/repair.h"
 
 #include "dedup/index.h"
 #include "record/fingerprint.h"
@@ -12,7 +12,7 @@
 namespace weir::apply {
 namespace {
 
-constexpr std::int64_t mended_within_ms = 3'600'000;
+constexpr std::int64_t repaired_within_ms = 3'600'000;
 
 record::Fingerprint fingerprint_of(const std::string& id) {
     std::string key;
@@ -20,7 +20,7 @@ record::Fingerprint fingerprint_of(const std::string& id) {
     return record::fingerprint({}, key);
 }
 
-struct MendBench : Bench {
+struct RepairBench : Bench {
     ObjectId id = make(log::ObjectKind::stream, "s", stream_sql);
 
     // Events with the ids that their fields say.
@@ -40,16 +40,16 @@ struct MendBench : Bench {
     }
     std::vector<std::string> files() const { return names_in(stream_dir(shard(), id) + "/dedup"); }
     void lose(const std::string& file) { REQUIRE(disk->remove(stream_dir(shard(), id) + "/dedup/" + file)); }
-    // What the thread that mends does.
-    void mend() {
+    // What the thread that repairs does.
+    void repair() {
         settle();
-        REQUIRE(mends.size() == 1);
-        auto done = mend_run(*disk, mends[0], [] { return true; });
-        mends.clear();
+        REQUIRE(repairs.size() == 1);
+        auto done = repair_run(*disk, repairs[0], [] { return true; });
+        repairs.clear();
         INFO((done.status ? "" : done.status.error().detail));
         REQUIRE(done.status);
         if (!jobs.empty()) run_job();  // for the one before
-        applier->run_mended(std::move(done));
+        applier->run_repaired(std::move(done));
     }
     // In how many of the runs that admission was told last the event's id is found, at its place.
     static int found(const std::vector<std::shared_ptr<const dedup::Run>>& runs, PartitionNo p, std::int64_t offset) {
@@ -68,11 +68,11 @@ struct MendBench : Bench {
 }  // namespace
 
 TEST_CASE("a lost dedup run is made again from the events of its time, and the next checkpoint has it") {
-    MendBench b;
+    RepairBench b;
     b.add_events(0, 0, 300);
     b.add_events(1, 0, 7);
     b.checkpoint();
-    b.append_ms += mended_within_ms / 2;
+    b.append_ms += repaired_within_ms / 2;
     b.add_events(0, 300, 300);
     b.checkpoint();
     REQUIRE(b.files() == std::vector<std::string>{"run1.dd", "run2.dd"});
@@ -82,17 +82,17 @@ TEST_CASE("a lost dedup run is made again from the events of its time, and the n
     REQUIRE(b.recovered.at(0).runs.size() == 2);
     CHECK(std::ranges::count_if(b.recovered[0].runs, [](const auto& run) { return run->is_damaged(); }) == 1);
     b.settle();
-    REQUIRE(b.mends.size() == 1);
-    b.mends[0].ids_at_once = 100;  // as of millions
+    REQUIRE(b.repairs.size() == 1);
+    b.repairs[0].ids_at_once = 100;  // as of millions
     b.adopted.clear();
-    b.mend();
+    b.repair();
     REQUIRE(b.adopted.size() == 1);
     const auto runs = b.adopted[0].runs;
     REQUIRE(runs.size() == 2);
     for (const std::int64_t offset : {0, 99, 100, 299, 300, 599})
-        CHECK(MendBench::found(runs, 0, offset) == 1);
-    CHECK(MendBench::found(runs, 1, 6) == 1);
-    CHECK(MendBench::found(runs, 1, 7) == 0);
+        CHECK(RepairBench::found(runs, 0, offset) == 1);
+    CHECK(RepairBench::found(runs, 1, 6) == 1);
+    CHECK(RepairBench::found(runs, 1, 7) == 0);
 
     CHECK_FALSE(b.applier->checkpoint_is_current());
     b.settle();
@@ -102,32 +102,32 @@ TEST_CASE("a lost dedup run is made again from the events of its time, and the n
     b.reopen_and_replay();
     CHECK(std::ranges::none_of(b.recovered.at(0).runs, [](const auto& run) { return run->is_damaged(); }));
     b.settle();
-    CHECK(b.mends.empty());
+    CHECK(b.repairs.empty());
     CHECK(b.files().size() == 2);
 }
 
 TEST_CASE("a run that was made again too late for the last checkpoint is left to the next start") {
-    MendBench b;
+    RepairBench b;
     b.add_events(0, 0, 300);
     b.checkpoint();
     b.lose("run1.dd");
     b.reopen_and_replay();
-    REQUIRE(b.mends.size() == 1);
+    REQUIRE(b.repairs.size() == 1);
     b.applier->pause();
     b.adopted.clear();
-    b.mend();
+    b.repair();
     b.settle();
     CHECK(b.adopted.empty());
     CHECK(b.applier->checkpoint_is_current());
     b.reopen_and_replay();
-    b.mend();
+    b.repair();
     b.checkpoint();
-    CHECK(MendBench::found(b.adopted.back().runs, 0, 299) == 1);
+    CHECK(RepairBench::found(b.adopted.back().runs, 0, 299) == 1);
     CHECK(b.files().size() == 1);
 }
 
-TEST_CASE("a damaged run that a checkpoint would merge stays until it is mended, and the checkpoint is made") {
-    MendBench b;
+TEST_CASE("a damaged run that a checkpoint would merge stays until it is repaired, and the checkpoint is made") {
+    RepairBench b;
     for (int i = 0; i < 4; i++) {
         b.add_events(0, i * 200, 200);
         b.checkpoint();
@@ -138,24 +138,24 @@ TEST_CASE("a damaged run that a checkpoint would merge stays until it is mended,
     REQUIRE(b.disk->open(path, os::OpenMode::write).value()->write_at(100, std::span(&byte, 1)));
     b.add_events(0, 800, 200);
     b.checkpoint();
-    b.mend();
+    b.repair();
     b.checkpoint();
     const auto& runs = b.adopted.back().runs;
     CHECK(runs.size() <= dedup::runs_per_bucket_max);
     for (const std::int64_t offset : {0, 200, 399, 999})
-        CHECK(MendBench::found(runs, 0, offset) >= 1);
-    CHECK(MendBench::found(runs, 0, 1000) == 0);
+        CHECK(RepairBench::found(runs, 0, offset) >= 1);
+    CHECK(RepairBench::found(runs, 0, 1000) == 0);
 }
 
-TEST_CASE("a run that was mended, and merged since, can be lost again") {
-    MendBench b;
+TEST_CASE("a run that was repaired, and merged since, can be lost again") {
+    RepairBench b;
     for (int i = 0; i < 3; i++) {
         b.add_events(0, i * 300, 300);
         b.checkpoint();
     }
     b.lose("run1.dd");
     b.reopen_and_replay();
-    b.mend();
+    b.repair();
     REQUIRE(b.adopted.back().runs.size() == 1);  // has the ids of its neighbours, too
     CHECK(b.adopted.back().runs[0]->state().count == 900);
     for (int i = 3; i < 9; i++) {  // merges
@@ -165,37 +165,37 @@ TEST_CASE("a run that was mended, and merged since, can be lost again") {
     for (const std::string& file : b.files())
         b.lose(file);
     b.reopen_and_replay();
-    b.mend();
+    b.repair();
     REQUIRE(b.adopted.back().runs.size() == 1);
     CHECK(b.adopted.back().runs[0]->state().count == 2700);
-    CHECK(MendBench::found(b.adopted.back().runs, 0, 2699) == 1);
+    CHECK(RepairBench::found(b.adopted.back().runs, 0, 2699) == 1);
 }
 
 TEST_CASE("ids that two runs hold do not keep the one that these were merged to from being made again") {
-    MendBench b;
+    RepairBench b;
     b.add_events(0, 0, 300);
     b.checkpoint();
     b.add_events(0, 300, 300);  // in no run yet, and already in the log
     b.lose("run1.dd");
     b.reopen_and_replay();
-    b.mend();
+    b.repair();
     b.checkpoint();
-    b.append_ms += dedup::bucket_width_ms(mended_within_ms);
+    b.append_ms += dedup::bucket_width_ms(repaired_within_ms);
     b.add_events(0, 600, 10);
     b.checkpoint();  // merges what is of the bucket before
     for (const std::string& file : b.files())
         b.lose(file);
     b.reopen_and_replay();
-    b.mend();
-    b.mend();
+    b.repair();
+    b.repair();
     const auto& runs = b.adopted.back().runs;
     REQUIRE(runs.size() == 2);
     for (const std::int64_t offset : {0, 299, 300, 599, 609})
-        CHECK(MendBench::found(runs, 0, offset) == 1);
+        CHECK(RepairBench::found(runs, 0, offset) == 1);
 }
 
 TEST_CASE("a run that cannot be made again now leaves nothing behind and holds up no other stream's") {
-    MendBench b;
+    RepairBench b;
     ObjectId other = b.make(log::ObjectKind::stream, "other", stream_sql);
     for (int i = 0; i < 2; i++) {
         for (const std::int64_t base : {0, 150})
@@ -209,25 +209,25 @@ TEST_CASE("a run that cannot be made again now leaves nothing behind and holds u
     }
     b.reopen_and_replay();
     b.settle();
-    REQUIRE(b.mends.size() == 1);
-    MendJob first = b.mends[0];
+    REQUIRE(b.repairs.size() == 1);
+    RepairJob first = b.repairs[0];
     first.ids_at_once = 100;
     int asked = 0;
-    MendDone failed = mend_run(*b.disk, first, [&asked] { return ++asked < 2; });
-    b.mends.clear();
+    RepairDone failed = repair_run(*b.disk, first, [&asked] { return ++asked < 2; });
+    b.repairs.clear();
     REQUIRE_FALSE(failed.status);
     for (const ObjectId id : {b.id, other})
         CHECK(b.names_in(stream_dir(b.shard(), id) + "/dedup").empty());
-    b.applier->run_mended(std::move(failed));
+    b.applier->run_repaired(std::move(failed));
     b.settle();
-    REQUIRE(b.mends.size() == 1);
-    CHECK(b.mends[0].stream->id != first.stream->id);
+    REQUIRE(b.repairs.size() == 1);
+    CHECK(b.repairs[0].stream->id != first.stream->id);
 }
 
 TEST_CASE("ids of a lost run are remembered for as long as before, also where WITHIN has changed since") {
-    MendBench b;
+    RepairBench b;
     // One by one, through the buckets of both widths.
-    const std::int64_t step_ms = dedup::bucket_width_ms(mended_within_ms) / 3;
+    const std::int64_t step_ms = dedup::bucket_width_ms(repaired_within_ms) / 3;
     std::vector<std::int64_t> appended;
     for (int i = 0; i < 40; i++) {
         b.append_ms += step_ms;
@@ -244,41 +244,41 @@ TEST_CASE("ids of a lost run are remembered for as long as before, also where WI
         for (const std::string& file : b.files())
             b.lose(file);
         b.reopen_and_replay();
-        for (b.settle(); !b.mends.empty(); b.settle())
-            b.mend();
+        for (b.settle(); !b.repairs.empty(); b.settle())
+            b.repair();
         const auto& runs = b.adopted.back().runs;
         CHECK(std::ranges::none_of(runs, [](const auto& run) { return run->is_damaged(); }));
         for (int i = 0; i < 40; i++) {
             INFO(i);
-            CHECK(MendBench::found(runs, 0, i) >= 1);
+            CHECK(RepairBench::found(runs, 0, i) >= 1);
             const std::int64_t bucket = dedup::bucket_of(appended[static_cast<std::size_t>(i)], within_ms);
             for (const auto& run : runs)
-                if (run->find(fingerprint_of(MendBench::name(0, i))).value()) CHECK(run->state().bucket == bucket);
+                if (run->find(fingerprint_of(RepairBench::name(0, i))).value()) CHECK(run->state().bucket == bucket);
         }
         b.checkpoint();  // merges
     }
 }
 
 TEST_CASE("ids that have expired and were not told of yet take one run, and that can be made again") {
-    MendBench b;
+    RepairBench b;
     for (int i = 0; i < 60; i++) {
         b.add_events(0, i, 1);
-        b.append_ms += dedup::bucket_width_ms(mended_within_ms);
+        b.append_ms += dedup::bucket_width_ms(repaired_within_ms);
     }
     b.checkpoint();
     CHECK(b.files().size() == 18);  // WITHIN has 16 buckets, and begins and ends within one
     b.lose("run1.dd");
     b.reopen_and_replay();
-    b.mend();
+    b.repair();
     for (const int i : {0, 20, 40, 59}) {
         INFO(i);
-        CHECK(MendBench::found(b.adopted.back().runs, 0, i) >= 1);
+        CHECK(RepairBench::found(b.adopted.back().runs, 0, i) >= 1);
     }
 }
 
 TEST_CASE("a lost run of a stream that was often altered is made from the events of its bucket, not of those before") {
-    MendBench b;
-    const std::int64_t bucket_ms = dedup::bucket_width_ms(mended_within_ms);
+    RepairBench b;
+    const std::int64_t bucket_ms = dedup::bucket_width_ms(repaired_within_ms);
     for (int i = 0; i < 4; i++) {
         b.add_events(0, i * 10, 10);
         b.checkpoint();
@@ -290,15 +290,15 @@ TEST_CASE("a lost run of a stream that was often altered is made from the events
     REQUIRE(std::ranges::all_of(b.answers, [](const Status& answer) { return answer.has_value(); }));
     b.lose("run4.dd");
     b.reopen_and_replay();
-    b.mend();
+    b.repair();
     const auto& runs = b.adopted.back().runs;
     CHECK(runs.size() == 4);
     for (const std::int64_t offset : {0, 19, 29, 30, 39})
-        CHECK(MendBench::found(runs, 0, offset) == 1);
+        CHECK(RepairBench::found(runs, 0, offset) == 1);
 }
 
 TEST_CASE("what RETAIN took is older than WITHIN: the ids of what is left of its bucket are made again") {
-    MendBench b;
+    RepairBench b;
     b.add_events(0, 0, 300);
     b.add_events(1, 0, 10);
     const std::int64_t before_ms = b.next_append_ms();
@@ -308,16 +308,16 @@ TEST_CASE("what RETAIN took is older than WITHIN: the ids of what is left of its
     b.checkpoint();
     b.lose("run1.dd");
     b.reopen_and_replay();
-    b.mend();
+    b.repair();
     const auto& runs = b.adopted.back().runs;
     REQUIRE(runs.size() == 1);
     CHECK(runs[0]->state().count == 300);
     for (const std::int64_t offset : {300, 599})
-        CHECK(MendBench::found(runs, 0, offset) == 1);
+        CHECK(RepairBench::found(runs, 0, offset) == 1);
 }
 
 TEST_CASE("ids whose events MAX has taken are nowhere else: their run is not made again without them") {
-    MendBench b;
+    RepairBench b;
     b.add_events(0, 0, 300);
     b.add_events(0, 300, 300);
     b.checkpoint();
@@ -327,12 +327,12 @@ TEST_CASE("ids whose events MAX has taken are nowhere else: their run is not mad
     b.lose("run1.dd");
     b.reopen_and_replay();
     b.settle();
-    CHECK(b.mends.empty());
+    CHECK(b.repairs.empty());
     REQUIRE(b.recovered.at(0).runs.size() == 1);
     CHECK(b.recovered[0].runs[0]->is_damaged());
     // With its bucket it goes, and look-ups of older events do without.
-    const std::int64_t bucket = dedup::bucket_of(b.append_ms, mended_within_ms);
-    b.append_ms += 2 * mended_within_ms;
+    const std::int64_t bucket = dedup::bucket_of(b.append_ms, repaired_within_ms);
+    b.append_ms += 2 * repaired_within_ms;
     REQUIRE(b.add({log::Retain{b.id, INT64_MIN, -1, bucket}}));
     b.checkpoint();
     CHECK(b.adopted.back().runs.empty());
@@ -341,13 +341,13 @@ TEST_CASE("ids whose events MAX has taken are nowhere else: their run is not mad
 }
 
 TEST_CASE("a past run that is gone costs look-ups their short way, not a checkpoint or a start") {
-    MendBench b;
+    RepairBench b;
     for (int i = 0; i < 2; i++) {
         b.add_events(0, i * 200, 200);
         b.checkpoint();
     }
-    const std::int64_t bucket = dedup::bucket_of(b.append_ms, mended_within_ms);
-    b.append_ms += 2 * mended_within_ms;
+    const std::int64_t bucket = dedup::bucket_of(b.append_ms, repaired_within_ms);
+    b.append_ms += 2 * repaired_within_ms;
     REQUIRE(b.add({log::Retain{b.id, INT64_MIN, -1, bucket}}));
     b.checkpoint();
     const auto known = [&b] {

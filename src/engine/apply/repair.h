@@ -25,7 +25,7 @@
 
 namespace weir::apply {
 
-struct MendJob {
+struct RepairJob {
     std::string shard_dir;
     record::StreamPtr stream;
     record::FingerprintKey fingerprint_key;
@@ -37,9 +37,9 @@ struct MendJob {
     std::size_t ids_at_once = 500'000;  // in memory
 };
 // How many numbers a job may use.
-constexpr std::uint64_t mend_numbers = 1'000'000;
+constexpr std::uint64_t repair_numbers = 1'000'000;
 
-struct MendDone {
+struct RepairDone {
     ObjectId stream;
     dedup::RunState lost;
     std::int64_t within_ms = 0;   // by which the new ones are bucketed
@@ -50,6 +50,6 @@ struct MendDone {
 
 // `may_go_on` is asked now and then. Errors: corrupt (the log), not_found (retention took a file meanwhile), disk_full,
 // io, cancelled.
-MendDone mend_run(os::Disk& disk, const MendJob& job, const std::function<bool()>& may_go_on);
+RepairDone repair_run(os::Disk& disk, const RepairJob& job, const std::function<bool()>& may_go_on);
 
 }  // namespace weir::apply

@@ -1,4 +1,4 @@
-#include "cluster/picture.h"
+#include "cluster/cluster_view.h"
 
 #include <catch2/catch_test_macros.hpp>
 
@@ -8,21 +8,21 @@ namespace weir::cluster {
 namespace {
 
 // As n1 sees it, which leads: three voters that serve and are up to date. Node nK has the id K and the directory dK.
-Picture healthy_picture() {
-    Picture picture{"n1", {}};
-    picture.leader = "n1";
-    picture.members.voters = {{1, "n1 d1"}, {2, "n2 d2"}, {3, "n3 d3"}};
-    for (const auto& member : picture.members.voters) {
+ClusterView healthy_view() {
+    ClusterView view{"n1", {}};
+    view.leader = "n1";
+    view.members.voters = {{1, "n1 d1"}, {2, "n2 d2"}, {3, "n3 d3"}};
+    for (const auto& member : view.members.voters) {
         SeenNode node{member_name(member.address), true, "no answer", 0, "d" + std::to_string(member.id)};
         node.report.phase = Report::Phase::serving;
         node.report.leads = member.id == 1;
         node.report.log_end = node.report.committed = node.report.applied = LogIndex(100);
         node.report.wal_keep = 1'000;
-        node.report.members = picture.members;
-        picture.nodes.push_back(node);
-        if (member.id > 1) picture.progress.push_back({member.id, true, LogIndex(100), 1, true});
+        node.report.members = view.members;
+        view.nodes.push_back(node);
+        if (member.id > 1) view.progress.push_back({member.id, true, LogIndex(100), 1, true});
     }
-    return picture;
+    return view;
 }
 
 void wipe(SeenNode& node) {
@@ -31,23 +31,23 @@ void wipe(SeenNode& node) {
     node.report = {};
 }
 
-std::string next_change_of(const Picture& picture) {
+std::string next_change_of(const ClusterView& view) {
     constexpr const char* kinds[] = {"add ", "promote ", "remove "};
-    const auto change = picture.next_change();
+    const auto change = view.next_change();
     return change ? kinds[static_cast<int>(change->kind)] + change->member.address : "none";
 }
 
-std::string roles_of(const Picture& picture) {
+std::string roles_of(const ClusterView& view) {
     std::string roles;
-    for (const NodeState& node : picture.state().nodes)
+    for (const NodeState& node : view.state().nodes)
         roles += (roles.empty() ? "" : " ") + node.role;
     return roles;
 }
 
 }  // namespace
 
-TEST_CASE("picture: writes need two working voters, and the refusal names the missing ones") {
-    Picture p = healthy_picture();
+TEST_CASE("view: writes need two working voters, and the refusal names the missing ones") {
+    ClusterView p = healthy_view();
     CHECK(p.state().is_highly_available);
     CHECK(roles_of(p) == "leader follower follower");
     p.nodes[1].is_reachable = false;
@@ -63,8 +63,8 @@ TEST_CASE("picture: writes need two working voters, and the refusal names the mi
     CHECK(p.state().outlook.starts_with("Writes have stopped"));
 }
 
-TEST_CASE("picture: writes need room on two working voters") {
-    Picture p = healthy_picture();
+TEST_CASE("view: writes need room on two working voters") {
+    ClusterView p = healthy_view();
     p.nodes[0].report.is_disk_full = true;
     CHECK(p.may_write());
     CHECK(!p.state().is_highly_available);
@@ -74,8 +74,8 @@ TEST_CASE("picture: writes need room on two working voters") {
     CHECK(refused.error().code == Errc::disk_full);
 }
 
-TEST_CASE("picture: a leader in trouble hands over to the most advanced voter that has none") {
-    Picture p = healthy_picture();
+TEST_CASE("view: a leader in trouble hands over to the most advanced voter that has none") {
+    ClusterView p = healthy_view();
     CHECK(p.successor() == 0);
     p.nodes[0].report.trouble = "its disk is full";
     p.nodes[1].report.applied = LogIndex(99);
@@ -86,9 +86,9 @@ TEST_CASE("picture: a leader in trouble hands over to the most advanced voter th
     CHECK(p.successor() == 0);
 }
 
-TEST_CASE("picture: a founder admits empty nodes, and promotes the first when the second can follow") {
-    Picture p = healthy_picture();
-    const Picture full = p;
+TEST_CASE("view: a founder admits empty nodes, and promotes the first when the second can follow") {
+    ClusterView p = healthy_view();
+    const ClusterView full = p;
     p.members = {{{1, "1"}}};  // a single node's log has no name for it
     p.nodes[1].report = p.nodes[2].report = {};
     CHECK(p.may_write());
@@ -111,8 +111,8 @@ TEST_CASE("picture: a founder admits empty nodes, and promotes the first when th
     CHECK(next_change_of(full) == "none");
 }
 
-TEST_CASE("picture: a wiped voter waits for the operator, and a wiped learner does not") {
-    Picture p = healthy_picture();
+TEST_CASE("view: a wiped voter waits for the operator, and a wiped learner does not") {
+    ClusterView p = healthy_view();
     wipe(p.nodes[2]);
     CHECK(!p.is_voter(p.nodes[2]));
     CHECK(next_change_of(p) == "none");
@@ -123,8 +123,8 @@ TEST_CASE("picture: a wiped voter waits for the operator, and a wiped learner do
     CHECK(next_change_of(p) == "add n3 new");
 }
 
-TEST_CASE("picture: all nodes keep the smallest wal_keep, and the log for a node that gets a copy") {
-    Picture p = healthy_picture();
+TEST_CASE("view: all nodes keep the smallest wal_keep, and the log for a node that gets a copy") {
+    ClusterView p = healthy_view();
     p.nodes[1].report.wal_keep = 500;
     p.nodes[2].report.wal_keep = 0;  // it has never reported
     CHECK(p.log_to_keep().bytes == 500);
@@ -138,8 +138,8 @@ TEST_CASE("picture: all nodes keep the smallest wal_keep, and the log for a node
     CHECK(p.log_to_keep().from == LogIndex(0));
 }
 
-TEST_CASE("picture: ingest is paced by the most advanced other voter, and by nobody if there is none") {
-    Picture p = healthy_picture();
+TEST_CASE("view: ingest is paced by the most advanced other voter, and by nobody if there is none") {
+    ClusterView p = healthy_view();
     p.nodes[1].report.applied = LogIndex(60);
     p.nodes[2].report.applied = LogIndex(70);
     CHECK(p.others_applied() == LogIndex(70));
@@ -150,8 +150,8 @@ TEST_CASE("picture: ingest is paced by the most advanced other voter, and by nob
     CHECK(p.others_applied() == LogIndex(UINT64_MAX));
 }
 
-TEST_CASE("picture: a view goes live when every voter that keeps up has built it") {
-    Picture p = healthy_picture();
+TEST_CASE("view: a view goes live when every voter that keeps up has built it") {
+    ClusterView p = healthy_view();
     const ObjectId first{ShardId(0), LogIndex(3)}, second{ShardId(0), LogIndex(4)};
     p.nodes[0].report.built_views = {first, second};
     p.nodes[1].report.built_views = {second};
@@ -162,8 +162,8 @@ TEST_CASE("picture: a view goes live when every voter that keeps up has built it
     CHECK(p.views_to_go_live() == std::vector{first, second});
 }
 
-TEST_CASE("picture: a node is removed if a later membership lacks it, not if an earlier one does") {
-    Picture p = healthy_picture();
+TEST_CASE("view: a node is removed if a later membership lacks it, not if an earlier one does") {
+    ClusterView p = healthy_view();
     p.nodes[1].report.members = {{{1, "n1 d1"}, {2, "n2 d2"}}};
     CHECK(!p.has_been_removed(3));
     p.nodes[1].report.members.removed_id = 3;
@@ -173,7 +173,7 @@ TEST_CASE("picture: a node is removed if a later membership lacks it, not if an 
 }
 
 TEST_CASE("choose_sender: a follower that knows the receiver and is up to date, else whoever can") {
-    std::vector<SeenNode> others = healthy_picture().nodes;
+    std::vector<SeenNode> others = healthy_view().nodes;
     others.pop_back();
     const auto chosen = [&others](const std::string& address = "n3 d3", std::string_view avoid = "") {
         const SeenNode* sender = choose_sender(others, address, avoid);

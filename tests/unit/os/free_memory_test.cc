@@ -1,4 +1,4 @@
-#include "os/memory_room.h"
+#include "os/free_memory.h"
 
 #include "os/clock.h"
 
@@ -11,7 +11,7 @@ TEST_CASE("memory room: a bound holds, and an eighth of it once the process is l
     static std::uint64_t resident;
     resident = 600;
     SimClock clock;
-    MemoryRoom room(1000, clock, [] { return resident; });
+    FreeMemory room(1000, clock, [] { return resident; });
     CHECK_FALSE(room.is_tight());
     CHECK(room.allows(80, 80));
     CHECK_FALSE(room.allows(81, 80));
@@ -26,14 +26,14 @@ TEST_CASE("memory room: a bound holds, and an eighth of it once the process is l
 
 TEST_CASE("memory room: what fits leaves an eighth") {
     SimClock clock;
-    MemoryRoom room(1600, clock, [] { return std::uint64_t{1000}; });
+    FreeMemory room(1600, clock, [] { return std::uint64_t{1000}; });
     CHECK(room.fits(400));
     CHECK_FALSE(room.fits(401));
 }
 
 TEST_CASE("memory room: without a number there is always room") {
     SimClock clock;
-    MemoryRoom room(0, clock);
+    FreeMemory room(0, clock);
     CHECK_FALSE(room.is_tight());
     CHECK(room.allows(80, 80));
     CHECK(room.fits(80));

@@ -1,5 +1,5 @@
 // Connections that stay: tails and WebSockets, on the loop's side.
-#include "http/live/socket.h"
+#include "http/live/web_socket.h"
 
 #include "base/check.h"
 #include "http/detail/loop.h"
@@ -51,7 +51,7 @@ void Loop::start_live(Connection& c) {
     const std::int64_t now = parts_.clock.monotonic_us();
     metrics_.answered(RouteId::socket, 101, static_cast<double>(now - c.began_us) / 1e6);
     c.state = ConnectionState::upgraded;
-    c.socket = std::make_unique<Socket>();
+    c.socket = std::make_unique<WebSocket>();
     c.socket->heard_us = c.socket->pinged_us = now;
     c.parser.reset();  // frames from here on
     write(c, std::move(accepted), false);
@@ -110,7 +110,7 @@ void Loop::end_socket(Connection& c) {
 }
 
 void Loop::tick_socket(Connection& c, std::int64_t now_us) {
-    Socket& socket = *c.socket;
+    WebSocket& socket = *c.socket;
     if (!has_all(c.tcp)) socket.heard_us = now_us;
     if (now_us - socket.heard_us > socket_silent_us) {
         metrics_.refused(Refusal::idle_time);

@@ -11,10 +11,10 @@
 
 namespace weir::shard {
 
-class StartRoom {
+class StartDiskSpace {
   public:
     // `free_bytes_min`: what must stay free beside the file.
-    StartRoom(os::Disk& disk, std::string data_dir, std::uint64_t bytes, std::uint64_t free_bytes_min)
+    StartDiskSpace(os::Disk& disk, std::string data_dir, std::uint64_t bytes, std::uint64_t free_bytes_min)
         : disk_(disk), dir_(std::move(data_dir)), bytes_(bytes), free_bytes_min_(free_bytes_min) {}
 
     // Before a start writes: the file goes where less than its size is free.

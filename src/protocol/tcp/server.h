@@ -33,11 +33,11 @@ struct Options {
 
 class Loop;
 
-class Door {
+class Server {
   public:
     // Binds all ports, but does not serve before start(). `ledger` outlives the door. Errors: io, invalid_argument.
-    static Result<std::unique_ptr<Door>> open(Options options, const intake::Parts& parts, intake::Ledger& ledger);
-    ~Door();
+    static Result<std::unique_ptr<Server>> open(Options options, const intake::Parts& parts, intake::Ledger& ledger);
+    ~Server();
 
     void start();
     const std::vector<Listener>& listeners() const;     // with their real ports. Any thread
@@ -46,7 +46,7 @@ class Door {
     void stop(std::int64_t drain_ms);
 
   private:
-    explicit Door(std::unique_ptr<Loop> loop);
+    explicit Server(std::unique_ptr<Loop> loop);
 
     std::unique_ptr<Loop> loop_;
     std::jthread thread_;

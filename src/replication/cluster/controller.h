@@ -1,16 +1,16 @@
-// The steward looks after this node's part in the cluster. Ten times a second it reports to the others, takes a picture
-// (picture.h) and acts on it:
+// The controller looks after this node's part in the cluster. Ten times a second it reports to the others, takes a
+// cluster view (cluster_view.h) and acts on it:
 //
 //   on every node   how much log to keep; whether writes can succeed; what status pages show
 //   on the leader   admitting new nodes and making them voters; handing over when this node is in trouble; the entry
 //                   "view live"; finishing statements whose node has died; how fast ingest may run ahead of the others
 //
-// Owner: the thread weir-steward. Public methods are thread-safe.
+// Owner: the thread weir-controller. Public methods are thread-safe.
 #pragma once
 
+#include "cluster/cluster_view.h"
 #include "cluster/hello.h"
 #include "cluster/peers.h"
-#include "cluster/picture.h"
 #include "cluster/state.h"
 #include "os/inbox.h"
 #include "os/progress.h"
@@ -29,8 +29,8 @@
 namespace weir::cluster {
 
 // What requests need to know of the cluster.
-struct Outlook {
-    Status may_write;                   // Picture::may_write()
+struct WriteHealth {
+    Status may_write;                   // ClusterView::may_write()
     std::int64_t failing_since_us = 0;  // if that is an error; monotonic
     std::int64_t led_at_us = 0;         // when a leader and a majority were last in reach
     bool was_led = false;               // that has been so since its start; else led_at_us is the start
@@ -39,7 +39,7 @@ struct Outlook {
     LogIndex known_end;
 };
 
-struct StewardOptions {
+struct ControllerOptions {
     Hello hello;
     std::string version;
     std::uint64_t wal_keep = 0;
@@ -48,10 +48,10 @@ struct StewardOptions {
     std::function<void()> removed;                   // the cluster has replaced this node's directory
 };
 
-class Steward {
+class Controller {
   public:
-    Steward(StewardOptions options, Peers& peers);
-    ~Steward() { stop(); }
+    Controller(ControllerOptions options, Peers& peers);
+    ~Controller() { stop(); }
     void stop();
 
     // Before the shard runs.
@@ -68,7 +68,7 @@ class Steward {
     // Hands leadership over, and waits up to a second for that. The node does not lead again while another one can.
     void step_down();
 
-    std::shared_ptr<const Outlook> outlook() const { return outlook_.get(); }
+    std::shared_ptr<const WriteHealth> write_health() const { return write_health_.get(); }
     std::shared_ptr<const ClusterState> state() const { return state_.get(); }
     std::string leader_name() const;                  // now; "": not known
     Result<std::string> run(const Command& command);  // see RunCommand
@@ -78,25 +78,25 @@ class Steward {
     void post(std::function<void()> work) { (void)inbox_.post(std::move(work)); }
     void tick();
     void update_report();
-    Picture take_picture() const;
-    void note_links(const Picture& picture);
-    void lead(const Picture& picture);
+    ClusterView take_view() const;
+    void note_links(const ClusterView& cluster_view);
+    void lead(const ClusterView& cluster_view);
     void hand_over(consensus::NodeId to, std::string reason, std::function<void(Status)> begun);
     void carry_out(const Command& command, const std::function<void(Status)>& done);
     Status send_to_leader(const Command& command);
-    void publish(const Picture& picture);
-    void note_election(const Picture& picture);
+    void publish(const ClusterView& cluster_view);
+    void note_election(const ClusterView& cluster_view);
     LogIndex committed_before(std::int64_t at_us) const;
     std::int64_t lag_ms(const NodeState& node, std::int64_t now_us) const;
     bool wait_until(const std::function<bool()>& condition, std::chrono::milliseconds timeout);
 
-    StewardOptions options_;
+    ControllerOptions options_;
     Peers& peers_;
     Clock& clock_;
     std::atomic<shard::LocalShard*> shard_{nullptr};
     os::Inbox<std::function<void()>> inbox_{SIZE_MAX};
     os::Progress ticks_;
-    os::Snapshot<Outlook> outlook_;
+    os::Snapshot<WriteHealth> write_health_;
     os::Snapshot<ClusterState> state_;
     std::atomic<bool> stopping_{false};
 
@@ -104,7 +104,7 @@ class Steward {
     std::set<ObjectId> built_views_;
     std::vector<ObjectId> proposed_live_;  // within this second
     std::int64_t keep_until_us_ = 0, next_second_us_ = 0, next_hand_over_us_ = 0;
-    std::string cut_off_from_;  // Picture::cut_off_from(), once that has lasted
+    std::string cut_off_from_;  // ClusterView::cut_off_from(), once that has lasted
     std::int64_t links_fine_at_us_ = 0;
     bool waits_for_voters_ = false, is_leaving_ = false;
     std::deque<std::pair<LogIndex, std::int64_t>> commits_;  // when each index was first known to be committed

@@ -1,4 +1,4 @@
-#include "tcp/door.h"
+#include "tcp/server.h"
 
 #include "support/fake_catalog.h"
 #include "support/ok.h"
@@ -67,7 +67,7 @@ class Client {
 struct Served {
     explicit Served(Format format, Options options = {}, const char* from = "127.0.0.0/8") {
         options.listeners = {{{"127.0.0.1", 0}, "clicks", format, {test::ok(Network::parse(from))}, false}};
-        door = test::ok(Door::open(std::move(options), {catalog, metrics, clock}, ledger));
+        door = test::ok(Server::open(std::move(options), {catalog, metrics, clock}, ledger));
         door->start();
     }
     Client client(int type = SOCK_STREAM) const { return {door->listeners()[0].address, type}; }
@@ -100,7 +100,7 @@ struct Served {
     test::FakeClock clock;
     obs::Metrics metrics;
     intake::Ledger ledger;
-    std::unique_ptr<Door> door;
+    std::unique_ptr<Server> door;
 };
 
 TEST_CASE("Lines are acknowledged when they are stored, counted from the start of the connection") {
@@ -249,7 +249,7 @@ TEST_CASE("A port that is in use is reported with what to do") {
     Served served(Format::lines);
     Options options;
     options.listeners = served.door->listeners();
-    const auto second = Door::open(options, {served.catalog, served.metrics, served.clock}, served.ledger);
+    const auto second = Server::open(options, {served.catalog, served.metrics, served.clock}, served.ledger);
     REQUIRE_FALSE(second);
     CHECK(second.error().detail.ends_with(
         "Address already in use; stop the program that has this port, or choose another"));

@@ -1,4 +1,4 @@
-#include "cluster/any_node.h"
+#include "cluster/leader_proxy.h"
 
 #include "base/wire.h"
 #include "os/inbox.h"
@@ -82,12 +82,12 @@ bool is_for_next_leader(const Status& status) {
     return code == Errc::not_leader || code == Errc::disk_full || code == Errc::shutting_down;
 }
 
-class Relaying final : public AnyNode {
+class Relaying final : public LeaderProxy {
   public:
-    Relaying(AnyNodeOptions options, Peers& peers, const Steward& steward)
+    Relaying(LeaderProxyOptions options, Peers& peers, const Controller& controller)
         : options_(std::move(options)),
           peers_(peers),
-          steward_(steward),
+          controller_(controller),
           clock_(peers.agreed_clock()),
           inbox_(waiting_bytes_max) {}
     ~Relaying() override { Relaying::stop(); }
@@ -110,12 +110,12 @@ class Relaying final : public AnyNode {
     }
     record::FingerprintKey fingerprint_key() const override { return shard_->fingerprint_key(); }
     std::size_t backlog_bytes() const override { return shard_->backlog_bytes(); }
-    bool ready() const override { return shard_->can_read() && steward_.outlook()->has_joined; }
+    bool ready() const override { return shard_->can_read() && controller_.write_health()->has_joined; }
     bool disk_full() const override;
     Error not_ready() const override;
     Status serves_writes() const override;
     LogIndex committed() const override { return shard_->committed(); }
-    LogIndex known_end() const override { return std::max(steward_.outlook()->known_end, committed()); }
+    LogIndex known_end() const override { return std::max(controller_.write_health()->known_end, committed()); }
     Result<LogIndex> read_index(std::chrono::milliseconds timeout) override;
     bool knows_read_index() const override { return false; }
     std::int64_t stale_ms() const override;
@@ -142,8 +142,8 @@ class Relaying final : public AnyNode {
     Result<LogIndex> ask_read_index(std::chrono::milliseconds timeout);
     void run();
     void on_message(RelayMessage&& message, std::vector<OpenPtr>& due);
-    void give_up_sent(const Outlook& outlook);
-    void begin(const OpenPtr& open, const Outlook& outlook);
+    void give_up_sent(const WriteHealth& health);
+    void begin(const OpenPtr& open, const WriteHealth& health);
     void submit_here(const OpenPtr& open);
     void send_to(std::string_view leader, const OpenPtr& open);
     Status call(std::string_view leader, LinkKind kind, CallFlag flag, const Open& open);
@@ -152,9 +152,9 @@ class Relaying final : public AnyNode {
     void answer_events(const OpenPtr& open, std::string_view outcome);
     void finish(const OpenPtr& open, LogIndex index, Status status) const;
 
-    AnyNodeOptions options_;
+    LeaderProxyOptions options_;
     Peers& peers_;
-    const Steward& steward_;
+    const Controller& controller_;
     Clock& clock_;
     shard::LocalShard* shard_ = nullptr;
     os::Inbox<RelayMessage> inbox_;
@@ -168,14 +168,14 @@ class Relaying final : public AnyNode {
 };
 
 bool Relaying::disk_full() const {
-    const auto outlook = steward_.outlook();
-    return !outlook->may_write && outlook->may_write.error().code == Errc::disk_full;
+    const auto health = controller_.write_health();
+    return !health->may_write && health->may_write.error().code == Errc::disk_full;
 }
 
 std::int64_t Relaying::stale_ms() const {
-    const auto outlook = steward_.outlook();
-    const std::int64_t unled_ms = (clock_.monotonic_us() - outlook->led_at_us) / 1000;
-    if (outlook->was_led || shard_->last_append_ms() == 0) return unled_ms;
+    const auto health = controller_.write_health();
+    const std::int64_t unled_ms = (clock_.monotonic_us() - health->led_at_us) / 1000;
+    if (health->was_led || shard_->last_append_ms() == 0) return unled_ms;
     return std::max(unled_ms, clock_.wall_ms() - shard_->last_append_ms());  // the node may have been down for days
 }
 
@@ -186,11 +186,11 @@ Error Relaying::not_ready() const {
 
 Status Relaying::serves_writes() const {
     if (!ready()) return not_ready();
-    const auto outlook = steward_.outlook();
-    TRY(outlook->may_write);
+    const auto health = controller_.write_health();
+    TRY(health->may_write);
     if (const std::string trouble = shard_->trouble(); !trouble.empty())
         return Error{shard_->disk_full() ? Errc::disk_full : Errc::recovering, "use another node, because " + trouble};
-    if (!outlook->has_caught_up) return Error{Errc::recovering, "this node is catching up with the leader"};
+    if (!health->has_caught_up) return Error{Errc::recovering, "this node is catching up with the leader"};
     if (stale_ms() < unready_after_ms) return {};
     return Error{Errc::not_leader, "this node cannot reach a leader: use another node, and see `weir status`"};
 }
@@ -213,7 +213,7 @@ std::function<void(replica::IngestOutcome&&)> Relaying::answer_or_retry(const Op
 bool Relaying::take(replica::IngestRequest&& request) {
     OpenPtr open = make_open(replica::encode_request(request));
     open->answered = request.done;
-    if (!shard_->raft().leads() || !steward_.outlook()->may_write) {
+    if (!shard_->raft().leads() || !controller_.write_health()->may_write) {
         const std::size_t bytes = open->bytes.size();
         return inbox_.post(Begin{std::move(open)}, bytes);
     }
@@ -240,14 +240,14 @@ void Relaying::run() {
         std::vector<OpenPtr> due = std::exchange(waiting_, {});
         for (RelayMessage& message : messages)
             on_message(std::move(message), due);
-        const auto outlook = steward_.outlook();
+        const auto health = controller_.write_health();
         for (const OpenPtr& open : due) {
             if (is_last)
                 waiting_.push_back(open);
             else
-                begin(open, *outlook);
+                begin(open, *health);
         }
-        give_up_sent(*outlook);
+        give_up_sent(*health);
         if (fence_.number == 0) ask_for_fence();
     }
     for (const OpenPtr& open : waiting_)
@@ -280,10 +280,10 @@ void Relaying::on_message(RelayMessage&& message, std::vector<OpenPtr>& due) {
     });
 }
 
-void Relaying::give_up_sent(const Outlook& outlook) {
+void Relaying::give_up_sent(const WriteHealth& health) {
     const std::int64_t now_us = clock_.monotonic_us();
-    const bool is_alone = !outlook.may_write && outlook.may_write.error().code == Errc::not_leader &&
-                          now_us - outlook.failing_since_us >= give_up_after_us;
+    const bool is_alone = !health.may_write && health.may_write.error().code == Errc::not_leader &&
+                          now_us - health.failing_since_us >= give_up_after_us;
     if (is_alone) shard_->tell(replica::message::GiveUp{});
     std::erase_if(sent_, [&](const auto& item) {
         if (!is_alone && now_us < item.second->until_us) return false;
@@ -292,13 +292,13 @@ void Relaying::give_up_sent(const Outlook& outlook) {
     });
 }
 
-void Relaying::begin(const OpenPtr& open, const Outlook& outlook) {
+void Relaying::begin(const OpenPtr& open, const WriteHealth& health) {
     const std::int64_t now_us = clock_.monotonic_us();
     open->sent_in = Term(0);
     open->is_in_doubt = false;
     // Statements go on when disks are full, because a DROP makes room.
-    if (!outlook.may_write && (open->is_events() || outlook.may_write.error().code != Errc::disk_full)) {
-        if (now_us - outlook.failing_since_us >= refuse_after_us) return finish(open, {}, outlook.may_write);
+    if (!health.may_write && (open->is_events() || health.may_write.error().code != Errc::disk_full)) {
+        if (now_us - health.failing_since_us >= refuse_after_us) return finish(open, {}, health.may_write);
         return waiting_.push_back(open);
     }
     if (now_us >= open->until_us)
@@ -424,11 +424,11 @@ void Relaying::finish(const OpenPtr& open, LogIndex index, Status status) const 
 Result<LogIndex> Relaying::read_index(std::chrono::milliseconds timeout) {
     const std::int64_t until_us = clock_.monotonic_us() + timeout.count() * 1000;
     for (os::Progress never;; (void)never.wait_for(1, try_again)) {
-        const auto outlook = steward_.outlook();
+        const auto health = controller_.write_health();
         const std::int64_t now_us = clock_.monotonic_us();
-        if (!outlook->may_write && outlook->may_write.error().code == Errc::not_leader &&
-            now_us - outlook->failing_since_us >= stale_after_us)
-            return outlook->may_write.error();
+        if (!health->may_write && health->may_write.error().code == Errc::not_leader &&
+            now_us - health->failing_since_us >= stale_after_us)
+            return health->may_write.error();
         const std::chrono::milliseconds left((until_us - now_us) / 1000);
         auto index = ask_read_index(std::min(left, confirm_max));
         if (index || left <= try_again || inbox_.closed()) return index;
@@ -495,8 +495,8 @@ void Relaying::called(IncomingCall call) {
 
 }  // namespace
 
-std::unique_ptr<AnyNode> AnyNode::make(AnyNodeOptions options, Peers& peers, const Steward& steward) {
-    return std::make_unique<Relaying>(std::move(options), peers, steward);
+std::unique_ptr<LeaderProxy> LeaderProxy::make(LeaderProxyOptions options, Peers& peers, const Controller& controller) {
+    return std::make_unique<Relaying>(std::move(options), peers, controller);
 }
 
 }  // namespace weir::cluster

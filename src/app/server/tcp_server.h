@@ -4,7 +4,7 @@
 #include "base/result.h"
 #include "http/server.h"
 #include "server/settings.h"
-#include "tcp/door.h"
+#include "tcp/server.h"
 
 #include <memory>
 #include <string>
@@ -12,10 +12,10 @@
 namespace weir::server {
 
 // Null if there are no listeners. Takes its connections out of `http.connections_max`, because both doors share the
-// process's limit of open files. Errors: those of tcp::Door::open().
-Result<std::unique_ptr<tcp::Door>> open_tcp_door(const Settings& settings, http::ServerOptions& http,
-                                                 const intake::Parts& parts, intake::Ledger& ledger);
+// process's limit of open files. Errors: those of tcp::Server::open().
+Result<std::unique_ptr<tcp::Server>> open_tcp_server(const Settings& settings, http::ServerOptions& http,
+                                                     const intake::Parts& parts, intake::Ledger& ledger);
 
-std::string tcp_banner(const tcp::Door* door);  // a line for each listener
+std::string tcp_banner(const tcp::Server* door);  // a line for each listener
 
 }  // namespace weir::server

@@ -1,4 +1,4 @@
-#include "cli/client/inspect.h"
+#include "cli/client/status.h"
 
 #include "cli/client/node_command.h"
 #include "cli/detail/json.h"

@@ -2,7 +2,7 @@
 // rest is this node's own.
 //
 //   door --take(), propose()--> leads here? --> the shard's own admission
-//                               else        --call--> the leader's AnyNode --> its admission
+//                               else        --call--> the leader's LeaderProxy --> its admission
 //
 // A request that was sent on carries a number, and the leader writes that beside it into the log (log::Relayed). If the
 // leader dies before it answers, this node finds the outcome in its own log. If an entry of a later term is applied
@@ -12,11 +12,11 @@
 // If only the connection breaks, no such entry comes. This node then asks for an empty one, a fence, which the leader
 // writes after everything that it received over earlier connections. What is not in the log before it is sent again.
 //
-// Owner: the thread weir-relay has the open requests. Port's methods and called() are for any thread.
+// Owner: the thread weir-relay has the open requests. Handle's methods and called() are for any thread.
 #pragma once
 
+#include "cluster/controller.h"
 #include "cluster/peers.h"
-#include "cluster/steward.h"
 #include "replica/ingest.h"
 #include "replica/request_wire.h"
 #include "shard/local_shard.h"
@@ -29,17 +29,17 @@
 
 namespace weir::cluster {
 
-struct AnyNodeOptions {
+struct LeaderProxyOptions {
     std::uint64_t start = 0;  // shard::Replication::start
     replica::StreamNamed stream;
     // The text that the log keeps for a request with a key: stream, fingerprint of its body, outcome.
     std::function<std::string(std::string_view, const record::Fingerprint&, const replica::IngestOutcome&)> answer;
 };
 
-class AnyNode : public shard::Port {
+class LeaderProxy : public shard::Handle {
   public:
-    // `peers` and `steward` outlive this object, and so does the shard of attach().
-    static std::unique_ptr<AnyNode> make(AnyNodeOptions options, Peers& peers, const Steward& steward);
+    // `peers` and `controller` outlive this object, and so does the shard of attach().
+    static std::unique_ptr<LeaderProxy> make(LeaderProxyOptions options, Peers& peers, const Controller& controller);
     virtual void attach(shard::LocalShard& shard) = 0;
     virtual void stop() = 0;  // answers whoever waits, and ends the thread
 
