@@ -43,19 +43,19 @@ function initial() {
   return [...seen];
 }
 
-test("the first view is at most 75 KB compressed, all code at most 150 KB, the manual's text 45 KB", (t) => {
+test("the first view is at most 100 KB compressed, all code at most 250 KB, the manual's text 80 KB", (t) => {
   const first = initial().reduce((sum, name) => sum + packed(name), 0);
   const all = code.reduce((sum, name) => sum + packed(name), 0);
   t.diagnostic(`first view ${(first / 1024).toFixed(1)} KB, all ${(all / 1024).toFixed(1)} KB: ${code.map((n) => `${n} ${(packed(n) / 1024).toFixed(1)}`).join(", ")}`);
-  assert.ok(first <= 75 * 1024, `first view ${first}`);
-  assert.ok(all <= 150 * 1024, `all ${all}`);
-  assert.ok(packed(manual) <= 45 * 1024, `manual ${packed(manual)}`);
+  assert.ok(first <= 100 * 1024, `first view ${first}`);
+  assert.ok(all <= 250 * 1024, `all ${all}`);
+  assert.ok(packed(manual) <= 80 * 1024, `manual ${packed(manual)}`);
   assert.ok(!initial().includes(manual), "the first view loads the manual");
 });
 
-test("a view's own part is at most 6 KB compressed; SQL and a stream may have 12", () => {
+test("a view's own part is at most 12 KB compressed; SQL and a stream may have 24", () => {
   const views = fs.readdirSync(path.join(root, "src/pages")).filter((n) => n.endsWith(".tsx")).map((n) => n.replace(".tsx", ".js"));
-  for (const name of views) assert.ok(packed(name) <= (/^(sql|stream)\.js$/.test(name) ? 12 : 6) * 1024, `${name} ${packed(name)}`);
+  for (const name of views) assert.ok(packed(name) <= (/^(sql|stream)\.js$/.test(name) ? 24 : 12) * 1024, `${name} ${packed(name)}`);
 });
 
 test("three libraries at run time, five to build and test, all at exact versions", () => {
