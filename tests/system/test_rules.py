@@ -1,4 +1,4 @@
-"""The architecture's rules, as far as it takes processes to show them. src/README.md has the table."""
+"""The architecture's rules, as far as it takes processes to show them. The READMEs in src/ have the tables."""
 import errno
 import glob
 import http.client

@@ -203,17 +203,14 @@ def check_files(cmake):
 
 
 def check_map(cmake):
-    path = os.path.join(SRC, "README.md")
-    text = read(path)
-    listed = {m.group(2): int(m.group(1)) for m in re.finditer(r"^\| *(\d+) *\| *`(\w+)/` *\|", text, re.M)}
-    for room, (level, _, _) in cmake.items():
-        if room not in listed:
-            fail("src/README.md", f"the map has no room {room}")
-        elif listed[room] != level:
-            fail("src/README.md", f"the map puts {room} on level {listed[room]}, CMake on {level}")
-    for room in listed:
-        if room not in cmake:
-            fail("src/README.md", f"the map has a room {room} that is not there")
+    for group in GROUPS:
+        page = f"src/{group}/README.md"
+        rows = re.findall(r"^\| *(\d+) *\| *`(\w+)/` *\|", read(os.path.join(ROOT, page)), re.M)
+        listed = {room: int(level) for level, room in rows}
+        present = {room: level for room, (level, _, _) in cmake.items() if group_of(room) == group}
+        for room in sorted(listed.keys() | present.keys()):
+            if listed.get(room) != present.get(room):
+                fail(page, f"has room {room} on level {listed.get(room)}, CMake on level {present.get(room)}")
     style = os.path.join(SRC, "STYLE.md")
     if read(style).count("\n") > 120:
         fail("src/STYLE.md", "is longer than 120 lines")
@@ -262,28 +259,29 @@ def rule_tests():
 
 
 def check_rules():
-    """src/README.md's table of rules and the tests named after them name the same rules, in the same folders."""
-    section = re.search(r"^## Rules and their tests\n(.*?)(?=^## |\Z)", read(os.path.join(SRC, "README.md")), re.M | re.S)
-    rows = re.findall(r"^\| *([^|`]+?) *\|[^|]*\|([^|]*)\|$", section.group(1), re.M)[1:] if section else []
-    table = {name: set(re.findall(r"`([\w/]+)`", folders)) for name, folders in rows if not name.startswith("---")}
+    """The groups' tables of rules and the tests named after them name the same rules, in the same folders."""
+    pages = "".join(read(os.path.join(SRC, group, "README.md")) for group in GROUPS)
+    sections = re.findall(r"^## Rules and their tests\n(.*?)(?=^#|\Z)", pages, re.M | re.S)
+    rows = re.findall(r"^\| *([^|`]+?) *\|[^|]*\|([^|]*)\|$", "".join(sections), re.M)
+    table = {name: set(re.findall(r"`([\w/]+)`", folders)) for name, folders in rows if name not in ("rule", "---")}
     if not table:
-        fail("src/README.md", "has no table 'Rules and their tests'")
+        fail("src/*/README.md", "has no table 'Rules and their tests'")
     shown = {name: set() for name in table}
     for place, folder, title, tags in rule_tests():
         match = re.match(r"rule: ([^:]+): \S", title)
         if not match:
             fail(place, f"'{title}' is not of the form 'rule: NAME: what is shown'")
         elif match.group(1) not in table:
-            fail(place, f"names a rule that src/README.md does not list: '{match.group(1)}'")
+            fail(place, f"names a rule that no group's README lists: '{match.group(1)}'")
         else:
             shown[match.group(1)].add(folder)
         if tags is not None and "[rule]" not in tags:
             fail(place, "a rule's test without the tag [rule]")
     for name, folders in table.items():
         if not shown[name]:
-            fail("src/README.md", f"rule '{name}' has no test")
+            fail("src/*/README.md", f"rule '{name}' has no test")
         elif shown[name] != folders:
-            fail("src/README.md", f"rule '{name}': its tests are in {', '.join(f'`{f}`' for f in sorted(shown[name]))}")
+            fail("src/*/README.md", f"rule '{name}': its tests are in {', '.join(f'`{f}`' for f in sorted(shown[name]))}")
 
 
 def check_top_level():
