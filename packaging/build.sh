@@ -111,7 +111,8 @@ folder=$work/$name
 mkdir -p "$folder/data"
 install -m 755 "$build/weir_static" "$folder/weir"
 strip "$folder/weir"
-cp LICENSE config/weir.toml systemd/weir.service packaging/Dockerfile "$folder/"
+cp LICENSE config/weir.toml packaging/Dockerfile "$folder/"
+sed 's#^ExecStart=/usr/bin/weir #ExecStart=/usr/local/bin/weir #' systemd/weir.service >"$folder/weir.service"
 third_party >"$folder/THIRD-PARTY"
 tar -C "$work" --sort=name --owner=0 --group=0 --numeric-owner --mtime="@$SOURCE_DATE_EPOCH" -c "$name" | gzip -9n >"$out/$name.tar.gz"
 

@@ -3,9 +3,11 @@
 
 Needs root; the tests that boot a machine also need debootstrap and systemd-nspawn. run.sh beside this file gets them.
 """
+import contextlib
 import functools
 import glob
 import os
+import pathlib
 import re
 import shutil
 import signal
@@ -18,6 +20,7 @@ ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__)
 sys.path.insert(0, os.path.join(ROOT, "tests", "system"))
 
 import harness  # noqa: E402
+import neighbours  # noqa: E402
 import run as runner  # noqa: E402
 from harness import Skip, wait_for  # noqa: E402
 from test_manual import MANUAL, README, blocks, pages  # noqa: E402
@@ -49,16 +52,28 @@ def test_the_package_depends_on_what_debian_12_and_13_both_have():
     assert fields == "libc6 (>= 2.34), libgcc-s1, libssl3, passwd", fields
 
 
-def test_the_portable_program_answers_sql_in_a_root_without_anything_else():
-    needs("unshare", "chroot")
+@contextlib.contextmanager
+def bare_root():
+    """A root with the portable program as /weir, /proc and /dev/null. Without `unshare`, which fails in a chroot."""
+    needs("mount", "chroot")
     with tempfile.TemporaryDirectory(prefix="weir-root-") as root:
         output("tar", "-xzf", package("*.tar.gz"), "-C", root, "--strip-components=1", "--wildcards", "*/weir")
         os.mkdir(f"{root}/proc")
         os.mkdir(f"{root}/dev")
         os.mknod(f"{root}/dev/null", 0o666 | 0o020000, os.makedev(1, 3))
         assert sorted(os.listdir(root)) == ["dev", "proc", "weir"]
-        into = ["unshare", "--mount", "sh", "-ec", 'mount -t proc proc "$0/proc"; exec chroot "$0" "$@"', root]
+        mounted = subprocess.run(["mount", "-t", "proc", "proc", f"{root}/proc"], capture_output=True, text=True)
+        if mounted.returncode != 0:
+            raise Skip(f"cannot mount /proc here: {mounted.stderr.strip()}")
         harness.WEIR = "/weir"
+        try:
+            yield root, [shutil.which("chroot"), root]
+        finally:
+            output("umount", "--lazy", f"{root}/proc")
+
+
+def test_the_portable_program_answers_sql_in_a_root_without_anything_else():
+    with bare_root() as (_, into):
         server = harness.Server(data="/", prefix=into)
         try:
             assert server.post("test", '{"event_id":"1","n":41}')[1]["accepted"] == 1
@@ -69,6 +84,27 @@ def test_the_portable_program_answers_sql_in_a_root_without_anything_else():
         done = subprocess.run([*into, "/weir", "doctor", "--data", "/d", "-o", "json"], env={"TMPDIR": "/"},
                               capture_output=True, text=True)
         assert done.returncode == 0, done
+
+
+def test_the_portable_program_finds_hosts_and_certificates_on_another_distribution():
+    with bare_root() as (root, into):
+        os.makedirs(f"{root}/etc/pki/tls/certs")
+        cert, _ = neighbours.certificate(root)
+        shutil.copy(cert, f"{root}/etc/pki/tls/certs/ca-bundle.crt")
+        pathlib.Path(root, "etc/hosts").write_text(f"127.0.0.1 {neighbours.HOST}\n")
+        pathlib.Path(root, "etc/nsswitch.conf").write_text("hosts: myhostname resolve\n")  # modules of another glibc
+        port = neighbours.free_port()
+        settings = {"WEIR_TLS_CERT_FILE": "/server.crt", "WEIR_TLS_KEY_FILE": "/server.key"}
+        serve = [*into, "/weir", "serve", "--data", "/d", "--http", f"127.0.0.1:{port}"]
+        with neighbours.running(["env", *(f"{name}={value}" for name, value in settings.items()), *serve], port):
+            ask = [*into, "/weir", "sql", "SELECT 42", "-o", "csv", "--server", f"https://{neighbours.HOST}:{port}"]
+            done = subprocess.run(ask, env={}, capture_output=True, text=True)
+            assert done.stdout.split() == ["42", "42"], done
+
+
+def test_the_portable_archive_has_a_unit_for_the_place_that_the_manual_names():
+    unit = output("tar", "-xzOf", package("*.tar.gz"), "--wildcards", "*/weir.service")
+    assert "\nExecStart=/usr/local/bin/weir serve " in unit, unit
 
 
 class Machine:

@@ -4,7 +4,9 @@
 #include "os/hmac.h"
 #include "tls/detail/openssl.h"
 
+#include <array>
 #include <cerrno>
+#include <cstdlib>
 #include <cstring>
 #include <ctime>
 #include <openssl/pem.h>
@@ -30,6 +32,25 @@ Status check_readable(const std::string& path) {
         return bad_file(path, std::string("cannot be read: ") + std::strerror(errno));
     if (!S_ISREG(facts.st_mode)) return bad_file(path, "is not a file");
     return {};
+}
+
+// OpenSSL looks only where the system that built it keeps its certificates, but the portable program runs on others.
+void trust_system_certificates(SSL_CTX* openssl) {
+    constexpr std::array bundles = {
+        "/etc/ssl/certs/ca-certificates.crt",                 // Debian, Ubuntu, Arch
+        "/etc/pki/tls/certs/ca-bundle.crt",                   // Fedora, RHEL, Amazon Linux
+        "/etc/pki/ca-trust/extracted/pem/tls-ca-bundle.pem",  // the same, in newer releases
+        "/etc/ssl/ca-bundle.pem",                             // SUSE
+        "/etc/ssl/cert.pem",                                  // Alpine
+    };
+    SSL_CTX_set_default_verify_paths(openssl);
+    const bool is_chosen = ::secure_getenv(X509_get_default_cert_file_env()) != nullptr ||
+                           ::secure_getenv(X509_get_default_cert_dir_env()) != nullptr;
+    if (!is_chosen && !check_readable(X509_get_default_cert_file())) {
+        for (const char* bundle : bundles)
+            if (check_readable(bundle) && SSL_CTX_load_verify_file(openssl, bundle) == 1) break;
+    }
+    ERR_clear_error();
 }
 
 // Without this callback, OpenSSL asks on the terminal.
@@ -121,8 +142,7 @@ Result<ContextPtr> Context::client(const std::string& ca_file) {
     const std::shared_ptr<Context> context(new Context());
     SSL_CTX* const openssl = context->state_->openssl.get();
     if (ca_file.empty()) {
-        SSL_CTX_set_default_verify_paths(openssl);
-        ERR_clear_error();
+        trust_system_certificates(openssl);
         return ContextPtr(context);
     }
     TRY(check_readable(ca_file));
