@@ -279,6 +279,20 @@ export function useResource<T>(load: (signal: AbortSignal) => Promise<T> | undef
   return { data, error, at, loading, reload: () => again.value++ };
 }
 
+let hasMissedPart = false; // an import failed while the node was away
+
+async function loadPartAgain<T>(load: () => Promise<T>): Promise<T> {
+  await ask("/v1/cluster").catch((away: unknown) => {
+    hasMissedPart = true;
+    throw away;
+  });
+  return load().catch((missing: unknown) => {
+    if (!hasMissedPart) throw missing;
+    location.reload(); // most browsers remember a failed import until the page is loaded again
+    return new Promise<T>(() => {});
+  });
+}
+
 // Code of the page that is loaded when it is first wanted. It is asked for until it is there, and fails as the node does:
 // only one that answers and does not have it is of another version.
-export const usePart = <T,>(load: () => Promise<T>) => useResource(() => load().catch(() => ask("/v1/cluster").then(load)), (part) => (part ? 0 : 1_000));
+export const usePart = <T,>(load: () => Promise<T>) => useResource(() => load().catch(() => loadPartAgain(load)), (part) => (part ? 0 : 1_000));
