@@ -325,9 +325,10 @@ def test_memory_a_view_of_wide_rows_beside_everything_else():
             """Each caller has an address of its own, and so its own share. A tail that has nothing more to say ends by patience."""
             seen = []
             for _ in range(times):
-                with socket.create_connection(("127.0.0.1", server.port), timeout=patience, source_address=(f"127.0.1.{caller}", 0)) as raw:
+                with socket.create_connection(("127.0.0.1", server.port), timeout=120, source_address=(f"127.0.1.{caller}", 0)) as raw:
                     raw.sendall(request)
                     seen.append(raw.recv(12)[9:])
+                    raw.settimeout(patience)
                     try:
                         while raw.recv(1 << 20):
                             pass
