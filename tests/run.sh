@@ -1,17 +1,19 @@
 #!/usr/bin/env bash
-# Every test, from a machine that has only git and bash. Ends with 'N passed, N failed'.
+# The tests, from a machine that has only git and bash. Ends with 'N passed, N failed'.
 #
-#   tests/run.sh [--quick]     --quick: one build (release), no sanitizers, no fuzzing, no clang-tidy
+#   tests/run.sh            every functional test, on one build: unit, simulation, system and page
+#   tests/run.sh --deep     also the linters, sanitizers, fuzzers, clang-tidy and the packages
 #
 # What is absent is SKIPPED and says why; it never counts as passed.
 set -uo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
-quick=0
+deep=0
 for argument in "$@"; do
   case "$argument" in
-    --quick) quick=1 ;;
-    *) echo "usage: tests/run.sh [--quick]" >&2; exit 2 ;;
+    --deep) deep=1 ;;
+    --quick) ;;  # the default, under its earlier name
+    *) echo "usage: tests/run.sh [--deep]" >&2; exit 2 ;;
   esac
 done
 
@@ -98,47 +100,57 @@ script() { # name command...
 # Another clone of the same sources finds what this one compiled: no object holds the folder that it was made in.
 export CCACHE_BASEDIR=$PWD CCACHE_NOHASHDIR=1
 
-say "install what is missing"
-packaging/install-deps.sh --tests --package || { echo "0 passed, 1 failed"; exit 1; }
-script "tidy" python3 tests/tidy/tidy.py
-script "lint" python3 tests/tidy/lint.py
-
-if [ "$quick" = 1 ]; then
-  build release all && ctest_run release
-else
-  # Clang's build serves the tests and the fuzz targets with the same objects, under ASan and UBSan both.
-  build fuzz all && ctest_run fuzz && script "fuzz" python3 tests/fuzz/run.py build/fuzz --seconds 4 --runs 30000
-  build release weir
-  # Where threads meet; the other rooms have none of their own. The preset leaves out tests that are [one-thread], or [large]:
-  # megabytes take minutes there, and smaller tests go the same ways.
-  threads=(os_test tls_test obs_test query_test cluster_test shard_test intake_test tcp_test http_test)
-  build tsan "${threads[@]}" && ctest_run tsan -R "^($(IFS='|'; echo "${threads[*]}"))\$"
-  # The tests below leave cores unused. At idle priority, this work takes those and does not delay the tests.
-  # The packages are linked from the objects of the release build.
-  idle=(chrt --idle 0)
-  "${idle[@]}" true 2>/dev/null || idle=(nice -n 19)  # some containers do not allow the former
-  {
-    "${idle[@]}" python3 tests/tidy/clang_tidy.py --build build/fuzz >"$logs/clang-tidy.out" 2>&1
-    "${idle[@]}" packaging/build.sh --out "$logs/packages" >"$logs/packages.out" 2>&1
-  } &
-  idle_work=$!
-fi
 page_tests() {
   (cd web-ui && npm ci --ignore-scripts --no-audit --no-fund --loglevel=error) || return 1
   WEIR=build/release/weir node web-ui/test/run.mjs
 }
+
 # The page's tests wait for a browser most of the time, the system tests for processes: they share the cores.
-if [ -x build/release/weir ]; then
+program_tests() {
   page_tests >"$logs/page.out" 2>&1 &
-  page=$!
+  local page=$!
   script "system tests" python3 tests/system/run.py build/release/weir
   say "page, the rest"
   wait "$page"
   script "page" bash -c "cat '$logs/page.out'; exit $?"
+}
+
+sanitizers() {
+  # Clang's build serves the tests and the fuzz targets with the same objects, under ASan and UBSan both.
+  build fuzz all && ctest_run fuzz && script "fuzz" python3 tests/fuzz/run.py build/fuzz --seconds 4 --runs 30000
+  # Where threads meet; the other rooms have none of their own. The preset leaves out tests that are [one-thread], or [large]:
+  # megabytes take minutes there, and smaller tests go the same ways.
+  local threads=(os_test tls_test obs_test query_test cluster_test shard_test intake_test tcp_test http_test)
+  build tsan "${threads[@]}" && ctest_run tsan -R "^($(IFS='|'; echo "${threads[*]}"))\$"
+}
+
+# The tests of the program leave cores unused. At idle priority, this work takes those and does not delay the tests.
+# The packages are linked from the objects of the release build.
+idle_work() {
+  local idle=(chrt --idle 0)
+  "${idle[@]}" true 2>/dev/null || idle=(nice -n 19)  # some containers do not allow the former
+  "${idle[@]}" python3 tests/tidy/clang_tidy.py --build build/fuzz >"$logs/clang-tidy.out" 2>&1
+  "${idle[@]}" packaging/build.sh --out "$logs/packages" >"$logs/packages.out" 2>&1
+}
+
+say "install what is missing"
+needed=(--tests)
+[ "$deep" = 0 ] || needed+=(--package)
+packaging/install-deps.sh "${needed[@]}" || { echo "0 passed, 1 failed"; exit 1; }
+
+if [ "$deep" = 1 ]; then
+  script "tidy" python3 tests/tidy/tidy.py
+  script "lint" python3 tests/tidy/lint.py
+  sanitizers
 fi
-if [ "$quick" = 0 ]; then
+if build release all; then
+  ctest_run release
+  [ "$deep" = 0 ] || { idle_work & idle_job=$!; }
+  program_tests
+fi
+if [ -n "${idle_job:-}" ]; then
   say "clang-tidy and packages, the rest"
-  wait "$idle_work"
+  wait "$idle_job"
   built=$?
   script "clang-tidy" cat "$logs/clang-tidy.out"
   cat "$logs/packages.out"
