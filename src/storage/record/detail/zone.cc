@@ -112,4 +112,14 @@ std::int64_t Zone::to_utc(std::int64_t local_ms) const {
     return local_ms - span->offset_s * 1000;
 }
 
+std::int64_t Zone::first_reaches(std::int64_t local_ms) const {
+    const std::int64_t day = local_ms / detail::day_ms - (local_ms % detail::day_ms < 0 ? 1 : 0);
+    const std::int64_t back_ms = days_back(day) * detail::day_ms;
+    const std::int64_t ms = local_ms - back_ms;
+    const auto span = std::ranges::partition_point(
+        spans_, [ms](const Span& s) { return s.local_end_s != INT64_MAX && ms >= s.local_end_s * 1000; });
+    const std::int64_t utc_ms = ms - span->offset_s * 1000;
+    return back_ms + (span == spans_.begin() ? utc_ms : std::max(utc_ms, span->begin_s * 1000));
+}
+
 }  // namespace weir::record

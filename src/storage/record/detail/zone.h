@@ -21,6 +21,8 @@ class Zone {
     // What the clocks there showed, as if it were UTC, to epoch milliseconds. Of an hour that occurs twice the first
     // one is meant; in an hour that was left out the clocks are taken to be not yet changed.
     std::int64_t to_utc(std::int64_t local_ms) const;
+    // When the clocks first showed this time or a later one. For a time that was left out, that is when they jumped.
+    std::int64_t first_reaches(std::int64_t local_ms) const;
 
   private:
     struct Span {
