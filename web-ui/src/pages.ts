@@ -18,7 +18,7 @@ export interface Page {
 }
 
 export const pages: Page[] = [
-  { id: "overview", title: "Overview", path: "/", rail: "overview", key: "o", about: "what flows, what came of it, is all well", manual: "operating#watching" },
+  { id: "overview", title: "Overview", path: "/", rail: "overview", key: "o", about: "what flows, what came of it, is all well", manual: "monitoring" },
   { id: "streams", title: "Streams", path: "/streams", rail: "streams", key: "s", about: "every stream, its rate and size", manual: "streams" },
   { id: "stream", title: "Stream", path: "/s/", of: "streams", about: "one stream: live events, schema, settings", manual: "sending" },
   { id: "views", title: "Views", path: "/views", rail: "views", key: "v", about: "windows that are counted and summed", manual: "windows" },
@@ -27,7 +27,7 @@ export const pages: Page[] = [
   { id: "sql", title: "SQL", path: "/sql", rail: "sql", key: "q", about: "ask anything", manual: "sql" },
   { id: "queries", title: "Saved queries", path: "/queries", rail: "saved", key: "b", about: "queries that were kept", manual: "sql#saved-queries" },
   { id: "query-log", title: "Query log", path: "/query-log", rail: "clock", key: "l", about: "running and recent queries; cancel a slow one", manual: "sql#slow-queries" },
-  { id: "boards", title: "Metrics", path: "/boards", rail: "metrics", key: "m", about: "the server's own metrics", manual: "operating#watching" },
+  { id: "boards", title: "Metrics", path: "/boards", rail: "metrics", key: "m", about: "the server's own metrics", manual: "monitoring" },
   { id: "cluster", title: "Cluster", path: "/cluster", rail: "cluster", key: "c", about: "nodes and shards", manual: "cluster" },
   { id: "settings", title: "Settings", path: "/settings", rail: "settings", key: "e", about: "every setting and where it came from", manual: "configuration" },
   { id: "manual", title: "Manual", path: "/manual/", rail: "book", key: "h", about: "how everything works, of this version" },
