@@ -3,6 +3,7 @@
 #include "sql/tokens.h"
 #include "store/expression.h"
 
+#include <algorithm>
 #include <cctype>
 #include <utility>
 
@@ -89,7 +90,7 @@ Error placed(Error error, const sql::Places& places) {
 Result<Placed> rewritten(const std::string& text, const sql::Places& places, const sql::TableShape& shape,
                          store::Semantics semantics) {
     sql::Places inner;
-    auto sql = sql::rewrite_expression(text, shape, &inner, semantics != store::Semantics::first);
+    auto sql = sql::rewrite_expression(text, shape, &inner, static_cast<int>(semantics));
     if (!sql) return placed(std::move(sql).error(), places);
     return Placed{std::move(sql).value(), sql::through(inner, places)};
 }
@@ -175,7 +176,7 @@ Result<ViewPlan> plan_view(const record::Stream& stream, const sql::CreateView& 
     tumble.lateness_ms = statement.lateness_ms.value_or(stream::never_late_ms);
     tumble.keep_ms = statement.keep_ms;
     tumble.exact_sums = statement.semantics >= 2;
-    tumble.semantics = statement.semantics >= 2 ? store::Semantics::second : store::Semantics::first;
+    tumble.semantics = static_cast<store::Semantics>(std::max(statement.semantics, 1));
     tumble.delay_ms = stream.schema.delay_ms;
     tumble.partitions = stream.schema.partitions;
 

@@ -306,7 +306,7 @@ Status rewrite_checks(CreateStream& stream, std::size_t first) {
         if (shape.columns.empty()) shape = stream_shape(stream.name, stream.schema);
         Places& places = stream.check_places[c];
         Places rewritten_places;
-        auto rewritten = rewrite_expression(check, shape, &rewritten_places);
+        auto rewritten = rewrite_expression(check, shape, &rewritten_places, 2);
         if (!rewritten) {
             Error error = std::move(rewritten).error();
             error.position = origin_of(places, error.position);

@@ -216,7 +216,7 @@ void explain_hidden_column(Error& error) {
                              std::string(hidden->instead));
 }
 
-std::string expression_type(const std::string& text, const TableShape& shape) {
+std::string expression_type(const std::string& text, const TableShape& shape, int /*semantics*/) {
     auto tokens = tokenize(text);
     if (!tokens) return {};
     const Cursor cursor(std::move(tokens).value());
@@ -234,14 +234,15 @@ TableShape view_shape(const CreateView& view, const record::Schema& schema) {
         std::string type;
         if (!item.is_aggregate) {
             const ViewKey& key = view.keys[static_cast<std::size_t>(item.key)];
-            type = key.kind == ViewKey::Kind::expression ? expression_type(key.sql, stream) : "TIMESTAMP";
+            type =
+                key.kind == ViewKey::Kind::expression ? expression_type(key.sql, stream, view.semantics) : "TIMESTAMP";
         } else if (item.aggregate == AggregateKind::count_star || item.aggregate == AggregateKind::count ||
                    item.aggregate == AggregateKind::count_distinct) {
             type = "INTEGER";
         } else if (item.aggregate == AggregateKind::avg || item.aggregate == AggregateKind::approx_quantile) {
             type = "REAL";
         } else {
-            type = expression_type(item.argument_sql, stream);
+            type = expression_type(item.argument_sql, stream, view.semantics);
             const bool number = type == "INTEGER" || type == "REAL";
             if (item.aggregate == AggregateKind::sum && !number) type = some_number;
         }
@@ -250,12 +251,11 @@ TableShape view_shape(const CreateView& view, const record::Schema& schema) {
     return shape;
 }
 
-Result<std::string> rewrite_expression(std::string_view text, const TableShape& shape, Places* places,
-                                       bool reads_json) {
+Result<std::string> rewrite_expression(std::string_view text, const TableShape& shape, Places* places, int semantics) {
     Cursor cursor(TRY(tokenize(text)));
     const Scopes scopes = TRY(Scopes::of_expression(cursor, shape));
     std::vector<Edit> edits;
-    TRY(convert_compared(cursor, scopes, reads_json, edits));
+    TRY(convert_compared(cursor, scopes, semantics >= 2, edits));
     return apply_edits(text, 0, text.size(), edits, places);
 }
 

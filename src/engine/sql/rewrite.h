@@ -42,7 +42,7 @@ struct TableShape {
 TableShape stream_shape(const std::string& name, const record::Schema& schema);
 TableShape view_shape(const CreateView& view, const record::Schema& schema);
 // The type of an expression over one table's columns, as far as its text tells; else "".
-std::string expression_type(const std::string& text, const TableShape& shape);
+std::string expression_type(const std::string& text, const TableShape& shape, int semantics = view_semantics);
 bool is_hidden_column(std::string_view name);
 // What SQLite says of an expression over events (a view's, a CHECK) that names a hidden column is "no such column":
 // from here on why there is none, and what to do. Other errors stay as they are.
@@ -65,9 +65,8 @@ Result<RewrittenQuery> rewrite_query(std::string_view text,
                                      const std::function<const TableShape*(std::string_view name)>& find);
 
 // The same for an expression over one table's columns (view WHERE, aggregate arguments, CHECK). `places`, where given:
-// of the result in `text`. `reads_json`: text from JSON is a number where it is compared with one; false for the views
-// of before that.
+// of the result in `text`. `semantics`: that of the view or CHECK, see view_semantics.
 Result<std::string> rewrite_expression(std::string_view text, const TableShape& shape, Places* places = nullptr,
-                                       bool reads_json = true);
+                                       int semantics = view_semantics);
 
 }  // namespace weir::sql

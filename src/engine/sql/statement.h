@@ -111,9 +111,9 @@ struct CreateView {
 // version 1.
 //   1  LATENESS is 0 by default
 //   2  no event is late by default, except with EMIT FINAL; sums of REALs are rounded once; functions read text from
-//   JSON
-//      as store::Semantics::second says
-constexpr int view_semantics = 2;
+//      JSON as store::Semantics::second says
+//   3  expressions are those of today's queries (rewrite.h). Needs format 3
+constexpr int view_semantics = 3;
 
 struct DropObject {
     bool is_view = false;  // DROP STREAM / DROP MATERIALIZED VIEW (DROP VIEW too)

@@ -490,8 +490,8 @@ Result<Changed> Local::create(const sql::CreateView& as_written) {
     TRY(may_change());
     TRY(sql::check_name(as_written.name));
     sql::CreateView statement = as_written;
-    sql::settle(statement, sql::view_semantics);
-    for (;;) {  // as above
+    sql::settle(statement, 2);  // 3 needs format 3
+    for (;;) {                  // as above
         if (statement.if_not_exists) TRY(wait_settled(statement.name));
         const auto present = snapshot();
         if (const auto* taken = present->views.find(statement.name)) {
