@@ -167,6 +167,13 @@ class FakeCatalog : public catalog::Catalog {
         for (auto& v : views)
             next->views.put(v->name, v);
         std::lock_guard lock(mutex_);
+        next->format = snapshot_ ? snapshot_->format : format_newest;
+        snapshot_ = next;
+    }
+    void set_format(Format format) {
+        std::lock_guard lock(mutex_);
+        auto next = std::make_shared<catalog::CatalogSnapshot>(*snapshot_);
+        next->format = format;
         snapshot_ = next;
     }
     std::shared_ptr<const catalog::CatalogSnapshot> snapshot() const override {

@@ -2,6 +2,7 @@
 
 #include "cluster/founding.h"
 #include "http/server.h"
+#include "log/entry.h"
 #include "obs/log.h"
 #include "os/clock.h"
 #include "shard/copy.h"
@@ -16,7 +17,7 @@ namespace {
 
 using Phase = cluster::Report::Phase;
 
-constexpr std::uint32_t entry_version = 1, expression_version = 1;
+constexpr std::uint32_t expression_version = 1;
 constexpr int member_look_every_ms = 10;
 constexpr int copy_again_after_ms = 1'000;
 constexpr std::chrono::milliseconds copy_piece_max{30'000};
@@ -70,7 +71,7 @@ Result<std::unique_ptr<ClusterMember>> ClusterMember::take(const Settings& setti
 }
 
 // Returns whether the node is empty: in no cluster, and with nothing in its log but the entry that every log begins
-// with.
+// with, and the one that raised the format if it has run alone.
 Result<bool> ClusterMember::prepare_directory() {
     if (!identity_.cluster_id.empty()) {
         TRY(install());
@@ -79,7 +80,8 @@ Result<bool> ClusterMember::prepare_directory() {
     const log::RecoveredShard own = TRY(read_own_log(disk_, settings_.data_dir));
     TRY(make_directory_id(disk_, settings_.data_dir, own.start.incarnation, identity_));
     const bool has_shard = TRY(disk_.exists(shard::shard_dir(settings_.data_dir, ShardId(0))));
-    return own.last_index().value <= 1 && (own.start.incarnation != 0 || !has_shard);
+    const std::uint64_t entries_when_empty = identity_.format == Format::v2 ? 1 : 2;
+    return own.last_index().value <= entries_when_empty && (own.start.incarnation != 0 || !has_shard);
 }
 
 Status ClusterMember::connect(bool is_empty, Clock& clock) {
@@ -88,7 +90,8 @@ Status ClusterMember::connect(bool is_empty, Clock& clock) {
     hello_.cluster_id = identity_.cluster_id;
     hello_.directory_id = identity_.directory_id;
     hello_.start = os::random_u64() | 1;
-    hello_.entry_version = entry_version;
+    hello_.entry_version = log::entry_version;
+    hello_.format_max = format_newest;
     hello_.expression_version = expression_version;
     hello_.dedup_memory_bytes = settings_.dedup_memory_bytes;
     hello_.is_empty = is_empty;
@@ -134,7 +137,8 @@ Status ClusterMember::connect(bool is_empty, Clock& clock) {
                           "`weir node replace " + settings_.node_id +
                               "` has removed this data directory from the "
                               "cluster: move it away and start the node with an empty one");
-            }};
+            },
+        .holds_format = settings_.hold_format};
     controller_ = std::make_unique<cluster::Controller>(std::move(controller), *peers_);
     leader_proxy_ =
         cluster::LeaderProxy::make({.start = hello_.start,
@@ -216,7 +220,8 @@ Status ClusterMember::copy_from(const cluster::SeenNode& sender, LogIndex log_en
                 }
                 return !starting.pause(total == 0 ? member_look_every_ms : 0);
             },
-        .member = address()};
+        .member = address(),
+        .before_format = [&](Format format) { return allow_format(disk_, data_dir, format, identity_); }};
     const shard::CopyManifest manifest =
         TRY(shard::download_copy(disk_, download, [&](const shard::CopyRequest& request) {
             return peers_->ask(sender.name, cluster::link_message(cluster::LinkKind::copy, request.encode()),

@@ -13,7 +13,7 @@
 namespace weir::server {
 namespace {
 
-constexpr const char* identity_head = "weirhouse data directory, format ";
+constexpr std::string_view identity_head = "weirhouse data directory, format ";
 
 std::string hex(std::uint64_t value) {
     char text[17];
@@ -30,8 +30,9 @@ std::string identity_file(const std::string& data_dir) {
 }
 
 std::string identity_text(const Identity& identity) {
-    std::string text = identity_head;
-    text += identity.directory_id.empty() ? "1\n" : "2\n";
+    const bool is_first = identity.format == Format::v2 && identity.directory_id.empty();
+    std::string text(identity_head);
+    text += std::to_string(is_first ? 1 : static_cast<std::uint32_t>(identity.format)) + "\n";
     text += "id " + identity.id + "\nhash_seed " + hex(identity.hash_seed) + "\n";
     if (!identity.directory_id.empty()) text += "directory " + identity.directory_id + "\n";
     if (!identity.cluster_id.empty()) text += "cluster " + identity.cluster_id + "\n";
@@ -57,10 +58,18 @@ std::string value_of(std::string_view text, const std::string& name) {
     return std::string(text.substr(from, text.find('\n', from) - from));
 }
 
+// What the first line says; format 1 counts as 2.
+Format format_of(std::string_view text) {
+    std::uint32_t number = 0;
+    if (text.starts_with(identity_head))
+        std::from_chars(text.data() + identity_head.size(), text.data() + text.size(), number);
+    return std::max(static_cast<Format>(number), Format::v2);
+}
+
 }  // namespace
 
-Result<Identity> make_identity(os::Disk& disk, const std::string& data_dir, std::uint64_t hash_seed) {
-    const Identity identity{random_id(), hash_seed};
+Result<Identity> make_identity(os::Disk& disk, const std::string& data_dir, std::uint64_t hash_seed, Format format) {
+    const Identity identity{.id = random_id(), .hash_seed = hash_seed, .format = format};
     TRY(disk.make_dirs(data_dir));
     TRY(save(disk, data_dir, identity));
     return identity;
@@ -78,6 +87,12 @@ Result<Identity> load_identity(os::Disk& disk, const std::string& data_dir) {
     }
     const std::string text = TRY(os::read_file(disk, path, 4096));
     Identity identity;
+    identity.format = format_of(text);
+    if (identity.format > format_newest && text == with_checksum(text.substr(0, text.rfind("crc32c ")))) {
+        return Error{Errc::unsupported, data_dir + " has data " + format_text(identity.format) +
+                                            ", and this version reads only up to " + format_text(format_newest) +
+                                            ": upgrade Weirhouse"};
+    }
     identity.id = value_of(text, "id");
     identity.directory_id = value_of(text, "directory");
     identity.cluster_id = value_of(text, "cluster");
@@ -93,6 +108,15 @@ Result<Identity> load_identity(os::Disk& disk, const std::string& data_dir) {
         path +
             " is not what was written there (its checksum differs), or not readable by this version: restore it "
             "from a backup; with another hash_seed the dedup index would know no event"};
+}
+
+Status allow_format(os::Disk& disk, const std::string& data_dir, Format format, Identity& identity) {
+    if (format <= identity.format) return {};
+    Identity raised = identity;
+    raised.format = format;
+    TRY(save(disk, data_dir, raised));
+    identity = std::move(raised);
+    return {};
 }
 
 std::uint64_t incarnation_of(const Identity& identity) {

@@ -3,9 +3,12 @@
 // <data>/weir.identity, one line each:
 //   weirhouse data directory, format 1 | id | hash_seed | crc32c of the lines above
 //   weirhouse data directory, format 2 | id | hash_seed | directory | cluster (once it is in one) | crc32c
-// A directory changes to format 2 at its first start as a node of a cluster.
+//   weirhouse data directory, format 3 | id | hash_seed | directory and cluster, where it has them | crc32c
+// A directory changes from format 1 to 2 at its first start as a node of a cluster. It says format 3 before anything of
+// that format is written to it, so that an older program refuses it.
 #pragma once
 
+#include "base/format.h"
 #include "base/result.h"
 #include "cluster/founding.h"
 #include "os/disk.h"
@@ -23,23 +26,27 @@ struct Identity {
     // the cluster has the same `id` and none of the votes. "": the directory was never used in a cluster.
     std::string directory_id = {};
     std::string cluster_id = {};  // 32 hex digits; "": not in a cluster
+    Format format = Format::v2;   // the newest that the directory may hold
 };
 
 // Reads the identity, or makes it in a directory that has no data yet. Errors: corrupt (unreadable, or data without an
-// identity), io, disk_full.
+// identity), unsupported (a newer format), io, disk_full.
 Result<Identity> load_identity(os::Disk& disk, const std::string& data_dir);
 
 // Gives a directory that is in no cluster a directory_id that fits its log (`incarnation`; 0: it has none yet). Call it
 // before the node answers any other node. The change is durable when the call returns, also that of enter_cluster().
 // Errors: io, disk_full.
 Status make_directory_id(os::Disk& disk, const std::string& data_dir, std::uint64_t incarnation, Identity& identity);
+// Stores durably that the directory may hold `format`, unless it says so already. Errors: io, disk_full.
+Status allow_format(os::Disk& disk, const std::string& data_dir, Format format, Identity& identity);
 // For a log that is made now.
 std::uint64_t incarnation_of(const Identity& identity);
 // Whether the log belongs to this identity. Errors: as cluster::check_promises().
 Status check_log(const std::string& node, const Identity& identity, std::uint64_t incarnation);
 
 // For a restored backup: a new identity whose fingerprints have `hash_seed`. Errors: io, disk_full.
-Result<Identity> make_identity(os::Disk& disk, const std::string& data_dir, std::uint64_t hash_seed);
+Result<Identity> make_identity(os::Disk& disk, const std::string& data_dir, std::uint64_t hash_seed,
+                               Format format = Format::v2);
 
 std::string new_cluster_id();
 

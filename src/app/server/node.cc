@@ -99,10 +99,12 @@ Result<std::unique_ptr<Node>> Node::start(const LoadedSettings& loaded, ReadSett
              .role = "leader",
              .version = WEIR_VERSION,
              .started_at_ms = node->clock_.wall_ms()};
-    const cluster::ReadState state = [n = node.get(), self] {
+    const cluster::ReadState state = [n = node.get(), self, holds = settings.hold_format] {
         if (n->member_) return *n->member_->controller().state();
         cluster::ClusterState alone{self->name, {*self}};
         alone.nodes[0].applied = n->shard_->visible().value;
+        alone.format = alone.nodes[0].format = n->shard_->format();
+        if (holds && alone.format < format_newest) alone.format_waits_for = "storage.hold_format is set";
         return alone;
     };
     pool.workers_max = http::ServerOptions().pool_threads;  // who may run is decided at the door
@@ -135,6 +137,13 @@ Result<std::unique_ptr<Node>> Node::start(const LoadedSettings& loaded, ReadSett
     shard.incarnation = incarnation_of(identity);
     shard.seed = os::random_u64();
     shard.fingerprint_key = {hash_seed};
+    shard.raises_format = !node->member_ && !settings.hold_format;
+    if (identity.format < format_newest) {
+        shard.before_format = [&disk = *node->disk_, dir = settings.data_dir](Format format) -> Status {
+            Identity stored = TRY(load_identity(disk, dir));  // it may have entered a cluster since
+            return allow_format(disk, dir, format, stored);
+        };
+    }
     if (node->member_) node->member_->set_up(shard, starting.may_repair);
     auto* catalog = node->catalog_.get();
     node->shard_ = TRY(shard::LocalShard::open(

@@ -214,6 +214,10 @@ Status apply_wal_keep(const SettingInput& input, Settings& settings) {
     return apply_size(input, limits::mib, settings.wal_keep_bytes);
 }
 
+Status apply_hold_format(const SettingInput& input, Settings& settings) {
+    return apply_switch(input, settings.hold_format);
+}
+
 Status apply_fsync(const SettingInput& input, Settings& /*settings*/) {
     return input.text == "quorum" ? Status() : not_allowed();
 }
@@ -326,6 +330,10 @@ constexpr std::array records{
                   "when events are acknowledged; quorum: once a majority of the nodes have them on disk",
                   "quorum: nothing is acknowledged before it is on the disks of a majority", apply_fsync,
                   [](const Settings&) { return std::string("quorum"); }},
+    SettingRecord{"storage", "hold_format", SettingType::boolean, "", "", "false",
+                  "keep the present data format after an upgrade, so that the older version can still be started",
+                  "true or false", apply_hold_format,
+                  [](const Settings& s) { return std::string(s.hold_format ? "true" : "false"); }},
     SettingRecord{"streams", "undeclared", SettingType::choice, "", "", "allow",
                   "whether the first event for an unknown stream creates it", "allow or deny", apply_undeclared,
                   [](const Settings& s) { return std::string(s.undeclared_streams ? "allow" : "deny"); }},

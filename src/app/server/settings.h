@@ -44,6 +44,7 @@ struct Settings {
     std::uint64_t wal_bytes = 0;
     std::uint64_t wal_keep_bytes = 0;
     std::uint64_t apply_lag_bytes = 0;
+    bool hold_format = false;
     bool undeclared_streams = true;
     bool insecure = false;
 };

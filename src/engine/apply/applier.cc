@@ -162,141 +162,6 @@ bool Applier::may_copy_log() const {
     return !free_bytes || free_bytes.value() >= disk_space_for_log();
 }
 
-Status Applier::apply_entry(const log::Entry& entry, const log::EntryBuffer* buffer,
-                            std::vector<log::ControlDone>& done) {
-    if (last_append_ms_ != INT64_MIN && entry.append_time_ms - last_append_ms_ > limits::append_gap_ms)
-        after_gap_ms_ = entry.append_time_ms;
-    last_append_ms_ = std::max(last_append_ms_, entry.append_time_ms);
-    const std::int64_t append_ms = entry.append_time_ms;
-    std::vector<std::pair<log::ControlDone, Status>> answers;
-    std::size_t next_done = 0;
-    Status last_status;  // of a section that somebody may wait for
-    auto answer = [&](Status status) {
-        last_status = status;
-        if (next_done < done.size()) answers.emplace_back(std::move(done[next_done++]), std::move(status));
-    };
-    // What the log decides is an answer. What a disk decides is none: it would be another one at the next replay.
-    auto answer_unless_disk = [&](Status status) -> Status {
-        if (!status && (status.error().code == Errc::io || status.error().code == Errc::disk_full)) return status;
-        answer(std::move(status));
-        return {};
-    };
-    auto mark = [this](log::JournalKind kind, std::int64_t at_ms) {
-        log::JournalRecord record;
-        record.index = applied_;
-        record.append_time_ms = at_ms;
-        record.kind = kind;
-        return record;
-    };
-    // One journal record a stream that the entry brings events of, in order of first touch; one a tick and flush.
-    std::vector<std::pair<Stream*, log::JournalRecord>> journal;
-    for (std::size_t i = 0; i < entry.sections.size(); i++) {
-        const auto& section = entry.sections[i];
-        if (const auto* batch = std::get_if<log::BatchSection>(&section)) {
-            if (batch->stream.is_null() && !streams_.contains(batch->stream))
-                TRY(define_stream({batch->stream, 1, "answers", answers_statement}, append_ms));
-            const auto it = streams_.find(batch->stream);
-            if (it == streams_.end()) continue;  // dropped in an entry before this one: its events go with it
-            TRY(apply_batch(*batch, buffer != nullptr ? &buffer->parts[i] : nullptr, append_ms));
-            Stream& stream = *it->second;
-            auto at = std::find_if(journal.begin(), journal.end(), [&](const auto& item) {
-                return item.first == &stream && item.second.kind == log::JournalKind::data;
-            });
-            if (at == journal.end()) {
-                log::JournalRecord record;
-                record.index = applied_;
-                record.append_time_ms = append_ms;
-                record.definition_version = batch->version;
-                journal.emplace_back(&stream, std::move(record));
-                at = journal.end() - 1;
-            }
-            at->second.batches.push_back({batch->partition, batch->count, batch->base_offset});
-        } else if (const auto* counts = std::get_if<log::CountsSection>(&section)) {
-            const auto it = streams_.find(counts->stream);
-            if (it == streams_.end()) continue;
-            it->second->counters.duplicate += counts->duplicate;
-            it->second->counters.refused += counts->refused;
-            it->second->counters.bad_times += counts->bad_times;
-            touch(*it->second);
-        } else if (const auto* put = std::get_if<log::CatalogPut>(&section)) {
-            answer(put_catalog(*put));
-        } else if (const auto* drop = std::get_if<log::CatalogDrop>(&section)) {
-            drop_catalog(drop->id);
-            answer({});
-        } else if (const auto* stream = std::get_if<log::DefineStream>(&section)) {
-            // Where segments end hangs on the definition as of their append.
-            if (streams_.contains(stream->id)) TRY(flush_logs());
-            TRY(answer_unless_disk(define_stream(*stream, append_ms)));
-        } else if (const auto* view = std::get_if<log::DefineView>(&section)) {
-            TRY(answer_unless_disk(define_view(*view, append_ms)));
-        } else if (const auto* gone = std::get_if<log::DropStream>(&section)) {
-            const auto it = streams_.find(gone->id);
-            const Stream* dropped = it != streams_.end() ? it->second.get() : nullptr;
-            auto status = drop_stream(gone->id, gone->with_views);
-            // A journal record that this entry began for the stream goes with it.
-            if (status) std::erase_if(journal, [&](const auto& item) { return item.first == dropped; });
-            TRY(answer_unless_disk(std::move(status)));
-        } else if (const auto* gone_view = std::get_if<log::DropView>(&section)) {
-            if (const auto it = views_.find(gone_view->id); it != views_.end())
-                record_change(it->second->stream, it->second->name, gone_view->author);
-            TRY(answer_unless_disk(drop_view(gone_view->id)));
-        } else if (const auto* retain = std::get_if<log::Retain>(&section)) {
-            TRY(apply_retain(*retain));
-            answer({});
-        } else if (const auto* tick = std::get_if<log::Tick>(&section)) {
-            if (const auto it = streams_.find(tick->stream); it != streams_.end()) {
-                journal.emplace_back(it->second.get(), mark(log::JournalKind::tick, append_ms));
-                TRY(apply_tick(*it->second, append_ms));
-            }
-            answer({});
-        } else if (const auto* flush = std::get_if<log::Flush>(&section)) {
-            const auto it = views_.find(flush->view);
-            if (it == views_.end()) {
-                answer(Error{Errc::not_found, "the view was dropped"});
-                continue;
-            }
-            TRY(flush_logs());                         // their segments tell the highest event time
-            const bool is_built = !it->second->build;  // else it is refused, and the build must not find it
-            Status flushed = apply_flush(*it->second);
-            if (is_built) {  // stopped or not: look_ahead() may have stopped it, and a replay does not
-                auto record = mark(log::JournalKind::flush, append_ms);
-                record.batches.push_back({log::journal_view_mark, 0, static_cast<std::int64_t>(flush->view.packed())});
-                journal.emplace_back(streams_.at(it->second->stream).get(), std::move(record));
-            }
-            answer(std::move(flushed));
-        } else if (const auto* live = std::get_if<log::ViewLive>(&section)) {
-            if (const auto it = views_.find(live->view); it != views_.end()) TRY(apply_view_live(*it->second));
-            answer({});
-        } else if (const auto* saved = std::get_if<log::SaveQuery>(&section)) {
-            answer(save_query(*saved, append_ms));
-        } else if (const auto* forgotten = std::get_if<log::DropQuery>(&section)) {
-            answer(drop_query(forgotten->name));
-        } else if (const auto* leap = std::get_if<log::Leap>(&section)) {
-            log::remember(leaps_, *leap);
-            if (leap->by_ms > 0 && leap->to_ms <= append_ms) pass_leap(append_ms);
-            answer({});
-        } else if (const auto* relayed = std::get_if<log::Relayed>(&section)) {
-            const bool is_ours = options_.start != 0 && relayed->start == options_.start;
-            if (is_ours && !relayed->outcome.empty()) {
-                outputs_.relayed(*relayed, applied_, {});
-            } else if (is_ours) {
-                answers.emplace_back(
-                    [this, of = *relayed](LogIndex at, const Status& status) { outputs_.relayed(of, at, status); },
-                    last_status);
-            }
-            answer({});
-        }
-    }
-    for (auto& [stream, record] : journal) {
-        TRY(stream->journal->append(record));
-        if (record.kind != log::JournalKind::data) continue;
-        for (auto* view : stream->views)
-            if (!view->build) fit_view(*view);
-    }
-    if (!answers.empty()) answers_.emplace_back(applied_, std::move(answers));
-    return {};
-}
-
 Status Applier::apply_batch(const log::BatchSection& section, const log::EntryBuffer::Part* part,
                             std::int64_t append_ms) {
     Stream& stream = *streams_.at(section.stream);
@@ -935,7 +800,8 @@ Status Applier::begin_checkpoint() {
     TRY(commit_rows(true));
 
     CheckpointJob job;
-    job.applied = {applied_, applied_term_, last_append_ms_, store::Database::engine_version(), after_gap_ms_, leaps_};
+    job.applied = {applied_,      applied_term_, last_append_ms_, store::Database::engine_version(),
+                   after_gap_ms_, leaps_,        present_.format};
     job.replaced_runs = std::exchange(replaced_runs_, {});
     job.run_bytes_max = dedup::run_memory(options_.dedup_memory).bytes_max;
     const std::size_t kept_bytes = kept_run_bytes();
@@ -1003,7 +869,7 @@ void Applier::begin_copy(CheckpointJob& job) {
     auto write_rows = database_->pin_copy(order.dir + "/view.db");
     if (!write_rows) return order.done(write_rows.error());
     job.afterwards = [order, write_rows = std::move(write_rows).value(), dir = options_.dir,
-                      point = CopyPoint{applied_, applied_term_, last_append_ms_}] {
+                      point = CopyPoint{applied_, applied_term_, last_append_ms_, present_.format}] {
         const Status laid_out = lay_out_copy(order, dir, write_rows);
         order.done(laid_out ? Result<CopyPoint>(point) : laid_out.error());
     };

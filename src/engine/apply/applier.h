@@ -173,6 +173,7 @@ class Applier {
         return checkpointed_ == applied_ && !changed_beside_log_ && !checkpoint_running_;
     }
 
+    Format format() const { return present_.format; }  // in force as of applied()
     LogIndex applied() const { return applied_; }
     LogIndex visible() const { return LogIndex(visible_.load()); }
     std::int64_t last_append_ms() const { return last_append_ms_; }
@@ -192,6 +193,7 @@ class Applier {
     struct View;
     struct PendingLate;
     class Build;
+    class Sections;
 
     Applier(ApplyOptions options, os::Disk& disk, Clock& clock, stream::StateStore& state, Outputs outputs);
     Status recover();

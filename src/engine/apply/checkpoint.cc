@@ -28,7 +28,7 @@ std::string AppliedRecord::encode() const {
     out.u64(index.value);
     out.u64(term.value);
     out.i64(append_time_ms);
-    out.u32(checkpoint_format);
+    out.u32(file_version_of(format));
     out.bytes(engine);
     out.i64(after_gap_ms);
     out.u32(static_cast<std::uint32_t>(leaps.size()));
@@ -45,7 +45,7 @@ Result<AppliedRecord> AppliedRecord::decode(std::string_view bytes) {
     record.index = LogIndex(in.u64());
     record.term = Term(in.u64());
     record.append_time_ms = in.i64();
-    const auto format = in.u32();
+    const auto version = in.u32();
     record.engine = std::string(in.bytes());
     record.after_gap_ms = in.i64();
     for (std::uint32_t left = in.u32(); left > 0 && in.ok(); left--) {
@@ -53,10 +53,12 @@ Result<AppliedRecord> AppliedRecord::decode(std::string_view bytes) {
         if (!leap.is_possible()) return Error{Errc::corrupt, "the checkpoint has an impossible leap of its clock"};
         log::remember(record.leaps, leap);
     }
-    if (!in.ok() || format != checkpoint_format) {
-        return Error{Errc::corrupt, "the checkpoint has format " + std::to_string(format) +
-                                        ", but this version reads " + std::to_string(checkpoint_format)};
+    const auto known = format_of_file_version(version);
+    if (!in.ok() || !known) {
+        return Error{Errc::corrupt, "the checkpoint has format " + std::to_string(version) +
+                                        ", but this version reads up to " + format_text(format_newest)};
     }
+    record.format = *known;
     return record;
 }
 

@@ -11,6 +11,7 @@
 //   "o" id(8, big) ... a view's operator state (stream::Tumble)
 #pragma once
 
+#include "base/format.h"
 #include "base/ids.h"
 #include "base/result.h"
 #include "dedup/index.h"
@@ -29,8 +30,6 @@
 
 namespace weir::apply {
 
-constexpr std::uint32_t checkpoint_format = 1;
-
 struct AppliedRecord {
     LogIndex index;
     Term term;
@@ -38,6 +37,7 @@ struct AppliedRecord {
     std::string engine;                     // SQLite's version: what expressions mean is part of the replicated state
     std::int64_t after_gap_ms = INT64_MIN;  // the last append that came limits::append_gap_ms after the one before
     std::vector<log::Leap> leaps = {};      // of append time, oldest first
+    Format format = Format::v2;
     log::Leaps leaps_followed() const { return log::followed(leaps, append_time_ms); }
     std::string encode() const;
     static Result<AppliedRecord> decode(std::string_view bytes);

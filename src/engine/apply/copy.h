@@ -6,6 +6,7 @@
 // on.
 #pragma once
 
+#include "base/format.h"
 #include "base/ids.h"
 #include "base/result.h"
 #include "os/disk.h"
@@ -20,6 +21,7 @@ struct CopyPoint {  // the last entry that a copy contains
     LogIndex index;
     Term term;
     std::int64_t append_time_ms = INT64_MIN;
+    Format format = Format::v2;  // in force there
 };
 
 struct CopyOrder {

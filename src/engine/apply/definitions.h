@@ -3,6 +3,7 @@
 // much there is.
 #pragma once
 
+#include "base/format.h"
 #include "base/ids.h"
 #include "base/name_map.h"
 #include "base/result.h"
@@ -37,6 +38,7 @@ struct Definitions {
         bool dropping = false;
     };
     LogIndex index;
+    Format format = Format::v2;  // in force
     NameMap<record::StreamPtr> streams;
     NameMap<ViewPtr> views;
     std::vector<Loose> loose;  // those of statements under way: few

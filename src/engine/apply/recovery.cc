@@ -79,6 +79,7 @@ Status Applier::recover() {
         last_append_ms_ = record.append_time_ms;
         after_gap_ms_ = record.after_gap_ms;
         leaps_ = record.leaps;
+        present_.format = record.format;
         engine = record.engine;
     }
     TRY(recover_streams());

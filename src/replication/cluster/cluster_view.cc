@@ -177,6 +177,21 @@ std::vector<ObjectId> ClusterView::views_to_go_live() const {
     return views;
 }
 
+std::string ClusterView::format_waits_for() const {
+    for (const auto* list : {&members.voters, &members.learners}) {
+        for (const auto& one : *list) {
+            const std::string name = member_name(one.address);
+            if (node(name) == nullptr && member(self) != &one) return name + " is not in this node's list";
+        }
+    }
+    for (const SeenNode& one : nodes) {
+        if (!one.is_reachable || has_other_directory(*this, one)) return one.name + " is away";
+        if (one.report.format_max < format_newest) return one.name + " runs an older version";
+        if (one.report.holds_format) return one.name + " has storage.hold_format set";
+    }
+    return {};
+}
+
 // Ids only grow, so a membership from before this node was added has removed no id as high as its own.
 bool ClusterView::has_been_removed(consensus::NodeId own_id) const {
     return std::ranges::any_of(nodes, [own_id](const SeenNode& one) {
@@ -206,8 +221,12 @@ ClusterState ClusterView::state() const {
                                .last_contact_ms = one.last_contact_ms,
                                .started_at_ms = report.started_at_ms,
                                .is_voter = is_voter(one),
-                               .problem = problem_of(*this, one)});
+                               .problem = problem_of(*this, one),
+                               .format = report.format,
+                               .format_max = report.format_max});
     }
+    state.format = std::ranges::max(state.nodes, {}, &NodeState::format).format;
+    if (state.format < format_newest) state.format_waits_for = format_waits_for();
     const auto is_weak = [this](const SeenNode& one) {
         return !is_working(one) || one.report.is_disk_full || !one.report.trouble.empty() ||
                one.report.members.voters.size() < nodes.size();

@@ -62,6 +62,9 @@ struct ClusterView {
     replica::message::KeepLog log_to_keep() const;
     LogIndex others_applied() const;                 // see replica::AdmissionBoard
     std::vector<ObjectId> views_to_go_live() const;  // built on every voter that keeps up
+    // Why the format cannot be raised to the newest now; "": it can. Absent nodes and learners count, because they
+    // will get the entry too.
+    std::string format_waits_for() const;
     bool has_been_removed(consensus::NodeId own_id) const;
     LogIndex known_committed() const;  // the highest that any node has reported
     LogIndex known_end() const;

@@ -52,6 +52,8 @@ Controller::Controller(ControllerOptions options, Peers& peers)
     report_.version = options_.version;
     report_.started_at_ms = clock_.wall_ms();
     report_.wal_keep = options_.wal_keep;
+    report_.format_max = options_.hello.format_max;
+    report_.holds_format = options_.holds_format;
     report_.trouble = "it is starting";
     WriteHealth first;
     first.led_at_us = first.failing_since_us = clock_.monotonic_us();
@@ -146,7 +148,9 @@ void Controller::update_report() {
     });
     report_.built_views.assign(built_views_.begin(), built_views_.end());
     consensus::Membership members = shard.raft().members_at(report_.committed);
-    if (was_serving && members == report_.members) return;
+    report_.format = shard.format();
+    if (was_serving && members == report_.members && report_.format == options_.hello.format) return;
+    options_.hello.format = report_.format;
     options_.hello.membership = known_members(members);
     peers_.links().set_hello(options_.hello);
     report_.members = std::move(members);
@@ -182,6 +186,8 @@ void Controller::lead(const ClusterView& cluster_view) {
         next_hand_over_us_ = now_us + 2 * second_us;  // an attempt that fails holds writes up
         return hand_over(successor, report_.trouble, nullptr);
     }
+    // Before any change of membership, so that a new cluster has the newest format when it becomes ready.
+    if (report_.format < format_newest && cluster_view.format_waits_for().empty()) return raise_format();
     if (auto change = cluster_view.next_change()) {
         change->proposed = [kind = change->kind, name = member_name(change->member.address)](const Status& proposed) {
             constexpr const char* events[] = {"node_admitted", "node_votes", "node_removed"};
@@ -206,6 +212,14 @@ void Controller::lead(const ClusterView& cluster_view) {
                node.report.log_end > report_.log_end;
     };
     if (std::ranges::any_of(cluster_view.nodes, needs_entry)) propose(shard, log::CatalogDrop{});
+}
+
+void Controller::raise_format() {
+    shard::LocalShard& shard = *shard_;
+    const std::int64_t now_us = clock_.monotonic_us();
+    if (!shard.ready() || now_us < next_raise_us_) return;
+    next_raise_us_ = now_us + second_us;
+    propose(shard, log::RaiseFormat{format_newest});
 }
 
 void Controller::hand_over(consensus::NodeId to, std::string reason, std::function<void(Status)> begun) {

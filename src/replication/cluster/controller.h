@@ -3,7 +3,8 @@
 //
 //   on every node   how much log to keep; whether writes can succeed; what status pages show
 //   on the leader   admitting new nodes and making them voters; handing over when this node is in trouble; the entry
-//                   "view live"; finishing statements whose node has died; how fast ingest may run ahead of the others
+//                   "view live"; finishing statements whose node has died; how fast ingest may run ahead of the others;
+//                   raising the data format
 //
 // Owner: the thread weir-controller. Public methods are thread-safe.
 #pragma once
@@ -46,6 +47,7 @@ struct ControllerOptions {
     std::function<bool(ObjectId view)> is_building;  // as of the shard's visible index
     std::function<void()> finish_statements;         // on the leader, once a second
     std::function<void()> removed;                   // the cluster has replaced this node's directory
+    bool holds_format = false;
 };
 
 class Controller {
@@ -81,6 +83,7 @@ class Controller {
     ClusterView take_view() const;
     void note_links(const ClusterView& cluster_view);
     void lead(const ClusterView& cluster_view);
+    void raise_format();
     void hand_over(consensus::NodeId to, std::string reason, std::function<void(Status)> begun);
     void carry_out(const Command& command, const std::function<void(Status)>& done);
     Status send_to_leader(const Command& command);
@@ -103,7 +106,7 @@ class Controller {
     Report report_;
     std::set<ObjectId> built_views_;
     std::vector<ObjectId> proposed_live_;  // within this second
-    std::int64_t keep_until_us_ = 0, next_second_us_ = 0, next_hand_over_us_ = 0;
+    std::int64_t keep_until_us_ = 0, next_second_us_ = 0, next_hand_over_us_ = 0, next_raise_us_ = 0;
     std::string cut_off_from_;  // ClusterView::cut_off_from(), once that has lasted
     std::int64_t links_fine_at_us_ = 0;
     bool waits_for_voters_ = false, is_leaving_ = false;

@@ -16,6 +16,11 @@ std::string versions_differ(const char* of_what, std::uint32_t own, const std::s
            std::to_string(own) + ": run the same release of Weirhouse on all nodes";
 }
 
+std::string too_old(const Hello& node, Format in_force) {
+    return "the cluster uses data " + format_text(in_force) + ", and " + node.node + " reads only up to " +
+           format_text(node.format_max) + ": upgrade Weirhouse on " + node.node;
+}
+
 }  // namespace
 
 bool is_random_id(std::string_view id) {
@@ -40,6 +45,8 @@ std::string Hello::encode() const {
         wire.bytes(entry.name);
         wire.bytes(entry.directory_id);
     }
+    wire.u32(static_cast<std::uint32_t>(format));
+    wire.u32(static_cast<std::uint32_t>(format_max));
     return out;
 }
 
@@ -67,6 +74,10 @@ Result<Hello> Hello::decode(std::string_view bytes) {
         if (!is_node_name(entry.name) || !is_random_id(entry.directory_id)) return wrong("membership");
         hello.membership.push_back(std::move(entry));
     }
+    if (wire.ok() && !wire.at_end()) {
+        hello.format = static_cast<Format>(wire.u32());
+        hello.format_max = static_cast<Format>(wire.u32());
+    }
     if (!wire.ok()) return wrong("length");
     if (!is_node_name(hello.node)) return wrong("name");
     if (!hello.cluster_id.empty() && !is_random_id(hello.cluster_id)) return wrong("cluster id");
@@ -92,6 +103,8 @@ std::string conflict(const Hello& own, const Hello& theirs) {
                "): check the addresses; to move a node to this cluster, stop it, move its data directory away and "
                "start "
                "it with an empty one";
+    if (theirs.format_max < own.format) return too_old(theirs, own.format);
+    if (own.format_max < theirs.format) return too_old(own, theirs.format);
     if (theirs.entry_version != own.entry_version)
         return versions_differ("log format", own.entry_version, them, theirs.entry_version);
     if (theirs.expression_version != own.expression_version)

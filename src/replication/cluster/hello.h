@@ -2,10 +2,12 @@
 //
 // Bytes (little-endian, base/wire.h; texts have a u32 length in front):
 //   node | members | cluster id | directory id | start u64 | entry version u32 | expression version u32 |
-//   dedup memory u64 | is empty u8 | member count u32, {raft id u64, name, directory id}
+//   dedup memory u64 | is empty u8 | member count u32, {raft id u64, name, directory id} |
+//   format u32 | newest format u32     absent from programs that read up to format 2
 //   Later versions may add fields at the end; this version ignores them.
 #pragma once
 
+#include "base/format.h"
 #include "base/result.h"
 #include "cluster/members.h"
 
@@ -43,6 +45,8 @@ struct Hello {
     std::uint64_t dedup_memory_bytes = 0;
     bool is_empty = true;                 // no stream, view or saved query was ever created on it
     std::vector<KnownMember> membership;  // of its cluster, according to its log; empty before the founding
+    Format format = Format::v2;           // in force, as far as it knows
+    Format format_max = Format::v2;       // the newest that its program reads
 
     std::string encode() const;
     // Errors: corrupt (any bytes may come).

@@ -25,6 +25,9 @@ std::string Report::encode() const {
     out.u32(static_cast<std::uint32_t>(reaches.size()));
     for (const std::string& name : reaches)
         out.bytes(name);
+    out.u32(static_cast<std::uint32_t>(format));
+    out.u32(static_cast<std::uint32_t>(format_max));
+    out.u8(holds_format ? 1 : 0);
     return bytes;
 }
 
@@ -51,6 +54,11 @@ Result<Report> Report::decode(std::string_view bytes) {
     report.hand_over_reason = in.bytes();
     for (std::uint32_t left = in.u32(); left > 0 && in.ok(); left--)
         report.reaches.emplace_back(in.bytes());
+    if (in.ok() && !in.at_end()) {
+        report.format = static_cast<Format>(in.u32());
+        report.format_max = static_cast<Format>(in.u32());
+        report.holds_format = in.u8() != 0;
+    }
     if (!in.ok() || report.phase > Phase::serving) return Error{Errc::corrupt, "a node's report cannot be read"};
     return report;
 }

@@ -1,9 +1,10 @@
 // What each node tells the others about itself, ten times a second. Reports are advice: they decide who leads, how much
-// log is kept and what status pages show, never what is stored.
+// log is kept, when the format is raised and what status pages show, never what apply makes of an entry.
 //
 // Bytes: the members of Report in their order (base/wire.h). Later versions may add fields at the end.
 #pragma once
 
+#include "base/format.h"
 #include "base/ids.h"
 #include "base/result.h"
 #include "consensus/group.h"
@@ -36,6 +37,10 @@ struct Report {
     Term handed_over = {};                   // the last term in which it gave up leadership, and why:
     std::string hand_over_reason = {};
     std::vector<std::string> reaches = {};  // the other nodes that it hears from
+    // Programs that read up to format 2 end here.
+    Format format = Format::v2;      // in force, as of `applied`
+    Format format_max = Format::v2;  // the newest that its program reads
+    bool holds_format = false;       // storage.hold_format
 
     std::string encode() const;
     static Result<Report> decode(std::string_view bytes);  // errors: corrupt

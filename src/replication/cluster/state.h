@@ -1,6 +1,7 @@
 // The nodes of a cluster as one of them sees it now, for status pages. A node that is alone is a cluster of one.
 #pragma once
 
+#include "base/format.h"
 #include "base/result.h"
 
 #include <cstdint>
@@ -21,7 +22,9 @@ struct NodeState {
     std::int64_t last_contact_ms = 0;  // -1: never
     std::int64_t started_at_ms = 0;
     bool is_voter = true;
-    std::string problem = {};  // why it is away or copying, or what is wrong with its disk
+    std::string problem = {};           // why it is away or copying, or what is wrong with its disk
+    Format format = format_newest;      // in force there
+    Format format_max = format_newest;  // the newest that its program reads; both mean nothing without `version`
 };
 
 struct Election {
@@ -37,6 +40,8 @@ struct ClusterState {
     std::vector<Election> elections = {};  // since this node's start, newest first
     bool is_highly_available = false;      // any one node can fail
     std::string outlook = "This is a single node: if it fails, reads and writes stop.";
+    Format format = format_newest;      // in force
+    std::string format_waits_for = {};  // why that is not the newest; "": it is, or is being raised
 };
 using ReadState = std::function<ClusterState()>;  // any thread
 

@@ -1,11 +1,13 @@
 #include "replica/flusher.h"
 
 #include "base/check.h"
+#include "log/entry.h"
 #include "obs/log.h"
 
 #include <algorithm>
 #include <map>
 #include <utility>
+#include <variant>
 
 namespace weir::replica {
 namespace {
@@ -53,6 +55,20 @@ void Flusher::watch_disk() {
     outputs_.disk_full(full);
 }
 
+Status Flusher::announce_format(const FlushJob::Item& item) {
+    if (item.entry_type != static_cast<std::uint8_t>(consensus::EntryType::command)) return {};
+    const auto entry = item.buffer ? log::decode_entry(*item.buffer) : log::decode_entry(item.own);
+    if (!entry) return {};  // apply reports it, if it is ever committed
+    for (const log::Section& section : entry.value().sections) {
+        const auto* raise = std::get_if<log::RaiseFormat>(&section);
+        if (raise == nullptr) continue;
+        TRY(outputs_.before_format(raise->to));
+        if (raise->to == format_newest) outputs_.before_format = nullptr;
+        break;
+    }
+    return {};
+}
+
 std::int64_t Flusher::step() {
     watch_disk();
     if (jobs_.empty()) return watch_every_us;
@@ -78,6 +94,7 @@ std::int64_t Flusher::step() {
                 persisted[job.shard].hard_states++;
             }
             for (const auto& item : job.items) {
+                if (outputs_.before_format) TRY(announce_format(item));
                 log::WalEntry entry{job.shard, item.index, item.term, item.entry_type, {}};
                 if (item.buffer) {
                     entry.payload.reserve(item.buffer->owned.size());

@@ -5,6 +5,7 @@
 #pragma once
 
 #include "base/clock.h"
+#include "base/format.h"
 #include "log/wal.h"
 #include "os/disk.h"
 #include "replica/raft_loop.h"
@@ -33,6 +34,8 @@ class Flusher {
         std::function<void(std::int64_t us)> flushed;                  // for the histogram; may be empty
         // A write or flush failed, or the log's folder is gone: must not return in a server.
         std::function<void(const Error&)> fatal;
+        // Called before an entry that raises the format is written. Empty: entries are not searched for one.
+        std::function<Status(Format)> before_format = {};
     };
     // `wal` is <data_dir>/wal.
     Flusher(std::unique_ptr<log::Wal> wal, os::Disk& disk, std::string data_dir, std::uint64_t disk_reserve_bytes,
@@ -49,6 +52,7 @@ class Flusher {
 
   private:
     void watch_disk();
+    Status announce_format(const FlushJob::Item& item);
 
     std::unique_ptr<log::Wal> wal_;
     os::Disk& disk_;

@@ -12,7 +12,6 @@ namespace weir::shard {
 namespace {
 
 constexpr std::string_view copy_magic = "weircopy";
-constexpr std::uint32_t copy_format = 1;
 constexpr std::size_t manifest_bytes_max = 64 * limits::mib;
 constexpr std::size_t copy_name_bytes_max = 128;
 
@@ -53,6 +52,7 @@ class Downloader {
         // A sender that has restarted may be back before the entry that admitted the receiver.
         if (!download_.member.empty() && !has_member(manifest_.members, download_.member))
             return Error{Errc::not_found, "the sender does not know this node as a member yet"};
+        if (download_.before_format) TRY(download_.before_format(manifest_.point.format));
         total_ = manifest_.bytes();
         std::set<std::string> listed;
         for (const CopyManifest::File& file : manifest_.files)
@@ -134,7 +134,7 @@ std::uint64_t CopyManifest::bytes() const {
 std::string CopyManifest::encode() const {
     std::string bytes(copy_magic);
     WireWriter out(bytes);
-    out.u32(copy_format);
+    out.u32(file_version_of(point.format));
     out.u64(point.index.value);
     out.u64(point.term.value);
     out.i64(point.append_time_ms);
@@ -157,12 +157,14 @@ Result<CopyManifest> CopyManifest::decode(std::string_view bytes) {
     if (WireReader(bytes.substr(covered.size())).u32() != crc32c(0, covered)) return damaged;
     WireReader in(covered);
     (void)in.take(copy_magic.size());
-    if (const std::uint32_t format = in.u32(); format != copy_format) {
+    const std::uint32_t version = in.u32();
+    const auto format = format_of_file_version(version);
+    if (!format) {
         return Error{Errc::unsupported,
-                     "the copy has format " + std::to_string(format) + ": use the version of Weirhouse that made it"};
+                     "the copy has format " + std::to_string(version) + ": use the version of Weirhouse that made it"};
     }
     CopyManifest manifest;
-    manifest.point = {LogIndex(in.u64()), Term(in.u64()), in.i64()};
+    manifest.point = {LogIndex(in.u64()), Term(in.u64()), in.i64(), *format};
     manifest.hash_seed = in.u64();
     manifest.members = TRY(consensus::Membership::decode(in.bytes()));
     for (std::uint32_t left = in.u32(); left > 0 && in.ok(); left--) {

@@ -72,6 +72,7 @@ struct Download {
     // Called after each piece. While the sender prepares the copy `total` is 0, and it should pause. False: give up.
     std::function<bool(std::uint64_t bytes, std::uint64_t total)> progress;
     std::string member = {};  // the receiver's address, which the copy's membership must have; "": it is a backup
+    std::function<Status(Format)> before_format = {};  // gets the copy's format before any file is written
 };
 // Fetches all files and syncs them. Files that an interrupted download left are kept if their checksums match.
 // Errors: those of `ask`; cancelled, corrupt (a checksum differs), not_found (the copy lacks `member`), disk_full, io.

@@ -117,7 +117,8 @@ class Shard final : public LocalShard {
     std::int64_t append_clock_ms() const override { return admission_->board().append_clock.published_ms(); }
     record::FingerprintKey fingerprint_key() const override { return options_.fingerprint_key; }
     std::size_t backlog_bytes() const override { return apply_inbox_.bytes() + read_back_bytes_; }
-    bool ready() const override { return admission_->ready(); }
+    // On a full disk the entry that raises the format may have to wait, and reads must not.
+    bool ready() const override { return admission_->ready() && (!is_raising_format_ || disk_full()); }
     bool disk_full() const override { return admission_->board().disk_full; }
     LogIndex committed() const override { return raft_->committed(); }
     LogIndex visible() const override { return LogIndex(visible_.value()); }
@@ -135,6 +136,7 @@ class Shard final : public LocalShard {
         admission_->others_applied(index);
         wake();
     }
+    Format format() const override { return format_; }
     bool can_read() const override { return recovered_; }
     std::int64_t last_append_ms() const override { return last_append_ms_; }
     std::string trouble() const override;
@@ -147,6 +149,7 @@ class Shard final : public LocalShard {
     replica::RaftLoop::Outputs raft_outputs();
     apply::Applier::Outputs applier_outputs(
         std::function<void(std::shared_ptr<const apply::Definitions>)> on_definitions);
+    void raise_format();
     void admission_thread();
     void drive_raft();
     void raft_thread();
@@ -191,6 +194,8 @@ class Shard final : public LocalShard {
     std::atomic<std::size_t> flushing_bytes_{0};  // taken from the inbox and not written: the disk hangs, or is full
     std::atomic<bool> is_hung_{false};            // a flush takes too long
     std::atomic<bool> ids_are_damaged_{false}, apply_has_ended_{false};
+    std::atomic<Format> format_{Format::v2};
+    std::atomic<bool> is_raising_format_{false};
     LogIndex applied_before_;  // this start
     os::Bell raft_bell_, flusher_bell_;
     os::Progress visible_;
@@ -289,7 +294,8 @@ Status Shard::open(obs::Metrics& metrics,
             .disk_full = [this](bool full) { (void)admission_inbox_.post(replica::message::DiskState{full}); },
             .wants_checkpoint = [this](ShardId) { (void)apply_inbox_.post(WantCheckpoint{}); },
             .flushed = [this](std::int64_t us) { flush_seconds_.observe(static_cast<double>(us) / 1e6); },
-            .fatal = [](const Error& error) { end_process("write-ahead log", error); }});
+            .fatal = [](const Error& error) { end_process("write-ahead log", error); },
+            .before_format = options_.before_format});
 
     apply::ApplyOptions apply;
     apply.shard = options_.shard;
@@ -314,6 +320,7 @@ Status Shard::open(obs::Metrics& metrics,
     apply.log_files_max = options_.log_files_max;
     applier_ =
         TRY(apply::Applier::open(apply, *apply_disk_, clock_, *state_, applier_outputs(std::move(on_definitions))));
+    format_ = applier_->format();
     // A node that is alone leads already. Apply knows of it before it lets anybody read.
     std::vector<replica::AdmissionMessage> messages;
     admission_inbox_.drain(messages);
@@ -355,7 +362,11 @@ replica::RaftLoop::Outputs Shard::raft_outputs() {
 apply::Applier::Outputs Shard::applier_outputs(
     std::function<void(std::shared_ptr<const apply::Definitions>)> on_definitions) {
     apply::Applier::Outputs out;
-    out.definitions = std::move(on_definitions);
+    out.definitions = [this, pass_on = std::move(on_definitions)](std::shared_ptr<const apply::Definitions> present) {
+        const Format now = present->format;
+        pass_on(std::move(present));
+        if (format_.exchange(now) < now) obs::log(obs::Level::info, "format_raised", {{"to", format_text(now)}});
+    };
     out.recovered = [this](std::vector<apply::StreamFacts>&& facts) {
         recovered_ = true;  // before anybody sees the shard ready: a stop right then makes a checkpoint, too
         replica::message::Recovered recovered;
@@ -365,7 +376,9 @@ apply::Applier::Outputs Shard::applier_outputs(
         recovered.leaps = applier_->leaps();
         for (auto& stream : facts)
             recovered.streams.push_back(admission_of(std::move(stream)));
+        is_raising_format_ = options_.raises_format && applier_->format() < format_newest;
         (void)admission_inbox_.post(std::move(recovered));
+        if (is_raising_format_) raise_format();
     };
     out.stream_defined = [this](apply::StreamFacts&& facts) {
         (void)admission_inbox_.post(replica::message::StreamDefined{admission_of(std::move(facts))});
@@ -416,6 +429,11 @@ apply::Applier::Outputs Shard::applier_outputs(
         });
     };
     return out;
+}
+
+void Shard::raise_format() {
+    (void)propose({log::encode_section(log::RaiseFormat{format_newest}),
+                   [this](LogIndex, const Status&) { is_raising_format_ = false; }, /*gives_id=*/true});
 }
 
 Status Shard::may_start(const std::map<ShardId, log::RecoveredShard>& shards) {

@@ -7,6 +7,7 @@
 
 #include "apply/applier.h"
 #include "base/clock.h"
+#include "base/format.h"
 #include "base/limits.h"
 #include "base/result.h"
 #include "consensus/group.h"
@@ -62,7 +63,9 @@ struct LocalShardOptions {
     record::FingerprintKey fingerprint_key;
     std::optional<Replication> replication = std::nullopt;  // nullopt: this node is alone
     std::function<void(bool)>
-        hold_readers;  // SQLite's log is too long: new queries wait; on the apply thread; may be empty
+        hold_readers;            // SQLite's log is too long: new queries wait; on the apply thread; may be empty
+    bool raises_format = false;  // to the newest, before it is ready; a cluster's controller decides that itself
+    std::function<Status(Format)> before_format = {};  // see replica::Flusher::Outputs
 };
 
 class LocalShard : public shard::Handle {
@@ -81,6 +84,7 @@ class LocalShard : public shard::Handle {
     virtual void tell(replica::RaftMessage&& message) = 0;  // to the raft loop; any thread
     virtual const replica::RaftLoop& raft() const = 0;      // for what any thread may ask of it
     virtual void others_applied(LogIndex index) = 0;        // see replica::AdmissionBoard
+    virtual Format format() const = 0;                      // in force, as of what it shows
     virtual bool can_read() const = 0;                      // it shows at least what it showed before the start
     virtual std::int64_t last_append_ms() const = 0;        // of what it shows; 0: nothing was appended
     virtual std::string trouble() const = 0;                // why another node should lead if one can; "": none

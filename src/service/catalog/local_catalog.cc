@@ -697,6 +697,7 @@ std::shared_ptr<const CatalogSnapshot> within(std::shared_ptr<const CatalogSnaps
         if (ids.contains(view.value->stream)) views.push_back(view);
     auto visible = std::make_shared<CatalogSnapshot>();
     visible->index = all->index;
+    visible->format = all->format;
     visible->streams = NameMap<record::StreamPtr>(std::move(streams));
     visible->views = NameMap<ViewPtr>(std::move(views));
     return visible;

@@ -11,7 +11,6 @@ namespace weir::log {
 namespace {
 
 constexpr std::uint8_t entry_magic = 'E';
-constexpr std::uint8_t entry_version = 1;
 constexpr std::size_t section_head_bytes = 8;
 constexpr std::size_t batch_head_bytes = 8 + 4 + 4 + 4 + 4 + 8 + 8 + 8;
 
@@ -32,6 +31,7 @@ enum class SectionType : std::uint8_t {
     drop_query = 14,
     leap = 15,
     relayed = 16,
+    raise_format = 17,
 };
 
 SectionType type_of(const Section& section) {
@@ -52,6 +52,7 @@ SectionType type_of(const Section& section) {
         SectionType operator()(const DropQuery&) const { return SectionType::drop_query; }
         SectionType operator()(const Leap&) const { return SectionType::leap; }
         SectionType operator()(const Relayed&) const { return SectionType::relayed; }
+        SectionType operator()(const RaiseFormat&) const { return SectionType::raise_format; }
     };
     return std::visit(Visitor{}, section);
 }
@@ -143,6 +144,7 @@ void write_body(WireWriter& out, const Section& section) {
             out.u64(s.number);
             out.bytes(s.outcome);
         }
+        void operator()(const RaiseFormat& s) const { out.u32(static_cast<std::uint32_t>(s.to)); }
     };
     std::visit(Visitor{out}, section);
 }
@@ -272,6 +274,13 @@ Result<Section> read_body(SectionType type, std::string_view body) {
             s.number = in.u64();
             s.outcome = std::string(in.bytes());
             return whole(std::move(s));
+        }
+        case SectionType::raise_format: {
+            const RaiseFormat s{static_cast<Format>(in.u32())};
+            if (in.ok() && (s.to < Format::v3 || s.to > format_newest))
+                return Error{Errc::corrupt,
+                             "an entry needs data " + format_text(s.to) + ", which this version cannot read"};
+            return whole(s);
         }
     }
     return Error{Errc::corrupt, "an entry has a section of unknown type " + std::to_string(static_cast<int>(type)) +

@@ -24,11 +24,13 @@
 //   leap:          to i64 | by i64     append time went on there, that much further than time had passed
 //   relayed:       start u64 | number u64 | outcome     a request that another node took is in this entry; without an
 //                  outcome it is the section before this one
+//   raise format:  format u32     the entries after this one may use it (base/format.h)
 //
 // All little-endian. A section of an unknown type makes the entry unreadable: replicas must not guess.
 // A fingerprint without a key (lo = 0) stands for a record that has no dedup identity.
 #pragma once
 
+#include "base/format.h"
 #include "base/ids.h"
 #include "base/result.h"
 #include "record/fingerprint.h"
@@ -41,6 +43,9 @@
 #include <vector>
 
 namespace weir::log {
+
+// Of the framing of entries and sections. A new type of section does not change it, but needs a new Format.
+constexpr std::uint8_t entry_version = 1;
 
 // The stream `shard:0`, which no entry defines: the answers to requests with an Idempotency-Key, one record each, with
 // the key's fingerprint beside it. To the log it is a stream like others.
@@ -151,6 +156,10 @@ struct Relayed {
     std::string outcome;       // replica's encoding, opaque here
 };
 
+struct RaiseFormat {
+    Format to = format_newest;
+};
+
 constexpr std::size_t leaps_max = 1'000;  // that are remembered. One an hour is followed at most: those of weeks
 inline void remember(std::vector<Leap>& leaps, Leap leap) {  // oldest first
     // As time never goes back, the last one was only seen if this one begins before its end.
@@ -167,7 +176,7 @@ inline Leaps followed(std::vector<Leap> leaps, std::int64_t append_ms) {
 }
 
 using Section = std::variant<BatchSection, CountsSection, CatalogPut, CatalogDrop, DefineStream, DefineView, DropStream,
-                             DropView, Retain, Tick, Flush, ViewLive, SaveQuery, DropQuery, Leap, Relayed>;
+                             DropView, Retain, Tick, Flush, ViewLive, SaveQuery, DropQuery, Leap, Relayed, RaiseFormat>;
 
 struct Entry {
     std::int64_t append_time_ms = 0;

@@ -63,6 +63,30 @@ TEST_CASE("view: writes need two working voters, and the refusal names the missi
     CHECK(p.state().outlook.starts_with("Writes have stopped"));
 }
 
+TEST_CASE("view: the format is raised only when every node can read it, absent ones and learners too") {
+    ClusterView upgraded = healthy_view();
+    CHECK(upgraded.state().format_waits_for == "n1 runs an older version");
+    for (SeenNode& node : upgraded.nodes)
+        node.report.format_max = Format::v3;
+    const auto waits_for = [&upgraded](auto&& change) {
+        ClusterView changed = upgraded;
+        change(changed);
+        return changed.format_waits_for();
+    };
+    CHECK(waits_for([](ClusterView&) {}).empty());
+    CHECK(waits_for([](ClusterView& v) { v.nodes[2].is_reachable = false; }) == "n3 is away");
+    CHECK(waits_for([](ClusterView& v) { v.nodes[2].directory_id = "new"; }) == "n3 is away");
+    CHECK(waits_for([](ClusterView& v) { v.nodes[1].report.holds_format = true; }) == "n2 has storage.hold_format set");
+    CHECK(waits_for([](ClusterView& v) { v.members.learners = {{4, "n4 d4"}}; }) == "n4 is not in this node's list");
+    CHECK(waits_for([](ClusterView& v) { v.members.voters = {{1, "self"}}; }).empty());  // a founder
+
+    CHECK(upgraded.state().format == Format::v2);
+    upgraded.nodes[1].report.format = Format::v3;
+    upgraded.nodes[2].is_reachable = false;
+    CHECK(upgraded.state().format == Format::v3);
+    CHECK(upgraded.state().format_waits_for.empty());
+}
+
 TEST_CASE("view: writes need room on two working voters") {
     ClusterView p = healthy_view();
     p.nodes[0].report.is_disk_full = true;

@@ -17,12 +17,15 @@ TEST_CASE("a hello is read as it was written, and no shorter one is") {
     hello.cluster_id = random_id('c');
     hello.is_empty = false;
     hello.membership = {{1, "n1", random_id('1')}, {7, "n2", random_id('2')}};
+    hello.format = hello.format_max = Format::v3;
     const std::string bytes = hello.encode();
+    const std::size_t old_size = bytes.size() - 8;  // as a program of format 2 sends it
+    CHECK(Hello::decode(bytes.substr(0, old_size)).value().format_max == Format::v2);
     CHECK(bytes.size() < hello_bytes_max);
     CHECK(Hello::decode(bytes).value() == hello);
     CHECK(Hello::decode(bytes + "of a later version").value() == hello);
     for (std::size_t i = 0; i < bytes.size(); ++i)
-        CHECK_FALSE(Hello::decode(bytes.substr(0, i)));
+        CHECK(Hello::decode(bytes.substr(0, i)).has_value() == (i == old_size));
     CHECK_FALSE(Hello::decode(std::string(hello_bytes_max + 1, 'x')));
 }
 
@@ -64,6 +67,9 @@ TEST_CASE("nodes that cannot work together say why, and both come to the same") 
     says([](Hello& h) { h.node = "n1"; }, "another node is also named n1");
     says([](Hello& h) { h.directory_id = random_id('1'); }, "n2 uses a copy of this node's data directory");
     says([](Hello& h) { h.entry_version = 4; }, "n2 has log format version 4 and this node has version 3");
+    says([](Hello& h) { h.format_max = Format::v3; }, "");
+    says([](Hello& h) { h.format = h.format_max = Format::v3; },
+         "uses data format 3, and n1 reads only up to format 2");
     says([](Hello& h) { h.expression_version = 2; }, "n2 has SQL expression version 2");
     says([](Hello& h) { h.dedup_memory_bytes = 64 << 20; }, "limits.dedup_memory is 64 MiB on n2 and 128 MiB here");
 

@@ -23,7 +23,10 @@ Report full_report() {
             .built_views = {{ShardId(0), LogIndex(3)}, {ShardId(0), LogIndex(4)}},
             .members = {{{1, "n1 a"}}, {{3, "n2 b"}}, 2},
             .handed_over = Term(2),
-            .hand_over_reason = "it is stopping"};
+            .hand_over_reason = "it is stopping",
+            .format = Format::v3,
+            .format_max = Format::v3,
+            .holds_format = true};
 }
 
 }  // namespace
@@ -39,6 +42,10 @@ TEST_CASE("report: one that is cut, or has an unknown phase, is corrupt") {
     std::string bytes = full_report().encode();
     for (std::size_t size = 0; size < bytes.size(); size++) {
         const auto cut = Report::decode(std::string_view(bytes).substr(0, size));
+        if (size == bytes.size() - 9) {  // as a program of format 2 sends it
+            CHECK(weir::test::ok(Report::decode(bytes.substr(0, size))).format_max == Format::v2);
+            continue;
+        }
         REQUIRE(!cut);
         CHECK(cut.error().code == Errc::corrupt);
     }

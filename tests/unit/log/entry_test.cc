@@ -96,6 +96,14 @@ TEST_CASE("an entry's sections come back as they went in") {
     CHECK(std::get<Leap>(sections[12]).by_ms == 5);
 }
 
+TEST_CASE("an entry raises the format only to one that this version reads") {
+    CHECK(encode_section(RaiseFormat{Format::v3}) == std::string("\x11\0\0\0\4\0\0\0\3\0\0\0", 12));
+    const std::string bytes = entry_of({RaiseFormat{Format::v3}});
+    CHECK(std::get<RaiseFormat>(decode_entry(bytes).value().sections.at(0)).to == Format::v3);
+    CHECK_FALSE(decode_entry(entry_of({RaiseFormat{Format::v2}})));
+    CHECK_FALSE(decode_entry(entry_of({RaiseFormat{static_cast<Format>(4)}})));
+}
+
 TEST_CASE("an entry in pieces reads like its bytes") {
     const auto section = batch_section("");
     const auto batch = a_batch(40);

@@ -1,10 +1,13 @@
 #include "server/identity.h"
 
+#include "base/crc32c.h"
 #include "os/real_disk.h"
 #include "support/temp_dir.h"
 
 #include <catch2/catch_test_macros.hpp>
 
+#include <array>
+#include <cstdio>
 #include <filesystem>
 #include <fstream>
 #include <iterator>
@@ -54,6 +57,25 @@ TEST_CASE("no byte of an identity may change: with another seed no event would b
     }
     f.put(whole + "\n");
     CHECK_FALSE(f.load());
+}
+
+TEST_CASE("an identity says format 3 once that is allowed, keeps it, and a newer one is refused") {
+    const IdentityFolder f;
+    Identity identity = f.load().value();
+    REQUIRE(allow_format(*f.disk, f.dir.path(), Format::v2, identity));
+    CHECK(f.text().starts_with("weirhouse data directory, format 1\n"));
+    REQUIRE(allow_format(*f.disk, f.dir.path(), Format::v3, identity));
+    REQUIRE(allow_format(*f.disk, f.dir.path(), Format::v2, identity));
+    REQUIRE(make_directory_id(*f.disk, f.dir.path(), 0, identity));
+    CHECK(f.text().starts_with("weirhouse data directory, format 3\n"));
+    CHECK(f.load().value().format == Format::v3);
+    CHECK(f.load().value().directory_id == identity.directory_id);
+
+    const std::string newer = "weirhouse data directory, format 4\nsomething new\n";
+    std::array<char, 24> checksum{};
+    std::snprintf(checksum.data(), checksum.size(), "crc32c %08x\n", crc32c(0, newer));
+    f.put(newer + checksum.data());
+    CHECK(f.load().error().code == Errc::unsupported);
 }
 
 TEST_CASE("an identity alone is told from a directory with data, and from an empty one") {

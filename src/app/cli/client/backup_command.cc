@@ -107,7 +107,8 @@ Result<shard::CopyManifest> restore_backup(const Console& console, const std::st
         return Error{Errc::conflict,
                      data_dir + " holds the data of a node: move it away, or choose another folder with --data"};
     }
-    const server::Identity identity = TRY(server::make_identity(*disk, data_dir, backup.hash_seed));
+    const server::Identity identity =
+        TRY(server::make_identity(*disk, data_dir, backup.hash_seed, backup.point.format));
     const auto read = [&](const shard::CopyRequest& request) -> Result<std::string> {
         if (request.kind != shard::CopyRequest::Kind::read) return backup.encode();
         return shard::read_piece(*disk, dir + "/files", backup, request);

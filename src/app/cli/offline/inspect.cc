@@ -127,6 +127,7 @@ struct SectionWords {
     std::string operator()(const log::Relayed& s) const {
         return "request " + std::to_string(s.number) + " relayed by another node, run " + std::to_string(s.start);
     }
+    std::string operator()(const log::RaiseFormat& s) const { return "raise to " + format_text(s.to); }
     std::string operator()(const log::ViewLive& s) const { return "view live " + s.view.file_text(); }
 };
 

@@ -1,0 +1,203 @@
+// Applies the sections of one entry, in their order. One std::visit does it, so a section that has no operator here
+// does not compile.
+#include "apply/applier.h"
+#include "apply/detail/state.h"
+#include "apply/tables.h"
+#include "base/limits.h"
+
+#include <algorithm>
+#include <utility>
+#include <variant>
+#include <vector>
+
+namespace weir::apply {
+
+// Each operator returns only errors that end the process. What the log decides is an answer: every control section
+// gives exactly one, because callbacks are matched to sections by their order.
+class Applier::Sections {
+  public:
+    Sections(Applier& applier, std::int64_t append_ms, std::vector<log::ControlDone>& done)
+        : self_(applier), append_ms_(append_ms), done_(done) {}
+
+    // `part`: what travels beside a section in memory; null if the entry was read from disk.
+    Status apply(const log::Section& section, const log::EntryBuffer::Part* part) {
+        part_ = part;
+        return std::visit(*this, section);
+    }
+
+    Status finish() {
+        for (auto& [stream, record] : journal_) {
+            TRY(stream->journal->append(record));
+            if (record.kind != log::JournalKind::data) continue;
+            for (auto* view : stream->views)
+                if (!view->build) self_.fit_view(*view);
+        }
+        if (!answers_.empty()) self_.answers_.emplace_back(self_.applied_, std::move(answers_));
+        return {};
+    }
+
+    Status operator()(const log::BatchSection& batch) {
+        if (batch.stream.is_null() && !self_.streams_.contains(batch.stream))
+            TRY(self_.define_stream({batch.stream, 1, "answers", answers_statement}, append_ms_));
+        Stream* stream = find_stream(batch.stream);
+        if (stream == nullptr) return {};  // an earlier entry dropped it, and its events go with it
+        TRY(self_.apply_batch(batch, part_, append_ms_));
+        auto at = std::ranges::find_if(journal_, [stream](const auto& item) {
+            return item.first == stream && item.second.kind == log::JournalKind::data;
+        });
+        if (at == journal_.end()) {
+            add_record(stream, log::JournalKind::data).definition_version = batch.version;
+            at = journal_.end() - 1;
+        }
+        at->second.batches.push_back({batch.partition, batch.count, batch.base_offset});
+        return {};
+    }
+
+    Status operator()(const log::CountsSection& counts) {
+        Stream* stream = find_stream(counts.stream);
+        if (stream == nullptr) return {};
+        stream->counters.duplicate += counts.duplicate;
+        stream->counters.refused += counts.refused;
+        stream->counters.bad_times += counts.bad_times;
+        self_.touch(*stream);
+        return {};
+    }
+
+    Status operator()(const log::CatalogPut& put) { return answer(self_.put_catalog(put)); }
+
+    Status operator()(const log::CatalogDrop& drop) {
+        self_.drop_catalog(drop.id);
+        return answer({});
+    }
+
+    Status operator()(const log::DefineStream& define) {
+        // Segment boundaries depend on the definition in force at append time.
+        if (self_.streams_.contains(define.id)) TRY(self_.flush_logs());
+        return answer(self_.define_stream(define, append_ms_));
+    }
+
+    Status operator()(const log::DefineView& define) { return answer(self_.define_view(define, append_ms_)); }
+
+    Status operator()(const log::DropStream& drop) {
+        const Stream* dropped = find_stream(drop.id);
+        Status status = self_.drop_stream(drop.id, drop.with_views);
+        // A journal record that this entry began for the stream goes with it.
+        if (status) std::erase_if(journal_, [dropped](const auto& item) { return item.first == dropped; });
+        return answer(std::move(status));
+    }
+
+    Status operator()(const log::DropView& drop) {
+        if (const View* view = find_view(drop.id)) self_.record_change(view->stream, view->name, drop.author);
+        return answer(self_.drop_view(drop.id));
+    }
+
+    Status operator()(const log::Retain& retain) {
+        TRY(self_.apply_retain(retain));
+        return answer({});
+    }
+
+    Status operator()(const log::Tick& tick) {
+        if (Stream* stream = find_stream(tick.stream)) {
+            add_record(stream, log::JournalKind::tick);
+            TRY(self_.apply_tick(*stream, append_ms_));
+        }
+        return answer({});
+    }
+
+    Status operator()(const log::Flush& flush) {
+        View* view = find_view(flush.view);
+        if (view == nullptr) return answer(Error{Errc::not_found, "the view was dropped"});
+        TRY(self_.flush_logs());             // their segments tell the highest event time
+        const bool is_built = !view->build;  // else it is refused, and the build must not find it
+        Status flushed = self_.apply_flush(*view);
+        if (is_built) {  // stopped or not: look_ahead() may have stopped it, and a replay does not
+            add_record(find_stream(view->stream), log::JournalKind::flush)
+                .batches.push_back({log::journal_view_mark, 0, static_cast<std::int64_t>(flush.view.packed())});
+        }
+        return answer(std::move(flushed));
+    }
+
+    Status operator()(const log::ViewLive& live) {
+        if (View* view = find_view(live.view)) TRY(self_.apply_view_live(*view));
+        return answer({});
+    }
+
+    Status operator()(const log::SaveQuery& query) { return answer(self_.save_query(query, append_ms_)); }
+
+    Status operator()(const log::DropQuery& query) { return answer(self_.drop_query(query.name)); }
+
+    Status operator()(const log::Leap& leap) {
+        log::remember(self_.leaps_, leap);
+        if (leap.by_ms > 0 && leap.to_ms <= append_ms_) self_.pass_leap(append_ms_);
+        return answer({});
+    }
+
+    Status operator()(const log::Relayed& relayed) {
+        const bool is_ours = self_.options_.start != 0 && relayed.start == self_.options_.start;
+        if (is_ours && !relayed.outcome.empty()) {
+            self_.outputs_.relayed(relayed, self_.applied_, {});
+        } else if (is_ours) {
+            answers_.emplace_back([&outputs = self_.outputs_, relayed](
+                                      LogIndex at, const Status& status) { outputs.relayed(relayed, at, status); },
+                                  last_answer_);
+        }
+        return answer({});
+    }
+
+    Status operator()(const log::RaiseFormat& raise) {
+        if (raise.to <= self_.present_.format) return answer({});  // two leaders may both have proposed it
+        self_.present_.format = raise.to;
+        self_.definitions_changed_ = true;
+        return answer({});
+    }
+
+  private:
+    // A disk error is no answer, because a replay would give another one.
+    Status answer(Status status) {
+        if (!status && (status.error().code == Errc::io || status.error().code == Errc::disk_full)) return status;
+        last_answer_ = status;
+        if (next_done_ < done_.size()) answers_.emplace_back(std::move(done_[next_done_++]), std::move(status));
+        return {};
+    }
+
+    log::JournalRecord& add_record(Stream* stream, log::JournalKind kind) {
+        log::JournalRecord& record = journal_.emplace_back(stream, log::JournalRecord()).second;
+        record.index = self_.applied_;
+        record.append_time_ms = append_ms_;
+        record.kind = kind;
+        return record;
+    }
+
+    Stream* find_stream(ObjectId id) const {
+        const auto at = self_.streams_.find(id);
+        return at == self_.streams_.end() ? nullptr : at->second.get();
+    }
+
+    View* find_view(ObjectId id) const {
+        const auto at = self_.views_.find(id);
+        return at == self_.views_.end() ? nullptr : at->second.get();
+    }
+
+    Applier& self_;
+    const std::int64_t append_ms_;
+    std::vector<log::ControlDone>& done_;
+    std::size_t next_done_ = 0;
+    const log::EntryBuffer::Part* part_ = nullptr;
+    Status last_answer_;
+    std::vector<std::pair<log::ControlDone, Status>> answers_;
+    // One record for each stream that the entry has events of, in order of first touch; one for each tick and flush.
+    std::vector<std::pair<Stream*, log::JournalRecord>> journal_;
+};
+
+Status Applier::apply_entry(const log::Entry& entry, const log::EntryBuffer* buffer,
+                            std::vector<log::ControlDone>& done) {
+    if (last_append_ms_ != INT64_MIN && entry.append_time_ms - last_append_ms_ > limits::append_gap_ms)
+        after_gap_ms_ = entry.append_time_ms;
+    last_append_ms_ = std::max(last_append_ms_, entry.append_time_ms);
+    Sections sections(*this, entry.append_time_ms, done);
+    for (std::size_t i = 0; i < entry.sections.size(); i++)
+        TRY(sections.apply(entry.sections[i], buffer != nullptr ? &buffer->parts[i] : nullptr));
+    return sections.finish();
+}
+
+}  // namespace weir::apply

@@ -1,0 +1,48 @@
+// The data format: which version of the program can read what a node stores and sends to other nodes.
+//
+// A program reads all formats up to its newest, and writes only the one that is in force. That lets the nodes of a
+// cluster be upgraded one at a time, and go back. The entry log::RaiseFormat puts a newer format in force once every
+// member can read it. The format never goes down, so an outdated value is always safe to write by.
+#pragma once
+
+#include "base/result.h"
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+namespace weir {
+
+enum class Format : std::uint32_t {
+    v2 = 2,  // everything that version 0.1 reads
+    v3 = 3,
+};
+constexpr Format format_newest = Format::v3;
+
+inline std::string format_text(Format format) {
+    return "format " + std::to_string(static_cast<std::uint32_t>(format));
+}
+
+// The version number of a checkpoint or a copy. Both had the number 1 until format 3.
+constexpr std::uint32_t file_version_of(Format format) {
+    return format == Format::v2 ? 1 : static_cast<std::uint32_t>(format);
+}
+// nullopt: this program cannot read it.
+constexpr std::optional<Format> format_of_file_version(std::uint32_t version) {
+    if (version == 1) return Format::v2;
+    if (static_cast<Format>(version) < Format::v3 || static_cast<Format>(version) > format_newest) return std::nullopt;
+    return static_cast<Format>(version);
+}
+
+// For a feature that older programs could not read. `feature` is the subject of a sentence: "a dashboard".
+// Errors: recovering, because the same request succeeds once the format is raised.
+inline Status require_format(Format in_force, Format needed, std::string_view feature) {
+    if (in_force >= needed) return {};
+    return Error{Errc::recovering, std::string(feature) + " needs data " + format_text(needed) + ", and " +
+                                       format_text(in_force) +
+                                       " is still in force; nothing was changed. Upgrade all nodes and switch "
+                                       "storage.hold_format off, then send it again"};
+}
+
+}  // namespace weir
