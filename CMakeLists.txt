@@ -185,7 +185,7 @@ foreach(dir IN ITEMS
     storage/record storage/log storage/dedup storage/store
     engine/sql engine/stream engine/apply engine/query
     replication/consensus replication/replica replication/shard replication/cluster
-    service/catalog service/intake
+    service/auth service/catalog service/feed service/intake service/statement
     protocol/page protocol/http protocol/tcp
     app/server app/cli)
   add_subdirectory(src/${dir})

@@ -51,10 +51,10 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
         return 0;
     }
     const std::string printed = cli::settings_as_toml(loaded.value(), true);
-    for (const http::ApiKey& key : loaded.value().settings.auth_keys) {
+    for (const auth::ApiKey& key : loaded.value().settings.auth_keys) {
         const std::string digest = os::hex_of(key.sha256);
         require(printed.find(digest) == std::string::npos);
-        environment["WEIR_AUTH_KEYS"] += key.name + ':' + http::role_name(key.role) + ':' + digest + ',';
+        environment["WEIR_AUTH_KEYS"] += key.name + ':' + auth::role_name(key.role) + ':' + digest + ',';
     }
     const auto again_file = parse_config(printed, "again.toml");
     require(again_file.has_value());

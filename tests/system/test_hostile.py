@@ -188,7 +188,7 @@ def test_hostile_requests_that_two_readers_would_cut_differently_end_the_connect
         assert "smuggled" not in names, names
 
 
-def test_hostile_clients_of_the_live_door_cost_no_memory():
+def test_hostile_clients_of_the_live_server_cost_no_memory():
     with Server() as server:
         for i in range(300):
             status, _ = server.post("s", "".join(json.dumps({"event_id": f"{i}-{j}", "x": "x" * 1000}) + "\n" for j in range(100)))

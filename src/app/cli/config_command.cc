@@ -99,8 +99,8 @@ Json schema_of(const server::SettingRecord& record) {
                 "name": {"type": "string"}, "role": {"enum": []}, "sha256": {"type": "string"},
                 "streams": {"type": "array", "items": {"type": "string"}, "minItems": 1}},
                 "required": ["name", "role", "sha256"]})");
-            for (const http::Role role : http::roles)
-                key["properties"]["role"]["enum"].push_back(http::role_name(role));
+            for (const auth::Role role : auth::roles)
+                key["properties"]["role"]["enum"].push_back(auth::role_name(role));
             schema["type"] = "array";
             schema["items"] = std::move(key);
             return schema;

@@ -1,6 +1,6 @@
 #include "cli/key_command.h"
 
-#include "http/auth.h"
+#include "auth/api_key.h"
 #include "os/clock.h"
 #include "os/digest.h"
 #include "server/root_key.h"
@@ -30,7 +30,7 @@ Result<Exit> run_key_create(const Console& console, const std::string& name, con
         return Error{Errc::invalid_argument,
                      "a key's name has 1 to 64 letters, digits, '-', '_' and '.', and is not \"" +
                          std::string(server::root_key_name) + "\": " + printable(name)};
-    if (!http::parse_role(role))
+    if (!auth::parse_role(role))
         return Error{Errc::invalid_argument,
                      "--role takes sender, reader, writer or admin, not \"" + printable(role) + "\""};
     sql::StreamScope scope;

@@ -11,8 +11,8 @@
 namespace weir::server {
 namespace {
 
-std::optional<http::ApiKey> root_key_of(const Settings& settings) {
-    const auto key = std::ranges::find(settings.door.keys, root_key_name, &http::ApiKey::name);
+std::optional<auth::ApiKey> root_key_of(const Settings& settings) {
+    const auto key = std::ranges::find(settings.door.keys, root_key_name, &auth::ApiKey::name);
     return key == settings.door.keys.end() || settings.root_key_file.empty() ? std::nullopt : std::optional(*key);
 }
 

@@ -173,9 +173,10 @@ Result<std::unique_ptr<Node>> Node::start(const LoadedSettings& loaded, ReadSett
         std::clamp<std::uint64_t>(files - std::min(files, log_files + other_files), 16, limits::connections_max);
     http.reload = [n = node.get()] { return n->reloader_->reload(); };
     node->tcp_ = TRY(open_tcp_server(settings, http, {*node->catalog_, *node->metrics_, node->clock_}, node->ledger_));
-    node->http_ = TRY(http::Server::open(
-        http, {*node->catalog_, *node->queries_, *node->metrics_, *node->disk_, node->clock_, node->tail_queries_.get(),
-               node->history_.get(), node->own_queries_.get(), node->short_reads_.get(), &node->ledger_}));
+    node->http_ =
+        TRY(http::Server::open(http, {*node->catalog_, *node->queries_, *node->metrics_, *node->disk_, node->clock_,
+                                      node->tail_queries_.get(), node->history_.get(), node->own_queries_.get(),
+                                      node->short_reads_.get(), &node->ledger_, &node->feed_}));
     node->reloader_ =
         std::make_unique<Reloader>(node->settings_, std::move(read_again), [n = node.get()](http::AccessRules rules) {
             if (n->tcp_) n->tcp_->set_certificate(rules.tls);

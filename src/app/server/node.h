@@ -3,6 +3,7 @@
 
 #include "base/result.h"
 #include "catalog/local_catalog.h"
+#include "feed/feed.h"
 #include "http/server.h"
 #include "obs/metrics.h"
 #include "os/clock.h"
@@ -56,6 +57,7 @@ class Node {
     std::unique_ptr<query::ShortReads> short_reads_;  // pages of views, for the door's loop
     std::unique_ptr<ClusterMember> member_;           // links to the other nodes; null: this node is alone
     std::unique_ptr<shard::LocalShard> shard_;        // log, consensus, apply: everything durable
+    feed::Feed feed_;                                 // its commits, for everything that follows them
     intake::Ledger ledger_;                           // memory that both doors hold
     std::unique_ptr<tcp::Server> tcp_;                // null: there are no listeners
     std::unique_ptr<http::Server> http_;              // the door opens last

@@ -59,9 +59,9 @@ Result<std::string> read_secret_file(const std::string& path) {
     return secret;
 }
 
-Result<http::ApiKey> read_root_key(const std::string& path) {
+Result<auth::ApiKey> read_root_key(const std::string& path) {
     std::string key = TRY(read_secret_file(path));
-    http::ApiKey root{root_key_name, os::Sha256().of(key), http::Role::admin};
+    auth::ApiKey root{root_key_name, os::Sha256().of(key), auth::Role::admin};
     os::wipe(key);
     return root;
 }

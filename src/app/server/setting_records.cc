@@ -142,7 +142,7 @@ std::string show_auth_mode(const Settings& settings) {
 }
 
 Status apply_keys(const SettingInput& input, Settings& settings) {
-    std::vector<http::ApiKey> keys;
+    std::vector<auth::ApiKey> keys;
     for (std::size_t i = 0; i < input.keys.size(); ++i) {
         const KeyInput& key = input.keys[i];
         const auto wrong = [&](std::string why) {
@@ -153,11 +153,11 @@ Status apply_keys(const SettingInput& input, Settings& settings) {
         if (i >= keys_max) return wrong("is one too many");
         if (!is_name(key.name)) return wrong("has no good name");
         if (key.name == root_key_name) return wrong("has the name of the key in auth.root_key_file");
-        const auto role = http::parse_role(key.role);
+        const auto role = auth::parse_role(key.role);
         if (!role) return wrong("has no good role (admin, writer, reader or sender)");
         const auto digest = os::parse_digest(key.sha256);
         if (!digest) return wrong("has no good sha256 (what `printf %s KEY | sha256sum` prints)");
-        for (const http::ApiKey& other : keys) {
+        for (const auth::ApiKey& other : keys) {
             if (other.name == key.name) return wrong("is there twice");
             if (other.sha256 == *digest) return wrong("is the same key as " + other.name);
         }
@@ -171,8 +171,8 @@ Status apply_keys(const SettingInput& input, Settings& settings) {
 
 std::string show_keys(const Settings& settings) {
     std::vector<std::string> keys;
-    for (const http::ApiKey& key : settings.auth_keys)
-        keys.push_back(key.name + ':' + http::role_name(key.role) +
+    for (const auth::ApiKey& key : settings.auth_keys)
+        keys.push_back(key.name + ':' + auth::role_name(key.role) +
                        (key.streams.is_limited() ? ':' + key.streams.text(":") : ""));
     return list_text(keys);
 }

@@ -249,7 +249,7 @@ class Loader {
         }
         settings.door.keys = settings.auth_keys;
         if (!settings.root_key_file.empty()) {
-            Result<http::ApiKey> root = read_root_key(settings.root_key_file);
+            Result<auth::ApiKey> root = read_root_key(settings.root_key_file);
             if (!root) return add(place_of("auth.root_key_file") + ": " + root.error().detail);
             settings.door.keys.push_back(std::move(root).value());
         }

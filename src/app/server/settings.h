@@ -35,7 +35,7 @@ struct Settings {
     // Its keys are those that count: auth_keys, and the root key's. None: everybody is an admin.
     http::AccessRules door;
     AuthMode auth_mode = AuthMode::automatic;
-    std::vector<http::ApiKey> auth_keys;      // as configured
+    std::vector<auth::ApiKey> auth_keys;      // as configured
     std::string root_key_file;                // "" none
     std::string tls_cert_file, tls_key_file;  // "" none; door.tls is loaded from them
     std::vector<tcp::Listener> tcp_listeners;

@@ -1,7 +1,7 @@
-// What may change while the door is open.
+// What may change while the server runs.
 #pragma once
 
-#include "http/auth.h"
+#include "auth/api_key.h"
 
 #include <memory>
 #include <string>
@@ -19,7 +19,7 @@ struct AccessRules {
     std::vector<std::string> hosts;    // further names that Host may carry
     std::vector<std::string> origins;  // further origins that browsers may come from
     std::string base_path;             // that a proxy leaves in front of every path, "/weir"; "" none
-    std::vector<ApiKey> keys;          // none: everybody may do everything
+    std::vector<auth::ApiKey> keys;    // none: everybody may do everything
     std::string label;                 // whose server this is, as its page tells; "" nothing
     std::string colour;                // of the label's band; "" none
     bool page_reads_only = false;      // what this server's page sends changes nothing

@@ -3,7 +3,6 @@
 #include "base/check.h"
 #include "http/detail/read_wait.h"
 #include "http/live/live_text.h"
-#include "obs/metrics.h"
 
 #include <chrono>
 #include <utility>
@@ -106,79 +105,12 @@ void Reply::cut() {
     post({}, Part::cut);
 }
 
-namespace {
-
-// SQL is not among them: its request says what it has to see.
-bool reads_data(RouteId id) {
-    constexpr RouteId reads[] = {RouteId::streams,   RouteId::stream, RouteId::events,  RouteId::event,
-                                 RouteId::histogram, RouteId::views,  RouteId::queries, RouteId::query};
-    return std::ranges::count(reads, id) > 0;
-}
-
-Answer answer_call(const RouteContext& context, const Call& call, const Parameters& parameters, Reply& reply) {
-    switch (call.route->id) {
-        case RouteId::sql:
-            return handle_sql(context, call, parameters, reply);
-        case RouteId::streams:
-            return handle_streams(context, call, parameters);
-        case RouteId::stream:
-            return handle_stream(context, call);
-        case RouteId::events:
-            return handle_events(context, call, parameters);
-        case RouteId::event:
-            return handle_event(context, call, parameters);
-        case RouteId::histogram:
-            return handle_histogram(context, call, parameters);
-        case RouteId::views:
-            return handle_views(context, call);
-        case RouteId::queries:
-            return handle_queries(context, call, parameters);
-        case RouteId::query:
-            return handle_query(context, call);
-        case RouteId::save_query:
-            return handle_save_query(context, call);
-        case RouteId::drop_query:
-            return handle_drop_query(context, call);
-        case RouteId::cluster:
-            return handle_cluster(context, call);
-        case RouteId::replace_node:
-            return handle_node_command(context, call, cluster::Command::Kind::replace);
-        case RouteId::lead:
-            return handle_node_command(context, call, cluster::Command::Kind::lead);
-        case RouteId::backup:
-            return handle_backup(context, call);
-        case RouteId::reload:
-            return handle_reload(context);
-        case RouteId::history:
-            return handle_history(context, parameters);
-        case RouteId::metrics:
-            return {.status = 200,
-                    .content_type = "text/plain; version=0.0.4",
-                    .headers = {},
-                    .body = context.parts.metrics.text()};
-        case RouteId::ingest:
-        case RouteId::tail:
-        case RouteId::view_tail:
-        case RouteId::socket:
-        case RouteId::livez:
-        case RouteId::readyz:
-        case RouteId::home:
-        case RouteId::shell:
-        case RouteId::asset:
-        case RouteId::none:
-            break;
-    }
-    CHECK(false);  // the loop sends pool routes only
-    return {};
-}
-
-}  // namespace
-
 void handle_call(const RouteContext& context, const Call& call, Reply& reply) {
+    CHECK(call.route->handler != nullptr);
     const Result<Parameters> parameters = parse_query(call.query);
-    const std::string staleness = reads_data(call.route->id) ? catch_up_with_leader(context) : "";
+    const std::string staleness = call.route->reads_data ? catch_up_with_leader(context) : "";
     Answer answer = call.unreadable ? refused(*call.unreadable)
-                    : parameters    ? answer_call(context, call, parameters.value(), reply)
+                    : parameters    ? call.route->handler(context, call, parameters.value(), reply)
                                     : refused(parameters.error());
     if (reply.began()) return;
     answer.headers += staleness;

@@ -75,6 +75,13 @@ bool is_page_address(const RequestHead& head, std::string_view path) {
     return reads && wants_html(head.accept) && !path.starts_with("/v1/");
 }
 
+// What the parameter of the route's path names: "stream" for /v1/streams/{stream}.
+std::string noun_of(const Route& route) {
+    const std::size_t begin = route.pattern.find('{') + 1;
+    const std::string_view noun = route.pattern.substr(begin, route.pattern.find('}') - begin);
+    return std::string(noun == "query" ? "saved query" : noun);
+}
+
 Problem too_large(std::size_t bytes_max) {
     if (bytes_max == 0) return problem_of({Errc::too_large, "this route takes no body"});
     return problem_of({Errc::too_large, "the body is larger than " + std::to_string(bytes_max) + " bytes; split it"});
@@ -247,13 +254,12 @@ void Loop::on_head(Connection& c) {
     }
     if (!match.parameter.empty() && match.route->pattern.find("{node}") == std::string_view::npos) {
         if (const Status good = sql::check_name(match.parameter); !good) {
-            const bool read = match.route->id != RouteId::ingest && match.route->id != RouteId::save_query;
+            const bool read = match.route->place != Place::ingest && match.route->method != "PUT";
             Error error = good.error();
             error.position = -1;
-            const char* what = match.route->id == RouteId::view_tail             ? "there is no view "
-                               : match.route->pattern.starts_with("/v1/queries") ? "there is no saved query "
-                                                                                 : "there is no stream ";
-            if (read) error = {Errc::not_found, what + match.parameter.substr(0, 300)};
+            if (read)
+                error = {Errc::not_found,
+                         "there is no " + noun_of(*match.route) + ' ' + match.parameter.substr(0, 300)};
             return refuse(c, problem_of(error), Refusal::bad_request);
         }
     }

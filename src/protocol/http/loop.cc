@@ -2,6 +2,7 @@
 #include "http/detail/loop.h"
 
 #include "base/limits.h"
+#include "http/detail/bearer.h"
 #include "http/detail/body_pace.h"
 #include "http/live/ws_handshake.h"
 
@@ -90,14 +91,14 @@ std::string address_text(const uv_tcp_t& tcp, int (*end_of)(const uv_tcp_t*, soc
 
 }  // namespace
 
-Result<std::unique_ptr<Loop>> Loop::open(const ServerOptions& options, ServerParts parts, Authenticator& auth,
-                                         LiveDoor& live, std::shared_ptr<Mailbox> mailbox) {
+Result<std::unique_ptr<Loop>> Loop::open(const ServerOptions& options, ServerParts parts, auth::Authenticator& auth,
+                                         LiveServer& live, std::shared_ptr<Mailbox> mailbox) {
     std::unique_ptr<Loop> loop(new Loop(options, parts, auth, live, std::move(mailbox)));
     TRY(loop->listen());
     return loop;
 }
 
-Loop::Loop(const ServerOptions& options, ServerParts parts, Authenticator& auth, LiveDoor& live,
+Loop::Loop(const ServerOptions& options, ServerParts parts, auth::Authenticator& auth, LiveServer& live,
            std::shared_ptr<Mailbox> mailbox)
     : options_(options),
       parts_(parts),
@@ -522,12 +523,15 @@ bool Loop::authenticate(Connection& c) {
             head.authorizations = 1;
         }
     }
-    auto problem = auth_.check(head, needs, route, c.caller);
+    auto problem = check_bearer(auth_, head, needs, route, c.caller);
     // What a browser sends that is not of an origin the operator named; behind a proxy that one may be this page's own.
     const bool is_page = is_browser(head) && (c.origin.empty() || same_text(head.sec_fetch_site, "same-origin"));
     c.caller.only_reads = rules_->page_reads_only && is_page;
     const bool changes = needs == Permission::write || needs == Permission::admin;
-    if (!problem && changes) problem = auth_.refuse_change(c.caller, route);
+    if (!problem && changes) {
+        if (const Status allowed = auth_.check_changes(c.caller, route); !allowed)
+            problem = problem_of(allowed.error());
+    }
     if (problem) refuse(c, *problem, problem->status == 401 ? Refusal::unauthorised : Refusal::forbidden);
     return !problem;
 }
@@ -597,8 +601,7 @@ bool Loop::may_last(const Connection& c) {
 
 bool Loop::is_welcome(const Connection& c, const AccessRules& before) const {
     if (!c.origin.empty() && !browsers_.allows_origin(c.origin)) return false;
-    const auto key = std::ranges::find(rules_->keys, c.caller.name, &ApiKey::name);
-    return rules_->keys.empty() || (key != rules_->keys.end() && std::ranges::count(before.keys, *key) > 0);
+    return auth::is_still_valid(c.caller.name, before.keys, rules_->keys);
 }
 
 void Loop::on(StopRequested&& mail) {

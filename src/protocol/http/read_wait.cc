@@ -39,21 +39,6 @@ Result<std::vector<ShardIndex>> parse_min_index(std::string_view text) {
     }
 }
 
-std::string index_text(ShardId shard, LogIndex index) {
-    return std::to_string(shard.value) + ':' + std::to_string(index.value);
-}
-
-Status check_ready(const RouteContext& context) {
-    const shard::Handle& shard = context.parts.catalog.home();
-    if (shard.ready()) return {};
-    return shard.not_ready();
-}
-
-Status check_disk_space(const RouteContext& context) {
-    if (!context.parts.catalog.home().disk_full()) return {};
-    return Error{Errc::disk_full, "the disk is full; nothing was made: free space, then send it again"};
-}
-
 std::shared_ptr<const catalog::CatalogSnapshot> definitions_with(catalog::Catalog& catalog, std::string_view name) {
     auto present = catalog.snapshot();
     if (catalog.home().knows_read_index() || present->stream(name) || present->view(name)) return present;
@@ -81,28 +66,14 @@ Status check_place(const query::Cursor& place, shard::Handle& shard) {
                                              "let `from` be beginning, end or a time"};
 }
 
-std::string stale_header(const shard::Handle& shard) {
-    return "Weir-Stale-Ms: " + std::to_string(shard.stale_ms()) + "\r\n";
+std::string freshness_fields(const statement::Freshness& freshness) {
+    std::string fields = freshness.is_behind ? "X-Behind: true\r\n" : "";
+    if (freshness.stale_ms) fields += "Weir-Stale-Ms: " + std::to_string(*freshness.stale_ms) + "\r\n";
+    return fields;
 }
 
 std::string catch_up_with_leader(const RouteContext& context) {
-    shard::Handle& shard = context.parts.catalog.home();
-    if (shard.knows_read_index() || !shard.ready()) return {};
-    const Result<bool> has_all = shard.catch_up(std::chrono::milliseconds(leader_wait_ms));
-    if (!has_all) return stale_header(shard);
-    return has_all.value() ? "" : "X-Behind: true\r\n";
-}
-
-bool wait_visible(const RouteContext& context, shard::Handle& shard, LogIndex index, std::int64_t timeout_ms) {
-    // In slices, so that a stopping server waits for none of them to its end.
-    constexpr std::int64_t slice_ms = 100;
-    while (true) {
-        if (shard.visible() >= index) return true;
-        if (timeout_ms <= 0 || context.stopping.load()) return false;
-        const std::int64_t slice = std::min(slice_ms, timeout_ms);
-        if (shard.wait_visible(index, std::chrono::milliseconds(slice))) return true;
-        timeout_ms -= slice;
-    }
+    return freshness_fields(statement::catch_up_with_leader(context.statements));
 }
 
 Result<std::unique_ptr<store::Reader>> open_tables(const RouteContext& context, const shard::Handle& shard) {

@@ -5,7 +5,7 @@
 #include "http/detail/loop.h"
 #include "http/detail/mailbox.h"
 #include "http/detail/workers.h"
-#include "http/live/live_door.h"
+#include "http/live/live_server.h"
 #include "os/thread.h"
 
 #include <atomic>
@@ -23,7 +23,7 @@ class HttpServer : public Server {
 
     Status listen() {
         mailbox_ = TRY(Mailbox::make());
-        live_ = std::make_unique<LiveDoor>(options_, parts_, mailbox_);
+        live_ = std::make_unique<LiveServer>(options_, parts_, mailbox_);
         loop_ = TRY(Loop::open(options_, parts_, auth_, *live_, mailbox_));
         context_.address = loop_->address();
         return {};
@@ -62,10 +62,16 @@ class HttpServer : public Server {
     ServerOptions options_;
     ServerParts parts_;
     std::atomic<bool> stopping_{false};
-    Authenticator auth_{options_.rules.keys, parts_.metrics, parts_.clock};
-    RouteContext context_{options_, parts_, stopping_, auth_, {}};
+    auth::Authenticator auth_{options_.rules.keys, parts_.metrics, parts_.clock};
+    RouteContext context_{
+        options_,
+        parts_,
+        stopping_,
+        {parts_.catalog, parts_.queries, parts_.own_queries != nullptr ? *parts_.own_queries : parts_.queries,
+         parts_.clock, auth_, stopping_, [this] { return leader_name(context_); }},
+        {}};
     std::shared_ptr<Mailbox> mailbox_;
-    std::unique_ptr<LiveDoor> live_;
+    std::unique_ptr<LiveServer> live_;
     std::unique_ptr<Loop> loop_;
     std::unique_ptr<Workers> workers_;
     std::jthread thread_;

@@ -26,6 +26,10 @@
 #include <string_view>
 #include <vector>
 
+namespace weir::feed {
+class Feed;
+}
+
 namespace weir::http {
 
 struct ServerOptions {
@@ -59,6 +63,7 @@ struct ServerParts {
     query::Pool* own_queries = nullptr;
     query::ShortReads* short_reads = nullptr;  // the loop's, from start() to stop(); null: workers read everything
     intake::Ledger* ledger = nullptr;          // shared with other doors; null: this door has its own
+    feed::Feed* feed = nullptr;  // shared with whatever else follows commits; null: this server has its own
 };
 
 class Server {

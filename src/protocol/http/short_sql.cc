@@ -67,7 +67,7 @@ Result<Answer> ShortSql::read(const Call& call) {
     // A key that asks for more than it may is refused where other statements are.
     const bool asks_for_more =
         request.rows_max > limits::sql_rows_default || request.timeout_ms > limits::sql_timeout_ms_default;
-    if (asks_for_more && call.caller.role != Role::admin) return not_here;
+    if (asks_for_more && call.caller.role != auth::Role::admin) return not_here;
     const shard::Handle& shard = parts_.catalog.home();
     const bool is_current = shard.ready() && shard.knows_read_index() && is_visible(call, request, shard);
     if (!is_current || parts_.queries.held()) return not_here;

@@ -28,7 +28,7 @@ TEST_CASE("a server accepts the created key with the line that was printed") {
     const auto loaded = server::load_settings({}, {}, file.value());
     REQUIRE(loaded);
     CHECK(loaded.value().settings.door.keys ==
-          std::vector<http::ApiKey>{{"ops", os::Sha256().of(key), http::Role::admin}});
+          std::vector<auth::ApiKey>{{"ops", os::Sha256().of(key), auth::Role::admin}});
 }
 
 TEST_CASE("a created key as JSON") {

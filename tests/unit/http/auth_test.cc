@@ -1,5 +1,5 @@
 #include "fakes.h"
-#include "http/detail/authenticator.h"
+#include "http/detail/bearer.h"
 #include "http/detail/routes.h"
 #include "live_world.h"
 
@@ -9,6 +9,7 @@
 #include <set>
 
 using namespace weir;
+using namespace weir::auth;
 using namespace weir::http;
 using namespace weir::http::test;
 
@@ -35,15 +36,6 @@ double failures(const obs::Metrics& metrics, const std::string& reason) {
 
 }  // namespace
 
-TEST_CASE("roles have names, and each may what the ones before it may") {
-    for (const Role role : roles)
-        CHECK(parse_role(role_name(role)) == role);
-    for (const char* none : {"", "root", "Admin", "readers"})
-        CHECK_FALSE(parse_role(none));
-    CHECK(Role::reader < Role::writer);
-    CHECK(Role::writer < Role::admin);
-}
-
 TEST_CASE("what a request presents, and what comes of it") {
     FakeClock clock;
     obs::Metrics metrics;
@@ -54,7 +46,7 @@ TEST_CASE("what a request presents, and what comes of it") {
         head.authorizations = fields;
         head.authorization = field;
         Caller caller;
-        const auto problem = auth.check(head, needs, "/x", caller);
+        const auto problem = check_bearer(auth, head, needs, "/x", caller);
         INFO(field << " " << static_cast<int>(needs));
         CHECK((problem ? problem->status : 200) == want);
         CHECK((problem ? problem->authenticate : "") == challenge);
@@ -103,7 +95,7 @@ TEST_CASE("a key as long as a key may be") {
         head.authorizations = 1;
         head.authorization = field;
         Caller caller;
-        (void)auth.check(head, Permission::read, "/x", caller);
+        (void)check_bearer(auth, head, Permission::read, "/x", caller);
         return std::string(caller.name);
     };
     CHECK(who(longest) == "long");
@@ -118,9 +110,9 @@ TEST_CASE("without keys everybody is an admin") {
     head.authorizations = 1;
     head.authorization = "Bearer whatever";
     Caller caller;
-    CHECK_FALSE(auth.check(head, Permission::write, "/x", caller));
+    CHECK_FALSE(check_bearer(auth, head, Permission::write, "/x", caller));
     CHECK(caller.role == Role::admin);
-    CHECK_FALSE(auth.demand(caller, Role::admin, "everything"));
+    CHECK(auth.check_role(caller, Role::admin, "everything"));
 }
 
 TEST_CASE("every route x every role: 401, 403 or an answer") {
@@ -199,7 +191,7 @@ TEST_CASE("a sender and a limited admin get only the routes that are listed for 
             head.authorizations = 1;
             head.authorization = field;
             Caller caller;
-            const auto problem = auth.check(head, route.needs, route.pattern, caller);
+            const auto problem = check_bearer(auth, head, route.needs, route.pattern, caller);
             return problem ? problem->status : 200;
         };
         INFO(route.method << " " << route.pattern);

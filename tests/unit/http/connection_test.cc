@@ -85,7 +85,7 @@ TEST_CASE("HEAD is GET without the body") {
 
 TEST_CASE("An address that is none is the page to a browser, and a problem to a program") {
     ServerOptions options;
-    options.rules.keys = {{"k", {}, weir::http::Role::reader}};  // the page asks for none
+    options.rules.keys = {{"k", {}, weir::auth::Role::reader}};  // the page asks for none
     Door door(options);
     const std::string html = "Accept: text/html,application/xhtml+xml,*/*;q=0.8\r\n";
     const auto f = [&](const std::string& bytes, int status, std::string_view type) {

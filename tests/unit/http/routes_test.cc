@@ -59,3 +59,12 @@ TEST_CASE("match_route") {
     f("GET", "", -1, "", "");
     f("OPTIONS", "*", -1, "", "");
 }
+
+TEST_CASE("a route has a handler if it runs on the pool, and one name in metrics") {
+    for (const Route& route : routes) {
+        INFO(route.pattern);
+        CHECK((route.handler != nullptr) == (route.place == Place::pool));
+        for (const Route& other : routes)
+            CHECK((route.id == other.id) == (route.name == other.name));
+    }
+}

@@ -5,6 +5,7 @@
 #include <catch2/catch_test_macros.hpp>
 
 using namespace weir;
+using namespace weir::http;
 using namespace weir::http::test;
 
 namespace {
@@ -34,7 +35,7 @@ struct ShortWorld {
     std::unique_ptr<os::Disk> disk = os::make_real_disk();
     ShortSql sql{{catalog, pool, metrics, *disk, reads.clock, nullptr, nullptr, nullptr, &reads}};
 
-    std::optional<Answer> ask(std::string body, std::string query = {}, Role role = Role::reader) {
+    std::optional<Answer> ask(std::string body, std::string query = {}, auth::Role role = auth::Role::reader) {
         Call call;
         call.body = std::move(body);
         call.query = std::move(query);
@@ -72,7 +73,7 @@ TEST_CASE("What has to wait, is refused or is no page goes to the workers") {
     CHECK_FALSE(world.ask(first_page, "min_index=0:8"));
     CHECK_FALSE(world.ask(first_page, "min_index=1:1"));
     CHECK_FALSE(world.ask(first_page, "max_rows=10001"));  // a reader may not
-    CHECK(world.ask(first_page, "max_rows=10001", Role::admin));
+    CHECK(world.ask(first_page, "max_rows=10001", auth::Role::admin));
     CHECK_FALSE(world.ask(first_page + std::string(5000, ' ')));
     world.catalog.shard.visible_index = 6;  // committed, and not applied yet
     CHECK_FALSE(world.ask(first_page));

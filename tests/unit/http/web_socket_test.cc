@@ -292,7 +292,7 @@ TEST_CASE("a WebSocket is for the page's own origin, and for keys") {
 
     ServerOptions options;
     os::Sha256 sha256;
-    options.rules.keys = {{"page", sha256.of("secret-key"), Role::reader}};
+    options.rules.keys = {{"page", sha256.of("secret-key"), auth::Role::reader}};
     LiveWorld locked(options);
     const auto with_key = [&](const std::string& fields) {
         SocketClient ws(locked.door->client(), fields);

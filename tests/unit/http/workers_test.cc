@@ -32,7 +32,7 @@ struct Callers {
         options.pool_threads = threads;
         options.pool_waiting_max = waiting_max;
         for (const char* name : {"hog", "boar", "other"})
-            options.rules.keys.push_back({name, os::Sha256().of(name), Role::admin});
+            options.rules.keys.push_back({name, os::Sha256().of(name), auth::Role::admin});
         return options;
     }
     static std::string as(const char* who) { return "Authorization: Bearer " + std::string(who) + "\r\n"; }

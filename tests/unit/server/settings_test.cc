@@ -311,9 +311,9 @@ TEST_CASE("API keys from the file and from the variable") {
     for (const LoadedSettings& all : {loaded({}, {}, file), loaded({}, {{"WEIR_AUTH_KEYS", variable}})}) {
         REQUIRE(all.settings.door.keys.size() == 2);
         CHECK(all.settings.door.keys[0].name == "ops");
-        CHECK(all.settings.door.keys[0].role == http::Role::admin);
+        CHECK(all.settings.door.keys[0].role == auth::Role::admin);
         CHECK(os::hex_of(all.settings.door.keys[0].sha256) == digest_a);
-        CHECK(all.settings.door.keys[1].role == http::Role::writer);
+        CHECK(all.settings.door.keys[1].role == auth::Role::writer);
         CHECK(setting(all, "auth.keys").value == "ops:admin, app-1:writer");
         CHECK(setting(all, "auth.mode").value == "keys");
         for (const EffectiveSetting& one : all.effective)
@@ -398,7 +398,7 @@ TEST_CASE("the root key's file gives one more admin") {
     const LoadedSettings all = loaded({}, environment);
     REQUIRE(all.settings.door.keys.size() == 1);
     CHECK(all.settings.door.keys[0].name == "root");
-    CHECK(all.settings.door.keys[0].role == http::Role::admin);
+    CHECK(all.settings.door.keys[0].role == auth::Role::admin);
     CHECK(all.settings.door.keys[0].sha256 == os::Sha256().of("0123456789abcdef0123"));
     CHECK(setting(all, "auth.root_key_file").value == path);
     CHECK(loaded({{"--http", "0.0.0.0:80"}}, environment).settings.door.keys.size() == 1);

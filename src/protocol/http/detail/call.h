@@ -1,13 +1,14 @@
 // A request of the control plane on its way through a pool thread, and the way its answer takes back.
 #pragma once
 
+#include "auth/authenticator.h"
 #include "base/ids.h"
-#include "http/detail/authenticator.h"
 #include "http/detail/mailbox.h"
 #include "http/detail/media_type.h"
 #include "http/detail/problem.h"
 #include "http/detail/routes.h"
 #include "http/server.h"
+#include "statement/context.h"
 
 #include <atomic>
 #include <cstdint>
@@ -34,7 +35,7 @@ struct Call {
     bool keep_alive = true;
     bool http10 = false;
     bool is_browser = false;  // who sends what was answered 408 again, by itself
-    Caller caller;
+    auth::Caller caller;
     std::shared_ptr<const AccessRules> rules;
     std::string who;              // Loop::who()
     std::int64_t arrived_us = 0;  // with its whole body; monotonic
@@ -50,9 +51,9 @@ struct RouteContext {
     const ServerOptions& options;
     ServerParts parts;
     const std::atomic<bool>& stopping;
-    Authenticator& auth;  // demand() only
+    statement::Context statements;
     std::string address;
-    query::Pool& own_queries() const { return parts.own_queries != nullptr ? *parts.own_queries : parts.queries; }
+    query::Pool& own_queries() const { return statements.own_queries; }
 };
 
 // Writes one answer from a worker thread, blocking while more than `unsent_max` bytes wait for the client.
@@ -99,27 +100,9 @@ std::optional<std::int64_t> query_deadline_us(const Call& call);
 std::optional<std::int64_t> sql_deadline_us(const Call& call, const Parameters& parameters);     // reads the statement
 std::optional<std::int64_t> events_deadline_us(const Call& call, const Parameters& parameters);  // with a `where`
 
-// Handlers. An answer is ignored when the handler streamed through `reply`.
-Answer handle_sql(const RouteContext& context, const Call& call, const Parameters& parameters, Reply& reply);
-Answer handle_streams(const RouteContext& context, const Call& call, const Parameters& parameters);
-Answer handle_stream(const RouteContext& context, const Call& call);
-Answer handle_events(const RouteContext& context, const Call& call, const Parameters& parameters);
-Answer handle_event(const RouteContext& context, const Call& call, const Parameters& parameters);
-Answer handle_histogram(const RouteContext& context, const Call& call, const Parameters& parameters);
-Answer handle_views(const RouteContext& context, const Call& call);
-Answer handle_queries(const RouteContext& context, const Call& call, const Parameters& parameters);
-Answer handle_query(const RouteContext& context, const Call& call);
-Answer handle_save_query(const RouteContext& context, const Call& call);
-Answer handle_drop_query(const RouteContext& context, const Call& call);
-Answer handle_cluster(const RouteContext& context, const Call& call);
-Answer handle_node_command(const RouteContext& context, const Call& call, cluster::Command::Kind kind);
-Answer handle_backup(const RouteContext& context, const Call& call);
-Answer handle_reload(const RouteContext& context);
-Answer handle_history(const RouteContext& context, const Parameters& parameters);
-
 std::string leader_name(const RouteContext& context);  // "": there is none now
 
-// Finds the handler of a request of the control plane, and sends its answer.
+// Runs the handler of the call's route, and sends its answer.
 void handle_call(const RouteContext& context, const Call& call, Reply& reply);
 
 }  // namespace weir::http

@@ -12,18 +12,18 @@
 // Owner: the loop's thread; open() and address() are for the main thread before run().
 #pragma once
 
+#include "auth/authenticator.h"
 #include "base/limits.h"
 #include "base/owned.h"
-#include "http/detail/authenticator.h"
 #include "http/detail/browser.h"
 #include "http/detail/call.h"
-#include "http/detail/door_metrics.h"
 #include "http/detail/mailbox.h"
 #include "http/detail/parser.h"
 #include "http/detail/routes.h"
+#include "http/detail/server_metrics.h"
 #include "http/detail/short_sql.h"
 #include "http/detail/workers.h"
-#include "http/live/live_door.h"
+#include "http/live/live_server.h"
 #include "http/live/web_socket.h"
 #include "http/server.h"
 #include "intake/intake.h"
@@ -84,7 +84,7 @@ struct Connection {
 
     // The present request.
     const Route* route = nullptr;
-    Caller caller;
+    auth::Caller caller;
     std::string origin;              // a configured one that it came from, else ""
     std::string cors;                // answer lines for it
     record::Fingerprint body_print;  // of a retry, while its first answer is read
@@ -113,15 +113,16 @@ struct Connection {
 class Loop {
   public:
     // Errors: invalid_argument (the address), io (cannot listen; says what to do).
-    static Result<std::unique_ptr<Loop>> open(const ServerOptions& options, ServerParts parts, Authenticator& auth,
-                                              LiveDoor& live, std::shared_ptr<Mailbox> mailbox);
+    static Result<std::unique_ptr<Loop>> open(const ServerOptions& options, ServerParts parts,
+                                              auth::Authenticator& auth, LiveServer& live,
+                                              std::shared_ptr<Mailbox> mailbox);
     ~Loop();
     const std::string& address() const { return address_; }
     // Serves until a StopRequested has come and its drain is over. `workers` outlives the call.
     void run(Workers& workers);
 
   private:
-    Loop(const ServerOptions& options, ServerParts parts, Authenticator& auth, LiveDoor& live,
+    Loop(const ServerOptions& options, ServerParts parts, auth::Authenticator& auth, LiveServer& live,
          std::shared_ptr<Mailbox> mailbox);
     Status listen();
 
@@ -208,15 +209,15 @@ class Loop {
     std::shared_ptr<Mailbox> mailbox_;
     Workers* workers_ = nullptr;
     std::shared_ptr<const AccessRules> rules_;
-    Authenticator& auth_;
-    LiveDoor& live_;
+    auth::Authenticator& auth_;
+    LiveServer& live_;
     BrowserRules browsers_;
     intake::Ledger own_ledger_;  // unless ServerParts has one
     intake::Budget budget_;
     intake::Intake intake_;
     ShortSql short_sql_;
     std::unique_ptr<tls::HandshakeThread> handshakes_;  // while run() runs with HTTPS
-    DoorMetrics metrics_;
+    ServerMetrics metrics_;
 
     uv_loop_t loop_{};
     uv_tcp_t listener_{};

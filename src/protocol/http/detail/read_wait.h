@@ -1,4 +1,4 @@
-// Waiting for an index to be visible, on a pool thread, without holding up the end of the server.
+// What the routes that read have in common: waiting for an index on a pool thread, cursors, and parameters.
 #pragma once
 
 #include "base/ids.h"
@@ -6,6 +6,7 @@
 #include "http/detail/call.h"
 #include "query/events.h"
 #include "shard/handle.h"
+#include "statement/freshness.h"
 #include "store/reader.h"
 
 #include <atomic>
@@ -18,21 +19,26 @@
 
 namespace weir::http {
 
-struct ShardIndex {
-    ShardId shard;
-    LogIndex index;
-    bool operator==(const ShardIndex&) const = default;
-};
+using statement::index_text;
+using statement::own_writes_wait_ms;
+using statement::ShardIndex;
+
 // "0:17" or "0:17,1:3", at most 64. Errors: invalid_argument.
 Result<std::vector<ShardIndex>> parse_min_index(std::string_view text);
-std::string index_text(ShardId shard, LogIndex index);  // "0:17"
 
-// Errors: Handle::not_ready().
-Status check_ready(const RouteContext& context);
-
-// For whatever makes something: apply waits for room, so it would be committed, answered with 504 and done whenever
-// there is some. Errors: disk_full.
-Status check_disk_space(const RouteContext& context);
+// statement/freshness.h, for handlers.
+inline Status check_ready(const RouteContext& context) {
+    return statement::check_ready(context.statements);
+}
+inline Status check_disk_space(const RouteContext& context) {
+    return statement::check_disk_space(context.statements);
+}
+inline bool wait_visible(const RouteContext& context, shard::Handle& shard, LogIndex index, std::int64_t timeout_ms) {
+    return statement::wait_visible(context.statements, shard, index, timeout_ms);
+}
+// Header lines for the answer; "" if the read is current.
+std::string freshness_fields(const statement::Freshness& freshness);
+std::string catch_up_with_leader(const RouteContext& context);  // returns such lines
 
 // A place that a client kept must be one of this log: at most behind the end of what is committed here, for whoever
 // waits beyond that would miss what comes until then. Not behind the applied end: apply may be on its way there.
@@ -43,21 +49,6 @@ Status check_place(const query::Cursor& place, shard::Handle& shard);
 // The definitions, for a tail of `name`. In a cluster an unknown name may just have been created through another node,
 // so this waits briefly until this node has caught up.
 std::shared_ptr<const catalog::CatalogSnapshot> definitions_with(catalog::Catalog& catalog, std::string_view name);
-
-// True once `shard` shows `index`; false: `timeout_ms` has passed or the server is stopping.
-bool wait_visible(const RouteContext& context, shard::Handle& shard, LogIndex index, std::int64_t timeout_ms);
-
-// How long a read without min_index waits for what was committed when it came: a client that writes and then reads sees
-// its write, and a shard that lags does not hold readers up for longer.
-inline constexpr std::int64_t own_writes_wait_ms = 1000;
-
-// The same on a node of a cluster, where an election may come first.
-inline constexpr std::int64_t leader_wait_ms = 3000;
-
-// Header lines for an answer from a node that no majority has told what is committed.
-std::string stale_header(const shard::Handle& shard);
-// On a node of a cluster: waits until it shows what any node has acknowledged. Returns header lines for the answer.
-std::string catch_up_with_leader(const RouteContext& context);
 
 // The tables of `shard`, for statements of our own that read little. What users ask runs in a worker.
 Result<std::unique_ptr<store::Reader>> open_tables(const RouteContext& context, const shard::Handle& shard);

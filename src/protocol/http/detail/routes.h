@@ -1,10 +1,9 @@
-// The one table of routes: what there is, what each takes, and where it runs. Everything that must know routes (the
-// loop, the threads of the control plane, the metrics, `Allow`) reads this table.
+// The one table of routes: what there is, who may use it, where it runs and what handles it. A new route is a RouteId,
+// a Handler and a row; the loop, the pool, keys, metrics and `Allow` all read the row.
 #pragma once
 
 #include "base/limits.h"
 #include "base/result.h"
-#include "http/auth.h"
 
 #include <array>
 #include <cstddef>
@@ -55,61 +54,117 @@ enum class Place : std::uint8_t {
     live,    // on the live thread, for as long as the client stays
 };
 
+// What a route wants of its caller. A statement may want more (statement/execute.h).
+enum class Permission : std::uint8_t {
+    undecided,  // does not compile
+    open,       // nothing: what an orchestrator asks
+    read,       // a reader
+    write,      // a writer
+    admin,      // an admin
+};
+
+// What a key that is limited to some streams gets.
+enum class Scope : std::uint8_t {
+    refused,   // 403
+    stream,    // 404 unless the path's {stream} is one of its own
+    filtered,  // an answer: the handler applies Caller::streams itself, or says nothing about streams
+};
+
+// Decoded query parameters in the order of the URL.
+using Parameters = std::vector<std::pair<std::string, std::string>>;
+
+// These are in call.h.
+struct Answer;
+struct Call;
+class Reply;
+struct RouteContext;
+
+// Runs on a pool thread. Its answer is ignored if it streamed through the Reply. The handlers are in routes/.
+using Handler = Answer(const RouteContext&, const Call&, const Parameters&, Reply&);
+Handler handle_sql;
+Handler handle_streams, handle_stream, handle_views;
+Handler handle_events, handle_event, handle_histogram;
+Handler handle_queries, handle_query, handle_save_query, handle_drop_query;
+Handler handle_cluster, handle_replace_node, handle_lead, handle_backup;
+Handler handle_reload;
+Handler handle_metrics, handle_history;
+
 struct Route {
     RouteId id;
+    std::string_view name;     // in metrics
     std::string_view method;   // GET serves HEAD too
     std::string_view pattern;  // `{stream}` is one segment, `*` at the end any rest
-    Place place;
-    Permission needs;  // of the caller; what a statement does may want more (sql_route.cc)
-    std::size_t body_bytes_max;
+    Permission needs = Permission::undecided;
+    Scope scope = Scope::refused;
+    Place place = Place::pool;
+    Handler* handler = nullptr;  // of Place::pool
+    std::size_t body_bytes_max = 0;
+    bool reads_data = false;  // a node of a cluster first catches up with the leader
 };
 
 inline constexpr std::size_t sql_body_bytes_max = 1 * limits::mib;  // a statement in JSON, with its parameters
 
 inline constexpr std::size_t saved_query_body_bytes_max = 512 * limits::kib;  // escaped as JSON may
 
-inline constexpr std::array<Route, 39> routes{{
-    {RouteId::ingest, "POST", "/v1/streams/{stream}/events", Place::ingest, Permission::write, limits::body_bytes_max},
-    {RouteId::sql, "POST", "/v1/sql", Place::pool, Permission::read, sql_body_bytes_max},
-    {RouteId::streams, "GET", "/v1/streams", Place::pool, Permission::read, 0},
-    {RouteId::stream, "GET", "/v1/streams/{stream}", Place::pool, Permission::read, 0},
-    {RouteId::events, "GET", "/v1/streams/{stream}/events", Place::pool, Permission::read, 0},
-    {RouteId::event, "GET", "/v1/streams/{stream}/event", Place::pool, Permission::read, 0},
-    {RouteId::histogram, "GET", "/v1/streams/{stream}/histogram", Place::pool, Permission::read, 0},
-    {RouteId::views, "GET", "/v1/views", Place::pool, Permission::read, 0},
-    {RouteId::queries, "GET", "/v1/queries", Place::pool, Permission::read, 0},
-    {RouteId::query, "GET", "/v1/queries/{query}", Place::pool, Permission::read, 0},
-    {RouteId::save_query, "PUT", "/v1/queries/{query}", Place::pool, Permission::write, saved_query_body_bytes_max},
-    {RouteId::drop_query, "DELETE", "/v1/queries/{query}", Place::pool, Permission::write, 0},
-    {RouteId::cluster, "GET", "/v1/cluster", Place::pool, Permission::read, 0},
-    {RouteId::replace_node, "POST", "/v1/cluster/nodes/{node}/replace", Place::pool, Permission::admin, 0},
-    {RouteId::lead, "POST", "/v1/cluster/nodes/{node}/lead", Place::pool, Permission::admin, 0},
-    {RouteId::backup, "POST", "/v1/backup", Place::pool, Permission::admin, limits::kib},
-    {RouteId::reload, "POST", "/v1/config/reload", Place::pool, Permission::admin, 0},
-    {RouteId::metrics, "GET", "/metrics", Place::pool, Permission::read, 0},
-    {RouteId::tail, "GET", "/v1/streams/{stream}/tail", Place::live, Permission::read, 0},
-    {RouteId::view_tail, "GET", "/v1/views/{view}/tail", Place::live, Permission::read, 0},
-    {RouteId::socket, "GET", "/v1/ws", Place::live, Permission::read, 0},
-    {RouteId::history, "GET", "/v1/metrics/history", Place::pool, Permission::read, 0},
-    {RouteId::livez, "GET", "/livez", Place::probe, Permission::open, 0},
-    {RouteId::readyz, "GET", "/readyz", Place::probe, Permission::open, 0},
-    {RouteId::home, "GET", "/", Place::probe, Permission::open, 0},
+constexpr Route data_route(RouteId id, std::string_view name, std::string_view pattern, Scope scope, Handler* handler) {
+    return {id, name, "GET", pattern, Permission::read, scope, Place::pool, handler, 0, true};
+}
+
+constexpr Route open_route(RouteId id, std::string_view name, std::string_view pattern) {
+    return {id, name, "GET", pattern, Permission::open, Scope::filtered, Place::probe};
+}
+
+inline constexpr auto routes = std::to_array<Route>({
+    {RouteId::ingest, "ingest", "POST", "/v1/streams/{stream}/events", Permission::write, Scope::stream, Place::ingest,
+     nullptr, limits::body_bytes_max},
+    {RouteId::sql, "sql", "POST", "/v1/sql", Permission::read, Scope::filtered, Place::pool, handle_sql,
+     sql_body_bytes_max},
+    data_route(RouteId::streams, "streams", "/v1/streams", Scope::filtered, handle_streams),
+    data_route(RouteId::stream, "stream", "/v1/streams/{stream}", Scope::stream, handle_stream),
+    data_route(RouteId::events, "events", "/v1/streams/{stream}/events", Scope::stream, handle_events),
+    data_route(RouteId::event, "event", "/v1/streams/{stream}/event", Scope::stream, handle_event),
+    data_route(RouteId::histogram, "histogram", "/v1/streams/{stream}/histogram", Scope::stream, handle_histogram),
+    data_route(RouteId::views, "views", "/v1/views", Scope::filtered, handle_views),
+    data_route(RouteId::queries, "queries", "/v1/queries", Scope::filtered, handle_queries),
+    data_route(RouteId::query, "query", "/v1/queries/{query}", Scope::filtered, handle_query),
+    {RouteId::save_query, "save_query", "PUT", "/v1/queries/{query}", Permission::write, Scope::refused, Place::pool,
+     handle_save_query, saved_query_body_bytes_max},
+    {RouteId::drop_query, "drop_query", "DELETE", "/v1/queries/{query}", Permission::write, Scope::refused, Place::pool,
+     handle_drop_query},
+    {RouteId::cluster, "cluster", "GET", "/v1/cluster", Permission::read, Scope::filtered, Place::pool, handle_cluster},
+    {RouteId::replace_node, "replace_node", "POST", "/v1/cluster/nodes/{node}/replace", Permission::admin,
+     Scope::refused, Place::pool, handle_replace_node},
+    {RouteId::lead, "lead", "POST", "/v1/cluster/nodes/{node}/lead", Permission::admin, Scope::refused, Place::pool,
+     handle_lead},
+    {RouteId::backup, "backup", "POST", "/v1/backup", Permission::admin, Scope::refused, Place::pool, handle_backup,
+     limits::kib},
+    {RouteId::reload, "reload", "POST", "/v1/config/reload", Permission::admin, Scope::refused, Place::pool,
+     handle_reload},
+    {RouteId::metrics, "metrics", "GET", "/metrics", Permission::read, Scope::refused, Place::pool, handle_metrics},
+    {RouteId::history, "history", "GET", "/v1/metrics/history", Permission::read, Scope::refused, Place::pool,
+     handle_history},
+    {RouteId::tail, "tail", "GET", "/v1/streams/{stream}/tail", Permission::read, Scope::stream, Place::live},
+    {RouteId::view_tail, "view_tail", "GET", "/v1/views/{view}/tail", Permission::read, Scope::filtered, Place::live},
+    {RouteId::socket, "socket", "GET", "/v1/ws", Permission::read, Scope::filtered, Place::live},
+    open_route(RouteId::livez, "livez", "/livez"),
+    open_route(RouteId::readyz, "readyz", "/readyz"),
+    open_route(RouteId::home, "home", "/"),
     // The page: each of its views has an address (web-ui/src/pages.ts).
-    {RouteId::asset, "GET", "/assets/*", Place::probe, Permission::open, 0},
-    {RouteId::shell, "GET", "/streams", Place::probe, Permission::open, 0},
-    {RouteId::shell, "GET", "/s/*", Place::probe, Permission::open, 0},
-    {RouteId::shell, "GET", "/views", Place::probe, Permission::open, 0},
-    {RouteId::shell, "GET", "/v/*", Place::probe, Permission::open, 0},
-    {RouteId::shell, "GET", "/dead-letters", Place::probe, Permission::open, 0},
-    {RouteId::shell, "GET", "/sql", Place::probe, Permission::open, 0},
-    {RouteId::shell, "GET", "/queries", Place::probe, Permission::open, 0},
-    {RouteId::shell, "GET", "/query-log", Place::probe, Permission::open, 0},
-    {RouteId::shell, "GET", "/boards", Place::probe, Permission::open, 0},
-    {RouteId::shell, "GET", "/cluster", Place::probe, Permission::open, 0},
-    {RouteId::shell, "GET", "/settings", Place::probe, Permission::open, 0},
-    {RouteId::shell, "GET", "/manual", Place::probe, Permission::open, 0},
-    {RouteId::shell, "GET", "/manual/*", Place::probe, Permission::open, 0},
-}};
+    open_route(RouteId::asset, "asset", "/assets/*"),
+    open_route(RouteId::shell, "shell", "/streams"),
+    open_route(RouteId::shell, "shell", "/s/*"),
+    open_route(RouteId::shell, "shell", "/views"),
+    open_route(RouteId::shell, "shell", "/v/*"),
+    open_route(RouteId::shell, "shell", "/dead-letters"),
+    open_route(RouteId::shell, "shell", "/sql"),
+    open_route(RouteId::shell, "shell", "/queries"),
+    open_route(RouteId::shell, "shell", "/query-log"),
+    open_route(RouteId::shell, "shell", "/boards"),
+    open_route(RouteId::shell, "shell", "/cluster"),
+    open_route(RouteId::shell, "shell", "/settings"),
+    open_route(RouteId::shell, "shell", "/manual"),
+    open_route(RouteId::shell, "shell", "/manual/*"),
+});
 
 constexpr bool every_route_says_what_it_needs() {
     for (const Route& route : routes)
@@ -129,8 +184,6 @@ Match match_route(std::string_view method, std::string_view path);
 
 int hex_value(char c);  // of one digit, -1: it is none
 
-// Decoded query parameters in the order of the URL.
-using Parameters = std::vector<std::pair<std::string, std::string>>;
 std::optional<std::string_view> parameter(const Parameters& all, std::string_view name);
 // "a=1&b=%20x": '+' is a space, the first '=' of a pair divides it. Errors: invalid_argument (a '%' without two hex
 // digits, or a NUL comes out).

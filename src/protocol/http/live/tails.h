@@ -11,7 +11,7 @@
 // that is said ("skipped"). A WebSocket whose client does not read is not heard either: each message may have an
 // answer.
 //
-// A state machine without threads: the live thread (live_door.cc) hands it messages and calls step().
+// A state machine without threads: the live thread (live_server.cc) hands it messages and calls step().
 // Owner: the live thread.
 #pragma once
 

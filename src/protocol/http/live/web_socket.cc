@@ -4,7 +4,7 @@
 #include "base/check.h"
 #include "http/detail/loop.h"
 #include "http/detail/media_type.h"
-#include "http/live/live_door.h"
+#include "http/live/live_server.h"
 #include "http/live/ws_handshake.h"
 
 #include <linux/sockios.h>

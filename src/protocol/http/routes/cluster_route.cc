@@ -36,13 +36,24 @@ void append_node(std::string& out, const cluster::NodeState& node) {
     out += '}';
 }
 
+Answer run_node_command(const RouteContext& context, const Call& call, cluster::Command::Kind kind) {
+    if (!context.options.cluster_command)
+        return refused({Errc::conflict, "this is a single node: the command is for a cluster of three"});
+    const auto done = context.options.cluster_command({kind, call.parameter});
+    if (!done) return refused(done.error());
+    Answer answer{.body = "{"};
+    append_member(answer.body, "message", done.value());
+    answer.body += "}\n";
+    return answer;
+}
+
 }  // namespace
 
 std::string leader_name(const RouteContext& context) {
     return cluster_state(context).leader;
 }
 
-Answer handle_cluster(const RouteContext& context, const Call& call) {
+Answer handle_cluster(const RouteContext& context, const Call& call, const Parameters&, Reply&) {
     const shard::Handle& shard = context.parts.catalog.home();
     const cluster::ClusterState state = cluster_state(context);
     Answer answer;
@@ -79,19 +90,16 @@ Answer handle_cluster(const RouteContext& context, const Call& call) {
     return answer;
 }
 
-Answer handle_node_command(const RouteContext& context, const Call& call, cluster::Command::Kind kind) {
-    if (!context.options.cluster_command)
-        return refused({Errc::conflict, "this is a single node: the command is for a cluster of three"});
-    const auto done = context.options.cluster_command({kind, call.parameter});
-    if (!done) return refused(done.error());
-    Answer answer{.body = "{"};
-    append_member(answer.body, "message", done.value());
-    answer.body += "}\n";
-    return answer;
+Answer handle_replace_node(const RouteContext& context, const Call& call, const Parameters&, Reply&) {
+    return run_node_command(context, call, cluster::Command::Kind::replace);
+}
+
+Answer handle_lead(const RouteContext& context, const Call& call, const Parameters&, Reply&) {
+    return run_node_command(context, call, cluster::Command::Kind::lead);
 }
 
 // The body and the answer are those of shard::CopyRequest. 202: the copy is being prepared.
-Answer handle_backup(const RouteContext& context, const Call& call) {
+Answer handle_backup(const RouteContext& context, const Call& call, const Parameters&, Reply&) {
     if (const Status ready = check_ready(context); !ready) return refused(ready.error());
     // A backup has what any node acknowledged before it. Without a majority it has what this node has, and the
     // answer says so.

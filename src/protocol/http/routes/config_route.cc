@@ -17,7 +17,7 @@ void append_names(std::string& out, std::string_view member, const std::vector<s
 
 }  // namespace
 
-Answer handle_reload(const RouteContext& context) {
+Answer handle_reload(const RouteContext& context, const Call&, const Parameters&, Reply&) {
     if (!context.options.reload) return refused({Errc::unsupported, "this server has no settings to reload"});
     const auto reloaded = context.options.reload();
     if (!reloaded) return refused(reloaded.error());

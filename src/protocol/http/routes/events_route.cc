@@ -83,7 +83,7 @@ std::optional<std::int64_t> events_deadline_us(const Call& call, const Parameter
     return deadline_us_of(call);
 }
 
-Answer handle_events(const RouteContext& context, const Call& call, const Parameters& parameters) {
+Answer handle_events(const RouteContext& context, const Call& call, const Parameters& parameters, Reply&) {
     using From = query::EventQuery::From;
     if (auto problem = check_known(parameters, {"from", "limit", "last", "where"})) return answer_of(*problem);
     if (const Status ready = check_ready(context); !ready) return refused(ready.error());
@@ -171,7 +171,7 @@ Answer handle_events(const RouteContext& context, const Call& call, const Parame
     return answer;
 }
 
-Answer handle_event(const RouteContext& context, const Call& call, const Parameters& parameters) {
+Answer handle_event(const RouteContext& context, const Call& call, const Parameters& parameters, Reply&) {
     if (auto problem = check_known(parameters, {"partition", "offset", "bytes"})) return answer_of(*problem);
     if (const Status ready = check_ready(context); !ready) return refused(ready.error());
     const auto stream = context.parts.catalog.snapshot()->stream(call.parameter);

@@ -45,7 +45,7 @@ Answer answer_to(const record::Stream& stream, const query::Histogram& histogram
 
 }  // namespace
 
-Answer handle_histogram(const RouteContext& context, const Call& call, const Parameters& parameters) {
+Answer handle_histogram(const RouteContext& context, const Call& call, const Parameters& parameters, Reply&) {
     if (auto problem = check_known(parameters, {"from", "to", "buckets"})) return answer_of(*problem);
     // Before the name: a node that is still reading its log does not know its streams.
     if (const Status ready = check_ready(context); !ready) return refused(ready.error());

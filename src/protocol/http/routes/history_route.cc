@@ -1,4 +1,4 @@
-// GET /v1/metrics/history: the recent past of the node's metrics.
+// GET /metrics, and /v1/metrics/history: their recent past.
 #include "base/limits.h"
 #include "http/detail/call.h"
 #include "http/detail/json_text.h"
@@ -16,7 +16,11 @@ constexpr std::int64_t span_ms_default = 15 * 60'000;
 
 }  // namespace
 
-Answer handle_history(const RouteContext& context, const Parameters& parameters) {
+Answer handle_metrics(const RouteContext& context, const Call&, const Parameters&, Reply&) {
+    return {.content_type = "text/plain; version=0.0.4", .body = context.parts.metrics.text()};
+}
+
+Answer handle_history(const RouteContext& context, const Call&, const Parameters& parameters, Reply&) {
     if (auto problem = check_known(parameters, {"series", "from", "to", "step"})) return answer_of(*problem);
     const obs::History* history = context.parts.history;
     if (history == nullptr) return refused({Errc::unsupported, "this server keeps no history of its metrics"});

@@ -63,7 +63,7 @@ Result<log::SaveQuery> parse_saved_query(const Call& call) {
 
 }  // namespace
 
-Answer handle_queries(const RouteContext& context, const Call& call, const Parameters& parameters) {
+Answer handle_queries(const RouteContext& context, const Call& call, const Parameters& parameters, Reply&) {
     if (auto problem = check_known(parameters, {})) return answer_of(*problem);
     const auto queries = read_queries(context, call, "");
     if (!queries) return refused(queries.error());
@@ -72,7 +72,7 @@ Answer handle_queries(const RouteContext& context, const Call& call, const Param
     return answer;
 }
 
-Answer handle_query(const RouteContext& context, const Call& call) {
+Answer handle_query(const RouteContext& context, const Call& call, const Parameters&, Reply&) {
     const auto query = read_queries(context, call, " WHERE name = " + store::quote_text(call.parameter));
     if (!query) return refused(query.error());
     if (query.value().empty()) return refused({Errc::not_found, "there is no saved query named " + call.parameter});
@@ -81,7 +81,7 @@ Answer handle_query(const RouteContext& context, const Call& call) {
     return answer;
 }
 
-Answer handle_save_query(const RouteContext& context, const Call& call) {
+Answer handle_save_query(const RouteContext& context, const Call& call, const Parameters&, Reply&) {
     const auto query = parse_saved_query(call);
     if (!query) return refused(query.error());
     if (const Status room = check_disk_space(context); !room) return refused(room.error());
@@ -96,7 +96,7 @@ Answer handle_save_query(const RouteContext& context, const Call& call) {
     return answer;
 }
 
-Answer handle_drop_query(const RouteContext& context, const Call& call) {
+Answer handle_drop_query(const RouteContext& context, const Call& call, const Parameters&, Reply&) {
     const auto dropped = context.parts.catalog.drop_query(call.parameter);
     if (!dropped) return refused(dropped.error());
     Answer answer;

@@ -286,7 +286,7 @@ std::optional<std::vector<const Field*>> parse_fields(std::string_view text) {
 
 }  // namespace
 
-Answer handle_streams(const RouteContext& context, const Call& call, const Parameters& parameters) {
+Answer handle_streams(const RouteContext& context, const Call& call, const Parameters& parameters, Reply&) {
     if (auto problem = check_known(parameters, {"prefix", "sort", "after", "limit", "fields"}))
         return answer_of(*problem);
     const auto sort = parse_sort(parameter(parameters, "sort").value_or("name"));
@@ -340,7 +340,7 @@ Answer handle_streams(const RouteContext& context, const Call& call, const Param
     return answer;
 }
 
-Answer handle_views(const RouteContext& context, const Call& call) {
+Answer handle_views(const RouteContext& context, const Call& call, const Parameters&, Reply&) {
     if (const Status ready = check_ready(context); !ready) return refused(ready.error());
     query::QueryRequest request;
     request.sql = "SELECT * FROM sys.views ORDER BY name";
@@ -355,7 +355,7 @@ Answer handle_views(const RouteContext& context, const Call& call) {
     return answer;
 }
 
-Answer handle_stream(const RouteContext& context, const Call& call) {
+Answer handle_stream(const RouteContext& context, const Call& call, const Parameters&, Reply&) {
     // Before the name: a node that is still reading its log does not know its streams.
     if (const Status ready = check_ready(context); !ready) return refused(ready.error());
     const auto snapshot = catalog::within(context.parts.catalog.snapshot(), call.caller.streams);

@@ -1,4 +1,4 @@
-#include "http/detail/door_metrics.h"
+#include "http/detail/server_metrics.h"
 
 #include <algorithm>
 #include <string>
@@ -7,12 +7,11 @@
 namespace weir::http {
 namespace {
 
-// In the order of RouteId.
-constexpr std::array<const char*, 28> route_names{
-    "ingest",  "sql",     "streams", "stream",     "events",     "event",     "histogram",
-    "views",   "queries", "query",   "save_query", "drop_query", "cluster",   "replace_node",
-    "lead",    "backup",  "reload",  "metrics",    "tail",       "view_tail", "socket",
-    "history", "livez",   "readyz",  "home",       "shell",      "asset",     "none"};
+std::string route_name(RouteId id) {
+    const auto route = std::ranges::find(routes, id, &Route::id);
+    return std::string(route != routes.end() ? route->name : "none");
+}
+
 // In the order of Refusal.
 constexpr std::array<const char*, refusals> refusal_names{
     "connections", "bad_request",   "header_time",  "body_time", "write_time", "idle_time", "body_memory",
@@ -24,14 +23,13 @@ constexpr const char* requests_help = "HTTP requests completed, by route and sta
 
 }  // namespace
 
-DoorMetrics::DoorMetrics(obs::Metrics& metrics) : metrics_(metrics) {
-    static_assert(route_names.size() == route_count);
+ServerMetrics::ServerMetrics(obs::Metrics& metrics) : metrics_(metrics) {
     const std::vector<double> bounds{0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10};
     for (std::size_t r = 0; r < route_count; ++r) {
         seconds_[r] =
             metrics.histogram("weir_http_request_duration_seconds",
                               "Request latency, from receiving the headers to sending the end of the response.", bounds,
-                              {{"route", route_names[r]}});
+                              {{"route", route_name(static_cast<RouteId>(r))}});
     }
     for (std::size_t i = 0; i < refusals; ++i)
         refused_[i] =
@@ -42,19 +40,19 @@ DoorMetrics::DoorMetrics(obs::Metrics& metrics) : metrics_(metrics) {
                                "Bytes of request bodies that are being received or processed.");
 }
 
-void DoorMetrics::certificate_expires(std::int64_t at_ms) {
+void ServerMetrics::certificate_expires(std::int64_t at_ms) {
     metrics_
         .gauge("weir_tls_certificate_expiry_timestamp_seconds", "When the server's certificate expires, in Unix time.")
         .set(static_cast<double>(at_ms) / 1000);
 }
 
-void DoorMetrics::answered(RouteId route, int status, double seconds) {
+void ServerMetrics::answered(RouteId route, int status, double seconds) {
     const auto r = static_cast<std::size_t>(route);
     const auto s = static_cast<std::size_t>(std::clamp(status - 100, 0, static_cast<int>(status_count) - 1));
     auto& counter = answered_[r][s];
     if (!counter)
         counter = metrics_.counter(requests_name, requests_help,
-                                   {{"route", route_names[r]}, {"code", std::to_string(status)}});
+                                   {{"route", route_name(route)}, {"code", std::to_string(status)}});
     counter->add();
     seconds_[r].observe(seconds);
 }

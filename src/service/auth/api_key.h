@@ -1,5 +1,5 @@
-// Who may do what at this door: API keys, presented as `Authorization: Bearer KEY` (RFC 6750). Only the SHA-256 of a
-// key is known here: who reads the configuration or the memory of a server learns no key.
+// API keys and their roles. Only the SHA-256 of a key is stored, so neither the configuration nor the server's memory
+// reveals a key.
 #pragma once
 
 #include "os/digest.h"
@@ -11,7 +11,7 @@
 #include <string>
 #include <string_view>
 
-namespace weir::http {
+namespace weir::auth {
 
 // Each may do what the ones before it may, except that a reader may not send.
 enum class Role : std::uint8_t {
@@ -32,13 +32,4 @@ struct ApiKey {
     bool operator==(const ApiKey&) const = default;
 };
 
-// What a route wants of its caller. A route that does not say does not compile (detail/routes.h).
-enum class Permission : std::uint8_t {
-    undecided,
-    open,   // nothing: what an orchestrator asks
-    read,   // a reader
-    write,  // a writer
-    admin,  // an admin
-};
-
-}  // namespace weir::http
+}  // namespace weir::auth

@@ -5,6 +5,7 @@
 // Owner: start() and the destructor: the main thread; the rest is for the loop.
 #pragma once
 
+#include "feed/feed.h"
 #include "http/live/filter_thread.h"
 #include "http/live/tails.h"
 #include "os/inbox.h"
@@ -17,10 +18,10 @@
 
 namespace weir::http {
 
-class LiveDoor {
+class LiveServer {
   public:
-    LiveDoor(const ServerOptions& options, ServerParts parts, std::shared_ptr<Mailbox> mailbox);
-    ~LiveDoor();
+    LiveServer(const ServerOptions& options, ServerParts parts, std::shared_ptr<Mailbox> mailbox);
+    ~LiveServer();
     void start();
     void open(LiveOpen&& open);
     // A WebSocket's message; its `flow` counts what has not been looked at.
@@ -62,6 +63,9 @@ class LiveDoor {
     // Changes count as bytes, the rest is bounded by connections and Flow. A shard may tell of changes after this
     // object has gone, so it holds the inbox too.
     std::shared_ptr<Inbox> inbox_;
+    feed::Feed own_feed_;  // unless ServerParts has one
+    feed::Feed& feed_;
+    feed::SubscriberId subscriber_;
     Tails tails_;
     FilterThread filter_;
     std::jthread thread_;

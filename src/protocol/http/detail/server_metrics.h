@@ -1,5 +1,5 @@
-// The door's metrics. Handles are taken when the door is built; a status that a route has never answered gets its
-// series at the first answer.
+// The HTTP server's metrics. Handles are taken at the start; a status that a route has never answered gets its series
+// at the first answer.
 // Owner: the loop.
 #pragma once
 
@@ -36,9 +36,9 @@ enum class Refusal : std::uint8_t {
 };
 inline constexpr std::size_t refusals = 19;
 
-class DoorMetrics {
+class ServerMetrics {
   public:
-    explicit DoorMetrics(obs::Metrics& metrics);
+    explicit ServerMetrics(obs::Metrics& metrics);
     void answered(RouteId route, int status, double seconds);
     void refused(Refusal reason) { refused_[static_cast<std::size_t>(reason)].add(); }
     void connections(std::size_t now) { connections_.set(static_cast<double>(now)); }

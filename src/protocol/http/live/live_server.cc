@@ -1,4 +1,4 @@
-#include "http/live/live_door.h"
+#include "http/live/live_server.h"
 
 #include "os/thread.h"
 
@@ -14,9 +14,11 @@ constexpr std::int64_t wait_us_max = 500'000;  // the clock may be another than 
 
 }  // namespace
 
-LiveDoor::LiveDoor(const ServerOptions& options, ServerParts parts, std::shared_ptr<Mailbox> mailbox)
+LiveServer::LiveServer(const ServerOptions& options, ServerParts parts, std::shared_ptr<Mailbox> mailbox)
     : mailbox_(std::move(mailbox)),
       inbox_(std::make_shared<Inbox>(changes_bytes_max)),
+      feed_(parts.feed != nullptr ? *parts.feed : own_feed_),
+      subscriber_(feed_.new_subscriber()),
       tails_(options, parts,
              {[this](Mail&& mail) { mailbox_->post(std::move(mail)); },
               [this](FilterJob&& job) { filter_.post(std::move(job)); },
@@ -25,34 +27,34 @@ LiveDoor::LiveDoor(const ServerOptions& options, ServerParts parts, std::shared_
               }}),
       filter_(parts, [inbox = inbox_](FilterDone&& done) { (void)inbox->post(Message(std::move(done))); }) {}
 
-LiveDoor::~LiveDoor() {
+LiveServer::~LiveServer() {
     inbox_->close();
     if (thread_.joinable()) thread_.join();
 }
 
-void LiveDoor::start() {
+void LiveServer::start() {
     thread_ = os::start_thread("weir-live", [this] { run(); });
 }
 
-void LiveDoor::open(LiveOpen&& open) {
+void LiveServer::open(LiveOpen&& open) {
     (void)inbox_->post(Message(std::move(open)));
 }
 
-void LiveDoor::text(ConnectionId connection, const std::shared_ptr<Flow>& flow, std::string&& message) {
+void LiveServer::text(ConnectionId connection, const std::shared_ptr<Flow>& flow, std::string&& message) {
     static_assert(sizeof(Message) <= Flow::message_cost);
     flow->incoming.fetch_add(message.size() + Flow::message_cost);
     (void)inbox_->post(Message(Text{connection, std::move(message)}));
 }
 
-void LiveDoor::credited(ConnectionId connection) {
+void LiveServer::credited(ConnectionId connection) {
     (void)inbox_->post(Message(Credited{connection}));
 }
 
-void LiveDoor::stop() {
+void LiveServer::stop() {
     (void)inbox_->post(Message(Stop{}));
 }
 
-void LiveDoor::run() {
+void LiveServer::run() {
     std::vector<Message> messages;
     std::int64_t wait_us = 0;
     while (true) {
@@ -66,14 +68,14 @@ void LiveDoor::run() {
     }
 }
 
-void LiveDoor::on(Lost&& lost) {
+void LiveServer::on(Lost&& lost) {
     lost.told->store(false);  // before looking: what is lost from here on is said again
     tails_.lost_changes(lost.shard);
 }
 
-void LiveDoor::watch(shard::Handle& port, std::uint64_t number, std::set<ObjectId> views) {
+void LiveServer::watch(shard::Handle& port, std::uint64_t number, std::set<ObjectId> views) {
     log::Watch watch;
-    if (number == 0) return port.watch(std::move(watch));
+    if (number == 0) return feed_.watch(subscriber_, port, std::move(watch));
     watch.number = number;
     watch.views = std::move(views);
     watch.told = [inbox = inbox_, shard = port.id(),
@@ -82,7 +84,7 @@ void LiveDoor::watch(shard::Handle& port, std::uint64_t number, std::set<ObjectI
         if (inbox->post(Message(Changed{shard, std::move(changes)}), bytes)) return;
         if (!lost->exchange(true)) (void)inbox->post(Message(Lost{shard, lost}));
     };
-    port.watch(std::move(watch));
+    feed_.watch(subscriber_, port, std::move(watch));
 }
 
 }  // namespace weir::http

@@ -1,0 +1,22 @@
+// API keys over HTTP: `Authorization: Bearer KEY` (RFC 6750), and what a route's row asks of the key.
+#pragma once
+
+#include "auth/authenticator.h"
+#include "http/detail/parser.h"
+#include "http/detail/problem.h"
+#include "http/detail/routes.h"
+
+#include <optional>
+#include <string_view>
+
+namespace weir::http {
+
+// Whether the request may go where `needs` is wanted; `caller` is set, except for its peer, unless the answer is a
+// problem (401, 403; 404 for a stream outside of the key's scope). `route` is for messages only. Owner: the loop.
+std::optional<Problem> check_bearer(auth::Authenticator& keys, const RequestHead& head, Permission needs,
+                                    std::string_view route, auth::Caller& caller);
+
+// The 403 for a failed Authenticator::check_role(), with the challenge that names the role.
+Problem role_problem(const Error& error, auth::Role needed);
+
+}  // namespace weir::http

@@ -1,0 +1,1 @@
+room(auth LEVEL 5 SOURCES api_key.cc authenticator.cc USES base obs os sql)

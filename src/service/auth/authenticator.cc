@@ -1,0 +1,106 @@
+#include "auth/authenticator.h"
+
+#include "base/utf8.h"
+#include "obs/log.h"
+
+#include <algorithm>
+
+namespace weir::auth {
+namespace {
+
+constexpr std::int64_t log_every_us = 1'000'000;
+
+// In the order of Failure.
+constexpr std::array failure_names{"missing", "malformed", "wrong_key", "role"};
+
+std::string limit_text(const Caller& caller) {
+    return "; this key (" + caller.name + ") is limited to the streams " + caller.streams.text(", ");
+}
+
+}  // namespace
+
+Authenticator::Authenticator(std::vector<ApiKey> keys, obs::Metrics& metrics, Clock& clock)
+    : keys_(std::move(keys)), clock_(clock) {
+    for (std::size_t i = 0; i < failures_.size(); ++i)
+        failures_[i] = metrics.counter("weir_auth_failures_total", "Requests refused for want of a key or a role",
+                                       {{"reason", failure_names[i]}});
+}
+
+Status Authenticator::identify(std::string_view secret, std::string_view what, Caller& caller) {
+    const ApiKey* key = has_keys() ? find(secret) : nullptr;
+    if (key != nullptr) {
+        caller.name = key->name;
+        caller.role = key->role;
+        caller.streams = key->streams;
+        return {};
+    }
+    caller.name.clear();
+    caller.role = has_keys() ? Role::reader : Role::admin;
+    caller.streams = {};
+    if (!has_keys()) return {};
+    note(Failure::wrong_key, caller, what);
+    return Error{Errc::unauthorised, "this server does not know the API key"};
+}
+
+Status Authenticator::check_role(const Caller& caller, Role needed, std::string_view what) {
+    if (caller.role >= needed) return {};
+    note(Failure::role, caller, what);
+    return Error{Errc::forbidden, std::string(what) + " needs the role " + role_name(needed) + "; this key (" +
+                                      caller.name + ") is a " + role_name(caller.role)};
+}
+
+Status Authenticator::check_sends(const Caller& caller, std::string_view what) {
+    return caller.role == Role::sender ? Status() : check_role(caller, Role::writer, what);
+}
+
+Status Authenticator::check_changes(const Caller& caller, std::string_view what) {
+    if (!caller.only_reads) return {};
+    note(Failure::role, caller, what);
+    return Error{Errc::forbidden,
+                 std::string(what) + " is not for this page, which only reads ([ui] read_only): use weir or the API"};
+}
+
+Status Authenticator::check_unlimited(const Caller& caller, std::string_view what) {
+    if (!caller.streams.is_limited()) return {};
+    note(Failure::role, caller, what);
+    return Error{Errc::forbidden, std::string(what) + " is not allowed" + limit_text(caller)};
+}
+
+Status Authenticator::check_stream(const Caller& caller, std::string_view stream, std::string_view what) {
+    if (!caller.streams.is_limited() || caller.streams.has(stream)) return {};
+    note(Failure::role, caller, what);
+    return Error{Errc::not_found, "there is no stream " + std::string(cut_utf8(stream, 300)) + limit_text(caller)};
+}
+
+const ApiKey* Authenticator::find(std::string_view secret) {
+    if (secret.size() > key_bytes_max) return nullptr;
+    const os::Digest digest = sha256_.of(secret);
+    const ApiKey* found = nullptr;
+    // To the end, hit or not: the time must not tell which key it was.
+    for (const ApiKey& key : keys_)
+        if (os::same_digest(digest, key.sha256)) found = &key;
+    return found;
+}
+
+void Authenticator::note(Failure reason, const Caller& caller, std::string_view what) {
+    failures_[static_cast<std::size_t>(reason)].add();
+    const std::int64_t now = clock_.monotonic_us();
+    std::int64_t due = next_line_us_.load();
+    if (now < due || !next_line_us_.compare_exchange_strong(due, now + log_every_us)) {
+        unlogged_.fetch_add(1);
+        return;
+    }
+    obs::log(obs::Level::warning, "auth_failed",
+             {{"reason", failure_names[static_cast<std::size_t>(reason)]},
+              {"key", caller.name},
+              {"for", std::string(what)},
+              {"peer", caller.peer},
+              {"not_logged_before", std::to_string(unlogged_.exchange(0))}});
+}
+
+bool is_still_valid(const std::string& name, const std::vector<ApiKey>& before, const std::vector<ApiKey>& now) {
+    const auto key = std::ranges::find(now, name, &ApiKey::name);
+    return now.empty() || (key != now.end() && std::ranges::count(before, *key) > 0);
+}
+
+}  // namespace weir::auth

@@ -1,0 +1,74 @@
+// Finds the API key that a client presents, and checks its role and scope. How a secret travels is the protocol's
+// business. Failures are counted, and logged at most once a second, with the peer and never with the secret.
+//
+// Owner: each server has its own. change() and identify() are for its loop; the checks are for any thread.
+#pragma once
+
+#include "auth/api_key.h"
+#include "base/clock.h"
+#include "base/result.h"
+#include "obs/metrics.h"
+
+#include <array>
+#include <atomic>
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+namespace weir::auth {
+
+// Longer secrets are refused unhashed, which bounds the work that an unknown client can cause.
+inline constexpr std::size_t key_bytes_max = 1024;
+
+// Why an attempt failed, as the metric labels it.
+enum class Failure : std::uint8_t { missing, malformed, wrong_key, role };
+
+struct Caller {
+    std::string peer;  // address and port of the connection
+    std::string name;  // of the key, "" on a server without keys
+    Role role = Role::reader;
+    sql::StreamScope streams = {};
+    bool only_reads = false;  // a read-only page: it changes nothing, whatever its key may do
+};
+
+// `what` names the action in errors and in the log.
+class Authenticator {
+  public:
+    // `metrics` and `clock` outlive this object.
+    Authenticator(std::vector<ApiKey> keys, obs::Metrics& metrics, Clock& clock);
+
+    void change(std::vector<ApiKey> keys) { keys_ = std::move(keys); }
+    bool has_keys() const { return !keys_.empty(); }
+    // Sets the name, role and scope of `caller`. Without keys everybody is an admin. Takes as long for a wrong secret
+    // as for a right one. Errors: unauthorised.
+    Status identify(std::string_view secret, std::string_view what, Caller& caller);
+    // For failures that only the protocol can see: no secret, or one in the wrong form.
+    void note(Failure reason, const Caller& caller, std::string_view what);
+
+    // Errors of these four: forbidden.
+    Status check_role(const Caller& caller, Role needed, std::string_view what);
+    Status check_sends(const Caller& caller, std::string_view what);      // a sender, a writer or an admin
+    Status check_changes(const Caller& caller, std::string_view what);    // not a read-only page
+    Status check_unlimited(const Caller& caller, std::string_view what);  // not limited to some streams
+    // Errors: not_found, whether or not the stream exists: a limited key must not learn that.
+    Status check_stream(const Caller& caller, std::string_view stream, std::string_view what);
+
+  private:
+    const ApiKey* find(std::string_view secret);
+
+    std::vector<ApiKey> keys_;
+    Clock& clock_;
+    os::Sha256 sha256_;
+    std::array<obs::Counter, 4> failures_;  // by Failure
+    std::atomic<std::int64_t> next_line_us_{0};
+    std::atomic<std::uint64_t> unlogged_{0};
+};
+
+// Whether a connection that came in under `before` with the key `name` may stay under `now`. It may not if its key is
+// gone, or has another secret, role or scope.
+bool is_still_valid(const std::string& name, const std::vector<ApiKey>& before, const std::vector<ApiKey>& now);
+
+}  // namespace weir::auth

@@ -1,0 +1,25 @@
+// What statements run against. A server makes one, and everything in it outlives the threads that run statements.
+#pragma once
+
+#include "auth/authenticator.h"
+#include "base/clock.h"
+#include "catalog/catalog.h"
+#include "query/pool.h"
+
+#include <atomic>
+#include <functional>
+#include <string>
+
+namespace weir::statement {
+
+struct Context {
+    catalog::Catalog& catalog;
+    query::Pool& queries;
+    query::Pool& own_queries;  // for SHOW, which users' queries must not hold up
+    Clock& clock;
+    auth::Authenticator& auth;
+    const std::atomic<bool>& stopping;    // ends every wait
+    std::function<std::string()> leader;  // its name; "": there is none now
+};
+
+}  // namespace weir::statement

@@ -1,0 +1,103 @@
+// Statements that make, change and drop definitions. To a limited key, what lies outside of its scope does not exist.
+#include "statement/detail/run.h"
+
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+
+namespace weir::statement {
+namespace {
+
+using Snapshot = std::shared_ptr<const catalog::CatalogSnapshot>;
+
+// The outcome of a statement about a name that the caller's key does not see. Nothing: the statement may run.
+std::optional<Outcome> check_visible(const Run& run, const char* kind, const std::string& name, bool if_exists) {
+    if (!run.caller.streams.is_limited()) return std::nullopt;
+    const Snapshot visible = catalog::within(run.context.catalog.snapshot(), run.caller.streams);
+    if (visible->stream(name) != nullptr || visible->view(name) != nullptr) return std::nullopt;
+    if (if_exists) return changed(run, catalog::Changed{});
+    return Outcome{Error{Errc::not_found, std::string("there is no ") + kind + " named " + name}};
+}
+
+// Without this check, "the name is taken" would tell which streams exist.
+std::optional<Outcome> check_new_name(const Run& run, const std::string& name, bool is_view) {
+    if (!run.caller.streams.is_limited()) return std::nullopt;
+    const Snapshot all = run.context.catalog.snapshot();
+    const Snapshot visible = catalog::within(all, run.caller.streams);
+    if (is_view && visible->view(name) != nullptr) return std::nullopt;
+    if (!run.caller.streams.has(name))
+        return Outcome{run.context.auth.check_unlimited(run.caller, "the name " + name).error(), Cause::access};
+    if (all->views.find(name) != nullptr && visible->views.find(name) == nullptr)
+        return Outcome{Error{Errc::already_exists, "the name " + name + " is taken; choose another"}};
+    return std::nullopt;
+}
+
+// A name is absent only if nothing is on its way either: a CREATE whose sender has given up waiting could otherwise
+// take effect after a successful DROP IF EXISTS.
+Result<catalog::Changed> drop_object(const Run& run, const sql::DropObject& drop) {
+    catalog::Catalog& catalog = run.context.catalog;
+    auto dropped = catalog.drop(drop);
+    const bool is_absent = dropped ? !dropped.value().did : dropped.error().code == Errc::not_found;
+    if (!is_absent || catalog.home().visible() >= run.request.committed) return dropped;
+    if (wait_visible(run.context, catalog.home(), run.request.committed, own_writes_wait_ms)) return catalog.drop(drop);
+    const std::string why = "what was committed before is not applied yet, so nobody can say whether there is " +
+                            drop.name + "; nothing was dropped: ";
+    if (catalog.home().disk_full()) return Error{Errc::disk_full, why + "free space, then send it again"};
+    return Error{Errc::overloaded, why + "send it again later"};
+}
+
+}  // namespace
+
+Outcome changed(const Run& run, const Result<catalog::Changed>& change) {
+    const shard::Handle& shard = run.context.catalog.home();
+    if (!change) {
+        Error error = change.error();
+        if (error.code == Errc::timed_out && shard.disk_full())
+            error.detail +=
+                "; the disk is full, and it may be waiting for room: free space, or start the node again, which "
+                "gives up 32 MiB of its own";
+        return {std::move(error)};
+    }
+    query::QuerySummary summary;
+    // IF [NOT] EXISTS that did nothing rests on what is visible now.
+    summary.applied_index = change.value().index.value > 0 ? change.value().index : shard.visible();
+    return {summary};
+}
+
+Outcome perform(const Run& run, const sql::CreateStream& create) {
+    if (auto refused = check_new_name(run, create.name, false)) return std::move(*refused);
+    catalog::Catalog& catalog = run.context.catalog;
+    const bool writes = !create.if_not_exists || catalog.snapshot()->streams.find(create.name) == nullptr;
+    if (const Status space = check_disk_space(run.context); writes && !space) return {space.error()};
+    return changed(run, catalog.create(create));
+}
+
+Outcome perform(const Run& run, const sql::CreateView& create) {
+    if (auto absent = check_visible(run, "stream", create.stream, false)) return std::move(*absent);
+    if (auto refused = check_new_name(run, create.name, true)) return std::move(*refused);
+    catalog::Catalog& catalog = run.context.catalog;
+    const bool writes = !create.if_not_exists || catalog.snapshot()->views.find(create.name) == nullptr;
+    if (const Status space = check_disk_space(run.context); writes && !space) return {space.error()};
+    return changed(run, catalog.create(create));
+}
+
+// ALTER and DROP run on a full disk, because they are how space is freed.
+Outcome perform(const Run& run, const sql::AlterStream& alter) {
+    if (auto absent = check_visible(run, "stream", alter.name, alter.if_exists)) return std::move(*absent);
+    return changed(run, run.context.catalog.alter(alter));
+}
+
+Outcome perform(const Run& run, const sql::DropObject& drop) {
+    if (auto absent = check_visible(run, drop.is_view ? "view" : "stream", drop.name, drop.if_exists))
+        return std::move(*absent);
+    return changed(run, drop_object(run, drop));
+}
+
+Outcome perform(const Run& run, const sql::FlushView& flush) {
+    if (auto absent = check_visible(run, "view", flush.name, false)) return std::move(*absent);
+    if (const Status space = check_disk_space(run.context); !space) return {space.error()};
+    return changed(run, run.context.catalog.flush(flush));
+}
+
+}  // namespace weir::statement

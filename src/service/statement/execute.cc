@@ -1,0 +1,73 @@
+#include "statement/execute.h"
+
+#include "statement/detail/run.h"
+
+#include <optional>
+#include <string_view>
+#include <utility>
+#include <variant>
+
+namespace weir::statement {
+namespace {
+
+Result<sql::Statement> parse_one(const std::string& text) {
+    auto parsed = sql::parse(text);
+    if (parsed || sql::split_statements(text).size() <= 1) return parsed;
+    return Error{Errc::invalid_argument, "one statement a request; `weir sql` sends several", 0,
+                 parsed.error().position};
+}
+
+std::optional<Outcome> refusal(const Status& checked, Cause cause) {
+    if (checked) return std::nullopt;
+    return Outcome{checked.error(), cause};
+}
+
+// Nothing: the caller's role is enough for the statement and for its limits.
+std::optional<Outcome> check_role(const Run& run, const sql::Statement& statement) {
+    auth::Authenticator& keys = run.context.auth;
+    const auto as_admin = [&](std::string_view what) {
+        return refusal(keys.check_role(run.caller, auth::Role::admin, what), Cause::role);
+    };
+    if (auto refused = refusal(keys.check_role(run.caller, auth::Role::reader, "SQL"), Cause::access)) return refused;
+    if (std::holds_alternative<sql::CancelQuery>(statement))
+        return refusal(keys.check_changes(run.caller, "CANCEL QUERY"), Cause::access);
+    if (!sql::is_read(statement)) {
+        constexpr std::string_view what = "a statement that makes, changes or drops something";
+        if (auto refused = refusal(keys.check_changes(run.caller, what), Cause::access)) return refused;
+        return as_admin(what);
+    }
+    if (run.request.rows_max > limits::sql_rows_default)
+        return as_admin("max_rows above " + std::to_string(limits::sql_rows_default));
+    if (run.request.timeout_ms > limits::sql_timeout_ms_default)
+        return as_admin("timeout_ms above " + std::to_string(limits::sql_timeout_ms_default));
+    return std::nullopt;
+}
+
+// With old names, a scope check could pass a statement about another key's view, or answer IF EXISTS wrongly.
+Status check_names_current(const Run& run, const sql::Statement& statement) {
+    const bool is_cancel = std::holds_alternative<sql::CancelQuery>(statement);
+    if (!run.caller.streams.is_limited() || is_cancel || sql::is_read(statement)) return {};
+    TRY(check_ready(run.context));
+    // A node with a full disk cannot catch up, and a DROP is how space is freed.
+    if (catch_up_with_leader(run.context).is_current() || run.context.catalog.home().disk_full()) return {};
+    return Error{Errc::recovering,
+                 "this node is behind the leader or has none; nothing was changed: send it again, or to another node"};
+}
+
+}  // namespace
+
+Outcome execute(const Context& context, const auth::Caller& caller, const Request& request, query::ResultSink& sink) {
+    const Run run{context, caller, request, sink};
+    auto parsed = parse_one(request.text);
+    if (!parsed) return {parsed.error()};
+    if (auto refused = check_role(run, parsed.value())) return std::move(*refused);
+    if (const Status known = check_names_current(run, parsed.value()); !known) return {known.error()};
+    return std::visit(
+        [&](auto& one) {
+            if constexpr (requires { one.sent; }) one.sent = {caller.name, request.text};
+            return perform(run, one);
+        },
+        parsed.value());
+}
+
+}  // namespace weir::statement

@@ -1,0 +1,53 @@
+// Runs one SQL statement for a caller, whatever protocol brought it: checks role and scope, waits for the caller's own
+// writes, and sends reads to the query workers and definitions to the catalog.
+//
+// Thread-safe. execute() blocks until the statement is done or its time is over.
+#pragma once
+
+#include "auth/authenticator.h"
+#include "base/limits.h"
+#include "base/result.h"
+#include "query/pool.h"
+#include "statement/context.h"
+#include "statement/freshness.h"
+
+#include <cstdint>
+#include <functional>
+#include <string>
+#include <vector>
+
+namespace weir::statement {
+
+struct Request {
+    std::string text;
+    std::vector<query::OwnedValue> parameters = {};
+    std::vector<ShardIndex> min_index = {};  // empty: wait briefly for `committed`
+    std::int64_t timeout_ms = limits::sql_timeout_ms_default;
+    std::int64_t rows_max = limits::sql_rows_default;
+    std::int64_t arrived_us = 0;  // monotonic; the timeout runs from here
+    LogIndex committed = {};      // of the home shard, at arrival
+    // Called before a read's first column. From `deadline_us` on, the sink must not wait for its client any more.
+    std::function<void(const Freshness&, std::int64_t deadline_us)> on_read = {};
+
+    std::int64_t deadline_us() const { return arrived_us + timeout_ms * 1000; }
+};
+
+// What an error is about. Protocols report these differently although their Errc can be the same.
+enum class Cause : std::uint8_t {
+    statement,
+    role,          // forbidden: it needs an admin
+    access,        // forbidden: a read-only page, or a name outside of the key's scope
+    cancel_query,  // cancelled: by CANCEL QUERY, so the client should not run it again
+};
+
+struct Outcome {
+    // Errors: those of sql::parse(), Pool::run() and the catalog; forbidden, recovering, disk_full.
+    // A statement that is no read has no rows, and its applied_index shows its effect.
+    Result<query::QuerySummary> summary;
+    Cause cause = Cause::statement;
+};
+
+// Only reads use `sink`.
+Outcome execute(const Context& context, const auth::Caller& caller, const Request& request, query::ResultSink& sink);
+
+}  // namespace weir::statement
