@@ -111,6 +111,26 @@ TEST_CASE("everything arrives, in order, in batches") {
     CHECK(r.out.ends_with("}\n"));
 }
 
+TEST_CASE("a file is read no further ahead than one read and the requests on their way") {
+    const std::string line = "{\"text\":\"" + std::string(1000, 'x') + "\"}\n";
+    std::string text;
+    while (text.size() < 2'000'000)
+        text += line;
+    EventInput input = input_of(text);
+    std::int64_t received = 0, ahead_max = 0;
+    {
+        test::FakeServer server([&, fd = input.fd()](const test::FakeRequest& request) {
+            received += static_cast<std::int64_t>(request.body.size());
+            ahead_max = std::max<std::int64_t>(ahead_max, lseek(fd, 0, SEEK_CUR) - received);
+            return stored(request);
+        });
+        test::Capture capture;
+        CHECK(run_produce(capture.console, server.choice(), std::move(input), quick()) == Exit::ok);
+    }
+    CHECK(received == static_cast<std::int64_t>(text.size()));
+    CHECK(ahead_max < 600'000);
+}
+
 TEST_CASE("a gzip file that is cut off is a failure, whatever arrived, and half a line is not sent") {
     // Stored, not compressed: where the text is cut is known.
     const std::string out = ::weir::test::gzipped(lines(20), 0);

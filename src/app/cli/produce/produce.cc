@@ -165,6 +165,9 @@ void Producer::take_input(bool take_less) {
 }
 
 void Producer::read_input() {
+    // One read can hold many batches. They go first, or the input would pile up in memory.
+    take_input(false);
+    if (!wants_input()) return;
     if (const Status read = input_.read_some(); !read) {
         input_failed_ = true;
         input_error_ = read.error().detail;
