@@ -148,8 +148,12 @@ interface How {
   timeoutMs?: number;
   signal?: AbortSignal;
 }
-const answerTo = (statement: string, { timeoutMs, signal: abort }: How) =>
-  text("/v1/sql", { body: JSON.stringify({ query: statement, timeout_ms: timeoutMs }), type: "application/json", signal: abort });
+// The page's own queries begin with this, so that the query log can tell them from what people run.
+export const pageMark = "/* page */";
+export function answerTo(statement: string, { timeoutMs, signal: abort }: How) {
+  const query = /^\s*(select|with|explain)\b/i.test(statement) ? `${pageMark} ${statement}` : statement;
+  return text("/v1/sql", { body: JSON.stringify({ query, timeout_ms: timeoutMs }), type: "application/json", signal: abort });
+}
 
 // One statement. Numbers that a double would change are Exact.
 export const sql = async (statement: string, how: How = {}) => parse(await answerTo(statement, how), { exact: true }) as unknown as SqlAnswer;

@@ -10,7 +10,7 @@ import { useKeys } from "./keys.ts";
 import { socketBlocked } from "./live.ts";
 import { match, type Page, type PageProps, pages } from "./pages.ts";
 import { theme, zone } from "./prefs.ts";
-import { go, Link, path } from "./router.tsx";
+import { base, go, Link, path } from "./router.tsx";
 import { said } from "./say.ts";
 import { Help, helpOpen, Palette, paletteOpen } from "./ui/menu.tsx";
 import { Icon } from "./ui/icons.tsx";
@@ -145,13 +145,21 @@ function Health() {
   return <Status tone="off">Connecting</Status>;
 }
 
+// This address on the other nodes of the cluster, as they were last known.
+function OtherNodes() {
+  const others = cluster.value?.nodes.filter((n) => n.name !== cluster.value?.node && n.address !== "") ?? [];
+  if (others.length === 0) return null;
+  return <>Open it on {others.map((n, i) => <>{i > 0 && " or "}<a href={`${location.protocol}//${n.address}${base}${path.value}${location.search}`}>{n.name}</a></>)}.</>;
+}
+
 // `saysItself`: the view below has a headline about the cluster.
 function NodeBanner({ saysItself }: { saysItself: boolean }) {
   const n = node.value;
   if (n.state === "down")
     return (
       <div class="banner err" role="alert">
-        <Icon name="warn" /> No connection to the server since {clock(n.since, { withMs: false })} {zoneName()}. This page shows older data and keeps trying to reconnect.
+        <Icon name="warn" />
+        <span>No connection to the server since {clock(n.since, { withMs: false })} {zoneName()}. This page shows older data and keeps trying to reconnect. <OtherNodes /></span>
       </div>
     );
   if (n.state !== "up") return null;

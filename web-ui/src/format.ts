@@ -6,7 +6,7 @@ export type Num = number | Exact | null | undefined;
 const thin = (text: string) => text.replace(/\B(?=(\d{3})+(?!\d))/g, ",");
 
 // The name of so many things, of their plural: 1 event, 2 events, 1.50 entries. A rate is not a thing.
-export const noun = (value: Num | string, plural: string) => (Number(value) === 1 && !plural.includes("/") ? plural.replace(/ies$/, "y").replace(/(?<=sh)es$|s$/, "") : plural);
+export const noun = (value: Num | string, plural: string) => (Number(value) === 1 && plural.length > 2 && !plural.includes("/") ? plural.replace(/ies$/, "y").replace(/(?<=sh)es$|s$/, "") : plural);
 
 // 1,234,567 or 1,234,567 events: every digit, of numbers that no double holds too.
 export function full(value: Num | string, things = ""): string {
@@ -77,6 +77,39 @@ export function withUnit(value: Num, unit: string): string {
   if (unit === "bytes/s") return `${bytes(value)}/s`;
   if (unit === "seconds") return seconds(value);
   return `${count(value)} ${unit === "events/s" ? "ev/s" : noun(value, unit)}`;
+}
+
+// A user's value and its unit, to be shown side by side: ["€ 65,324", ""], ["1.20", "%"], ["3.10", "MiB"].
+export function amount(value: Num | string, unit = ""): [string, string] {
+  if (value === null || value === undefined) return ["–", ""];
+  const n = Number(value);
+  if (unit === "bytes" || unit === "seconds") {
+    const text = withUnit(n, unit);
+    return [text.slice(0, text.lastIndexOf(" ")), text.slice(text.lastIndexOf(" ") + 1)];
+  }
+  const number = /^-?\d+$/.test(String(value)) ? full(value) : Math.abs(n) >= 1e21 ? String(n) : Math.abs(n) >= 100 ? full(n.toFixed(0)) : significant(n);
+  return /^\p{Sc}$/u.test(unit) ? [`${unit} ${number}`, ""] : [number, unit];
+}
+
+const unitsMs = { ms: 1, s: 1000, m: 60_000, h: 3_600_000, d: 86_400_000, w: 604_800_000, mo: 2_678_400_000, y: 31_622_400_000 } as Record<string, number>;
+// Of "90s" or "1mo". Months and years count as their longest.
+export function durationMs(text: string): number | undefined {
+  const found = /^(\d+)([a-z]+)$/.exec(text);
+  return (found && Number(found[1]) * (unitsMs[found[2]!] ?? 0)) || undefined;
+}
+
+// 1 hour, 10 seconds
+export function period(ms: number): string {
+  const [size, name] = ([[86_400_000, "days"], [3_600_000, "hours"], [60_000, "minutes"]] as const).find(([size]) => ms % size === 0) ?? [1000, "seconds"];
+  return full(ms / size, name);
+}
+
+// Of "1GiB".
+export function sizeBytes(text: string): number | undefined {
+  const found = /^(\d+)\s*([KMGT]i?B|B)?$/.exec(text);
+  if (!found) return undefined;
+  const unit = found[2] ?? "B";
+  return Number(found[1]) * (unit.includes("i") ? 1024 : 1000) ** "BKMGT".indexOf(unit[0]!);
 }
 
 const pad = (n: number, width = 2) => String(n).padStart(width, "0");

@@ -18,13 +18,14 @@ export interface Page {
 }
 
 export const pages: Page[] = [
-  { id: "overview", title: "Overview", path: "/", rail: "overview", key: "o", about: "what flows, what came of it, is all well", manual: "monitoring" },
+  { id: "overview", title: "Overview", path: "/", rail: "overview", key: "o", about: "rates, latency, and what needs attention", manual: "monitoring" },
   { id: "streams", title: "Streams", path: "/streams", rail: "streams", key: "s", about: "every stream, its rate and size", manual: "streams" },
   { id: "stream", title: "Stream", path: "/s/", of: "streams", about: "one stream: live events, schema, settings", manual: "sending" },
   { id: "views", title: "Views", path: "/views", rail: "views", key: "v", about: "windows that are counted and summed", manual: "windows" },
   { id: "view", title: "View", path: "/v/", of: "views", about: "one view: rows, open windows, late rows", manual: "windows#when-a-window-is-complete" },
   { id: "dead-letters", title: "Dead letters", path: "/dead-letters", rail: "dead", key: "d", about: "events that did not fit, by reason", manual: "sending#rejected-events" },
   { id: "sql", title: "SQL", path: "/sql", rail: "sql", key: "q", about: "ask anything", manual: "sql" },
+  { id: "pipeline", title: "Pipeline", path: "/pipeline", rail: "pipeline", key: "p", about: "what feeds what, with rates and lag", manual: "monitoring" },
   { id: "queries", title: "Saved queries", path: "/queries", rail: "saved", key: "b", about: "queries that were kept", manual: "sql#saved-queries" },
   { id: "query-log", title: "Query log", path: "/query-log", rail: "clock", key: "l", about: "running and recent queries; cancel a slow one", manual: "sql#slow-queries" },
   { id: "boards", title: "Metrics", path: "/boards", rail: "metrics", key: "m", about: "the server's own metrics", manual: "monitoring" },

@@ -2,6 +2,8 @@
 // API has counters, and what came between two looks is a rate.
 import { signal } from "@preact/signals";
 import { get } from "./api.ts";
+import { ago, millis } from "./format.ts";
+import { serverNow } from "./views.ts";
 
 export interface StreamRow {
   name: string;
@@ -9,12 +11,15 @@ export interface StreamRow {
   events: number;
   bytes: number;
   received: number;
+  stored: number;
+  refused: number;
   duplicate: number;
   dead_lettered: number;
   retain: string; // "7d"
   retain_bytes: number | null;
+  last_event_at: string | null;
 }
-const fields = "name,partitions,events,bytes,received,duplicate,dead_lettered,retain,retain_bytes";
+const fields = "name,partitions,events,bytes,received,stored,refused,duplicate,dead_lettered,retain,retain_bytes,last_event_at";
 
 const kept = 40; // looks a stream
 interface Sample {
@@ -57,3 +62,15 @@ export function ratesOf(name: string): (number | null)[] {
   });
 }
 export const rateOf = (name: string) => ratesOf(name).at(-1) ?? null;
+
+export const lastEventMs = (s: StreamRow) => millis(s.last_event_at) ?? 0;
+export const lastEvent = (s: StreamRow) => (s.last_event_at ? ago(lastEventMs(s), serverNow()) : s.stored > 0 ? "–" : "never");
+export const isSilent = (s: StreamRow) => serverNow() - lastEventMs(s) > 300_000;
+
+// Over all looks, so that streams with similar rates do not change places with each look.
+function meanRate(name: string) {
+  const known = samples.get(name) ?? [];
+  return known.length < 2 ? 0 : (known.at(-1)!.received - known[0]!.received) / (known.at(-1)!.at - known[0]!.at);
+}
+export const busiestFirst = (a: StreamRow, b: StreamRow) =>
+  meanRate(b.name) - meanRate(a.name) || Number(isSilent(a)) - Number(isSilent(b)) || b.events - a.events || (a.name < b.name ? -1 : 1);

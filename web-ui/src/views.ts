@@ -1,6 +1,7 @@
 // What the server says of views: their state, their watermarks, their windows, and why the oldest is still open.
 import { get, ident, node, Problem, quote, rows } from "./api.ts";
 import * as f from "./format.ts";
+import { shownStatement } from "./sql/shown.ts";
 
 export interface ViewInfo {
   name: string;
@@ -12,6 +13,8 @@ export interface ViewInfo {
   filtered: f.Num;
   windowed: f.Num;
   late: f.Num;
+  windows?: string | null; // tumble or hop; null: it has no window
+  replacement_progress?: f.Num; // 0 to 1 while CREATE OR REPLACE builds the new definition
 }
 export interface Mark {
   partition: number;
@@ -124,7 +127,7 @@ export function reason(s: Standing): Reason {
 }
 
 export const standing = (v: ViewInfo): { tone: "ok" | "warn" | "err"; word: string } =>
-  v.state === "live" ? { tone: "ok", word: "live" } : v.state === "building" ? { tone: "warn", word: `building, ${f.percent(Number(v.progress), 1)}` } : { tone: "err", word: v.state };
+  v.state === "live" ? { tone: "ok", word: v.replacement_progress == null ? "live" : `live, ${f.percent(Number(v.replacement_progress), 1)} replaced` } : v.state === "building" ? { tone: "warn", word: `building, ${f.percent(Number(v.progress), 1)}` } : { tone: "err", word: v.state };
 
 // What EXPLAIN VIEW tells: the definition, its lateness, and from that which columns are measured and which are keys.
 export interface Definition {
@@ -132,33 +135,39 @@ export interface Definition {
   statement: string;
   lateness: string;
   size: string;
-  measures: Map<string, string>; // column -> the aggregate that sums it up: sum, min, max, avg
+  withholds: boolean; // EMIT FINAL: an open window has no rows yet
+  measures: Map<string, string>; // column -> what combines its values across keys: sum, min, max; or "", if nothing does
 }
-const split = (list: string) => {
-  const out: string[] = [];
+// The items of the SELECT list: up to the FROM that stands outside of parentheses and quotes.
+function selected(statement: string): string[] {
+  const items = [""];
   let depth = 0;
-  let from = 0;
-  for (let i = 0; i < list.length; i++) {
-    const c = list[i]!;
-    if (c === "(") depth++;
-    else if (c === ")") depth--;
-    else if (c === "," && depth === 0) {
-      out.push(list.slice(from, i));
-      from = i + 1;
-    }
+  for (const [token] of statement.slice(statement.search(/\bAS\s+SELECT\b/i)).replace(/^AS\s+SELECT/i, "").matchAll(/'[^']*'|"[^"]*"|\w+|[^]/g)) {
+    depth += token === "(" ? 1 : token === ")" ? -1 : 0;
+    if (depth === 0 && token.toUpperCase() === "FROM") break;
+    if (depth === 0 && token === ",") items.push("");
+    else items[items.length - 1] += token;
   }
-  return [...out, list.slice(from)];
-};
+  return items;
+}
+const aggregate = /\b(count|sum|total|min|max|avg|first|last|approx_\w+|arg_?m(?:in|ax)|m(?:in|ax)_by|(?:first|last)_value|var\w*|stddev\w*)\s*\(/i;
 export function readDefinition(lines: string[]): Definition {
-  const statement = lines.find((l) => /^CREATE\s/i.test(l)) ?? "";
-  const windows = lines.find((l) => l.startsWith("windows of")) ?? "";
-  const list = /\bSELECT\b([\s\S]*?)\bFROM\s+TUMBLE\b/i.exec(statement)?.[1] ?? "";
+  const stored = lines.find((l) => /^CREATE\s/i.test(l)) ?? "";
   const measures = new Map<string, string>();
-  for (const item of split(list)) {
-    const found = /^\s*(\w+)\s*\([\s\S]*\)[\s\S]*?(?:\bAS\s+)?("[^"]+"|\w+)\s*$/i.exec(item);
-    if (!found) continue;
-    const how = found[1]!.toLowerCase();
-    measures.set(found[2]!.replaceAll('"', ""), ["min", "max", "avg"].includes(how) ? how : "sum");
+  for (const item of selected(stored)) {
+    const [, expression = "", name = ""] = /^\s*([^]*?)\s+AS\s+("(?:[^"]|"")+"|\w+)\s*$/i.exec(item) ?? [];
+    if (!aggregate.test(expression)) continue;
+    let outer = expression;
+    while (/\([^()]*\)/.test(outer)) outer = outer.replace(/\([^()]*\)/g, "");
+    const alone = /\bDISTINCT\b/i.test(expression) ? "" : /^(count|sum|total|min|max)(\s+FILTER\s*)?$/i.exec(outer)?.[1]?.toLowerCase() ?? "";
+    measures.set(name.replace(/^"|"$/g, "").replaceAll('""', '"'), alone === "count" || alone === "total" ? "sum" : alone);
   }
-  return { lines, statement, measures, lateness: /LATENESS (\w+)/.exec(windows)?.[1] ?? "", size: /windows of (\w+)/.exec(windows)?.[1] ?? "" };
+  return {
+    lines: lines.filter((l) => l !== stored),
+    statement: shownStatement(stored),
+    measures,
+    lateness: /\bLATENESS (\w+)/.exec(stored)?.[1] ?? "",
+    size: /\bFROM\s+(?:TUMBLE|HOP)\s*\((?:"[^"]*"|[^,])*,\s*(\w+)/i.exec(stored)?.[1] ?? "",
+    withholds: /\bEMIT FINAL\b/.test(stored),
+  };
 }

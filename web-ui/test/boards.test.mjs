@@ -30,7 +30,7 @@ test("every tile has a series behind it, with its unit, and is a statement that 
       assert.ok((await node.sql(q)).rows.length > 0, link);
     }
   }
-  assert.equal(tiles, 23);
+  assert.equal(tiles, 24);
   assert.ok(series.length >= 30);
   noFaults(page);
   await page.context().close();
@@ -59,7 +59,7 @@ test("SQL of the last hour, and of a whole day", async () => {
   await page.context().close();
 });
 
-test("axes say their unit and their zone; what is counted has no halves", async () => {
+test("axes say their unit, the crosshair its zone; what is counted has no halves", async () => {
   const first = (page) =>
     page.addInitScript(() => {
       const draw = CanvasRenderingContext2D.prototype.fillText;
@@ -79,7 +79,7 @@ test("axes say their unit and their zone; what is counted has no halves", async 
   const texts = await drawn.jsonValue();
   assert.ok(texts.some((t) => /^entr(y|ies)$/.test(t)), texts.join());
   assert.ok(!texts.some((t) => t.includes(".")), texts.join());
-  assert.equal(await chart.locator(".chart-at").textContent(), "+05:30");
+  assert.equal(await chart.locator(".chart-at").textContent(), "");
   await chart.locator(".chart-box").press("ArrowLeft");
   await chart.locator(".chart-at", { hasText: /^at \d\d:\d\d:\d\d \+05:30$/ }).waitFor();
   noFaults(page);

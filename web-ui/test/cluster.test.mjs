@@ -76,7 +76,7 @@ test("behind a proxy without WebSockets, the page says so and still has numbers"
   const page = await tab(`${await proxy(node, "", {}, { webSockets: false })}/`, { expectErrors: true });
   await page.locator(".banner").getByText("must forward the Upgrade, Connection and Host headers").waitFor();
   await page.locator(".headline.warn").getByText("this page gets no live updates").waitFor();
-  await page.locator(".tile-value", { hasText: "MiB" }).first().waitFor();
+  await page.locator(".meter b", { hasText: "MiB" }).first().waitFor();
   await accessible(page);
   await shot(page, "no-websocket");
   await page.getByRole("link", { name: "How to configure a proxy" }).click();

@@ -129,7 +129,7 @@ test("Ctrl+K goes anywhere by name, with the keyboard alone", async () => {
 
 test("the keyboard reaches everything, with a ring that is seen", async () => {
   const page = await tab(`${node.url}/`);
-  await page.locator(".chart-box canvas").first().waitFor();
+  await page.locator(".meter").first().waitFor();
   assertWalk(await walk(page));
   await page.context().close();
 });
@@ -216,7 +216,7 @@ test("a node that is gone is said, what was there stays, and it comes back by it
   const { folder, port } = mortal;
   await mortal.stop();
   await page.getByText(/No connection to the server since/).waitFor();
-  await page.getByRole("heading", { name: "Busiest streams" }).waitFor();
+  await page.getByRole("heading", { name: "Streams", exact: true }).waitFor();
   await page.locator(".stale-line").first().waitFor();
   await accessible(page);
   await shot(page, "node-down");
@@ -284,7 +284,7 @@ test("on a telephone what belongs to a heading stands in its line", async () => 
     const [a, b] = [await heading.boundingBox(), await copy.boundingBox()];
     assert.ok(b.y < a.y + a.height && b.x + b.width <= narrow.width, `${at}: ${JSON.stringify([a, b])}`);
   }
-  for (const at of ["/", "/cluster"]) {
+  for (const at of ["/boards", "/cluster"]) {
     await visit(page, at);
     await page.locator(".chart-box canvas").nth(1).waitFor();
     const below = await page.locator(".chart figcaption").evaluateAll((all) => all.filter((c) => c.querySelector("button").getBoundingClientRect().top > c.firstChild.getBoundingClientRect().bottom).map((c) => c.textContent));

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import test from "node:test";
-import { everyLook, narrow, Node, noFaults, shot, tab, until } from "./harness.mjs";
+import { everyLook, narrow, Node, noFaults, shot, startCluster, tab, until } from "./harness.mjs";
 
 const node = await Node.start();
 await node.sql("CREATE STREAM access (id TEXT, status INTEGER NOT NULL CHECK (status BETWEEN 100 AND 599), DEDUP KEY (id) WITHIN 1h)");
@@ -9,8 +9,9 @@ await node.send("access", [...Array.from({ length: 900 }, (_, i) => ({ id: Strin
 test("the overview, in every theme and size", async () => {
   await everyLook(`${node.url}/`, "overview", async (page) => {
     await page.locator(".headline.ok, .headline.warn").waitFor();
-    await page.locator(".chart-box canvas").nth(5).waitFor();
-    await page.locator(".tile-value", { hasText: "MiB" }).first().waitFor();
+    await page.locator(".meter b", { hasText: "MiB" }).first().waitFor();
+    await page.locator(".attention li", { hasText: /access got 20 dead letters in the last hour\. Example: .*9999/ }).getByRole("link", { name: "Show dead letters" }).waitFor();
+    assert.deepEqual(await page.locator(".path .tile-name").allTextContents(), ["Ingest rate", "Ingest latency", "Visible to SQL after", "Complete in views after"]);
   });
 });
 
@@ -64,7 +65,7 @@ test("a narrow chart of four minutes has more than one time below it, each withi
       };
     });
   };
-  const page = await tab(`${node.url}/`, { first, size: narrow });
+  const page = await tab(`${node.url}/boards`, { first, size: narrow });
   await page.locator(".chart canvas").first().waitFor();
   await until(() => page.evaluate(() => globalThis.drawn.length > 0), "times are drawn");
   const drawn = await page.evaluate(() => globalThis.drawn);
@@ -74,7 +75,7 @@ test("a narrow chart of four minutes has more than one time below it, each withi
 });
 
 test("a chart is read by the keyboard, and as a table", async () => {
-  const page = await tab(`${node.url}/?span=5m`);
+  const page = await tab(`${node.url}/boards?span=5m&board=storage`);
   const chart = page.getByRole("img", { name: /^Memory, last/ });
   await chart.waitFor();
   await chart.locator("canvas").waitFor();
@@ -98,9 +99,25 @@ test("the first run: a box with this server's address, green when the first even
   await page.getByText("The first event is stored in").waitFor();
   await page.getByRole("heading", { name: "The first event has arrived" }).waitFor();
   await shot(page, "first-run-green");
-  await page.getByRole("button", { name: "Go on" }).click();
+  await page.getByRole("button", { name: "Continue" }).click();
   await page.getByRole("heading", { name: "Overview" }).waitFor();
   await page.getByText("1 event received, by outcome").waitFor();
   noFaults(page);
+  await page.context().close();
+});
+
+test("a follower shows the cluster's rate, and links to the other nodes when it is gone", async () => {
+  const nodes = await startCluster();
+  let leader;
+  await until(async () => (leader = JSON.parse((await nodes.n1.ask("/v1/cluster")).text).leader), "a leader");
+  await until(async () => (await nodes[leader].ask("/v1/streams/s/events", { body: "{}" })).status === 200, "the first event");
+  const follower = nodes[leader === "n1" ? "n2" : "n1"];
+  const page = await tab(`${follower.url}/?span=5m`, { expectErrors: true });
+  await until(async () => {
+    await nodes[leader].send("s", [{}]);
+    return (await page.getByText(/one stream received .* events\/s/).count()) > 0;
+  }, "the rate of events that the leader received");
+  await follower.stop();
+  assert.equal(await page.getByRole("alert").getByRole("link", { name: leader }).getAttribute("href"), `${nodes[leader].url}/?span=5m`);
   await page.context().close();
 });

@@ -13,7 +13,12 @@ test("a running query is listed and cancelled; recent ones are sorted by time", 
   const cancel = page.getByRole("button", { name: "Cancel query 1" });
   await cancel.waitFor();
   await node.sql("SELECT '<b>quick</b>'");
+  await node.sql("/* page */ SELECT 'own'");
   await page.getByText("SELECT '<b>quick</b>'").waitFor();
+  await page.getByLabel("Show the page's own queries").check();
+  await page.getByText("SELECT 'own'").waitFor();
+  await page.getByLabel("Show the page's own queries").uncheck();
+  await page.getByText("SELECT 'own'").waitFor({ state: "detached" });
   await looks(page, "query-log");
   await cancel.click();
   assert.equal(JSON.parse((await answer).text).code, "cancelled");
@@ -33,9 +38,9 @@ test("with a key for some streams, the page shows those streams, who changed the
   await node.ask("/v1/streams/shop_orders/events", { key: "shop", body: '{"id":"1"}' });
   const first = (page) => page.addInitScript(() => sessionStorage.setItem("weir.key", "shop"));
   const page = await tab(node.url, { expectErrors: true, first });
-  await page.getByText("This key cannot read the server's metrics.").waitFor();
+  await page.getByText("This key can see one stream.").waitFor();
   await page.getByRole("link", { name: "shop_orders" }).waitFor();
-  assert.doesNotMatch(await page.locator("main").innerText(), /payroll|No events/);
+  assert.doesNotMatch(await page.locator("main").innerText(), /payroll|No events|not allowed/);
   await looks(page, "overview-limited");
   await page.goto(`${node.url}/s/shop_orders/settings`);
   await page.getByRole("region", { name: "Changes" }).getByRole("cell", { name: "ops", exact: true }).waitFor();

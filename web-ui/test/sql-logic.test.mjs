@@ -103,6 +103,11 @@ test("files have every value as it came", () => {
   assert.equal(JSON.parse(all("json")).length, 3);
 });
 
+test("CSV keeps text that looks like a formula as text, and numbers as numbers", () => {
+  const result = { columns: [{ name: "=a", type: "" }], rows: ['["=1+1"]', '["@x"]', "[-1]"] };
+  assert.equal([...files.parts(result, "csv")].join(""), "'=a\r\n'=1+1\r\n'@x\r\n-1\r\n");
+});
+
 test("columns of one name are told apart in every file, by a name that no other column has", () => {
   const result = { columns: ["a", "a", "a_2", "a", "b"].map((name) => ({ name, type: "" })), rows: ["[1,2,3,4,5]"] };
   const all = (format) => [...files.parts(result, format)].join("");

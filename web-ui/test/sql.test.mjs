@@ -31,7 +31,7 @@ test("a chart by the types of the result, in every look; it is in the address", 
   await page.getByRole("list", { name: "cents" }).waitFor();
   assert.equal(new URL(page.url()).searchParams.get("view"), "chart");
   const [{ rows }] = [await node.sql("SELECT sum(cents) FROM orders GROUP BY country ORDER BY 1 DESC")];
-  assert.deepEqual(await page.locator(".tally b").allTextContents(), rows.map((r) => String(r[0])));
+  assert.deepEqual(await page.locator(".tally b").allTextContents(), rows.map((r) => r[0].toLocaleString("en")));
   await shot(page, "sql-bars");
   await accessible(page);
   noFaults(page);
@@ -42,23 +42,23 @@ test("what a chart draws and how long a statement may take are in the address, u
   const page = await tab(at("SELECT window_start, country, n, cents, cents AS n FROM orders_1m ORDER BY 1, 2", "&view=chart"));
   const select = (p, name) => p.getByRole("combobox", { name });
   const more = () => Object.fromEntries([...new URL(page.url()).searchParams].filter(([name]) => !["q", "view"].includes(name)));
-  await select(page, "value").selectOption("cents");
+  await select(page, "Value").selectOption("cents");
   assert.deepEqual(more(), { y: "cents" });
-  await select(page, "split by").selectOption("nothing");
+  await select(page, "Split by").selectOption("nothing");
   await page.getByText("Several rows have the same time").waitFor();
-  await select(page, "value").selectOption("n_2");
+  await select(page, "Value").selectOption("n_2");
   await select(page, "within").selectOption("1 m");
   assert.deepEqual(more(), { y: "n_2", by: "-", timeout_ms: "60000" });
   const asked = [];
   const other = await tab(page.url(), { first: (p) => p.on("request", (r) => r.url().endsWith("/v1/sql") && asked.push(r.postData())) });
   await other.getByText("Several rows have the same time").waitFor();
   const shown = (name) => select(other, name).evaluate((e) => e.selectedOptions[0].textContent);
-  assert.deepEqual([await shown("value"), await shown("split by"), await shown("within")], ["n_2", "nothing", "1 m"]);
+  assert.deepEqual([await shown("Value"), await shown("Split by"), await shown("within")], ["n_2", "nothing", "1 m"]);
   assert.ok(asked.some((body) => body.includes('"timeout_ms":60000')));
-  await select(page, "split by").selectOption("country");
+  await select(page, "Split by").selectOption("country");
   await select(page, "within").selectOption("10 s");
   assert.deepEqual(more(), { y: "n_2" });
-  await select(page, "along").selectOption("country");
+  await select(page, "Axis").selectOption("country");
   await page.getByRole("list", { name: "n" }).waitFor();
   assert.deepEqual(more(), { x: "country" });
   for (const p of [page, other]) {

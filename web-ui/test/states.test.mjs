@@ -20,6 +20,7 @@ const views = [
   ["view", "/v/hits", ".live-rows td"],
   ["dead-letters", "/dead-letters", ".reasons td"],
   ["sql", "/sql?q=SELECT%201", ".grid-table td"],
+  ["pipeline", "/pipeline", ".flow-box"],
   ["queries", "/queries", ".queries li"],
   ["query-log", "/query-log", ".query-log td"],
   ["boards", "/boards?span=5m", ".chart-box"],

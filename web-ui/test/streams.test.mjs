@@ -24,8 +24,22 @@ test("all streams come with one request, and few rows are there at a time", asyn
   await page.context().close();
 });
 
-test("sorting and filtering are in the address", async () => {
+test("the busiest stream comes first; silent streams and those with dead letters can be listed alone", async () => {
+  await node.send("s0009", ["broken"]);
   const page = await tab(`${node.url}/streams`);
+  const table = page.getByRole("table", { name: "Streams" });
+  await table.getByRole("row").nth(1).getByRole("link", { name: "s0007" }).waitFor();
+  assert.match(await table.getByRole("row").nth(1).textContent(), /just now| ago/);
+  await page.getByRole("button", { name: "With dead letters" }).click();
+  await page.locator("[aria-rowcount='2']").getByRole("link", { name: "s0009" }).waitFor();
+  await page.getByRole("button", { name: /^Silent/ }).click();
+  await page.locator(`[aria-rowcount='${many}']`).waitFor();
+  noFaults(page);
+  await page.context().close();
+});
+
+test("sorting and filtering are in the address", async () => {
+  const page = await tab(`${node.url}/streams?sort=name`);
   await page.getByRole("button", { name: "Events kept" }).click();
   await page.getByRole("row").nth(1).getByRole("link", { name: "s0007" }).waitFor();
   assert.match(page.url(), /sort=-events/);
@@ -49,7 +63,7 @@ test("of a thousand streams those that differ at their end are told apart, in ev
   await link.waitFor();
   for (const width of [360, 375, 390, 900, 1100, 1240, 1280]) {
     await page.setViewportSize({ ...wide, width });
-    assert.ok(await link.evaluate((a) => a.scrollHeight <= a.clientHeight), `the name is cut at ${width}`);
+    assert.ok(await link.evaluate((a) => a.querySelector(".short > :last-child").getBoundingClientRect().right <= a.parentElement.getBoundingClientRect().right + 1), `the name's end is cut at ${width}`);
     const table = await page.getByRole("table", { name: "Streams" }).boundingBox();
     const last = await page.locator("[role=columnheader]:visible").last().boundingBox();
     assert.ok(last.x + last.width <= table.x + table.width, `the last column is cut at ${width}`);

@@ -22,8 +22,8 @@ test("a view's rows, in every theme and size", async () => {
   await everyLook(view, "view-rows", async (page) => {
     await page.locator(".live-rows tbody tr").nth(20).waitFor();
     await page.locator(".chart-box canvas").waitFor();
-    await page.getByText("open window: not final yet").waitFor(); // or the last window looks like an outage
-    assert.equal(await page.locator(".legend b").innerText(), "10"); // of the last closed window: the open one has 1 so far
+    await page.getByText("still filling").waitFor(); // or the last window looks like an outage
+    assert.equal(await page.locator(".legend b").innerText(), "10"); // not of the window that still fills: it has 1 so far
   });
 });
 
@@ -34,7 +34,7 @@ test("its windows against the watermark, in every theme and size", async () => {
 test("its late rows, in every theme and size", async () => {
   await everyLook(`${view}/late`, "view-late", async (page) => {
     await page.getByRole("heading", { name: "Late events" }).waitFor();
-    await page.locator("summary").first().click();
+    await page.locator(".cell-raw summary").first().click();
     await page.getByText('"id": "elate"').waitFor();
   });
 });
@@ -50,8 +50,9 @@ test("its definition, in every theme and size", async () => {
 
 test("why a window is open, in a sentence: which partition holds it, for how long it is silent, what moves it", async () => {
   const page = await tab(view);
-  const why = page.locator(".headline");
-  await why.getByText(/The window .* is open: it waits for partition 0(, idle for .*)?\. The watermark stands at /).waitFor();
+  const why = page.locator(".why");
+  await why.getByText(/The window .* is open: it waits for partition 0(, idle for .*)?\./).click();
+  assert.equal(await page.locator(".headline").count(), 0, "no rows are withheld, so there is no warning");
   await why.getByText(/the stream has no IDLE AFTER\. FLUSH hits closes it now\./).waitFor();
   await page.getByText(/partition 0, idle for /).waitFor();
   await node.send("access", [event("moves", users[0], 36)]);
@@ -62,12 +63,30 @@ test("why a window is open, in a sentence: which partition holds it, for how lon
   await page.context().close();
 });
 
+test("EMIT FINAL warns of withheld rows; of 100 keys the largest eight are drawn, and the others together", async () => {
+  await node.sql("CREATE STREAM keyed (k TEXT, ts TIMESTAMP, EVENT TIME ts DELAY 0s) PARTITIONS 1");
+  await node.sql("CREATE MATERIALIZED VIEW finals AS SELECT window_start, k, count(*) AS n FROM TUMBLE(keyed, 1m) GROUP BY 1, 2 EMIT FINAL");
+  await node.send("keyed", [...Array.from({ length: 108 }, (_, i) => ({ k: `k${i % 100}`, ts: at(0) })), { k: "k0", ts: at(2) }]);
+  const page = await tab(`${node.url}/v/finals?by=k`);
+  await page.locator(".headline.warn", { hasText: "1 open window has no rows yet." }).waitFor();
+  await page.locator(".legend", { hasText: "others 92" }).waitFor();
+  assert.equal(await page.locator(".legend .key").count(), 9);
+  await page.getByRole("button", { name: "Total", exact: true }).click();
+  await page.locator(".tally li").nth(15).waitFor();
+  await page.getByRole("link", { name: "Definition" }).click();
+  await page.getByText(/^CREATE MATERIALIZED VIEW finals/).waitFor();
+  assert.doesNotMatch(await page.locator("main").innerText(), /SEMANTICS/);
+  noFaults(page);
+  await page.context().close();
+});
+
 test("FLUSH is not named where it would close nothing", async () => {
   await node.sql("CREATE STREAM one (ts TIMESTAMP, EVENT TIME ts DELAY 5m) PARTITIONS 1");
   await node.sql("CREATE MATERIALIZED VIEW ones AS SELECT window_start, count(*) AS n FROM TUMBLE(one, 1m) GROUP BY 1");
   await node.send("one", [{ ts: at(0) }, { ts: at(3) }]);
   const page = await tab(`${node.url}/v/ones`);
-  const why = page.locator(".headline");
+  const why = page.locator(".why");
+  await why.locator("summary").click();
   await why.getByText(/the stream has no IDLE AFTER\.$/).waitFor();
   const before = await node.sql("SELECT * FROM sys.open_windows WHERE view = 'ones'");
   await node.sql("FLUSH ones");
@@ -95,7 +114,7 @@ test("rows change as events come, through the one socket; paused they wait and s
   await node.send("access", [event("new2", users[1], 38, 504)]);
   await page.getByText(/^ ?paused, 1 row change behind/).waitFor();
   assert.equal(await page.getByRole("cell", { name: "504" }).count(), 0);
-  await page.getByRole("button", { name: "Go on" }).click();
+  await page.getByRole("button", { name: "Resume" }).click();
   await first.getByText("504").waitFor();
   let asked = 0;
   page.on("request", (r) => { if (r.postData()?.includes("SELECT * FROM hits")) asked++; });
@@ -205,9 +224,9 @@ test("a window whose state is dropped says so within a narrow window", async () 
 
 test("the chart has a line for each value of a key", async () => {
   const page = await tab(view);
-  await page.getByLabel("a line for each").selectOption("status");
+  await page.getByRole("group", { name: "Split by" }).getByRole("button", { name: "status" }).click();
   await page.locator(".legend", { hasText: "404" }).waitFor();
-  await page.getByLabel("column").selectOption("bytes");
+  await page.getByRole("group", { name: "Value" }).getByRole("button", { name: "bytes" }).click();
   assert.deepEqual([...new URL(page.url()).searchParams].sort(), [["by", "status"], ["y", "bytes"]]);
   await accessible(page);
   noFaults(page);
@@ -221,7 +240,7 @@ test("columns that are called as words of SQL are: the chart of a view, and a wi
   const page = await tab(`${node.url}/v/index?by=from`);
   await page.locator(".legend", { hasText: "here2" }).waitFor();
   await page.getByText("the newest 9").waitFor();
-  await page.getByLabel("a line for each").selectOption("all together");
+  await page.getByRole("button", { name: "nothing" }).click();
   await page.locator(".legend", { hasText: "here2" }).waitFor({ state: "detached" });
   await page.getByText("the newest 9").waitFor();
   await page.goto(`${node.url}/v/index?window=${at(8)}`);
@@ -232,7 +251,7 @@ test("columns that are called as words of SQL are: the chart of a view, and a wi
 });
 
 test("a chart that cannot be had says why", async () => {
-  const refuse = (route) => (route.request().postData()?.includes(" AS key ") ? route.fulfill({ status: 400, contentType: "application/problem+json", body: '{"code":"sql_error","detail":"integer overflow"}' }) : route.continue());
+  const refuse = (route) => (route.request().postData()?.includes("SELECT DISTINCT window_start") ? route.fulfill({ status: 400, contentType: "application/problem+json", body: '{"code":"sql_error","detail":"integer overflow"}' }) : route.continue());
   const page = await tab(view, { expectErrors: true, first: (p) => p.route("**/v1/sql", refuse) });
   await page.getByText("integer overflow").waitFor();
   await page.locator(".live-rows tbody tr").nth(20).waitFor();

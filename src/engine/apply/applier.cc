@@ -178,6 +178,10 @@ Status Applier::apply_batch(const log::BatchSection& section, const log::EntryBu
     touch(stream);
     stream.touched_partitions.insert(section.partition);
     counters_.records.fetch_add(section.count, std::memory_order_relaxed);
+    if (recovered_ && !section.stream.is_null()) {
+        auto& outcome = section.partition == dead_letter_partition ? counters_.dead_lettered : counters_.stored;
+        outcome.fetch_add(section.count, std::memory_order_relaxed);
+    }
     if (section.partition == dead_letter_partition) {
         stream.counters.dead_lettered += section.count;
         return {};

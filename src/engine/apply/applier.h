@@ -98,6 +98,8 @@ struct ApplyCounters {  // read by metrics
     std::atomic<std::uint64_t> entries{0}, records{0}, decoded_again{0}, from_wal{0}, row_commits{0}, rows{0},
         checkpoints{0}, log_syncs{0}, spills{0};
     std::atomic<std::uint64_t> late{0}, checkpoint_us{0}, checkpoint_index{0};
+    // Events by outcome since recovery ended, whichever node received them.
+    std::atomic<std::uint64_t> stored{0}, duplicate{0}, dead_lettered{0}, refused{0};
 };
 
 class Applier {
@@ -378,7 +380,7 @@ class Applier {
     std::deque<Unlink> unlinks_;
     std::deque<CopyOrder> copy_orders_;
     std::unique_ptr<store::Statement> put_applied_, put_ends_, put_journal_, put_known_ids_, put_counters_,
-        put_bad_times_, put_view_, put_watermark_, put_window_, delete_window_;
+        put_bad_times_, put_last_event_, put_view_, put_watermark_, put_window_, delete_window_;
     record::ColumnBatch scratch_;
 };
 

@@ -318,6 +318,7 @@ Status Applier::open_database() {
     put_ends_ = TRY(database_->prepare("INSERT OR REPLACE INTO _ends VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7)"));
     put_journal_ = TRY(database_->prepare("INSERT OR REPLACE INTO _journals VALUES (?1, ?2)"));
     put_known_ids_ = TRY(database_->prepare("INSERT OR REPLACE INTO _known_ids VALUES (?1, ?2)"));
+    put_last_event_ = TRY(database_->prepare("INSERT OR REPLACE INTO _last_events VALUES (?1, ?2)"));
     put_bad_times_ = TRY(database_->prepare("INSERT OR REPLACE INTO _bad_times VALUES (?1, ?2)"));
     put_counters_ = TRY(database_->prepare("INSERT OR REPLACE INTO _counters VALUES (?1, ?2, ?3, ?4, ?5)"));
     // No number of rows: triggers of the view's table count them (tables.h).

@@ -6,6 +6,7 @@
 #include "base/check.h"
 #include "os/thread.h"
 
+#include <algorithm>
 #include <utility>
 
 namespace weir::apply {
@@ -140,6 +141,11 @@ Status Applier::write_stream_rows(Stream& stream) {
     put_counters_->bind(4, number(stream.counters.dead_lettered));
     put_counters_->bind(5, number(stream.counters.refused));
     TRY(put_counters_->step());
+    if (stream.arrivals.first_ms != INT64_MIN) {
+        put_last_event_->bind(1, number(id));
+        put_last_event_->bind(2, number(std::ranges::max(stream.arrivals.last_ms)));
+        TRY(put_last_event_->step());
+    }
     if (stream.counters.bad_times > 0) {
         put_bad_times_->bind(1, number(id));
         put_bad_times_->bind(2, number(stream.counters.bad_times));

@@ -59,6 +59,10 @@ class Applier::Sections {
         stream->counters.duplicate += counts.duplicate;
         stream->counters.refused += counts.refused;
         stream->counters.bad_times += counts.bad_times;
+        if (self_.recovered_ && !counts.stream.is_null()) {
+            self_.counters_.duplicate.fetch_add(counts.duplicate, std::memory_order_relaxed);
+            self_.counters_.refused.fetch_add(counts.refused, std::memory_order_relaxed);
+        }
         self_.touch(*stream);
         return {};
     }

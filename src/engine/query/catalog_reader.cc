@@ -33,6 +33,7 @@ struct SystemTable {
     const char* select;  // with ?leader where the leader's name stands
     // Its first column names the stream or view that a row is about. Other tables are empty for a limited key.
     bool is_by_object = false;
+    std::size_t object_column = 0;  // if it is not the first
 };
 
 const std::array<SystemTable, 7>& system_tables() {
@@ -126,7 +127,15 @@ const SystemTable* system_table(std::string_view name) {
     for (const SystemTable& table : system_tables()) {
         if (sql::same_word(table.name, name)) return &table;
     }
-    return nullptr;
+    // A stream that producers send to has no source.
+    static const SystemTable lineage{
+        "sys.lineage",
+        {{"source", "TEXT"}, {"target", "TEXT"}, {"kind", "TEXT"}},
+        "SELECT s.name AS source, o.name AS target, o.kind AS kind FROM main._objects o LEFT JOIN main._objects s ON "
+        "s.id = o.stream",
+        true,
+        1};
+    return sql::same_word(lineage.name, name) ? &lineage : nullptr;
 }
 
 Value id_value(ObjectId id) {
@@ -382,7 +391,7 @@ Status CatalogReader::add_system_table(const std::string& name) {
             if (scope_.has(row[1].text)) visible.emplace(row[0].text);
         }));
     TRY(reader_.query_internal(select, [&](const Row& row) {
-        if (!visible.contains(row[0].text)) return;
+        if (!visible.contains(row[system->object_column].text)) return;
         auto& kept = rows.emplace_back();
         for (const Value& value : row)
             kept.push_back({value.type, value.integer, value.real, std::string(value.text)});

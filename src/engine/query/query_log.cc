@@ -58,7 +58,8 @@ Status QueryLog::Running::end(Status outcome) {
     record.state = state_of(outcome);
     if (!outcome) record.error = cut_utf8(outcome.error().detail, text_bytes_max);
     log_.running_.erase(active_);
-    std::deque<Record>& kept = outcome && now_us - record.started_us < slow_us ? log_.quick_ : log_.notable_;
+    std::deque<Record>& quick = record.sql.starts_with(page_mark) ? log_.quick_of_page_ : log_.quick_;
+    std::deque<Record>& kept = outcome && now_us - record.started_us < slow_us ? quick : log_.notable_;
     if (kept.size() == ended_max) kept.pop_front();
     kept.push_back(record);
     lock.unlock();
@@ -97,7 +98,7 @@ TableRows QueryLog::table(const Asker& asker, Clock& clock) const {
     const std::lock_guard lock(mutex_);
     for (const Active& active : running_)
         add(active.record, now_us, active.rows.load());
-    for (const std::deque<Record>* ended : {&quick_, &notable_})
+    for (const std::deque<Record>* ended : {&quick_, &quick_of_page_, &notable_})
         for (const Record& record : *ended)
             add(record, record.ended_us, record.rows);
     return table;

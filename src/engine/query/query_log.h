@@ -47,7 +47,9 @@ class QueryLog {
 
   public:
     static constexpr std::string_view table_name = "sys.query_log";
-    static constexpr std::size_t ended_max = 100;  // of each of the two kinds
+    // How the web page's own queries begin. They are kept apart, so that an open page does not push out the users'.
+    static constexpr std::string_view page_mark = "/* page */";
+    static constexpr std::size_t ended_max = 100;  // of each of the three kinds
     static constexpr std::size_t text_bytes_max = 4096;
     static constexpr std::int64_t slow_us = 1'000'000;
 
@@ -83,7 +85,7 @@ class QueryLog {
     mutable std::mutex mutex_;
     std::int64_t next_id_ = 1;
     std::list<Active> running_;
-    std::deque<Record> quick_, notable_;  // oldest first
+    std::deque<Record> quick_, quick_of_page_, notable_;  // oldest first
 };
 
 }  // namespace weir::query

@@ -222,12 +222,9 @@ std::int64_t History::last_ms() const {
 std::vector<SeriesSpec> node_series() {
     using enum SeriesKind;
     const auto events = [](const char* result) {
-        return SeriesSpec{"events_" + std::string(result),
-                          "events/s",
-                          "Events with the result " + std::string(result),
-                          rate,
-                          "weir_events_total",
-                          {{"result", result}}};
+        return SeriesSpec{
+            "events_" + std::string(result), "events/s",          "Events with the result " + std::string(result), rate,
+            "weir_cluster_events_total",     {{"result", result}}};
     };
     const auto requests = [](const char* route) {
         return SeriesSpec{
@@ -268,6 +265,8 @@ std::vector<SeriesSpec> node_series() {
          "weir_apply_queue_bytes"},
         {"apply_lag_entries", "entries", "Query lag: log entries that are stored but not queryable yet", gauge,
          "weir_apply_lag_entries"},
+        {"query_lag_seconds", "seconds", "Time from storing an event until SQL sees it", mean,
+         "weir_query_lag_seconds"},
         {"applied_records", "records/s", "Records applied to tables, including dead letters", rate,
          "weir_applied_records_total"},
         {"view_rows_written", "rows/s", "View rows written", rate, "weir_view_rows_written_total"},

@@ -15,6 +15,7 @@
 #include "replica/raft_loop.h"
 #include "shard/copy_server.h"
 #include "shard/patient_disk.h"
+#include "shard/query_lag.h"
 #include "shard/shard_metrics.h"
 #include "shard/start_disk_space.h"
 #include "shard/stream_facts.h"
@@ -212,7 +213,8 @@ class Shard final : public LocalShard {
     std::unique_ptr<apply::Applier> applier_;
     std::unique_ptr<CopyServer> copies_;
     std::uint64_t leadership_id_ = 0;  // that apply was asked about last; the apply thread's
-    obs::Histogram flush_seconds_;
+    obs::Histogram flush_seconds_, query_lag_seconds_;
+    QueryLag query_lag_;
 
     std::jthread threads_[6];
     std::jthread repair_thread_;  // the apply thread's; there is one while a dedup run is made again
@@ -222,6 +224,9 @@ Status Shard::open(obs::Metrics& metrics,
                    std::function<void(std::shared_ptr<const apply::Definitions>)> on_definitions) {
     flush_seconds_ = metrics.histogram("weir_wal_flush_seconds", "Disk sync latency of the write-ahead log.",
                                        {0.0001, 0.0002, 0.0005, 0.001, 0.002, 0.005, 0.01, 0.02, 0.05, 0.1, 0.5, 1, 5});
+    query_lag_seconds_ =
+        metrics.histogram("weir_query_lag_seconds", "Time from the commit of a log entry until queries see it.",
+                          {0.001, 0.005, 0.01, 0.05, 0.1, 0.5, 1, 5, 30, 300});
     start_disk_space_.give();
     copies_ = std::make_unique<CopyServer>(
         CopyServer::Options{options_.data_dir, options_.shard, options_.fingerprint_key.seed,
@@ -345,6 +350,7 @@ replica::RaftLoop::Outputs Shard::raft_outputs() {
             [this](log::Committed&& entry) {
                 const std::size_t bytes = bytes_of(entry);
                 const bool is_awaited = !entry.done.empty();
+                if (recovered_) query_lag_.on_committed(entry.index, clock_);
                 ApplyMessage message(std::move(entry));
                 const bool has_room = apply_inbox_.post(std::move(message), bytes);
                 if (is_awaited) apply_inbox_.interrupt();
@@ -386,6 +392,7 @@ apply::Applier::Outputs Shard::applier_outputs(
     out.stream_dropped = [this](ObjectId gone) { (void)admission_inbox_.post(replica::message::StreamDropped{gone}); };
     out.applied = [this](LogIndex index) {
         visible_.advance(index.value);
+        if (const auto lag = query_lag_.on_visible(index, clock_)) query_lag_seconds_.observe(*lag);
         (void)admission_inbox_.post(replica::message::AppliedUpTo{index});
     };
     out.checkpoint_began = [this] { (void)admission_inbox_.post(replica::message::CheckpointBegan{}); };

@@ -1,8 +1,21 @@
 #include "shard/shard_metrics.h"
 
+#include <cstdint>
 #include <vector>
 
 namespace weir::shard {
+namespace {
+
+std::vector<obs::Metrics::Sample> by_outcome(std::uint64_t stored, std::uint64_t duplicate, std::uint64_t dead_lettered,
+                                             std::uint64_t refused) {
+    const auto sample = [](const char* result, std::uint64_t value) {
+        return obs::Metrics::Sample{{{"result", result}}, static_cast<double>(value)};
+    };
+    return {sample("stored", stored), sample("duplicate", duplicate), sample("dead_lettered", dead_lettered),
+            sample("refused", refused)};
+}
+
+}  // namespace
 
 void register_metrics(obs::Metrics& metrics, const MetricSources& of) {
     auto one = [&metrics](const char* name, const char* help, bool is_counter, auto read) {
@@ -14,13 +27,11 @@ void register_metrics(obs::Metrics& metrics, const MetricSources& of) {
     const auto& flusher = of.flusher;
     const auto& apply = of.apply;
     metrics.on_scrape("weir_events_total", "Events received, by outcome.", true, [&admission] {
-        auto sample = [](const char* result, std::uint64_t value) {
-            return obs::Metrics::Sample{{{"result", result}}, static_cast<double>(value)};
-        };
-        return std::vector<obs::Metrics::Sample>{
-            sample("stored", admission.accepted), sample("duplicate", admission.duplicates),
-            sample("dead_lettered", admission.dead_lettered), sample("refused", admission.refused)};
+        return by_outcome(admission.accepted, admission.duplicates, admission.dead_lettered, admission.refused);
     });
+    metrics.on_scrape(
+        "weir_cluster_events_total", "Events received by any node, by outcome. Every node counts all.", true,
+        [&apply] { return by_outcome(apply.stored, apply.duplicate, apply.dead_lettered, apply.refused); });
     one("weir_bad_event_times_total",
         "Events of undeclared streams counted at their arrival time, because their timestamp is invalid or too far "
         "in the future.",

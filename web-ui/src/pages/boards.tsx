@@ -38,6 +38,7 @@ const boards: Board[] = [
     tiles: [
       { title: "Records applied", area: true, lines: [["applied_records", "applied"]] },
       { title: "Query lag", lines: [["apply_lag_entries", "stored, not queryable yet", 7]] },
+      { title: "Time until SQL sees an event", lines: [["query_lag_seconds", "mean", 7]] },
       { title: "Apply queue", lines: [["apply_queue_bytes", "queued", 6]] },
       { title: "View rows written", lines: [["view_rows_written", "written", 3]] },
       { title: "Row transactions", lines: [["row_commits", "commits", 8]] },
@@ -93,7 +94,11 @@ export default function Boards() {
         <CopyAs forms={copied} />
       </div>
       <Choice name="Board" class="boards-choice" of={boards.map((b) => [b.id, b.title])} now={board.id} set={(id) => setQuery({ board: id === boards[0]!.id ? undefined : id }, { replace: false })} />
-      <Shown of={history} what="The history">{(h) => <Tiles board={board} h={h} />}</Shown>
+      {history.error.value?.detail.includes("is limited to the streams") ? (
+        <Empty title="This key cannot read the server's metrics" icon="lock"><p>It is limited to some streams. Their rates are in the <Link to="/streams">list of streams</Link>.</p></Empty>
+      ) : (
+        <Shown of={history} what="The history">{(h) => <Tiles board={board} h={h} />}</Shown>
+      )}
       <p class="dim">The server keeps one point a second for the last hour and one every 30 seconds for the last day, in memory: a restart clears them. SQL reads them from <code>sys.history</code> and <code>sys.history_day</code>. To keep metrics for longer, let Prometheus scrape <code>/metrics</code>.</p>
     </>
   );

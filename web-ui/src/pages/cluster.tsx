@@ -7,7 +7,7 @@ import { Link } from "../router.tsx";
 import { Chart } from "../ui/chart.tsx";
 import { cliOf, CopyAs, curlOf } from "../ui/copy.tsx";
 import { Shown } from "../ui/states.tsx";
-import { Count, Says, Status, Time, Wide } from "../ui/values.tsx";
+import { Count, Meter, Says, Status, Time, Wide } from "../ui/values.tsx";
 import { about, serverNow } from "../views.ts";
 
 interface Looked extends Cluster {
@@ -33,15 +33,6 @@ async function look(abort: AbortSignal): Promise<Looked> {
 async function loadDetails(abort: AbortSignal): Promise<Details> {
   const [nodes, config] = await Promise.all([rows<{ name: string; started_at: string }>(nodesSql, { signal: abort }), rows<{ key: string; value: string }>(configSql, { signal: abort })]);
   return { started: new Map(nodes.map((n) => [n.name, n.started_at])), config: new Map(config.map((c) => [c.key, c.value])) };
-}
-
-// "1GiB"
-function sizeOf(text: string | undefined): number | undefined {
-  const found = /^(\d+)\s*([KMGT]i?B|B)?$/.exec(text ?? "");
-  if (!found) return undefined;
-  const unit = found[2] ?? "B";
-  const power = "BKMGT".indexOf(unit[0]!);
-  return Number(found[1]) * (unit.includes("i") ? 1024 : 1000) ** power;
 }
 
 export default function ClusterPage() {
@@ -136,22 +127,12 @@ function Elections({ d }: { d: Looked }) {
   );
 }
 
-function Meter({ name, value, of, note, bad }: { name: string; value: string; of?: number | undefined; note: string; bad?: boolean }) {
-  return (
-    <div class={`meter ${bad ? "warn" : ""}`}>
-      <span>{name}</span> <b>{value}</b>
-      {of !== undefined && <div class="track" aria-hidden="true"><i style={{ width: `${Math.min(100, 100 * of)}%` }} /></div>}
-      <small>{note}</small>
-    </div>
-  );
-}
-
 // The node that serves this page: only it reports its resources.
 function OwnNode({ n, isAlone, details, past }: { n: ClusterNode; isAlone: boolean; details: Details | undefined; past: History | undefined }) {
   const started = f.millis(details?.started.get(n.name));
   const log = now("wal_bytes_in_use", past), memory = now("memory_bytes", past), free = now("disk_free_bytes", past), cores = now("cpu_cores", past);
   const setting = (key: string) => details?.config.get(key) ?? "–";
-  const due = sizeOf(setting("storage.wal_bytes"));
+  const due = f.sizeBytes(setting("storage.wal_bytes"));
   return (
     <section class="panel" aria-label={isAlone ? `Node ${n.name}` : `Resources of ${n.name}`}>
       <div class="panel-head">

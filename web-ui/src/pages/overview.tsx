@@ -1,33 +1,25 @@
-// What flows, what came of it, is all well.
+// The path of an event from ingest to views, what needs attention, the busiest streams, and the machine.
 import { useRef } from "preact/hooks";
-import { ask, node, rows, useResource } from "../api.ts";
+import { ask, get, node, rows, useResource } from "../api.ts";
 import { cluster, trouble } from "../cluster.ts";
 import * as f from "../format.ts";
-import { type History, historyPath, loadHistory, now as latest, spans, usePresent } from "../history.ts";
+import { type History, historyPath, loadHistory, now, spans, usePresent } from "../history.ts";
+import { type Lagging, loadLags } from "../lag.ts";
 import { socketBlocked } from "../live.ts";
+import { Attention, diskFullInS, isDiskLow } from "../overview/attention.tsx";
 import { Link, streamPath } from "../router.tsx";
-import { everyMs, loadStreams, looks, rateOf, ratesOf, type StreamRow } from "../streams.ts";
-import { Chart, Spark } from "../ui/chart.tsx";
+import { busiestFirst, everyMs, isSilent, lastEvent, loadStreams, rateOf, type StreamRow } from "../streams.ts";
 import { cliOf, CopyAs, curlOf } from "../ui/copy.tsx";
 import { useFirstRun } from "../ui/first-run.tsx";
 import { SpanChoice, spanNow } from "../ui/span.tsx";
+import { Spark } from "../ui/spark.tsx";
 import { Shown } from "../ui/states.tsx";
 import { useSteady } from "../ui/steady.ts";
-import { Count, DeadLetters, isAlarming, Says, Tile, type Tone } from "../ui/values.tsx";
+import { Count, DeadLetters, isAlarming, Meter, Name, Says, type Tone } from "../ui/values.tsx";
 
 const counted = "SELECT sum(received) AS received, sum(stored) AS stored, sum(duplicate) AS duplicate, sum(dead_lettered) AS dead_lettered, sum(refused) AS refused FROM sys.counters";
-interface Totals {
-  received: f.Num;
-  stored: f.Num;
-  duplicate: f.Num;
-  dead_lettered: f.Num;
-  refused: f.Num;
-}
-
-const shownSeries = [
-  "events_stored", "events_duplicate", "events_dead_lettered", "events_refused", "late_events", "ingest_bytes", "wal_bytes",
-  "ingest_seconds_p50", "ingest_seconds_p99", "apply_lag_entries", "memory_bytes", "cpu_cores", "disk_free_bytes", "wal_bytes_in_use",
-];
+const outcomes = ["events_stored", "events_duplicate", "events_dead_lettered", "events_refused"];
+const shownSeries = [...outcomes, "ingest_seconds_p50", "ingest_seconds_p99", "query_lag_seconds", "apply_lag_entries", "memory_bytes", "cpu_cores", "disk_free_bytes", "wal_bytes_in_use"];
 
 export default function Overview() {
   usePresent();
@@ -39,6 +31,7 @@ export default function Overview() {
       <div class="page-head">
         <h1>Overview</h1>
         <span class="spring" />
+        <SpanChoice />
         <CopyAs forms={() => ({ curl: curlOf(historyPath(spanNow(), shownSeries)), cli: cliOf("status"), sql: counted })} />
       </div>
       <Shown of={streams} what="The list of streams">{(list) => <Body list={list} />}</Shown>
@@ -47,48 +40,40 @@ export default function Overview() {
 }
 
 function Body({ list }: { list: StreamRow[] }) {
-  const totals = useResource((s) => rows<Totals>(counted, { signal: s }).then((r) => r[0]!), 4_000);
-  const history = useResource((s) => loadHistory(spanNow(), shownSeries, s), () => spans[spanNow()].everyMs);
-  // Without metrics, the headline and the tiles would claim that nothing arrives.
-  if (history.error.value?.status === 403)
-    return (
-      <>
-        <Says tone="off" head="This key cannot read the server's metrics.">{history.error.value.detail}.</Says>
-        {totals.data.value && <Outcome totals={totals.data.value} />}
-        <TopStreams list={list} />
-      </>
-    );
+  const past = useResource((s) => loadHistory(spanNow(), shownSeries, s), () => spans[spanNow()].everyMs);
+  const views = useResource(loadLags, 4_000).data.value;
+  const history = past.data.value;
+  // A key for some streams cannot read the server's metrics. It sees what the counters of its streams tell.
+  const isLimited = past.error.value?.status === 403;
   return (
     <>
-      <Health list={list} history={history.data.value} />
-      <Tiles totals={totals.data.value} history={history.data.value} />
-      {totals.data.value && <Outcome totals={totals.data.value} />}
-      <div class="page-head">
-        <h2>Over time</h2>
-        <span class="spring" />
-        <SpanChoice />
-      </div>
-      <Shown of={history} what="The history">{(h) => <Charts h={h} />}</Shown>
-      <TopStreams list={list} />
+      <Health list={list} history={history} isLimited={isLimited} />
+      <Path list={list} history={history} views={views} isLimited={isLimited} />
+      <Attention streams={list} views={views ?? []} history={history} />
+      <TopStreams list={list} since={isLimited ? 0 : history && (history.times[0] ?? Date.now())} />
+      {history && <Machine list={list} history={history} />}
     </>
   );
 }
 
+const valuesOf = (history: History | undefined, name: string) => history?.series.get(name)?.values ?? [];
+const sum = (values: (number | null)[]) => values.reduce<number>((a, b) => a + (b ?? 0), 0);
+const measuredRate = (list: StreamRow[]) => (list.some((s) => rateOf(s.name) !== null) ? sum(list.map((s) => rateOf(s.name))) : null);
+
 // One sentence: is all well, and if not, what is not.
-function Health({ list, history }: { list: StreamRow[]; history: History | undefined }) {
+function Health({ list, history, isLimited }: { list: StreamRow[]; history: History | undefined; isLimited: boolean }) {
   const ready = useResource(async (s) => {
     const answer = await ask("/readyz", { signal: s });
     return { ok: answer.ok, text: answer.ok ? "" : await answer.text() };
   }, 5_000);
   // Of the last minute, or of the last point where points are further apart.
   const stepS = (history?.stepMs ?? 1000) / 1000;
-  const recent = (name: string) => (history?.series.get(name)?.values.slice(-Math.ceil(60 / stepS)) ?? []).filter((v): v is number => v !== null);
-  const events = (name: string) => recent(name).reduce((a, b) => a + b, 0) * stepS;
+  const recent = (name: string) => valuesOf(history, name).slice(-Math.ceil(60 / stepS)).filter((v) => v !== null);
+  const events = (name: string) => sum(recent(name)) * stepS;
   const knownS = recent("events_stored").length * stepS; // less than a minute behind a start
   const time = stepS > 60 ? `${stepS / 60} minutes` : knownS > 1 && knownS < 55 ? `${Math.round(knownS)} seconds` : "minute";
-  const stored = events("events_stored"), duplicate = events("events_duplicate"), dead = events("events_dead_lettered"), refused = events("events_refused");
-  const received = stored + duplicate + dead + refused;
-  const lag = latest("apply_lag_entries", history) ?? 0;
+  const dead = events("events_dead_lettered"), received = sum(outcomes.map(events));
+  const lag = now("apply_lag_entries", history) ?? 0;
   const nodes = trouble(cluster.value);
   let tone: Tone = "ok";
   let head = "Everything is working.";
@@ -114,107 +99,143 @@ function Health({ list, history }: { list: StreamRow[]; history: History | undef
     tone = "off";
     head = "";
   }
-  const flow =
-    received > 0
-      ? `In the last ${time}, ${list.length === 1 ? "one stream" : `${f.count(list.length)} streams`} received ${received < knownS ? "less than 1" : f.count(received / knownS)} events/s: ${f.percent(duplicate, received)} duplicates, ${f.percent(dead, received)} dead letters.`
-      : `No events in the last ${time}. There ${list.length === 1 ? "is one stream" : `are ${f.count(list.length)} streams`}.`;
+  const streams = list.length === 1 ? "one stream" : `${f.count(list.length)} streams`;
+  const flow = isLimited ? `This key can see ${streams}.`
+    : received > 0 ? `In the last ${time}, ${streams} received ${received < knownS ? "less than 1" : f.count(received / knownS)} events/s.`
+    : list.every(isSilent) ? `No events in the last 5 minutes. There ${list.length === 1 ? "is" : "are"} ${streams}.`
+    : `There ${list.length === 1 ? "is" : "are"} ${streams}.`;
   return <Says tone={tone} head={head}>{nodes && <>{cluster.value?.outlook} <Link to="/cluster">Show the cluster</Link>. </>}{flow}</Says>;
 }
 
-function Tiles({ totals, history }: { totals: Totals | undefined; history: History | undefined }) {
-  const now = (name: string) => latest(name, history);
-  const stored = now("events_stored"), duplicate = now("events_duplicate"), dead = now("events_dead_lettered"), refused = now("events_refused");
-  const received = stored === null ? null : stored + (duplicate ?? 0) + (dead ?? 0) + (refused ?? 0);
+const Stage = ({ name, value, note, values, to }: { name: string; value: string; note: string; values: (number | null)[]; to: string }) => {
+  const [, number, unit] = /^(.*?)( [^\d ]+)?$/.exec(value)!;
   return (
-    <div class="tiles">
-      <Tile name="Ingest rate" value={f.withUnit(received, "events/s")} note={`${f.bytes(now("ingest_bytes"))}/s`} to="/streams" />
-      <Tile name="Duplicates" value={received ? f.percent(duplicate ?? 0, received) : f.withUnit(duplicate, "events/s")} note={`${f.withUnit(totals?.duplicate, "events")} in total`} />
-      <Tile name="Dead letters" value={f.withUnit(dead, "events/s")} note={`${f.withUnit(totals?.dead_lettered, "events")} in total`} to="/dead-letters" tone={isAlarming(dead ?? 0, received ?? 0) ? "warn" : ""} />
-      <Tile name="Ingest latency (p99)" value={f.seconds(now("ingest_seconds_p99"))} note={`p50 ${f.seconds(now("ingest_seconds_p50"))}`} />
-      <Tile name="Query lag" value={f.withUnit(now("apply_lag_entries"), "entries")} note="stored, not queryable yet" />
-      <Tile name="Late events" value={f.withUnit(now("late_events"), "events/s")} note="listed in each view" to="/views" />
-      <Tile name="Memory" value={f.bytes(now("memory_bytes"))} note={`CPU: ${f.withUnit(now("cpu_cores"), "cores")}`} />
-      <Tile name="Disk free" value={f.bytes(now("disk_free_bytes"))} note={`WAL files: ${f.bytes(now("wal_bytes_in_use"))}`} />
-    </div>
+    <li>
+      <Link to={to} class="tile">
+        <span class="tile-name">{name}</span>
+        <span class="tile-value">{number}<small>{unit}</small></span>
+        <Spark values={values} />
+        <span class="tile-note">{note}</span>
+      </Link>
+    </li>
+  );
+};
+
+// The values of the last renderings in which `tick` changed: for figures that the server keeps no history of.
+function useTrail(value: number | null, tick: unknown) {
+  const trail = useRef({ tick, values: [] as (number | null)[] });
+  if (trail.current.tick !== tick) trail.current = { tick, values: [...trail.current.values.slice(-74), value] };
+  return trail.current.values;
+}
+
+function Path({ list, history, views, isLimited }: { list: StreamRow[]; history: History | undefined; views: Lagging[] | undefined; isLimited: boolean }) {
+  const rates = valuesOf(history, "events_stored").map((stored, i) => (stored === null ? null : sum(outcomes.map((name) => valuesOf(history, name)[i] ?? null))));
+  const known = rates.filter((r): r is number => r !== null).sort((a, b) => a - b);
+  const usual = [0.1, 0.9].map((q) => f.count(known[Math.floor(q * known.length)]));
+  const rate = now("events_stored", history) === null ? measuredRate(list) : sum(outcomes.map((name) => now(name, history)));
+  // A second without requests has no latency: the last measured one stays.
+  const latest = (name: string) => now(name, history) ?? valuesOf(history, name).findLast((v) => v !== null) ?? null;
+  const active = new Set(list.filter((s) => !isSilent(s)).map((s) => s.name));
+  const slowest = views?.filter((v) => v.lagS !== null && active.has(v.stream)).sort((a, b) => b.lagS! - a.lagS!)[0];
+  const viewLags = useTrail(slowest?.lagS ?? null, views), measured = useTrail(rate, list);
+  const p50 = latest("ingest_seconds_p50"), waiting = now("apply_lag_entries", history);
+  return (
+    <ol class="path" aria-label="The path of an event">
+      <Stage name="Ingest rate" value={f.withUnit(rate, "events/s")} values={isLimited ? measured : rates} note={known.length > 1 ? `usually ${usual[0]} to ${usual[1]}` : "all streams together"} to="/streams" />
+      {!isLimited && (
+        <>
+          <Stage name="Ingest latency" value={f.seconds(p50)} values={valuesOf(history, "ingest_seconds_p50")} note={p50 === null ? "no requests to this node" : `median; p99 ${f.seconds(latest("ingest_seconds_p99"))}`} to="/boards" />
+          <Stage name="Visible to SQL after" value={f.seconds(latest("query_lag_seconds"))} values={valuesOf(history, "query_lag_seconds")} note={waiting === null ? "" : `${f.withUnit(Math.round(waiting), "entries")} waiting`} to="/boards?board=apply" />
+        </>
+      )}
+      <Stage name="Complete in views after" value={f.seconds(slowest?.lagS)} values={viewLags} to="/pipeline"
+        note={slowest ? `slowest view${slowest.delayS > 0 ? `; ${f.seconds(slowest.delayS)} of it is DELAY` : ""}` : views?.length === 0 ? "there is no view yet" : "no window gets events"} />
+    </ol>
   );
 }
 
-// received = stored + duplicate + dead lettered + refused, as one bar.
-function Outcome({ totals }: { totals: Totals }) {
-  const received = Number(totals.received ?? 0);
-  if (received === 0) return null;
-  const parts = [
-    ["stored", totals.stored, "ok"],
-    ["duplicates", totals.duplicate, "info"],
-    ["dead letters", totals.dead_lettered, "warn"],
-    ["refused", totals.refused, "err"],
-  ] as const;
-  return (
-    <section class="panel outcome" aria-label="Events received, by outcome">
-      <p>
-        <b title={f.full(totals.received)}>{f.withUnit(totals.received, "events")}</b> received, by outcome
-      </p>
-      <div class="bar" aria-hidden="true">
-        {parts.map(([name, n, tone]) => Number(n) > 0 && <span key={name} class={tone} style={{ flexGrow: Math.max(Number(n) / received, 0.004) }} />)}
-      </div>
-      <ul class="bar-key">
-        {parts.map(([name, n, tone]) => (
-          <li key={name}><i class={tone} /> {name} <b class="num" title={f.full(n)}>{f.count(n)}</b> <span class="dim">{f.percent(Number(n), received)}</span></li>
-        ))}
-      </ul>
-    </section>
-  );
-}
-
-function Charts({ h }: { h: History }) {
-  const line = (name: string, label: string, color?: number) => ({ label, color, values: h.series.get(name)?.values ?? [], now: () => latest(name, h) });
-  const unit = (name: string) => h.series.get(name)?.unit ?? "";
-  const chart = (title: string, lines: [string, string, number?][], area = false) => (
-    <div class="panel" key={title}>
-      <Chart title={title} unit={unit(lines[0]![0])} times={h.times} lines={lines.map((l) => line(...l))} area={area} />
-    </div>
-  );
-  return (
-    <div class="grid">
-      {chart("Events", [["events_stored", "stored"], ["events_duplicate", "duplicates", 4], ["events_dead_lettered", "dead letters", 2]], true)}
-      {chart("Ingest latency", [["ingest_seconds_p99", "p99", 2], ["ingest_seconds_p50", "p50", 1]])}
-      {chart("Throughput", [["ingest_bytes", "received", 1], ["wal_bytes", "written to the WAL", 6]])}
-      {chart("Query lag", [["apply_lag_entries", "stored, not queryable yet", 7]])}
-      {chart("Memory", [["memory_bytes", "resident", 8]], true)}
-      {chart("CPU", [["cpu_cores", "used", 3]], true)}
-    </div>
-  );
-}
-
-function TopStreams({ list }: { list: StreamRow[] }) {
-  looks.value;
+// `since`: where the other lines of the overview begin; nothing while that is not known.
+function TopStreams({ list, since }: { list: StreamRow[]; since: number | undefined }) {
   const box = useRef<HTMLElement>(null);
-  const busiest = useSteady(box, list, (s) => s.name, "", (all) => [...all].sort((a, b) => (rateOf(b.name) ?? 0) - (rateOf(a.name) ?? 0) || b.events - a.events)).slice(0, 8);
+  const busiest = useSteady(box, list, (s) => s.name, "", (all) => [...all].sort(busiestFirst)).slice(0, 8);
   return (
     <section class="panel" ref={box}>
       <div class="panel-head">
-        <h2>Busiest streams</h2>
+        <h2>Streams</h2>
+        <span class="dim">busiest first</span>
         <span class="spring" />
         <Link to="/streams">all {f.count(list.length)}</Link>
       </div>
-      <table class="table cards">
+      <table class="table cards top-streams">
         <thead>
-          <tr><th>Stream</th><th>Rate now</th><th class="right">Events kept</th><th class="right">Size</th><th class="right">Duplicates</th><th class="right">Dead letters</th></tr>
+          <tr><th>Stream</th><th class="trend">Events over time</th><th class="right">Rate</th><th class="right">Last event</th><th class="right">Dead letters</th><th class="right">Events kept</th></tr>
         </thead>
         <tbody>
           {busiest.map((s) => (
             <tr key={s.name}>
-              <td class="whole"><Link to={streamPath(s.name)} class="name">{s.name}</Link></td>
-              <td><span class="row tight"><Spark values={ratesOf(s.name)} /> {f.withUnit(rateOf(s.name), "events/s")}</span></td>
-              <td class="right" data-name="events"><Count of={s.events} /></td>
-              <td class="right num" data-name="size">{f.bytes(s.bytes)}</td>
-              <td class="right num" data-name="duplicates">{f.percent(s.duplicate, s.received)}</td>
+              <td class="whole"><Link to={streamPath(s.name)} title={s.name} aria-label={s.name}><Name of={s.name} /></Link></td>
+              <td class="whole trend">{since !== undefined && <Trend name={s.name} since={since} />}</td>
+              <td class="right num" data-name="rate">{f.withUnit(rateOf(s.name), "events/s")}</td>
+              <td class="right num" data-name="last event">{lastEvent(s)}</td>
               <td class="right" data-name="dead letters"><DeadLetters of={s} /></td>
+              <td class="right" data-name="kept"><Count of={s.events} /></td>
             </tr>
           ))}
         </tbody>
       </table>
+      <Outcome list={list} />
     </section>
   );
 }
 
+function Trend({ name, since }: { name: string; since: number }) {
+  const ageS = () => Math.max(2, Math.floor(Math.min(spans[spanNow()].ms, Date.now() - since) / 1000));
+  const counts = useResource(async (signal) => {
+    const path = `/v1/streams/${encodeURIComponent(name)}/histogram?from=${ageS()}s&to=0s&buckets=${Math.min(60, ageS())}`;
+    return (await get<{ buckets: { events: number }[] }>(path, { signal })).buckets.map((b) => b.events);
+  }, () => Math.max(3_000, Math.min(60_000, ageS() * 50)));
+  return <Spark values={counts.data.value ?? []} />;
+}
+
+// received = stored + duplicate + dead lettered + refused, as one bar. The colours are those of the Metrics screen.
+function Outcome({ list }: { list: StreamRow[] }) {
+  const total = (of: (s: StreamRow) => number) => sum(list.map((s) => Number(of(s))));
+  const received = total((s) => s.received);
+  if (received === 0) return null;
+  const parts = [
+    ["stored", total((s) => s.stored), "stored"],
+    ["duplicates", total((s) => s.duplicate), "info"],
+    ["dead letters", total((s) => s.dead_lettered), "warn"],
+    ["refused", total((s) => s.refused), "err"],
+  ] as const;
+  return (
+    <div class="outcome" role="group" aria-label="Events received, by outcome">
+      <div class="bar" aria-hidden="true">
+        {parts.map(([name, n, tone]) => n > 0 && <span key={name} class={tone} style={{ flexGrow: Math.max(n / received, 0.004) }} />)}
+      </div>
+      <div class="row">
+        <p class="spring"><b title={f.full(received)}>{f.withUnit(received, "events")}</b> received, by outcome</p>
+        <ul class="bar-key">
+          {parts.map(([name, n, tone]) => (
+            <li key={name}><i class={tone} /> {name}: <b class="num" title={f.full(n)}>{f.count(n)}</b>{n > 0 && <span class="dim"> ({f.percent(n, received)})</span>}</li>
+          ))}
+        </ul>
+      </div>
+    </div>
+  );
+}
+
+function Machine({ list, history }: { list: StreamRow[]; history: History }) {
+  const limit = useResource((signal) => rows<{ value: string }>("SELECT value FROM sys.config WHERE key = 'limits.memory'", { signal })).data.value?.[0]?.value;
+  const free = now("disk_free_bytes", history), memory = now("memory_bytes", history), cores = now("cpu_cores", history);
+  const used = sum(list.map((s) => Number(s.bytes))) + (now("wal_bytes_in_use", history) ?? 0);
+  const fullInS = diskFullInS(history) ?? Infinity;
+  const peak = Math.max(cores ?? 0, ...valuesOf(history, "cpu_cores").map((v) => v ?? 0));
+  return (
+    <section class="machine" aria-label="Resources of this node">
+      <Meter name="Disk" value={`${f.bytes(free)} free`} of={used / (used + (free ?? Infinity))} bad={isDiskLow(history)} note={`events take ${f.bytes(used)}${fullInS < 30 * 86_400 ? `; full in ${f.seconds(fullInS)} at this pace` : ""}`} />
+      <Meter name="Memory" value={f.bytes(memory)} of={(memory ?? 0) / (f.sizeBytes(limit ?? "") ?? Infinity)} note={`limit for caches and queues: ${f.bytes(f.sizeBytes(limit ?? ""))}`} />
+      <Meter name="CPU" value={f.withUnit(cores, "cores")} of={(cores ?? 0) / Math.max(1, Math.ceil(peak))} note={`peak: ${f.withUnit(peak, "cores")}`} />
+    </section>
+  );
+}

@@ -1,6 +1,6 @@
 // Running and recent queries of this node, and a way to cancel them.
 import { useSignal } from "@preact/signals";
-import { Problem, rows, sql, useResource } from "../api.ts";
+import { pageMark, Problem, rows, sql, useResource } from "../api.ts";
 import * as f from "../format.ts";
 import { Link, query, setQuery } from "../router.tsx";
 import { say } from "../say.ts";
@@ -26,14 +26,16 @@ const tones: Record<string, Tone> = { done: "ok", cancelled: "warn" };
 
 export default function QueryLog() {
   const log = useResource((s) => rows<Logged>(statement, { signal: s }), 2_000);
+  const withOwn = query.value.has("own");
   return (
     <>
       <div class="page-head">
         <h1>Query log</h1>
         <span class="spring" />
+        <label class="check"><input type="checkbox" checked={withOwn} onChange={() => setQuery({ own: withOwn ? undefined : "1" })} /> Show the page's own queries</label>
         <CopyAs forms={() => ({ curl: curlOf("/v1/sql", { sql: statement }), cli: cliOf(`sql '${statement}'`), sql: statement })} />
       </div>
-      <Shown of={log} what="The query log">{(all) => <Lists all={all} reload={log.reload} />}</Shown>
+      <Shown of={log} what="The query log">{(all) => <Lists all={all.filter((q) => withOwn || !q.sql.startsWith(pageMark))} reload={log.reload} />}</Shown>
     </>
   );
 }

@@ -2,13 +2,15 @@
 import { useSignal } from "@preact/signals";
 import { useEffect, useMemo, useRef } from "preact/hooks";
 import { apiKey, get, usePart, useResource } from "../api.ts";
-import { clock, day, full, seconds, withUnit, zoneName } from "../format.ts";
+import { clock, day, durationMs, full, seconds, withUnit, zoneName } from "../format.ts";
 import { plain } from "../json.ts";
 import { useKeys } from "../keys.ts";
+import { visible } from "../prefs.ts";
 import { Link, query, setQuery } from "../router.tsx";
 import { say } from "../say.ts";
 import { cells } from "../sql/answer.ts";
 import { catalog, loadCatalog, type Table, wantColumns } from "../sql/catalog.ts";
+import { displayOf, refreshes } from "../sql/display.ts";
 import { Editor, type EditorHandle } from "../sql/editor.tsx";
 import { download, type Format } from "../sql/export.ts";
 import { Grid } from "../sql/grid.tsx";
@@ -23,7 +25,7 @@ import { Danger } from "../ui/danger.tsx";
 import { Dialog } from "../ui/dialog.tsx";
 import { Icon } from "../ui/icons.tsx";
 import { Failed, Shown } from "../ui/states.tsx";
-import { Status } from "../ui/values.tsx";
+import { Name, Status } from "../ui/values.tsx";
 
 const linkMax = 6000; // characters of a statement in the address; a server takes no more in one line
 const rowChoices = ["1000", "10000", "100000"];
@@ -55,6 +57,9 @@ export default function Sql() {
   const running = now?.state === "running";
   const linked = useRef<string | null>(null); // the statement of the address that was seen last
 
+  const limits = { maxRows: rows === "10000" ? undefined : Number(rows), timeoutMs: time === 10_000 ? undefined : time };
+  const { refresh } = displayOf(query.value);
+
   const start = async (statement: Statement) => {
     const reads = onlyReads(statement.text);
     if (text.value.length <= linkMax) {
@@ -63,7 +68,7 @@ export default function Sql() {
     } else {
       setQuery({ q: undefined });
     }
-    const r = await run(statement.text, text.value, statement.start, { maxRows: rows === "10000" ? undefined : Number(rows), timeoutMs: time === 10_000 ? undefined : time });
+    const r = await run(statement.text, text.value, statement.start, limits);
     if (r.state === "cancelled") return say("Cancelled", false);
     remember({ sql: text.value, at: Date.now(), rows: r.rows.length, ok: r.state === "done" });
     if (r.state === "done") say(r.columns.length > 0 ? withUnit(r.rows.length, "rows") : "Done", false);
@@ -93,6 +98,11 @@ export default function Sql() {
     }
   }, [text.value]);
   useEffect(() => () => cancel(), []);
+  useEffect(() => {
+    if (!refresh || !visible.value || now?.state !== "done" || !onlyReads(now.statement)) return;
+    const timer = setTimeout(() => void run(now.statement, now.source, now.offset, { ...limits, quietly: true }), Math.min(durationMs(refresh)!, 86_400_000));
+    return () => clearTimeout(timer);
+  }, [now, refresh, visible.value]);
   useKeys([
     { keys: "/", about: "to the editor", run: () => editor.current?.focus() },
     { keys: "h", about: "earlier statements", run: () => (pastOpen.value = true) },
@@ -102,7 +112,7 @@ export default function Sql() {
   const set = (sql: string) => {
     text.value = sql;
     linked.current = sql;
-    setQuery({ q: undefined, view: undefined, x: undefined, y: undefined, by: undefined });
+    setQuery({ q: undefined, view: undefined, x: undefined, y: undefined, by: undefined, chart: undefined, unit: undefined, refresh: undefined, warn_above: undefined });
     const statement = statementAt(sql, 0);
     if (statement && onlyReads(statement.text)) void start(statement);
     editor.current?.focus();
@@ -146,6 +156,13 @@ export default function Sql() {
               <button type="button" class="button" onClick={() => (saving.value = one())} disabled={text.value.trim() === ""}><Icon name="saved" /> Save</button>
               <span class="spring" />
               <label class="row tight">
+                <span class="dim">refresh</span>
+                <select value={refresh ?? ""} onChange={(e) => setQuery({ refresh: e.currentTarget.value })}>
+                  <option value="">never</option>
+                  {[...new Set([...refreshes, refresh ?? "1s"])].map((r) => <option key={r} value={r}>every {r}</option>)}
+                </select>
+              </label>
+              <label class="row tight">
                 <span class="dim">at most</span>
                 <select value={rows} onChange={(e) => setQuery({ rows: e.currentTarget.value === "10000" ? undefined : e.currentTarget.value })}>
                   {rowChoices.map((r) => <option key={r} value={r}>{full(Number(r))} rows</option>)}
@@ -176,7 +193,7 @@ export default function Sql() {
 
 function Answer({ now, located }: { now: Result; located: boolean }) {
   const shape = useMemo(() => shapeOf(now.columns, now.rows), [now.columns, now.rows.length]);
-  const drawable = isDrawable(shape) && now.rows.length > 1;
+  const drawable = isDrawable(shape);
   const asChart = query.value.get("view") === "chart" && drawable;
   const isPlan = now.columns.length === 1 && now.columns[0]!.name === "plan";
   const save = (format: Format) => {
@@ -204,6 +221,7 @@ function Answer({ now, located }: { now: Result; located: boolean }) {
         )}
       </div>
       {now.truncated && <p class="sql-note warn"><Icon name="warn" /> The result was cut at the row limit. Raise it below the editor{mayTakeAll(now) ? ", or take all of them: Copy as, curl or weir" : `; more than ${full(readerRows)} rows need an admin's key`}.</p>}
+      {now.warnings?.map((warning) => <p class="sql-note warn" key={warning}><Icon name="warn" /> {warning}</p>)}
       {now.problem && !located && <Failed problem={now.problem} what="The statement" />}
       {isPlan ? (
         <pre class="sql-plan" tabIndex={0}>{now.rows.map((r) => `${plain(cells(r)[0]!)}\n`).join("")}</pre>
@@ -240,41 +258,45 @@ function Tables({ names, failed, insert, open }: { names: Table[]; failed?: stri
   const filter = useSignal("");
   const chosen = useSignal("");
   const wanted = filter.value.toLowerCase();
-  const fit = names.filter((t) => t.name.toLowerCase().includes(wanted));
-  const most = 60;
-  const shownNames = fit.slice(0, most);
+  const matches = (t: Table) => t.name.toLowerCase().includes(wanted);
+  // Dead letters and late rows stand by themselves only if the filter finds them and not what they belong to.
+  const fit = names.filter((t) => matches(t) && !t.under?.some((name) => name.toLowerCase().includes(wanted)));
+  const most = 100; // of each group
   return (
     <details class="panel sql-tables" open={innerWidth >= 1000}>
       <summary>Tables</summary>
       {names.length > 12 && <input type="search" placeholder="Filter" aria-label="Filter tables" value={filter.value} onInput={(e) => (filter.value = e.currentTarget.value)} />}
       {failed && names.length === 0 && <p class="dim pad">{failed}</p>}
       {(["Streams", "Views", "Server"] as const).map((group) => {
-        const mine = shownNames.filter((t) => t.group === group);
+        const mine = fit.filter((t) => t.group === group);
         return mine.length > 0 && (
           <div key={group}>
             <h2>{group}</h2>
             <ul>
-              {mine.map((t) => (
+              {mine.slice(0, most).map((t) => (
                 <li key={t.name}>
-                  <button type="button" class="sql-table" aria-expanded={chosen.value === t.name} title={`${t.name}, ${t.about}`} onClick={() => {
+                  <button type="button" class="sql-table" aria-label={t.name} aria-expanded={chosen.value === t.name} title={`${t.name}, ${t.about}`} onClick={() => {
                     chosen.value = chosen.value === t.name ? "" : t.name;
                     if (chosen.value) void wantColumns(t.name);
-                  }}>{t.name}</button>
+                  }}><Name of={t.name} /></button>
                   {chosen.value === t.name && (
                     <ul class="sql-columns">
                       {catalog.value.columns.get(t.name)?.map((c) => (
                         <li key={c.name}><button type="button" onClick={() => insert(quoted(c.name))} title={`Put ${c.name} into the statement`}>{c.name} <small class="dim">{c.type.toLowerCase()}</small></button></li>
                       ))}
-                      <li><button type="button" class="sql-look" onClick={() => open(newest(t))}>Newest rows</button></li>
+                      <li><button type="button" class="sql-look" onClick={() => open(newest(t))}>Preview</button></li>
+                      {names.filter((below) => below.under?.includes(t.name)).map((below) => (
+                        <li key={below.name}><button type="button" class="sql-look" title={`Preview ${below.name}`} onClick={() => open(newest(below))}>{below.about === "late rows" ? `Late rows of ${below.under![1]}` : "Dead letters"}</button></li>
+                      ))}
                     </ul>
                   )}
                 </li>
               ))}
             </ul>
+            {mine.length > most && <p class="dim pad">{full(mine.length - most)} more: use the filter</p>}
           </div>
         );
       })}
-      {fit.length > most && <p class="dim pad">{fit.length - most} more: filter</p>}
       {names.length > 0 && fit.length === 0 && <p class="dim pad">No such table</p>}
     </details>
   );
@@ -289,13 +311,13 @@ function Examples({ tables, open }: { tables: Table[]; open: (sql: string) => vo
   const all: [string, string][] = [];
   if (stream) {
     all.push([`The newest events of ${stream.name}`, newest(stream)]);
-    all.push([`Events of ${stream.name}, a minute`, `SELECT bucket(_append_time, '1m') AS minute, count(*) AS events\nFROM ${quoted(stream.name)}\nWHERE _append_time >= ago('1h')\nGROUP BY 1 ORDER BY 1`]);
+    all.push([`Events of ${stream.name} per minute`, `SELECT bucket(_append_time, '1m') AS minute, count(*) AS events\nFROM ${quoted(stream.name)}\nWHERE _append_time >= ago('1h')\nGROUP BY 1 ORDER BY 1`]);
   }
-  if (view) all.push([`What ${view.name} holds`, newest(view)]);
+  if (view) all.push([`Preview ${view.name}`, newest(view)]);
   all.push(["Events received, by outcome", "SELECT * FROM sys.counters"]);
   return (
     <div class="sql-examples">
-      <h2>Begin with</h2>
+      <h2>Examples</h2>
       <ul>
         {all.map(([name, sql]) => (
           <li key={name}><button type="button" onClick={() => open(sql)}><b>{name}</b><code>{sql.replace(/\s+/g, " ")}</code></button></li>

@@ -23,9 +23,9 @@ const explain = (name: string) => `EXPLAIN VIEW ${ident(name)}`;
 const lateRows = (name: string) => `SELECT partition, offset, window_start, event_time, substr(raw, 1, 4000) AS raw FROM ${ident(`${name}_late`)} ORDER BY window_start DESC, event_time DESC LIMIT 100`;
 
 // What the tab shows; of the rows, curl follows the changes.
-function forms(name: string, tab: string) {
+function forms(name: string, tab: string, hasWindows: boolean) {
   const start = query.value.get("window");
-  const sql = tab === "windows" ? `SELECT * FROM sys.open_windows WHERE view = ${quote(name)} AND state = 'open' ORDER BY window_start` : tab === "late" ? lateRows(name) : tab ? explain(name) : `SELECT * FROM ${ident(name)}${start ? ` WHERE window_start = ${quote(start)}` : ""} ORDER BY window_start DESC LIMIT 100`;
+  const sql = tab === "windows" ? `SELECT * FROM sys.open_windows WHERE view = ${quote(name)} AND state = 'open' ORDER BY window_start` : tab === "late" ? lateRows(name) : tab ? explain(name) : `SELECT * FROM ${ident(name)}${start ? ` WHERE window_start = ${quote(start)}` : ""}${hasWindows ? " ORDER BY window_start DESC" : ""} LIMIT 100`;
   return { ...formsOf(sql), ...(tab || start ? {} : { curl: curlOf(`/v1/views/${encodeURIComponent(name)}/tail`) }) };
 }
 
@@ -40,15 +40,15 @@ function One({ name, tab }: { name: string; tab: string }) {
         <h1>{name}</h1>
         {stream && <span class="dim below">view over <Link to={streamPath(stream)}>{stream}</Link></span>}
         <span class="spring" />
-        <CopyAs forms={() => forms(name, tab)} />
+        <CopyAs forms={() => forms(name, tab, state.data.value?.view.windows !== null)} />
       </div>
       <Shown of={state} what="The view" all="views">
         {(s) => (
           <>
-            <Why s={s} />
+            <Why s={s} withholds={definition.data.value?.withholds ?? false} />
             <Numbers s={s} />
             <nav class="tabs" aria-label="Of this view">
-              {Object.entries(tabs).map(([id, title]) => (
+              {Object.entries(tabs).filter(([id]) => s.view.windows !== null || id === "" || id === "definition").map(([id, title]) => (
                 <Link key={id} to={viewPath(name, id)} aria-current={id === tab ? "page" : undefined}>{id === "late" && Number(s.view.late) > 0 ? `${title} (${f.count(s.view.late)})` : title}</Link>
               ))}
             </nav>
@@ -66,9 +66,20 @@ function One({ name, tab }: { name: string; tab: string }) {
   );
 }
 
-function Why({ s }: { s: Standing }) {
+// A warning if rows are missing. Otherwise an open window is normal, and its reason is there for those who ask.
+function Why({ s, withholds }: { s: Standing; withholds: boolean }) {
   const { text, ...why } = reason(s);
-  return <Says {...why}>{text}</Says>;
+  if (s.view.state !== "live") return <Says {...why}>{text}</Says>;
+  if (!s.firstOpen) return null;
+  return (
+    <>
+      {withholds && <Says tone="warn" head={`${openCount(s.open)} open ${s.open === 1 ? "window has" : "windows have"} no rows yet.`}>This view shows a window only when it is complete (EMIT FINAL).</Says>}
+      <details class="why" open={withholds}>
+        <summary>{why.head}</summary>
+        <p>{text}</p>
+      </details>
+    </>
+  );
 }
 
 function Numbers({ s }: { s: Standing }) {
@@ -78,11 +89,15 @@ function Numbers({ s }: { s: Standing }) {
   return (
     <div class="tiles many">
       <Tile name="State" value={is.word} note={`${f.full(v.seen, "events")} seen`} tone={is.tone === "ok" ? "" : is.tone} />
-      <Tile name="Rows" value={f.count(v.rows)} note={`from ${f.full(v.windowed, "events")} in windows`} />
+      <Tile name="Rows" value={f.count(v.rows)} note={`from ${f.full(v.windowed, "events")}`} />
       <Tile name="Filtered out" value={f.count(v.filtered)} note="of the events seen, by WHERE" />
-      <Tile name="Late" value={f.count(v.late)} note={`${f.percent(Number(v.late), Number(v.seen))} of the events seen`} tone={Number(v.late) > 0 ? "warn" : ""} />
-      <Tile name="Watermark" value={mark === undefined ? "none yet" : serverNow() >= mark ? about(serverNow() - mark) : "ahead"} note={mark === undefined ? "until the first event" : `behind the clock: ${f.clock(mark, { withMs: false })} ${f.zoneName()}`} />
-      <Tile name="Open windows" value={openCount(s.open)} note="not final yet" />
+      {v.windows !== null && (
+        <>
+          <Tile name="Late" value={f.count(v.late)} note={`${f.percent(Number(v.late), Number(v.seen))} of the events seen`} tone={Number(v.late) > 0 ? "warn" : ""} />
+          <Tile name="Watermark" value={mark === undefined ? "none yet" : serverNow() >= mark ? about(serverNow() - mark) : "ahead"} note={mark === undefined ? "until the first event" : `behind the clock: ${f.clock(mark, { withMs: false })} ${f.zoneName()}`} />
+          <Tile name="Open windows" value={openCount(s.open)} note="not final yet" />
+        </>
+      )}
     </div>
   );
 }
@@ -149,7 +164,7 @@ function Made({ d, name }: { d: Definition; name: string }) {
           <span class="spring" />
           <Link to={sqlPath(explain(name))} class="button small">Open in SQL</Link>
         </div>
-        <pre class="source">{d.lines.filter((l) => l !== d.statement).join("\n")}</pre>
+        <pre class="source">{d.lines.join("\n")}</pre>
       </section>
     </>
   );

@@ -1,11 +1,13 @@
 // Every view: does it keep up, and what came too late.
+import { useRef } from "preact/hooks";
 import { ident, rows, useResource } from "../api.ts";
 import * as f from "../format.ts";
 import { Link, sqlPath, streamPath, viewPath } from "../router.tsx";
 import { everyMs, loadStreams } from "../streams.ts";
 import { cliOf, Copy, CopyAs, curlOf } from "../ui/copy.tsx";
 import { Empty, Shown } from "../ui/states.tsx";
-import { Count, Says, Status, Time } from "../ui/values.tsx";
+import { useSteady } from "../ui/steady.ts";
+import { Count, Name, Says, Status, Time } from "../ui/values.tsx";
 import { about, countOpen, loadViews, openCount, serverNow, standing, type ViewInfo } from "../views.ts";
 
 const marksSql = "SELECT view, min(watermark) AS watermark, count(*) - count(watermark) AS without FROM sys.watermarks GROUP BY view";
@@ -50,6 +52,8 @@ export default function Views() {
 }
 
 function List({ list }: { list: Looked[] }) {
+  const box = useRef<HTMLElement>(null);
+  const steady = useSteady(box, list, (v) => v.name, "", (all) => [...all].sort((a, b) => Number(b.seen) - Number(a.seen)));
   const building = list.filter((v) => v.state === "building").length;
   const stopped = list.filter((v) => v.state.startsWith("stopped")).length;
   const late = list.reduce((sum, v) => sum + Number(v.late), 0);
@@ -61,13 +65,13 @@ function List({ list }: { list: Looked[] }) {
       <Says tone={tone} head={`${many}. ${state}`}>
         {late > 0 ? `${late === 1 ? "One event" : `${f.count(late)} events`} arrived after their window closed and are kept as late rows.` : "No late events."}
       </Says>
-      <section class="panel">
+      <section class="panel" ref={box}>
         <table class="table cards views">
           <thead>
-            <tr><th>View</th><th>State</th><th class="right">Rows</th><th class="right">Events in windows</th><th class="right">Late</th><th>Watermark</th><th class="right">Open windows</th></tr>
+            <tr><th>View</th><th>State</th><th class="right">Rows</th><th class="right">Events counted</th><th class="right">Late</th><th>Watermark</th><th class="right">Open windows</th></tr>
           </thead>
           <tbody>
-            {list.map((v) => <Row key={v.name} v={v} />)}
+            {steady.map((v) => <Row key={v.name} v={v} />)}
           </tbody>
         </table>
       </section>
@@ -81,8 +85,8 @@ function Row({ v }: { v: Looked }) {
   return (
     <tr>
       <td class="whole">
-        <Link to={viewPath(v.name)} class="name"><b>{v.name}</b></Link>
-        <span class="under">over <Link to={streamPath(v.stream)} class="name">{v.stream}</Link></span>
+        <Link to={viewPath(v.name)} title={v.name} aria-label={v.name}><b><Name of={v.name} /></b></Link>
+        <span class="under">over <Link to={streamPath(v.stream)} title={v.stream} aria-label={v.stream}><Name of={v.stream} /></Link></span>
       </td>
       <td>
         <Status tone={is.tone}>{is.word}</Status>
@@ -109,7 +113,7 @@ function Row({ v }: { v: Looked }) {
           </>
         )}
       </td>
-      <td class="right num" data-name="open windows">{openCount(v.open)}</td>
+      <td class="right num" data-name="open windows">{v.windows === null ? "–" : openCount(v.open)}</td>
     </tr>
   );
 }

@@ -6,6 +6,7 @@ interface End {
   truncated: boolean;
   applied_index: string;
   elapsed_ms: number;
+  warnings?: string[];
 }
 
 // {"columns":[...],"rows":[[...],...],"truncated":...}, in pieces that end anywhere.

@@ -7,6 +7,7 @@ export interface Table {
   name: string;
   about: string;
   group: "Streams" | "Views" | "Server";
+  under?: string[]; // it is listed below these tables, not by itself
 }
 export interface Column {
   name: string;
@@ -18,7 +19,7 @@ export interface Catalog {
 }
 
 const mostTables = 2000;
-const system = ["streams", "counters", "views", "watermarks", "open_windows", "changes", "queries", "query_log", "nodes", "config", "metrics", "history", "history_day"];
+const system = ["streams", "counters", "views", "watermarks", "open_windows", "changes", "queries", "query_log", "nodes", "config", "metrics", "history", "history_day", "lineage"];
 
 export const catalog = signal<Catalog>({ tables: [], columns: new Map() });
 const asked = new Map<string, Promise<void>>();
@@ -31,11 +32,11 @@ export async function loadCatalog(abort?: AbortSignal): Promise<Catalog> {
   const tables: Table[] = [];
   for (const s of streams.streams) {
     tables.push({ name: s.name, about: "stream", group: "Streams" });
-    tables.push({ name: `${s.name}_dead_letters`, about: "dead letters", group: "Streams" });
+    tables.push({ name: `${s.name}_dead_letters`, about: "dead letters", group: "Streams", under: [s.name] });
   }
   for (const v of views.views.slice(0, mostTables)) {
     tables.push({ name: v.name, about: `view of ${v.stream}`, group: "Views" });
-    tables.push({ name: `${v.name}_late`, about: "late rows", group: "Views" });
+    tables.push({ name: `${v.name}_late`, about: "late rows", group: "Views", under: [v.stream, v.name] });
   }
   for (const name of system) tables.push({ name: `sys.${name}`, about: "of the server", group: "Server" });
   asked.clear();

@@ -1,4 +1,4 @@
-// Files of a result that lose nothing: every value is the text that the server sent.
+// Files of a result: every value is the text that the server sent, except for formulas in CSV.
 import { unquote } from "../json.ts";
 import { save } from "../ui/save.ts";
 import { apart, cells } from "./answer.ts";
@@ -8,7 +8,9 @@ export type Format = "csv" | "ndjson" | "json";
 const types = { csv: "text/csv", ndjson: "application/x-ndjson", json: "application/json" };
 
 // RFC 4180, as ?format=csv: NULL is nothing, the empty text is "".
-function csvText(text: string): string {
+// Spreadsheets would run text that begins like a formula, so it gets an apostrophe in front.
+function csvText(given: string): string {
+  const text = /^[=+\-@\t\r]/.test(given) ? `'${given}` : given;
   const plain = text !== "" && !/[",\r\n]/.test(text) && !text.startsWith(" ") && !text.endsWith(" ");
   return plain ? text : `"${text.replaceAll('"', '""')}"`;
 }

@@ -14,6 +14,7 @@ export interface Result {
   columns: Column[];
   rows: string[]; // each as JSON, `[1,"a",null]`
   truncated: boolean;
+  warnings?: string[];
   appliedIndex: string;
   serverMs: number | undefined;
   tookMs: number; // until now, as this page measures it
@@ -28,6 +29,7 @@ export const cancel = () => abort?.abort();
 export interface Limits {
   maxRows?: number;
   timeoutMs?: number;
+  quietly?: boolean; // the result before stays until this one is complete
 }
 
 export async function run(statement: string, source: string, offset: number, limits: Limits = {}): Promise<Result> {
@@ -40,7 +42,7 @@ export async function run(statement: string, source: string, offset: number, lim
   const show = (change: Partial<Result> = {}) => {
     // Another array where rows have come: what draws them looks at nothing else.
     now = { ...now, ...change, rows: rows.length === now.rows.length ? now.rows : rows.slice(), tookMs: performance.now() - started };
-    if (abort === mine) result.value = now;
+    if (abort === mine && !(limits.quietly && /running|cancelled/.test(now.state))) result.value = now;
   };
   show();
   const ticker = setInterval(show, 100);
@@ -56,7 +58,7 @@ export async function run(statement: string, source: string, offset: number, lim
       if (done) break;
     }
     if (!answer.end) throw new Problem(-1, "cut_off", `the answer ended after ${withUnit(rows.length, "rows")}, before its end`);
-    show({ state: "done", truncated: answer.end.truncated, appliedIndex: answer.end.applied_index, serverMs: answer.end.elapsed_ms });
+    show({ state: "done", truncated: answer.end.truncated, warnings: answer.end.warnings, appliedIndex: answer.end.applied_index, serverMs: answer.end.elapsed_ms });
   } catch (e) {
     if (mine.signal.aborted) show({ state: "cancelled" });
     else show({ state: "failed", problem: e instanceof Problem ? e : new Problem(-1, "cut_off", `the answer was cut off after ${withUnit(rows.length, "rows")}: ${String((e as Error).message)}`) });

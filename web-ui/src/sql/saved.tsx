@@ -47,7 +47,7 @@ export function SaveDialog({ from, close, saved }: { from: { name?: string; sql:
         {failed.value && <p class="status err" role="alert">{failed.value}</p>}
         <div class="row">
           <button type="submit" class="button primary" disabled={name.value === "" || sql.value.trim() === ""}>{replaces ? "Replace it" : "Save"}</button>
-          <button type="button" class="button" onClick={close}>Leave it</button>
+          <button type="button" class="button" onClick={close}>Cancel</button>
         </div>
       </form>
     </Dialog>

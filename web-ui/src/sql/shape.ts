@@ -18,9 +18,9 @@ export function shapeOf(columns: Column[], rows: string[]): Shape {
     if (values.length === 0) return;
     if (c.type === "TIMESTAMP" || values.every((v) => looksLikeTime.test(v))) shape.time.push(i);
     else if (values.every(isNumber)) shape.number.push(i);
-    else if (values.every((v) => /^["tf]/.test(v))) shape.label.push(i);
+    else if (values.every((v) => !/^[[{]/.test(v))) shape.label.push(i);
   });
   return shape;
 }
 
-export const isDrawable = (s: Shape) => s.number.length > 0 && s.time.length + s.label.length + s.number.length > 1;
+export const isDrawable = (s: Shape) => s.number.length > 0;

@@ -1,4 +1,4 @@
-// Lines over time. uPlot draws (loaded when the first chart is shown); a sentence, a table and the arrow keys say the
+// Lines or windows over time. uPlot draws (loaded when the first chart is shown); a sentence, a table and the arrow keys say the
 // same to who does not see it. Charts on one page share their crosshair.
 import { useSignal } from "@preact/signals";
 import { useEffect, useId, useRef } from "preact/hooks";
@@ -7,11 +7,12 @@ import { clock, count, day, minutesAhead, withUnit, zoneName } from "../format.t
 import { useKeys } from "../keys.ts";
 import { isDark, place, zone } from "../prefs.ts";
 import { query, setQuery } from "../router.tsx";
+import { drawWindows, stackRange } from "./window-bars.ts";
 
 export interface Line {
   label: string;
   values: (number | null)[];
-  color?: number; // 1..8, a series token; by default its place
+  color?: number; // 1..8, a series token, or 0 for grey; by default its place
   now?: () => number | null; // newer than the last point, where points are far apart
 }
 
@@ -20,9 +21,10 @@ interface Props {
   unit: string; // as /v1/metrics/history has it
   times: number[]; // epoch ms
   lines: Line[];
-  height?: number;
+  height?: number | "fill"; // "fill": as high as its box, which shows the title
   area?: boolean;
-  grows?: number | undefined; // from this time on values are not final: drawn apart, and not what the legend says
+  // `times` are the starts of windows. Those from `filling` on still get events: they are hatched, and not what the legend says.
+  windows?: { ends: number[]; filling: number | undefined; stacked: boolean };
 }
 
 let library: Promise<typeof uPlot> | undefined;
@@ -69,8 +71,15 @@ const timesText = (ticks: number[], step: number) => {
     return step >= 86_400 || (days && time === "00:00") ? day(t * 1000).slice(5) : time;
   });
 };
-// A single time stands in the middle of an hour: the library would show years behind it.
-const around: uPlot.Range.Function = ({ data: [times] }, low, high) => (times.length === 1 ? [times[0]! - 1800, times[0]! + 1800] : [low, high]);
+// A single time stands in the middle of an hour: the library would show years behind it. Few windows leave room for ten.
+function xRange({ times, windows }: Props, low: number, high: number): [number, number] {
+  if (times.length === 0) return [low, high];
+  const first = times[0]! / 1000;
+  if (!windows) return times.length === 1 ? [first - 1800, first + 1800] : [low, high];
+  const end = windows.ends.at(-1)! / 1000;
+  const spare = Math.max(0, 10 * (windows.ends[0]! / 1000 - first) - (end - first)) / 2;
+  return [first - spare, end + spare];
+}
 // Points with nothing beside them: a line would not show them.
 const alone: uPlot.Series.Points.Filter = (u, series) => {
   const values = u.data[series]!;
@@ -79,32 +88,10 @@ const alone: uPlot.Series.Points.Filter = (u, series) => {
   for (let i = 0; i < values.length; i++) if (values[i] != null && values[i - 1] == null && values[i + 1] == null && (i > 0 || values.length === 1)) found.push(i);
   return found;
 };
-// A line that went on to a value that still grows would look like an outage. So it ends with the last final value; the others
-// are hollow dots on hatched ground, with dashes between them.
-const ground = (u: uPlot, { times, grows }: Props, color: string) => {
-  const first = grows === undefined ? -1 : times.findIndex((t) => t >= grows);
-  if (first < 0) return;
-  const { left, top, width, height } = u.bbox;
-  const from = first === 0 ? left : u.valToPos(times[first - 1]! / 1000, "x", true);
-  const { ctx } = u;
-  ctx.save();
-  ctx.beginPath();
-  ctx.rect(from, top, left + width - from, height);
-  ctx.clip();
-  ctx.beginPath();
-  for (let x = from - height; x < left + width; x += 8 * devicePixelRatio) {
-    ctx.moveTo(x, top + height);
-    ctx.lineTo(x + height, top);
-  }
-  ctx.strokeStyle = color;
-  ctx.lineWidth = 2 * devicePixelRatio;
-  ctx.stroke();
-  ctx.restore();
-};
-const isOpen = ({ times, grows }: Props, i: number) => grows !== undefined && times[i]! >= grows;
+const isFilling = ({ times, windows }: Props, i: number) => times[i]! >= (windows?.filling ?? Infinity);
 const lastOf = (values: (number | null)[]) => values.findLast((v) => v !== null) ?? null;
-// What the legend says unasked: now, or the last final value.
-const latestOf = (props: Props, line: Line) => (line.now ? line.now() : lastOf(line.values.map((v, i) => (isOpen(props, i) ? null : v))));
+// What the legend says unasked: now, or the last value that is complete.
+const latestOf = (props: Props, line: Line) => (line.now ? line.now() : lastOf(line.values.map((v, i) => (isFilling(props, i) ? null : v))));
 
 export function sentence(props: Props): string {
   const { title, unit, times, lines } = props;
@@ -119,15 +106,16 @@ export function sentence(props: Props): string {
 }
 
 export function Chart(props: Props) {
-  const { title, unit, times, lines, height = 160, area = false } = props;
+  const { title, unit, times, lines, height = 160, area = false, windows } = props;
+  const fills = height === "fill";
   const box = useRef<HTMLDivElement>(null);
   const plot = useRef<uPlot | undefined>(undefined);
   const tables = query.value.getAll("table");
-  const asTable = tables.includes(title);
+  const asTable = !fills && tables.includes(title);
   const attempt = useSignal(0);
   const at = useSignal<number | undefined>(undefined);
   const id = useId();
-  const labels = lines.map((l) => l.label).join("\n");
+  const labels = `${windows?.stacked} ${lines.map((l) => l.label).join("\n")}`;
   const theme = `${isDark()} ${zone.value} ${place.value}`;
   const steps = stepsOf(props);
   const latest = useRef(props);
@@ -142,42 +130,46 @@ export function Chart(props: Props) {
     };
     load().then((Plot) => {
       if (gone || !box.current) return;
-      const axis = { stroke: token("fg-3"), grid: { stroke: token("line"), width: 1 }, ticks: { show: false }, font: "11px system-ui, sans-serif" };
+      const scale = fills ? Math.max(1, parseFloat(getComputedStyle(box.current).fontSize) / 14) : 1;
+      const axis = { stroke: token("fg-3"), grid: { stroke: token("line"), width: 1 }, ticks: { show: false }, font: `${Math.round(11 * scale)}px system-ui, sans-serif` };
       const now = latest.current;
-      const unfinished = faint(token("fg-3"), 0.16);
-      const background = token("bg");
+      const colors = now.lines.map((line, i) => token(line.color === 0 ? "line-strong" : `s${line.color ?? (i % 8) + 1}`));
+      const room = () => ({ width: Math.max(box.current!.clientWidth, 120), height: Math.max(box.current!.clientHeight, 40) });
+      const bars = (u: uPlot) => {
+        const p = latest.current;
+        if (p.windows) drawWindows(u, { ...p.windows, times: p.times, lines: p.lines.map((l, i) => ({ values: l.values, color: colors[i]! })), isFilling: (i) => isFilling(p, i) });
+      };
+      const yRange: uPlot.Range.Function = (_u, least, most) => {
+        const [low, high] = latest.current.windows?.stacked ? stackRange(latest.current.lines) : [least ?? 0, most ?? 0];
+        return [Math.min(0, low), Math.max(high > 0 ? high * 1.1 : 1, steps === whole ? 1 : 0)];
+      };
       const made = new Plot(
         {
-          width: Math.max(box.current.clientWidth, 120),
-          height,
+          ...room(),
           // It reads a Date's local fields: they are to be the chosen zone's.
           tzDate: (s) => new Date(s * 1000 + (minutesAhead(s * 1000) + new Date(s * 1000).getTimezoneOffset()) * 60_000),
           legend: { show: false },
-          padding: [8, 28, 0, 0],
-          cursor: { sync: { key: "page" }, y: false, drag: { x: false, y: false }, points: { size: 6 } },
-          scales: { x: { range: around }, y: { range: (_u, low, high) => [Math.min(0, low ?? 0), Math.max((high ?? 0) > 0 ? high! * 1.1 : 1, steps === whole ? 1 : 0)] } },
+          padding: [8 * scale, fills ? 16 * scale : 28, 0, 0],
+          cursor: { sync: fills ? undefined : { key: "page" }, y: false, drag: { x: false, y: false }, points: now.windows ? { show: false } : { size: 6 } },
+          scales: { x: { range: (_u, low, high) => xRange(latest.current, low, high) }, y: { range: yRange } },
           axes: [
-            { ...axis, size: 26, space: 70, incrs: timeSteps.flatMap(([unit, steps]) => steps.map((n) => n * unit)), values: (_u, ticks, _axis, _space, step) => timesText(ticks, step) },
-            { ...axis, size: 72, space: 34, incrs: steps, values: (_u, ticks) => ticksText(ticks, latest.current.unit) },
+            { ...axis, grid: { ...axis.grid, show: !fills && !now.windows }, size: 26 * scale, space: 70 * scale, incrs: timeSteps.flatMap(([unit, steps]) => steps.map((n) => n * unit)), values: (_u, ticks, _axis, _space, step) => timesText(ticks, step) },
+            { ...axis, size: (fills ? 56 : 72) * scale, space: 34 * scale, incrs: steps, values: (_u, ticks) => ticksText(ticks, latest.current.unit) },
           ],
           series: [
             {},
-            ...now.lines.map((line, i) => {
-              const color = token(`s${line.color ?? (i % 8) + 1}`);
-              return { label: line.label, stroke: color, width: 1.5, dash: dashes[i % dashes.length], points: { size: 4, show: true, filter: alone }, fill: area && i === 0 ? faint(color, 0.12) : undefined };
-            }),
-            ...("grows" in now ? now.lines : []).map((line, i) => {
-              const color = token(`s${line.color ?? (i % 8) + 1}`);
-              return { stroke: color, width: 1, dash: [2, 4], points: { size: 7, show: true, fill: background } };
-            }),
+            ...now.lines.map(({ label }, i): uPlot.Series =>
+              now.windows
+                ? { label, paths: () => null, points: { show: false } }
+                : { label, stroke: colors[i], width: 1.5 * scale, dash: dashes[i % dashes.length], points: { size: 4, show: true, filter: alone }, fill: area && i === 0 ? faint(colors[0]!, 0.12) : undefined }),
           ],
-          hooks: { drawClear: [(u) => ground(u, latest.current, unfinished)], setCursor: [(u) => (at.value = u.cursor.idx ?? undefined)] },
+          hooks: { draw: [bars], setCursor: [(u) => (at.value = u.cursor.idx ?? undefined)] },
         },
         data(now),
         box.current,
       );
       plot.current = made;
-      size = new ResizeObserver(() => box.current && made.setSize({ width: Math.max(box.current.clientWidth, 120), height }));
+      size = new ResizeObserver(() => box.current && made.setSize(room()));
       size.observe(box.current);
     }, lost);
     return () => {
@@ -199,7 +191,7 @@ export function Chart(props: Props) {
     const next = Math.min(Math.max((at.value ?? times.length - 1) + step, 0), times.length - 1);
     at.value = next;
     const u = plot.current;
-    if (u) u.setCursor({ left: u.valToPos(times[next]! / 1000, "x"), top: 10 });
+    if (u) u.setCursor({ left: u.valToPos(u.data[0][next]!, "x"), top: 10 });
   };
   // Of several charts the last one has the keys, and its crosshair is everybody's.
   useKeys([
@@ -209,21 +201,23 @@ export function Chart(props: Props) {
   const index = at.value !== undefined && at.value < times.length ? at.value : undefined;
   const shown = index === undefined ? undefined : times[index];
   return (
-    <figure class="chart">
+    <figure class={`chart ${fills ? "fills" : ""}`}>
       <figcaption>
-        <span class="chart-title" id={id}>{title}</span>
+        {!fills && <span class="chart-title" id={id}>{title}</span>}
         <span class={`legend ${lines.length > 1 ? "many" : ""}`}>
           {lines.map((line, i) => (
             <span class={`key s${line.color ?? (i % 8) + 1}`} key={line.label}>
-              <i class={`dash d${i % 8}`} />
+              <i class={windows ? "dash swatch" : `dash d${i % 8}`} />
               {lines.length > 1 && line.label} <b><Reading of={props} line={line} index={index} /></b>
             </span>
           ))}
         </span>
-        <span class="chart-at dim">{shown !== undefined && `at ${clock(shown, { withMs: false })} `}{zoneName(shown ?? times.at(-1))}</span>
-        <button type="button" class="button quiet small" aria-pressed={asTable} onClick={() => setQuery({ table: asTable ? tables.filter((t) => t !== title) : [...tables, title] })} aria-label={`${title} as table`}>
-          Table
-        </button>
+        <span class="chart-at dim">{shown !== undefined && `at ${clock(shown, { withMs: false })} ${zoneName(shown)}`}</span>
+        {!fills && (
+          <button type="button" class="button quiet small" aria-pressed={asTable} onClick={() => setQuery({ table: asTable ? tables.filter((t) => t !== title) : [...tables, title] })} aria-label={`${title} as table`}>
+            Table
+          </button>
+        )}
       </figcaption>
       {asTable ? (
         <div class="chart-table" tabIndex={0} role="region" aria-labelledby={id}>
@@ -237,7 +231,7 @@ export function Chart(props: Props) {
             <tbody>
               {times.slice(-120).map((t, i, all) => (
                 <tr key={t}>
-                  <td>{day(t)} {clock(t, { withMs: false })}{isOpen(props, times.length - all.length + i) && ", open"}</td>
+                  <td>{day(t)} {clock(t, { withMs: false })}{isFilling(props, times.length - all.length + i) && ", still filling"}</td>
                   {lines.map((l) => <td class="right num" key={l.label}>{withUnit(l.values[times.length - all.length + i], unit)}</td>)}
                 </tr>
               )).reverse()}
@@ -245,7 +239,7 @@ export function Chart(props: Props) {
           </table>
         </div>
       ) : (
-        <div class="chart-box" ref={box} role="img" tabIndex={0} aria-label={sentence(props)} onKeyDown={move} style={{ height: `${height}px` }} />
+        <div class="chart-box" ref={box} role="img" tabIndex={0} aria-label={sentence(props)} onKeyDown={move} style={fills ? undefined : { height: `${height}px` }} />
       )}
     </figure>
   );
@@ -256,23 +250,5 @@ const Reading = ({ of, line, index }: { of: Props; line: Line; index: number | u
   <>{withUnit(index !== undefined ? line.values[index] : latestOf(of, line), of.unit)}</>
 );
 
-const data = (props: Props): uPlot.AlignedData => {
-  const part = (open: boolean) => props.lines.map((l) => l.values.map((v, i) => (isOpen(props, i) === open ? v : null)));
-  return [props.times.map((t) => t / 1000), ...part(false), ...("grows" in props ? part(true) : [])];
-};
-
-// A small line without axes, of a table's row. Its numbers stand beside it.
-export function Spark({ values, width = 96, height = 20 }: { values: (number | null)[]; width?: number; height?: number }) {
-  const known = values.filter((v): v is number => v !== null);
-  if (known.length < 2) return <svg class="spark" width={width} height={height} aria-hidden="true" />;
-  const high = Math.max(...known, 1e-9);
-  const x = (i: number) => ((i / (values.length - 1)) * (width - 2) + 1).toFixed(1);
-  const y = (v: number) => (height - 2 - (v / high) * (height - 4)).toFixed(1);
-  let d = "";
-  values.forEach((v, i) => (d += v === null ? "" : `${d === "" ? "M" : "L"}${x(i)} ${y(v)}`));
-  return (
-    <svg class="spark" width={width} height={height} viewBox={`0 0 ${width} ${height}`} aria-hidden="true">
-      <path d={d} />
-    </svg>
-  );
-}
+// A window stands at its middle, so that the crosshair finds the one under the pointer.
+const data = ({ times, windows, lines }: Props): uPlot.AlignedData => [times.map((t, i) => (t + (windows?.ends[i] ?? t)) / 2000), ...lines.map((l) => l.values)];

@@ -38,7 +38,7 @@ export function Danger({ title, text, name, verb, close, run, children }: {
         {failed.value && <p class="status err" role="alert">{failed.value}</p>}
         <div class="row">
           <button type="submit" class="button primary" disabled={!ready}>{verb}</button>
-          <button type="button" class="button" onClick={close}>Leave it</button>
+          <button type="button" class="button" onClick={close}>Cancel</button>
         </div>
       </form>
     </Dialog>

@@ -39,7 +39,7 @@ function FirstRun({ first, onDone }: { first: { name: string } | undefined; onDo
         <p class="waiting ok">
           <Icon name="ok" size={18} />
           <span>The first event is stored in <Link to={streamPath(first.name)}>{first.name}</Link>.</span>
-          <button type="button" class="button small" onClick={onDone}>Go on</button>
+          <button type="button" class="button small" onClick={onDone}>Continue</button>
         </p>
       ) : (
         <p class="waiting"><span class="pulse" aria-hidden="true" /> waiting for the first event</p>

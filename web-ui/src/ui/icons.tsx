@@ -6,6 +6,7 @@ const shapes = {
   dead: "M8 2.5 14 13H2zM8 6.5v3M8 11.2v.3",
   sql: "M3 4l3.5 3.5L3 11M8 12h5",
   saved: "M4 2.5h8v11l-4-3-4 3z",
+  pipeline: "M1.500 6h4v4h-4zM10.500 2h4v4h-4zM10.500 10h4v4h-4zM5.500 8H8M10.500 4H8v8h2.500",
   metrics: "M2 12l3.5-4 3 2.5L14 4M10.5 4H14v3.5",
   cluster: "M8 2.5v3M8 10.5l-4 2.500M8 10.5l4 2.500M5.500 5.500h5v5h-5zM2.500 13h2M11.500 13h2",
   settings: "M3 4.500h5.500M11.500 4.500H13M3 11.500h1.500M7.500 11.500H13M10 3v3M6 10v3",

@@ -23,4 +23,16 @@ export function linesOf(points: Point[]) {
   return { times, lines: [...lines.values()], twice };
 }
 type Lines = ReturnType<typeof linesOf>["lines"];
-export const largestFirst = (lines: Lines): Lines => [...lines].sort((a, b) => b.sum - a.sum);
+
+// The eight largest lines. The rest become one, "others": their sum.
+export function largestEight(lines: Lines) {
+  const sorted = [...lines].sort((a, b) => b.sum - a.sum);
+  const rest = sorted.splice(8);
+  if (rest.length === 0) return sorted;
+  const values = rest[0]!.values.map((_, i) => rest.reduce<number | null>((sum, l) => (l.values[i] === null ? sum : (sum ?? 0) + l.values[i]!), null));
+  return [...sorted, { label: "others", values, color: 0 }];
+}
+
+// Where windows that begin at `times` are drawn to. Overlapping ones end where the next begins, and so does a day that a
+// change of the clock made longer.
+export const windowEnds = (times: number[], sizeMs: number) => times.map((t, i) => ((times[i + 1] ?? Infinity) - t < sizeMs * 1.05 ? times[i + 1]! : t + sizeMs));

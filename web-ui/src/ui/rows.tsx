@@ -49,7 +49,7 @@ export function Rows<T>({ rows: all, columns, label, sorted, onSort, keyOf, rowP
           ))}
         </div>
       </div>
-      <div class="rows-box" ref={box} role="rowgroup" tabIndex={0} aria-label={label} onScroll={(e) => (top.value = e.currentTarget.scrollTop)} style={{ height: `min(${Math.max(rows.length, 1) * rowPx}px, 70vh)` }}>
+      <div class="rows-box" ref={box} role="rowgroup" tabIndex={0} aria-label={label} onScroll={(e) => (top.value = e.currentTarget.scrollTop)} style={{ height: `min(${Math.max(rows.length, 1) * rowPx}px, max(70vh, 100vh - 220px))` }}>
         <div class="rows-space" role="presentation" style={{ height: `${rows.length * rowPx}px` }}>
           {shown.map((row, i) => (
             <div role="row" class="rows-row" key={keyOf(row)} aria-rowindex={first + i + 2} style={{ height: `${rowPx}px`, transform: `translateY(${(first + i) * rowPx}px)` }}>

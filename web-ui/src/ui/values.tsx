@@ -54,3 +54,20 @@ export const Status = ({ tone, children }: { tone: Tone; children: ComponentChil
 export const isAlarming = (dead: number, received: number) => dead > received / 20;
 export const DeadLetters = ({ of }: { of: { dead_lettered: number; received: number } }) =>
   isAlarming(of.dead_lettered, of.received) ? <Status tone="warn"><Count of={of.dead_lettered} /></Status> : <Count of={of.dead_lettered} />;
+
+// `of`: how full it is, 0 to 1.
+export function Meter({ name, value, of, note, bad }: { name: string; value: string; of?: number | undefined; note: string; bad?: boolean }) {
+  return (
+    <div class={`meter ${bad ? "warn" : ""}`}>
+      <span>{name}</span> <b>{value}</b>
+      {of !== undefined && <div class="track" aria-hidden="true"><i style={{ width: `${Math.min(100, 100 * of)}%` }} /></div>}
+      <small>{note}</small>
+    </div>
+  );
+}
+
+// A name on one line. Long names often differ at their end, so they are shortened in the middle.
+export function Name({ of }: { of: string }) {
+  if (of.length <= 16) return <span class="short"><span>{of}</span></span>;
+  return <span class="short"><span>{of.slice(0, -10)}</span><span>{of.slice(-10)}</span></span>;
+}

@@ -1,19 +1,18 @@
-// The rows of a view: a page of them, made anew when the server tells of changes; and a column over time.
+// The rows of a view: a page of them, made anew when the server tells of changes.
 import { useSignal } from "@preact/signals";
 import { useEffect, useRef } from "preact/hooks";
-import { ident, quote, rows, tokens, useResource } from "../api.ts";
+import { ident, quote, tokens, useResource } from "../api.ts";
 import * as f from "../format.ts";
 import { plain } from "../json.ts";
 import { useKeys } from "../keys.ts";
 import { linkState, listen } from "../live.ts";
 import { visible } from "../prefs.ts";
 import { Link, query, setQuery, windowPath } from "../router.tsx";
-import { Chart } from "../ui/chart.tsx";
 import { Icon } from "../ui/icons.tsx";
-import { largestFirst, linesOf } from "../ui/lines.ts";
-import { Empty, Failed, Shown } from "../ui/states.tsx";
+import { Empty, Shown } from "../ui/states.tsx";
 import { Status, Time, Wide } from "../ui/values.tsx";
 import type { Definition, Standing } from "../views.ts";
+import { Measure } from "./measure.tsx";
 import { OneWindow } from "./windows.tsx";
 
 const pageSize = 50;
@@ -85,21 +84,21 @@ export function Rows({ s, d }: { s: Standing; d: Definition }) {
     return () => { sub.close(); resumed(); clearTimeout(timer); };
   }, [lives.value]);
   const toggle = () => (paused.value = !paused.value);
-  useKeys([{ keys: "Space", about: "pause or go on", run: toggle }, { keys: "l", about: "live", run: () => (paused.value = false) }]);
+  useKeys([{ keys: "Space", about: "pause or resume", run: toggle }, { keys: "l", about: "live", run: () => (paused.value = false) }]);
   const window = query.value.get("window");
   const at = pageNow();
   return (
     <>
-      {window ? <OneWindow key={window} s={s} start={window} /> : windowed && <Measure name={name} grows={f.millis(s.firstOpen?.window_start)} columns={page.data.value?.columns ?? []} d={d} tick={asked} />}
+      {window ? <OneWindow key={window} s={s} start={window} /> : <Measure s={s} columns={page.data.value?.columns ?? []} d={d} tick={asked} />}
       <section class="panel">
         <div class="panel-head">
-          <h2>{window ? "Rows of this window" : "Rows, newest windows first"}</h2>
+          <h2>{window ? "Rows of this window" : windowed ? "Rows, newest windows first" : "Rows"}</h2>
           <span class="changing" role="status">
             {ended.value ? <Status tone="err">{ended.value}</Status> : paused.value ? <Status tone="warn">paused, {f.full(changed.value, "row changes")} behind</Status> : linkState.value === "away" ? <Status tone="warn">connection lost, reconnecting</Status> : <Status tone="ok">live</Status>}
           </span>
           <span class="dim num" title="Row changes since this was opened">{f.withUnit(heard.value, "changes")}</span>
           <span class="spring" />
-          <button type="button" class="button small" aria-pressed={paused.value} onClick={toggle}><Icon name={paused.value ? "play" : "pause"} /> {paused.value ? "Go on" : "Pause"}</button>
+          <button type="button" class="button small" aria-pressed={paused.value} onClick={toggle}><Icon name={paused.value ? "play" : "pause"} /> {paused.value ? "Resume" : "Pause"}</button>
         </div>
         <Shown of={page} what="The query">
           {(p) => p.rows.length === 0 ? <Empty title={window ? "This window has no row" : "There is no row yet"} icon="views" /> : <RowTable p={p} d={d} name={name} />}
@@ -138,7 +137,7 @@ function RowTable({ p, d, name }: { p: Page; d: Definition; name: string }) {
     <Wide name="Rows">
       <table class="table live-rows">
         <thead>
-          <tr>{p.columns.map((c) => <th key={c.name} class={isNumber(c.type) ? "right" : ""} title={c.type}>{c.name}{c.type === "TIMESTAMP" && ` (${f.zoneName()})`}{!d.measures.has(c.name) && c.name !== "window_start" && <span class="dim"> key</span>}</th>)}</tr>
+          <tr>{p.columns.map((c) => <th key={c.name} class={isNumber(c.type) ? "right" : ""} title={c.type}>{c.name}{c.type === "TIMESTAMP" && ` (${f.zoneName()})`}{!d.measures.has(c.name) && !/^window_(start|end)$/.test(c.name) && <span class="dim"> key</span>}</th>)}</tr>
         </thead>
         <tbody>
           {p.rows.map((row, i) => (
@@ -153,52 +152,5 @@ function RowTable({ p, d, name }: { p: Page; d: Definition; name: string }) {
         </tbody>
       </table>
     </Wide>
-  );
-}
-
-// A column over window_start: summed over the other keys, or a line for each value of one.
-const windowsShown = 120;
-const linesMost = 6;
-
-function Measure({ name, grows, columns, d, tick }: { name: string; grows: number | undefined; columns: Page["columns"]; d: Definition; tick: { value: number } }) {
-  const measures = columns.filter((c) => isNumber(c.type) && d.measures.has(c.name));
-  const keys = columns.filter((c) => c.name !== "window_start" && c.name !== "window_end" && !d.measures.has(c.name));
-  const y = measures.find((c) => c.name === query.value.get("y")) ?? measures[0];
-  const by = keys.find((c) => c.name === query.value.get("by"));
-  const how = y && d.measures.get(y.name);
-  const chosen = useSignal("");
-  chosen.value = y ? `${how === "avg" ? "max" : how}(${ident(y.name)}) AS y, ${by ? ident(by.name) : "NULL"} AS key` : "";
-  const data = useResource((abort) => {
-    tick.value;
-    if (!chosen.value) return undefined;
-    const from = `(SELECT min(window_start) FROM (SELECT DISTINCT window_start FROM ${ident(name)} ORDER BY window_start DESC LIMIT ${windowsShown}))`;
-    return rows<{ at: string; key: unknown; y: f.Num }>(`SELECT window_start AS at, ${chosen.value} FROM ${ident(name)} WHERE window_start >= ${from} GROUP BY 1, 3 ORDER BY 1`, { signal: abort });
-  });
-  if (!y) return null;
-  const list = data.data.value ?? [];
-  const { times, lines } = linesOf(list.map((r) => ({ at: f.millis(r.at)!, label: by ? String(r.key) : y.name, value: r.y === null ? null : Number(r.y) })));
-  return (
-    <section class="panel">
-      <div class="panel-head">
-        <h2>By window</h2>
-        <span class="dim">the newest {f.count(times.length)}{by && lines.length > linesMost && `; the ${linesMost} largest of ${lines.length} values of ${by.name}`}</span>
-        {grows !== undefined && times.some((t) => t >= grows) && <span class="dim grows"><i /> open window: not final yet</span>}
-        <span class="spring" />
-        {measures.length > 1 && (
-          <label class="choose">column
-            <select value={y.name} onChange={(e) => setQuery({ y: e.currentTarget.value })}>{measures.map((c) => <option key={c.name}>{c.name}</option>)}</select>
-          </label>
-        )}
-        {keys.length > 0 && (
-          <label class="choose">a line for each
-            <select value={by?.name ?? ""} onChange={(e) => setQuery({ by: e.currentTarget.value })}>
-              <option value="">all together</option>
-              {keys.map((c) => <option key={c.name}>{c.name}</option>)}
-            </select>
-          </label>
-        )}
-      </div>
-      {data.error.value && !data.data.value ? <Failed problem={data.error.value} what="The chart" /> : <Chart title={how === "avg" && keys.length > 0 ? `${y.name}, the highest of its groups` : y.name} unit={/bytes/i.test(y.name) ? "bytes" : ""} times={times} lines={largestFirst(lines).slice(0, linesMost)} area={!by} grows={grows} />}
-    </section>
   );
 }

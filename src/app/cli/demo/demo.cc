@@ -25,10 +25,10 @@ constexpr std::int64_t tick_ms = 100;
 constexpr std::int64_t retry_ms = 200;
 constexpr std::int64_t next_node_after_ms = 5'000;  // of silence: a node may be suspended instead of killed
 constexpr std::int64_t show_every_us = 1'000'000;
-// The shop is a quarter of an hour old when the demo begins: windows that are final, and a view that has rows, at first
-// sight. At 40 events a second, so that live traffic does not look like an incident beside it.
-constexpr std::int64_t history_events = 36'000;
-constexpr std::int64_t history_ms = 900'000;
+// The demo begins with a past, so that views have final windows at first sight. It runs at the live rate, or charts
+// would show a jump. At a high rate it is shorter, so that the demo starts quickly.
+constexpr std::int64_t history_s_max = 900;
+constexpr std::int64_t history_events_max = 120'000;
 constexpr std::int64_t history_batch = 3'600;
 
 // What one may ask of the shop: told to whoever started it, and kept on the server for the page.
@@ -47,7 +47,7 @@ constexpr std::array<Question, 6> questions{{
     {"dead_letters_by_reason", "why requests became dead letters",
      "SELECT reason, count(*) FROM requests_dead_letters GROUP BY reason"},
     {"late_requests", "requests that arrived after their window was closed", "SELECT * FROM requests_1m_late LIMIT 5"},
-    {"what_came_of_it", "events by outcome: stored, duplicate, dead letter or refused", "SELECT * FROM sys.counters"},
+    {"events_by_outcome", "events by outcome: stored, duplicate, dead letter or refused", "SELECT * FROM sys.counters"},
 }};
 
 bool usual_port_is_free() {
@@ -271,10 +271,13 @@ Status Demo::save_questions() {
 }
 
 Status Demo::send_history() {
+    const std::int64_t history_events = std::min(options_.events_per_s * history_s_max, history_events_max);
+    if (history_events == 0) return {};
+    const std::int64_t history_ms = history_events * 1000 / options_.events_per_s;
     const std::int64_t begin_ms = clock_.wall_ms() - history_ms;
     for (std::int64_t sent = 0; sent < history_events && !stopped(0);) {
         DemoLines lines;
-        for (const std::int64_t end = sent + history_batch; sent < end; ++sent)
+        for (const std::int64_t end = std::min(sent + history_batch, history_events); sent < end; ++sent)
             traffic_.append(begin_ms + sent * history_ms / history_events, lines);
         TRY(send(lines));
     }

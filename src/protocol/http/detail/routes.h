@@ -157,6 +157,7 @@ inline constexpr auto routes = std::to_array<Route>({
     open_route(RouteId::shell, "shell", "/v/*"),
     open_route(RouteId::shell, "shell", "/dead-letters"),
     open_route(RouteId::shell, "shell", "/sql"),
+    open_route(RouteId::shell, "shell", "/pipeline"),
     open_route(RouteId::shell, "shell", "/queries"),
     open_route(RouteId::shell, "shell", "/query-log"),
     open_route(RouteId::shell, "shell", "/boards"),

@@ -161,6 +161,7 @@ struct Listed {
     record::StreamPtr stream;
     std::int64_t events = 0, bytes = 0;
     std::int64_t stored = 0, duplicate = 0, dead_lettered = 0, refused = 0;
+    std::optional<std::int64_t> last_event_ms = {};  // append time
     Position position = {};
 };
 
@@ -193,6 +194,9 @@ Result<std::vector<Listed>> read_streams(const RouteContext& context, const sql:
                                    listed.dead_lettered = row[3].integer;
                                    listed.refused = row[4].integer;
                                })));
+    TRY(reader->query_internal(
+        "SELECT stream, append_time FROM _last_events",
+        each([](Listed& listed, const std::vector<store::Value>& row) { listed.last_event_ms = row[1].integer; })));
     reader->end_snapshot();
     return all;
 }
@@ -265,6 +269,10 @@ constexpr Field fields[] = {
     {"retain_bytes",
      [](auto& out, auto& of, auto&) {
          out += of.stream->retain_bytes < 0 ? "null" : std::to_string(of.stream->retain_bytes);
+     }},
+    {"last_event_at",
+     [](auto& out, auto& of, auto&) {
+         out += of.last_event_ms ? '"' + record::format_rfc3339(*of.last_event_ms) + '"' : "null";
      }},
 };
 

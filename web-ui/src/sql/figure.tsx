@@ -1,0 +1,49 @@
+// A drawn result.
+import * as f from "../format.ts";
+import { Bars } from "../ui/bars.tsx";
+import { Chart } from "../ui/chart.tsx";
+import { Icon } from "../ui/icons.tsx";
+import { windowEnds } from "../ui/lines.ts";
+import { Spark } from "../ui/spark.tsx";
+import { serverNow } from "../views.ts";
+import type { Display } from "./display.ts";
+import type { Drawn } from "./drawing.ts";
+
+export function Figure({ drawn, display, title, height }: { drawn: Drawn; display: Display; title: string; height: number | "fill" }) {
+  if (drawn.kind === "none") return <p class="dim pad">{drawn.why}</p>;
+  if (drawn.kind === "bars") return <Bars bars={drawn.bars} name={title} />;
+  if (drawn.kind === "number") return <BigNumber times={[]} values={[drawn.value]} display={display} />;
+  const { times, stepMs, lines } = drawn;
+  const filling = times.find((t) => t + stepMs > serverNow());
+  if (display.chart === "number") {
+    // The newest step is left out while it fills: a count would look like a sudden drop.
+    const complete = Math.max(1, filling === undefined ? times.length : times.indexOf(filling));
+    const sums = times.slice(0, complete).map((_, i) => (lines.some((l) => l.values[i] !== null) ? lines.reduce((sum, l) => sum + (l.values[i] ?? 0), 0) : null));
+    return <BigNumber times={times} values={sums} display={display} />;
+  }
+  const windows = display.chart === "columns" ? { ends: windowEnds(times, stepMs), filling, stacked: true } : undefined;
+  return <Chart title={title} unit={display.unit ?? ""} times={times} lines={lines} height={height} area={lines.length === 1} windows={windows} />;
+}
+
+// The last of `values`, how it changed, and all of them as a line.
+function BigNumber({ times, values, display }: { times: number[]; values: (number | null)[]; display: Display }) {
+  const last = values.findLastIndex((v) => v !== null);
+  const value = values[last] ?? null, before = values[last - 1];
+  const [number, unit] = f.amount(value, display.unit);
+  const limit = display.warn_above ?? Infinity;
+  const isAbove = value !== null && value > limit;
+  const clock = (i: number) => f.clock(times[i]!, { withMs: false, withSeconds: times[i]! % 60_000 !== 0 });
+  const since = values.findLastIndex((v, i) => i < last && v !== null && v <= limit) + 1;
+  const change = value === null || !before ? "" : value === before ? "no change" : `${value > before ? "▲" : "▼"} ${f.percent(Math.abs(value - before), Math.abs(before))}`;
+  return (
+    <div class={`big ${isAbove ? "above" : ""}`}>
+      <p class="big-value">{number} {unit && <small>{unit}</small>}</p>
+      <p class="big-note">
+        {isAbove ? (
+          <><Icon name="warn" /> above {f.amount(limit, display.unit).join(" ")}{times.length > 0 && ` since ${clock(since)}`}</>
+        ) : change && `${change} in ${f.period(times[last]! - times[last - 1]!)}`}
+      </p>
+      {values.length > 1 && <div class="big-spark"><Spark values={values} /></div>}
+    </div>
+  );
+}

@@ -1,0 +1,99 @@
+// One column of a view as a chart: window by window, or in total for each value of a key.
+import { useSignal } from "@preact/signals";
+import { ident, rows, useResource } from "../api.ts";
+import * as f from "../format.ts";
+import { query, setQuery } from "../router.tsx";
+import type { Column } from "../sql/catalog.ts";
+import { Bars } from "../ui/bars.tsx";
+import { Chart } from "../ui/chart.tsx";
+import { Choice } from "../ui/choice.tsx";
+import { linesOf, windowEnds } from "../ui/lines.ts";
+import { Failed } from "../ui/states.tsx";
+import type { Definition, Standing } from "../views.ts";
+
+const windowsShown = 120;
+const totalsShown = 16;
+
+interface Asked {
+  view: string;
+  y: string;
+  combine: string; // an aggregate
+  by: string | undefined;
+  isTotal: boolean;
+  hasWindows: boolean;
+}
+
+// Of the newest windows. Keys beyond the largest eight are combined as "others", so the result stays small.
+function statementOf({ view, y, combine, by, isTotal, hasWindows }: Asked) {
+  const value = `${combine}(${ident(y)})`;
+  const newest = `(SELECT min(window_start) FROM (SELECT DISTINCT window_start FROM ${ident(view)} ORDER BY window_start DESC LIMIT ${windowsShown}))`;
+  const from = `FROM ${ident(view)}${hasWindows ? ` WHERE window_start >= ${newest}` : ""}`;
+  if (isTotal) return by ? `SELECT ${ident(by)}, ${value} AS ${ident(y)}\n${from}\nGROUP BY 1 ORDER BY 2 DESC LIMIT ${totalsShown}` : `SELECT ${value} AS ${ident(y)}\n${from}`;
+  if (!by) return `SELECT window_start, ${value} AS ${ident(y)}\n${from}\nGROUP BY 1 ORDER BY 1`;
+  const largest = `SELECT ${ident(by)} ${from} GROUP BY 1 ORDER BY abs(${value}) DESC LIMIT 8`;
+  return `SELECT window_start,\n  CASE WHEN ${ident(by)} IS NULL OR ${ident(by)} IN (${largest}) THEN ${ident(by)} ELSE 'others' END AS ${ident(by)},\n  ${value} AS ${ident(y)}\n${from}\nGROUP BY 1, 2 ORDER BY 1`;
+}
+
+// Buttons for a few short options, a list for more.
+function Pick({ name, of, now, set }: { name: string; of: [string, string][]; now: string; set: (value: string) => void }) {
+  if (of.length < 2) return null;
+  if (of.map(([, label]) => `${label}   `).join("").length <= 40) return <span class="choose">{name} <Choice name={name} of={of} now={now} set={set} /></span>;
+  return (
+    <label class="choose">{name}
+      <select value={now} onChange={(e) => set(e.currentTarget.value)}>{of.map(([value, label]) => <option key={value} value={value}>{label}</option>)}</select>
+    </label>
+  );
+}
+
+// `tick` changes when rows have changed.
+export function Measure({ s, columns, d, tick }: { s: Standing; columns: Column[]; d: Definition; tick: { value: number } }) {
+  const measures = columns.filter((c) => /^(INTEGER|REAL|)$/.test(c.type) && d.measures.has(c.name)).map((c) => c.name);
+  const keys = columns.filter((c) => !/^window_(start|end)$/.test(c.name) && !d.measures.has(c.name)).map((c) => c.name);
+  const hasWindows = columns.some((c) => c.name === "window_start");
+  const y = measures.find((name) => name === query.value.get("y")) ?? measures[0];
+  const how = d.measures.get(y ?? "") ?? "";
+  // Overlapping windows count an event several times, so they have no total.
+  const hasTotal = !hasWindows || s.view.windows !== "hop";
+  const isTotal = !hasWindows || (hasTotal && query.value.get("show") === "total");
+  const by = keys.find((name) => name === query.value.get("by")) ?? (hasWindows ? undefined : keys[0]);
+  const chosen = useSignal("");
+  chosen.value = y === undefined ? "" : JSON.stringify({ view: s.view.name, y, combine: how || "max", by, isTotal, hasWindows } satisfies Asked);
+  const data = useResource((signal) => {
+    tick.value;
+    const asked = chosen.value;
+    return asked ? rows<Record<string, string | f.Num>>(statementOf(JSON.parse(asked) as Asked), { signal }).then((list) => ({ asked, list })) : undefined;
+  });
+  if (y === undefined) return null;
+
+  const list = data.data.value?.asked === chosen.value ? data.data.value.list : [];
+  const unit = /bytes/i.test(y) ? "bytes" : "";
+  const isCombined = keys.length > (by ? 1 : 0) || (isTotal && hasWindows);
+  const title = `${how === "" && isCombined ? `highest ${y}` : y}${by ? ` by ${by}` : ""}`;
+  const points = list.map((r) => ({ at: f.millis(r["window_start"] as string)!, label: by ? String(r[by] ?? "NULL") : y, value: r[y] === null ? null : Number(r[y]) }));
+  const { times, lines } = linesOf(isTotal ? [] : points);
+  const isRest = (line: { label: string }) => Number(lines.length > 8 && line.label === "others");
+  const sizeMs = f.durationMs(d.size) ?? 60_000;
+  const newest = Math.max(...s.marks.map((m) => f.millis(m.max_event_time) ?? -Infinity));
+  const filling = times.find((t) => t >= (f.millis(s.firstOpen?.window_start) ?? Infinity) && t + sizeMs > newest);
+  const stacked = how === "sum" || lines.length === 1;
+  return (
+    <section class="panel">
+      <div class="panel-head">
+        <h2>{isTotal ? "Total" : "By window"}</h2>
+        {hasWindows && <span class="dim">{isTotal ? `of the newest ${windowsShown} windows` : `the newest ${f.count(times.length)}`}</span>}
+        {filling !== undefined && <span class="dim grows"><i /> still filling</span>}
+      </div>
+      <div class="row measure-choice">
+        <Pick name="Value" of={measures.map((name) => [name, name])} now={y} set={(name) => setQuery({ y: name })} />
+        <Pick name="Split by" of={[...(hasWindows ? [["", "nothing"] as [string, string]] : []), ...keys.map((name): [string, string] => [name, name])]} now={by ?? ""} set={(name) => setQuery({ by: name })} />
+        {hasWindows && hasTotal && <Pick name="Show" of={[["", "By window"], ["total", "Total"]]} now={isTotal ? "total" : ""} set={(show) => setQuery({ show })} />}
+      </div>
+      {data.error.value && list.length === 0 ? <Failed problem={data.error.value} what="The chart" /> : isTotal ? (
+        <Bars name={title} bars={list.filter((r) => r[y] !== null).map((r) => ({ label: by ? String(r[by] ?? "NULL") : title, value: Number(r[y]), text: f.amount(r[y], unit).join(" ").trim() }))} />
+      ) : (
+        <Chart title={title} unit={unit} times={times} height={200} windows={{ ends: windowEnds(times, sizeMs), filling, stacked }}
+          lines={lines.sort((a, b) => isRest(a) - isRest(b) || b.sum - a.sum).map((line) => (isRest(line) ? { ...line, color: 0 } : line))} />
+      )}
+    </section>
+  );
+}
