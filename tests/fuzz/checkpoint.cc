@@ -2,6 +2,8 @@
 // written again. The first byte picks the record.
 #include "apply/checkpoint.h"
 
+#include "apply/object_store.h"
+
 #include <cstdint>
 #include <cstdlib>
 #include <string>
@@ -32,6 +34,10 @@ void check(const T& decoded, const Errc code) {
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
     if (size == 0) return 0;
     const std::string_view bytes(reinterpret_cast<const char*>(data) + 1, size - 1);
+    for (const std::string_view key : {std::string_view("qname"), std::string_view("kquery\0name", 11)}) {
+        const auto object = apply::decode_object(key, bytes);
+        require(object ? object.value().first.second == "name" : object.error().code == Errc::corrupt);
+    }
     switch (data[0] % 7) {
         case 0:
             check(apply::AppliedRecord::decode(bytes), Errc::corrupt);

@@ -197,14 +197,22 @@ class FakeCatalog : public catalog::Catalog {
         if (s.name == "absent") return Error{Errc::not_found, "there is no view absent"};
         return catalog::Changed{true, {}, LogIndex(23)};
     }
-    Result<catalog::Changed> save_query(const log::SaveQuery& query) override {
+    Result<catalog::Changed> put_object(const apply::CatalogKind& kind, std::string_view name,
+                                        apply::ObjectBody body) override {
+        TRY(apply::check_object(kind, name, body, snapshot()->format));
         std::lock_guard lock(mutex_);
-        saved.push_back(query);
+        saved.push_back({kind.name, std::string(name), std::move(body)});
         return catalog::Changed{true, {}, LogIndex(25)};
     }
-    Result<catalog::Changed> drop_query(std::string_view name) override {
-        if (name == "absent") return Error{Errc::not_found, "there is no saved query named absent"};
+    Result<catalog::Changed> drop_object(const apply::CatalogKind& kind, std::string_view name) override {
+        if (name == "absent") return apply::no_object(kind, name);
         return catalog::Changed{true, {}, LogIndex(26)};
+    }
+    void set_objects(apply::ObjectMap objects) {
+        std::lock_guard lock(mutex_);
+        auto next = std::make_shared<catalog::CatalogSnapshot>(*snapshot_);
+        next->objects = std::make_shared<const apply::ObjectMap>(std::move(objects));
+        snapshot_ = next;
     }
     Result<record::StreamPtr> ensure_stream(std::string_view name, catalog::Undeclared kind) override {
         last_kind = kind;
@@ -217,7 +225,7 @@ class FakeCatalog : public catalog::Catalog {
         return make_stream(std::string(name), 9);
     }
     FakeShard shard;
-    std::vector<log::SaveQuery> saved;  // read when nobody writes
+    std::vector<log::ObjectPut> saved;  // read when nobody writes
     std::atomic<int> ensured{0};
     std::atomic<catalog::Undeclared> last_kind{catalog::Undeclared::events};
     std::atomic<bool> block{false};

@@ -251,7 +251,7 @@ def test_doctor_compares_the_tables_of_the_database_with_the_checkpoint():
                               ("UPDATE _windows SET groups = 7", {"view v": "7 groups in the view, 1 from the events"}),
                               ("UPDATE _watermarks SET watermark = 7", {"tables": "_watermarks of v, partition 0: watermark is 7"}),
                               ("DELETE FROM _known_ids", {"tables": "_known_ids, s: the row is missing"}),
-                              ("DELETE FROM _queries", {"tables": "_queries of name 'q': the row is missing"}),
+                              ("DELETE FROM _catalog_objects", {"tables": "name 'q': the row is missing"}),
                               ("UPDATE _journals SET state = x'00' WHERE stream > 0", {"tables": "_journals of s: state is 1 bytes"}),
                               ("UPDATE _ends SET start_offset = 100 WHERE partition = 0", {"tables": "start_offset is 100, the checkpoint says 0"})):
             shutil.copytree(whole, data)

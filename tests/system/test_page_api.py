@@ -117,6 +117,6 @@ def test_saved_queries_outlive_kills_and_stops_and_are_tables_too():
         assert server.cli("query", "rm", "mine").returncode == 0 and server.cli("query", "run", "mine").returncode == 5
         server.stop()
         inspected = server.cli("inspect", "state", "--data", server.data + "/d", "-o", "csv").stdout.decode()
-        assert "saved query" in inspected, inspected
+        assert "catalog object" in inspected, inspected
         assert server.cli("doctor", "--data", server.data + "/d").returncode == 0
         server.start()

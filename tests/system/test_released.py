@@ -2,10 +2,13 @@
 
 released/COMMIT/ belongs to the program built from that commit. clean.tar.xz is a data directory whose server was stopped with SIGTERM,
 killed.tar.xz one whose server was killed. answers.json.gz maps statements to the rows that both gave, help.json.gz is `weir --help=json`.
+From 533dc04 on, answers.killed.json.gz is that of the killed server. cluster.tar.xz has the directories n1, n2 and n3 of a cluster and a backup of it,
+with answers.cluster.json.gz.
 """
 import gzip
 import json
 import os
+import shutil
 import subprocess
 import tarfile
 import tempfile
@@ -13,8 +16,10 @@ import time
 
 import harness
 from harness import Server, preloaded
+from three_nodes import Cluster
 
 RELEASED = os.path.join(harness.ROOT, "tests", "system", "released", "efb9b14")
+WITH_CLUSTERS = os.path.join(harness.ROOT, "tests", "system", "released", "533dc04")
 
 # Answers that a later change altered on purpose: statement -> (the rows now, why).
 CHANGED = {}
@@ -34,8 +39,8 @@ int clock_gettime(clockid_t clock, struct timespec* out) {
 """
 
 
-def recorded(name):
-    with gzip.open(os.path.join(RELEASED, name)) as file:
+def recorded(name, release=RELEASED):
+    with gzip.open(os.path.join(release, name)) as file:
         return json.load(file)
 
 
@@ -44,23 +49,32 @@ def check_health(folder):
     assert ran.returncode == 0 and json.loads(ran.stdout)["healthy"], ran
 
 
-def opens(kind):
+def unpack(release, kind, folder):
+    """Returns how many seconds ago the data were written."""
+    with tarfile.open(os.path.join(release, kind + ".tar.xz")) as tar:
+        tar.extractall(folder)
+        return int(time.time() - max(member.mtime for member in tar))
+
+
+def opens(release, kind, answers="answers.json.gz"):
     with tempfile.TemporaryDirectory(prefix="weir-test-") as folder:
-        with tarfile.open(os.path.join(RELEASED, kind + ".tar.xz")) as tar:
-            tar.extractall(os.path.join(folder, "d"))
-            written = max(member.mtime for member in tar)
-        check_health(folder)
-        clock = {"LD_PRELOAD": preloaded(folder, CLOCK_SOURCE), "WEIR_TEST_SECONDS_BACK": str(int(time.time() - written))}
-        with Server(data=folder, env=clock) as server:
-            gives_the_recorded_answers(server)
-            knows_its_events(server)
-            takes_new_events(server)
-            assert server.stop() == 0
-        check_health(folder)
+        age = unpack(release, kind, os.path.join(folder, "d"))
+        serves(folder, age, recorded(answers, release))
 
 
-def gives_the_recorded_answers(server):
-    for statement, rows in recorded("answers.json.gz").items():
+def serves(folder, age, answers):
+    check_health(folder)
+    clock = {"LD_PRELOAD": preloaded(folder, CLOCK_SOURCE), "WEIR_TEST_SECONDS_BACK": str(age)}
+    with Server(data=folder, env=clock) as server:
+        gives_the_recorded_answers(server, answers)
+        knows_its_events(server)
+        takes_new_events(server)
+        assert server.stop() == 0
+    check_health(folder)
+
+
+def gives_the_recorded_answers(server, answers=None):
+    for statement, rows in (answers or recorded("answers.json.gz")).items():
         rows, why = CHANGED.get(statement, (rows, "unchanged"))
         given = server.sql(statement)
         assert given == rows, f"{statement} ({why})\n{given}\nand not\n{rows}"
@@ -96,16 +110,44 @@ def takes_new_events(server):
 
 
 def test_released_clean_data_open_with_the_same_answers():
-    opens("clean")
+    opens(RELEASED, "clean")
+    opens(WITH_CLUSTERS, "clean")
 
 
 def test_released_killed_data_open_with_the_same_answers():
-    opens("killed")
+    opens(RELEASED, "killed")
+    opens(WITH_CLUSTERS, "killed", "answers.killed.json.gz")
+
+
+def test_released_backup_is_restored_with_the_same_answers():
+    with tempfile.TemporaryDirectory(prefix="weir-test-") as folder:
+        age = unpack(WITH_CLUSTERS, "cluster", folder)
+        subprocess.run([harness.WEIR, "backup", "restore", os.path.join(folder, "backup"), "--data", os.path.join(folder, "d")], capture_output=True, check=True)
+        serves(folder, age, recorded("answers.cluster.json.gz", WITH_CLUSTERS))
+
+
+def test_released_cluster_starts_with_the_same_answers():
+    with Cluster(with_faults=True) as cluster:
+        unpacked = os.path.join(cluster.folder, "released")
+        age = unpack(WITH_CLUSTERS, "cluster", unpacked)
+        for node in cluster.nodes:
+            shutil.move(os.path.join(unpacked, node.name), node.dir)
+            node.env["WEIR_TEST_SECONDS_AHEAD"] = str(-age)
+        cluster.start()
+        for node in cluster.nodes:
+            harness.wait_for(lambda: node.view_of(node)["format"] == 3, "format 3", 60)
+            gives_the_recorded_answers(node, recorded("answers.cluster.json.gz", WITH_CLUSTERS))
+        follower = cluster.roles()[1]
+        knows_its_events(follower)
+        takes_new_events(follower)
+        for node in cluster.nodes:
+            node.stop()
+            check_health(node.data)
 
 
 def test_released_commands_and_flags_are_still_known():
     now = {command["name"]: command for command in json.loads(subprocess.run([harness.WEIR, "--help=json"], capture_output=True, check=True).stdout)["commands"]}
-    for command in recorded("help.json.gz")["commands"]:
+    for command in recorded("help.json.gz")["commands"] + recorded("help.json.gz", WITH_CLUSTERS)["commands"]:
         assert command["name"] in now, command["name"]
         options = {name: option for option in now[command["name"]]["options"] for name in option["names"]}
         for option in command["options"]:

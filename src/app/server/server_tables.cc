@@ -48,34 +48,40 @@ query::ServerTable config_table(std::function<std::vector<EffectiveSetting>()> e
 }
 
 query::ServerTable nodes_table(cluster::ReadState state) {
-    return {"sys.nodes",
-            {{"name", "TEXT"},
-             {"address", "TEXT"},
-             {"role", "TEXT"},
-             {"version", "TEXT"},
-             {"started_at", "TIMESTAMP"},
-             {"applied", "INTEGER"},
-             {"problem", "TEXT"},
-             {"lag_entries", "INTEGER"},
-             {"lag_ms", "INTEGER"},
-             {"voter", "BOOLEAN"}},
-            [state = std::move(state)] {
-                Rows rows;
-                for (const cluster::NodeState& node : state().nodes) {
-                    const auto number = [](std::int64_t value) {
-                        return query::OwnedValue{store::ValueType::integer, value, 0, {}};
-                    };
-                    const bool is_known = node.started_at_ms > 0;
-                    rows.push_back(
-                        {text_value(node.name), text_value(node.address), text_value(node.role),
-                         text_value(node.version), is_known ? number(node.started_at_ms) : query::OwnedValue(),
-                         number(static_cast<std::int64_t>(node.applied)),
-                         node.problem.empty() ? query::OwnedValue() : text_value(node.problem),
-                         number(static_cast<std::int64_t>(node.lag_entries)),
-                         node.lag_ms < 0 ? query::OwnedValue() : number(node.lag_ms), number(node.is_voter ? 1 : 0)});
-                }
-                return rows;
-            }};
+    return {
+        "sys.nodes",
+        {{"name", "TEXT"},
+         {"address", "TEXT"},
+         {"role", "TEXT"},
+         {"version", "TEXT"},
+         {"started_at", "TIMESTAMP"},
+         {"applied", "INTEGER"},
+         {"problem", "TEXT"},
+         {"lag_entries", "INTEGER"},
+         {"lag_ms", "INTEGER"},
+         {"voter", "BOOLEAN"},
+         {"format", "INTEGER"},
+         {"format_max", "INTEGER"}},
+        [state = std::move(state)] {
+            Rows rows;
+            for (const cluster::NodeState& node : state().nodes) {
+                const auto number = [](std::int64_t value) {
+                    return query::OwnedValue{store::ValueType::integer, value, 0, {}};
+                };
+                const bool is_known = node.started_at_ms > 0;
+                const auto format = [&](Format value) {
+                    return is_known ? number(static_cast<std::int64_t>(value)) : query::OwnedValue();
+                };
+                rows.push_back({text_value(node.name), text_value(node.address), text_value(node.role),
+                                text_value(node.version), is_known ? number(node.started_at_ms) : query::OwnedValue(),
+                                number(static_cast<std::int64_t>(node.applied)),
+                                node.problem.empty() ? query::OwnedValue() : text_value(node.problem),
+                                number(static_cast<std::int64_t>(node.lag_entries)),
+                                node.lag_ms < 0 ? query::OwnedValue() : number(node.lag_ms),
+                                number(node.is_voter ? 1 : 0), format(node.format), format(node.format_max)});
+            }
+            return rows;
+        }};
 }
 
 query::ServerTable metrics_table(const obs::Metrics& metrics) {

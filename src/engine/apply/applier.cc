@@ -855,7 +855,7 @@ Status Applier::begin_checkpoint() {
             TRY(changes.add({object_key('c', id), it->second.encode()}));
     }
     catalog_changed_.clear();
-    TRY(collect_queries(changes));
+    TRY(objects_.collect(changes));
     for (auto& change : removed_)
         TRY(changes.add(std::move(change)));
     removed_.clear();

@@ -13,6 +13,7 @@
 #include "apply/checkpoint.h"
 #include "apply/copy.h"
 #include "apply/definitions.h"
+#include "apply/object_store.h"
 #include "apply/parts.h"
 #include "apply/repair.h"
 #include "apply/view_plan.h"
@@ -244,11 +245,6 @@ class Applier {
     Status drop_view(ObjectId id);
     void record_change(ObjectId stream, const std::string& object, const log::Author& author);  // definitions.cc
 
-    // saved_queries.cc
-    Status recover_queries();
-    Status save_query(const log::SaveQuery& query, std::int64_t append_ms);
-    Status drop_query(const std::string& name);
-    Status collect_queries(stream::StateChanges& changes);
     Status apply_tick(Stream& stream, std::int64_t append_ms);
     void pass_leap(std::int64_t append_ms);
     Status apply_flush(View& view);
@@ -323,13 +319,11 @@ class Applier {
     std::size_t definition_bytes_ = 0;                              // SQL of streams_
     std::map<std::string, std::vector<ObjectId>, NameLess> names_;  // of catalog_; the newest, last, has the name
     std::set<ObjectId> loose_;                                      // of catalog_: those that have no definition
-    Definitions present_;                                           // told as it is, but for `index` and `loose`
-    std::map<std::string, QueryRecord, std::less<>> queries_;       // the saved ones
-    std::size_t query_bytes_ = 0;                                   // of them
-    std::set<std::string> queries_changed_;                         // since the last checkpoint
-    std::vector<Stream*> touched_;                                  // since the last row commit
-    std::vector<ObjectId> catalog_changed_;                         // since the last checkpoint
-    std::vector<stream::StateChange> removed_;                      // keys to delete at the next checkpoint
+    Definitions present_;                                           // told as it is, except `index`, `loose`, `objects`
+    ObjectStore objects_;
+    std::vector<Stream*> touched_;              // since the last row commit
+    std::vector<ObjectId> catalog_changed_;     // since the last checkpoint
+    std::vector<stream::StateChange> removed_;  // keys to delete at the next checkpoint
 
     LogIndex applied_, rows_index_, checkpointed_;  // rows_index_: SQLite's at the start (S)
     LogIndex checkpointing_;                        // of the checkpoint under way, or the last one

@@ -201,31 +201,6 @@ Result<CatalogRecord> CatalogRecord::decode(std::string_view bytes) {
     return record;
 }
 
-std::string QueryRecord::encode() const {
-    std::string bytes;
-    WireWriter out(bytes);
-    out.bytes(sql);
-    out.bytes(description);
-    out.i64(created_at_ms);
-    out.i64(updated_at_ms);
-    return bytes;
-}
-
-Result<QueryRecord> QueryRecord::decode(std::string_view bytes) {
-    WireReader in(bytes);
-    QueryRecord record;
-    record.sql = std::string(in.bytes());
-    record.description = std::string(in.bytes());
-    record.created_at_ms = in.i64();
-    record.updated_at_ms = in.i64();
-    if (!in.ok() || !in.at_end()) return Error{Errc::corrupt, "a saved query's record in the checkpoint is malformed"};
-    return record;
-}
-
-std::string query_key(std::string_view name) {
-    return "q" + std::string(name);
-}
-
 std::string object_key(char kind, ObjectId id) {
     std::string key(1, kind);
     key.append(bytes_of(beu64(id.packed())));

@@ -7,7 +7,7 @@
 //   "s" id(8, big)     a stream: definition, segments, journal, counters, dedup runs (StreamRecord)
 //   "v" id(8, big)     a view: definition, state (ViewRecord)
 //   "c" id(8, big)     a catalog entry (CatalogRecord)
-//   "q" name           a saved query (QueryRecord)
+//   "k" ..., "q" ...   a catalog object (object_store.h)
 //   "o" id(8, big) ... a view's operator state (stream::Tumble)
 #pragma once
 
@@ -105,17 +105,8 @@ struct CatalogRecord {
     static Result<CatalogRecord> decode(std::string_view bytes);
 };
 
-struct QueryRecord {
-    std::string sql;
-    std::string description;
-    std::int64_t created_at_ms = 0, updated_at_ms = 0;
-    std::string encode() const;
-    static Result<QueryRecord> decode(std::string_view bytes);
-};
-
 constexpr std::string_view applied_key = "applied";
 std::string object_key(char kind, ObjectId id);
-std::string query_key(std::string_view name);
 
 // One stream's new dedup ids and what its runs are now.
 struct StreamRuns {

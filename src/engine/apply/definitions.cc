@@ -464,6 +464,7 @@ void Applier::tell_gone(ObjectId id, const std::string& name) {
 void Applier::publish_definitions() {
     auto definitions = std::make_shared<Definitions>(present_);
     definitions->index = applied_;
+    definitions->objects = objects_.snapshot();
     for (const ObjectId id : loose_) {
         const CatalogRecord& entry = catalog_.at(id);
         definitions->loose.push_back({id, entry.kind, entry.name, entry.statement, entry.was_defined});

@@ -3,6 +3,7 @@
 // much there is.
 #pragma once
 
+#include "apply/catalog_kind.h"
 #include "base/format.h"
 #include "base/ids.h"
 #include "base/name_map.h"
@@ -42,6 +43,7 @@ struct Definitions {
     NameMap<record::StreamPtr> streams;
     NameMap<ViewPtr> views;
     std::vector<Loose> loose;  // those of statements under way: few
+    std::shared_ptr<const ObjectMap> objects = std::make_shared<const ObjectMap>();  // never null
 
     // Of exactly this name; null: none.
     record::StreamPtr stream(std::string_view name) const {

@@ -126,9 +126,9 @@ class Applier::Sections {
         return answer({});
     }
 
-    Status operator()(const log::SaveQuery& query) { return answer(self_.save_query(query, append_ms_)); }
+    Status operator()(const log::ObjectPut& put) { return change_objects(self_.objects_.put(put, append_ms_)); }
 
-    Status operator()(const log::DropQuery& query) { return answer(self_.drop_query(query.name)); }
+    Status operator()(const log::ObjectDrop& drop) { return change_objects(self_.objects_.drop(drop)); }
 
     Status operator()(const log::Leap& leap) {
         log::remember(self_.leaps_, leap);
@@ -151,8 +151,7 @@ class Applier::Sections {
     Status operator()(const log::RaiseFormat& raise) {
         if (raise.to <= self_.present_.format) return answer({});  // two leaders may both have proposed it
         self_.present_.format = raise.to;
-        self_.definitions_changed_ = true;
-        return answer({});
+        return change_objects(self_.objects_.raise_format(raise.to));
     }
 
   private:
@@ -162,6 +161,16 @@ class Applier::Sections {
         last_answer_ = status;
         if (next_done_ < done_.size()) answers_.emplace_back(std::move(done_[next_done_++]), std::move(status));
         return {};
+    }
+
+    Status change_objects(Result<ObjectStore::RowChange> change) {
+        if (!change) return change.error().code == Errc::corrupt ? change.error() : answer(change.error());
+        self_.definitions_changed_ = true;
+        if (self_.writes_rows()) {
+            self_.row_changes_.emplace_back(
+                [&database = *self_.database_, write = std::move(change).value()] { return write(database); });
+        }
+        return answer({});
     }
 
     log::JournalRecord& add_record(Stream* stream, log::JournalKind kind) {

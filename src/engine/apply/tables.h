@@ -33,10 +33,13 @@ CREATE TABLE IF NOT EXISTS _windows(view INTEGER NOT NULL, window_start INTEGER 
   groups INTEGER NOT NULL, PRIMARY KEY (view, window_start)) WITHOUT ROWID;
 CREATE TABLE IF NOT EXISTS _queries(name TEXT PRIMARY KEY, sql TEXT NOT NULL, description TEXT NOT NULL,
   created_at INTEGER NOT NULL, updated_at INTEGER NOT NULL) WITHOUT ROWID;
+CREATE TABLE IF NOT EXISTS _catalog_objects(kind TEXT NOT NULL, name TEXT NOT NULL, created_at INTEGER NOT NULL,
+  updated_at INTEGER NOT NULL, m0 TEXT, m1 TEXT, m2 TEXT, m3 TEXT, m4 TEXT, m5 TEXT, m6 TEXT, m7 TEXT, PRIMARY KEY (kind, name));
 CREATE TABLE IF NOT EXISTS _changes(stream INTEGER NOT NULL, number INTEGER NOT NULL, time INTEGER NOT NULL, key TEXT,
   object TEXT NOT NULL, statement TEXT NOT NULL, PRIMARY KEY (stream, number));
 )sql";
-// _changes: who changed a stream or one of its views; `number` counts from 1 in each stream, and the last
+// _catalog_objects: m0, m1 ... are the members of the kind. In format 2 it is empty, and _queries has the saved
+// queries. _changes: who changed a stream or one of its views; `number` counts from 1 in each stream, and the last
 // changes_kept rows stay. Like the rows of views they are not in the state store.
 constexpr int changes_kept = 100;
 // _objects.kind: 'stream' or 'view'; state: 'live', 'building', 'stopped: <why>'.

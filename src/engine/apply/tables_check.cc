@@ -1,6 +1,7 @@
 #include "apply/tables_check.h"
 
 #include "apply/detail/ticks.h"
+#include "apply/object_store.h"
 #include "apply/recompute.h"
 #include "apply/tables.h"
 #include "dedup/known_ids.h"
@@ -89,7 +90,7 @@ class Comparison {
         TRY(compare(journals()));
         TRY(compare(counters()));
         if (const Table table = bad_times(); !table.rows.empty()) TRY(compare(table));  // earlier versions have none
-        TRY(compare(queries()));
+        TRY(compare(TRY(catalog_objects())));
         TRY(compare_views());
         if (stopped_in_peace) TRY(compare_known_ids());
         return std::move(found_);
@@ -171,11 +172,23 @@ class Comparison {
             if (stream.counters.bad_times > 0) table.rows[{field(id)}] = {field(stream.counters.bad_times)};
         return table;
     }
-    Table queries() const {
-        Table table{"_queries", {"name", "sql", "description", "created_at", "updated_at"}, 1, {}};
-        for (const auto& [name, query] : records_.queries)
-            table.rows[{field(name)}] = {field(query.sql), field(query.description), field(query.created_at_ms),
-                                         field(query.updated_at_ms)};
+    Result<Table> catalog_objects() const {
+        const bool in_format2 = records_.applied.format == Format::v2;
+        Table table{"_queries", {"name", "created_at", "updated_at", "sql", "description"}, 1, {}};
+        if (!in_format2) {
+            table = {"_catalog_objects", {"kind", "name", "created_at", "updated_at"}, 2, {}};
+            for (std::size_t i = 0; i < CatalogKind::members_max; i++)
+                table.columns.push_back("m" + std::to_string(i));
+        }
+        const ObjectMap stored = TRY(read_objects(state_));
+        for (const auto& [name, object] : stored) {
+            Fields values{field(object->created_at_ms), field(object->updated_at_ms)};
+            for (const std::string& member : object->body)
+                values.push_back(member.empty() && !in_format2 ? "NULL" : field(member));
+            values.resize(table.columns.size() - table.keys, "NULL");
+            table.rows[in_format2 ? Fields{field(name.second)} : Fields{field(name.first), field(name.second)}] =
+                values;
+        }
         return table;
     }
 

@@ -20,7 +20,6 @@ struct CheckpointRecords {
     AppliedRecord applied;
     std::map<ObjectId, StreamRecord> streams;
     std::map<ObjectId, ViewRecord> views;
-    std::map<std::string, QueryRecord> queries;
 };
 
 struct TableDifferences {

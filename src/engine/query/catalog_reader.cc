@@ -1,5 +1,6 @@
 #include "query/catalog_reader.h"
 
+#include "apply/catalog_kind.h"
 #include "apply/tables.h"
 #include "query/dead_letter_table.h"
 #include "query/explain.h"
@@ -28,16 +29,16 @@ constexpr std::string_view late_suffix = "_late";
 // Columns and, where the table is SQL over internal tables, its text. A stream's or view's name comes by join: rows of
 // what was dropped a moment ago are not shown.
 struct SystemTable {
-    const char* name;
+    std::string name;
     std::vector<std::pair<std::string, std::string>> columns;
-    const char* select;  // with ?leader where the leader's name stands
+    std::string select;  // with ?leader where the leader's name stands
     // Its first column names the stream or view that a row is about. Other tables are empty for a limited key.
     bool is_by_object = false;
     std::size_t object_column = 0;  // if it is not the first
 };
 
-const std::array<SystemTable, 7>& system_tables() {
-    static const std::array<SystemTable, 7> tables = {{
+const std::array<SystemTable, 6>& system_tables() {
+    static const std::array<SystemTable, 6> tables = {{
         {"sys.streams",
          {{"name", "TEXT"},
           {"id", "TEXT"},
@@ -112,18 +113,29 @@ const std::array<SystemTable, 7>& system_tables() {
          "SELECT o.name AS stream, c.time AS time, c.key AS key, c.object AS object, c.statement AS statement FROM "
          "main._changes c JOIN main._objects o ON o.id = c.stream ORDER BY c.stream, c.number",
          true},
-        {"sys.queries",
-         {{"name", "TEXT"},
-          {"sql", "TEXT"},
-          {"description", "TEXT"},
-          {"created_at", "TIMESTAMP"},
-          {"updated_at", "TIMESTAMP"}},
-         "SELECT name, sql, description, created_at, updated_at FROM main._queries"},
     }};
     return tables;
 }
 
+const std::vector<SystemTable>& catalog_object_tables() {
+    static const std::vector<SystemTable> tables = [] {
+        std::vector<SystemTable> all;
+        for (const apply::CatalogKind& kind : apply::catalog_kinds()) {
+            SystemTable table{"sys." + kind.plural, {{"name", "TEXT"}}, apply::select_objects(kind)};
+            for (const apply::CatalogKind::Member& member : kind.members)
+                table.columns.emplace_back(member.name, member.is_json ? "JSON" : "TEXT");
+            table.columns.emplace_back("created_at", "TIMESTAMP");
+            table.columns.emplace_back("updated_at", "TIMESTAMP");
+            all.push_back(std::move(table));
+        }
+        return all;
+    }();
+    return tables;
+}
+
 const SystemTable* system_table(std::string_view name) {
+    for (const SystemTable& table : catalog_object_tables())
+        if (sql::same_word(table.name, name)) return &table;
     for (const SystemTable& table : system_tables()) {
         if (sql::same_word(table.name, name)) return &table;
     }

@@ -57,10 +57,11 @@ class Catalog {
     virtual Result<Changed> drop(const sql::DropObject& statement) = 0;
     // Moves the view's watermarks to the highest event time it has seen, minus DELAY. Errors: also building.
     virtual Result<Changed> flush(const sql::FlushView& statement) = 0;
-    // Keeps a query under its name, in the place of the one that has it. Errors: invalid_argument, too_large,
-    // timed_out, recovering, shutting_down.
-    virtual Result<Changed> save_query(const log::SaveQuery& query) = 0;
-    virtual Result<Changed> drop_query(std::string_view name) = 0;  // errors: also not_found
+    // Stores a catalog object, or replaces the one of that name. The snapshot has them all.
+    // Errors: as apply::check_object(); timed_out, shutting_down.
+    virtual Result<Changed> put_object(const apply::CatalogKind& kind, std::string_view name,
+                                       apply::ObjectBody body) = 0;
+    virtual Result<Changed> drop_object(const apply::CatalogKind& kind, std::string_view name) = 0;  // also not_found
     // The stream of this name, made undeclared when absent and `undeclared` is allowed. `kind` is that of its first
     // event. Several at once get the same stream. Errors as create; not_found.
     virtual Result<record::StreamPtr> ensure_stream(std::string_view name, Undeclared kind) = 0;

@@ -213,8 +213,8 @@ class Local final : public LocalCatalog {
     Result<Changed> alter(const sql::AlterStream& statement) override;
     Result<Changed> drop(const sql::DropObject& statement) override;
     Result<Changed> flush(const sql::FlushView& statement) override;
-    Result<Changed> save_query(const log::SaveQuery& query) override;
-    Result<Changed> drop_query(std::string_view name) override;
+    Result<Changed> put_object(const apply::CatalogKind& kind, std::string_view name, apply::ObjectBody body) override;
+    Result<Changed> drop_object(const apply::CatalogKind& kind, std::string_view name) override;
     Result<record::StreamPtr> ensure_stream(std::string_view name, Undeclared kind) override;
 
   private:
@@ -579,7 +579,6 @@ Result<Changed> Local::flush(const sql::FlushView& statement) {
 
 // What one entry does as a whole. Errors: those of its answer.
 Result<Changed> Local::change(const log::Section& section) {
-    TRY(may_change());
     auto promise = std::make_shared<std::promise<Outcome>>();
     const bool taken = propose(section, [promise](LogIndex index, Status status) {
         promise->set_value({std::move(status), {}, index});
@@ -588,23 +587,16 @@ Result<Changed> Local::change(const log::Section& section) {
     return wait(promise);
 }
 
-Result<Changed> Local::save_query(const log::SaveQuery& query) {
-    TRY(sql::check_name(query.name));
-    const auto limit = [](std::string_view what, std::size_t bytes) {
-        return Error{Errc::too_large, std::string(what) + " of a saved query is limited to " +
-                                          std::to_string(bytes / limits::kib) + " KiB"};
-    };
-    if (query.sql.size() > limits::saved_query_sql_bytes_max)
-        return limit("the SQL", limits::saved_query_sql_bytes_max);
-    if (query.description.size() > limits::saved_query_description_bytes_max)
-        return limit("the description", limits::saved_query_description_bytes_max);
-    if (query.sql.find_first_not_of(" \t\r\n") == std::string::npos)
-        return Error{Errc::invalid_argument, "a saved query needs SQL"};
-    return change(query);
+Result<Changed> Local::put_object(const apply::CatalogKind& kind, std::string_view name, apply::ObjectBody body) {
+    TRY(may_change());
+    TRY(apply::check_object(kind, name, body, snapshot()->format));
+    return change(log::ObjectPut{kind.name, std::string(name), std::move(body)});
 }
 
-Result<Changed> Local::drop_query(std::string_view name) {
-    return change(log::DropQuery{std::string(name)});
+Result<Changed> Local::drop_object(const apply::CatalogKind& kind, std::string_view name) {
+    TRY(may_change());
+    if (snapshot()->format < kind.since) return apply::no_object(kind, name);
+    return change(log::ObjectDrop{kind.name, std::string(name)});
 }
 
 Result<record::StreamPtr> Local::ensure_stream(std::string_view name, Undeclared kind) {

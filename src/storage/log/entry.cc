@@ -4,6 +4,7 @@
 #include "base/wire.h"
 #include "log/committed.h"
 
+#include <algorithm>
 #include <cstring>
 #include <utility>
 
@@ -32,7 +33,19 @@ enum class SectionType : std::uint8_t {
     leap = 15,
     relayed = 16,
     raise_format = 17,
+    object_put = 18,
+    object_drop = 19,
 };
+
+// Whether format 2 can say it. Those sections are used whenever they can, so the encoder need not know the format.
+bool fits_format2(const ObjectPut& put) {
+    return put.kind == saved_query_kind_name && put.body.size() >= saved_query_members &&
+           std::all_of(put.body.begin() + saved_query_members, put.body.end(),
+                       [](const std::string& member) { return member.empty(); });
+}
+bool fits_format2(const ObjectDrop& drop) {
+    return drop.kind == saved_query_kind_name;
+}
 
 SectionType type_of(const Section& section) {
     struct Visitor {
@@ -48,8 +61,12 @@ SectionType type_of(const Section& section) {
         SectionType operator()(const Tick&) const { return SectionType::tick; }
         SectionType operator()(const Flush&) const { return SectionType::flush; }
         SectionType operator()(const ViewLive&) const { return SectionType::view_live; }
-        SectionType operator()(const SaveQuery&) const { return SectionType::save_query; }
-        SectionType operator()(const DropQuery&) const { return SectionType::drop_query; }
+        SectionType operator()(const ObjectPut& s) const {
+            return fits_format2(s) ? SectionType::save_query : SectionType::object_put;
+        }
+        SectionType operator()(const ObjectDrop& s) const {
+            return fits_format2(s) ? SectionType::drop_query : SectionType::object_drop;
+        }
         SectionType operator()(const Leap&) const { return SectionType::leap; }
         SectionType operator()(const Relayed&) const { return SectionType::relayed; }
         SectionType operator()(const RaiseFormat&) const { return SectionType::raise_format; }
@@ -129,12 +146,17 @@ void write_body(WireWriter& out, const Section& section) {
         void operator()(const Tick& s) const { out.u64(s.stream.packed()); }
         void operator()(const Flush& s) const { out.u64(s.view.packed()); }
         void operator()(const ViewLive& s) const { out.u64(s.view.packed()); }
-        void operator()(const SaveQuery& s) const {
+        void operator()(const ObjectPut& s) const {
+            const bool is_short = fits_format2(s);
+            if (!is_short) out.bytes(s.kind);
             out.bytes(s.name);
-            out.bytes(s.sql);
-            out.bytes(s.description);
+            for (std::size_t i = 0; i < (is_short ? saved_query_members : s.body.size()); i++)
+                out.bytes(s.body[i]);
         }
-        void operator()(const DropQuery& s) const { out.bytes(s.name); }
+        void operator()(const ObjectDrop& s) const {
+            if (!fits_format2(s)) out.bytes(s.kind);
+            out.bytes(s.name);
+        }
         void operator()(const Leap& s) const {
             out.i64(s.to_ms);
             out.i64(s.by_ms);
@@ -252,15 +274,19 @@ Result<Section> read_body(SectionType type, std::string_view body) {
             return whole(Flush{ObjectId::from_packed(in.u64())});
         case SectionType::view_live:
             return whole(ViewLive{ObjectId::from_packed(in.u64())});
-        case SectionType::save_query: {
-            SaveQuery s;
-            s.name = std::string(in.bytes());
-            s.sql = std::string(in.bytes());
-            s.description = std::string(in.bytes());
+        case SectionType::save_query:
+            return whole(ObjectPut{
+                saved_query_kind_name, std::string(in.bytes()), {std::string(in.bytes()), std::string(in.bytes())}});
+        case SectionType::drop_query:
+            return whole(ObjectDrop{saved_query_kind_name, std::string(in.bytes())});
+        case SectionType::object_put: {
+            ObjectPut s{std::string(in.bytes()), std::string(in.bytes()), {}};
+            while (in.ok() && !in.at_end())
+                s.body.emplace_back(in.bytes());
             return whole(std::move(s));
         }
-        case SectionType::drop_query:
-            return whole(DropQuery{std::string(in.bytes())});
+        case SectionType::object_drop:
+            return whole(ObjectDrop{std::string(in.bytes()), std::string(in.bytes())});
         case SectionType::leap: {
             Leap s;
             s.to_ms = in.i64();

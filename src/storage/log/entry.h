@@ -19,8 +19,9 @@
 //   tick:          stream u64     its quiet partitions' watermarks move with the entry's append time
 //   flush:         view u64       its watermarks move to the highest event time seen minus DELAY
 //   view live:     view u64       a view that was being built is read from here on
-//   save query:    name | sql | description                     of the catalog (shard 0); replaces the one of that name
-//   drop query:    name
+//   object put:    kind | name | member...     of the catalog (shard 0); replaces the one of that kind and name
+//   object drop:   kind | name
+//   save query, drop query:    the same without the kind, for a saved query that has only the members of format 2
 //   leap:          to i64 | by i64     append time went on there, that much further than time had passed
 //   relayed:       start u64 | number u64 | outcome     a request that another node took is in this entry; without an
 //                  outcome it is the section before this one
@@ -129,15 +130,19 @@ struct ViewLive {
     ObjectId view;
 };
 
-// A query that users keep under a name. Nothing hangs on it: the name is its identity.
-struct SaveQuery {
+// Catalog objects (apply/catalog_kind.h).
+struct ObjectPut {
+    std::string kind;
     std::string name;
-    std::string sql;
-    std::string description;
+    std::vector<std::string> body;
 };
-struct DropQuery {
+struct ObjectDrop {
+    std::string kind;
     std::string name;
 };
+// The only kind that format 2 has, and its members there: sql and description.
+constexpr const char* saved_query_kind_name = "query";
+constexpr std::size_t saved_query_members = 2;
 
 // The leader's clock followed a wall clock that was far ahead. What was appended before is younger than append times
 // say. One that ends in its entry's future was only seen: the leader follows it ten minutes later, a restart at once.
@@ -175,8 +180,9 @@ inline Leaps followed(std::vector<Leap> leaps, std::int64_t append_ms) {
     return std::make_shared<const std::vector<Leap>>(std::move(leaps));
 }
 
-using Section = std::variant<BatchSection, CountsSection, CatalogPut, CatalogDrop, DefineStream, DefineView, DropStream,
-                             DropView, Retain, Tick, Flush, ViewLive, SaveQuery, DropQuery, Leap, Relayed, RaiseFormat>;
+using Section =
+    std::variant<BatchSection, CountsSection, CatalogPut, CatalogDrop, DefineStream, DefineView, DropStream, DropView,
+                 Retain, Tick, Flush, ViewLive, ObjectPut, ObjectDrop, Leap, Relayed, RaiseFormat>;
 
 struct Entry {
     std::int64_t append_time_ms = 0;

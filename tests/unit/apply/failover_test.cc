@@ -48,7 +48,7 @@ TEST_CASE("failover: a new term is told after the outcome of the statements befo
     Bench b([](ApplyOptions& options) { options.start = 7; });
     b.settle();
     REQUIRE(b.add({log::CatalogPut{log::ObjectKind::stream, "s", stream_sql}, log::Relayed{7, 1, ""}}));
-    REQUIRE(b.add({log::SaveQuery{"q", "SELECT 1", ""}, log::Relayed{8, 2, ""}}));  // of another process
+    REQUIRE(b.add({log::ObjectPut{"query", "q", {"SELECT 1", ""}}, log::Relayed{8, 2, ""}}));  // of another process
     b.term = Term(2);
     REQUIRE(b.add({log::CatalogDrop{}}));
     b.settle();

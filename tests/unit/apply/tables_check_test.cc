@@ -13,7 +13,6 @@ CheckpointRecords records_of(Bench& b) {
     CheckpointRecords records;
     records.applied = AppliedRecord::decode(*b.state->get(applied_key).value()).value();
     REQUIRE(b.state->scan("", [&](std::string_view key, std::string_view value) {
-        if (key.starts_with('q')) records.queries.emplace(key.substr(1), QueryRecord::decode(value).value());
         if (key.size() != 9) return true;
         beu64 packed;
         std::memcpy(&packed, key.data() + 1, sizeof packed);
@@ -57,7 +56,7 @@ TEST_CASE("tables: they are what the checkpoint says, whatever happened before")
             b.add({b.batch(stream, i % 2, (i / 2) * 40, 40, t0 + (i % 5 == 4 ? -600'000 : i * 20'000))}).has_value());
         if (i == 3) REQUIRE(b.add({log::Tick{stream}}).has_value());
         if (i == 5) REQUIRE(b.add({log::Flush{view}}).has_value());
-        if (i == 6) REQUIRE(b.add({log::SaveQuery{"q", "SELECT 1", "one"}}).has_value());
+        if (i == 6) REQUIRE(b.add({log::ObjectPut{"query", "q", {"SELECT 1", "one"}}}).has_value());
         if (i == 7) REQUIRE(b.add({log::DropView{gone}}).has_value());
         if (i == 8) REQUIRE(b.add({log::Retain{stream, b.append_ms - 4000, -1, INT64_MIN}}).has_value());
         if (i % 3 != 2) continue;

@@ -53,7 +53,7 @@ TEST_CASE("a directory whose server never got beyond its identity has nothing to
     narrow.console.width = 40;
     CHECK(run_doctor(narrow.console, dir.path(), OutputFormat::table) == Exit::ok);
     CHECK(narrow.out().starts_with("check            result\n    found\n"));
-    CHECK(narrow.out().find("\nidentity         ok\n    node " + id + "\n") != std::string::npos);
+    CHECK(narrow.out().find("\nidentity         ok\n    node " + id + ",") != std::string::npos);
 }
 
 TEST_CASE("a damaged copy of a header of the log is told as what the next start repairs") {

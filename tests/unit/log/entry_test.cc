@@ -60,12 +60,13 @@ TEST_CASE("an author follows a definition, and sections of before have none") {
 
 TEST_CASE("an entry's sections come back as they went in") {
     const auto batch = a_batch(40);
-    const auto bytes = entry_of(
-        {batch_section(batch), CountsSection{stream, 2, 3}, CatalogPut{ObjectKind::view, "v", "CREATE"},
-         CatalogDrop{stream}, DefineStream{stream, 4, "s", "CREATE STREAM"}, DefineView{stream, stream, "v", "text"},
-         DropStream{stream}, DropView{stream}, Retain{stream, 10, -1, 6}, DropStream{stream, true},
-         SaveQuery{"q", "SELECT 1", "one"}, DropQuery{"q"}, Leap{7, 5}, CountsSection{stream, 0, 0, 4}},
-        1'700'000'000'123);
+    const auto bytes =
+        entry_of({batch_section(batch), CountsSection{stream, 2, 3}, CatalogPut{ObjectKind::view, "v", "CREATE"},
+                  CatalogDrop{stream}, DefineStream{stream, 4, "s", "CREATE STREAM"},
+                  DefineView{stream, stream, "v", "text"}, DropStream{stream}, DropView{stream},
+                  Retain{stream, 10, -1, 6}, DropStream{stream, true}, ObjectPut{"query", "q", {"SELECT 1", "one"}},
+                  ObjectDrop{"query", "q"}, Leap{7, 5}, CountsSection{stream, 0, 0, 4}},
+                 1'700'000'000'123);
     const auto entry = decode_entry(bytes);
     REQUIRE(entry.has_value());
     CHECK(entry.value().append_time_ms == 1'700'000'000'123);
@@ -87,11 +88,10 @@ TEST_CASE("an entry's sections come back as they went in") {
     CHECK_FALSE(std::get<DropStream>(sections[6]).with_views);
     CHECK(std::get<Retain>(sections[8]).dedup_bucket == 6);
     CHECK(std::get<DropStream>(sections[9]).with_views);
-    const auto& saved = std::get<SaveQuery>(sections[10]);
+    const auto& saved = std::get<ObjectPut>(sections[10]);
     CHECK(saved.name == "q");
-    CHECK(saved.sql == "SELECT 1");
-    CHECK(saved.description == "one");
-    CHECK(std::get<DropQuery>(sections[11]).name == "q");
+    CHECK(saved.body == std::vector<std::string>{"SELECT 1", "one"});
+    CHECK(std::get<ObjectDrop>(sections[11]).name == "q");
     CHECK(std::get<Leap>(sections[12]).to_ms == 7);
     CHECK(std::get<Leap>(sections[12]).by_ms == 5);
 }
@@ -102,6 +102,21 @@ TEST_CASE("an entry raises the format only to one that this version reads") {
     CHECK(std::get<RaiseFormat>(decode_entry(bytes).value().sections.at(0)).to == Format::v3);
     CHECK_FALSE(decode_entry(entry_of({RaiseFormat{Format::v2}})));
     CHECK_FALSE(decode_entry(entry_of({RaiseFormat{static_cast<Format>(4)}})));
+}
+
+TEST_CASE("a catalog object has the sections of format 2 where those can hold it") {
+    using namespace std::string_literals;
+    const std::string short_put = "\15\0\0\0\17\0\0\0\1\0\0\0q\1\0\0\0s\1\0\0\0d"s;
+    CHECK(encode_section(ObjectPut{"query", "q", {"s", "d"}}) == short_put);
+    CHECK(encode_section(ObjectPut{"query", "q", {"s", "d", ""}}) == short_put);
+    CHECK(encode_section(ObjectDrop{"query", "q"}) == "\16\0\0\0\5\0\0\0\1\0\0\0q"s);
+    CHECK(encode_section(ObjectPut{"k", "n", {"m"}}) == "\22\0\0\0\17\0\0\0\1\0\0\0k\1\0\0\0n\1\0\0\0m"s);
+    CHECK(encode_section(ObjectDrop{"k", "n"}) == "\23\0\0\0\12\0\0\0\1\0\0\0k\1\0\0\0n"s);
+
+    const std::string bytes = entry_of({ObjectPut{"query", "q", {"s", "", "more"}}, ObjectDrop{"k", "n"}});
+    const Entry entry = decode_entry(bytes).value();
+    CHECK(std::get<ObjectPut>(entry.sections.at(0)).body == std::vector<std::string>{"s", "", "more"});
+    CHECK(std::get<ObjectDrop>(entry.sections.at(1)).kind == "k");
 }
 
 TEST_CASE("an entry in pieces reads like its bytes") {

@@ -56,7 +56,8 @@ TEST_CASE("sys.nodes has the nodes as this one sees them now") {
     state.nodes[0].address = "127.0.0.1:8080";
     state.nodes.push_back({"n2", "", "away", "", 0, 7, -1, -1, 0, false, "connection refused"});
     CHECK(shown(table) ==
-          "n1|127.0.0.1:8080|leader|0.1|1431857104000|7|NULL|0|0|1|\nn2||away||NULL|0|connection refused|7|NULL|0|\n");
+          "n1|127.0.0.1:8080|leader|0.1|1431857104000|7|NULL|0|0|1|3|3|\n"
+          "n2||away||NULL|0|connection refused|7|NULL|0|NULL|NULL|\n");
 }
 
 TEST_CASE("sys.metrics has the values of the moment") {

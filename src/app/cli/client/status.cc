@@ -286,6 +286,11 @@ Exit run_status(const Console& console, Client& client, OutputFormat format, int
         if (dead >= 0) head += "   dead letters " + people_count(static_cast<std::int64_t>(dead)) + " ev/s";
         head += "\n";
     }
+    if (const Result<Json> said = parse_json(cluster_body);
+        said && member(said.value(), "format_waits_for").is_string()) {
+        head += "data format " + std::to_string(integer_of(member(said.value(), "format"))) +
+                " is not raised yet: " + printable(string_of(member(said.value(), "format_waits_for"))) + "\n";
+    }
     if (is_cluster) head += format_cluster(cluster.value(), console.line_width_max());
     console.write(head);
     if (!streams.rows.empty()) console.write("\n" + format_table(streams, 40, console.line_width_max()));

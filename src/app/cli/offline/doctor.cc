@@ -2,6 +2,7 @@
 
 #include "apply/checkpoint.h"
 #include "apply/look.h"
+#include "apply/object_store.h"
 #include "apply/parts.h"
 #include "apply/recompute.h"
 #include "apply/tables.h"
@@ -127,7 +128,8 @@ Result<std::string> Doctor::check_identity() {
     // It completes a file of an older version, and fails where there is none.
     std::string dir = data_dir_;
     if (TRY(disk_.exists(dir + "/weir.identity"))) dir = os::parent_of(TRY(TRY(copies())->file("weir.identity")));
-    return "node " + TRY(server::load_identity(disk_, dir)).id;
+    const server::Identity identity = TRY(server::load_identity(disk_, dir));
+    return "node " + identity.id + ", data " + format_text(identity.format);
 }
 
 // Reading it checks every record's CRC and that the files follow on each other; here each entry is read as apply would.
@@ -164,13 +166,6 @@ Result<std::string> Doctor::check_checkpoint() {
     Status wrong;
     TRY(state->scan("", [&](std::string_view key, std::string_view value) {
         ++values;
-        if (key.starts_with('q')) {
-            if (Result<apply::QueryRecord> record = apply::QueryRecord::decode(value))
-                records_.queries.emplace(key.substr(1), std::move(record).value());
-            else
-                wrong = std::move(record).error();
-            return static_cast<bool>(wrong);
-        }
         if (key.size() != 9 || (key[0] != 's' && key[0] != 'v' && key[0] != 'c')) return true;
         beu64 packed;
         std::memcpy(&packed, key.data() + 1, sizeof packed);
@@ -191,6 +186,7 @@ Result<std::string> Doctor::check_checkpoint() {
         return static_cast<bool>(wrong);
     }));
     TRY(std::move(wrong));
+    TRY(apply::read_objects(*state));
     state_ = std::move(state);
     parts_.checkpoint = records_.applied.index;
     parts_.engine = records_.applied.engine;

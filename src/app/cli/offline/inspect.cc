@@ -117,10 +117,13 @@ struct SectionWords {
     std::string operator()(const log::Retain& s) const { return "retain " + s.stream.file_text(); }
     std::string operator()(const log::Tick& s) const { return "tick of " + s.stream.file_text(); }
     std::string operator()(const log::Flush& s) const { return "flush " + s.view.file_text(); }
-    std::string operator()(const log::SaveQuery& s) const {
-        return "save query " + printable(s.name) + ": " + out.shown(s.sql);
+    std::string operator()(const log::ObjectPut& s) const {
+        return "save " + printable(s.kind) + " " + printable(s.name) +
+               (s.body.empty() ? "" : ": " + out.shown(s.body[0]));
     }
-    std::string operator()(const log::DropQuery& s) const { return "drop query " + printable(s.name); }
+    std::string operator()(const log::ObjectDrop& s) const {
+        return "drop " + printable(s.kind) + " " + printable(s.name);
+    }
     std::string operator()(const log::Leap& s) const {
         return "append time jumps to " + record::format_rfc3339(s.to_ms) + ", by " + std::to_string(s.by_ms) + " ms";
     }
@@ -236,11 +239,11 @@ Status dump_state(stream::StateStore& state, Output& out) {
     };
     std::map<std::pair<std::string, std::string>, Sum> sums;  // as many as there are objects
     TRY(state.scan("", [&](std::string_view key, std::string_view value) {
-        const std::map<char, const char*> kinds{
-            {'s', "stream"}, {'v', "view"}, {'c', "catalog"}, {'o', "operator state"}, {'q', "saved query"}};
+        const std::map<char, const char*> kinds{{'s', "stream"},         {'v', "view"},        {'c', "catalog"},
+                                                {'o', "operator state"}, {'q', "saved query"}, {'k', "catalog object"}};
         const auto kind = kinds.find(key.empty() ? '\0' : key[0]);
         std::string id = "0";
-        if (kind != kinds.end() && kind->first != 'q' && key.size() >= 9) {
+        if (kind != kinds.end() && kind->first != 'q' && kind->first != 'k' && key.size() >= 9) {
             beu64 packed;
             std::memcpy(&packed, key.data() + 1, sizeof packed);
             id = ObjectId::from_packed(packed).file_text();

@@ -84,7 +84,7 @@ using Handler = Answer(const RouteContext&, const Call&, const Parameters&, Repl
 Handler handle_sql;
 Handler handle_streams, handle_stream, handle_views;
 Handler handle_events, handle_event, handle_histogram;
-Handler handle_queries, handle_query, handle_save_query, handle_drop_query;
+Handler handle_objects, handle_object, handle_put_object, handle_drop_object;
 Handler handle_cluster, handle_replace_node, handle_lead, handle_backup;
 Handler handle_reload;
 Handler handle_metrics, handle_history;
@@ -104,7 +104,7 @@ struct Route {
 
 inline constexpr std::size_t sql_body_bytes_max = 1 * limits::mib;  // a statement in JSON, with its parameters
 
-inline constexpr std::size_t saved_query_body_bytes_max = 512 * limits::kib;  // escaped as JSON may
+inline constexpr std::size_t object_body_bytes_max = 512 * limits::kib;  // escaped as JSON may
 
 constexpr Route data_route(RouteId id, std::string_view name, std::string_view pattern, Scope scope, Handler* handler) {
     return {id, name, "GET", pattern, Permission::read, scope, Place::pool, handler, 0, true};
@@ -125,12 +125,12 @@ inline constexpr auto routes = std::to_array<Route>({
     data_route(RouteId::event, "event", "/v1/streams/{stream}/event", Scope::stream, handle_event),
     data_route(RouteId::histogram, "histogram", "/v1/streams/{stream}/histogram", Scope::stream, handle_histogram),
     data_route(RouteId::views, "views", "/v1/views", Scope::filtered, handle_views),
-    data_route(RouteId::queries, "queries", "/v1/queries", Scope::filtered, handle_queries),
-    data_route(RouteId::query, "query", "/v1/queries/{query}", Scope::filtered, handle_query),
+    data_route(RouteId::queries, "queries", "/v1/queries", Scope::filtered, handle_objects),
+    data_route(RouteId::query, "query", "/v1/queries/{query}", Scope::filtered, handle_object),
     {RouteId::save_query, "save_query", "PUT", "/v1/queries/{query}", Permission::write, Scope::refused, Place::pool,
-     handle_save_query, saved_query_body_bytes_max},
+     handle_put_object, object_body_bytes_max},
     {RouteId::drop_query, "drop_query", "DELETE", "/v1/queries/{query}", Permission::write, Scope::refused, Place::pool,
-     handle_drop_query},
+     handle_drop_object},
     {RouteId::cluster, "cluster", "GET", "/v1/cluster", Permission::read, Scope::filtered, Place::pool, handle_cluster},
     {RouteId::replace_node, "replace_node", "POST", "/v1/cluster/nodes/{node}/replace", Permission::admin,
      Scope::refused, Place::pool, handle_replace_node},

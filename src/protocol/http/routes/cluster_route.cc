@@ -32,6 +32,10 @@ void append_node(std::string& out, const cluster::NodeState& node) {
     append_member(out, "lag_ms", node.lag_ms);
     append_member(out, "last_contact_ms", node.last_contact_ms);
     append_flag(out, "voter", node.is_voter);
+    if (!node.version.empty()) {
+        append_member(out, "format", static_cast<std::int64_t>(node.format));
+        append_member(out, "format_max", static_cast<std::int64_t>(node.format_max));
+    }
     if (!node.problem.empty()) append_member(out, "problem", node.problem);
     out += '}';
 }
@@ -66,6 +70,8 @@ Answer handle_cluster(const RouteContext& context, const Call& call, const Param
     append_member(out, "leader", state.leader);
     append_flag(out, "highly_available", state.is_highly_available);
     append_member(out, "outlook", state.outlook);
+    append_member(out, "format", static_cast<std::int64_t>(state.format));
+    if (!state.format_waits_for.empty()) append_member(out, "format_waits_for", state.format_waits_for);
     out += ",\"elections\":[";
     for (const cluster::Election& election : state.elections) {
         append_comma(out);

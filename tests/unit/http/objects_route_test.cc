@@ -1,7 +1,5 @@
-#include "apply/tables.h"
+#include "apply/catalog_kind.h"
 #include "fakes.h"
-#include "store/database.h"
-#include "support/temp_dir.h"
 
 #include <catch2/catch_test_macros.hpp>
 
@@ -15,18 +13,15 @@ const std::string json = "Content-Type: application/json\r\n";
 }  // namespace
 
 TEST_CASE("Saved queries, all and one") {
-    const weir::test::TempDir dir;
-    {
-        auto db = store::Database::open(dir.file("view.db"), {});
-        REQUIRE(db);
-        REQUIRE(db.value()->exec(apply::tables_ddl));
-        REQUIRE(
-            db.value()->exec("INSERT INTO _applied VALUES(1, 12, 0);"
-                             "INSERT INTO _queries VALUES('b', 'SELECT \"x\"', '', 1000, 2000),"
-                             "('a.b', 'SELECT 1', 'it''s one', 0, 0);"));
-    }
     Door door;
-    door.catalog.shard.dir = dir.path();
+    const auto saved = [](std::string sql, std::string description, std::int64_t created_ms) {
+        apply::CatalogObject object{{std::move(sql), std::move(description)}, created_ms, 2 * created_ms};
+        object.body.resize(apply::find_catalog_kind("query")->members.size());
+        return std::make_shared<const apply::CatalogObject>(std::move(object));
+    };
+    door.catalog.set_objects({{{"query", "b"}, saved("SELECT \"x\"", "", 1000)},
+                              {{"query", "a.b"}, saved("SELECT 1", "it's one", 0)},
+                              {{"other", "c"}, saved("SELECT 2", "", 0)}});
     const std::string a =
         "{\"name\":\"a.b\",\"sql\":\"SELECT 1\",\"description\":\"it's one\","
         "\"created_at\":\"1970-01-01T00:00:00.000Z\",\"updated_at\":\"1970-01-01T00:00:00.000Z\"}";
@@ -62,9 +57,9 @@ TEST_CASE("What a request to save or drop a query may say") {
     f(put(R"({"sql":"SELECT 2"})"), 200, "0:25");
     REQUIRE(door.catalog.saved.size() == 2);
     CHECK(door.catalog.saved[0].name == "q");
-    CHECK(door.catalog.saved[0].sql == "SELECT 1");
-    CHECK(door.catalog.saved[0].description == "\xc3\xa4");
-    CHECK(door.catalog.saved[1].description.empty());
+    CHECK(door.catalog.saved[0].body[0] == "SELECT 1");
+    CHECK(door.catalog.saved[0].body[1] == "\xc3\xa4");
+    CHECK(door.catalog.saved[1].body[1].empty());
     f(put("SELECT 1"), 400, "must be a JSON object");
     f(put("[]"), 400, "must be a JSON object");
     f(put("{}"), 400, "needs sql");

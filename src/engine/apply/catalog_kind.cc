@@ -1,0 +1,73 @@
+#include "apply/catalog_kind.h"
+
+#include "apply/kinds/kinds.h"
+#include "base/check.h"
+#include "base/limits.h"
+#include "log/entry.h"
+#include "sql/statement.h"
+#include "store/database.h"
+
+#include <algorithm>
+
+namespace weir::apply {
+
+std::span<const CatalogKind> catalog_kinds() {
+    static const std::vector<CatalogKind> kinds = {saved_query_kind()};
+    return kinds;
+}
+
+const CatalogKind* find_catalog_kind(std::string_view name) {
+    const auto kinds = catalog_kinds();
+    const auto at = std::ranges::find(kinds, name, &CatalogKind::name);
+    return at == kinds.end() ? nullptr : &*at;
+}
+
+Status check_object(const CatalogKind& kind, std::string_view name, const ObjectBody& body, Format in_force) {
+    CHECK(body.size() == kind.members.size());
+    TRY(sql::check_name(name));
+    for (std::size_t i = 0; i < body.size(); i++) {
+        const CatalogKind::Member& member = kind.members[i];
+        if (member.is_required && body[i].find_first_not_of(" \t\r\n") == std::string::npos)
+            return Error{Errc::invalid_argument, "a " + kind.noun + " needs " + member.name};
+        if (body[i].find('\0') != std::string::npos) return Error{Errc::invalid_argument, member.name + " holds a NUL"};
+        if (body[i].size() <= member.bytes_max) continue;
+        const bool is_round = member.bytes_max % limits::kib == 0;
+        return Error{Errc::too_large, "the member " + member.name + " of a " + kind.noun + " is limited to " +
+                                          (is_round ? std::to_string(member.bytes_max / limits::kib) + " KiB"
+                                                    : std::to_string(member.bytes_max) + " bytes")};
+    }
+    if (kind.check != nullptr) TRY(kind.check(body));
+    // Last, because only a valid request is worth sending again.
+    TRY(require_format(in_force, kind.since, "a " + kind.noun));
+    for (std::size_t i = 0; i < body.size(); i++) {
+        if (!body[i].empty())
+            TRY(require_format(in_force, kind.members[i].since, "a " + kind.noun + " with " + kind.members[i].name));
+    }
+    return {};
+}
+
+std::string select_objects(const CatalogKind& kind) {
+    std::string now = "SELECT name", before = " UNION ALL SELECT name";
+    for (std::size_t i = 0; i < kind.members.size(); i++) {
+        const CatalogKind::Member& member = kind.members[i];
+        const std::string absent = member.is_json ? "NULL" : "''", name = store::quote_name(member.name);
+        now += ", coalesce(m" + std::to_string(i) + ", " + absent + ") AS " + name;
+        before += ", " + (i < log::saved_query_members ? name : absent);
+    }
+    now += ", created_at, updated_at FROM main._catalog_objects WHERE kind = " + store::quote_text(kind.name);
+    return kind.name == log::saved_query_kind_name ? now + before + ", created_at, updated_at FROM main._queries" : now;
+}
+
+Error no_object(const CatalogKind& kind, std::string_view name) {
+    return {Errc::not_found, "there is no " + kind.noun + " named " + std::string(name)};
+}
+
+std::vector<std::pair<std::string_view, const CatalogObject*>> objects_of(const ObjectMap& all,
+                                                                          const CatalogKind& kind) {
+    std::vector<std::pair<std::string_view, const CatalogObject*>> found;
+    for (auto at = all.lower_bound({kind.name, {}}); at != all.end() && at->first.first == kind.name; ++at)
+        found.emplace_back(at->first.second, at->second.get());
+    return found;
+}
+
+}  // namespace weir::apply

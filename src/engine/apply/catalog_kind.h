@@ -1,0 +1,69 @@
+// Catalog objects: small replicated definitions that users keep under a name, such as saved queries. The log, the
+// checkpoint, view.db, the `sys` tables and the HTTP routes treat all kinds alike. What is special to a kind is one
+// file in kinds/, which catalog_kind.cc lists.
+#pragma once
+
+#include "base/format.h"
+#include "base/result.h"
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <span>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+namespace weir::apply {
+
+// One text for each member of its kind, in their order; "": absent.
+using ObjectBody = std::vector<std::string>;
+
+struct CatalogKind {
+    static constexpr std::size_t members_max = 8;  // the columns of _catalog_objects
+
+    // A member of the JSON object, and a column of the `sys` table.
+    struct Member {
+        std::string name;
+        std::size_t bytes_max = 0;
+        bool is_required = false;
+        bool is_json = false;       // any JSON value, stored as its text; otherwise a string
+        Format since = Format::v3;  // a value needs this format
+    };
+
+    std::string name;         // as it is stored: "query"
+    std::string plural;       // "queries": sys.queries, /v1/queries
+    std::string noun, nouns;  // for messages: "saved query", "saved queries"
+    Format since = Format::v3;
+    std::vector<Member> members;  // stored by position: add new ones at the end
+    // Of all objects of the kind. Apply enforces them, so they must be the same on all nodes of a cluster.
+    std::size_t count_max = 0, bytes_max = 0;
+    // What else makes a body invalid; may be null. It runs before the entry is proposed, never in apply.
+    Status (*check)(const ObjectBody& body) = nullptr;
+};
+
+std::span<const CatalogKind> catalog_kinds();
+const CatalogKind* find_catalog_kind(std::string_view name);  // null: there is none
+
+// Whether an object may be stored. `body` has one text for each member.
+// Errors: invalid_argument, too_large; recovering if it needs a newer format than `in_force`.
+Status check_object(const CatalogKind& kind, std::string_view name, const ObjectBody& body, Format in_force);
+Error no_object(const CatalogKind& kind, std::string_view name);  // not_found
+
+// Reads view.db in either format. Columns: name, the kind's members, created_at, updated_at.
+std::string select_objects(const CatalogKind& kind);
+
+struct CatalogObject {
+    ObjectBody body;
+    std::int64_t created_at_ms = 0, updated_at_ms = 0;  // append times
+};
+using ObjectName = std::pair<std::string, std::string>;  // its kind, and its own; case-sensitive
+using ObjectMap = std::map<ObjectName, std::shared_ptr<const CatalogObject>>;
+
+// The objects of one kind, ordered by name.
+std::vector<std::pair<std::string_view, const CatalogObject*>> objects_of(const ObjectMap& all,
+                                                                          const CatalogKind& kind);
+
+}  // namespace weir::apply

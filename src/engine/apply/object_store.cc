@@ -1,0 +1,192 @@
+#include "apply/object_store.h"
+
+#include "base/check.h"
+#include "base/limits.h"
+#include "base/wire.h"
+
+#include <optional>
+#include <utility>
+
+namespace weir::apply {
+namespace {
+
+constexpr char object_prefix = 'k', format2_prefix = 'q';
+
+// The kind of an object that has so many members. Errors: corrupt.
+Result<const CatalogKind*> known_kind(std::string_view name, std::size_t members) {
+    const CatalogKind* kind = find_catalog_kind(name);
+    if (kind != nullptr && members <= kind->members.size()) return kind;
+    return Error{Errc::corrupt, "a catalog object of the kind " + std::string(name.substr(0, 40)) +
+                                    " was written by a newer version: upgrade Weirhouse on this node"};
+}
+
+std::size_t object_bytes(std::string_view name, const ObjectBody& body) {
+    std::size_t bytes = name.size();
+    for (const std::string& member : body)
+        bytes += member.size();
+    return bytes;
+}
+
+std::string encode_object(const CatalogObject& object, bool in_format2) {
+    std::string bytes;
+    WireWriter out(bytes);
+    for (std::size_t i = 0; in_format2 && i < log::saved_query_members; i++)
+        out.bytes(object.body[i]);
+    out.i64(object.created_at_ms);
+    out.i64(object.updated_at_ms);
+    for (std::size_t i = 0; !in_format2 && i < object.body.size(); i++)
+        out.bytes(object.body[i]);
+    return bytes;
+}
+
+// `object` null: deletes the row.
+Status write_object_row(store::Database& database, const ObjectName& name, const CatalogObject* object,
+                        bool in_format2) {
+    // All four number their parameters alike: kind, name, created_at, updated_at, members.
+    const char* remove = in_format2 ? "DELETE FROM _queries WHERE name = ?2"
+                                    : "DELETE FROM _catalog_objects WHERE kind = ?1 AND name = ?2";
+    const char* put =
+        in_format2
+            ? "INSERT OR REPLACE INTO _queries VALUES (?2, ?5, ?6, ?3, ?4)"
+            : "INSERT OR REPLACE INTO _catalog_objects VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9, ?10, ?11, ?12)";
+    const auto statement = TRY(database.prepare(object == nullptr ? remove : put));
+    statement->bind(1, store::Value::of(std::string_view(name.first)));
+    statement->bind(2, store::Value::of(std::string_view(name.second)));
+    if (object != nullptr) {
+        statement->bind(3, store::Value::of(object->created_at_ms));
+        statement->bind(4, store::Value::of(object->updated_at_ms));
+        for (std::size_t i = 0; i < object->body.size(); i++) {
+            if (object->body[i].empty() && !in_format2) continue;  // NULL, like members that are added later
+            if (in_format2 && i >= log::saved_query_members) break;
+            statement->bind(5 + static_cast<int>(i), store::Value::of(std::string_view(object->body[i])));
+        }
+    }
+    TRY(statement->step());
+    return {};
+}
+
+}  // namespace
+
+Result<ObjectMap::value_type> decode_object(std::string_view key, std::string_view value) {
+    const bool in_format2 = key.starts_with(format2_prefix);
+    const std::size_t kind_end = in_format2 ? 0 : key.find('\0');
+    CatalogObject object;
+    WireReader in(value);
+    for (std::size_t i = 0; in_format2 && i < log::saved_query_members; i++)
+        object.body.emplace_back(in.bytes());
+    object.created_at_ms = in.i64();
+    object.updated_at_ms = in.i64();
+    while (!in_format2 && in.ok() && !in.at_end() && object.body.size() < CatalogKind::members_max)
+        object.body.emplace_back(in.bytes());
+    if (!in.ok() || !in.at_end() || kind_end == std::string_view::npos)
+        return Error{Errc::corrupt, "a catalog object's record in the checkpoint is malformed"};
+    const CatalogKind* kind =
+        TRY(known_kind(in_format2 ? log::saved_query_kind_name : key.substr(1, kind_end - 1), object.body.size()));
+    object.body.resize(kind->members.size());
+    return ObjectMap::value_type(ObjectName(kind->name, key.substr(kind_end + 1)),
+                                 std::make_shared<const CatalogObject>(std::move(object)));
+}
+
+Result<ObjectMap> read_objects(stream::StateReader& state) {
+    ObjectMap objects;
+    Status status;
+    for (const char prefix : {object_prefix, format2_prefix}) {
+        TRY(state.scan(std::string(1, prefix), [&](std::string_view key, std::string_view value) {
+            auto item = decode_object(key, value);
+            if (item)
+                objects.insert(std::move(item).value());
+            else
+                status = std::move(item).error();
+            return status.has_value();
+        }));
+        TRY(status);
+    }
+    return objects;
+}
+
+Status ObjectStore::recover(stream::StateReader& state, Format in_force) {
+    format_ = in_force;
+    objects_ = TRY(read_objects(state));
+    return {};
+}
+
+Result<ObjectStore::RowChange> ObjectStore::put(const log::ObjectPut& section, std::int64_t append_ms) {
+    const CatalogKind* kind = TRY(known_kind(section.kind, section.body.size()));
+    CatalogObject object{section.body, append_ms, append_ms};
+    object.body.resize(kind->members.size());
+    std::size_t others = 0, bytes = object_bytes(section.name, object.body);
+    for (const auto& [name, present] : objects_of(objects_, *kind)) {
+        if (name == section.name) {
+            object.created_at_ms = present->created_at_ms;
+            continue;
+        }
+        others++;
+        bytes += object_bytes(name, present->body);
+    }
+    if (others >= kind->count_max) {
+        return Error{Errc::too_large, "there are " + std::to_string(others) + " " + kind->nouns +
+                                          ", which is the limit: drop some first"};
+    }
+    if (bytes > kind->bytes_max) {
+        return Error{Errc::too_large, "all " + kind->nouns + " together are limited to " +
+                                          std::to_string(kind->bytes_max / limits::mib) + " MiB: drop some first"};
+    }
+    const ObjectName name{section.kind, section.name};
+    objects_[name] = std::make_shared<const CatalogObject>(std::move(object));
+    return changed(name);
+}
+
+Result<ObjectStore::RowChange> ObjectStore::drop(const log::ObjectDrop& section) {
+    const CatalogKind* kind = TRY(known_kind(section.kind, 0));
+    const ObjectName name{section.kind, section.name};
+    if (objects_.erase(name) == 0) return no_object(*kind, section.name);
+    return changed(name);
+}
+
+bool ObjectStore::is_in_format2(const ObjectName& name) const {
+    return format_ == Format::v2 && name.first == log::saved_query_kind_name;
+}
+
+ObjectStore::RowChange ObjectStore::changed(const ObjectName& name) {
+    snapshot_.reset();
+    changed_.insert(name);
+    const auto at = objects_.find(name);
+    return [name, object = at == objects_.end() ? nullptr : at->second, in_format2 = is_in_format2(name)](
+               store::Database& database) { return write_object_row(database, name, object.get(), in_format2); };
+}
+
+ObjectStore::RowChange ObjectStore::raise_format(Format to) {
+    CHECK(to > format_);
+    for (const auto& [name, object] : objects_)
+        changed_.insert(name);
+    for (const ObjectName& name : changed_)  // also those that were dropped since the last checkpoint
+        if (is_in_format2(name)) moved_keys_.push_back(format2_prefix + name.second);
+    format_ = to;
+    return [](store::Database& database) {
+        return database.exec("INSERT INTO _catalog_objects(kind, name, created_at, updated_at, m0, m1) SELECT " +
+                             store::quote_text(log::saved_query_kind_name) +
+                             ", name, created_at, updated_at, nullif(sql, ''), nullif(description, '') FROM _queries; "
+                             "DELETE FROM _queries");
+    };
+}
+
+Status ObjectStore::collect(stream::StateChanges& changes) {
+    for (std::string& key : std::exchange(moved_keys_, {}))
+        TRY(changes.add({std::move(key), std::nullopt}));
+    for (const ObjectName& name : std::exchange(changed_, {})) {
+        const bool in_format2 = is_in_format2(name);
+        stream::StateChange change{in_format2 ? format2_prefix + name.second
+                                              : object_prefix + name.first + '\0' + name.second};
+        if (const auto at = objects_.find(name); at != objects_.end())
+            change.value = encode_object(*at->second, in_format2);
+        TRY(changes.add(std::move(change)));
+    }
+    return {};
+}
+
+std::shared_ptr<const ObjectMap> ObjectStore::snapshot() {
+    if (!snapshot_) snapshot_ = std::make_shared<const ObjectMap>(objects_);
+    return snapshot_;
+}
+
+}  // namespace weir::apply

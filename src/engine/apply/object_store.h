@@ -1,0 +1,58 @@
+// The catalog objects of a shard (catalog_kind.h), as the entries so far have them, and how they are stored.
+//
+//                checkpoint                                                                 view.db
+//   format 3     "k" kind 0 name: created_at i64 | updated_at i64 | {length u32, text}...   _catalog_objects
+//   format 2     "q" name:        sql | description | created_at i64 | updated_at i64       _queries
+//
+// Format 2 has only saved queries. The entry that raises the format moves them. Owner: the apply thread.
+#pragma once
+
+#include "apply/catalog_kind.h"
+#include "base/format.h"
+#include "base/result.h"
+#include "log/entry.h"
+#include "store/database.h"
+#include "stream/state_drafts.h"
+#include "stream/state_store.h"
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <set>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace weir::apply {
+
+// The objects of a checkpoint. Errors: corrupt, io.
+Result<ObjectMap> read_objects(stream::StateReader& state);
+// One item of the state store, whose key begins with "k" or "q". Errors: corrupt.
+Result<ObjectMap::value_type> decode_object(std::string_view key, std::string_view value);
+
+class ObjectStore {
+  public:
+    using RowChange = std::function<Status(store::Database&)>;  // for the next row commit
+
+    Status recover(stream::StateReader& state, Format in_force);
+    // Errors: too_large, not_found, which are answers; corrupt (a newer version wrote the entry).
+    Result<RowChange> put(const log::ObjectPut& section, std::int64_t append_ms);
+    Result<RowChange> drop(const log::ObjectDrop& section);
+    RowChange raise_format(Format to);
+    // For a checkpoint: what changed since the last one.
+    Status collect(stream::StateChanges& changes);
+    // Linear in the number of objects after a change.
+    std::shared_ptr<const ObjectMap> snapshot();
+
+  private:
+    bool is_in_format2(const ObjectName& name) const;
+    RowChange changed(const ObjectName& name);
+
+    Format format_ = Format::v2;
+    ObjectMap objects_;
+    std::shared_ptr<const ObjectMap> snapshot_;  // null: outdated
+    std::set<ObjectName> changed_;               // since the last checkpoint
+    std::vector<std::string> moved_keys_;        // of format 2, for the next checkpoint to delete
+};
+
+}  // namespace weir::apply

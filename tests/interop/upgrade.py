@@ -1,0 +1,235 @@
+#!/usr/bin/env python3
+"""Upgrades from the last release, with the real program of that release.
+
+  tests/interop/upgrade.py NEW_WEIR [OLD_WEIR]
+
+Without OLD_WEIR it is built from the git history, once, into build/released/.
+"""
+import json
+import os
+import subprocess
+import sys
+import tempfile
+from collections.abc import Iterator
+from contextlib import contextmanager
+from pathlib import Path
+
+ROOT = Path(__file__).resolve().parents[2]
+sys.path.insert(0, str(ROOT / "tests" / "system"))
+
+import harness  # noqa: E402
+from harness import Server, wait_for  # noqa: E402
+from run import run_all  # noqa: E402
+from three_nodes import PATIENCE, Cluster, Load, Node  # noqa: E402
+
+RELEASE = "533dc04"
+HOLD = "WEIR_STORAGE_HOLD_FORMAT"
+
+# Both programs accept these, and must give the same rows for them. {} is a prefix for the names.
+SHARED_STATEMENTS = [
+    "CREATE STREAM {}typed (id TEXT, n INTEGER CHECK (n >= 0), price REAL, ok BOOLEAN, note TEXT, ts TIMESTAMP,"
+    " EVENT TIME ts, DEDUP KEY (id) WITHIN 1d)",
+    "CREATE MATERIALIZED VIEW {}sums AS SELECT window_start, ok, count(*) AS events, sum(n) / 4 AS part,"
+    " avg(price) AS mean, count(DISTINCT note) AS notes, approx_quantile(price, 0.5) AS median"
+    " FROM TUMBLE({}typed, 1h) WHERE note NOT LIKE 'X%' GROUP BY window_start, ok HAVING events > 0",
+    "ALTER STREAM {}typed ADD COLUMN later TEXT DEFAULT 'none'",
+]
+# Only the new program knows these. They must wait for format 3.
+NEW_STATEMENTS: list[str] = []
+
+JSON_EVENTS = """\
+{"id":"a","n":1,"price":1.5,"ok":true,"note":"x","ts":"2024-05-01T10:00:00Z"}
+{"id":"b","n":"2","price":"2.5","ok":"false","note":7,"ts":1714557600000}
+{"id":"c","n":3.0,"price":3,"ok":1,"note":"","ts":"2024-05-01 10:30:00"}
+{"id":"d","n":-1,"ts":"2024-05-01T10:00:00Z"}
+{"ID":"e","N":5,"ts":1714557600}
+not json
+"""
+CSV_EVENTS = 'id,n,price,ok,note,ts\nf,6,0.5,true,"a,b",2024-05-01T11:00:00Z\n007,08,1e3,FALSE,,1714561200000\n'
+LOOSE_EVENTS = """\
+{"event_id":"1","event_type":"t","timestamp":"2024-05-01T10:00:00Z","key":"k"}
+{"id":"2","type":"t","time":"2024-05-01T10:00:00Z","@timestamp":"2024-05-01T10:00:00Z"}
+{"event_id":3,"timestamp":1714557600}
+"""
+
+
+class Programs:
+    old = new = ""
+
+
+def build_release() -> str:
+    folder = ROOT / "build" / "released" / RELEASE
+    program = folder / "build" / "release" / "weir"
+    if not program.exists():
+        source = subprocess.run(["git", "archive", RELEASE], cwd=ROOT, stdout=subprocess.PIPE, check=True).stdout
+        folder.mkdir(parents=True, exist_ok=True)
+        subprocess.run(["tar", "-x"], input=source, cwd=folder, check=True)
+        subprocess.run(["cmake", "--preset", "release", "-DWEIR_TESTS=OFF"], cwd=folder, check=True)
+        subprocess.run(["cmake", "--build", "build/release", "--target", "weir"], cwd=folder, check=True)
+    return str(program)
+
+
+@contextmanager
+def running(program: str) -> Iterator[None]:
+    """Servers that are started inside run this program."""
+    harness.WEIR = program
+    try:
+        yield
+    finally:
+        harness.WEIR = Programs.new
+
+
+def old_program(*words: str) -> subprocess.CompletedProcess[str]:
+    return subprocess.run([Programs.old, *words], capture_output=True, text=True, timeout=PATIENCE)
+
+
+def check_health(directory: str, *programs: str) -> None:
+    for program in programs:
+        ran = subprocess.run([program, "doctor", "--data", directory], capture_output=True, text=True)
+        assert ran.returncode == 0, ran
+
+
+def use_everything(server: Server, prefix: str) -> list[str]:
+    """Uses the features that both programs have. Returns queries for what that has stored."""
+    for statement in SHARED_STATEMENTS:
+        server.sql(statement.replace("{}", prefix))
+    for stream, body, kind in (("typed", JSON_EVENTS, "application/x-ndjson"), ("typed", CSV_EVENTS, "text/csv"),
+                               ("loose", LOOSE_EVENTS, "application/x-ndjson"), ("table", CSV_EVENTS, "text/csv")):
+        status, answer = server.post(prefix + stream, body, kind, {"Idempotency-Key": f'"{prefix}{stream}{kind}"'})
+        assert status == 200 and answer["accepted"] > 0, (stream, answer)
+    for name in "kept", "dropped":
+        query = json.dumps({"sql": f"SELECT * FROM {prefix}sums", "description": name})
+        assert server.request("PUT", f"/v1/queries/{prefix}{name}", query)[0] == 200
+    assert server.request("DELETE", f"/v1/queries/{prefix}dropped")[0] == 200
+    harness.wait_live(server, prefix + "sums")
+    return [*(f"SELECT *, _value FROM {prefix}{name} ORDER BY _partition, _offset"
+              for name in ("typed", "loose", "table")),
+            f"SELECT reason, raw FROM {prefix}typed_dead_letters ORDER BY 2",
+            f"SELECT * FROM {prefix}sums ORDER BY 1, 2",
+            f"SELECT name, sql, description, created_at FROM sys.queries WHERE name LIKE '{prefix}%'"]
+
+
+def new_features_wait(server: Server, prefix: str) -> None:
+    for statement in NEW_STATEMENTS:
+        status, headers, body = server.sql_answer(statement.replace("{}", prefix))
+        assert status == 503 and "retry-after" in headers and b"needs data format 3" in body, (statement, status, body)
+
+
+def new_features_work(server: Server, prefix: str) -> None:
+    for statement in NEW_STATEMENTS:
+        server.sql(statement.replace("{}", prefix))
+
+
+def old_program_refuses(data: str, backup: str) -> None:
+    """It neither starts on the data nor restores the backup, and it changes no file."""
+    def files() -> dict[Path, int]:
+        return {path: path.stat().st_mtime_ns for path in Path(data).rglob("*") if path.name != "LOCK"}
+    before = files()
+    ran = old_program("serve", "--data", data, "--http", "127.0.0.1:0")
+    assert ran.returncode != 0 and "not readable by this version" in ran.stderr, ran
+    assert files() == before
+    ran = old_program("backup", "restore", backup, "--data", backup + ".restored")
+    assert ran.returncode != 0 and "has format 3" in ran.stderr, ran
+
+
+def test_a_single_node_can_go_back_while_it_holds_the_format() -> None:
+    with tempfile.TemporaryDirectory(prefix="weir-test-") as data:
+        rows: dict[str, object] = {}
+
+        def check_and_use(server: Server, prefix: str) -> None:
+            for query, wanted in rows.items():
+                assert server.sql(query) == wanted, (prefix, query, server.sql(query), wanted)
+            rows.update({query: server.sql(query) for query in use_everything(server, prefix)})
+
+        with running(Programs.old), Server(data) as old:
+            check_and_use(old, "a_")
+            old.kill()
+        with Server(data, env={HOLD: "true"}) as new:
+            check_and_use(new, "b_")
+            new_features_wait(new, "b_")
+            assert new.cli("backup", "create", data + "/held").returncode == 0
+            check_and_use(new, "c_")
+            new.kill()  # b_ is in a checkpoint, and c_ only in the log
+        assert old_program("backup", "restore", data + "/held", "--data", data + "/restored").returncode == 0
+        check_health(data + "/restored", Programs.old)
+        with running(Programs.old), Server(data) as old:
+            check_and_use(old, "d_")
+        check_health(data + "/d", Programs.old, Programs.new)
+        with Server(data) as new:
+            check_and_use(new, "e_")
+            new_features_work(new, "b_")
+            assert new.cli("backup", "create", data + "/raised").returncode == 0
+        old_program_refuses(data + "/d", data + "/raised")
+        check_health(data + "/d", Programs.new)
+
+
+def test_a_cluster_is_upgraded_under_load_one_node_at_a_time() -> None:
+    with Cluster() as cluster:
+        n1, n2, n3 = cluster.nodes
+        with running(Programs.old):
+            cluster.start()
+        load = Load(cluster).start()
+        queries = use_everything(n1, "a_")
+
+        def restart(node: Node, program: str) -> None:
+            with load.undisturbed(cluster.others(node)), running(program):
+                node.stop()
+                check_health(node.dir, program)
+                cluster.start()
+
+        def replace(node: Node, program: str) -> None:
+            node.wipe()
+            other = cluster.others(node)[0]
+            wait_for(lambda: other.cli("node", "replace", node.name).returncode == 0, "its removal", PATIENCE)
+            with running(program):
+                cluster.start()
+
+        def use(through: Node, leader: Node, prefix: str) -> None:
+            cluster.make_leader(leader)
+            queries.extend(use_everything(through, prefix))
+            for query in queries:
+                cluster.same_rows(query)
+
+        restart(n1, Programs.new)
+        use(through=n1, leader=n2, prefix="b_")
+        use(through=n2, leader=n1, prefix="c_")
+        replace(n1, Programs.new)  # a copy from the old program
+        restart(n2, Programs.new)
+        use(through=n1, leader=n1, prefix="d_")
+        new_features_wait(n2, "d_")
+        replace(n3, Programs.old)  # a copy from the new program
+        assert n1.get("/v1/cluster")["format_waits_for"] == "n3 runs an older version"
+        restart(n1, Programs.old)  # it goes back
+        use(through=n1, leader=n1, prefix="e_")
+        restart(n1, Programs.new)
+        restart(n3, Programs.new)
+
+        wait_for(lambda: n1.sql("SELECT min(format) FROM sys.nodes") == [[3]], "format 3 on all nodes", PATIENCE)
+        use(through=n3, leader=n2, prefix="f_")
+        new_features_work(n2, "d_")
+        load.check()
+        backup = os.path.join(cluster.folder, "backup")
+        n2.command("backup", "create", backup)
+        n3.stop()
+        old_program_refuses(n3.dir, backup)
+        check_health(n3.dir, Programs.new)
+
+        n3.wipe()  # not even with an empty directory does the old program get in
+        with running(Programs.old):
+            n3.start()
+        wait_for(lambda: "n3 reads only up to format 2" in n1.view_of(n3)["problem"], "its refusal", PATIENCE)
+
+
+def main() -> int:
+    if len(sys.argv) not in (2, 3):
+        print(__doc__, file=sys.stderr)
+        return 2
+    harness.WEIR = Programs.new = os.path.abspath(sys.argv[1])
+    Programs.old = os.path.abspath(sys.argv[2]) if len(sys.argv) == 3 else build_release()
+    tests = test_a_single_node_can_go_back_while_it_holds_the_format, \
+        test_a_cluster_is_upgraded_under_load_one_node_at_a_time
+    return run_all([(test.__name__, test) for test in tests], [])
+
+
+if __name__ == "__main__":
+    sys.exit(main())

@@ -1,0 +1,90 @@
+"""The data format is raised when every node can read it, and storage.hold_format postpones that.
+
+tests/interop/upgrade.py shows the same with the last release's program.
+"""
+import json
+import os
+import subprocess
+import tempfile
+from pathlib import Path
+
+import harness
+from harness import Server, wait_for
+from three_nodes import PATIENCE, Cluster, Load
+
+HOLD = "WEIR_STORAGE_HOLD_FORMAT"
+
+
+def directory_format(data: str) -> int:
+    return int(Path(data, "d", "weir.identity").read_text().splitlines()[0].split()[-1])
+
+
+def backup_version(server: Server, folder: str) -> int:
+    """Older programs read only backups of version 1."""
+    assert server.cli("backup", "create", folder).returncode == 0
+    return Path(folder, "complete").read_bytes()[len("weircopy")]
+
+
+def doctor_says(data: str) -> str:
+    ran = subprocess.run([harness.WEIR, "doctor", "--data", os.path.join(data, "d")], capture_output=True, text=True)
+    assert ran.returncode == 0, ran
+    return ran.stdout
+
+
+def save_query(server: Server, name: str) -> None:
+    assert server.request("PUT", f"/v1/queries/{name}", json.dumps({"sql": f"SELECT '{name}'"}))[0] == 200
+
+
+def test_format_of_a_single_node_is_raised_at_its_start_unless_it_is_held() -> None:
+    with tempfile.TemporaryDirectory(prefix="weir-test-") as data:
+        with Server(data, env={HOLD: "true"}) as held:
+            save_query(held, "before")
+            assert held.sql("SELECT format, format_max FROM sys.nodes") == [[2, 3]]
+            assert b"data format 2 is not raised yet: storage.hold_format is set" in held.cli("status").stdout
+            assert backup_version(held, data + "/backup2") == 1
+        assert directory_format(data) == 1 and "data format 2" in doctor_says(data)
+
+        with Server(data) as raised:
+            assert raised.sql("SELECT format FROM sys.nodes") == [[3]] and directory_format(data) == 3
+            assert b"not raised" not in raised.cli("status").stdout
+            save_query(raised, "after")
+            raised.kill()
+        with Server(data, env={HOLD: "true"}) as held:  # the format never goes down
+            assert held.sql("SELECT format FROM sys.nodes") == [[3]]
+            assert held.sql("SELECT name FROM sys.queries ORDER BY 1") == [["after"], ["before"]]
+            assert backup_version(held, data + "/backup3") == 3
+            for backup, wanted in ("backup2", 1), ("backup3", 3):
+                target = f"{data}/from_{backup}"
+                assert held.cli("backup", "restore", f"{data}/{backup}", "--data", target + "/d").returncode == 0
+                assert directory_format(target) == wanted
+        assert "data format 3" in doctor_says(data)
+
+
+def test_format_of_a_cluster_waits_for_a_node_that_holds_it_or_is_away() -> None:
+    with Cluster() as cluster:
+        n1, n2, n3 = cluster.nodes
+        n3.env[HOLD] = "true"
+        cluster.start()
+        load = Load(cluster).start()
+        save_query(n2, "before")
+
+        def waits_for(reason: str) -> None:
+            wait_for(lambda: n1.get("/v1/cluster").get("format_waits_for") == reason, reason, PATIENCE)
+            load.goes_on([n1, n2], requests=20)
+            assert n1.get("/v1/cluster")["format"] == 2
+            assert [directory_format(node.data) for node in cluster.nodes] == [2, 2, 2]
+
+        waits_for("n3 has storage.hold_format set")
+        n3.stop()
+        waits_for("n3 is away")
+        del n3.env[HOLD]
+        cluster.start()
+        wait_for(lambda: n1.sql("SELECT min(format) FROM sys.nodes") == [[3]], "format 3 on all nodes", PATIENCE)
+        assert [directory_format(node.data) for node in cluster.nodes] == [3, 3, 3]
+        load.check()
+
+        n2.wipe()  # its replacement learns the format from its copy
+        wait_for(lambda: n1.cli("node", "replace", "n2").returncode == 0, "n2 is removed", PATIENCE)
+        cluster.start()
+        assert directory_format(n2.data) == 3
+        assert cluster.same_rows("SELECT name FROM sys.queries") == [["before"]]
