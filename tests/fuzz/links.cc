@@ -59,7 +59,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     read_frames(bytes);
     greet(std::string(bytes));
     if (const auto members = Members::parse(bytes)) {
-        require(members.value().size() == 1 || members.value().size() == 3);
+        require(members.value().size() >= 1 && members.value().size() <= nodes_max);
         require(Members::parse(members.value().text()).value() == members.value());
     }
     if (const auto hello = Hello::decode(bytes)) {

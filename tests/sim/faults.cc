@@ -5,7 +5,7 @@ namespace weir::sim {
 
 void ThreeNodes::make_fault() {
     const auto leads = leader();
-    const std::size_t number = leads && prng_.chance(0.4) ? *leads : prng_.below(machines_count);
+    const std::size_t number = leads && prng_.chance(0.4) ? *leads : prng_.below(machines_.size());
     const std::uint64_t until = now_ + prng_.below(prng_.chance(0.5) ? 1'000 : 6'000);
     Machine& one = machine(number);
     const std::uint64_t dice = prng_.below(100);
@@ -23,7 +23,7 @@ void ThreeNodes::make_fault() {
         stalls_[leads.value_or(number)] = {until + 2'000, std::nullopt};  // it wakes up, and believes that it leads
     } else if (dice < 78) {
         stalls_[number] = {until, prng_.chance(0.5) ? Node::Part::flusher : Node::part_of(prng_.next())};
-        if (prng_.chance(0.5)) stalls_[(number + 1) % machines_count] = stalls_[number];
+        if (prng_.chance(0.5)) stalls_[(number + 1) % machines_.size()] = stalls_[number];
     } else if (dice < 92) {
         hand_over();
     } else if (dice < 94) {
@@ -49,7 +49,7 @@ void ThreeNodes::disturb_links(std::size_t number, std::uint64_t until) {
         {{until, 1}, {until, 1}, {until, 0.3}, {until, 0, prng_.below(1'500)}}};
     const Network::Trouble trouble = troubles[prng_.below(troubles.size())];
     const bool is_isolated = prng_.chance(0.4);
-    for (std::size_t other = 0; other < machines_count; other++) {
+    for (std::size_t other = 0; other < machines_.size(); other++) {
         if (is_isolated || prng_.chance(0.5)) network_.disturb(number, other, trouble);
         if (is_isolated || prng_.chance(0.5)) network_.disturb(other, number, trouble);
     }
@@ -64,9 +64,37 @@ void ThreeNodes::hand_over() {
     const auto begun = [this, raft = node.raft.get()](const Status& status) {
         if (status) handing_over_ = raft->term();
     };
-    for (std::size_t other = 0; other < machines_count; other++)  // the successor may never hear of it
+    for (std::size_t other = 0; other < machines_.size(); other++)  // the successor may never hear of it
         if (other != *leads && prng_.chance(0.3)) network_.disturb(*leads, other, {now_ + 1'500, 1});
     node.to_raft.push_back(replica::message::HandOver{to, begun});
+}
+
+// `weir node add` or `weir node rm`; once the faults have ended, only add. A removed node is emptied to be added again.
+void ThreeNodes::give_command() {
+    using Kind = cluster::Command::Kind;
+    const auto leads = leader();
+    if (!leads || to_wipe_) return;
+    Node& node = *machine(*leads).node();
+    const cluster::ClusterView view = machine(*leads).view();
+    if (node.raft->committed() != node.world.log->end() ||
+        node.raft->members_at(node.raft->committed()) != view.members)
+        return;
+    const std::size_t number = prng_.below(machines_.size());
+    const std::string name = cluster::member_name(machine(number).address());
+    if (view.member(name) == nullptr && machine(number).is_up() && !machine(number).is_new()) {
+        keep_down(number, 0);
+        to_wipe_ = number;
+        tally_["removed nodes"]++;
+        return;
+    }
+    const Kind kind = fault_chance > 0 && prng_.chance(0.5) ? Kind::remove
+                      : prng_.chance(0.6)                   ? Kind::add_voter
+                                                            : Kind::add_replica;
+    Result<cluster::Roster> roster = view.roster_after({kind, name});
+    if (!roster || roster.value() == view.roster) return;
+    tally_[kind == Kind::remove && number == *leads ? "leaders asked to leave" : "commands"]++;
+    node.to_raft.push_back(replica::message::Change{
+        replica::message::Change::Kind::roster, {}, nullptr, std::move(roster).value(), view.members});
 }
 
 void ThreeNodes::disturb_copy(std::size_t sender, std::size_t receiver) {

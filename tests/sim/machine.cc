@@ -8,7 +8,8 @@ namespace {
 
 using Phase = cluster::Report::Phase;
 
-constexpr std::array<const char*, machines_count> names = {"n0", "n1", "n2"};
+constexpr std::array<const char*, machines_count> names = {"n0", "n1", "n2", "n3", "n4"};
+constexpr const char* founders = "n0@n0:1,n1@n1:1,n2@n2:1";
 constexpr const char* member_file = "d/member";  // stands for the cluster's id in weir.identity
 constexpr std::int64_t tick_us = 100'000;
 constexpr std::int64_t reachable_within_us = 1'000'000;
@@ -50,8 +51,11 @@ std::string Machine::address() const {
 void Machine::start() {
     is_up_ = true;
     is_killed_ = is_behind_ = world.dead = false;
+    copy_must_reach_ = {};
     own_ = {.name = names[number_], .is_reachable = true, .directory_id = std::to_string(directory_)};
     own_.report.wal_keep = keep_bytes_;
+    own_.report.format = Format::v3;
+    own_.address = os::HostPort{own_.name, 1};
     for (std::size_t i = 0; i < machines_count; i++)
         peers_[i] = {{names[i]}};
     machines_by_id_.clear();
@@ -101,7 +105,9 @@ void Machine::receive() {
             if (const auto* report = std::get_if<ReportPacket>(&*packet)) {
                 peers_[from] = {**report, world.clock.mono_us};
             } else if (const auto* behind = std::get_if<BehindPacket>(&*packet)) {
-                is_behind_ = is_behind_ || (node_ && node_->raft->committed() < behind->log_start);
+                if (!node_ || node_->raft->committed() >= behind->log_start) continue;
+                is_behind_ = true;
+                copy_must_reach_ = behind->log_start;
             } else if (auto& raft = std::get<RaftPacket>(*packet); node_ && raft.to == node_->raft->self()) {
                 machines_by_id_[raft.from] = from;
                 node_->to_raft.push_back(replica::message::FromPeer{raft.from, std::move(raft.bytes)});
@@ -123,10 +129,7 @@ Status Machine::enter() {
     own_.report.phase = Phase::copying;
     own_.report.members = {};
     const std::vector<cluster::SeenNode> seen = others();
-    const auto needs_one_too = [](const auto& node) {
-        return node.is_reachable && node.report.phase == Phase::copying;
-    };
-    if (is_member && std::ranges::all_of(seen, needs_one_too)) return open_node();
+    if (is_member && cluster::all_need_copies(seen)) return open_node();
     const cluster::SeenNode* sender = cluster::choose_sender(seen, address(), failed_sender_);
     if (sender == nullptr) return {};
     failed_sender_ = sender->name;
@@ -146,15 +149,15 @@ Status Machine::enter() {
 Status Machine::copy_from(std::size_t sender) {
     log::WalContents own;
     TRY(log::read_wal(world.disk, wal_dir, own));
-    const LogIndex log_end = own.shards[ShardId(0)].last_index();
-    own_.report.log_end = log_end;
-    own_.report.keep_from = std::max({log_end, peers_[sender].seen.report.committed, LogIndex(1)});
+    const LogIndex at_least = std::max(own.shards[ShardId(0)].start.checkpoint_index, copy_must_reach_);
+    own_.report.log_end = at_least;
+    own_.report.keep_from = std::max({at_least, peers_[sender].seen.report.committed, LogIndex(1)});
     outputs_.copy_begins(sender);
     const std::int64_t until_us = world.clock.mono_us + 3'000'000;  // the machines around this call wait for its end
     const shard::Download download{
         .dir = shard::incoming_dir(data_dir),
         .name = std::to_string(world.prng.next()),
-        .at_least = log_end,
+        .at_least = at_least,
         .own_files = shard_dir,
         .progress = [&](std::uint64_t,
                         std::uint64_t total) { return !is_ending() && (total > 0 || world.clock.mono_us < until_us); },
@@ -197,7 +200,9 @@ Seat Machine::seat() {
                               send(to, RaftPacket{node_->raft->self(), to.id, std::move(bytes)});
                           },
                       .reaches = [this](const Member& to) { return node_->raft && machine_of(to) < machines_count; },
-                      .is_behind = [send](const Member& to, LogIndex log_start) { send(to, BehindPacket{log_start}); }},
+                      .is_behind = [send](const Member& to, LogIndex log_start) { send(to, BehindPacket{log_start}); },
+                      .silent_ms = [this](const Member& of, bool as_leader) { return silent_ms(of, as_leader); },
+                      .is_contradicted = [this] { world.fail("a leader lacks a committed entry"); }},
             .view_built = [this](ObjectId view) { built_views_.insert(view); },
             .applied = outputs_.applied};
 }
@@ -209,13 +214,25 @@ std::size_t Machine::machine_of(const Member& member) const {
     return peers_[machine].seen.report.phase == Phase::serving ? machine : machines_count;
 }
 
+// Reports stand for all bytes. Unlike a real link, the network can fail in one direction, so they count only from a
+// node that hears this one.
+std::uint64_t Machine::silent_ms(const Member& of, bool as_leader) const {
+    const std::size_t machine = machine_of(of);
+    if (machine == machines_count) return UINT64_MAX;
+    const cluster::Report& report = peers_[machine].seen.report;
+    const std::int64_t silent_us = world.clock.mono_us - peers_[machine].heard_us;
+    const bool counts = silent_us < reachable_within_us && (report.leads || !as_leader) &&
+                        std::ranges::count(report.reaches, own_.name) > 0;
+    return counts ? static_cast<std::uint64_t>(silent_us / 1000) : UINT64_MAX;
+}
+
 // ---- the controller
 // ----------------------------------------------------------------------------------------------------
 
 std::vector<cluster::SeenNode> Machine::others() const {
     std::vector<cluster::SeenNode> all;
     for (std::size_t i = 0; i < machines_count; i++) {
-        if (i == number_) continue;
+        if (i == number_ || (i >= cluster::voters_min && !peers_[i].seen.is_reachable)) continue;
         const std::int64_t silent_us = world.clock.mono_us - peers_[i].heard_us;
         all.push_back(peers_[i].seen);
         if (all.back().is_reachable) all.back().last_contact_ms = silent_us / 1000;
@@ -224,20 +241,27 @@ std::vector<cluster::SeenNode> Machine::others() const {
     return all;
 }
 
+cluster::ClusterView Machine::view() const {
+    static const cluster::Members list = cluster::Members::parse(founders).value();
+    const auto raft = node_->raft->view();
+    cluster::ClusterView cluster_view = cluster::ClusterView::of(own_, others(), raft->latest, list);
+    cluster_view.progress = raft->progress;
+    return cluster_view;
+}
+
 void Machine::tick() {
     next_tick_us_ = world.clock.mono_us + tick_us;
     if (node_) {
         update_report();
-        const auto view = node_->raft->view();
-        cluster::ClusterView cluster_view{own_.name, others(), view->latest, view->progress};
-        cluster_view.nodes.insert(cluster_view.nodes.begin() + static_cast<std::ptrdiff_t>(number_), own_);
+        const cluster::ClusterView cluster_view = view();
         if (cluster_view.may_write() && node_->raft->leader() != 0 &&
             node_->applier->applied() >= cluster_view.known_committed())
             own_.report.keep_from = {};
         node_->to_raft.push_back(cluster_view.log_to_keep());
         node_->admission->others_applied(cluster_view.others_applied());
         if (node_->raft->leads()) lead(cluster_view);
-        if (cluster_view.has_been_removed(node_->raft->self())) world.fail("a node that has its data was removed");
+        if (!may_be_removed && cluster_view.has_been_removed(node_->raft->self()))
+            world.fail("a node that has its data was removed");
     }
     const auto report = std::make_shared<const cluster::SeenNode>(own_);
     for (std::size_t to = 0; to < machines_count; to++)
@@ -248,6 +272,9 @@ void Machine::update_report() {
     cluster::Report& report = own_.report;
     report.phase = Phase::serving;
     report.leads = node_->raft->leads();
+    report.reaches.clear();
+    for (const cluster::SeenNode& other : others())
+        if (other.is_reachable) report.reaches.push_back(other.name);
     report.applied = node_->applier->visible();
     report.committed = node_->raft->committed();
     report.log_end = std::max(node_->raft->view()->last_index, report.committed);
@@ -263,11 +290,11 @@ void Machine::update_report() {
 
 void Machine::lead(const cluster::ClusterView& cluster_view) {
     using Change = replica::message::Change;
+    if (const consensus::NodeId successor = cluster_view.successor())
+        node_->to_raft.push_back(replica::message::HandOver{successor});
     if (auto change = cluster_view.next_change()) node_->to_raft.push_back(std::move(*change));
-    bool copy_needs_entry = false;
     for (const cluster::SeenNode& node : cluster_view.nodes) {
         if (!node.is_reachable) continue;
-        copy_needs_entry |= node.report.phase == Phase::copying && node.report.log_end > own_.report.log_end;
         // What the operator asks for with `weir node replace`.
         const Member* member = cluster_view.member(node.name);
         if (node.is_new && member != nullptr && cluster_view.members.is_voter(member->id) &&
@@ -279,7 +306,6 @@ void Machine::lead(const cluster::ClusterView& cluster_view) {
     if (!node_->ready()) return;
     for (const ObjectId view : cluster_view.views_to_go_live())
         node_->control(log::ViewLive{view}, true);
-    if (copy_needs_entry) node_->control(log::CatalogDrop{}, true);
 }
 
 }  // namespace weir::sim

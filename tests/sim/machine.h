@@ -48,9 +48,12 @@ class Machine {
     bool is_ending() const { return is_killed_ || world.dead || world.power_is_cut(); }
     Node* node() const { return is_ending() ? nullptr : node_.get(); }  // null: its shard does not run
     std::string address() const;
+    bool is_new() const { return own_.is_new; }
+    cluster::ClusterView view() const;  // its shard must run
     const Counts& counts() const { return counts_; }
 
     World world;
+    bool may_be_removed = false;
 
   private:
     using Member = consensus::Membership::Member;
@@ -67,6 +70,7 @@ class Machine {
     Status open_node();
     Seat seat();
     std::size_t machine_of(const Member& member) const;  // machines_count: it does not serve, or is not known
+    std::uint64_t silent_ms(const Member& of, bool as_leader) const;
     std::vector<cluster::SeenNode> others() const;
     void tick();
     void update_report();
@@ -88,6 +92,7 @@ class Machine {
     std::map<consensus::NodeId, std::size_t> machines_by_id_;
     std::set<ObjectId> built_views_;
     std::string failed_sender_;
+    LogIndex copy_must_reach_;
     std::int64_t next_tick_us_ = 0, next_try_us_ = 0;
 };
 

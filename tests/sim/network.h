@@ -1,4 +1,4 @@
-// The links between three simulated machines. Each direction is a queue of its own, which can be cut, delayed, or lose
+// The links between simulated machines. Each direction is a queue of its own, which can be cut, delayed, or lose
 // single packets. It never reorders: real links drop what an earlier connection still delivers.
 #pragma once
 
@@ -16,7 +16,7 @@
 
 namespace weir::sim {
 
-constexpr std::size_t machines_count = 3;
+constexpr std::size_t machines_count = 5;  // at most; the first three found the cluster
 
 struct RaftPacket {
     consensus::NodeId from = 0, to = 0;

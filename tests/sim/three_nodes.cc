@@ -13,9 +13,9 @@ constexpr std::uint64_t compare_every_entries = 32;
 
 }  // namespace
 
-ThreeNodes::ThreeNodes(std::uint64_t seed, std::uint64_t keep_bytes)
-    : seed_(seed), prng_(seed), network_(mix64(seed), now_) {
-    for (std::size_t i = 0; i < machines_count; i++) {
+ThreeNodes::ThreeNodes(std::uint64_t seed, std::uint64_t keep_bytes, std::size_t machines)
+    : seed_(seed), prng_(seed), network_(mix64(seed), now_), machines_(machines) {
+    for (std::size_t i = 0; i < machines_.size(); i++) {
         const auto ask = [this, i](std::size_t sender, const shard::CopyRequest& request) {
             return ask_for_copy(i, sender, request);
         };
@@ -28,11 +28,12 @@ ThreeNodes::ThreeNodes(std::uint64_t seed, std::uint64_t keep_bytes)
         machines_[i] =
             std::make_unique<Machine>(i, seed, keep_bytes, network_, Machine::Outputs{ask, copy_begins, applied});
         machines_[i]->world.log = machines_[0]->world.log;
+        machines_[i]->may_be_removed = machines > cluster::voters_min;
     }
 }
 
 void ThreeNodes::found(bool with_data) {
-    Machine& founder = machine(seed_ % machines_count);
+    Machine& founder = machine(seed_ % cluster::voters_min);
     founder.found(with_data);
     if (!with_data) return;
     down_until_.fill(UINT64_MAX);
@@ -63,9 +64,11 @@ bool ThreeNodes::run_until(const char* what, const std::function<bool()>& condit
 
 void ThreeNodes::step() {
     now_++;
-    if (!is_whole_ && !to_wipe_ && now_ % 64 == 0) is_whole_ = has_three_voters();
+    if (!is_whole_ && !to_wipe_ && now_ % 64 == 0 && command_chance == 0) is_whole_ = has_three_voters();
     if (prng_.chance(fault_chance)) make_fault();
-    const std::size_t number = prng_.below(machines_count);
+    if (command_chance > 0) is_whole_ = false;  // no disk is lost while the voters change
+    if (command_chance > 0 && prng_.chance(command_chance)) give_command();
+    const std::size_t number = prng_.below(machines_.size());
     Machine& one = machine(number);
     if (!one.is_up() && to_wipe_ == number) {
         one.wipe();
@@ -100,7 +103,7 @@ Result<std::string> ThreeNodes::ask_for_copy(std::size_t receiver, std::size_t s
 
 std::optional<std::size_t> ThreeNodes::leader() const {
     std::optional<std::size_t> best;
-    for (std::size_t i = 0; i < machines_count; i++) {
+    for (std::size_t i = 0; i < machines_.size(); i++) {
         const Node* node = machines_[i]->node();
         if (node == nullptr || !node->raft->leads()) continue;
         if (!best || node->raft->term() > machines_[*best]->node()->raft->term()) best = i;
@@ -113,9 +116,23 @@ bool ThreeNodes::has_three_voters() const {
     if (!at) return false;
     const replica::RaftLoop& raft = *machines_[*at]->node()->raft;
     const auto voters = raft.members_at(raft.committed()).voters;
-    return std::ranges::all_of(machines_, [&](const auto& one) {
+    return std::all_of(machines_.begin(), machines_.begin() + cluster::voters_min, [&](const auto& one) {
         return std::ranges::count(voters, one->address(), &consensus::Membership::Member::address) == 1;
     });
+}
+
+// Each has the role that the roster gives it.
+bool ThreeNodes::has_all_members() const {
+    const auto at = leader();
+    if (!at) return false;
+    const cluster::ClusterView view = machines_[*at]->view();
+    const auto has_role = [&view](const cluster::SeenNode& one) {
+        return one.role == cluster::Role::voter ? view.is_working(one)
+                                                : one.role == cluster::Role::replica && view.is_replica(one);
+    };
+    const replica::RaftLoop& raft = *machines_[*at]->node()->raft;
+    return view.nodes.size() == machines_.size() && std::ranges::all_of(view.nodes, has_role) &&
+           raft.members_at(raft.committed()) == view.members;
 }
 
 // ---- the client -----------------------------------------------------------------------------------------------------
@@ -204,7 +221,7 @@ bool ThreeNodes::is_at_rest() const {
         return node != nullptr && node->definitions && node->stream() != nullptr && node->applier->applied() == end &&
                node->admission->idle();
     };
-    if (!std::ranges::all_of(machines_, rests) || !has_three_voters()) return false;
+    if (!std::ranges::all_of(machines_, rests) || !has_all_members()) return false;
     const apply::Definitions& present = *machines_[*leader()]->node()->definitions;
     return present.loose.empty() && (present.view("v") == nullptr || present.view("v")->state == "live");
 }
@@ -231,7 +248,7 @@ void ThreeNodes::finish() {
     client_rests_ = true;
     if (is_whole_ && prng_.chance(0.5)) {
         tally_["ends with two nodes"]++;
-        keep_down(prng_.below(machines_count), 10 * patience_steps);
+        keep_down(prng_.below(machines_.size()), 10 * patience_steps);
         if (!answer_all("two of three voters have answered every event", [] { return true; })) return;
         down_until_ = {};
     }

@@ -1,4 +1,5 @@
 // A simulated cluster: three machines, their links, a client, and the faults that meet them. One seed is one history.
+// With five machines, an operator also adds and removes nodes.
 //
 // Checked all the time: one leader per term; a committed entry never changes; equal tables at equal index; an event
 // that was sent once is no duplicate; a confirmed read index covers what was committed before the question.
@@ -17,6 +18,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <vector>
 
 namespace weir::sim {
 
@@ -25,7 +27,7 @@ using Tally = std::map<std::string, std::uint64_t>;  // how often something happ
 // Time is counted in steps: about 2,000 are a second.
 class ThreeNodes {
   public:
-    ThreeNodes(std::uint64_t seed, std::uint64_t keep_bytes);
+    ThreeNodes(std::uint64_t seed, std::uint64_t keep_bytes, std::size_t machines = cluster::voters_min);
 
     // One machine founds the cluster; `with_data`: after a time as a single node. The others start, empty.
     void found(bool with_data);
@@ -41,7 +43,7 @@ class ThreeNodes {
     std::string violation() const;  // "": none
     Tally tally() const;
 
-    double fault_chance = 0;  // a step
+    double fault_chance = 0, command_chance = 0;  // a step
     std::function<void(std::size_t sender, std::size_t receiver)> on_copy;
 
   private:
@@ -67,6 +69,8 @@ class ThreeNodes {
     void disturb_copy(std::size_t sender, std::size_t receiver);
     void disturb_links(std::size_t number, std::uint64_t until);
     void hand_over();
+    void give_command();
+    bool has_all_members() const;
 
     const std::uint64_t seed_;
     Prng prng_;
@@ -74,7 +78,7 @@ class ThreeNodes {
     Network network_;
     Client client_;
     Tally tally_;
-    std::array<std::unique_ptr<Machine>, machines_count> machines_;
+    std::vector<std::unique_ptr<Machine>> machines_;
     std::array<std::uint64_t, machines_count> down_until_{};
     std::array<Stall, machines_count> stalls_;
     std::optional<std::size_t> to_wipe_;

@@ -34,6 +34,21 @@ void add_history(std::uint64_t seed, Tally& sum) {
         sum[name] += count;
 }
 
+void add_history_with_changes(std::uint64_t seed, Tally& sum) {
+    obs::set_log_level(obs::Level::error);
+    ThreeNodes five(seed, seed % 2 == 0 ? limits::mib : little_log_bytes, machines_count);
+    five.found(false);
+    five.run_until("there are three voters", [&] { return five.has_three_voters(); });
+    five.fault_chance = 0.0004;
+    five.command_chance = 0.002;
+    five.run(30'000);
+    five.finish();
+    INFO("seed " << seed);
+    CHECK(five.violation() == "");
+    for (const auto& [name, count] : five.tally())
+        sum[name] += count;
+}
+
 // A follower is away until it needs a copy, and the power of one side is cut at that operation of its disk.
 // False: the copy was installed, and the node ran again, before that operation came.
 bool cut_copy_at(std::uint64_t operation, bool of_sender) {
@@ -42,7 +57,7 @@ bool cut_copy_at(std::uint64_t operation, bool of_sender) {
     three.found(false);
     REQUIRE(three.run_until("there are three voters", [&] { return three.has_three_voters(); }));
     three.run(1'000);
-    const std::size_t away = (three.leader().value() + 1) % machines_count;
+    const std::size_t away = (three.leader().value() + 1) % cluster::voters_min;
     three.keep_down(away, 5'000);
     Machine* victim = nullptr;
     std::uint64_t crashes = 0;
@@ -81,6 +96,16 @@ TEST_CASE("three nodes: whatever fails, what was acknowledged is stored once, an
           "failed hand-overs", "duplicates", "live views", "dropped views", "confirmed reads", "tables compared"}) {
         INFO(name);
         CHECK(sum[name] >= 3);
+    }
+}
+
+TEST_CASE("five nodes: whatever fails while nodes are added and removed, nothing is lost, and the changes finish") {
+    Tally sum;
+    for (std::uint64_t seed = 1, seeds = number_from("WEIR_SEEDS", 12); seed <= seeds; seed++)
+        add_history_with_changes(seed, sum);
+    for (const char* name : {"crashes", "commands", "removed nodes", "leaders asked to leave"}) {
+        INFO(name);
+        CHECK(sum[name] >= 2);
     }
 }
 

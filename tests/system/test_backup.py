@@ -82,3 +82,66 @@ def test_backup_that_is_interrupted_or_damaged_is_recognised():
         assert server.cli("backup", "restore", good, "--data", data).returncode == 0
         with harness.Server(folder) as second:
             assert second.sql("SELECT count(*) FROM s") == [[500]]
+
+
+def test_backup_touches_no_file_that_is_not_its_own():
+    with tempfile.TemporaryDirectory(prefix="weir-backup-") as folder, Server() as server:
+        server.post("t", '{"event_id":"1"}')
+        documents = os.path.join(folder, "documents")
+        os.mkdir(documents)
+        for name in "report.pdf", "view.db":
+            with open(os.path.join(documents, name), "w") as file:
+                file.write("mine")
+        cases = [("files", shutil.copytree), ("files", os.symlink), ("files/streams/0_9", os.symlink),
+                 ("complete.tmp", lambda source, path: os.symlink(source + "/view.db", path))]
+        for number, (is_interrupted, (path, put)) in enumerate((way, case) for way in (False, True) for case in cases):
+            backup = os.path.join(folder, str(number))
+            if is_interrupted:
+                assert server.cli("backup", "create", backup).returncode == 0
+                os.unlink(os.path.join(backup, "complete"))
+                shutil.rmtree(os.path.join(backup, "files"))
+            os.makedirs(os.path.dirname(os.path.join(backup, path)), exist_ok=True)
+            put(documents, os.path.join(backup, path))
+            refused = server.cli("backup", "create", backup)
+            assert refused.returncode == 6 and b"choose a new folder" in refused.stderr, (path, refused)
+            for place in [documents] + ([os.path.join(backup, path)] if path != "complete.tmp" else []):
+                assert [open(name).read() for name in glob.glob(place + "/*")] == ["mine", "mine"]
+
+
+def test_backup_restored_refuses_cursors_of_lost_events_and_says_where_to_resume():
+    def read(server, cursor, more=""):
+        status, _, body = server.request("GET", f"/v1/streams/s/events?limit=5000&from={cursor}{more}")
+        return status, json.loads(body)
+
+    with tempfile.TemporaryDirectory(prefix="weir-backup-") as folder:
+        backup = os.path.join(folder, "backup")
+        with Server() as server:
+            server.sql(STREAM)
+            server.sql(VIEW)
+            server.post("s", batch(0))
+            server.sql("SELECT count(*) FROM s")
+            kept = read(server, "beginning")[1]["events"][-1]["cursor"]
+            assert server.cli("backup", "create", backup).returncode == 0
+            server.post("s", batch(1))
+            server.sql("SELECT count(*) FROM s")
+            lost = read(server, "beginning")[1]["next"]
+            for name in "one", "two":
+                assert server.cli("backup", "restore", backup, "--data", f"{folder}/{name}/d").returncode == 0
+        with Server(folder + "/one") as server:
+            for number in 2, 3, 4:  # the new log grows past the old cursor
+                server.post("s", batch(number))
+            server.sql("SELECT count(*) FROM s")
+            assert len(read(server, kept)[1]["events"]) == 1 + 1500
+            status, refusal = read(server, lost)
+            assert (status, refusal["log_changed"]) == (400, True), refusal
+            for more in "", "&where=n%3E0":
+                page = read(server, refusal["resume_from"], more)[1]
+                assert sorted(event["value"]["n"] for event in page["events"]) == list(range(1000, 2500))
+                assert page["next"].startswith("0.") and page["events"][0]["cursor"].startswith("0.")
+                assert read(server, page["next"])[0] == 200
+            for path, place in (f"streams/s/tail?from={lost}", refusal["resume_from"]), \
+                               (f"views/v/tail?from={lost.rsplit(':', 1)[0]}", "beginning"):
+                status, _, body = server.request("GET", "/v1/" + path)
+                assert (status, json.loads(body)["resume_from"]) == (400, place)
+        with Server(folder + "/two") as server:  # a log that it has never heard of
+            assert read(server, page["next"])[1]["resume_from"] == "beginning"

@@ -162,6 +162,11 @@ def test_cluster_one_wrong_clock_does_not_move_the_log():
             wrong.env["WEIR_TEST_SECONDS_AHEAD"] = str(days * 86_400)
             cluster.start()
             wrong.sql("CREATE STREAM IF NOT EXISTS t (ts TIMESTAMP, EVENT TIME ts MAX FUTURE 1h)")
+            warning = f"the clock of n1 is 2 days {'ahead of' if days > 0 else 'behind'}"
+            for node in cluster.nodes:
+                wait_for(lambda: warning in node.command("status") and warning in node.output(), "a warning", PATIENCE)
+                assert [one["name"] for one in node.state()["nodes"] if "warning" in one] == ["n1"]
+                assert abs(node.sql("SELECT now() + 0")[0][0] / 1000 - time.time()) < 3600
             for leader in right, wrong:
                 cluster.make_leader(leader)
                 for node in cluster.nodes:

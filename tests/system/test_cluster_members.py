@@ -6,7 +6,7 @@ import tarfile
 import time
 
 import harness
-from harness import becomes_true, wait_for, wait_live
+from harness import wait_for, wait_live
 from test_released import RELEASED, gives_the_recorded_answers, knows_its_events
 from three_nodes import PATIENCE, VIEW, Cluster, Load
 
@@ -180,7 +180,7 @@ def test_cluster_a_damaged_node_gets_a_copy():
         others = cluster.others(damaged)
         load.send(damaged, 5000)
 
-        # It has acknowledged events that only a dead node has as well. An older copy would lose them.
+        # It has acknowledged events that only a dead node has as well. It keeps them beside the older copy.
         behind, dead = others
         behind.kill()
         load.goes_on([damaged, dead])
@@ -190,10 +190,9 @@ def test_cluster_a_damaged_node_gets_a_copy():
         behind.start()
         damaged.start()
         damaged.wait_for_output("getting a copy of the data from " + behind.name)
-        assert not becomes_true(lambda: "copy_installed" in damaged.output(), 1)
-        assert load.send(behind, 1).status == 503
-        cluster.start()
+        load.goes_on([damaged, behind])
         assert "copy_installed" in damaged.output()
+        cluster.start()
 
         with load.undisturbed(others):
             # Nothing reads an old part of a segment until a view is built from it.

@@ -16,7 +16,6 @@ import time
 import harness
 from harness import wait_for
 
-NAMES = ("n1", "n2", "n3")
 PATIENCE = 60  # seconds; only a test that fails waits this long
 
 # Shifts the wall clock. Holds syncs for as long as the file WEIR_TEST_HANG exists, if their path contains its text.
@@ -75,13 +74,15 @@ class Node(harness.Server):
         self.env = dict(os.environ, WEIR_TEST_HANG=self.gate, **env)
         self.headers = headers
         self.members = None
+        self.extra = []
+        self.host = "127.0.0.1"
         self.process = None
 
     def start(self):
         with open(self.log_path, "ab") as log:
             self.log_start = log.tell()
-            words = ["--data", self.dir, "--http", f"127.0.0.1:{self.port}", "--node-id", self.name]
-            self.process = subprocess.Popen([harness.WEIR, "serve", *words, "--cluster", self.members],
+            words = ["--data", self.dir, "--http", f"{self.host}:{self.port}", "--node-id", self.name]
+            self.process = subprocess.Popen([harness.WEIR, "serve", *words, "--cluster", self.members, *self.extra],
                                             stdout=subprocess.DEVNULL, stderr=log, env=self.env)
 
     def is_running(self):
@@ -222,13 +223,16 @@ class Proxy:
 class Cluster:
     """Three nodes that are not started yet. `disks`: a folder for each. If a test fails, their output is printed."""
 
-    def __init__(self, env=None, headers=None, disks=None, with_faults=False):
+    def __init__(self, env=None, headers=None, disks=None, with_faults=False, count=3):
         self.folder = tempfile.mkdtemp(prefix="weir-cluster-")
         env = dict(env or {})
         if with_faults:
             env["LD_PRELOAD"] = harness.preloaded(self.folder, FAULTS_SOURCE)
-        disks = disks or [os.path.join(self.folder, name) for name in NAMES]
-        self.nodes = [Node(name, self.folder, disk, env, headers or {}) for name, disk in zip(NAMES, disks)]
+        names = [f"n{number + 1}" for number in range(count)]
+        disks = disks or [os.path.join(self.folder, name) for name in names]
+        self.env = env
+        self.removed = []
+        self.nodes = [Node(name, self.folder, disk, env, headers or {}) for name, disk in zip(names, disks)]
         self.proxies = {}
         self.loads = []
         for node in self.nodes:
@@ -238,6 +242,7 @@ class Cluster:
         return self
 
     def __exit__(self, failure, *_):
+        self.nodes += self.removed
         for node in self.nodes:
             if node.is_running():
                 node.kill()
@@ -255,13 +260,26 @@ class Cluster:
                 node.start()
         self.wait_until_whole()
 
+    def later_node(self, seed):
+        """A node that is not started yet, and that finds the cluster through `seed` alone."""
+        name = f"n{len(self.nodes) + len(self.removed) + 1}"
+        node = Node(name, self.folder, os.path.join(self.folder, name), self.env, seed.headers)
+        node.members = f"{seed.name}@127.0.0.1:{seed.peer_port}"
+        node.extra = ["--advertise", f"127.0.0.1:{node.peer_port}"]
+        self.nodes.append(node)
+        return node
+
+    def forget(self, node):
+        self.nodes.remove(node)
+        self.removed.append(node)
+
     def wait_until_whole(self):
         def is_whole(node):
             assert node.is_running(), f"{node.name} ended with {node.process.returncode}"
             state = node.state()
-            return state and state["highly_available"] and not any("problem" in one for one in state["nodes"]) \
-                and node.is_ready()
-        wait_for(lambda: all(is_whole(node) for node in self.nodes), "three nodes that are well", PATIENCE)
+            return state and state["highly_available"] and len(state["nodes"]) == len(self.nodes) \
+                and not any("problem" in one or "change" in one for one in state["nodes"]) and node.is_ready()
+        wait_for(lambda: all(is_whole(node) for node in self.nodes), "nodes that are well", PATIENCE)
 
     def others(self, *nodes):
         return [node for node in self.nodes if node not in nodes]
@@ -320,7 +338,7 @@ class Cluster:
                     answers.append(json.loads(body)["rows"])
                 return "x-behind" not in headers
             wait_for(is_current, f"{node.name} has caught up", PATIENCE)
-        assert answers[0] == answers[1] == answers[2], (query, [(len(rows), rows[:3]) for rows in answers])
+        assert all(rows == answers[0] for rows in answers), (query, [(len(rows), rows[:3]) for rows in answers])
         return answers[0]
 
 
@@ -438,11 +456,12 @@ class Load:
                 assert len(places) in (0, len(sent.numbers)), f"stored in part: {sent}"
                 assert not places or sent.status != 503, f"refused, but stored: {sent}"
         everything = range(1, self.last_number + 1)
-        for third, node in enumerate(self.cluster.nodes):
+        voters = [node for node in self.cluster.nodes if node.view_of(node)["voter"]]
+        for turn, node in enumerate(voters):
             self.cluster.make_leader(node)
-            share = everything[third::3]
+            share = everything[turn::len(voters)]
             for numbers in (share[at:at + 10_000] for at in range(0, len(share), 10_000)):
-                status, answer = self.cluster.nodes[third - 1].post("s", events(numbers))
+                status, answer = self.cluster.nodes[turn - 1].post("s", events(numbers))
                 known = sum(n in stored for n in numbers)
                 assert (status, answer["accepted"], answer["duplicates"]) == (200, len(numbers) - known, known), answer
         again = self.check_tables()

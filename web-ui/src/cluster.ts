@@ -5,19 +5,22 @@ import { get } from "./api.ts";
 export interface ClusterNode {
   name: string;
   address: string;
-  role: "leader" | "follower" | "copying" | "away";
+  role: "leader" | "follower" | "replica" | "copying" | "away";
   version: string;
   voter: boolean;
   lag_entries: number; // -1 here and below: unknown
   lag_ms: number;
   last_contact_ms: number;
   problem?: string;
+  change?: "joining" | "leaving";
+  warning?: string;
 }
 export interface Cluster {
   node: string; // the one that answered
   nodes: ClusterNode[];
   highly_available: boolean;
   outlook: string;
+  waiting?: string[]; // for `weir node add`
   elections: { time: string; term: number; leader: string; reason: string }[]; // newest first
   shards: { shard: number; leader: string; ready: boolean; committed: number; visible: number }[];
   label?: string; // the [ui] settings

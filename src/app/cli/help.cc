@@ -95,13 +95,16 @@ constexpr std::array command_words{
                  "Rates are measured over one second. Exit code 0: healthy; 1: not ready; 3: the server cannot be\n"
                  "reached; 6: its cluster has no leader or no majority, so writes fail.\n"},
     CommandWords{
-        "node", "ls | replace NAME | transfer-leader [NAME]",
+        "node", "ls | add | rm | replace | transfer-leader | force-reconfigure",
         "  weir node ls                    roles, lag, and what another failure would do\n"
+        "  weir node add n4 n5 --vote      from three voters to five; without --vote: replicas\n"
+        "  weir node rm n1\n"
         "  weir node replace n3            after n3 lost its disk or was reinstalled\n"
         "  weir node transfer-leader       before maintenance on the leader's machine\n"
-        "  weir node transfer-leader n2\n",
-        "Run these against any node that is up. replace and transfer-leader need an admin key if the server has\n"
-        "keys. After replace, the node copies all data from the others. Exit code 5: no node has that name;\n"
+        "  weir node force-reconfigure --data /var/lib/weir\n",
+        "Run these against any node that is up; all but ls need an admin key if the server has keys. A node that is\n"
+        "added or replaced copies all data from the others. force-reconfigure is for a cluster that has lost its\n"
+        "majority for good, and works on the directory of a stopped node. Exit code 5: no node has that name;\n"
         "6: the cluster has no majority, or the change is not possible now.\n"},
     CommandWords{
         "backup", "create DIR | verify DIR | restore DIR",
@@ -157,6 +160,9 @@ constexpr auto effects = std::to_array<std::pair<std::string_view, const char*>>
     {"produce", "write"},
     {"query save", "write"},
     {"query rm", "destroy"},
+    {"node add", "write"},
+    {"node rm", "destroy"},
+    {"node force-reconfigure", "destroy"},
     {"node replace", "write"},
     {"node transfer-leader", "write"},
     {"backup create", "write"},

@@ -10,6 +10,7 @@
 #include "cli/config_command.h"
 #include "cli/key_command.h"
 #include "cli/offline/doctor.h"
+#include "cli/offline/force_reconfigure.h"
 #include "cli/offline/inspect.h"
 #include "cli/produce/produce.h"
 #include "cli/produce/stream_columns.h"
@@ -289,8 +290,12 @@ Result<Exit> run_one_command(const Console& console, const Tree& tree, const Wor
     if (tree.demo->parsed()) return do_demo(console, words);
     if (tree.doctor->parsed()) return do_doctor(console, words, environment);
     if (tree.backup_verify->parsed()) return run_backup_verify(console, words.backup_dir);
-    if (tree.backup_restore->parsed())
-        return run_backup_restore(console, words.backup_dir, data_dir_of(words, environment));
+    if (tree.backup_restore->parsed()) {
+        const Result<bool> holds = server::parse_bool(server::variable_of(environment, "WEIR_STORAGE_HOLD_FORMAT"));
+        return run_backup_restore(console, words.backup_dir, data_dir_of(words, environment), holds && holds.value());
+    }
+    if (tree.node_force_reconfigure->parsed())
+        return run_force_reconfigure(console, data_dir_of(words, environment), words.is_confirmed);
     if (tree.inspect->parsed()) return do_inspect(console, tree, words, environment);
     if (tree.bench->parsed()) return do_bench(console, words, environment);
     if (tree.key_create->parsed()) {
@@ -309,6 +314,8 @@ Result<Exit> run_one_command(const Console& console, const Tree& tree, const Wor
     if (tree.config_reload->parsed()) return run_config_reload(console, client, format);
     if (tree.backup_create->parsed()) return run_backup_create(console, client, words.backup_dir);
     if (tree.node_ls->parsed()) return run_node_list(console, client, format);
+    if (tree.node_add->parsed()) return run_node_add(console, client, words.node_names, words.node_votes);
+    if (tree.node_rm->parsed()) return run_node_remove(console, client, words.node_name);
     if (tree.node_replace->parsed()) return run_node_replace(console, client, words.node_name);
     if (tree.node_transfer_leader->parsed()) return run_node_transfer_leader(console, client, words.node_name);
     if (tree.stream_ls->parsed()) return run_stream_list(console, client, words.prefix, format);

@@ -35,9 +35,7 @@ void print_banner(const server::Settings& settings, const std::string& http, con
     const std::string keys =
         wants_key ? "  API keys   " + std::to_string(settings.door.keys.size()) + "; without one nothing is served\n"
                   : "";
-    const std::size_t nodes = settings.cluster_nodes.size();
-    const std::string kind =
-        nodes > 1 ? "one of " + std::to_string(nodes) + " nodes, replicated" : "single node, durable";
+    const std::string kind = settings.is_clustered() ? "node of a cluster, replicated" : "single node, durable";
     std::fprintf(stderr,
                  "weir %s  node %s  data %s  (%s)\n\n"
                  "  Page       %s/\n"
@@ -150,7 +148,7 @@ class Process {
     }
 
   private:
-    bool is_clustered() const { return loaded_.settings.cluster_nodes.size() > 1; }
+    bool is_clustered() const { return loaded_.settings.is_clustered(); }
 
     // Until a signal asks for the end (null), or the node cannot go on.
     Result<std::shared_ptr<const server::Interruption>> watch(server::Node& node) {

@@ -268,11 +268,20 @@ void plant_node_commands(Tree& tree, Words& words) {
     tree.node->require_subcommand(1);
     tree.node_ls = tree.node->add_subcommand("ls", "list the nodes with their roles and lag");
     value(tree.node_ls, "-o,--output", words.output, "FORMAT", output_text);
+    tree.node_add = tree.node->add_subcommand("add", "add nodes that are running and waiting to join");
+    tree.node_add->add_option("NAME", words.node_names, "names of the nodes")->type_name("")->required();
+    tree.node_add->add_flag("--vote", words.node_votes, "make them voters; default: replicas, which do not vote");
+    tree.node_rm = tree.node->add_subcommand("rm", "remove a node from the cluster");
+    value(tree.node_rm, "NAME", words.node_name, "", "name of the node")->required();
     tree.node_replace = tree.node->add_subcommand("replace", "readmit a node whose data was lost");
     value(tree.node_replace, "NAME", words.node_name, "", "name of the node")->required();
     tree.node_transfer_leader = tree.node->add_subcommand("transfer-leader", "make another node the leader");
     value(tree.node_transfer_leader, "NAME", words.node_name, "", "new leader; default: the most up-to-date follower");
-    for (CLI::App* command : {tree.node_ls, tree.node_replace, tree.node_transfer_leader})
+    tree.node_force_reconfigure =
+        tree.node->add_subcommand("force-reconfigure", "make a stopped node the only voter, after a majority was lost");
+    value(tree.node_force_reconfigure, "--data", words.data_dir, "DIR", data_dir_text);
+    tree.node_force_reconfigure->add_flag("--yes", words.is_confirmed, "do it; default: only print what would happen");
+    for (CLI::App* command : {tree.node_ls, tree.node_add, tree.node_rm, tree.node_replace, tree.node_transfer_leader})
         add_client_options(command, words);
 }
 

@@ -1,13 +1,16 @@
 #include "server/cluster_member.h"
 
 #include "cluster/founding.h"
+#include "cluster/roster.h"
 #include "http/server.h"
 #include "log/entry.h"
 #include "obs/log.h"
+#include "os/address.h"
 #include "os/clock.h"
 #include "shard/copy.h"
 
 #include <algorithm>
+#include <cerrno>
 #include <filesystem>
 #include <utility>
 #include <vector>
@@ -20,12 +23,23 @@ using Phase = cluster::Report::Phase;
 constexpr std::uint32_t expression_version = 1;
 constexpr int member_look_every_ms = 10;
 constexpr int copy_again_after_ms = 1'000;
+constexpr int look_up_again_after_ms = 500;
 constexpr std::chrono::milliseconds copy_piece_max{30'000};
 constexpr std::chrono::milliseconds first_entry_max{30'000};
 constexpr std::uint64_t wal_keep_disk_share = 8;
 
 Error stopped_early() {
     return {Errc::cancelled, "stopped before this node had joined its cluster"};
+}
+
+std::string contradicted(const std::string& node) {
+    return "this node has acknowledged entries that the leader does not have, because another node's data directory "
+           "was "
+           "put back to an older copy. Its own files are intact, and may be the only ones with those events. To "
+           "continue "
+           "from them, run `weir node force-reconfigure` on this directory. To give them up, move it away, start the "
+           "node with an empty one, and run `weir node replace " +
+           node + "`";
 }
 
 std::uint64_t log_to_keep(const Settings& settings) {
@@ -65,7 +79,8 @@ Result<std::unique_ptr<ClusterMember>> ClusterMember::take(const Settings& setti
                                                            Clock& clock, catalog::LocalCatalog& names,
                                                            const Starting& starting) {
     auto member = std::unique_ptr<ClusterMember>(new ClusterMember(settings, std::move(identity), disk, names));
-    TRY(member->connect(TRY(member->prepare_directory()), clock));
+    const bool is_empty = TRY(member->prepare_directory());
+    TRY(member->connect(is_empty, TRY(member->listen(starting)), clock));
     TRY(member->enter(starting));
     return member;
 }
@@ -84,9 +99,34 @@ Result<bool> ClusterMember::prepare_directory() {
     return own.last_index().value <= entries_when_empty && (own.start.incarnation != 0 || !has_shard);
 }
 
-Status ClusterMember::connect(bool is_empty, Clock& clock) {
+// In a container, a node's name resolves only some time after its start, and may lead to its last address until then.
+Result<cluster::Listener> ClusterMember::listen(const Starting& starting) {
+    const os::HostPort wanted = TRY(os::parse_host_port(settings_.peer_listen));
+    os::SocketAddress literal;
+    const bool is_name = !os::parse_literal(wanted, literal);
+    for (std::string told;;) {  // until the process is asked to stop
+        Result<cluster::Listener> listener = cluster::Listener::open(settings_.peer_listen);
+        if (listener && is_name && os::is_loopback(TRY(os::parse_host_port(listener.value().address())).host)) {
+            listen_warning_ = "this node listens on " + listener.value().address() + ", because " + wanted.host +
+                              " resolves to that here, and other machines cannot reach it: correct /etc/hosts, or set "
+                              "cluster.listen (--peer) to 0.0.0.0:" +
+                              std::to_string(wanted.port);
+            obs::log(obs::Level::warning, "listens_on_loopback", {{"what", listen_warning_}});
+        }
+        if (listener || !is_name) return listener;
+        const Error& error = listener.error();
+        if (error.code != Errc::not_found && error.os_errno != EADDRNOTAVAIL) return listener;
+        if (std::exchange(told, error.detail) != error.detail)
+            starting.waits_for("this node's own name, " + wanted.host +
+                               ", does not resolve to this machine yet: " + told);
+        if (starting.pause(look_up_again_after_ms)) return stopped_early();
+    }
+}
+
+Status ClusterMember::connect(bool is_empty, cluster::Listener listener, Clock& clock) {
     hello_.node = settings_.node_id;
     hello_.members = settings_.cluster_nodes;
+    hello_.advertise = settings_.cluster_advertise;
     hello_.cluster_id = identity_.cluster_id;
     hello_.directory_id = identity_.directory_id;
     hello_.start = os::random_u64() | 1;
@@ -107,15 +147,16 @@ Status ClusterMember::connect(bool is_empty, Clock& clock) {
                                               (void)shard->receive(from, std::move(bytes));
                                       },
                                   .behind =
-                                      [this](LogIndex log_start) {
+                                      [this](LogIndex index) {
                                           const shard::LocalShard* shard = shard_;
-                                          if (shard == nullptr || shard->committed() >= log_start) return;
+                                          if (shard == nullptr || shard->committed() >= index) return;
                                           interrupt(Interruption::Kind::behind,
-                                                    "the leader no longer has the log that this node has missed");
+                                                    "the leader no longer has the log that this node has missed, or "
+                                                    "this data directory was put back to an older copy",
+                                                    index);
                                       },
                                   .called = [this](cluster::IncomingCall call) { on_call(std::move(call)); },
                                   .changed = [this] { controller_->wake(); }};
-    auto listener = TRY(cluster::Listener::open(settings_.peer_listen));
     peers_ = TRY(cluster::Peers::open(std::move(links), std::move(listener), std::move(events), clock));
 
     cluster::ControllerOptions controller{
@@ -131,14 +172,9 @@ Status ClusterMember::connect(bool is_empty, Clock& clock) {
                        });
             },
         .finish_statements = [this] { names_.finish_abandoned(); },
-        .removed =
-            [this] {
-                interrupt(Interruption::Kind::removed,
-                          "`weir node replace " + settings_.node_id +
-                              "` has removed this data directory from the "
-                              "cluster: move it away and start the node with an empty one");
-            },
-        .holds_format = settings_.hold_format};
+        .removed = [this](std::string why) { interrupt(Interruption::Kind::removed, std::move(why)); },
+        .holds_format = settings_.hold_format,
+        .compresses = settings_.cluster_compresses};
     controller_ = std::make_unique<cluster::Controller>(std::move(controller), *peers_);
     leader_proxy_ =
         cluster::LeaderProxy::make({.start = hello_.start,
@@ -152,7 +188,7 @@ Status ClusterMember::connect(bool is_empty, Clock& clock) {
 Status ClusterMember::enter(const Starting& starting) {
     using Act = cluster::Decision::Act;
     const bool needs_copy = starting.after && !identity_.cluster_id.empty();
-    const LogIndex log_end = needs_copy ? TRY(own_log_end()) : LogIndex();
+    const LogIndex at_least = needs_copy ? std::max(TRY(own_log_start()), starting.after->at_least) : LogIndex();
     std::string failed_sender, told;
     for (;;) {  // until the process is asked to stop
         const cluster::Decision decision = cluster::decide_founding(hello_, peers_->links().status());
@@ -162,20 +198,21 @@ Status ClusterMember::enter(const Starting& starting) {
         int pause_ms = member_look_every_ms;
         if (decision.act != Act::wait) {
             const std::vector<cluster::SeenNode> others = peers_->seen();
-            const auto needs_one_too = [](const auto& node) {
-                return node.is_reachable && node.report.phase == Phase::copying;
-            };
-            if (needs_copy && std::ranges::all_of(others, needs_one_too)) return {};  // nobody has better data
-            waits_for = needs_copy ? "this node needs a copy, and no other node can send one yet"
-                                   : "the leader has not admitted this node yet";
+            if (needs_copy && cluster::all_need_copies(others)) return {};  // nobody has better data
+            waits_for = needs_copy
+                            ? "this node needs a copy, and no other node can send one yet"
+                            : "the leader has not admitted this node yet. If it is new to the cluster, run `weir "
+                              "node add " +
+                                  settings_.node_id + "` against one of the other nodes";
             if (const cluster::SeenNode* sender = cluster::choose_sender(others, address(), failed_sender)) {
-                Status copied = copy_from(*sender, log_end, starting);
+                Status copied = copy_from(*sender, at_least, starting);
                 if (copied || copied.error().code == Errc::cancelled) return copied;
                 failed_sender = sender->name;
                 waits_for = "the copy from " + sender->name + " failed and is tried again: " + copied.error().detail;
                 pause_ms = copy_again_after_ms;
             }
         }
+        if (decision.act == Act::wait && !listen_warning_.empty()) waits_for += '\n' + listen_warning_;
         if (waits_for != told) {
             told = waits_for;
             controller_->tell_waiting(decision.act == Act::wait ? Phase::waiting : Phase::copying, waits_for);
@@ -186,7 +223,7 @@ Status ClusterMember::enter(const Starting& starting) {
 }
 
 // The log holds the node's votes and what it acknowledged, and no copy can bring those back.
-Result<LogIndex> ClusterMember::own_log_end() const {
+Result<LogIndex> ClusterMember::own_log_start() const {
     const auto own = read_own_log(disk_, settings_.data_dir);
     if (!own && own.error().code != Errc::corrupt) return own.error();
     if (!own) {
@@ -196,19 +233,19 @@ Result<LogIndex> ClusterMember::own_log_end() const {
                                         settings_.node_id + "`"};
     }
     TRY(check_log(settings_.node_id, identity_, own.value().start.incarnation));
-    return own.value().last_index();
+    return own.value().start.checkpoint_index;
 }
 
-Status ClusterMember::copy_from(const cluster::SeenNode& sender, LogIndex log_end, const Starting& starting) {
+Status ClusterMember::copy_from(const cluster::SeenNode& sender, LogIndex at_least, const Starting& starting) {
     const std::string& data_dir = settings_.data_dir;
-    controller_->expect_copy(log_end, sender.report.committed);
+    controller_->expect_copy(at_least, sender.report.committed);
     controller_->tell_waiting(Phase::copying, "it is getting a copy from " + sender.name);
     starting.waits_for("this node is getting a copy of the data from " + sender.name);
     std::uint64_t told_percent = 0;
     const shard::Download download{
         .dir = shard::incoming_dir(data_dir),
         .name = settings_.node_id + ' ' + std::to_string(os::random_u64()),
-        .at_least = log_end,
+        .at_least = at_least,
         .own_files = shard::shard_dir(data_dir, ShardId(0)),
         .progress =
             [&](std::uint64_t bytes, std::uint64_t total) {
@@ -224,8 +261,15 @@ Status ClusterMember::copy_from(const cluster::SeenNode& sender, LogIndex log_en
         .before_format = [&](Format format) { return allow_format(disk_, data_dir, format, identity_); }};
     const shard::CopyManifest manifest =
         TRY(shard::download_copy(disk_, download, [&](const shard::CopyRequest& request) {
-            return peers_->ask(sender.name, cluster::link_message(cluster::LinkKind::copy, request.encode()),
-                               copy_piece_max);
+            const std::int64_t asked_us = agreed_clock().monotonic_us();
+            auto answer = peers_->ask(sender.name, cluster::link_message(cluster::LinkKind::copy, request.encode()),
+                                      copy_piece_max);
+            if (answer && settings_.copy_bytes_per_second > 0) {
+                const auto due_ms = static_cast<int>(answer.value().size() * 1000 / settings_.copy_bytes_per_second);
+                const auto taken_ms = static_cast<int>((agreed_clock().monotonic_us() - asked_us) / 1000);
+                if (starting.pause(std::max(due_ms - taken_ms, 0))) answer = stopped_early();
+            }
+            return answer;
         }));
     const std::vector<cluster::PeerStatus> peers = peers_->links().status();
     const cluster::ClusterIdentity shared{
@@ -260,9 +304,15 @@ void ClusterMember::set_up(shard::LocalShardOptions& options, bool may_repair) {
                                  std::string&& bytes) { peers_->send_raft(own_id_, to, std::move(bytes)); },
                   .reaches = [this](const Member& to) { return shard_ != nullptr && peers_->reaches(to); },
                   .is_behind =
-                      [this](const Member& to, LogIndex log_start) {
-                          if (shard_ != nullptr) peers_->tell_behind(to, log_start);
-                      }},
+                      [this](const Member& to, LogIndex index) {
+                          if (shard_ != nullptr) peers_->tell_behind(cluster::member_name(to.address), index);
+                      },
+                  .silent_ms =
+                      [this](const Member& of, bool as_leader) {
+                          return shard_ == nullptr ? UINT64_MAX : peers_->silent_ms(of, as_leader);
+                      },
+                  .is_contradicted =
+                      [this] { interrupt(Interruption::Kind::removed, contradicted(settings_.node_id)); }},
         .check_log = [this](std::uint64_t incarnation) { return check_log(settings_.node_id, identity_, incarnation); },
         .start = hello_.start,
         .relayed = [this](const log::Relayed& relayed, LogIndex index,
@@ -281,6 +331,7 @@ void ClusterMember::attach(shard::LocalShard& shard) {
 
 Status ClusterMember::announce() {
     shard::LocalShard& shard = *shard_;
+    TRY(cluster::check_list(shard.raft().view()->latest, settings_.cluster_nodes));
     const bool founds = identity_.cluster_id.empty();
     if (founds) {
         // A directory that is in a cluster and has no log counts as lost, so the log comes first.
@@ -304,9 +355,9 @@ void ClusterMember::on_call(cluster::IncomingCall call) {
                         [&links, call](Result<std::string> answer) { links.answer(call, std::move(answer)); });
 }
 
-void ClusterMember::interrupt(Interruption::Kind kind, std::string why) {
+void ClusterMember::interrupt(Interruption::Kind kind, std::string why, LogIndex at_least) {
     if (interruption() == nullptr)
-        interruption_.set(std::make_shared<Interruption>(Interruption{kind, std::move(why)}));
+        interruption_.set(std::make_shared<Interruption>(Interruption{kind, std::move(why), at_least}));
 }
 
 }  // namespace weir::server

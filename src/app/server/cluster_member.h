@@ -1,4 +1,4 @@
-// This node as a member of a cluster of three: how it gets in, and what connects its shard and its doors to the other
+// This node as a member of a cluster: how it gets in, and what connects its shard and its doors to the other
 // nodes.
 //
 //   take() --> founds the cluster, as its only voter      --> set_up(), the shard opens, attach()
@@ -31,9 +31,10 @@ namespace weir::server {
 
 // Why a node of a cluster cannot go on with the data that it has.
 struct Interruption {
-    enum class Kind : std::uint8_t { behind, damaged, removed };
+    enum class Kind : std::uint8_t { behind, damaged, removed };  // removed: no copy helps
     Kind kind = Kind::behind;
     std::string why;
+    LogIndex at_least = {};  // that the copy must reach
 };
 
 // What a start needs of the process that runs it.
@@ -68,13 +69,14 @@ class ClusterMember {
   private:
     ClusterMember(Settings settings, Identity identity, os::Disk& disk, catalog::LocalCatalog& names);
     Result<bool> prepare_directory();
-    Status connect(bool is_empty, Clock& clock);
+    Result<cluster::Listener> listen(const Starting& starting);
+    Status connect(bool is_empty, cluster::Listener listener, Clock& clock);
     Status enter(const Starting& starting);
-    Result<LogIndex> own_log_end() const;
-    Status copy_from(const cluster::SeenNode& sender, LogIndex log_end, const Starting& starting);
+    Result<LogIndex> own_log_start() const;
+    Status copy_from(const cluster::SeenNode& sender, LogIndex at_least, const Starting& starting);
     Status install();
     void on_call(cluster::IncomingCall call);
-    void interrupt(Interruption::Kind kind, std::string why);
+    void interrupt(Interruption::Kind kind, std::string why, LogIndex at_least = {});
     std::string address() const { return cluster::member_address(settings_.node_id, identity_.directory_id); }
 
     const Settings settings_;
@@ -82,6 +84,7 @@ class ClusterMember {
     os::Disk& disk_;
     catalog::LocalCatalog& names_;
     std::uint64_t wal_keep_ = 0;
+    std::string listen_warning_;  // "": other machines can reach the listener, or need not
     cluster::Hello hello_;
     std::atomic<shard::LocalShard*> shard_{nullptr};  // from attach() to stop()
     std::atomic<consensus::NodeId> own_id_{0};

@@ -2,10 +2,12 @@
 
 #include "base/limits.h"
 #include "obs/log.h"
+#include "os/address.h"
 #include "os/clock.h"
 #include "os/heap.h"
 #include "os/process.h"
 #include "os/usage.h"
+#include "server/cluster_metrics.h"
 #include "server/identity.h"
 #include "server/server_tables.h"
 
@@ -15,6 +17,7 @@
 #include <cmath>
 #include <cstdio>
 #include <string_view>
+#include <unistd.h>
 #include <utility>
 
 namespace weir::server {
@@ -41,6 +44,16 @@ void register_machine(obs::Metrics& metrics, os::Disk& disk, const std::string& 
         const auto free_bytes = disk.free_bytes(data_dir);
         return free_bytes ? static_cast<double>(free_bytes.value()) : std::nan("");
     });
+}
+
+// No client can connect to 0.0.0.0.
+std::string with_host_name(const std::string& address) {
+    const Result<os::HostPort> bound = os::parse_host_port(address);
+    std::array<char, 256> name{};
+    if (!bound || (bound.value().host != "0.0.0.0" && bound.value().host != "::") ||
+        ::gethostname(name.data(), name.size() - 1) != 0)
+        return address;
+    return os::HostPort{name.data(), bound.value().port}.text();
 }
 
 }  // namespace
@@ -75,7 +88,7 @@ Result<std::unique_ptr<Node>> Node::start(const LoadedSettings& loaded, ReadSett
                      "a restore to " + settings.data_dir + " was interrupted: run `weir backup restore` again"};
     Identity identity = TRY(load_identity(*node->disk_, settings.data_dir));
     node->catalog_ = catalog::LocalCatalog::make(settings.undeclared_streams);
-    if (settings.cluster_nodes.size() > 1) {
+    if (settings.is_clustered()) {
         node->member_ =
             TRY(ClusterMember::take(settings, identity, *node->disk_, node->clock_, *node->catalog_, starting));
         identity = node->member_->identity();
@@ -84,6 +97,7 @@ Result<std::unique_ptr<Node>> Node::start(const LoadedSettings& loaded, ReadSett
                                          " belongs to a cluster: start this node with its --node-id and --cluster. To "
                                          "make a single node of it, run `weir backup create` and restore that backup"};
     }
+    Clock& clock = node->member_ ? node->member_->agreed_clock() : node->clock_;
     const std::uint64_t hash_seed = identity.hash_seed;
     node->metrics_ = std::make_unique<obs::Metrics>();
     register_machine(*node->metrics_, *node->disk_, settings.data_dir);
@@ -98,7 +112,7 @@ Result<std::unique_ptr<Node>> Node::start(const LoadedSettings& loaded, ReadSett
              .address = {},
              .role = "leader",
              .version = WEIR_VERSION,
-             .started_at_ms = node->clock_.wall_ms()};
+             .started_at_ms = clock.wall_ms()};
     const cluster::ReadState state = [n = node.get(), self, holds = settings.hold_format] {
         if (n->member_) return *n->member_->controller().state();
         cluster::ClusterState alone{self->name, {*self}};
@@ -109,8 +123,8 @@ Result<std::unique_ptr<Node>> Node::start(const LoadedSettings& loaded, ReadSett
     };
     pool.workers_max = http::ServerOptions().pool_threads;  // who may run is decided at the door
     pool.server_tables = {config_table([&now = node->settings_] { return now.now()->effective; }), nodes_table(state),
-                          metrics_table(*node->metrics_), history_table(*node->history_, node->clock_, last_hour),
-                          history_table(*node->history_, node->clock_, last_day)};
+                          metrics_table(*node->metrics_), history_table(*node->history_, clock, last_hour),
+                          history_table(*node->history_, clock, last_day)};
     node->queries_ = query::Pool::make(pool);
     pool.workers_max = 1;
     node->own_queries_ = query::Pool::make(pool);
@@ -146,16 +160,15 @@ Result<std::unique_ptr<Node>> Node::start(const LoadedSettings& loaded, ReadSett
     }
     if (node->member_) node->member_->set_up(shard, starting.may_repair);
     auto* catalog = node->catalog_.get();
-    node->shard_ = TRY(shard::LocalShard::open(
-        std::move(shard), *node->disk_, node->member_ ? node->member_->agreed_clock() : node->clock_, *node->metrics_,
-        [catalog](std::shared_ptr<const apply::Definitions> definitions) {
-            catalog->on_definitions(std::move(definitions));
-        }));
+    node->shard_ = TRY(shard::LocalShard::open(std::move(shard), *node->disk_, clock, *node->metrics_,
+                                               [catalog](std::shared_ptr<const apply::Definitions> definitions) {
+                                                   catalog->on_definitions(std::move(definitions));
+                                               }));
     if (node->member_) node->member_->attach(*node->shard_);
     catalog->attach(node->member_ ? node->member_->port() : *node->shard_);
     node->shard_->start();
 
-    node->short_reads_ = query::ShortReads::make(pool.shard_dir, *node->disk_, node->clock_);
+    node->short_reads_ = query::ShortReads::make(pool.shard_dir, *node->disk_, clock);
     http::ServerOptions http;
     http.listen = settings.http_listen;
     http.rules = settings.door;
@@ -172,9 +185,9 @@ Result<std::unique_ptr<Node>> Node::start(const LoadedSettings& loaded, ReadSett
     http.connections_max =
         std::clamp<std::uint64_t>(files - std::min(files, log_files + other_files), 16, limits::connections_max);
     http.reload = [n = node.get()] { return n->reloader_->reload(); };
-    node->tcp_ = TRY(open_tcp_server(settings, http, {*node->catalog_, *node->metrics_, node->clock_}, node->ledger_));
+    node->tcp_ = TRY(open_tcp_server(settings, http, {*node->catalog_, *node->metrics_, clock}, node->ledger_));
     node->http_ =
-        TRY(http::Server::open(http, {*node->catalog_, *node->queries_, *node->metrics_, *node->disk_, node->clock_,
+        TRY(http::Server::open(http, {*node->catalog_, *node->queries_, *node->metrics_, *node->disk_, clock,
                                       node->tail_queries_.get(), node->history_.get(), node->own_queries_.get(),
                                       node->short_reads_.get(), &node->ledger_, &node->feed_}));
     node->reloader_ =
@@ -182,14 +195,15 @@ Result<std::unique_ptr<Node>> Node::start(const LoadedSettings& loaded, ReadSett
             if (n->tcp_) n->tcp_->set_certificate(rules.tls);
             n->http_->change(std::move(rules));
         });
-    self->address = node->http_->address();
+    self->address = with_host_name(node->http_->address());
+    register_cluster_metrics(*node->metrics_, settings.node_id, state);
     if (node->member_) {
-        node->member_->controller().set_http(self->address);
+        node->member_->controller().set_http(node->http_->address());
         TRY(node->member_->announce());
     }
     node->http_->start();
     if (node->tcp_) node->tcp_->start();
-    node->sampler_ = std::make_unique<Sampler>(*node->history_, node->clock_);
+    node->sampler_ = std::make_unique<Sampler>(*node->history_, clock);
     return node;
 }
 

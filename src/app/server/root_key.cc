@@ -16,7 +16,6 @@ namespace weir::server {
 namespace {
 
 constexpr std::size_t key_bytes_max = 1024;
-constexpr std::size_t root_key_bytes_min = 20;  // of base 64 that is 120 bits
 
 Error wrong(const std::string& path, std::string why) {
     return Error{Errc::invalid_argument, printable(path) + ' ' + std::move(why)};
@@ -31,11 +30,14 @@ Result<std::string> read_key_file(const std::string& path) {
     std::array<char, key_bytes_max + 2> bytes{};
     ssize_t got = -1;
     const bool is_file = ::fstat(fd, &facts) == 0 && S_ISREG(facts.st_mode);
-    const bool is_private = is_file && (facts.st_mode & (S_IRWXG | S_IRWXO)) == 0;
+    // Its group may read it: that is how Kubernetes (fsGroup) and systemd hand a secret to a service.
+    const bool is_private = is_file && (facts.st_mode & (S_IWGRP | S_IRWXO)) == 0;
     if (is_private) got = ::read(fd, bytes.data(), bytes.size());
     ::close(fd);
     if (!is_file) return wrong(path, "is not a file");
-    if (!is_private) return wrong(path, "can be read by others: chmod 600 it");
+    if (!is_private)
+        return wrong(path, (facts.st_mode & S_IROTH) != 0 ? "can be read by others: chmod 600 it"
+                                                          : "is open to others: chmod 600 it");
     if (got < 0) return wrong(path, "cannot be read");
     std::string_view text = trimmed({bytes.data(), static_cast<std::size_t>(got)});
     while (text.ends_with('\n') || text.ends_with('\r'))
@@ -52,7 +54,7 @@ Result<std::string> read_key_file(const std::string& path) {
 
 Result<std::string> read_secret_file(const std::string& path) {
     std::string secret = TRY(read_key_file(path));
-    if (secret.size() < root_key_bytes_min) {
+    if (secret.size() < secret_bytes_min) {
         os::wipe(secret);
         return wrong(path, "holds a key that can be guessed: 20 letters at least (openssl rand -hex 32)");
     }

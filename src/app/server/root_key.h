@@ -4,14 +4,17 @@
 #include "auth/api_key.h"
 #include "base/result.h"
 
+#include <cstddef>
 #include <string>
 
 namespace weir::server {
 
 inline constexpr const char* root_key_name = "root";
+inline constexpr std::size_t secret_bytes_min = 20;  // of base 64 that is 120 bits
 
 // The file's first and only line; spaces around it do not count. What is kept is the key's SHA-256. Errors:
-// invalid_argument (not there, not a file, readable for others, too short, not one line of printable ASCII).
+// invalid_argument (not there, not a file, open to others or writable by its group, too short, not one line of
+// printable ASCII).
 Result<auth::ApiKey> read_root_key(const std::string& path);
 
 // The secret that all nodes of a cluster share. The same rules.

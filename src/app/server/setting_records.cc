@@ -93,6 +93,31 @@ Status apply_peer_listen(const SettingInput& input, Settings& settings) {
     return {};
 }
 
+Status apply_advertise(const SettingInput& input, Settings& settings) {
+    settings.cluster_advertise.reset();
+    if (input.text.empty()) return {};
+    const Result<cluster::Members> self = cluster::Members::parse("node@" + input.text);
+    if (!self || self.value().size() != 1) return not_allowed();
+    settings.cluster_advertise = self.value().all().front().address;
+    return {};
+}
+
+// Checked by load_settings(), whose message does not repeat the value.
+Status apply_cluster_secret(const SettingInput& input, Settings& settings) {
+    settings.cluster_secret = trimmed(std::string_view(input.text).substr(0, input.text.find_last_not_of("\r\n") + 1));
+    return {};
+}
+
+Status apply_compression(const SettingInput& input, Settings& settings) {
+    settings.cluster_compresses = input.text == "lz4";
+    return settings.cluster_compresses || input.text == "none" ? Status() : not_allowed();
+}
+
+Status apply_copy_rate(const SettingInput& input, Settings& settings) {
+    settings.copy_bytes_per_second = 0;
+    return input.text.empty() ? Status() : apply_size(input, limits::mib, settings.copy_bytes_per_second);
+}
+
 Status apply_hosts(const SettingInput& input, Settings& settings) {
     for (std::size_t i = 0; i < input.items.size(); ++i) {
         const std::string& host = input.items[i];
@@ -285,15 +310,32 @@ constexpr std::array records{
                   R"(listeners such as [{ address = "127.0.0.1:5514", stream = "logs", format = "syslog" }])",
                   apply_listeners, [](const Settings& s) { return listeners_text(s.tcp_listeners); }},
     SettingRecord{"cluster", "nodes", SettingType::list, "--cluster", "NODES", "",
-                  "all nodes of the cluster, as NAME@HOST:PORT,...",
+                  "nodes of the cluster, as NAME@HOST:PORT,...",
                   "three nodes such as n1@10.0.0.1:7400,n2@10.0.0.2:7400,n3@10.0.0.3:7400", apply_cluster_nodes,
                   show_cluster_nodes},
     SettingRecord{"cluster", "listen", SettingType::address, "--peer", "HOST:PORT", "",
                   "address for other nodes; default from --cluster", "an address such as 0.0.0.0:7400 or [::]:7400",
                   apply_peer_listen, [](const Settings& s) { return s.peer_listen; }},
+    SettingRecord{"cluster", "advertise", SettingType::address, "--advertise", "HOST:PORT", "",
+                  "own address, for a node that joins later",
+                  "an address that other nodes can reach, such as 10.0.0.4:7400", apply_advertise,
+                  [](const Settings& s) { return s.cluster_advertise ? s.cluster_advertise->text() : std::string(); }},
+    SettingRecord{"cluster", "secret", SettingType::text, "", "", "",
+                  "the secret that all nodes share, instead of a file", "at least 20 characters", apply_cluster_secret,
+                  [](const Settings& s) {
+                      return std::string(s.cluster_secret.empty() || !s.cluster_secret_file.empty() ? "" : "(hidden)");
+                  }},
     SettingRecord{"cluster", "secret_file", SettingType::text, "", "", "", "file with the secret that all nodes share",
                   "a file that only its owner can read", apply_path<&Settings::cluster_secret_file>,
                   [](const Settings& s) { return s.cluster_secret_file; }},
+    SettingRecord{"cluster", "compression", SettingType::choice, "", "", "lz4",
+                  "how the leader compresses events that it sends to other machines", "lz4 or none", apply_compression,
+                  [](const Settings& s) { return std::string(s.cluster_compresses ? "lz4" : "none"); }},
+    SettingRecord{
+        "cluster", "copy_rate", SettingType::size, "", "", "",
+        "most that this node fetches per second while it gets a copy; default: no limit",
+        "a size such as 50MiB, at least 1MiB", apply_copy_rate,
+        [](const Settings& s) { return s.copy_bytes_per_second == 0 ? "" : size_text(s.copy_bytes_per_second); }},
     SettingRecord{"auth", "mode", SettingType::choice, "", "", "auto",
                   "whether API keys are required; auto requires them if any are configured", "none, keys or auto",
                   apply_auth_mode, show_auth_mode, true},

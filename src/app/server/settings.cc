@@ -301,17 +301,31 @@ class Loader {
         Settings& settings = loaded_.settings;
         const cluster::Members& nodes = settings.cluster_nodes;
         if (nodes.size() == 0) {
-            if (!settings.peer_listen.empty())
-                loaded_.warnings.push_back(place_of("cluster.listen") + " has no effect without cluster.nodes");
-            if (!settings.cluster_secret_file.empty())
-                loaded_.warnings.push_back(place_of("cluster.secret_file") + " has no effect without cluster.nodes");
+            for (const auto& [name, is_set] : {std::pair{"cluster.listen", !settings.peer_listen.empty()},
+                                               {"cluster.advertise", settings.cluster_advertise.has_value()},
+                                               {"cluster.secret", !settings.cluster_secret.empty()},
+                                               {"cluster.secret_file", !settings.cluster_secret_file.empty()}})
+                if (is_set) loaded_.warnings.push_back(place_of(name) + " has no effect without cluster.nodes");
             return;
         }
         const cluster::Member* self = nodes.find(settings.node_id);
-        if (self == nullptr)
+        const std::string joins_later = ". A node that joins an existing cluster sets --advertise (cluster.advertise)";
+        if (self == nullptr && !settings.cluster_advertise)
             return add(place_of("cluster.nodes") + " does not list this node, " + settings.node_id +
-                       ": set its name with --node-id (node.id)");
-        if (settings.peer_listen.empty()) settings.peer_listen = self->address.text();
+                       ": set its name with --node-id (node.id)" + joins_later);
+        if (!nodes.can_found() && !settings.cluster_advertise)
+            return add(place_of("cluster.nodes") + " lists " + std::to_string(nodes.size()) +
+                       " nodes: a new cluster has three or five, and a single node needs no list" + joins_later);
+        if (settings.peer_listen.empty())
+            settings.peer_listen = (settings.cluster_advertise ? *settings.cluster_advertise : self->address).text();
+        if (!settings.cluster_secret.empty()) {
+            if (!settings.cluster_secret_file.empty())
+                add(place_of("cluster.secret") + " and " + place_of("cluster.secret_file") +
+                    " are both set: remove one");
+            else if (settings.cluster_secret.size() < secret_bytes_min)
+                add(place_of("cluster.secret") + " can be guessed: use at least 20 characters (openssl rand -hex 32)");
+            return;
+        }
         if (!settings.cluster_secret_file.empty()) {
             Result<std::string> secret = read_secret_file(settings.cluster_secret_file);
             if (!secret) return add(place_of("cluster.secret_file") + ": " + secret.error().detail);
@@ -320,6 +334,7 @@ class Loader {
         }
         const Result<os::HostPort> listen = os::parse_host_port(settings.peer_listen);
         const bool is_local = listen && os::is_loopback(listen.value().host) &&
+                              os::is_loopback(settings.cluster_advertise.value_or(listen.value()).host) &&
                               std::ranges::all_of(nodes.all(), [](const cluster::Member& member) {
                                   return os::is_loopback(member.address.host);
                               });

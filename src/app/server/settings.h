@@ -31,7 +31,10 @@ struct Settings {
     cluster::Members cluster_nodes;   // empty: a single node
     std::string peer_listen;          // host:port; by default this node's address in cluster_nodes
     std::string cluster_secret_file;  // "" none
-    std::string cluster_secret;       // the content of that file
+    std::string cluster_secret;       // cluster.secret, or the content of that file
+    std::optional<os::HostPort> cluster_advertise;
+    bool cluster_compresses = true;
+    std::uint64_t copy_bytes_per_second = 0;  // 0: no limit
     // Its keys are those that count: auth_keys, and the root key's. None: everybody is an admin.
     http::AccessRules door;
     AuthMode auth_mode = AuthMode::automatic;
@@ -47,6 +50,8 @@ struct Settings {
     bool hold_format = false;
     bool undeclared_streams = true;
     bool insecure = false;
+
+    bool is_clustered() const { return cluster_nodes.size() > (cluster_nodes.find(node_id) != nullptr ? 1 : 0); }
 };
 
 enum class SettingType : std::uint8_t { text, size, boolean, choice, address, list, keys, listeners };

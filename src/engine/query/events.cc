@@ -82,7 +82,8 @@ class PageReader {
                 if (page_.events.size() >= limit || (!page_.events.empty() && bytes >= query_.bytes_max)) return taken;
                 const std::string_view value = TRY(value_at(batch.partition, bound, offset));
                 bytes += value.size();
-                const Cursor cursor{page_.next.shard, batch.index, batch.ordinal + static_cast<std::uint32_t>(taken)};
+                const Cursor cursor{page_.next.shard, batch.index, batch.ordinal + static_cast<std::uint32_t>(taken),
+                                    page_.next.log};
                 page_.events.push_back({cursor, batch.partition, offset, batch.append_time_ms, std::string(value)});
             }
             return static_cast<std::uint64_t>(batch.to_offset - batch.from_offset);
@@ -118,7 +119,7 @@ class PageReader {
                 before += static_cast<std::uint64_t>(batch->to_offset - batch++->from_offset);
             const std::int64_t offset = batch->from_offset + static_cast<std::int64_t>(number - before);
             const Cursor cursor{page.next.shard, batch->index,
-                                batch->ordinal + static_cast<std::uint32_t>(number - before)};
+                                batch->ordinal + static_cast<std::uint32_t>(number - before), page.next.log};
             if (page.events.size() >= limit || (!page.events.empty() && bytes >= query_.bytes_max)) {
                 page.next = cursor;
                 page.scanned = number;
@@ -323,6 +324,7 @@ class ShardEventReader final : public EventReader {
     static Result<Cursor> start_of(const EventQuery& query, const LogSnapshot& snapshot, PageReader& pages) {
         Cursor start;
         start.shard = query.stream.shard;
+        start.log = query.cursor.log;
         if (query.last >= 0) return pages.before_last(static_cast<std::uint64_t>(query.last), start);
         if (query.from == EventQuery::From::cursor) start = query.cursor;
         if (query.from == EventQuery::From::end) start.index = LogIndex(snapshot.applied.value + 1);
@@ -346,13 +348,20 @@ bool take_number(std::string_view& text, char mark, T& out) {
 
 }  // namespace
 
+std::string Cursor::index_text() const {
+    return std::to_string(shard.value) + (log == 0 ? "" : "." + std::to_string(log)) + ":" +
+           std::to_string(index.value);
+}
+
 std::string Cursor::text() const {
-    return std::to_string(shard.value) + ":" + std::to_string(index.value) + ":" + std::to_string(ordinal);
+    return index_text() + ":" + std::to_string(ordinal);
 }
 
 Result<Cursor> Cursor::parse(std::string_view text) {
     Cursor cursor;
-    if (!take_number(text, ':', cursor.shard.value) || !take_number(text, ':', cursor.index.value) ||
+    const bool has_log = text.find('.') < text.find(':');
+    if (!take_number(text, has_log ? '.' : ':', cursor.shard.value) ||
+        (has_log && !take_number(text, ':', cursor.log)) || !take_number(text, ':', cursor.index.value) ||
         !take_number(text, '\0', cursor.ordinal)) {
         return Error{Errc::invalid_argument, "a cursor is shard:index:ordinal, as `next` gave it"};
     }

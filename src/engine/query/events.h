@@ -17,11 +17,14 @@
 namespace weir::query {
 
 // A place in all partitions of a stream: the index of an entry of its shard and the ordinal of a record in that entry.
-// Text: "shard:index:ordinal". The event at the cursor is the next one to read.
+// Text: "shard:index:ordinal", or "shard.log:index:ordinal" if the log's number is not 0. The event at the cursor is
+// the next one to read.
 struct Cursor {
     ShardId shard;
     LogIndex index;
     std::uint32_t ordinal = 0;
+    std::uint32_t log = 0;           // its number (base/logs.h)
+    std::string index_text() const;  // without the ordinal
     std::string text() const;
     static Result<Cursor> parse(std::string_view text);  // invalid_argument
 };
@@ -56,7 +59,7 @@ struct EventQuery {
     ObjectId stream;
     // From a cursor, from the beginning (default), from the end, or from an append time.
     enum class From : std::uint8_t { beginning, end, cursor, append_time } from = From::beginning;
-    Cursor cursor;
+    Cursor cursor;  // its `log` counts whatever `from` is: all cursors of the page get it
     std::int64_t append_time_ms = 0;
     std::int64_t last = -1;                // >= 0: the last n events instead
     std::uint32_t limit = 100;             // events; at most 10,000 come at once

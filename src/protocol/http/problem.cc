@@ -62,7 +62,21 @@ Mapping map(Errc code) {
     return {500, -1};
 }
 
+constexpr std::string_view log_changed_text =
+    "the log has changed since this cursor was given out, by a restore or `weir node force-reconfigure`, and events "
+    "that were read before it may be gone. To miss no new event, continue from ";
+
 }  // namespace
+
+Error log_changed(const std::string& resume_from) {
+    return {Errc::invalid_argument, std::string(log_changed_text) + resume_from};
+}
+
+void append_log_change(std::string& out, std::string_view detail) {
+    if (!detail.starts_with(log_changed_text)) return;
+    append_flag(out, "log_changed", true);
+    append_member(out, "resume_from", detail.substr(log_changed_text.size()));
+}
 
 int retry_after_s(int base_s) {
     // A counter spreads as well as chance does, and needs no seed.
@@ -182,6 +196,7 @@ Answer answer_of(const Problem& problem) {
     append_member(out, "code", problem.code);
     append_member(out, "detail", problem.detail);
     append_flag(out, "retryable", problem.retryable);
+    append_log_change(out, problem.detail);
     if (problem.position >= 0) append_member(out, "position", problem.position);
     if (problem.line >= 0) {
         append_member(out, "line", problem.line);

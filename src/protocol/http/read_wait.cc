@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <charconv>
 #include <chrono>
+#include <utility>
 
 namespace weir::http {
 namespace {
@@ -46,14 +47,21 @@ std::shared_ptr<const catalog::CatalogSnapshot> definitions_with(catalog::Catalo
     return catalog.snapshot();
 }
 
-Status check_place(const query::Cursor& place, shard::Handle& shard) {
+Result<query::Cursor> check_place(query::Cursor place, shard::Handle& shard, bool is_of_view) {
     const auto is_within = [&place](LogIndex end) {
         return place.index <= end || (place.index.value - end.value == 1 && place.ordinal == 0);
     };
+    const Logs logs = shard.logs();
+    if (const std::uint32_t log = std::exchange(place.log, current_log(logs)); log != place.log) {
+        const std::optional<LogIndex> common = end_of_log(logs, log);
+        if (common && (is_of_view ? place.index <= *common : is_within(*common))) return place;
+        if (!common || is_of_view) return log_changed("beginning");
+        return log_changed(query::Cursor{place.shard, LogIndex(common->value + 1), 0, place.log}.text());
+    }
     const LogIndex end = shard.known_end();
-    if (is_within(end)) return {};
+    if (is_within(end)) return place;
     const Result<LogIndex> confirmed = shard.read_index(tail_wait_max);
-    if (confirmed && is_within(confirmed.value())) return {};
+    if (confirmed && is_within(confirmed.value())) return place;
     if (!confirmed) {
         return Error{Errc::recovering, "this node knows the log up to " + index_text(shard.id(), end) + ", not up to " +
                                            index_text(place.shard, place.index) +

@@ -1,44 +1,91 @@
 #include "cluster/cluster_view.h"
 
 #include <algorithm>
+#include <array>
+#include <cstdlib>
 #include <functional>
 #include <tuple>
+#include <utility>
 
 namespace weir::cluster {
 namespace {
 
-using Change = replica::message::Change;
-
 // A node that installs its copy is out of reach for a moment, and needs the log afterwards.
 constexpr std::int64_t keep_for_absent_ms = 60'000;
+constexpr std::int64_t clock_offset_ms_max = 10'000;
 
 bool is_serving(const SeenNode& node) {
-    return node.is_reachable && node.report.phase == Report::Phase::serving;
-}
-
-// Whether the log has another directory under this node's name. The founder has none until it admits the first node.
-bool has_other_directory(const ClusterView& view, const SeenNode& node) {
-    const auto* member = view.member(node.name);
-    return member != nullptr && member->address.find(' ') != std::string::npos && !node.directory_id.empty() &&
-           member->address != member_address(node.name, node.directory_id);
-}
-
-bool is_caught_up(const ClusterView& view, consensus::NodeId id) {
-    const auto peer = std::ranges::find(view.progress, id, &consensus::PeerProgress::id);
-    return peer != view.progress.end() && peer->is_caught_up;
+    return node.is_reachable && node.report.phase == Report::Phase::serving && node.lost_up_to.value == 0;
 }
 
 std::string problem_of(const ClusterView& view, const SeenNode& node) {
     if (!node.is_reachable) return node.why_away;
-    if (has_other_directory(view, node)) return "it has lost its data: run `weir node replace " + node.name + "`";
-    if (node.report.trouble.empty() && !view.is_voter(node)) return "it is catching up, and does not vote yet";
+    if (view.has_other_directory(node)) return "it has lost its data: run `weir node replace " + node.name + "`";
+    if (node.lost_up_to.value != 0 && node.report.phase == Report::Phase::serving)
+        return "its data directory was put back to an older copy, so it does not vote until a leader has had it "
+               "fetch a new copy";
+    if (node.report.trouble.empty() && !view.is_voter(node) && !view.is_replica(node))
+        return "it is catching up, and does not vote yet";
     return node.report.trouble;
 }
 
 std::string role_of(const ClusterView& view, const SeenNode& node) {
-    if (!node.is_reachable || has_other_directory(view, node)) return "away";
+    if (!node.is_reachable || view.has_other_directory(node)) return "away";
     if (view.is_working(node)) return node.name == view.leader ? "leader" : "follower";
-    return node.report.phase == Report::Phase::waiting && view.is_voter(node) ? "away" : "copying";
+    if (view.is_replica(node)) return "replica";
+    return node.report.phase != Report::Phase::copying && view.is_voter(node) ? "away" : "copying";
+}
+
+std::string change_of(const ClusterView& view, const SeenNode& node) {
+    if (node.role == Role::leaving) return "leaving";
+    const auto* member = view.member(node.name);
+    const bool is_there = member != nullptr && (node.role == Role::voter ? view.members.is_voter(member->id)
+                                                                         : is_serving(node) || !node.is_reachable);
+    return is_there || view.members.voters.empty() ? "" : "joining";
+}
+
+// "2 days"
+std::string rough_duration(std::int64_t ms) {
+    const std::int64_t seconds = (ms + 500) / 1000;
+    for (const auto& [unit, name] : {std::pair{86'400, " days"}, {3'600, " hours"}, {60, " minutes"}})
+        if (seconds >= unit * std::int64_t{19} / 10) return std::to_string((seconds + unit / 2) / unit) + name;
+    return std::to_string(seconds) + " seconds";
+}
+
+std::string warning_of(const SeenNode& node) {
+    if (!node.is_reachable || std::abs(node.clock_offset_ms) < clock_offset_ms_max) return {};
+    return "the clock of " + node.name + " is " + rough_duration(std::abs(node.clock_offset_ms)) +
+           (node.clock_offset_ms > 0 ? " ahead of" : " behind") + " the cluster's: check its time service (NTP)";
+}
+
+// A node that listens on all its addresses is shown with the host by which the other nodes reach it.
+std::string http_address_of(const SeenNode& node) {
+    const Result<os::HostPort> http = os::parse_host_port(node.report.http);
+    if (!http || !node.address || (http.value().host != "0.0.0.0" && http.value().host != "::"))
+        return node.report.http;
+    return os::HostPort{node.address->host, http.value().port}.text();
+}
+
+// "two of the three nodes"
+std::string majority_text(const ClusterView& view) {
+    constexpr std::array words = {"none", "one", "two", "three", "four", "five", "six", "seven", "eight"};
+    const auto word = [&words](std::size_t n) { return n < words.size() ? words[n] : std::to_string(n); };
+    const std::size_t voters = view.members.voters.empty() ? view.nodes.size() : view.members.voters.size();
+    return word(voters / 2 + 1) + " of the " + word(voters) + (voters == view.nodes.size() ? " nodes" : " voters");
+}
+
+std::string outlook_of(const ClusterView& view, std::uint32_t spare_voters) {
+    const Status writes = view.may_write();
+    if (spare_voters == 1) return "Any one node can fail: reads and writes continue.";
+    if (spare_voters > 1)
+        return std::string("Any ") + (spare_voters == 2 ? "two" : "three") +
+               " nodes can fail: reads and writes continue.";
+    if (!writes && writes.error().code == Errc::disk_full)
+        return "Writes have stopped: they need room on " + majority_text(view) + ". Queries continue.";
+    if (!writes)
+        return "Writes have stopped: they need " + majority_text(view) + ". Queries continue, and may miss events.";
+    if (view.members.voters.size() == 1) return "Not yet highly available: the other nodes are getting their copies.";
+    return "If one more node fails, writes stop and queries continue.";
 }
 
 // "n2 (connection refused), n3 (its disk is full)"
@@ -46,7 +93,8 @@ template <class Predicate>
 std::string problems_of(const ClusterView& view, Predicate is_named) {
     std::string text;
     for (const SeenNode& node : view.nodes)
-        if (is_named(node)) text += (text.empty() ? "" : ", ") + node.name + " (" + problem_of(view, node) + ")";
+        if (is_named(node) && node.role != Role::replica)
+            text += (text.empty() ? "" : ", ") + node.name + " (" + problem_of(view, node) + ")";
     return text;
 }
 
@@ -72,13 +120,45 @@ const SeenNode* choose_sender(const std::vector<SeenNode>& others, const std::st
     return best;
 }
 
+bool all_need_copies(const std::vector<SeenNode>& others) {
+    return std::ranges::all_of(
+        others, [](const SeenNode& node) { return node.is_reachable && node.report.phase == Report::Phase::copying; });
+}
+
+ClusterView ClusterView::of(SeenNode own, std::vector<SeenNode> others, consensus::Membership latest,
+                            const Members& list) {
+    ClusterView view{own.name, {}, std::move(latest)};
+    view.roster = roster_of(view.members, list);
+    others.push_back(std::move(own));
+    for (const consensus::RosterNode& wanted : view.roster.nodes)
+        if (std::ranges::count(others, wanted.name, &SeenNode::name) == 0)
+            others.push_back({wanted.name, false, wanted.address + ", not reached yet"});
+    std::ranges::sort(others, {}, &SeenNode::name);
+    for (SeenNode& one : others) {
+        const consensus::RosterNode* wanted = find_node(view.roster, one.name);
+        if (wanted != nullptr) one.role = wanted->role;
+        const bool is_ours = wanted != nullptr || one.name == view.self || view.member(one.name) != nullptr;
+        const bool has_other_log = !view.members.voters.empty() && !one.report.members.voters.empty() &&
+                                   one.name != view.self && one.report.members.logs != view.members.logs;
+        if (!is_ours || has_other_log) view.strangers.push_back(one);
+        if (has_other_log) {
+            one.is_reachable = false;
+            one.why_away = "it has the log from before or after a `weir node force-reconfigure`";
+            one.report = {};
+        }
+        if (is_ours) view.nodes.push_back(std::move(one));
+    }
+    return view;
+}
+
 const SeenNode* ClusterView::node(std::string_view name) const {
     const auto at = std::ranges::find(nodes, name, &SeenNode::name);
     return at == nodes.end() ? nullptr : &*at;
 }
 
 const consensus::Membership::Member* ClusterView::member(std::string_view name) const {
-    if (members.voters.size() == 1 && members.learners.empty()) return name == self ? &members.voters[0] : nullptr;
+    const bool is_founder = members.voters.size() == 1 && members.learners.empty();  // the log may have no name for it
+    if (is_founder) return name == self ? &members.voters[0] : nullptr;
     for (const auto* list : {&members.voters, &members.learners})
         for (const auto& one : *list)
             if (member_name(one.address) == name) return &one;
@@ -87,70 +167,80 @@ const consensus::Membership::Member* ClusterView::member(std::string_view name) 
 
 bool ClusterView::is_voter(const SeenNode& seen) const {
     const auto* one = member(seen.name);
-    return one != nullptr && members.is_voter(one->id) && !has_other_directory(*this, seen);
+    return one != nullptr && members.is_voter(one->id) && !has_other_directory(seen);
 }
 
 bool ClusterView::is_working(const SeenNode& seen) const {
     return is_serving(seen) && is_voter(seen);
 }
 
+bool ClusterView::is_replica(const SeenNode& seen) const {
+    const auto* one = member(seen.name);
+    return seen.role != Role::voter && is_serving(seen) && one != nullptr && !members.is_voter(one->id) &&
+           !has_other_directory(seen);
+}
+
+bool ClusterView::has_other_directory(const SeenNode& seen) const {
+    const auto* one = member(seen.name);
+    return one != nullptr && one->address.find(' ') != std::string::npos && !seen.directory_id.empty() &&
+           one->address != member_address(seen.name, seen.directory_id);
+}
+
+bool ClusterView::is_caught_up(const SeenNode& seen) const {
+    const auto* one = member(seen.name);
+    if (one == nullptr || !is_serving(seen)) return false;
+    const auto peer = std::ranges::find(progress, one->id, &consensus::PeerProgress::id);
+    return peer != progress.end() && peer->is_caught_up;
+}
+
 Status ClusterView::may_write() const {
-    const auto is_missing = [this](const SeenNode& one) { return !is_working(one); };
+    const auto works = [this](const SeenNode& one) { return is_working(one); };
     const auto has_room = [this](const SeenNode& one) { return is_working(one) && !one.report.is_disk_full; };
     const auto majority = static_cast<std::ptrdiff_t>(members.voters.size() / 2 + 1);
-    if (std::ssize(nodes) - std::ranges::count_if(nodes, is_missing) < majority) {
-        return Error{Errc::not_leader, "writes need two of the three nodes, and " + self + " is without " +
-                                           problems_of(*this, is_missing) +
+    if (std::ranges::count_if(nodes, works) < majority) {
+        return Error{Errc::not_leader, "writes need " + majority_text(*this) + ", and " + self + " is without " +
+                                           problems_of(*this, std::not_fn(works)) +
                                            "; nothing was stored. Bring a missing node back, then send it again"};
     }
     if (std::ranges::count_if(nodes, has_room) >= majority) return {};
-    return Error{Errc::disk_full,
-                 "writes need room on two of the three nodes: " + problems_of(*this, std::not_fn(has_room)) +
-                     "; nothing was stored. Free some space, then send it again"};
+    return Error{Errc::disk_full, "writes need room on " + majority_text(*this) + ": " +
+                                      problems_of(*this, std::not_fn(has_room)) +
+                                      "; nothing was stored. Free some space, then send it again"};
 }
 
 std::string ClusterView::cut_off_from() const {
     for (const SeenNode& missing : nodes) {
-        const auto reaches_it = [&](const SeenNode& one) {
-            return one.name != self && is_working(one) && std::ranges::count(one.report.reaches, missing.name) > 0;
-        };
-        if (!missing.is_reachable && member(missing.name) != nullptr && std::ranges::any_of(nodes, reaches_it))
-            return missing.name;
+        if (missing.is_reachable || !is_voter(missing)) continue;
+        for (const SeenNode& better : nodes) {
+            const auto is_reached = [&](const SeenNode& one) {
+                const bool matters = &one == &missing || (is_working(one) && one.name != self && &one != &better);
+                return !matters || std::ranges::count(better.report.reaches, one.name) > 0;
+            };
+            if (better.name != self && is_working(better) && std::ranges::all_of(nodes, is_reached))
+                return missing.name;
+        }
     }
     return {};
 }
 
 consensus::NodeId ClusterView::successor() const {
-    if (node(self)->report.trouble.empty()) return 0;
+    const bool must_leave = node(self)->role == Role::leaving && can_spare_voter();
+    if (node(self)->report.trouble.empty() && !must_leave) return 0;
+    const auto rank = [](const SeenNode& one) { return std::pair(one.role == Role::voter, one.report.applied); };
     const SeenNode* best = nullptr;
     for (const SeenNode& one : nodes) {
-        if (!is_working(one) || !one.report.trouble.empty() || !is_caught_up(*this, member(one.name)->id)) continue;
-        if (best == nullptr || one.report.applied > best->report.applied) best = &one;
+        if (!is_working(one) || !one.report.trouble.empty() || !is_caught_up(one)) continue;
+        if (must_leave && one.role != Role::voter) continue;
+        if (best == nullptr || rank(one) > rank(*best)) best = &one;
     }
     return best == nullptr ? 0 : member(best->name)->id;
-}
-
-std::optional<Change> ClusterView::next_change() const {
-    std::vector<consensus::Membership::Member> ready;
-    for (const SeenNode& one : nodes) {
-        if (one.name == self || !one.is_reachable) continue;
-        const auto* present = member(one.name);
-        if (present == nullptr && one.is_new)
-            return Change{Change::Kind::add, {0, member_address(one.name, one.directory_id)}};
-        if (present == nullptr || members.is_voter(present->id)) continue;
-        // A learner has promised nothing, so nobody has to confirm that its directory is lost.
-        if (has_other_directory(*this, one)) return Change{Change::Kind::remove, *present};
-        if (is_serving(one) && is_caught_up(*this, present->id)) ready.push_back(*present);
-    }
-    // Two voters stop if either fails, so the second one waits until the third can follow at once.
-    if (ready.empty() || members.voters.size() + ready.size() < nodes.size()) return std::nullopt;
-    return Change{Change::Kind::promote, ready.front()};
 }
 
 replica::message::KeepLog ClusterView::log_to_keep() const {
     replica::message::KeepLog keep{node(self)->report.wal_keep, {}};
     for (const SeenNode& one : nodes) {
-        if (one.report.wal_keep > 0) keep.bytes = std::min(keep.bytes, one.report.wal_keep);
+        if (one.report.wal_keep > 0 && one.role != Role::replica)
+            keep.bytes = std::min(keep.bytes, one.report.wal_keep);
         const LogIndex from = one.report.keep_from;
         if (from.value == 0 || one.last_contact_ms > keep_for_absent_ms || node(self)->report.is_disk_full) continue;
         keep.from = keep.from.value == 0 ? from : std::min(keep.from, from);
@@ -171,7 +261,7 @@ std::vector<ObjectId> ClusterView::views_to_go_live() const {
     std::vector<ObjectId> views = node(self)->report.built_views;
     for (const SeenNode& one : nodes) {
         if (one.name == self || !is_working(one) || !one.report.trouble.empty()) continue;
-        if (!is_caught_up(*this, member(one.name)->id)) continue;
+        if (!is_caught_up(one)) continue;
         std::erase_if(views, [&](ObjectId view) { return std::ranges::count(one.report.built_views, view) == 0; });
     }
     return views;
@@ -185,7 +275,7 @@ std::string ClusterView::format_waits_for() const {
         }
     }
     for (const SeenNode& one : nodes) {
-        if (!one.is_reachable || has_other_directory(*this, one)) return one.name + " is away";
+        if (!one.is_reachable || has_other_directory(one)) return one.name + " is away";
         if (one.report.format_max < format_newest) return one.name + " runs an older version";
         if (one.report.holds_format) return one.name + " has storage.hold_format set";
     }
@@ -194,9 +284,17 @@ std::string ClusterView::format_waits_for() const {
 
 // Ids only grow, so a membership from before this node was added has removed no id as high as its own.
 bool ClusterView::has_been_removed(consensus::NodeId own_id) const {
-    return std::ranges::any_of(nodes, [own_id](const SeenNode& one) {
-        return one.report.members.removed_id >= own_id && !one.report.members.contains(own_id);
-    });
+    const auto has_removed = [&](const SeenNode& one) {
+        const consensus::Membership& theirs = one.report.members;
+        return theirs.logs == members.logs && theirs.removed_id >= own_id && !theirs.contains(own_id);
+    };
+    return std::ranges::any_of(nodes, has_removed) || std::ranges::any_of(strangers, has_removed);
+}
+
+std::string ClusterView::newer_log_at() const {
+    const auto is_newer = [this](const SeenNode& one) { return one.report.members.logs.size() > members.logs.size(); };
+    const auto at = std::ranges::find_if(strangers, is_newer);
+    return at == strangers.end() ? std::string() : at->name;
 }
 
 LogIndex ClusterView::known_committed() const {
@@ -212,8 +310,9 @@ ClusterState ClusterView::state() const {
     const LogIndex committed = known_committed();
     for (const SeenNode& one : nodes) {
         const Report& report = one.report;
+        const consensus::RosterNode* wanted = find_node(roster, one.name);
         state.nodes.push_back({.name = one.name,
-                               .address = report.http,
+                               .address = http_address_of(one),
                                .role = role_of(*this, one),
                                .version = report.version,
                                .applied = report.applied.value,
@@ -223,26 +322,24 @@ ClusterState ClusterView::state() const {
                                .is_voter = is_voter(one),
                                .problem = problem_of(*this, one),
                                .format = report.format,
-                               .format_max = report.format_max});
+                               .format_max = report.format_max,
+                               .number = wanted == nullptr ? 0 : wanted->number,
+                               .change = change_of(*this, one),
+                               .clock_offset_ms = one.clock_offset_ms,
+                               .warning = warning_of(one)});
     }
     state.format = std::ranges::max(state.nodes, {}, &NodeState::format).format;
     if (state.format < format_newest) state.format_waits_for = format_waits_for();
-    const auto is_weak = [this](const SeenNode& one) {
-        return !is_working(one) || one.report.is_disk_full || !one.report.trouble.empty() ||
-               one.report.members.voters.size() < nodes.size();
+    for (const SeenNode& one : strangers)
+        if (one.is_reachable && one.is_new) state.waiting.push_back(one.name);
+    const auto is_sound = [this](const SeenNode& one) {
+        return is_working(one) && !one.report.is_disk_full && one.report.trouble.empty() &&
+               one.report.members.voters.size() >= voters_min;
     };
-    const Status writes = may_write();
-    state.is_highly_available = std::ranges::none_of(nodes, is_weak);
-    if (state.is_highly_available)
-        state.outlook = "Any one node can fail: reads and writes continue.";
-    else if (!writes && writes.error().code == Errc::disk_full)
-        state.outlook = "Writes have stopped: they need room on two of the three nodes. Queries continue.";
-    else if (!writes)
-        state.outlook = "Writes have stopped: they need two of the three nodes. Queries continue, and may miss events.";
-    else if (members.voters.size() == 1)
-        state.outlook = "Not yet highly available: the other nodes are getting their copies.";
-    else
-        state.outlook = "If one more node fails, writes stop and queries continue.";
+    const std::ptrdiff_t spare = std::ranges::count_if(nodes, is_sound) - (std::ssize(members.voters) / 2 + 1);
+    state.spare_voters = static_cast<std::uint32_t>(std::max<std::ptrdiff_t>(spare, 0));
+    state.is_highly_available = spare > 0;
+    state.outlook = outlook_of(*this, state.spare_voters);
     return state;
 }
 

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "cluster/report.h"
+#include "cluster/roster.h"
 #include "cluster/state.h"
 #include "consensus/group.h"
 #include "replica/raft_loop.h"
@@ -15,50 +16,57 @@
 
 namespace weir::cluster {
 
-// How the log names a member: the node and its data directory. A node with another directory is another member.
-inline std::string member_address(std::string_view name, std::string_view directory_id) {
-    return std::string(name) + ' ' + std::string(directory_id);
-}
-inline std::string member_name(std::string_view address) {
-    return std::string(address.substr(0, address.find(' ')));
-}
-
 struct SeenNode {
     std::string name;
     bool is_reachable = false;          // connected, and heard within the last second
     std::string why_away = {};          // if it is not
     std::int64_t last_contact_ms = -1;  // -1: never
     std::string directory_id = {};
-    bool is_new = false;  // in no cluster, and without data
-    Report report = {};   // the last one
+    bool is_new = false;                                 // in no cluster, and without data
+    Report report = {};                                  // the last one
+    std::optional<os::HostPort> address = std::nullopt;  // of its links, as it says itself or as this node has it
+    std::int64_t clock_offset_ms = 0;                    // its wall clock minus the cluster's
+    LogIndex lost_up_to = {};  // not 0: it once reported this as committed, and its log is shorter now
+    Role role = Role::voter;   // by the roster
 };
 
 // The node to get a copy from, for the member `address`: one that knows it as a member, is up to date, and if possible
 // neither leads nor is `avoid`. Null: there is none.
 const SeenNode* choose_sender(const std::vector<SeenNode>& others, const std::string& address, std::string_view avoid);
 
+// Whether all of `others` are waiting for a copy, so that none will ever send one.
+bool all_need_copies(const std::vector<SeenNode>& others);
+
 struct ClusterView {
     std::string self;
-    std::vector<SeenNode> nodes;                         // all of the list, this one included
+    std::vector<SeenNode> nodes;                         // by name: the roster, the members, and this one
     consensus::Membership members = {};                  // as of the end of this node's log
     std::vector<consensus::PeerProgress> progress = {};  // empty unless this node leads
     std::string leader = {};                             // "": not known
+    Roster roster = {};                                  // in force
+    std::vector<SeenNode> strangers = {};                // the other nodes that it has heard from
 
-    const SeenNode* node(std::string_view name) const;  // null: not in the list
+    // `others`: in any order. `list`: cluster.nodes.
+    static ClusterView of(SeenNode own, std::vector<SeenNode> others, consensus::Membership latest,
+                          const Members& list);
+
+    const SeenNode* node(std::string_view name) const;  // null: it is none of `nodes`
     // The member of that name, whatever its directory; null: there is none.
     const consensus::Membership::Member* member(std::string_view name) const;
-    bool is_voter(const SeenNode& node) const;    // with the directory that it has now
-    bool is_working(const SeenNode& node) const;  // a voter that is reachable and serves
+    bool is_voter(const SeenNode& node) const;             // with the directory that it has now
+    bool is_working(const SeenNode& node) const;           // a voter that is reachable and serves
+    bool is_replica(const SeenNode& node) const;           // a member that serves, and is not meant to vote
+    bool has_other_directory(const SeenNode& node) const;  // than the log has under its name
+    bool is_caught_up(const SeenNode& node) const;         // only a leader knows
 
     // Why nothing can be written now: not_leader without a majority, disk_full if no majority has room.
     Status may_write() const;
-    // A voter that this node does not reach although the third one does, which should therefore lead. "": none.
+    // A voter that this node does not reach although another one reaches all that it does, and should therefore lead.
+    // "": none.
     std::string cut_off_from() const;
-    // The voter to hand leadership to, if this node is in trouble and that one is not. 0: none.
+    // The voter to hand leadership to, if this node is in trouble or about to leave. 0: none.
     consensus::NodeId successor() const;
-    // The next step from one voter, or from two, to all nodes of the list.
-    std::optional<replica::message::Change> next_change() const;
-    // All nodes keep the same log, because any of them may lead next.
+    // All nodes keep the same log, because any voter may lead next.
     replica::message::KeepLog log_to_keep() const;
     LogIndex others_applied() const;                 // see replica::AdmissionBoard
     std::vector<ObjectId> views_to_go_live() const;  // built on every voter that keeps up
@@ -66,9 +74,18 @@ struct ClusterView {
     // will get the entry too.
     std::string format_waits_for() const;
     bool has_been_removed(consensus::NodeId own_id) const;
+    std::string newer_log_at() const;  // a node that `weir node force-reconfigure` has taken away; "": none
     LogIndex known_committed() const;  // the highest that any node has reported
     LogIndex known_end() const;
     ClusterState state() const;  // without elections and lag_ms
+
+    // changes.cc
+    // The next step from the members to the roster.
+    std::optional<replica::message::Change> next_change() const;
+    // Whether a voter that is leaving can go now, because enough others vote.
+    bool can_spare_voter() const;
+    // The roster after `weir node add` or `weir node rm`. Errors: not_found, conflict.
+    Result<Roster> roster_after(const Command& command) const;
 };
 
 }  // namespace weir::cluster

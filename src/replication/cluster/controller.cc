@@ -5,7 +5,6 @@
 #include "os/thread.h"
 
 #include <algorithm>
-#include <future>
 
 namespace weir::cluster {
 namespace {
@@ -13,8 +12,6 @@ namespace {
 using std::chrono::milliseconds;
 
 constexpr milliseconds report_every{100};
-constexpr milliseconds hand_over_max{1'000};
-constexpr milliseconds command_max{5'000};
 constexpr std::int64_t second_us = 1'000'000;
 constexpr std::int64_t keep_for_copy_us = 3'600 * second_us;
 constexpr std::int64_t cut_off_after_us = 2 * second_us;  // two nodes do not miss a third at the same moment
@@ -37,8 +34,9 @@ void propose(shard::LocalShard& shard, const log::Section& section) {
     (void)shard.propose({log::encode_section(section), [](LogIndex, const Status&) {}, /*gives_id=*/true});
 }
 
-const NodeState& state_of(const ClusterState& state, const std::string& name) {
-    return *std::ranges::find(state.nodes, name, &NodeState::name);
+void add_roster(const Roster& roster, std::vector<Member>& peers) {
+    for (const consensus::RosterNode& node : roster.nodes)
+        if (auto address = os::parse_host_port(node.address)) peers.push_back({node.name, std::move(address).value()});
 }
 
 }  // namespace
@@ -124,8 +122,9 @@ void Controller::tick() {
         shard->tell(cluster_view.log_to_keep());
         shard->others_applied(cluster_view.others_applied());
         if (shard->raft().leads()) lead(cluster_view);
-        if (cluster_view.has_been_removed(shard->raft().self())) options_.removed();
+        stop_if_removed(cluster_view);
     }
+    update_peers(cluster_view);
     note_links(cluster_view);
     peers_.send_report(report_);
     publish(cluster_view);
@@ -157,16 +156,50 @@ void Controller::update_report() {
 }
 
 ClusterView Controller::take_view() const {
-    ClusterView cluster_view{options_.hello.node, peers_.seen()};
-    cluster_view.nodes.push_back({cluster_view.self, true, "", 0, options_.hello.directory_id, false, report_});
-    std::ranges::sort(cluster_view.nodes, {}, &SeenNode::name);
-    if (const shard::LocalShard* shard = shard_) {
-        const auto view = shard->raft().view();
-        cluster_view.members = view->latest;
-        cluster_view.progress = view->progress;
-        cluster_view.leader = leader_name();
-    }
+    SeenNode own{options_.hello.node, true, "", 0, options_.hello.directory_id, false, report_};
+    own.address = options_.hello.address();
+    own.clock_offset_ms = peers_.agreed_clock().own_offset_ms();
+    const shard::LocalShard* shard = shard_;
+    const replica::RaftView raft = shard == nullptr ? replica::RaftView() : *shard->raft().view();
+    ClusterView cluster_view = ClusterView::of(std::move(own), peers_.seen(), raft.latest, options_.hello.members);
+    cluster_view.progress = raft.progress;
+    cluster_view.leader = leader_name();
     return cluster_view;
+}
+
+void Controller::stop_if_removed(const ClusterView& cluster_view) const {
+    const std::string start_empty = "move it away and start the node with an empty one";
+    if (const std::string forced = cluster_view.newer_log_at(); !forced.empty()) {
+        options_.removed(forced +
+                         " has a newer log of this cluster, since `weir node force-reconfigure`, so this data " +
+                         "directory cannot be used any more: " + start_empty);
+    } else if (cluster_view.has_been_removed(shard_.load()->raft().self())) {
+        options_.removed(
+            "`weir node rm` or `weir node replace` has removed this data directory from the cluster. To "
+            "use " +
+            cluster_view.self + " again, " + start_empty);
+    }
+}
+
+// A node without a log of its own connects to the nodes that the others know, because the leader must meet it.
+void Controller::update_peers(const ClusterView& cluster_view) {
+    std::vector<Member> wanted;
+    if (shard_ != nullptr) {
+        add_roster(cluster_view.members.roster, wanted);
+        std::vector<std::string> voters;
+        for (const SeenNode& node : cluster_view.nodes)
+            if (node.role == Role::voter || cluster_view.is_voter(node)) voters.push_back(node.name);
+        peers_.set_voters(std::move(voters));
+        peers_.compress(options_.compresses && report_.format >= Format::v3);
+    } else {
+        for (const SeenNode& node : peers_.seen())
+            add_roster(node.report.members.roster, wanted);
+        for (const PeerStatus& peer : wanted.empty() ? peers_.links().status() : std::vector<PeerStatus>()) {
+            if (peer.is_connected && !peer.hello->cluster_id.empty())
+                wanted.insert(wanted.end(), peer.hello->members.all().begin(), peer.hello->members.all().end());
+        }
+    }
+    if (wanted != wanted_peers_) peers_.links().set_peers(wanted_peers_ = std::move(wanted));
 }
 
 void Controller::note_links(const ClusterView& cluster_view) {
@@ -184,14 +217,19 @@ void Controller::lead(const ClusterView& cluster_view) {
     const std::int64_t now_us = clock_.monotonic_us();
     if (const consensus::NodeId successor = cluster_view.successor(); successor != 0 && now_us >= next_hand_over_us_) {
         next_hand_over_us_ = now_us + 2 * second_us;  // an attempt that fails holds writes up
-        return hand_over(successor, report_.trouble, nullptr);
+        return hand_over(successor, report_.trouble.empty() ? "it is leaving the cluster" : report_.trouble, nullptr);
     }
+    // Only a leader can tell when a copy is as new as everything that such a node may have acknowledged.
+    for (const SeenNode& node : cluster_view.nodes)
+        if (node.is_reachable && node.lost_up_to.value != 0 && shard.ready())
+            peers_.tell_behind(node.name, std::max(node.lost_up_to, report_.log_end));
     // Before any change of membership, so that a new cluster has the newest format when it becomes ready.
     if (report_.format < format_newest && cluster_view.format_waits_for().empty()) return raise_format();
     if (auto change = cluster_view.next_change()) {
         change->proposed = [kind = change->kind, name = member_name(change->member.address)](const Status& proposed) {
             constexpr const char* events[] = {"node_admitted", "node_votes", "node_removed"};
-            if (proposed) obs::log(obs::Level::info, events[static_cast<int>(kind)], {{"node", name}});
+            if (proposed && kind != replica::message::Change::Kind::roster)
+                obs::log(obs::Level::info, events[static_cast<int>(kind)], {{"node", name}});
         };
         shard.tell(std::move(*change));
     }
@@ -206,7 +244,7 @@ void Controller::lead(const ClusterView& cluster_view) {
         proposed_live_.push_back(view);
         propose(shard, log::ViewLive{view});
     }
-    // A copy has to reach the end of its receiver's log, which may have entries that were never committed.
+    // A node of version 0.1 needs a copy that reaches the end of its log, even if that was never committed.
     const auto needs_entry = [this](const SeenNode& node) {
         return node.is_reachable && node.report.phase == Report::Phase::copying &&
                node.report.log_end > report_.log_end;
@@ -267,8 +305,12 @@ void Controller::publish(const ClusterView& cluster_view) {
         health->has_caught_up |= report_.applied >= std::min(committed, committed_before(now_us - second_us));
     }
     const shard::LocalShard* shard = shard_;
-    health->has_joined |= shard != nullptr && report_.members.is_voter(shard->raft().self()) &&
-                          (!waits_for_voters_ || report_.members.voters.size() == cluster_view.nodes.size());
+    if (shard != nullptr) {
+        const auto voters = std::ranges::count(cluster_view.nodes, Role::voter, &SeenNode::role);
+        const bool has_role = report_.members.is_voter(shard->raft().self()) ||
+                              cluster_view.is_replica(*cluster_view.node(cluster_view.self));
+        health->has_joined |= has_role && (!waits_for_voters_ || std::ssize(report_.members.voters) >= voters);
+    }
     health->known_end = cluster_view.known_end();
     write_health_.set(std::move(health));
 
@@ -281,9 +323,21 @@ void Controller::publish(const ClusterView& cluster_view) {
     note_election(cluster_view);
     auto state = std::make_shared<ClusterState>(cluster_view.state());
     state->elections = elections_;
+    state->election_count = election_count_;
+    state->replication_sent_bytes = peers_.sent_bytes();
+    log_warnings(*state);
     for (NodeState& node : state->nodes)
         node.lag_ms = lag_ms(node, now_us);
     state_.set(std::move(state));
+}
+
+void Controller::log_warnings(const ClusterState& state) {
+    for (const NodeState& node : state.nodes) {
+        if (node.warning.empty())
+            warned_.erase(node.name);
+        else if (warned_.insert(node.name).second)
+            obs::log(obs::Level::warning, "clock_differs", {{"node", node.name}, {"what", node.warning}});
+    }
 }
 
 // UINT64_MAX if nothing was known then.
@@ -308,8 +362,10 @@ void Controller::note_election(const ClusterView& cluster_view) {
         cluster_view.leader == cluster_view.self ? "the cluster started" : "it led when this node started";
     if (!elections_.empty()) {
         const Election& last = elections_.front();
-        const SeenNode& before = *cluster_view.node(last.leader);
-        // A short term may have passed between two pictures.
+        const SeenNode* known = cluster_view.node(last.leader);
+        const SeenNode before = known != nullptr ? *known : SeenNode{last.leader};
+        election_count_++;
+        // A short term may have passed between two views.
         const SeenNode& giver = *std::ranges::max_element(
             cluster_view.nodes, {}, [](const SeenNode& node) { return node.report.handed_over.value; });
         if (giver.report.handed_over.value >= last.term && giver.report.handed_over.value < term)
@@ -325,100 +381,6 @@ void Controller::note_election(const ClusterView& cluster_view) {
     if (elections_.size() > elections_max) elections_.pop_back();
     obs::log(obs::Level::info, "leader_elected",
              {{"leader", cluster_view.leader}, {"term", std::to_string(term)}, {"why", reason}});
-}
-
-// ---- commands
-
-Result<std::string> Controller::run(const Command& command) {
-    const std::string& name = command.node;
-    if (options_.hello.members.find(name) == nullptr)
-        return Error{Errc::not_found,
-                     "there is no node " + name + " in this cluster: " + options_.hello.members.text()};
-    Status sent;
-    (void)wait_until(
-        [&] {
-            sent = send_to_leader(command);
-            const bool may_elect = write_health()->may_write.has_value();
-            return sent || sent.error().code != Errc::not_leader || !may_elect;
-        },
-        command_max);
-    if (const Status writes = write_health()->may_write; !sent && sent.error().code == Errc::not_leader && !writes) {
-        Error error = writes.error();
-        if (command.kind == Command::Kind::replace && error.code == Errc::not_leader) {
-            error.detail +=
-                ". If the data of two nodes is lost for good, run `weir backup create` against the last one, "
-                "restore that backup, and grow it to three nodes";
-        }
-        return error;
-    }
-    TRY(std::move(sent));
-    if (command.kind == Command::Kind::lead) {
-        if (wait_until([&] { return state()->leader == name; }, command_max)) return name + " is the leader";
-        return Error{Errc::timed_out, name + " has not become the leader: see its lag in `weir status`, and try again"};
-    }
-    if (state_of(*state(), name).last_contact_ms >= 0 &&
-        wait_until([&] { return state_of(*state(), name).role != "away"; }, hand_over_max))
-        return name + " gets a copy of the data and then votes again; `weir status` shows its progress";
-    return "the old data directory of " + name + " is no longer a member: start " + name + " with an empty one";
-}
-
-Status Controller::send_to_leader(const Command& command) {
-    const std::string leader = leader_name();
-    if (leader.empty()) return Error{Errc::not_leader, "the nodes are electing a leader: try again"};
-    if (leader != options_.hello.node) {
-        const std::string bytes = static_cast<char>(command.kind) + command.node;
-        TRY(peers_.ask(leader, link_message(LinkKind::command, bytes), command_max));
-        return {};
-    }
-    const auto done = std::make_shared<std::promise<Status>>();
-    auto future = done->get_future();
-    post([this, command, done] { carry_out(command, [done](Status status) { done->set_value(std::move(status)); }); });
-    if (future.wait_for(command_max) == std::future_status::ready) return future.get();
-    return Error{Errc::timed_out, "the leader did not answer in time"};
-}
-
-// Call: kind u8 | the node's name.
-void Controller::called(const IncomingCall& call) {
-    post([this, call] {
-        const auto answer = [this, call](const Status& status) {
-            peers_.links().answer(call, status ? Result<std::string>(std::string()) : status.error());
-        };
-        const std::string& bytes = call.request.bytes;
-        if (bytes.empty()) return answer(Error{Errc::invalid_argument, "an empty command"});
-        carry_out({static_cast<Command::Kind>(bytes[0]), bytes.substr(1)}, answer);
-    });
-}
-
-void Controller::carry_out(const Command& command, const std::function<void(Status)>& done) {
-    shard::LocalShard* shard = shard_;
-    if (shard == nullptr || !shard->raft().leads()) return done(Error{Errc::not_leader, "another node leads now"});
-    const ClusterView cluster_view = take_view();
-    const std::string& name = command.node;
-    const SeenNode* node = cluster_view.node(name);
-    if (node == nullptr) return done(Error{Errc::not_found, "the leader does not know a node " + name});
-    const auto* member = cluster_view.member(name);
-    if (command.kind == Command::Kind::lead) {
-        if (name == cluster_view.self) return done({});
-        const std::string problem = state_of(cluster_view.state(), name).problem;
-        if (!cluster_view.is_working(*node) || !problem.empty())
-            return done(Error{Errc::conflict, name + " cannot lead now: " + problem});
-        return hand_over(member->id, "an operator asked for it", done);
-    }
-    if (member == nullptr || !cluster_view.members.is_voter(member->id))
-        return done({});  // an empty node may join already
-    if (node->is_reachable && cluster_view.is_voter(*node)) {
-        return done(Error{Errc::conflict, name + " is running and has its data, so there is nothing to replace. To "
-                                                 "replace its machine or disk, stop it first"});
-    }
-    // The one voter that was left would hold the only copy of what it acknowledges.
-    if (cluster_view.members.voters.size() < cluster_view.nodes.size()) {
-        return done(Error{Errc::conflict,
-                          "another node is still being added or replaced, and the cluster cannot do "
-                          "without " +
-                              name + " until that one votes: start " + name + " with its data"});
-    }
-    obs::log(obs::Level::warning, "node_replaced", {{"node", name}});
-    shard->tell(replica::message::Change{replica::message::Change::Kind::remove, *member, done});
 }
 
 }  // namespace weir::cluster

@@ -2,9 +2,11 @@
 // cluster view (cluster_view.h) and acts on it:
 //
 //   on every node   how much log to keep; whether writes can succeed; what status pages show
-//   on the leader   admitting new nodes and making them voters; handing over when this node is in trouble; the entry
+//   on the leader   changing the members to match the roster; handing over when this node is in trouble; the entry
 //                   "view live"; finishing statements whose node has died; how fast ingest may run ahead of the others;
 //                   raising the data format
+//
+// commands.cc has what an operator can ask for.
 //
 // Owner: the thread weir-controller. Public methods are thread-safe.
 #pragma once
@@ -19,6 +21,7 @@
 #include "shard/local_shard.h"
 
 #include <atomic>
+#include <chrono>
 #include <deque>
 #include <functional>
 #include <memory>
@@ -26,6 +29,7 @@
 #include <string>
 #include <thread>
 #include <utility>
+#include <vector>
 
 namespace weir::cluster {
 
@@ -35,7 +39,7 @@ struct WriteHealth {
     std::int64_t failing_since_us = 0;  // if that is an error; monotonic
     std::int64_t led_at_us = 0;         // when a leader and a majority were last in reach
     bool was_led = false;               // that has been so since its start; else led_at_us is the start
-    bool has_joined = false;            // this node votes, and a cluster that began without data has all its voters
+    bool has_joined = false;            // this node has its role, and a cluster that began without data has all voters
     bool has_caught_up = false;         // with the leader, once since its start
     LogIndex known_end;
 };
@@ -46,9 +50,12 @@ struct ControllerOptions {
     std::uint64_t wal_keep = 0;
     std::function<bool(ObjectId view)> is_building;  // as of the shard's visible index
     std::function<void()> finish_statements;         // on the leader, once a second
-    std::function<void()> removed;                   // the cluster has replaced this node's directory
+    std::function<void(std::string why)> removed;    // this node's directory is no member any more
     bool holds_format = false;
+    bool compresses = false;  // cluster.compression
 };
+
+constexpr std::chrono::milliseconds hand_over_max{1'000};
 
 class Controller {
   public:
@@ -82,11 +89,17 @@ class Controller {
     void update_report();
     ClusterView take_view() const;
     void note_links(const ClusterView& cluster_view);
+    void update_peers(const ClusterView& cluster_view);
+    void stop_if_removed(const ClusterView& cluster_view) const;
+    void log_warnings(const ClusterState& state);
     void lead(const ClusterView& cluster_view);
     void raise_format();
     void hand_over(consensus::NodeId to, std::string reason, std::function<void(Status)> begun);
     void carry_out(const Command& command, const std::function<void(Status)>& done);
+    void change_roster(const ClusterView& cluster_view, const Command& command,
+                       const std::function<void(Status)>& done);
     Status send_to_leader(const Command& command);
+    Result<std::string> wait_for_effect(const Command& command);
     void publish(const ClusterView& cluster_view);
     void note_election(const ClusterView& cluster_view);
     LogIndex committed_before(std::int64_t at_us) const;
@@ -112,6 +125,9 @@ class Controller {
     bool waits_for_voters_ = false, is_leaving_ = false;
     std::deque<std::pair<LogIndex, std::int64_t>> commits_;  // when each index was first known to be committed
     std::vector<Election> elections_;
+    std::uint64_t election_count_ = 0;
+    std::vector<Member> wanted_peers_;
+    std::set<std::string> warned_;  // nodes whose warning is in the log
     std::jthread thread_;
 };
 

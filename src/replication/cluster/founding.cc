@@ -73,7 +73,9 @@ Decision decide_to_join(const Hello& own, const std::vector<PeerStatus>& peers, 
         return refuse(own.node + " has data of its own, and " + member.name +
                       " is already in a cluster. To let this node join, " + start_empty +
                       ". Its data is not added to the cluster");
-    const KnownMember* entry = newest(own.node, cluster_id, own, peers);
+    std::vector<PeerStatus> current = peers;  // a node that is gone may have missed the removal of the old directory
+    if (member.is_connected) std::erase_if(current, [](const PeerStatus& peer) { return !peer.is_connected; });
+    const KnownMember* entry = newest(own.node, cluster_id, own, current);
     if (entry != nullptr && entry->directory_id != own.directory_id)
         return wait_for(
             "the data directory of this node is new, but " + own.node +
@@ -108,6 +110,7 @@ Decision decide_founding(const Hello& own, const std::vector<PeerStatus>& peers)
     if (!own.is_empty) with_data.push_back(own.node);
     std::string first = own.node;
     for (const PeerStatus& peer : peers) {
+        if (own.members.find(peer.name) == nullptr) continue;
         if (!peer.is_connected || peer.hello == nullptr) {
             decision.reasons.push_back(peer.is_refused ? peer.last_error
                                                        : peer.name + " has not answered: " + peer.last_error);
@@ -118,6 +121,8 @@ Decision decide_founding(const Hello& own, const std::vector<PeerStatus>& peers)
         if (!peer.hello->is_empty) with_data.push_back(peer.name);
         first = std::min(first, peer.name);
     }
+    if (decision.reasons.empty() && (own.members.find(own.node) == nullptr || !own.members.can_found()))
+        return wait_for("no node of the list is in a cluster yet, and a new cluster lists its 3 or 5 nodes");
     std::ranges::sort(with_data);
     if (with_data.size() > 1)
         decision.reasons.push_back(

@@ -3,6 +3,7 @@
 //   this node is        the others                                 so it
 //   in a cluster        -                                          serves
 //   not                 one of them is in a cluster                joins it if it has no data itself
+//   not, nor listed     none is in a cluster                       waits
 //   not                 not all answered, or their lists differ    waits
 //   not                 all answered, nobody has data              founds if its name sorts first
 //   not                 all answered, one node has data            founds if it is that node

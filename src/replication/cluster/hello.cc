@@ -27,6 +27,11 @@ bool is_random_id(std::string_view id) {
     return id.size() == 32 && id.find_first_not_of("0123456789abcdef") == std::string_view::npos;
 }
 
+std::optional<os::HostPort> Hello::address() const {
+    const Member* self = members.find(node);
+    return advertise || self == nullptr ? advertise : self->address;
+}
+
 std::string Hello::encode() const {
     std::string out;
     WireWriter wire(out);
@@ -47,6 +52,7 @@ std::string Hello::encode() const {
     }
     wire.u32(static_cast<std::uint32_t>(format));
     wire.u32(static_cast<std::uint32_t>(format_max));
+    wire.bytes(advertise ? advertise->text() : "");
     return out;
 }
 
@@ -77,6 +83,11 @@ Result<Hello> Hello::decode(std::string_view bytes) {
     if (wire.ok() && !wire.at_end()) {
         hello.format = static_cast<Format>(wire.u32());
         hello.format_max = static_cast<Format>(wire.u32());
+        if (const std::string_view advertised = wire.bytes(); !advertised.empty()) {
+            const Result<Members> self = Members::parse("node@" + std::string(advertised));
+            if (!self) return wrong("address");
+            hello.advertise = self.value().all().front().address;
+        }
     }
     if (!wire.ok()) return wrong("length");
     if (!is_node_name(hello.node)) return wrong("name");
@@ -91,9 +102,6 @@ Result<Hello> Hello::decode(std::string_view bytes) {
 std::string conflict(const Hello& own, const Hello& theirs) {
     const std::string& them = theirs.node;
     if (them == own.node) return "another node is also named " + them + ": give each node its own --node-id";
-    if (own.members.find(them) == nullptr)
-        return them + " is not in this node's list of the cluster (" + own.members.text() +
-               "): start all nodes with the same list";
     if (theirs.directory_id == own.directory_id)
         return them + " uses a copy of this node's data directory, and a copy must not vote: stop " + them +
                ", move its data directory away and start it with an empty one";

@@ -3,7 +3,7 @@
 // Bytes (little-endian, base/wire.h; texts have a u32 length in front):
 //   node | members | cluster id | directory id | start u64 | entry version u32 | expression version u32 |
 //   dedup memory u64 | is empty u8 | member count u32, {raft id u64, name, directory id} |
-//   format u32 | newest format u32     absent from programs that read up to format 2
+//   format u32 | newest format u32 | advertise     absent from programs that read up to format 2
 //   Later versions may add fields at the end; this version ignores them.
 #pragma once
 
@@ -13,6 +13,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -47,6 +48,10 @@ struct Hello {
     std::vector<KnownMember> membership;  // of its cluster, according to its log; empty before the founding
     Format format = Format::v2;           // in force, as far as it knows
     Format format_max = Format::v2;       // the newest that its program reads
+    std::optional<os::HostPort> advertise = std::nullopt;  // cluster.advertise
+
+    // Where the others reach it: `advertise`, or else its address in its own list.
+    std::optional<os::HostPort> address() const;
 
     std::string encode() const;
     // Errors: corrupt (any bytes may come).
@@ -56,7 +61,7 @@ struct Hello {
 
 // Returns why the two nodes cannot work together and what to do about it, or "" if they can. Both sides come to the
 // same decision. Different lists of nodes are not a conflict here, because addresses may change; founding.h compares
-// them.
+// them. Nor is a node that is in no list: it may be waiting for `weir node add`.
 std::string conflict(const Hello& own, const Hello& theirs);
 
 }  // namespace weir::cluster

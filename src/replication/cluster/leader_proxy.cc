@@ -115,6 +115,7 @@ class Relaying final : public LeaderProxy {
     Error not_ready() const override;
     Status serves_writes() const override;
     LogIndex committed() const override { return shard_->committed(); }
+    Logs logs() const override { return shard_->logs(); }
     LogIndex known_end() const override { return std::max(controller_.write_health()->known_end, committed()); }
     Result<LogIndex> read_index(std::chrono::milliseconds timeout) override;
     bool knows_read_index() const override { return false; }

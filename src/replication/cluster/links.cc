@@ -65,7 +65,7 @@ Links::~Links() = default;
 
 Result<std::unique_ptr<Links>> Links::open(LinksOptions options, Listener listener, LinkEvents events, Clock& clock) {
     const Members& members = options.hello.members;
-    if (members.find(options.hello.node) == nullptr)
+    if (!options.hello.address())
         return Error{Errc::invalid_argument, "this node is called " + options.hello.node +
                                                  ", and the list of the cluster has no such node: " + members.text()};
     bool is_reachable = !os::is_loopback(TRY(os::parse_host_port(listener.address())).host);
@@ -143,6 +143,16 @@ void Links::answer(const IncomingCall& call, Result<std::string> result) {
 
 void Links::set_hello(Hello hello) {
     loop_->set_hello(std::move(hello));
+}
+
+void Links::set_peers(std::vector<Member> peers) {
+    loop_->set_peers(std::move(peers));
+}
+
+std::int64_t Links::silent_ms(std::string_view peer) const {
+    const Outlet* outlet = loop_->outlet(peer);
+    if (outlet == nullptr || outlet->session == 0) return -1;
+    return std::max<std::int64_t>((loop_->now_us() - outlet->heard_us) / 1000, 0);
 }
 
 std::vector<PeerStatus> Links::status() const {

@@ -11,6 +11,8 @@
 //   Without one, which is allowed only on loopback, it is not encrypted.
 // - Of two nodes, the one whose name sorts first makes the connection. The other one also dials, but only to announce
 //   itself, so a node that comes up is connected at once.
+// - The peers are the nodes in this node's list, those of set_peers(), and any other node that connects. A peer's
+//   address is the one that it advertises, else the one in the list, else the one that was learnt last.
 //
 // Owner: the thread weir-links. It runs all callbacks, and they must not block.
 #pragma once
@@ -69,7 +71,7 @@ struct LinkEvents {
 
 struct PeerStatus {
     std::string name;
-    std::string address;  // as in the list of nodes
+    std::string address;  // host:port
     bool is_connected = false;
     bool is_refused = false;             // the node is up, but the two cannot work together; see last_error
     std::int64_t last_contact_ms = -1;   // time since the last byte from it; -1: never heard
@@ -93,7 +95,8 @@ struct LinksOptions {
 // that is in use before it opens its data.
 class Listener {
   public:
-    // Errors: invalid_argument (not an address), io (port in use, or not an address of this machine).
+    // Errors: invalid_argument (not an address), not_found (unknown host), io (port in use, or not an address of this
+    // machine).
     static Result<Listener> open(const std::string& host_port);
     Listener(Listener&& other) noexcept;
     Listener& operator=(Listener&&) = delete;
@@ -112,8 +115,8 @@ class LinkLoop;
 // All methods are thread-safe and may be called from callbacks, except the destructor.
 class Links {
   public:
-    // `clock` must outlive the object. Errors: invalid_argument (this node is not in its own list; or other machines
-    // can reach an address, and there is no secret).
+    // `clock` must outlive the object. Errors: invalid_argument (this node has no address; or other machines can reach
+    // an address, and there is no secret).
     static Result<std::unique_ptr<Links>> open(LinksOptions options, Listener listener, LinkEvents events,
                                                Clock& clock);
     // Starts accepting and connecting. Callbacks run from now on, so the caller first stores what they use, such as the
@@ -139,7 +142,11 @@ class Links {
     // Replaces this node's hello and tells all connected peers (changed). Name and list of nodes must stay the same.
     void set_hello(Hello hello);
 
-    std::vector<PeerStatus> status() const;  // one for each other node, in the order of the list
+    // The nodes to stay connected to, beside those of the list. This node itself may be among them.
+    void set_peers(std::vector<Member> peers);
+
+    std::vector<PeerStatus> status() const;               // one for each peer that it ever had, those of the list first
+    std::int64_t silent_ms(std::string_view peer) const;  // since its last byte; -1: not connected
 
   private:
     explicit Links(std::unique_ptr<LinkLoop> loop);

@@ -71,15 +71,10 @@ Result<Members> Members::parse(const std::vector<std::string>& items) {
                 return Error{Errc::invalid_argument, quoted(item) + twice + quoted(other.text()), 0, at};
         }
         parsed.members_.push_back(std::move(member).value());
-        if (parsed.members_.size() > 3) break;
+        if (parsed.size() > nodes_max)
+            return Error{Errc::invalid_argument, "lists more than " + std::to_string(nodes_max) + " nodes"};
     }
-    const std::size_t count = parsed.members_.size();
-    if (count != 1 && count != 3) {
-        const std::string there = count == 0 ? "no node" : count == 2 ? "two nodes" : "more than three nodes";
-        return Error{Errc::invalid_argument,
-                     "lists " + there + ": a cluster has three, and a single node needs no list" +
-                         (count == 2 ? " (if one of two is down, the other has no majority)" : "")};
-    }
+    if (parsed.size() == 0) return Error{Errc::invalid_argument, "lists no node"};
     std::ranges::sort(parsed.members_, {}, &Member::name);
     return parsed;
 }

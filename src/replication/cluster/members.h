@@ -2,7 +2,7 @@
 //
 //   n1@10.0.0.1:7400, n2@db2.example:7400, n3@[fd00::3]:7400
 //
-// Once the cluster exists, its log decides who is a member, and this list only says where to find the nodes.
+// Once the cluster exists, its log decides who is a member (roster.h), and this list only says where to find nodes.
 #pragma once
 
 #include "base/result.h"
@@ -16,6 +16,7 @@
 namespace weir::cluster {
 
 constexpr std::size_t node_name_bytes_max = 64;
+constexpr std::size_t nodes_max = 16;
 
 // 1 to 64 of the letters A-Z a-z 0-9 - _ .
 bool is_node_name(std::string_view name);
@@ -27,7 +28,7 @@ struct Member {
     bool operator==(const Member&) const = default;
 };
 
-// One or three nodes, sorted by name.
+// 1 to nodes_max nodes, sorted by name.
 class Members {
   public:
     Members() = default;
@@ -40,7 +41,8 @@ class Members {
     const std::vector<Member>& all() const { return members_; }
     std::size_t size() const { return members_.size(); }
     const Member* find(std::string_view name) const;  // null: not in the list
-    std::string text() const;                         // "n1@10.0.0.1:7400,n2@..."; parse() reads it
+    bool can_found() const { return size() == 1 || size() == 3 || size() == 5; }
+    std::string text() const;  // "n1@10.0.0.1:7400,n2@..."; parse() reads it
     bool operator==(const Members&) const = default;
 
   private:

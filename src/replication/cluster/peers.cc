@@ -1,6 +1,8 @@
 #include "cluster/peers.h"
 
 #include "base/wire.h"
+#include "os/address.h"
+#include "record/compress.h"
 
 #include <algorithm>
 #include <cstdlib>
@@ -12,19 +14,24 @@ namespace {
 
 constexpr std::int64_t reachable_within_ms = 1'000;  // ten reports
 constexpr std::size_t envelope_bytes = 2 * sizeof(le64);
+constexpr std::int64_t same_time_within_ms = 1'000;  // a reading of another clock is late by the network's delay
+constexpr std::size_t compress_bytes_min = 4 * limits::kib;
+// A leader that moves large entries can be too busy to send anything for a while. Its followers then wait longer,
+// unless the connection closes, as it does when the process dies.
+constexpr std::size_t busy_bytes_min = limits::mib;
+constexpr std::int64_t busy_for_us = 10'000'000, busy_patience_ms = 2'000;
 
 }  // namespace
 
-void AgreedClock::agree(const std::vector<PeerStatus>& peers) {
-    std::vector<std::int64_t> ahead{0};
-    for (const PeerStatus& peer : peers)
-        if (peer.is_connected) ahead.push_back(peer.clock_ahead_ms);
-    if (ahead.size() == 1) return;  // the last agreement is the best that there is
-    std::ranges::sort(ahead);
+void AgreedClock::agree(std::vector<std::int64_t> ahead_ms) {
+    if (ahead_ms.size() < 2) return;  // the last agreement is the best that there is
+    std::ranges::sort(ahead_ms);
     const std::int64_t own_epoch_ms = own_.wall_ms() - own_.elapsed_us() / 1000;
-    if (ahead.size() > 2) epoch_ms_ = own_epoch_ms + ahead[1];
+    const std::int64_t low = ahead_ms[(ahead_ms.size() - 1) / 2], high = ahead_ms[ahead_ms.size() / 2];
     const auto distance = [&](std::int64_t ms) { return epoch_ms_ ? std::abs(own_epoch_ms + ms - *epoch_ms_) : 0; };
-    ahead_ms_ = std::ranges::min(ahead, {}, distance);
+    const std::int64_t agreed = distance(high) < distance(low) ? high : low;
+    if (ahead_ms.size() > 2) epoch_ms_ = own_epoch_ms + agreed;
+    ahead_ms_ = std::abs(agreed) < same_time_within_ms ? 0 : agreed;
 }
 
 Peers::Peers(Events events, Clock& clock)
@@ -36,18 +43,30 @@ Peers::Peers(Events events, Clock& clock)
 Result<std::unique_ptr<Peers>> Peers::open(LinksOptions options, Listener listener, Events events, Clock& clock) {
     auto peers = std::unique_ptr<Peers>(new Peers(std::move(events), clock));
     Peers* raw = peers.get();
+    raw->self_ = options.hello.node;
+    std::vector<std::string> listed;
+    for (const cluster::Member& member : options.hello.members.all())
+        listed.push_back(member.name);
+    raw->set_voters(std::move(listed));
     LinkEvents link_events{
         .connected =
-            [raw](const Link& link, const Hello&) {
-                raw->agreed_clock_.agree(raw->links_->status());  // before the first vote
-                raw->change(link.peer, [&](Peer& peer) { peer.link = link; });
+            [raw](const Link& link, const Hello& hello) {
+                const std::optional<os::HostPort> address = hello.address();
+                raw->change(link.peer, [&](Peer& peer) {
+                    if (peer.directory_id != hello.directory_id) peer.had = {};
+                    peer.link = link;
+                    peer.directory_id = hello.directory_id;
+                    peer.is_local = address && os::is_loopback(address->host);
+                });
                 raw->events_.changed();
             },
         .changed = [](const Link&, const Hello&) {},
         .disconnected =
             [raw](const Link& link, const std::string&) {
                 raw->change(link.peer, [&](Peer& peer) {
-                    if (peer.link == link) peer = {{}, false, std::move(peer.report)};
+                    if (peer.link != link) return;
+                    peer.link = {};
+                    peer.has_reported = false;
                 });
                 raw->events_.changed();
             },
@@ -64,25 +83,55 @@ void Peers::change(const std::string& name, const std::function<void(Peer&)>& ho
     peers_.set(std::move(next));
 }
 
+void Peers::set_voters(std::vector<std::string> names) {
+    voters_.set(std::make_shared<const std::vector<std::string>>(std::move(names)));
+}
+
+void Peers::agree_on_time() {
+    const auto voters = voters_.get();
+    std::vector<std::int64_t> ahead_ms;
+    if (std::ranges::count(*voters, self_) > 0) ahead_ms.push_back(0);
+    for (const PeerStatus& peer : links_->status())
+        if (peer.is_connected && std::ranges::count(*voters, peer.name) > 0) ahead_ms.push_back(peer.clock_ahead_ms);
+    agreed_clock_.agree(std::move(ahead_ms));
+}
+
 void Peers::on_message(const Link& link, Message message) {
     const auto kind = static_cast<LinkKind>(message.kind);
     if (kind == LinkKind::behind) return events_.behind(LogIndex(WireReader(message.bytes).u64()));
-    if (kind == LinkKind::report) {
-        auto report = Report::decode(message.bytes);
-        if (!report) return;
-        bool is_news = false;
-        change(link.peer, [&](Peer& peer) {
-            is_news = !peer.has_reported || peer.report.phase != report.value().phase;
-            peer = {link, true, std::move(report).value()};
-        });
-        agreed_clock_.agree(links_->status());
-        if (is_news) events_.changed();
-        return;
-    }
-    if (kind != LinkKind::raft || message.bytes.size() < envelope_bytes) return;
+    if (kind == LinkKind::raft || kind == LinkKind::raft_lz4) return on_raft(link, std::move(message));
+    if (kind != LinkKind::report) return;
+    if (auto report = Report::decode(message.bytes)) on_report(link, std::move(report).value());
+}
+
+void Peers::on_report(const Link& link, Report report) {
+    bool is_news = false;
+    change(link.peer, [&](Peer& peer) {
+        is_news = !peer.has_reported || peer.report.phase != report.phase;
+        if (report.phase == Report::Phase::serving) {
+            const std::uint32_t log = current_log(report.members.logs);
+            if (std::exchange(peer.log, log) != log) peer.had = {};
+            peer.had = std::max(peer.had, report.committed);
+        }
+        peer.has_reported = true;
+        peer.report = std::move(report);
+    });
+    agree_on_time();  // before the first vote, which needs a report
+    if (is_news) events_.changed();
+}
+
+void Peers::on_raft(const Link& link, Message message) {
+    const auto peers = peers_.get();
+    if (message.bytes.size() < envelope_bytes || !peers->at(link.peer).takes_part()) return;
     WireReader envelope(std::string_view(message.bytes).substr(message.bytes.size() - envelope_bytes));
     const consensus::NodeId from = envelope.u64(), to = envelope.u64();
     message.bytes.resize(message.bytes.size() - envelope_bytes);
+    if (static_cast<LinkKind>(message.kind) == LinkKind::raft_lz4) {
+        Result<std::string> plain = record::inflate(record::Codec::lz4, message.bytes, link_bytes_max);
+        if (!plain) return;
+        message.bytes = std::move(plain).value();
+    }
+    if (message.bytes.size() >= busy_bytes_min) busy_until_us_ = agreed_clock_.monotonic_us() + busy_for_us;
     if (const auto names = names_.get(); !names->contains(from)) {
         auto next = std::make_shared<std::map<consensus::NodeId, std::string>>(*names);
         std::erase_if(*next, [&](const auto& known) { return known.second == link.peer; });
@@ -99,12 +148,15 @@ std::vector<SeenNode> Peers::seen() const {
         SeenNode node{status.name};
         const auto peer = peers->find(status.name);
         if (peer != peers->end()) node.report = peer->second.report;
+        if (peer != peers->end() && peer->second.has_lost_entries()) node.lost_up_to = peer->second.had;
+        node.clock_offset_ms = status.is_connected ? status.clock_ahead_ms + agreed_clock_.own_offset_ms() : 0;
         node.is_reachable = status.is_connected && peer != peers->end() && peer->second.has_reported &&
                             status.last_contact_ms < reachable_within_ms;
         node.why_away = status.last_error.empty() ? status.address + ", no answer" : status.last_error;
         node.last_contact_ms = status.last_contact_ms;
         if (status.hello != nullptr) {
             node.directory_id = status.hello->directory_id;
+            node.address = status.hello->address();
             node.is_new = status.hello->cluster_id.empty() && status.hello->is_empty;
         }
         all.push_back(std::move(node));
@@ -118,28 +170,54 @@ std::string Peers::name_of(consensus::NodeId id) const {
     return at == names->end() ? std::string() : at->second;
 }
 
-Link Peers::link_to(const Member& member) const {
-    const auto peers = peers_.get();
-    const auto peer = peers->find(member.address.empty() ? name_of(member.id) : member_name(member.address));
-    if (peer == peers->end() || !peer->second.has_reported) return {};
-    return peer->second.report.phase == Report::Phase::serving ? peer->second.link : Link();
+const Peers::Peer* Peers::peer_of(const ByName& peers, const Member& member) const {
+    const auto peer = peers.find(member.address.empty() ? name_of(member.id) : member_name(member.address));
+    return peer != peers.end() && peer->second.takes_part() ? &peer->second : nullptr;
 }
 
 bool Peers::reaches(const Member& to) const {
-    return link_to(to).session != 0;
+    return peer_of(*peers_.get(), to) != nullptr;
+}
+
+std::uint64_t Peers::silent_ms(const Member& of, bool as_leader) {
+    const auto peers = peers_.get();
+    const Peer* peer = peer_of(*peers, of);
+    if (peer == nullptr || !peer->report.trouble.empty() || (as_leader && !peer->report.leads)) return UINT64_MAX;
+    const std::int64_t silent = links_->silent_ms(peer->link.peer);
+    if (silent < 0) return UINT64_MAX;
+    const std::int64_t patience_ms = agreed_clock_.monotonic_us() < busy_until_us_ ? busy_patience_ms : 0;
+    return static_cast<std::uint64_t>(std::max<std::int64_t>(silent - patience_ms, 0));
 }
 
 void Peers::send_raft(consensus::NodeId from, const Member& to, std::string&& bytes) {
+    const auto peers = peers_.get();
+    const Peer* peer = peer_of(*peers, to);
+    if (peer == nullptr) return;
+    LinkKind kind = LinkKind::raft;
+    if (compresses_ && !peer->is_local && bytes.size() >= compress_bytes_min) {
+        if (const record::Fingerprint print = record::fingerprint({}, bytes); print != compressed_.of) {
+            compressed_ = {print, {}};
+            const bool helps = record::deflate(record::Codec::lz4, bytes, compressed_.bytes) &&
+                               compressed_.bytes.size() < bytes.size() / 8 * 7;
+            if (!helps) compressed_.bytes.clear();
+            compressed_.bytes.shrink_to_fit();
+        }
+        if (!compressed_.bytes.empty()) {
+            bytes = std::string(compressed_.bytes);
+            kind = LinkKind::raft_lz4;
+        }
+    }
     WireWriter out(bytes);
     out.u64(from);
     out.u64(to.id);
-    if (const Link link = link_to(to); link.session != 0)
-        (void)links_->send(link, link_message(LinkKind::raft, std::move(bytes)));
+    const std::size_t size = bytes.size();
+    if (links_->send(peer->link, link_message(kind, std::move(bytes)))) sent_bytes_ += size;
 }
 
-void Peers::tell_behind(const Member& to, LogIndex log_start) {
-    if (const Link link = link_to(to); link.session != 0)
-        (void)links_->send(link, link_message(LinkKind::behind, std::string(bytes_of(le64(log_start.value)))));
+void Peers::tell_behind(std::string_view name, LogIndex index) {
+    const auto peers = peers_.get();
+    if (const auto peer = peers->find(name); peer != peers->end())
+        (void)links_->send(peer->second.link, link_message(LinkKind::behind, std::string(bytes_of(le64(index.value)))));
 }
 
 void Peers::send_report(const Report& report) {

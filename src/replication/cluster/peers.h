@@ -1,7 +1,8 @@
 // The other nodes as this one knows them: links, their last reports, and which of them a consensus message is for.
 //
 // A consensus message ends with the ids of its sender and its receiver (u64 each). A node may have to answer a member
-// that its own log does not have yet, and must ignore what was meant for the directory that it replaced.
+// that its own log does not have yet, and must ignore what was meant for the directory that it replaced. In a raft_lz4
+// message, what precedes the two ids is an LZ4 frame.
 //
 // All methods are thread-safe. The events run on the thread weir-links.
 #pragma once
@@ -11,35 +12,40 @@
 #include "cluster/links.h"
 #include "consensus/group.h"
 #include "os/snapshot.h"
+#include "record/fingerprint.h"
 
 #include <atomic>
 #include <chrono>
+#include <cstdint>
 #include <functional>
 #include <map>
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 namespace weir::cluster {
 
 // Kinds of messages and calls between the nodes.
-enum class LinkKind : std::uint8_t { raft = 1, report, behind, ingest, control, read, command, copy };
+enum class LinkKind : std::uint8_t { raft = 1, report, behind, ingest, control, read, command, copy, raft_lz4 };
 
 inline Message link_message(LinkKind kind, std::string bytes) {
     return {static_cast<std::uint8_t>(kind), {}, std::move(bytes)};
 }
 
-// The wall clock that a majority agrees on: the median of those that this node reaches, its own included. Otherwise a
-// leader whose clock is days ahead would close everybody's windows. Of two clocks, the one counts that is closer to
-// what three last agreed on, or else the one that is behind.
+// The wall clock that a majority agrees on: the median of the voters that this node reaches. Otherwise a leader whose
+// clock is days ahead would close everybody's windows. Of two clocks in the middle, the one counts that is closer to
+// what a majority last agreed on, or else the one that is behind.
 class AgreedClock final : public Clock {
   public:
     explicit AgreedClock(Clock& own) : own_(own) {}
     std::int64_t wall_ms() override { return own_.wall_ms() + ahead_ms_.load(std::memory_order_relaxed); }
     std::int64_t monotonic_us() override { return own_.monotonic_us(); }
     std::int64_t elapsed_us() override { return own_.elapsed_us(); }
-    void agree(const std::vector<PeerStatus>& peers);  // one thread at a time
+    // `ahead_ms`: each voter's clock minus this node's. One thread at a time.
+    void agree(std::vector<std::int64_t> ahead_ms);
+    std::int64_t own_offset_ms() const { return -ahead_ms_.load(std::memory_order_relaxed); }
 
   private:
     Clock& own_;
@@ -52,7 +58,7 @@ class Peers {
     using Member = consensus::Membership::Member;
     struct Events {
         std::function<void(consensus::NodeId from, consensus::NodeId to, std::string&&)> raft;
-        std::function<void(LogIndex log_start)> behind;  // a leader's log begins after this node's ends
+        std::function<void(LogIndex)> behind;  // see replica::PeerLinks::is_behind
         std::function<void(IncomingCall)> called;
         std::function<void()> changed;  // a node came or went
     };
@@ -62,13 +68,18 @@ class Peers {
     void close() { owned_links_.reset(); }  // no event runs afterwards; nothing but agreed_clock() may be called
 
     Links& links() { return *links_; }
-    Clock& agreed_clock() { return agreed_clock_; }
-    std::vector<SeenNode> seen() const;               // the others
-    std::string name_of(consensus::NodeId id) const;  // of a member that has sent a consensus message; else ""
+    AgreedClock& agreed_clock() { return agreed_clock_; }
+    void set_voters(std::vector<std::string> names);    // whose clocks count; at first those of the list
+    void compress(bool is_on) { compresses_ = is_on; }  // large consensus messages that leave the machine
+    std::vector<SeenNode> seen() const;                 // the others
+    std::string name_of(consensus::NodeId id) const;    // of a member that has sent a consensus message; else ""
 
     bool reaches(const Member& to) const;
+    // One thread at a time.
     void send_raft(consensus::NodeId from, const Member& to, std::string&& bytes);
-    void tell_behind(const Member& to, LogIndex log_start);
+    std::uint64_t silent_ms(const Member& of, bool as_leader);  // see consensus::GroupOptions
+    std::uint64_t sent_bytes() const { return sent_bytes_; }    // by send_raft()
+    void tell_behind(std::string_view name, LogIndex index);
     void send_report(const Report& report);
     // Links::call(), and waits for the answer. Not from an event.
     Result<std::string> ask(std::string_view peer, Message request, std::chrono::milliseconds timeout);
@@ -78,15 +89,38 @@ class Peers {
         Link link;                  // session 0: not connected
         bool has_reported = false;  // in this session
         Report report;
+        std::string directory_id;
+        std::uint32_t log = 0;  // its number
+        LogIndex had;           // the highest commit index that this directory has reported in that log
+        bool is_local = false;
+
+        // It has forgotten what it acknowledged, so it must neither vote nor be voted for.
+        bool has_lost_entries() const { return report.phase == Report::Phase::serving && report.log_end < had; }
+        bool takes_part() const {
+            return has_reported && report.phase == Report::Phase::serving && !has_lost_entries();
+        }
+    };
+    struct Compressed {  // followers mostly get the same message, one after the other
+        record::Fingerprint of;
+        std::string bytes;
     };
     using ByName = std::map<std::string, Peer, std::less<>>;
 
     Peers(Events events, Clock& clock);
     void change(const std::string& name, const std::function<void(Peer&)>& how);
     void on_message(const Link& link, Message message);
-    Link link_to(const Member& member) const;
+    void on_report(const Link& link, Report report);
+    void on_raft(const Link& link, Message message);
+    void agree_on_time();
+    const Peer* peer_of(const ByName& peers, const Member& member) const;  // null: it takes no part in consensus
 
     Events events_;
+    std::string self_;
+    std::atomic<bool> compresses_{false};
+    std::atomic<std::uint64_t> sent_bytes_{0};
+    Compressed compressed_;  // send_raft()'s
+    std::atomic<std::int64_t> busy_until_us_{0};
+    os::Snapshot<std::vector<std::string>> voters_{nullptr};
     AgreedClock agreed_clock_;
     os::Snapshot<ByName> peers_;
     os::Snapshot<std::map<consensus::NodeId, std::string>> names_;

@@ -14,7 +14,7 @@ namespace weir::cluster {
 struct NodeState {
     std::string name;
     std::string address;               // of its HTTP; "": not known yet
-    std::string role;                  // leader, follower, copying, away
+    std::string role;                  // leader, follower, replica, copying, away
     std::string version;               // "": not known yet
     std::uint64_t applied = 0;         // index up to which its queries see
     std::uint64_t lag_entries = 0;     // committed, and not applied there
@@ -25,6 +25,10 @@ struct NodeState {
     std::string problem = {};           // why it is away or copying, or what is wrong with its disk
     Format format = format_newest;      // in force there
     Format format_max = format_newest;  // the newest that its program reads; both mean nothing without `version`
+    std::uint32_t number = 1;           // permanent; see consensus::RosterNode
+    std::string change = {};            // joining, leaving; "": it has the role that it should have
+    std::int64_t clock_offset_ms = 0;   // its wall clock minus the cluster's
+    std::string warning = {};           // something that does not affect its work yet
 };
 
 struct Election {
@@ -40,8 +44,12 @@ struct ClusterState {
     std::vector<Election> elections = {};  // since this node's start, newest first
     bool is_highly_available = false;      // any one node can fail
     std::string outlook = "This is a single node: if it fails, reads and writes stop.";
-    Format format = format_newest;      // in force
-    std::string format_waits_for = {};  // why that is not the newest; "": it is, or is being raised
+    Format format = format_newest;             // in force
+    std::string format_waits_for = {};         // why that is not the newest; "": it is, or is being raised
+    std::vector<std::string> waiting = {};     // empty nodes that are connected, and that `weir node add` would accept
+    std::uint64_t election_count = 0;          // changes of the term since this node first saw a leader
+    std::uint64_t replication_sent_bytes = 0;  // consensus messages of this node, after compression
+    std::uint32_t spare_voters = 0;            // how many more can fail before writes stop
 };
 using ReadState = std::function<ClusterState()>;  // any thread
 
@@ -50,12 +58,15 @@ struct Command {
     enum class Kind : std::uint8_t {
         replace,  // `node` has lost its data: forget its old directory, and admit a new one
         lead,     // hand leadership to `node`
+        add_replica,
+        add_voter,
+        remove,
     };
     Kind kind = Kind::replace;
     std::string node;
 };
 // Blocks for a few seconds at most, and returns a sentence for the operator.
-// Errors: not_found (no such node), conflict, not_leader (no majority), timed_out.
+// Errors: not_found (no such node), conflict, not_leader (no majority), recovering (an older format), timed_out.
 using RunCommand = std::function<Result<std::string>(const Command&)>;
 
 }  // namespace weir::cluster

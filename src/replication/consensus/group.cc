@@ -14,6 +14,7 @@
 //   G11 a leader's term begins with an entry of its own                   raft_core.c, begin_leading()
 //   G12 a follower that answers gets new entries at once                  raft_core.c
 //   G13 a truncated change of membership gives way to the last committed  raft_core.c
+//   G14 bytes from a peer are contact, not only whole messages            note_leader_heard(), raft_core.c
 //
 // The name of a test for one guard begins with its number. simulation_test.cc needs all of them together.
 //
@@ -318,10 +319,11 @@ Effects RaftGroup::persisted(LogIndex index, Term written, std::uint64_t now_ms)
 
 Effects RaftGroup::timeout(std::uint64_t now_ms) {
     Effects effects;
+    note_leader_heard(now_ms);
     // Not earlier: the engine would take every follower that has not answered since its last look for unreachable.
     if (now_ms >= engine_deadline_ms()) {
         raft_core_update update;
-        check_step(raft_core_timeout(core_.get(), now_ms, !abstains(), &update));
+        check_step(raft_core_timeout(core_.get(), now_ms, !abstains(), waits_for_busy_majority(now_ms), &update));
         take(update, nullptr, effects);
     }
     if (is_leader() && round_ > confirmed_round_ && now_ms >= ask_again_ms_) ask_to_confirm(now_ms, effects);

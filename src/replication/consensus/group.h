@@ -12,6 +12,7 @@
 #pragma once
 
 #include "base/ids.h"
+#include "base/logs.h"
 #include "base/result.h"
 
 #include <cstdint>
@@ -61,10 +62,29 @@ struct Effects {
     struct Behind {
         NodeId id = 0;
         LogIndex last_index;
+        LogIndex lost_up_to = {};  // not 0: it had acknowledged this, and its log is shorter now
     };
     std::vector<Behind> behind;
+    // A leader's log differs from what this node knows to be committed: a majority has lost entries.
+    bool is_contradicted = false;
     bool serves = false;                // see Group::serves()
     std::uint64_t confirmed_round = 0;  // see Group::confirm()
+};
+
+// A node that the operator wants in the cluster. The leader changes the members until they match (cluster/roster.h).
+struct RosterNode {
+    enum class Role : std::uint8_t { voter, replica, leaving };
+    std::string name;
+    std::string address;       // host:port of its links
+    std::uint32_t number = 0;  // from 1; it survives `weir node replace`, and no other node ever gets it
+    Role role = Role::voter;
+    bool operator==(const RosterNode&) const = default;
+};
+
+struct Roster {
+    std::vector<RosterNode> nodes;  // by name; empty: nobody was added or removed since the founding
+    std::uint32_t last_number = 0;
+    bool operator==(const Roster&) const = default;
 };
 
 struct Membership {
@@ -76,6 +96,9 @@ struct Membership {
     std::vector<Member> voters;
     std::vector<Member> learners = {};  // receive all entries, and do not vote
     NodeId removed_id = 0;              // the highest id of a former member; 0: nobody was removed
+    // Consensus only carries these two, so that they reach every log, checkpoint and copy. Both need format 3.
+    Roster roster = {};
+    Logs logs = {};
     std::string encode() const;
     // Errors: corrupt (any bytes may come; what decodes also passes check()).
     static Result<Membership> decode(std::string_view bytes);
@@ -109,10 +132,9 @@ struct Restored {
     // With neither checkpoint nor entries: another node has founded the group, and this one waits for its entries.
     bool joins = false;
 
-    // This node's log is replaced by a copy of another node's data, which holds everything up to `index`. Its own term
-    // and vote stay, or it could vote twice. The copy must reach at least as far as the log that it replaces: this node
-    // may have acknowledged all of that. So it must abstain from everything from before it asks for the copy until the
-    // copy is installed, also across restarts.
+    // This node's data is replaced by a copy of another node's, which holds everything up to `index`. Its own term and
+    // vote stay, or it could vote twice. So must its entries after `index`, if its entry at `index` has `term`: it may
+    // have acknowledged them. It must abstain from everything from before it asks for the copy until that is installed.
     static Restored from_copy(Term own_term, NodeId own_vote, LogIndex index, Term term, Membership membership);
 };
 
@@ -135,6 +157,11 @@ struct GroupOptions {
     // Followers learn the commit index from the next append. If none is due this long after a commit, the leader sends
     // an empty one. 0: they wait for the heartbeat.
     std::uint32_t commit_notice_ms = 0;
+    LogIndex applied = {};  // before this start, so it is committed
+    // For how many ms nothing has come from a member; UINT64_MAX: it does not count as alive. A heartbeat or an answer
+    // can wait behind a large entry for longer than an election timeout, and the bytes of that entry are contact too.
+    // `as_leader`: it counts only while it says that it leads. Null: only messages are contact.
+    std::function<std::uint64_t(NodeId, bool as_leader)> silent_ms = nullptr;
 };
 
 // What a leader knows of another member.
@@ -214,6 +241,7 @@ class Group {
     virtual Status promote(NodeId learner, std::uint64_t now_ms, Effects& effects) = 0;
     // A leader cannot remove itself: transfer() first. A removed node does not hear of it from the group.
     virtual Status remove(NodeId member, std::uint64_t now_ms, Effects& effects) = 0;
+    virtual Status set_roster(Roster roster, std::uint64_t now_ms, Effects& effects) = 0;
 
     virtual bool is_leader() const = 0;
     // Leads, and knows what former leaders have committed: commit_index is current, and proposals are accepted. Each

@@ -31,6 +31,30 @@ bool RaftGroup::is_in_contact(NodeId id, std::uint64_t now_ms) const {
            now_ms - peer->second.last_contact_ms < options_.election_timeout_ms;
 }
 
+// G14, for a follower.
+void RaftGroup::note_leader_heard(std::uint64_t now_ms) {
+    if (!options_.silent_ms || is_leader() || leader() == 0) return;
+    const std::uint64_t silent_ms = options_.silent_ms(leader(), true);
+    if (silent_ms <= now_ms) raft_core_leader_heard(core_.get(), now_ms - silent_ms);
+}
+
+// G14, for a leader: a majority is alive, but some member that is has not answered for an election timeout.
+bool RaftGroup::waits_for_busy_majority(std::uint64_t now_ms) const {
+    if (!options_.silent_ms || !is_leader()) return false;
+    const Membership& latest = latest_membership();
+    std::size_t alive_voters = 0;
+    bool is_anyone_busy = false;
+    for (const auto* members : {&latest.voters, &latest.learners}) {
+        for (const Membership::Member& member : *members) {
+            const bool has_answered = member.id == options_.self || is_in_contact(member.id, now_ms);
+            const bool is_busy = !has_answered && options_.silent_ms(member.id, false) != UINT64_MAX;
+            is_anyone_busy = is_anyone_busy || is_busy;
+            alive_voters += members == &latest.voters && (has_answered || is_busy) ? 1 : 0;
+        }
+    }
+    return is_anyone_busy && alive_voters > latest.voters.size() / 2;
+}
+
 // G11. An elected leader has made its barrier already. The only voter makes one here if there are learners, because
 // they learn from an entry of the new term what became of the former one.
 void RaftGroup::begin_leading(std::uint64_t now_ms, Effects& effects) {

@@ -113,4 +113,10 @@ Status RaftGroup::remove(NodeId member, std::uint64_t now_ms, Effects& effects) 
     return change(next, now_ms, effects);
 }
 
+Status RaftGroup::set_roster(Roster roster, std::uint64_t now_ms, Effects& effects) {
+    Membership next = latest_membership();
+    next.roster = std::move(roster);
+    return change(next, now_ms, effects);
+}
+
 }  // namespace weir::consensus

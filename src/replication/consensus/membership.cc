@@ -3,9 +3,11 @@
 //   u8 version | u16 count | count x member      voters
 //   version 2:   u16 count | count x member      learners
 //                u64 removed id
+//   version 3:   u16 count | count x {name | address | u32 number | u8 role} | u32 last number      roster
+//                u32 count | count x {u32 number | u64 index}                                       logs
 //   member: u64 id | u32 size, address
 //
-// Version 1 is written as long as it can say everything, so the data of a single node stays as it was.
+// The lowest version that can say everything is written, so that older programs read as much as they can.
 #include "base/wire.h"
 #include "consensus/group.h"
 
@@ -16,7 +18,8 @@ namespace weir::consensus {
 namespace {
 
 constexpr std::uint8_t voters_only_version = 1;
-constexpr std::uint8_t membership_version = 2;
+constexpr std::uint8_t learners_version = 2;
+constexpr std::uint8_t roster_version = 3;
 constexpr std::size_t members_max = 16;
 constexpr std::size_t address_bytes_max = 255;
 
@@ -39,31 +42,61 @@ std::vector<Membership::Member> read_members(WireReader& r) {
     return members;
 }
 
+void write_roster_and_logs(WireWriter& w, const Membership& membership) {
+    w.u16(static_cast<std::uint16_t>(membership.roster.nodes.size()));
+    for (const RosterNode& node : membership.roster.nodes) {
+        w.bytes(node.name);
+        w.bytes(node.address);
+        w.u32(node.number);
+        w.u8(static_cast<std::uint8_t>(node.role));
+    }
+    w.u32(membership.roster.last_number);
+    w.u32(static_cast<std::uint32_t>(membership.logs.size()));
+    for (const LogStart& start : membership.logs) {
+        w.u32(start.number);
+        w.u64(start.after.value);
+    }
+}
+
+void read_roster_and_logs(WireReader& r, Membership& membership) {
+    for (std::uint16_t left = r.u16(); left > 0 && r.ok(); left--) {
+        membership.roster.nodes.push_back(
+            {std::string(r.bytes()), std::string(r.bytes()), r.u32(), static_cast<RosterNode::Role>(r.u8())});
+    }
+    membership.roster.last_number = r.u32();
+    for (std::uint32_t left = r.u32(); left > 0 && r.ok(); left--)
+        membership.logs.push_back({r.u32(), LogIndex(r.u64())});
+}
+
 }  // namespace
 
 std::string Membership::encode() const {
     std::string out;
     WireWriter w(out);
-    const bool has_only_voters = learners.empty() && removed_id == 0;
-    w.u8(has_only_voters ? voters_only_version : membership_version);
+    const std::uint8_t version = roster != Roster() || !logs.empty()    ? roster_version
+                                 : !learners.empty() || removed_id != 0 ? learners_version
+                                                                        : voters_only_version;
+    w.u8(version);
     write_members(w, voters);
-    if (has_only_voters) return out;
+    if (version == voters_only_version) return out;
     write_members(w, learners);
     w.u64(removed_id);
+    if (version == roster_version) write_roster_and_logs(w, *this);
     return out;
 }
 
 Result<Membership> Membership::decode(std::string_view bytes) {
     WireReader r(bytes);
     const std::uint8_t version = r.u8();
-    if (version != voters_only_version && version != membership_version)
+    if (version < voters_only_version || version > roster_version)
         return Error{Errc::corrupt, "membership: unknown version"};
     Membership membership;
     membership.voters = read_members(r);
-    if (version == membership_version) {
+    if (version >= learners_version) {
         membership.learners = read_members(r);
         membership.removed_id = r.u64();
     }
+    if (version >= roster_version) read_roster_and_logs(r, membership);
     if (!r.ok() || !r.at_end()) return Error{Errc::corrupt, "membership: wrong length"};
     const Status status = membership.check();
     if (!status) return Error{Errc::corrupt, status.error().detail};
@@ -85,6 +118,9 @@ Status Membership::check() const {
                 return Error{Errc::invalid_argument, "membership: two members share an id or an address"};
     }
     if (contains(removed_id)) return Error{Errc::invalid_argument, "membership: a removed id is in use"};
+    const auto has_bad_role = [](const RosterNode& node) { return node.role > RosterNode::Role::leaving; };
+    if (roster.nodes.size() > members_max || std::ranges::any_of(roster.nodes, has_bad_role))
+        return Error{Errc::invalid_argument, "membership: the roster is too long or has an unknown role"};
     return {};
 }
 

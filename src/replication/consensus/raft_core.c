@@ -364,7 +364,13 @@ int raft_core_snapshot_taken(struct raft_core* core, uint64_t now_ms, const stru
     return step(core, &event, now_ms, &raw, update);
 }
 
-int raft_core_timeout(struct raft_core* core, uint64_t now_ms, bool may_stand, struct raft_core_update* update) {
+void raft_core_leader_heard(struct raft_core* core, uint64_t at_ms) {
+    if (raft_state(&core->r) == RAFT_FOLLOWER && at_ms > core->r.election_timer_start)
+        core->r.election_timer_start = at_ms;
+}
+
+int raft_core_timeout(struct raft_core* core, uint64_t now_ms, bool may_stand, bool is_patient,
+                      struct raft_core_update* update) {
     struct raft_event event = {.type = RAFT_TIMEOUT};
     struct raft_update raw;
     /* Guard G12: the engine takes each follower for unreachable that has not answered since the last timeout, even if
@@ -374,6 +380,8 @@ int raft_core_timeout(struct raft_core* core, uint64_t now_ms, bool may_stand, s
         const uint64_t timeout_ms = core->r.election_timeout;
         core->r.election_timer_start = now_ms > timeout_ms ? now_ms - timeout_ms : 0;
         if (core->r.election_timer_start < core->leads_since_ms) core->r.election_timer_start = core->leads_since_ms;
+        /* Guard G14: the check would also have the engine send a busy follower the same entries again and again. */
+        if (is_patient) core->r.election_timer_start = now_ms;
     }
     struct raft_server* self = may_stand ? NULL : own_server(&core->r, RAFT_VOTER);
     if (self != NULL) self->role = RAFT_STANDBY; /* a server that is no voter lets its timer run on */

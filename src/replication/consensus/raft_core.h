@@ -120,8 +120,11 @@ int raft_core_membership_committed(struct raft_core* core, uint64_t now_ms, uint
 /* The log up to snapshot->index is gone, which is committed and stored. Never twice with one index. */
 int raft_core_snapshot_taken(struct raft_core* core, uint64_t now_ms, const struct raft_core_snapshot* snapshot,
                              struct raft_core_update* update);
-/* may_stand: else this node does not begin an election. */
-int raft_core_timeout(struct raft_core* core, uint64_t now_ms, bool may_stand, struct raft_core_update* update);
+/* may_stand: else this node does not begin an election. is_patient: a leader does not check who has answered. */
+int raft_core_timeout(struct raft_core* core, uint64_t now_ms, bool may_stand, bool is_patient,
+                      struct raft_core_update* update);
+/* A follower's election timer runs from at_ms, unless it was started later. */
+void raft_core_leader_heard(struct raft_core* core, uint64_t at_ms);
 /* A leader or candidate becomes a follower in a new term, without a vote. */
 int raft_core_step_down(struct raft_core* core, uint64_t now_ms, struct raft_core_update* update);
 

@@ -51,6 +51,7 @@ class RaftGroup final : public Group {
     Result<NodeId> add_learner(const std::string& address, std::uint64_t now_ms, Effects& effects) override;
     Status promote(NodeId learner, std::uint64_t now_ms, Effects& effects) override;
     Status remove(NodeId member, std::uint64_t now_ms, Effects& effects) override;
+    Status set_roster(Roster roster, std::uint64_t now_ms, Effects& effects) override;
 
     bool is_leader() const override { return raft_core_is_leader(core_.get()); }
     bool serves() const override;
@@ -87,7 +88,7 @@ class RaftGroup final : public Group {
 
     // receive.cc
     void reanchor(WireMessage& m) const;
-    bool is_append_plausible(const WireMessage& m) const;
+    bool contradicts_committed(const WireMessage& m) const;
     void receive_append(NodeId from, WireMessage m, std::uint64_t now_ms, Effects& effects);
     void deliver_append(NodeId from, const WireMessage& m, std::uint64_t commit_index, std::vector<WireEntry> entries,
                         std::uint64_t now_ms, Effects& effects);
@@ -99,6 +100,8 @@ class RaftGroup final : public Group {
     bool is_only_voter() const;
     bool is_alone() const;
     bool is_in_contact(NodeId id, std::uint64_t now_ms) const;
+    void note_leader_heard(std::uint64_t now_ms);
+    bool waits_for_busy_majority(std::uint64_t now_ms) const;
     void begin_leading(std::uint64_t now_ms, Effects& effects);
     void ask_to_confirm(std::uint64_t now_ms, Effects& effects);
     void answer_confirm(NodeId from, const WireMessage& m, Effects& effects) const;

@@ -35,15 +35,15 @@ void RaftGroup::reanchor(WireMessage& m) const {
     m.prev_term = trail_.term_at(base);
 }
 
-// A leader has every committed entry. One that contradicts them is broken or false; the engine would give up.
-bool RaftGroup::is_append_plausible(const WireMessage& m) const {
+// A leader has every committed entry, unless a node that elected it was put back to an older state.
+bool RaftGroup::contradicts_committed(const WireMessage& m) const {
+    const std::uint64_t committed = std::min(std::max(commit_, options_.applied.value), trail_.last());
+    const auto differs = [&](std::uint64_t index, std::uint64_t entry_term) {
+        return index > 0 && index >= trail_.base_index() && index <= committed && trail_.term_at(index) != entry_term;
+    };
     std::uint64_t index = m.prev_index;
-    if (index > 0 && index <= commit_ && trail_.term_at(index) != m.prev_term) return false;
-    for (const WireEntry& e : m.entries) {
-        if (++index <= commit_ && trail_.term_at(index) != e.term) return false;
-        if (e.type == EntryType::change && !Membership::decode(e.payload)) return false;
-    }
-    return true;
+    return differs(index, m.prev_term) ||
+           std::ranges::any_of(m.entries, [&](const WireEntry& e) { return differs(++index, e.term); });
 }
 
 void RaftGroup::deliver_append(NodeId from, const WireMessage& m, std::uint64_t commit_index,
@@ -66,8 +66,12 @@ void RaftGroup::deliver_append(NodeId from, const WireMessage& m, std::uint64_t 
 void RaftGroup::receive_append(NodeId from, WireMessage m, std::uint64_t now_ms, Effects& effects) {
     if (m.term >= raft_core_term(core_.get())) {
         if (is_leader() && m.term == raft_core_term(core_.get())) return;  // two leaders in a term: one is false
+        const auto is_unreadable = [](const WireEntry& e) {
+            return e.type == EntryType::change && !Membership::decode(e.payload);
+        };
+        effects.is_contradicted = contradicts_committed(m);  // the engine would give up
+        if (effects.is_contradicted || std::ranges::any_of(m.entries, is_unreadable)) return;
         reanchor(m);
-        if (!is_append_plausible(m)) return;
     } else {
         m.entries.clear();  // it is refused for its term; what it carries does not matter
     }
@@ -97,6 +101,8 @@ void RaftGroup::receive_result(NodeId from, const WireMessage& m, std::uint64_t 
         peers_[from].last_index = m.last_index;
         // Below what the peer has acknowledged, or above what we have: stale, or false.
         const std::uint64_t match = raft_core_match_index(core_.get(), from);
+        if (m.rejected > 0 && m.last_index < match)
+            effects.behind.push_back({from, LogIndex(m.last_index), LogIndex(match)});
         const bool is_wanted = m.rejected > 0
                                    ? m.rejected > match && m.last_index >= match && m.rejected <= trail_.last() + 1
                                    : m.last_index <= trail_.last();

@@ -8,6 +8,7 @@
 #include "replica/request_wire.h"
 
 #include <algorithm>
+#include <numeric>
 #include <utility>
 
 namespace weir::replica {
@@ -903,6 +904,23 @@ void Admission::tick() {
     }
 }
 
+// Ids whose filter is not in memory cost a read from disk for every event.
+void Admission::note_dedup_memory_needed(std::size_t wanted_bytes) {
+    const std::size_t needed = wanted_bytes * limits::kib / dedup::run_memory(limits::kib).kept_bytes;
+    counters_.dedup_memory_needed_bytes = needed;
+    if (needed <= std::max(options_.dedup_memory, warned_dedup_memory_)) return;
+    warned_dedup_memory_ = (needed + needed / 2 + limits::mib) / limits::mib * limits::mib;
+    const auto in_mib = [](std::size_t bytes) {
+        return std::to_string((bytes + limits::mib - 1) / limits::mib) + "MiB";
+    };
+    obs::log(obs::Level::warning, "dedup_memory_too_small",
+             {{"what",
+               "the ids of DEDUP WITHIN no longer fit into memory: duplicates are still found, but ingest is slower"},
+              {"dedup_memory", in_mib(options_.dedup_memory)},
+              {"needed_now", in_mib(needed)},
+              {"try", "set limits.dedup_memory to " + in_mib(warned_dedup_memory_) + ", or shorten WITHIN"}});
+}
+
 void Admission::share_dedup_memory() {
     std::size_t bytes = 0;
     std::uint64_t ids = 0;
@@ -913,6 +931,7 @@ void Admission::share_dedup_memory() {
         ids += state->index->table_count();
         wants.push_back(state->index->wanted_bytes());
     }
+    note_dedup_memory_needed(std::accumulate(wants.begin(), wants.end(), std::size_t{0}));
     const std::size_t level =
         dedup::run_memory_level(dedup::run_memory(options_.dedup_memory).kept_bytes, std::move(wants));
     for (auto& [id, state] : streams_) {

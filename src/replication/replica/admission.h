@@ -134,6 +134,7 @@ struct AdmissionCounters {  // read by metrics, written here
     std::atomic<std::uint64_t> entries{0}, entry_bytes{0}, accepted{0}, duplicates{0}, dead_lettered{0}, refused{0},
         bad_times{0}, answered_again{0}, busy{0};
     std::atomic<std::uint64_t> dedup_memory_bytes{0}, dedup_table_ids{0};
+    std::atomic<std::uint64_t> dedup_memory_needed_bytes{0};  // the dedup_memory that would hold all filters
 };
 
 // What stays from term to term, and may be read by any thread.
@@ -225,6 +226,7 @@ class Admission {
     std::size_t ids_max() const;          // in tables, whatever the streams: what dedup_memory has room for
     std::size_t request_ids_max() const;  // above: too_large
     void share_dedup_memory();
+    void note_dedup_memory_needed(std::size_t wanted_bytes);
     StreamState* find(ObjectId id);
     void define(StreamAdmission&& admission);
     void alter(StreamState& state, StreamAdmission&& altered);
@@ -257,6 +259,7 @@ class Admission {
     bool expiry_paused_ = false;
     std::int64_t next_tick_ms_ = INT64_MAX;  // the least of the streams' tick_due_ms
     std::int64_t next_share_us_ = 0;
+    std::size_t warned_dedup_memory_ = 0;  // the size that the last warning advised
 };
 
 }  // namespace weir::replica

@@ -25,7 +25,8 @@ Result<consensus::NodeId> own_id(const consensus::Restored& restored, const std:
     consensus::Membership members = restored.membership;
     for (const auto& entry : restored.entries)
         if (entry.type == consensus::EntryType::change) members = TRY(consensus::Membership::decode(entry.payload));
-    if (members.voters.size() + members.learners.size() <= 1) return 1;  // it is new, or has always been alone
+    if (members.voters.empty()) return 1;  // it is new
+    if (members.voters.size() == 1 && members.learners.empty()) return members.voters[0].id;
     std::string names;
     for (const auto* list : {&members.voters, &members.learners}) {
         for (const auto& member : *list) {
@@ -84,6 +85,12 @@ Result<std::unique_ptr<RaftLoop>> RaftLoop::start(Options options, Clock& clock,
     group.commit_notice_ms = commit_notice_ms;
     group.seed = loop->options_.seed;
     group.payload = [raw = loop.get()](LogIndex index) { return raw->payload_at(index); };
+    group.applied = loop->options_.applied;
+    if (loop->outputs_.peers.silent_ms) {
+        group.silent_ms = [raw = loop.get()](consensus::NodeId id, bool as_leader) {
+            return raw->outputs_.peers.silent_ms(raw->member(id), as_leader);
+        };
+    }
     consensus::Effects effects;
     loop->group_ = TRY(consensus::Group::start(group, restored, loop->now_ms(), effects));
     // Once a checkpoint covers the entry that made the group, only the file headers know its members.
@@ -116,7 +123,8 @@ void RaftLoop::carry_out(consensus::Effects&& effects, const std::shared_ptr<con
         outputs_.flush(std::move(job));
     }
     for (const auto& peer : effects.behind)
-        outputs_.peers.is_behind(member(peer.id), start_.checkpoint_index);
+        outputs_.peers.is_behind(member(peer.id), std::max(start_.checkpoint_index, peer.lost_up_to));
+    if (effects.is_contradicted && outputs_.peers.is_contradicted) outputs_.peers.is_contradicted();
     for (auto& message : effects.messages)
         outgoing_.push_back({hard_states_begun_, std::move(message)});
     send_due();
@@ -231,6 +239,10 @@ void RaftLoop::publish_view() {
 void RaftLoop::change_members(message::Change&& change) {
     consensus::Effects effects;
     const auto propose = [&]() -> Status {
+        if (change.planned_for && *change.planned_for != group_->membership_at(group_->last_index()))
+            return Error{Errc::conflict, "the membership has changed in the meantime"};
+        if (change.kind == message::Change::Kind::roster)
+            return group_->set_roster(std::move(change.roster), now_ms(), effects);
         if (change.kind == message::Change::Kind::promote) return group_->promote(change.member.id, now_ms(), effects);
         if (change.kind == message::Change::Kind::remove) return group_->remove(change.member.id, now_ms(), effects);
         TRY(group_->add_learner(change.member.address, now_ms(), effects));
@@ -444,6 +456,14 @@ void RaftLoop::on_message(RaftMessage&& any) {
             CHECK(m.bytes > 0 && self.options_.keep_bytes > 0);
             self.options_.keep_bytes = m.bytes;
             self.keep_from_ = m.from;
+        }
+        void operator()(message::ListUncommitted&& m) const {
+            std::vector<log::RecoveredEntry> entries;
+            for (const InFlight& flight : self.in_flight_) {
+                if (!flight.is_persisted) break;
+                entries.push_back({flight.index, flight.term, static_cast<std::uint8_t>(flight.type), flight.place});
+            }
+            m.done(self.committed(), std::move(entries));
         }
         void operator()(message::GiveUp&&) const { self.give_up(); }
         void operator()(message::Abstain&& m) const {

@@ -23,6 +23,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 #include <variant>
@@ -80,10 +81,16 @@ struct Abstain {  // the disk does not write: others should lead; false: it does
     bool from_leading = false;
 };
 struct Change {  // of the membership: see consensus::Group::add_learner()
-    enum class Kind : std::uint8_t { add, promote, remove };
+    enum class Kind : std::uint8_t { add, promote, remove, roster };
     Kind kind = Kind::add;
-    consensus::Membership::Member member;  // add: its address; else its id
+    consensus::Membership::Member member;  // add: its address; promote, remove: its id
     std::function<void(Status)> proposed = nullptr;
+    consensus::Roster roster = {};
+    // The membership that it was planned for. If the log has another one by now, it fails with conflict.
+    std::optional<consensus::Membership> planned_for = std::nullopt;
+};
+struct ListUncommitted {  // `done` gets the commit index, and the entries after it that are on this node's disk
+    std::function<void(LogIndex, std::vector<log::RecoveredEntry>)> done;
 };
 struct KeepLog {              // for peers that come back
     std::uint64_t bytes = 1;  // in the place of Options::keep_bytes; above 0
@@ -98,7 +105,7 @@ struct Checkpointed {  // apply: everything up to here is in the checkpoint
 
 using RaftMessage = std::variant<message::Propose, message::WaitOn, message::Persisted, message::Checkpointed,
                                  message::FromPeer, message::Confirm, message::HandOver, message::Abstain,
-                                 message::Change, message::KeepLog, message::GiveUp>;
+                                 message::Change, message::KeepLog, message::GiveUp, message::ListUncommitted>;
 
 // The group as the raft loop saw it a few milliseconds ago, for other threads.
 struct RaftView {
@@ -112,8 +119,12 @@ struct PeerLinks {
     using Member = consensus::Membership::Member;
     std::function<void(const Member&, std::string&&)> send = nullptr;  // may drop the message
     std::function<bool(const Member&)> reaches = nullptr;              // false: send() would drop it
-    // The member needs entries from before `log_start`, which this leader no longer has. Repeated every second.
-    std::function<void(const Member&, LogIndex log_start)> is_behind = nullptr;
+    // The member needs a copy that reaches `index`: this leader no longer has the entries that it lacks, or it has lost
+    // entries that it had acknowledged. Repeated at least every second.
+    std::function<void(const Member&, LogIndex index)> is_behind = nullptr;
+    // These two may be null. See consensus::GroupOptions::silent_ms and consensus::Effects::is_contradicted.
+    std::function<std::uint64_t(const Member&, bool as_leader)> silent_ms = nullptr;
+    std::function<void()> is_contradicted = nullptr;
 };
 
 class RaftLoop {

@@ -189,7 +189,7 @@ std::string CopyRequest::encode() const {
 Result<CopyRequest> CopyRequest::decode(std::string_view bytes) {
     WireReader in(bytes);
     CopyRequest request{static_cast<Kind>(in.u8()), std::string(in.bytes()), LogIndex(in.u64()), in.u32(), in.u64()};
-    if (!in.ok() || !in.at_end() || request.kind < Kind::open || request.kind > Kind::close ||
+    if (!in.ok() || !in.at_end() || request.kind < Kind::open || request.kind > Kind::open_with_log ||
         request.name.size() > copy_name_bytes_max)
         return Error{Errc::invalid_argument, "this is not a request of `weir backup create`, or of another version"};
     return request;
@@ -238,7 +238,7 @@ Result<std::string> read_piece(os::Disk& disk, const std::string& dir, const Cop
 }
 
 Status install_copy(os::Disk& disk, const std::string& data_dir, ShardId shard, log::WalOptions wal_options,
-                    std::uint64_t incarnation) {
+                    std::uint64_t incarnation, const std::function<Status(log::Wal&)>& then) {
     const std::string from = incoming_dir(data_dir), to = shard_dir(data_dir, shard);
     const std::optional<CopyManifest> manifest = TRY(read_complete(disk, from));
     if (!manifest) return {};
@@ -247,7 +247,7 @@ Status install_copy(os::Disk& disk, const std::string& data_dir, ShardId shard, 
     log::RecoveredShard own;
     own.start.incarnation = incarnation;
     if (const auto at = wal->recovered().find(shard); at != wal->recovered().end()) own = at->second;
-    if (manifest->point.index < own.last_index()) {
+    if (manifest->point.index < own.start.checkpoint_index) {
         TRY(unmark_complete(disk, from));
         return Error{Errc::conflict, from + " held a copy that is older than this node's log: start the node again"};
     }
@@ -257,7 +257,7 @@ Status install_copy(os::Disk& disk, const std::string& data_dir, ShardId shard, 
     TRY(disk.make_dirs(to));
     const std::set<std::string> folders = TRY(make_folders(disk, to, *manifest));
     for (const CopyManifest::File& file : manifest->files)
-        TRY(disk.link(from + "/files/" + file.path, to + '/' + file.path));
+        if (file.path != log_rest_file) TRY(disk.link(from + "/files/" + file.path, to + '/' + file.path));
     for (const std::string& folder : folders)
         TRY(disk.sync_dir(folder));
 
@@ -266,6 +266,7 @@ Status install_copy(os::Disk& disk, const std::string& data_dir, ShardId shard, 
     TRY(wal->append_start(shard, {own.start.incarnation, restored.term, restored.vote, restored.membership.encode(),
                                   restored.checkpoint_index, restored.checkpoint_term}));
     TRY(wal->sync());
+    if (then) TRY(then(*wal));
     TRY(unmark_complete(disk, from));
     return disk.remove_tree(from);
 }

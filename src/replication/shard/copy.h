@@ -1,7 +1,7 @@
 // A copy of a shard: whole files with checksums, as of one log entry. A node that is new, damaged or too far behind
 // gets one from another node (copy_server.h), and a backup is one.
 //
-//   <dir>/files/...   the files
+//   <dir>/files/...   the files; log.rest, if there is one, has the entries that follow: {term u64 | type u8 | payload}
 //   <dir>/complete    the manifest, written last: without it the copy was interrupted
 //
 //   manifest: "weircopy" | format u32 | index u64 | term u64 | append time i64 | hash seed u64 | membership |
@@ -28,6 +28,7 @@
 namespace weir::shard {
 
 constexpr std::size_t copy_piece_bytes = 4 * limits::mib;
+constexpr std::string_view log_rest_file = "log.rest";
 
 struct CopyManifest {
     struct File {
@@ -52,6 +53,7 @@ struct CopyRequest {
         open = 1,  // answer: the manifest of a copy that reaches `at_least`; `building` until that is ready
         read,      // answer: up to copy_piece_bytes of a file
         close,
+        open_with_log,  // as open, and with the entries that the sender does not know to be committed
     };
     Kind kind = Kind::open;
     std::string name;  // of this copy, chosen by the receiver
@@ -99,10 +101,10 @@ inline std::string shard_dir(const std::string& data_dir, ShardId shard) {
 }
 
 // Installs the complete copy in incoming_dir(), if there is one, in the place of the shard, which must not be open. The
-// node keeps its own term and vote. `incarnation`: for a log that is made now.
-// Errors: conflict (the copy ends before the node's own log, whose entries it may have acknowledged: the copy is
-// discarded), corrupt, disk_full, io.
+// node keeps its own term and vote, and its later entries if they continue the copy. `incarnation`: for a log that is
+// made now. `then`: more to do before the copy is removed.
+// Errors: conflict (the copy ends before the node's own log begins, and is discarded), corrupt, disk_full, io.
 Status install_copy(os::Disk& disk, const std::string& data_dir, ShardId shard, log::WalOptions wal_options,
-                    std::uint64_t incarnation);
+                    std::uint64_t incarnation, const std::function<Status(log::Wal&)>& then = nullptr);
 
 }  // namespace weir::shard

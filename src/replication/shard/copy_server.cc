@@ -1,6 +1,7 @@
 #include "shard/copy_server.h"
 
 #include "obs/log.h"
+#include "shard/new_log.h"
 
 #include <algorithm>
 #include <utility>
@@ -29,7 +30,8 @@ Status CopyServer::clear() {
 Result<std::string> CopyServer::answer(const CopyRequest& request) {
     const auto copy = std::ranges::find(copies_, request.name, &Copy::name);
     if (copy != copies_.end()) copy->asked_us = clock_.monotonic_us();
-    if (request.kind == CopyRequest::Kind::open) return open(copy, request);
+    if (request.kind == CopyRequest::Kind::open || request.kind == CopyRequest::Kind::open_with_log)
+        return open(copy, request);
     if (copy == copies_.end())
         return Error{Errc::not_found,
                      "the server no longer has this copy: it was restarted, or not asked for too long"};
@@ -61,18 +63,26 @@ Result<std::string> CopyServer::open(Copies::iterator copy, const CopyRequest& r
         return Error{Errc::disk_full, "the server's disk has no room to prepare a copy: free some space there"};
     TRY(disk_.make_dirs(dir_of(++last_number_)));
     copies_.push_back({request.name, last_number_, now_us});
-    shard_.order(last_number_, {&disk_, dir_of(last_number_), committed, nullptr});
+    const auto& order = request.kind == CopyRequest::Kind::open ? shard_.order : shard_.order_with_log;
+    order(last_number_, {&disk_, dir_of(last_number_), committed, nullptr});
     return preparing;
 }
 
-void CopyServer::laid_out(std::uint64_t number, Result<apply::CopyPoint> point) {
+void CopyServer::laid_out(std::uint64_t number, Result<apply::CopyPoint> point, std::vector<log::RecoveredEntry> rest) {
     const auto copy = std::ranges::find(copies_, number, &Copy::number);
-    if (copy != copies_.end()) copy->manifest = point ? list_files(*copy, point.value()) : point.error();
+    if (copy != copies_.end())
+        copy->manifest = point ? list_files(*copy, point.value(), std::move(rest)) : point.error();
     if (copy == copies_.end() || !*copy->manifest) (void)disk_.remove_tree(dir_of(number));
 }
 
 // The last segments still grow, so their sizes are fixed here.
-Result<CopyManifest> CopyServer::list_files(const Copy& copy, apply::CopyPoint point) {
+Result<CopyManifest> CopyServer::list_files(const Copy& copy, apply::CopyPoint point,
+                                            std::vector<log::RecoveredEntry> rest) {
+    // A majority may have come back since `rest` was listed, and committed some of it, or other entries.
+    const auto at_point = std::ranges::find(rest, point.index, &log::RecoveredEntry::index);
+    if (at_point != rest.end() && at_point->term == point.term) rest.erase(rest.begin(), at_point + 1);
+    if (!rest.empty() && rest.front().index > point.index)
+        TRY(write_log_rest(disk_, options_.data_dir + "/wal", rest, dir_of(copy.number)));
     CopyManifest manifest{point, options_.hash_seed, shard_.members_at(point.index), {}};
     for (std::string& path : TRY(apply::files_below(disk_, dir_of(copy.number)))) {
         const std::uint64_t bytes = TRY(TRY(disk_.open(dir_of(copy.number) + '/' + path, os::OpenMode::read))->size());
@@ -86,7 +96,10 @@ Result<CopyManifest> CopyServer::list_files(const Copy& copy, apply::CopyPoint p
 Status CopyServer::sum_piece(Copy& copy) {
     CopyManifest& manifest = copy.manifest->value();
     CopyManifest::File& file = manifest.files[copy.summed_files];
-    if (file.bytes > 0) {
+    if (const auto known = segments_.find(file.path); known != segments_.end() && known->second.bytes == file.bytes) {
+        file.checksum = known->second.checksum;
+        copy.summed_bytes = file.bytes;
+    } else if (file.bytes > 0) {
         const CopyRequest next{CopyRequest::Kind::read, {}, {}, copy.summed_files, copy.summed_bytes};
         const std::string piece = TRY(read_piece(disk_, dir_of(copy.number), manifest, next));
         file.checksum = add_to_checksum(file.checksum, piece);
@@ -95,7 +108,14 @@ Status CopyServer::sum_piece(Copy& copy) {
     if (copy.summed_bytes < file.bytes) return {};
     copy.summed_files++;
     copy.summed_bytes = 0;
+    if (!copy.is_summing()) remember_checksums(manifest);
     return {};
+}
+
+void CopyServer::remember_checksums(const CopyManifest& manifest) {
+    segments_.clear();
+    for (const CopyManifest::File& file : manifest.files)
+        if (file.path.ends_with(".log")) segments_.emplace(file.path, file);
 }
 
 bool CopyServer::step() {

@@ -11,8 +11,10 @@
 #include <cstdint>
 #include <functional>
 #include <list>
+#include <map>
 #include <optional>
 #include <string>
+#include <vector>
 
 namespace weir::shard {
 
@@ -29,6 +31,8 @@ class CopyServer {
         std::function<consensus::Membership(LogIndex)> members_at;
         // To apply, with `done` still to be set: its result must come back through laid_out().
         std::function<void(std::uint64_t number, apply::CopyOrder&&)> order;
+        // The same for a copy with the rest of the log: laid_out() also gets the entries after the commit index.
+        std::function<void(std::uint64_t number, apply::CopyOrder&&)> order_with_log = nullptr;
     };
     CopyServer(Options options, os::Disk& disk, Clock& clock, Shard shard);
 
@@ -37,7 +41,7 @@ class CopyServer {
     // Errors: building (ask again), overloaded (too many copies), not_found (this one has expired), disk_full, and
     // those of read_piece().
     Result<std::string> answer(const CopyRequest& request);
-    void laid_out(std::uint64_t number, Result<apply::CopyPoint> point);
+    void laid_out(std::uint64_t number, Result<apply::CopyPoint> point, std::vector<log::RecoveredEntry> rest = {});
     // Works on checksums for a few milliseconds, and removes copies that nobody asks for. True: there is more to do.
     bool step();
 
@@ -55,8 +59,9 @@ class CopyServer {
     using Copies = std::list<Copy>;
 
     Result<std::string> open(Copies::iterator copy, const CopyRequest& request);
-    Result<CopyManifest> list_files(const Copy& copy, apply::CopyPoint point);
+    Result<CopyManifest> list_files(const Copy& copy, apply::CopyPoint point, std::vector<log::RecoveredEntry> rest);
     Status sum_piece(Copy& copy);
+    void remember_checksums(const CopyManifest& manifest);
     void remove(Copies::iterator copy);
     std::string dir_of(std::uint64_t number) const;
 
@@ -66,6 +71,8 @@ class CopyServer {
     Shard shard_;
     Copies copies_;
     std::uint64_t last_number_ = 0;
+    // Of the segments in the last copy, by path. A segment only grows, so its size tells whether it has changed.
+    std::map<std::string, CopyManifest::File> segments_;
 };
 
 }  // namespace weir::shard

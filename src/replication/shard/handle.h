@@ -3,6 +3,7 @@
 #pragma once
 
 #include "base/ids.h"
+#include "base/logs.h"
 #include "base/result.h"
 #include "log/changes.h"
 #include "replica/ingest.h"
@@ -63,6 +64,7 @@ class Handle {
         return Error{Errc::disk_full, "the disk is full: events are refused until there is room; reads continue"};
     }
     virtual LogIndex committed() const = 0;
+    virtual Logs logs() const { return {}; }  // the same for as long as the shard is open
     // No client can have seen an entry beyond this, as far as this node knows.
     virtual LogIndex known_end() const { return committed(); }
     // What a read that begins now has to see: all that was committed anywhere. Blocks; errors: nobody could tell in

@@ -122,6 +122,7 @@ class Shard final : public LocalShard {
     bool ready() const override { return admission_->ready() && (!is_raising_format_ || disk_full()); }
     bool disk_full() const override { return admission_->board().disk_full; }
     LogIndex committed() const override { return raft_->committed(); }
+    Logs logs() const override { return logs_; }
     LogIndex visible() const override { return LogIndex(visible_.value()); }
     bool wait_visible(LogIndex index, std::chrono::milliseconds timeout) override {
         return visible_.wait_for(index.value, timeout);
@@ -155,7 +156,8 @@ class Shard final : public LocalShard {
     void drive_raft();
     void raft_thread();
     void watch_disk();
-    void order_copy(std::uint64_t number, apply::CopyOrder&& order);
+    void order_copy(std::uint64_t number, apply::CopyOrder&& order, std::vector<log::RecoveredEntry> rest = {});
+    void order_copy_with_log(std::uint64_t number, const apply::CopyOrder& order);
     void copy_thread();
     void drive_flusher();
     void flusher_thread();
@@ -198,6 +200,7 @@ class Shard final : public LocalShard {
     std::atomic<Format> format_{Format::v2};
     std::atomic<bool> is_raising_format_{false};
     LogIndex applied_before_;  // this start
+    Logs logs_;
     os::Bell raft_bell_, flusher_bell_;
     os::Progress visible_;
     std::atomic<std::int64_t> last_append_ms_{0};
@@ -235,7 +238,9 @@ Status Shard::open(obs::Metrics& metrics,
         CopyServer::Shard{
             .committed = [this] { return raft_->committed(); },
             .members_at = [this](LogIndex index) { return raft_->members_at(index); },
-            .order = [this](std::uint64_t number, apply::CopyOrder&& order) { order_copy(number, std::move(order)); }});
+            .order = [this](std::uint64_t number, apply::CopyOrder&& order) { order_copy(number, std::move(order)); },
+            .order_with_log = [this](std::uint64_t number,
+                                     apply::CopyOrder&& order) { order_copy_with_log(number, order); }});
     // A log that lost its end is refused before it is gone on with: what can still be saved of it stands behind that
     // end.
     auto wal =
@@ -284,6 +289,7 @@ Status Shard::open(obs::Metrics& metrics,
     if (const auto it = wal->recovered().find(options_.shard); it != wal->recovered().end()) recovered = it->second;
     wal->forget_recovered();
     raft_ = TRY(replica::RaftLoop::start(std::move(raft), clock_, disk_, wal_dir_, recovered, raft_outputs()));
+    logs_ = raft_->view()->latest.logs;
     const LogIndex wal_checkpoint = recovered.start.checkpoint_index;
     recovered = {};
 
@@ -572,9 +578,15 @@ void Shard::ask_for_copy(std::string_view request, const std::function<void(Resu
     if (!copy_inbox_.post(work, 1)) answer(Error{Errc::overloaded, "too many requests for copies are waiting"});
 }
 
-void Shard::order_copy(std::uint64_t number, apply::CopyOrder&& order) {
-    order.done = [this, number](const Result<apply::CopyPoint>& point) {
-        (void)copy_inbox_.post([this, number, point] { copies_->laid_out(number, point); });
+void Shard::order_copy_with_log(std::uint64_t number, const apply::CopyOrder& order) {
+    tell(replica::message::ListUncommitted{[this, number, order](LogIndex end, std::vector<log::RecoveredEntry> rest) {
+        order_copy(number, {order.disk, order.dir, end, nullptr}, std::move(rest));
+    }});
+}
+
+void Shard::order_copy(std::uint64_t number, apply::CopyOrder&& order, std::vector<log::RecoveredEntry> rest) {
+    order.done = [this, number, entries = std::move(rest)](const Result<apply::CopyPoint>& point) {
+        (void)copy_inbox_.post([this, number, point, entries] { copies_->laid_out(number, point, entries); });
     };
     (void)apply_inbox_.post(std::move(order));
     apply_inbox_.interrupt();

@@ -47,6 +47,8 @@ void register_metrics(obs::Metrics& metrics, const MetricSources& of) {
         [&admission] { return admission.answered_again.load(); });
     one("weir_dedup_memory_bytes", "Memory of the dedup index: tables, filters and fences.", false,
         [&admission] { return admission.dedup_memory_bytes.load(); });
+    one("weir_dedup_memory_needed_bytes", "The limits.dedup_memory that the ids of DEDUP WITHIN need now; leader only.",
+        false, [&admission] { return admission.dedup_memory_needed_bytes.load(); });
     one("weir_dedup_table_ids", "Dedup ids in memory that are not in the on-disk index yet.", false,
         [&admission] { return admission.dedup_table_ids.load(); });
     one("weir_wal_flushes_total", "fdatasync calls of the write-ahead log.", true,

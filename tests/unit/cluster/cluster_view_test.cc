@@ -32,7 +32,7 @@ void wipe(SeenNode& node) {
 }
 
 std::string next_change_of(const ClusterView& view) {
-    constexpr const char* kinds[] = {"add ", "promote ", "remove "};
+    constexpr const char* kinds[] = {"add ", "promote ", "remove ", "roster"};
     const auto change = view.next_change();
     return change ? kinds[static_cast<int>(change->kind)] + change->member.address : "none";
 }
@@ -194,6 +194,37 @@ TEST_CASE("view: a node is removed if a later membership lacks it, not if an ear
     CHECK(p.has_been_removed(3));
     CHECK(!p.has_been_removed(1));
     CHECK(!p.has_been_removed(4));
+}
+
+TEST_CASE("view: `node rm` leaves three voters and a majority that is up, and promotes a replica if it must") {
+    const Members list = Members::parse("n1@a:1,n2@b:1,n3@c:1").value();
+    std::vector<SeenNode> others = healthy_view().nodes;
+    const SeenNode own = others.front();
+    others.front() = {"n4", true, "", 0, "d4", true};
+    others.front().address = os::HostPort{"d", 1};
+    consensus::Membership members = healthy_view().members;
+    const auto after = [&](Command::Kind kind, const char* name) {
+        return ClusterView::of(own, others, members, list).roster_after({kind, name});
+    };
+    CHECK(ClusterView::of(own, others, members, list).state().waiting == std::vector<std::string>{"n4"});
+    CHECK(next_change_of(ClusterView::of(own, others, members, list)) == "none");
+    CHECK(after(Command::Kind::remove, "n3").error().code == Errc::conflict);
+    CHECK(after(Command::Kind::add_voter, "n5").error().code == Errc::not_found);
+
+    members.roster = after(Command::Kind::add_replica, "n4").value();
+    CHECK(next_change_of(ClusterView::of(own, others, members, list)) == "add n4 d4");
+    members.learners = {{4, "n4 d4"}};
+    others.front().report.phase = Report::Phase::serving;
+    others.front().report.wal_keep = 1;
+    CHECK(ClusterView::of(own, others, members, list).log_to_keep().bytes == 1'000);
+    CHECK(find_node(after(Command::Kind::remove, "n3").value(), "n4")->role == Role::voter);
+
+    others[0].is_reachable = false;
+    CHECK(after(Command::Kind::remove, "n3").error().code == Errc::conflict);
+    members.roster = after(Command::Kind::add_voter, "n4").value();
+    others[1].is_reachable = false;
+    CHECK(after(Command::Kind::remove, "n3").error().detail.find("no majority") != std::string::npos);
+    CHECK(after(Command::Kind::remove, "n2"));
 }
 
 TEST_CASE("choose_sender: a follower that knows the receiver and is up to date, else whoever can") {

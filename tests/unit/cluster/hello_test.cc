@@ -18,8 +18,9 @@ TEST_CASE("a hello is read as it was written, and no shorter one is") {
     hello.is_empty = false;
     hello.membership = {{1, "n1", random_id('1')}, {7, "n2", random_id('2')}};
     hello.format = hello.format_max = Format::v3;
+    const std::size_t old_size = hello.encode().size() - 12;  // as a program of format 2 sends it
+    hello.advertise = os::HostPort{"10.0.0.9", 7400};
     const std::string bytes = hello.encode();
-    const std::size_t old_size = bytes.size() - 8;  // as a program of format 2 sends it
     CHECK(Hello::decode(bytes.substr(0, old_size)).value().format_max == Format::v2);
     CHECK(bytes.size() < hello_bytes_max);
     CHECK(Hello::decode(bytes).value() == hello);
@@ -80,7 +81,7 @@ TEST_CASE("nodes that cannot work together say why, and both come to the same") 
     theirs.cluster_id = own.cluster_id;
     CHECK(conflict(own, theirs).empty());
     theirs.node = "n9";
-    CHECK(conflict(own, theirs).starts_with("n9 is not in this node's list"));
+    CHECK(conflict(own, theirs).empty());  // it may be waiting for `weir node add`
 }
 
 }  // namespace

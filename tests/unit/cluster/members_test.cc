@@ -47,9 +47,12 @@ TEST_CASE("a mistake in the list of nodes is named, with its place") {
     says({a, b, "n3@10.0.0.2:7400"}, 2, "has the same address as \"n2@10.0.0.2:7400\"");
     says({a, b, "n3\x1b[2J@10.0.0.2:7400"}, 2, "\"n3?[2J@10.0.0.2:7400\"");
     says({}, -1, "lists no node");
-    says({a, b}, -1, "lists two nodes: a cluster has three");
-    says({a, b, c, "n4@10.0.0.4:7400"}, -1, "lists more than three nodes");
-    CHECK_FALSE(Members::parse(""));
+    std::vector<std::string> many;
+    for (int i = 1; i <= 17; i++)
+        many.push_back("n" + std::to_string(i) + "@10.0.0.1:" + std::to_string(i));
+    says(many, -1, "lists more than 16 nodes");
+    CHECK(Members::parse(std::vector<std::string>{a, b, c}).value().can_found());
+    CHECK(!Members::parse(std::vector<std::string>{a, b}).value().can_found());
 }
 
 TEST_CASE("lists are compared as sets, and each difference is a sentence") {

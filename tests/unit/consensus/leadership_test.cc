@@ -49,6 +49,29 @@ TEST_CASE("G11: a leader begins with a barrier, also when all of its log is know
     CHECK(e.serves);
 }
 
+TEST_CASE("G14: no election while bytes arrive, however long the messages take; one as soon as they stop") {
+    Cluster c(14);
+    bool bytes_arrive = true;
+    for (auto& [id, n] : c.nodes) {
+        n->options.silent_ms = [&](NodeId, bool) { return bytes_arrive ? 0 : UINT64_MAX; };
+        c.restart(id);
+    }
+    Node& leader = c.elect();
+    c.run(300);
+    const auto time_passes = [&] {  // and no message gets through
+        for (const std::uint64_t until = c.now + 5'000; c.now < until; c.now += 10)
+            for (auto& [id, n] : c.nodes)
+                n->carry_out(n->group->timeout(c.now));
+    };
+    time_passes();
+    for (auto& [id, n] : c.nodes)
+        CHECK(n->group->leader() == leader.options.self);
+    bytes_arrive = false;
+    time_passes();
+    for (auto& [id, n] : c.nodes)
+        CHECK(n->group->leader() == 0);
+}
+
 TEST_CASE("a single node serves at once, and its restart adds nothing to the log") {
     Node node;
     CHECK(node.start(0).serves);

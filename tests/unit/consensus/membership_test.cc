@@ -50,6 +50,20 @@ TEST_CASE("the form of a membership with learners on disk (golden)") {
     CHECK(Membership::decode(m.encode()).value() == m);
 }
 
+TEST_CASE("a roster and earlier logs come back, and each log knows where it left the one before") {
+    Membership m = three();
+    m.roster = {{{"n4", "10.0.0.4:7400", 4, RosterNode::Role::replica}}, 5};
+    m.logs = {{77, LogIndex(10)}, {33, LogIndex(25)}};
+    const std::string bytes = m.encode();
+    CHECK(Membership::decode(bytes).value() == m);
+    for (std::size_t size = 0; size < bytes.size(); size++)
+        CHECK(!Membership::decode(bytes.substr(0, size)));
+    CHECK(current_log(m.logs) == 33);
+    CHECK(end_of_log(m.logs, 0) == LogIndex(10));
+    CHECK(end_of_log(m.logs, 77) == LogIndex(25));
+    CHECK(!end_of_log(m.logs, 5));
+}
+
 TEST_CASE("check: valid and invalid memberships") {
     CHECK(is_good(three()));
     CHECK(!is_good({}));

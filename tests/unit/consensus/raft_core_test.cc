@@ -58,7 +58,7 @@ struct Engine {
     }
     void timeout() {
         now_ms = raft_core_deadline_ms(core.get());
-        REQUIRE(raft_core_timeout(core.get(), now_ms, true, &update) == RAFT_CORE_OK);
+        REQUIRE(raft_core_timeout(core.get(), now_ms, true, false, &update) == RAFT_CORE_OK);
     }
     // Both rounds: the pre-vote, then the vote.
     void elect() {
@@ -190,6 +190,6 @@ TEST_CASE("G9: who is no voter votes, and stays what it was") {
     const raft_core_snapshot none{};
     raft_core_update update;
     REQUIRE(raft_core_start(core.get(), 1000, 1, 0, &none, 1, &first, 1, &update) == RAFT_CORE_OK);
-    REQUIRE(raft_core_timeout(core.get(), raft_core_deadline_ms(core.get()), true, &update) == RAFT_CORE_OK);
+    REQUIRE(raft_core_timeout(core.get(), raft_core_deadline_ms(core.get()), true, false, &update) == RAFT_CORE_OK);
     CHECK(!raft_core_is_candidate(core.get()));
 }

@@ -121,13 +121,14 @@ TEST_CASE("every route x every role: 401, 403 or an answer") {
     Door door(options);
     // From whom on each route answers. A route that is not listed here fails the test.
     const std::map<RouteId, std::string> from{
-        {RouteId::ingest, "w"},       {RouteId::sql, "r"},     {RouteId::streams, "r"},    {RouteId::stream, "r"},
-        {RouteId::events, "r"},       {RouteId::event, "r"},   {RouteId::histogram, "r"},  {RouteId::views, "r"},
-        {RouteId::queries, "r"},      {RouteId::query, "r"},   {RouteId::save_query, "w"}, {RouteId::drop_query, "w"},
-        {RouteId::cluster, "r"},      {RouteId::metrics, "r"}, {RouteId::tail, "r"},       {RouteId::view_tail, "r"},
-        {RouteId::socket, "r"},       {RouteId::history, "r"}, {RouteId::livez, "all"},    {RouteId::readyz, "all"},
-        {RouteId::home, "all"},       {RouteId::shell, "all"}, {RouteId::asset, "all"},    {RouteId::reload, "a"},
-        {RouteId::replace_node, "a"}, {RouteId::lead, "a"},    {RouteId::backup, "a"}};
+        {RouteId::ingest, "w"},   {RouteId::sql, "r"},         {RouteId::streams, "r"},      {RouteId::stream, "r"},
+        {RouteId::events, "r"},   {RouteId::event, "r"},       {RouteId::histogram, "r"},    {RouteId::views, "r"},
+        {RouteId::queries, "r"},  {RouteId::query, "r"},       {RouteId::save_query, "w"},   {RouteId::drop_query, "w"},
+        {RouteId::cluster, "r"},  {RouteId::metrics, "r"},     {RouteId::tail, "r"},         {RouteId::view_tail, "r"},
+        {RouteId::socket, "r"},   {RouteId::history, "r"},     {RouteId::livez, "all"},      {RouteId::readyz, "all"},
+        {RouteId::home, "all"},   {RouteId::shell, "all"},     {RouteId::asset, "all"},      {RouteId::reload, "a"},
+        {RouteId::add_node, "a"}, {RouteId::remove_node, "a"}, {RouteId::replace_node, "a"}, {RouteId::lead, "a"},
+        {RouteId::backup, "a"}};
     const std::string order = "rwa";
     for (const Route& route : routes) {
         std::string target(route.pattern);

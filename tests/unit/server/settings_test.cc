@@ -407,8 +407,12 @@ TEST_CASE("the root key's file gives one more admin") {
         INFO(told);
         CHECK(told == "WEIR_AUTH_ROOT_KEY_FILE: " + path + want);
     };
-    write("0123456789abcdef0123", mine | std::filesystem::perms::group_read);
+    write("0123456789abcdef0123", mine | std::filesystem::perms::others_read);
     says(" can be read by others: chmod 600 it");
+    write("0123456789abcdef0123", mine | std::filesystem::perms::group_write);
+    says(" is open to others: chmod 600 it");
+    write("0123456789abcdef0123", mine | std::filesystem::perms::group_read);  // as Kubernetes mounts a secret
+    CHECK(mistakes({}, environment).empty());
     write("0123456789abcdef012", mine);
     says(" holds a key that can be guessed: 20 letters at least (openssl rand -hex 32)");
     for (const std::string& text : {std::string(), std::string("two words that are long enough"),
@@ -529,10 +533,14 @@ TEST_CASE("a cluster needs its three nodes, this one among them") {
               .settings.cluster_nodes.size() == 3);
 
     CHECK(mistakes({{"--cluster", three}, {"--node-id", "n4"}}) ==
-          "--cluster does not list this node, n4: set its name with --node-id (node.id)");
-    CHECK(
-        mistakes({{"--cluster", "n1@127.0.0.1:7401,n2@127.0.0.1:7402"}}).find("lists two nodes: a cluster has three") !=
-        std::string::npos);
+          "--cluster does not list this node, n4: set its name with --node-id (node.id). A node that joins an "
+          "existing cluster sets --advertise (cluster.advertise)");
+    const TextMap later{{"--cluster", three}, {"--node-id", "n4"}, {"--advertise", "127.0.0.1:7404"}};
+    CHECK(load_settings(later, {}).value().settings.peer_listen == "127.0.0.1:7404");
+    CHECK(mistakes(later, {{"WEIR_CLUSTER_SECRET", "short"}}) ==
+          "WEIR_CLUSTER_SECRET can be guessed: use at least 20 characters (openssl rand -hex 32)");
+    CHECK(mistakes({{"--cluster", "n1@127.0.0.1:7401,n2@127.0.0.1:7402"}})
+              .find("lists 2 nodes: a new cluster has three") != std::string::npos);
     CHECK(mistakes({}, {}, "[cluster]\nnodes = [\"n1@127.0.0.1:1\", \"n2@127.0.0.1\", \"n3@127.0.0.1:3\"]") ==
           "w.toml:2: cluster.nodes: expected three nodes such as "
           "n1@10.0.0.1:7400,n2@10.0.0.2:7400,n3@10.0.0.3:7400; \"n2@127.0.0.1\" has no port: add one, such as :7400");

@@ -62,7 +62,7 @@ TEST_CASE("copy: a manifest with any changed byte, or a path that leaves its fol
 TEST_CASE("copy: a request of an unknown kind or length is refused") {
     const std::string bytes = CopyRequest{CopyRequest::Kind::read, "a", LogIndex(1), 2, 3}.encode();
     CHECK(ok(CopyRequest::decode(bytes)).offset == 3);
-    for (const std::string& wrong : {bytes.substr(0, bytes.size() - 1), bytes + 'x', '\4' + bytes.substr(1),
+    for (const std::string& wrong : {bytes.substr(0, bytes.size() - 1), bytes + 'x', '\5' + bytes.substr(1),
                                      CopyRequest{CopyRequest::Kind::open, std::string(129, 'a')}.encode()})
         CHECK(error_of(CopyRequest::decode(wrong)) == "invalid_argument");
 }
@@ -97,14 +97,26 @@ TEST_CASE("copy: a new node gets its log from it, and a file larger than a piece
     CHECK(log_on(disk).start.term == Term(3));
 }
 
-TEST_CASE("copy: one that ends before the node's own log is discarded, because the node may have acknowledged that") {
+TEST_CASE("copy: a node keeps its later entries if they continue the copy, because it may have acknowledged them") {
+    for (const Term term : {Term(2), Term(3)}) {
+        CopySender sender;
+        sender.point.term = term;
+        os::SimDisk disk(1, {});
+        make_receiver(disk, 23);
+        ok(get_copy(sender, disk));
+        CHECK(read_files(disk, "d/shards/0") == sender.files);
+        CHECK(log_on(disk).last_index() == LogIndex(term == Term(2) ? 23 : 20));
+    }
+}
+
+TEST_CASE("copy: one that ends before the node's own log begins is discarded") {
     CopySender sender;
     os::SimDisk disk(1, {});
-    make_receiver(disk, 21);
+    ok(get_copy(sender, disk));
+    sender.point.index = LogIndex(19);
     CHECK(error_of(get_copy(sender, disk)) == "conflict");
     ok(install(disk));  // the next start
-    CHECK(read_files(disk, "d/shards/0") == older_files());
-    CHECK(log_on(disk).last_index() == LogIndex(21));
+    CHECK(log_on(disk).last_index() == LogIndex(20));
 }
 
 TEST_CASE("copy: two files that each end with their own CRC are told apart") {

@@ -54,6 +54,7 @@ export default function ClusterPage() {
           return (
             <>
               <Headline d={d} isStale={data.error.value !== undefined} />
+              <Changes d={d} />
               {many && <div class="nodes">{d.nodes.map((n) => <Member key={n.name} n={n} isOwn={n === own} started={details?.started.get(n.name)} />)}</div>}
               {many && <Elections d={d} />}
               {own && <OwnNode n={own} isAlone={!many} details={details} past={history.data.value} />}
@@ -80,7 +81,17 @@ function Headline({ d, isStale }: { d: Looked; isStale: boolean }) {
   );
 }
 
-const tones = { leader: "ok", follower: "ok", copying: "warn", away: "err" } as const;
+function Changes({ d }: { d: Looked }) {
+  const changing = d.nodes.filter((n) => n.change).map((n) => `${n.name} is ${n.change}`);
+  return (
+    <>
+      {changing.length > 0 && <Says tone="warn" head={`${changing.join(", ")}.`}>The change continues by itself, also after a restart. Keep all machines running until it has finished.</Says>}
+      {d.waiting?.map((name) => <Says key={name} tone="ok" head={`${name} is waiting to join.`}>Run <code>weir node add {name}</code> for a replica, with <code>--vote</code> for a voter.</Says>)}
+    </>
+  );
+}
+
+const tones = { leader: "ok", follower: "ok", replica: "ok", copying: "warn", away: "err" } as const;
 
 function Member({ n, isOwn, started }: { n: ClusterNode; isOwn: boolean; started: string | undefined }) {
   const since = f.millis(started);
@@ -88,7 +99,7 @@ function Member({ n, isOwn, started }: { n: ClusterNode; isOwn: boolean; started
     <section class={`panel member ${n.role}`} aria-label={`Node ${n.name}`}>
       <div class="panel-head">
         <h2>{n.name}</h2>
-        <Status tone={tones[n.role]}>{n.role}{n.role === "follower" && !n.voter && ", no vote yet"}</Status>
+        <Status tone={tones[n.role]}>{n.role}{n.change && `, ${n.change}`}</Status>
         <span class="spring" />
         {isOwn && <span class="dim">serves this page</span>}
       </div>
@@ -99,7 +110,8 @@ function Member({ n, isOwn, started }: { n: ClusterNode; isOwn: boolean; started
         <dt>Address</dt><dd>{n.address || "unknown"}</dd>
         <dt>Version</dt><dd>{n.version ? `weir ${n.version}` : "unknown"}</dd>
         {n.problem && <><dt>Problem</dt><dd>{n.problem}</dd></>}
-        {n.role === "away" && <><dt>What to do</dt><dd>Start it again, and it catches up by itself. If its data is lost, run <code>weir node replace {n.name}</code>.</dd></>}
+        {n.warning && <><dt>Warning</dt><dd>{n.warning}</dd></>}
+        {n.role === "away" && !n.change && <><dt>What to do</dt><dd>Start it again, and it catches up by itself. If its data is lost, run <code>weir node replace {n.name}</code>.</dd></>}
       </dl>
     </section>
   );
@@ -207,7 +219,7 @@ function Three() {
   return (
     <section class="panel">
       <div class="panel-head"><h2>Three nodes survive the loss of one</h2></div>
-      <p class="three dim">Start the same program on three machines with the same list of nodes: see <Link to="/manual/cluster">Running three nodes</Link>. To try it on one machine, run <code>weir demo --nodes 3</code>.</p>
+      <p class="three dim">Start the same program on three machines with the same list of nodes: see <Link to="/manual/cluster">Running a cluster</Link>. To try it on one machine, run <code>weir demo --nodes 3</code>.</p>
     </section>
   );
 }

@@ -62,7 +62,7 @@ function Stream({ name, rest }: PageProps & { name: string }) {
       curl: to ? curlOf(`${path}/events`, { options: `-G -d limit=10000${asked}` }) : curlOf(`${path}/tail`, { options: asked && `-G${asked}` }),
       cli: cliOf(`tail ${shell(name)}${to ? "" : " -f"}${from === "end" ? "" : ` --from ${shell(from)}`}${where && ` --where ${shell(where)}`}`),
       // SQL knows no cursors.
-      sql: /^\d+:/.test(from) ? undefined : `SELECT * FROM ${ident(name)}${everything && ` WHERE ${everything}`} ORDER BY _append_time ${to ? "LIMIT 10000" : "DESC LIMIT 100"}`,
+      sql: /^\d+(\.\d+)?:/.test(from) ? undefined : `SELECT * FROM ${ident(name)}${everything && ` WHERE ${everything}`} ORDER BY _append_time ${to ? "LIMIT 10000" : "DESC LIMIT 100"}`,
     };
   };
   if (info.error.value && !info.data.value) return (

@@ -6,13 +6,24 @@
 #include "record/time.h"
 #include "server/identity.h"
 #include "shard/copy.h"
+#include "shard/new_log.h"
 
 #include <algorithm>
+#include <array>
+#include <cctype>
 #include <cstdio>
+#include <filesystem>
 #include <optional>
+#include <string_view>
+#include <system_error>
 
 namespace weir::cli {
 namespace {
+
+// Written before anything else, so that only a folder of our own is ever continued.
+constexpr std::string_view backup_marker = "weir-backup";
+constexpr std::string_view backup_marker_text =
+    "This folder is a Weirhouse backup. Check it with `weir backup verify`, and put no other files into it.\n";
 
 // On a terminal only: one line that is drawn again and again, and removed at the end.
 class ProgressBar {
@@ -70,14 +81,38 @@ Result<shard::CopyManifest> read_backup(os::Disk& disk, const std::string& dir) 
     return Error{Errc::not_found, "there is no backup in " + dir};
 }
 
-Status check_backup_folder(os::Disk& disk, const std::string& dir) {
-    if (!TRY(disk.exists(dir))) return {};
-    for (const std::string& name : TRY(disk.list(dir))) {
-        if (name == "complete") return Error{Errc::conflict, dir + " holds a backup already: choose a new folder"};
-        if (name != "files" && name != "complete.tmp" && name != "lost+found")
-            return Error{Errc::conflict, dir + " is not empty: choose a new folder"};
+// `path`: below the backup's folder.
+bool is_part_of_backup(const std::string& path) {
+    constexpr std::array<std::string_view, 8> fixed = {"weir-backup",   "complete.tmp",        "files",
+                                                       "files/view.db", "files/log.rest",      "files/streams",
+                                                       "files/state",   "files/state/data.mdb"};
+    constexpr std::string_view streams = "files/streams/";
+    if (!path.starts_with(streams)) return std::ranges::count(fixed, path) > 0;
+    return apply::is_shard_path(path) && std::isdigit(static_cast<unsigned char>(path[streams.size()])) != 0;
+}
+
+// Continuing a backup replaces and removes files, so the folder may hold nothing but what an earlier attempt wrote.
+Status claim_backup_folder(os::Disk& disk, const std::string& dir) {
+    namespace fs = std::filesystem;
+    TRY(disk.make_dirs(dir));
+    const std::string marker = dir + '/' + std::string(backup_marker);
+    if (TRY(disk.exists(dir + "/complete")))
+        return Error{Errc::conflict, dir + " holds a backup already: choose a new folder"};
+    const auto marked = os::read_file(disk, marker, backup_marker_text.size());
+    const bool is_ours = marked && marked.value() == backup_marker_text;
+    std::error_code failed;
+    for (fs::recursive_directory_iterator at(dir, failed), end; !failed && at != end; at.increment(failed)) {
+        const std::string path = at->path().lexically_relative(dir).string();
+        const fs::file_status kind = at->symlink_status(failed);
+        if (path == "lost+found") {
+            at.disable_recursion_pending();
+        } else if (!is_ours || !is_part_of_backup(path) || !(fs::is_regular_file(kind) || fs::is_directory(kind))) {
+            return Error{Errc::conflict, dir + " is not empty, and " + printable(path) +
+                                             " in it is not part of an interrupted backup: choose a new folder"};
+        }
     }
-    return {};
+    if (failed) return Error{Errc::io, "cannot read " + dir + ": " + failed.message()};
+    return is_ours ? Status() : os::replace_file(disk, marker, backup_marker_text);
 }
 
 Result<shard::CopyManifest> verify_backup(const Console& console, const std::string& dir) {
@@ -96,8 +131,8 @@ Result<shard::CopyManifest> verify_backup(const Console& console, const std::str
 }
 
 // Until the folder `incoming` is gone, no server starts on the directory, and this can be run again.
-Result<shard::CopyManifest> restore_backup(const Console& console, const std::string& dir,
-                                           const std::string& data_dir) {
+Result<shard::CopyManifest> restore_backup(const Console& console, const std::string& dir, const std::string& data_dir,
+                                           bool holds_format) {
     const auto disk = os::make_real_disk();
     const shard::CopyManifest backup = TRY(read_backup(*disk, dir));
     TRY(disk->make_dirs(data_dir));
@@ -107,17 +142,19 @@ Result<shard::CopyManifest> restore_backup(const Console& console, const std::st
         return Error{Errc::conflict,
                      data_dir + " holds the data of a node: move it away, or choose another folder with --data"};
     }
-    const server::Identity identity =
-        TRY(server::make_identity(*disk, data_dir, backup.hash_seed, backup.point.format));
+    // The rest of a log may raise the format.
+    const bool has_rest = std::ranges::count(backup.files, shard::log_rest_file, &shard::CopyManifest::File::path) > 0;
+    const Format format = holds_format && !has_rest ? backup.point.format : format_newest;
+    const server::Identity identity = TRY(server::make_identity(*disk, data_dir, backup.hash_seed, format));
     const auto read = [&](const shard::CopyRequest& request) -> Result<std::string> {
         if (request.kind != shard::CopyRequest::Kind::read) return backup.encode();
         return shard::read_piece(*disk, dir + "/files", backup, request);
     };
     shard::CopyManifest manifest = TRY(fetch_copy(console, *disk, shard::incoming_dir(data_dir), read));
-    manifest.members = {{{1, consensus::GroupOptions().address}}};
     TRY(disk->remove_tree(data_dir + "/wal"));
-    TRY(shard::mark_complete(*disk, shard::incoming_dir(data_dir), manifest));
-    TRY(shard::install_copy(*disk, data_dir, ShardId(0), {}, server::incarnation_of(identity)));
+    const std::uint32_t log_number = format >= Format::v3 ? shard::log_number_of(os::random_u64()) : 0;
+    manifest.point.index =
+        TRY(shard::install_backup(*disk, data_dir, manifest, server::incarnation_of(identity), log_number));
     return manifest;
 }
 
@@ -146,7 +183,7 @@ Exit run_backup_create(const Console& console, Client& client, const std::string
         return Error{Errc::io, outcome.problem.detail};
     };
     const auto create = [&]() -> Result<shard::CopyManifest> {
-        TRY(check_backup_folder(*disk, dir));
+        TRY(claim_backup_folder(*disk, dir));
         shard::CopyManifest manifest = TRY(fetch_copy(console, *disk, dir, ask));
         TRY(shard::mark_complete(*disk, dir, manifest));
         return manifest;
@@ -155,7 +192,8 @@ Exit run_backup_create(const Console& console, Client& client, const std::string
     if (manifest && stale_ms >= 0) {
         console.say("warning: this node has had no contact with a majority of the cluster for " +
                     people_duration_ms(static_cast<double>(stale_ms)) +
-                    ", so the backup may miss acknowledged events: back up another node if one is running");
+                    ". The backup has its whole log, but may miss acknowledged events that only other nodes have: back "
+                    "up another node if one is running");
     }
     return problem ? report(console, *problem) : tell_backup(console, manifest, "backup written to " + dir);
 }
@@ -164,8 +202,9 @@ Exit run_backup_verify(const Console& console, const std::string& dir) {
     return tell_backup(console, verify_backup(console, dir), "the backup in " + dir + " is complete and intact");
 }
 
-Exit run_backup_restore(const Console& console, const std::string& dir, const std::string& data_dir) {
-    return tell_backup(console, restore_backup(console, dir, data_dir), "restored to " + data_dir);
+Exit run_backup_restore(const Console& console, const std::string& dir, const std::string& data_dir,
+                        bool holds_format) {
+    return tell_backup(console, restore_backup(console, dir, data_dir, holds_format), "restored to " + data_dir);
 }
 
 }  // namespace weir::cli

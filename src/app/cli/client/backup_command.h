@@ -13,7 +13,8 @@ namespace weir::cli {
 Exit run_backup_create(const Console& console, Client& client, const std::string& dir);
 // Reads every file, and compares it with its checksum. Exit code 1: interrupted or damaged.
 Exit run_backup_verify(const Console& console, const std::string& dir);
-// Makes the data directory of a single node. `data_dir` must not hold a node's data.
-Exit run_backup_restore(const Console& console, const std::string& dir, const std::string& data_dir);
+// Makes the data directory of a single node. `data_dir` must not hold a node's data. `holds_format`: a backup of
+// format 2 stays one, and so its log keeps its number.
+Exit run_backup_restore(const Console& console, const std::string& dir, const std::string& data_dir, bool holds_format);
 
 }  // namespace weir::cli

@@ -25,13 +25,14 @@ Cell seconds_for_people(std::int64_t ms) {
 
 RowSet node_rows_for_programs(const ClusterReport& cluster) {
     RowSet rows;
-    rows.names = {"name",    "role",        "address", "version",         "voter",
-                  "applied", "lag_entries", "lag_ms",  "last_contact_ms", "problem"};
+    rows.names = {"name",        "role",   "address",         "version", "voter",  "applied",
+                  "lag_entries", "lag_ms", "last_contact_ms", "problem", "change", "warning"};
     for (const ClusterReport::Node& node : cluster.nodes) {
         rows.rows.push_back({known_text(node.name), known_text(node.role), known_text(node.address),
                              known_text(node.version), cell_of(Json(node.is_voter)), known_number(node.applied),
                              known_number(node.lag_entries), known_number(node.lag_ms),
-                             known_number(node.last_contact_ms), known_text(node.problem)});
+                             known_number(node.last_contact_ms), known_text(node.problem), known_text(node.change),
+                             known_text(node.warning)});
     }
     return rows;
 }
@@ -41,9 +42,8 @@ RowSet node_rows_for_people(const ClusterReport& cluster) {
     rows.names = {"node", "role", "address", "version", "lag (entries)", "lag (time)", "last contact"};
     for (const ClusterReport::Node& node : cluster.nodes) {
         const auto text = [](const std::string& said) { return Cell{Cell::Kind::text, said.empty() ? "?" : said}; };
-        const bool is_learner = !node.is_voter && node.role == "follower";
-        rows.rows.push_back({text(node.name), text(is_learner ? "follower, no vote" : node.role), text(node.address),
-                             text(node.version),
+        rows.rows.push_back({text(node.name), text(node.role + (node.change.empty() ? "" : ", " + node.change)),
+                             text(node.address), text(node.version),
                              Cell{Cell::Kind::number, node.lag_entries < 0 ? "?" : people_count(node.lag_entries)},
                              seconds_for_people(node.lag_ms), seconds_for_people(node.last_contact_ms)});
     }
@@ -105,8 +105,12 @@ Result<ClusterReport> parse_cluster(std::string_view body) {
                                  .lag_entries = integer_of(member(node, "lag_entries"), -1),
                                  .lag_ms = integer_of(member(node, "lag_ms"), -1),
                                  .last_contact_ms = integer_of(member(node, "last_contact_ms"), -1),
-                                 .problem = string_of(member(node, "problem"))});
+                                 .problem = string_of(member(node, "problem")),
+                                 .change = string_of(member(node, "change")),
+                                 .warning = string_of(member(node, "warning"))});
     }
+    for (const Json& name : member(said, "waiting"))
+        cluster.waiting.push_back(string_of(name));
     if (const Json& elections = member(said, "elections"); elections.is_array() && !elections.empty()) {
         const Json& last = elections.front();
         cluster.last_election = string_of(member(last, "leader")) + " at " + string_of(member(last, "time")) +
@@ -126,6 +130,10 @@ std::string format_cluster(const ClusterReport& cluster, int line_width_max) {
     text += "\n" + format_table(node_rows_for_people(cluster), 0, line_width_max);
     for (const ClusterReport::Node& node : cluster.nodes)
         if (!node.problem.empty()) text += printable(node.name) + ": " + printable(node.problem) + "\n";
+    for (const ClusterReport::Node& node : cluster.nodes)
+        if (!node.warning.empty()) text += "warning: " + printable(node.warning) + "\n";
+    for (const std::string& name : cluster.waiting)
+        text += printable(name) + " is waiting to join: weir node add " + printable(name) + "\n";
     return text;
 }
 
@@ -139,6 +147,17 @@ Exit run_node_list(const Console& console, Client& client, OutputFormat format) 
     return cluster->accepts_writes() ? Exit::ok : Exit::conflict;
 }
 
+Exit run_node_add(const Console& console, Client& client, const std::vector<std::string>& names, bool votes) {
+    for (const std::string& name : names)
+        if (const Exit exit = act_on_node(console, client, name, votes ? "add?vote=true" : "add"); exit != Exit::ok)
+            return exit;
+    return Exit::ok;
+}
+
+Exit run_node_remove(const Console& console, Client& client, const std::string& name) {
+    return act_on_node(console, client, name, "remove");
+}
+
 Exit run_node_replace(const Console& console, Client& client, const std::string& name) {
     return act_on_node(console, client, name, "replace");
 }
@@ -150,7 +169,8 @@ Exit run_node_transfer_leader(const Console& console, Client& client, const std:
     if (!cluster) return report(console, problem);
     const ClusterReport::Node* best = nullptr;
     for (const ClusterReport::Node& node : cluster->nodes) {
-        if (node.role == "follower" && node.is_voter && (best == nullptr || node.applied > best->applied)) best = &node;
+        const bool can_lead = node.role == "follower" && node.is_voter && node.change.empty();
+        if (can_lead && (best == nullptr || node.applied > best->applied)) best = &node;
     }
     if (best != nullptr) return act_on_node(console, client, best->name, "lead");
     console.error(cluster->nodes.size() == 1 ? "this server is not part of a cluster, so no other node can lead"

@@ -1,4 +1,4 @@
-// `weir node ls|replace|transfer-leader`, and what `weir status` says about a cluster.
+// `weir node ls|add|rm|replace|transfer-leader`, and what `weir status` says about a cluster.
 #pragma once
 
 #include "cli/client/client.h"
@@ -16,7 +16,7 @@ namespace weir::cli {
 struct ClusterReport {
     struct Node {
         std::string name;
-        std::string role;  // leader, follower, copying or away
+        std::string role;  // leader, follower, replica, copying or away
         std::string address;
         std::string version;
         bool is_voter = true;
@@ -25,11 +25,14 @@ struct ClusterReport {
         std::int64_t lag_ms = -1;
         std::int64_t last_contact_ms = -1;
         std::string problem;
+        std::string change = {};  // joining, leaving
+        std::string warning = {};
     };
     std::vector<Node> nodes;
-    std::string leader;         // "": there is none
-    std::string outlook;        // what still works if one more node fails
-    std::string last_election;  // as a line for people; "": there was none
+    std::string leader;                     // "": there is none
+    std::string outlook;                    // what still works if one more node fails
+    std::string last_election;              // as a line for people; "": there was none
+    std::vector<std::string> waiting = {};  // for `weir node add`
 
     // A leader is known, and a majority of the voters can be reached.
     bool accepts_writes() const;
@@ -42,6 +45,9 @@ std::string format_cluster(const ClusterReport& cluster, int line_width_max);
 
 // Exit code 6 if the cluster accepts no writes; the nodes are listed all the same.
 Exit run_node_list(const Console& console, Client& client, OutputFormat format);
+// One after the other; it stops at the first that fails.
+Exit run_node_add(const Console& console, Client& client, const std::vector<std::string>& names, bool votes);
+Exit run_node_remove(const Console& console, Client& client, const std::string& name);
 // Readmits a node whose data was lost.
 Exit run_node_replace(const Console& console, Client& client, const std::string& name);
 // `name` "": the voting follower that has applied the most. Exit code 6 if there is none.

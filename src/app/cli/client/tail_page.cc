@@ -24,7 +24,9 @@ bool is_cursor(std::string_view text) {
     };
     const std::size_t first = text.find(':');
     const std::size_t second = first == std::string_view::npos ? first : text.find(':', first + 1);
-    return second != std::string_view::npos && is_number(text.substr(0, first)) &&
+    const std::size_t dot = std::min(text.find('.'), first);  // before the number of the log
+    return second != std::string_view::npos && is_number(text.substr(0, dot)) &&
+           (dot == first || is_number(text.substr(dot + 1, first - dot - 1))) &&
            is_number(text.substr(first + 1, second - first - 1)) && is_number(text.substr(second + 1));
 }
 

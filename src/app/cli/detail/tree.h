@@ -59,6 +59,8 @@ struct Words {
     std::string data_dir;
     bool no_open = false;
     std::string node_name;
+    std::vector<std::string> node_names;
+    bool node_votes = false, is_confirmed = false;
     std::string backup_dir;
     std::string topic;
     std::vector<std::string> topics;
@@ -87,6 +89,9 @@ struct Tree {
     CLI::App* status = nullptr;
     CLI::App* node = nullptr;
     CLI::App* node_ls = nullptr;
+    CLI::App* node_add = nullptr;
+    CLI::App* node_rm = nullptr;
+    CLI::App* node_force_reconfigure = nullptr;
     CLI::App* node_replace = nullptr;
     CLI::App* node_transfer_leader = nullptr;
     CLI::App* backup_create = nullptr;

@@ -23,6 +23,11 @@ struct Problem {
     std::int64_t line = -1, column = -1;  // of that byte, both from 1
 };
 
+// The error for a cursor whose events were lost in a restore, and the members that it adds to an error's JSON object:
+// `log_changed` and `resume_from`. Any other detail adds nothing.
+Error log_changed(const std::string& resume_from);
+void append_log_change(std::string& out, std::string_view detail);
+
 struct Answer {
     int status = 200;
     std::string_view content_type = "application/json";  // a literal

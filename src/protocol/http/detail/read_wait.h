@@ -44,7 +44,9 @@ std::string catch_up_with_leader(const RouteContext& context);  // returns such 
 // waits beyond that would miss what comes until then. Not behind the applied end: apply may be on its way there.
 // In a cluster it may be news from another node, so the leader is asked, briefly.
 // invalid_argument: it is of another log; recovering: no leader could tell.
-Status check_place(const query::Cursor& place, shard::Handle& shard);
+// A place in an earlier log is good as far as the two logs are the same. `is_of_view`: it names the last entry that was
+// read, not the next one. Returns the place with the number of the current log.
+Result<query::Cursor> check_place(query::Cursor place, shard::Handle& shard, bool is_of_view = false);
 
 // The definitions, for a tail of `name`. In a cluster an unknown name may just have been created through another node,
 // so this waits briefly until this node has caught up.

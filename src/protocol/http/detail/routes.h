@@ -31,6 +31,8 @@ enum class RouteId : std::uint8_t {
     drop_query,
     cluster,
     replace_node,
+    add_node,
+    remove_node,
     lead,
     backup,
     reload,
@@ -85,7 +87,7 @@ Handler handle_sql;
 Handler handle_streams, handle_stream, handle_views;
 Handler handle_events, handle_event, handle_histogram;
 Handler handle_objects, handle_object, handle_put_object, handle_drop_object;
-Handler handle_cluster, handle_replace_node, handle_lead, handle_backup;
+Handler handle_cluster, handle_add_node, handle_remove_node, handle_replace_node, handle_lead, handle_backup;
 Handler handle_reload;
 Handler handle_metrics, handle_history;
 
@@ -134,6 +136,10 @@ inline constexpr auto routes = std::to_array<Route>({
     {RouteId::cluster, "cluster", "GET", "/v1/cluster", Permission::read, Scope::filtered, Place::pool, handle_cluster},
     {RouteId::replace_node, "replace_node", "POST", "/v1/cluster/nodes/{node}/replace", Permission::admin,
      Scope::refused, Place::pool, handle_replace_node},
+    {RouteId::add_node, "add_node", "POST", "/v1/cluster/nodes/{node}/add", Permission::admin, Scope::refused,
+     Place::pool, handle_add_node},
+    {RouteId::remove_node, "remove_node", "POST", "/v1/cluster/nodes/{node}/remove", Permission::admin, Scope::refused,
+     Place::pool, handle_remove_node},
     {RouteId::lead, "lead", "POST", "/v1/cluster/nodes/{node}/lead", Permission::admin, Scope::refused, Place::pool,
      handle_lead},
     {RouteId::backup, "backup", "POST", "/v1/backup", Permission::admin, Scope::refused, Place::pool, handle_backup,

@@ -133,6 +133,7 @@ Status Tails::begin_stream(Tail& tail, Subscribe&& subscribe) {
     tail.shard = port.id();
     tail.where = std::move(subscribe.where);
     tail.cursor.shard = stream->id.shard;
+    tail.cursor.log = current_log(port.logs());
     const LogIndex visible = port.visible();
     switch (subscribe.from.kind) {
         case TailFrom::Kind::beginning:
@@ -144,8 +145,7 @@ Status Tails::begin_stream(Tail& tail, Subscribe&& subscribe) {
         case TailFrom::Kind::cursor:
             if (subscribe.from.cursor.shard != stream->id.shard)
                 return Error{Errc::invalid_argument, "that cursor is of another shard"};
-            TRY(check_place(subscribe.from.cursor, port));
-            tail.cursor = subscribe.from.cursor;
+            tail.cursor = TRY(check_place(subscribe.from.cursor, port));
             break;
         case TailFrom::Kind::time:
             tail.time_ms = subscribe.from.time_ms;
@@ -175,10 +175,11 @@ Status Tails::begin_view(Tail& tail, const Subscribe& subscribe) {
     tail.name = view->name;
     tail.object = shape.id;
     tail.shard = port->id();
+    tail.cursor.log = current_log(port->logs());
     tail.phase = Phase::waiting;
     if (subscribe.from.kind == TailFrom::Kind::index && subscribe.from.cursor.shard != port->id())
         return Error{Errc::invalid_argument, "that index is of another shard"};
-    if (subscribe.from.kind == TailFrom::Kind::index) TRY(check_place(subscribe.from.cursor, *port));
+    if (subscribe.from.kind == TailFrom::Kind::index) TRY(check_place(subscribe.from.cursor, *port, true));
     auto found = shard.views.find(shape.id);
     if (found == shard.views.end()) {
         const ObjectId view_id = shape.id;
@@ -332,6 +333,7 @@ void Tails::hear(Client& client, std::string_view message) {
         out += "\",\"id\":" + std::to_string(id);
         append_member(out, "code", errc_name(error.code));
         append_member(out, "detail", error.detail);
+        append_log_change(out, error.detail);
         if (error.position >= 0) append_member(out, "position", error.position);
         send(client, out + '}');
     };
@@ -545,14 +547,14 @@ std::string Tails::place_text(const Tail& tail) const {
         const Shard& shard = shards_.at(tail.shard.value);
         const auto followed = shard.streams.find(tail.object);
         if (followed != shard.streams.end() && cursor.index > followed->second.touched && shard.visible >= cursor.index)
-            cursor = {cursor.shard, LogIndex(shard.visible.value + 1), 0};
+            cursor = {cursor.shard, LogIndex(shard.visible.value + 1), 0, cursor.log};
         return cursor.text();
     }
     if (tail.topic == Topic::view && tail.phase == Phase::following) {
         const Shard& shard = shards_.at(tail.shard.value);
         const auto view = shard.views.find(tail.object);
         if (view == shard.views.end() || tail.place != view->second.feed.end()) return {};
-        return index_text(tail.shard, shard.visible);
+        return query::Cursor{tail.shard, shard.visible, 0, tail.cursor.log}.index_text();
     }
     return {};
 }

@@ -37,12 +37,15 @@ void append_node(std::string& out, const cluster::NodeState& node) {
         append_member(out, "format_max", static_cast<std::int64_t>(node.format_max));
     }
     if (!node.problem.empty()) append_member(out, "problem", node.problem);
+    if (!node.change.empty()) append_member(out, "change", node.change);
+    if (!node.warning.empty()) append_member(out, "warning", node.warning);
+    append_member(out, "number", std::int64_t{node.number});
     out += '}';
 }
 
 Answer run_node_command(const RouteContext& context, const Call& call, cluster::Command::Kind kind) {
     if (!context.options.cluster_command)
-        return refused({Errc::conflict, "this is a single node: the command is for a cluster of three"});
+        return refused({Errc::conflict, "this is a single node: the command is for a cluster"});
     const auto done = context.options.cluster_command({kind, call.parameter});
     if (!done) return refused(done.error());
     Answer answer{.body = "{"};
@@ -72,6 +75,12 @@ Answer handle_cluster(const RouteContext& context, const Call& call, const Param
     append_member(out, "outlook", state.outlook);
     append_member(out, "format", static_cast<std::int64_t>(state.format));
     if (!state.format_waits_for.empty()) append_member(out, "format_waits_for", state.format_waits_for);
+    out += ",\"waiting\":[";
+    for (const std::string& name : state.waiting) {
+        append_comma(out);
+        out += '"' + name + '"';  // a node's name needs no escapes
+    }
+    out += ']';
     out += ",\"elections\":[";
     for (const cluster::Election& election : state.elections) {
         append_comma(out);
@@ -96,6 +105,18 @@ Answer handle_cluster(const RouteContext& context, const Call& call, const Param
     return answer;
 }
 
+Answer handle_add_node(const RouteContext& context, const Call& call, const Parameters& parameters, Reply&) {
+    if (auto problem = check_known(parameters, {"vote"})) return answer_of(*problem);
+    const std::string_view vote = parameter(parameters, "vote").value_or("false");
+    if (vote != "true" && vote != "false") return answer_of(bad_parameter("vote is true or false"));
+    using Kind = cluster::Command::Kind;
+    return run_node_command(context, call, vote == "true" ? Kind::add_voter : Kind::add_replica);
+}
+
+Answer handle_remove_node(const RouteContext& context, const Call& call, const Parameters&, Reply&) {
+    return run_node_command(context, call, cluster::Command::Kind::remove);
+}
+
 Answer handle_replace_node(const RouteContext& context, const Call& call, const Parameters&, Reply&) {
     return run_node_command(context, call, cluster::Command::Kind::replace);
 }
@@ -107,16 +128,18 @@ Answer handle_lead(const RouteContext& context, const Call& call, const Paramete
 // The body and the answer are those of shard::CopyRequest. 202: the copy is being prepared.
 Answer handle_backup(const RouteContext& context, const Call& call, const Parameters&, Reply&) {
     if (const Status ready = check_ready(context); !ready) return refused(ready.error());
-    // A backup has what any node acknowledged before it. Without a majority it has what this node has, and the
-    // answer says so.
-    const auto request = shard::CopyRequest::decode(call.body);
+    // A backup has what any node acknowledged before it. Without a majority it has this node's whole log, and
+    // the answer says so.
+    auto request = shard::CopyRequest::decode(call.body);
     const bool opens = request && request.value().kind == shard::CopyRequest::Kind::open;
     const std::string staleness = opens ? catch_up_with_leader(context) : "";
     if (staleness.starts_with("X-Behind")) return {202, "application/octet-stream"};
+    if (!staleness.empty()) request.value().kind = shard::CopyRequest::Kind::open_with_log;
     const auto answered = std::make_shared<std::promise<Result<std::string>>>();
     auto future = answered->get_future();
     context.parts.catalog.home().ask_for_copy(
-        call.body, [answered](Result<std::string> bytes) { answered->set_value(std::move(bytes)); });
+        staleness.empty() ? std::string(call.body) : request.value().encode(),
+        [answered](Result<std::string> bytes) { answered->set_value(std::move(bytes)); });
     if (future.wait_for(copy_answer_max) != std::future_status::ready)
         return refused({Errc::overloaded, "the server's disk did not deliver a part of the backup in time"});
     Result<std::string> bytes = future.get();

@@ -93,6 +93,7 @@ Answer handle_events(const RouteContext& context, const Call& call, const Parame
     shard::Handle& shard = context.parts.catalog.shard_of(*stream);
     query::EventQuery query;
     query.shard_dir = shard.data_dir();
+    query.cursor.log = current_log(shard.logs());
     query.stream = stream->id;
     if (const auto text = parameter(parameters, "from"); text && !text->empty()) {
         const auto from = parse_stream_from(*text);
@@ -109,7 +110,10 @@ Answer handle_events(const RouteContext& context, const Call& call, const Parame
                 query.cursor = from.value().cursor;
                 if (query.cursor.shard != shard.id())
                     return answer_of(bad_parameter("that cursor is of another shard"));
-                if (const Status known = check_place(query.cursor, shard); !known) return refused(known.error());
+                if (const auto known = check_place(query.cursor, shard))
+                    query.cursor = known.value();
+                else
+                    return refused(known.error());
                 break;
             case TailFrom::Kind::time:
                 query.from = From::append_time;

@@ -9,6 +9,7 @@
 #include <algorithm>
 #include <array>
 #include <cerrno>
+#include <optional>
 #include <sys/epoll.h>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -20,6 +21,8 @@ constexpr std::size_t guests_max = 16;          // accepted connections in their
 constexpr std::int64_t connect_ms_max = 1000;   // one attempt
 constexpr std::int64_t no_descriptor_ms = 100;  // pause if the process has no free descriptor
 constexpr int receives_max = 16;                // reads of one socket in a row
+
+constexpr std::int64_t never_us = INT64_MAX;
 
 constexpr std::int64_t us(std::int64_t ms) {
     return ms * 1000;
@@ -45,15 +48,9 @@ LinkLoop::LinkLoop(LinksOptions options, int listener, LinkEvents events, Clock&
       resolver_(bell_),
       said_(hello_.get()) {
     CHECK(epoll_ >= 0);
-    for (const Member& member : options_.hello.members.all()) {
-        if (member.name == options_.hello.node) continue;
-        outlets_.push_back(std::make_unique<Outlet>(member, options_));
-        Peer peer;
-        peer.outlet = outlets_.back().get();
-        peer.retry_ms = options_.retry_ms_min;
-        publish(peer, "not reached yet", nullptr);
-        peers_.push_back(std::move(peer));
-    }
+    peers_.reserve(peers_max);
+    for (const Member& member : options_.hello.members.all())
+        if (Peer* peer = learn_of(member, true)) peer->is_wanted = true;
     for (const int descriptor : {listener_, bell_->descriptor()}) {
         epoll_event event{};
         event.events = EPOLLIN;
@@ -76,8 +73,8 @@ LinkLoop::~LinkLoop() {
 }
 
 Outlet* LinkLoop::outlet(std::string_view peer) const {
-    for (const std::unique_ptr<Outlet>& outlet : outlets_) {
-        if (outlet->member.name == peer) return outlet.get();
+    for (const std::unique_ptr<Outlet>& outlet : outlets()) {
+        if (outlet->name == peer) return outlet.get();
     }
     return nullptr;
 }
@@ -87,20 +84,57 @@ void LinkLoop::set_hello(Hello hello) {
     wake();
 }
 
+void LinkLoop::set_peers(std::vector<Member> peers) {
+    new_peers_.set(std::make_shared<const std::vector<Member>>(std::move(peers)));
+    wake();
+}
+
+// Null: it is this node, there are too many, or the link would leave the machine without a secret.
+LinkLoop::Peer* LinkLoop::learn_of(const Member& member, bool is_advertised) {
+    if (member.name == options_.hello.node || (tls_ == nullptr && !os::is_loopback(member.address.host)))
+        return nullptr;
+    Peer* peer = peer_of(member.name);
+    if (peer == nullptr) {
+        if (peers_.size() == peers_max) return nullptr;
+        outlets_[peers_.size()] = std::make_unique<Outlet>(member.name, options_);
+        peer = &peers_.emplace_back();
+        peer->outlet = outlets_[peers_.size() - 1].get();
+        peer->retry_ms = options_.retry_ms_min;
+    }
+    if (peer->address != member.address && (is_advertised || !peer->is_address_fixed)) {
+        peer->address = member.address;
+        peer->next_address = peer->addresses.size();
+        publish(*peer, peer->link == nullptr ? "not reached yet" : "", nullptr);
+    }
+    peer->is_address_fixed = peer->is_address_fixed || is_advertised;
+    outlet_count_ = peers_.size();
+    return peer;
+}
+
+void LinkLoop::take_peers(const std::vector<Member>& wanted) {
+    for (Peer& peer : peers_)
+        peer.is_wanted = options_.hello.members.find(peer.outlet->name) != nullptr;
+    for (const Member& member : wanted) {
+        Peer* peer = learn_of(member, false);
+        if (peer == nullptr) continue;
+        peer->is_wanted = true;
+        if (peer->dial_at_us == never_us) peer->dial_at_us = now_us_;
+    }
+}
+
 Connection::Terms LinkLoop::terms(std::string_view wanted) const {
     return {said_, wanted, options_.secret, options_.silence_ms, tls_};
 }
 
 LinkLoop::Peer* LinkLoop::peer_of(std::string_view name) {
-    const auto found = std::ranges::find_if(peers_, [name](const Peer& p) { return p.outlet->member.name == name; });
+    const auto found = std::ranges::find_if(peers_, [name](const Peer& p) { return p.outlet->name == name; });
     return found == peers_.end() ? nullptr : &*found;
 }
 
 void LinkLoop::publish(Peer& peer, const std::string& error, std::shared_ptr<const Hello> hello, bool is_refused) {
-    const Member& member = peer.outlet->member;
     PeerStatus status;
-    status.name = member.name;
-    status.address = member.address.text();
+    status.name = peer.outlet->name;
+    status.address = peer.address.text();
     status.is_connected = peer.link != nullptr;
     status.last_error = error;
     status.is_refused = is_refused;
@@ -118,6 +152,10 @@ void LinkLoop::run() {
                 if (peer.link == nullptr) continue;
                 peer.link->writer().add({FrameType::hello, 0, ShardId(), 0, said_->encode()});
             }
+        }
+        if (const auto wanted = new_peers_.get(); wanted != taken_peers_) {
+            taken_peers_ = wanted;
+            take_peers(*wanted);
         }
         for (Peer& peer : peers_) {
             take_posts(peer);
@@ -239,7 +277,7 @@ void LinkLoop::on_attempt_ready(Peer& peer) {
     Connection& attempt = *peer.attempt;
     const auto fails = [&](const Error& error) {
         if (error.code == Errc::io) return dial_later(peer, error.detail);
-        const std::string who = peer.outlet->member.name + " (" + attempt.address() + "): ";
+        const std::string who = peer.outlet->name + " (" + attempt.address() + "): ";
         dial_later(peer, who + error.detail, nullptr, true);
     };
     if (attempt.is_connecting()) {
@@ -257,7 +295,7 @@ void LinkLoop::on_attempt_ready(Peer& peer) {
     if (const std::string why = conflict(*attempt.own(), *hello); !why.empty()) {
         return dial_later(peer, why, hello, true);
     }
-    if (options_.hello.node < peer.outlet->member.name) return begin_link(peer, std::move(peer.attempt));
+    if (options_.hello.node < peer.outlet->name) return begin_link(peer, std::move(peer.attempt));
     // This node only announced itself. The other one dials now.
     publish(peer, "waits for " + hello->node + " to connect", hello);
     peer.attempt.reset();
@@ -280,9 +318,11 @@ void LinkLoop::on_guest_ready(std::size_t guest) {
 
     const auto hello = std::make_shared<const Hello>(connection.peer());
     const std::string why = conflict(*connection.own(), *hello);
-    Peer* peer = peer_of(hello->node);
+    const std::optional<os::HostPort> address = hello->address();
+    Peer* peer =
+        why.empty() && address ? learn_of({hello->node, *address}, hello->advertise.has_value()) : peer_of(hello->node);
     if (peer == nullptr || !why.empty()) {
-        log_refusal(connection, why);
+        log_refusal(connection, why.empty() ? hello->node + " has no address that this node can use" : why);
         if (peer != nullptr && peer->link == nullptr) publish(*peer, why, hello, true);
         return leaves();
     }
@@ -340,7 +380,7 @@ void LinkLoop::begin_link(Peer& peer, std::unique_ptr<Connection> connection) {
 
 void LinkLoop::end_link(Peer& peer, const std::string& why) {
     if (peer.link == nullptr) return;
-    const Link link{peer.outlet->member.name, peer.outlet->session};
+    const Link link{peer.outlet->name, peer.outlet->session};
     peer.outlet->session = 0;
     std::map<std::uint64_t, Pending> calls = std::exchange(peer.calls, {});
     peer.deadlines.clear();
@@ -387,7 +427,7 @@ void LinkLoop::take_posts(Peer& peer) {
         if (peer.link == nullptr) {
             peer.outlet->calls.release(post.weight);
             post.done(Error{Errc::overloaded,
-                            peer.outlet->member.name + " is not connected: " + peer.outlet->status.get()->last_error});
+                            peer.outlet->name + " is not connected: " + peer.outlet->status.get()->last_error});
             continue;
         }
         peer.calls[number] = {std::move(post.done), post.weight, post.deadline_us};
@@ -413,7 +453,7 @@ void LinkLoop::release(Peer& peer, FrameWriter::Weight weight) {
 }
 
 void LinkLoop::take_frame(Peer& peer, Frame frame) {
-    const Link link{peer.outlet->member.name, peer.outlet->session};
+    const Link link{peer.outlet->name, peer.outlet->session};
     switch (frame.type) {
         case FrameType::keepalive: {
             WireReader wire(frame.bytes);
@@ -441,7 +481,7 @@ void LinkLoop::take_hello(Peer& peer, std::string_view bytes) {
     if (!decoded) return end_link(peer, decoded.error().detail);
     const auto hello = std::make_shared<const Hello>(std::move(decoded).value());
     std::string why = conflict(*said_, *hello);
-    if (hello->node != peer.outlet->member.name) why = peer.outlet->member.name + " now calls itself " + hello->node;
+    if (hello->node != peer.outlet->name) why = peer.outlet->name + " now calls itself " + hello->node;
     if (!why.empty()) {
         end_link(peer, why);
         return publish(peer, why, hello, true);
@@ -463,7 +503,7 @@ void LinkLoop::finish_call(Peer& peer, std::uint64_t call, Result<std::string> r
 void LinkLoop::tend(Peer& peer) {
     while (!peer.deadlines.empty() && peer.deadlines.begin()->first <= now_us_) {
         const std::uint64_t call = peer.deadlines.begin()->second;
-        const std::string& name = peer.outlet->member.name;
+        const std::string& name = peer.outlet->name;
         finish_call(peer, call,
                     peer.link->writer().cancel(call)
                         ? Error{Errc::overloaded, name + " has not got the request: too much waits for the link to it"}
@@ -485,7 +525,7 @@ void LinkLoop::tend(Peer& peer) {
 }
 
 void LinkLoop::dial(Peer& peer) {
-    const Member& member = peer.outlet->member;
+    const Member member{peer.outlet->name, peer.address};
     if (peer.next_address == peer.addresses.size()) {  // all were tried; look the name up again
         peer.addresses.resize(1);
         peer.next_address = 0;
@@ -496,7 +536,7 @@ void LinkLoop::dial(Peer& peer) {
         }
     }
     Result<std::unique_ptr<Connection>> attempt =
-        Connection::dial(peer.addresses[peer.next_address++], terms(member.name));
+        Connection::dial(peer.addresses[peer.next_address++], terms(peer.outlet->name));
     if (!attempt) return dial_later(peer, attempt.error().detail);
     peer.attempt = std::move(attempt).value();
     peer.attempt_until_us = now_us_ + us(connect_ms_max);
@@ -507,12 +547,12 @@ void LinkLoop::dial_later(Peer& peer, const std::string& why, std::shared_ptr<co
     peer.attempt.reset();
     // Jitter of 25%, so that several nodes do not retry in step.
     const auto jitter = static_cast<std::int64_t>(prng_.below(static_cast<std::uint64_t>(peer.retry_ms) * 500 + 1));
-    peer.dial_at_us = now_us_ + us(peer.retry_ms) * 3 / 4 + jitter;
+    peer.dial_at_us = peer.is_wanted ? now_us_ + us(peer.retry_ms) * 3 / 4 + jitter : never_us;
     peer.retry_ms = std::min(2 * peer.retry_ms, options_.retry_ms_max);
     publish(peer, why, std::move(hello), is_refused);
     if (peer.trouble == why || is_stopping_) return;
     peer.trouble = why;
-    obs::log(obs::Level::warning, "peer_not_connected", {{"peer", peer.outlet->member.name}, {"why", why}});
+    obs::log(obs::Level::warning, "peer_not_connected", {{"peer", peer.outlet->name}, {"why", why}});
 }
 
 }  // namespace weir::cluster

@@ -15,12 +15,14 @@
 #include "os/poll_bell.h"
 #include "os/snapshot.h"
 
+#include <array>
 #include <atomic>
 #include <cstddef>
 #include <cstdint>
 #include <map>
 #include <memory>
 #include <set>
+#include <span>
 #include <string>
 #include <string_view>
 #include <thread>
@@ -43,14 +45,14 @@ struct Outlet {
         AnswerCallback done;
     };
 
-    Outlet(const Member& of, const LinksOptions& options)
-        : member(of),
+    Outlet(std::string of, const LinksOptions& options)
+        : name(std::move(of)),
           messages(options.message_bytes_max),
           calls(options.call_bytes_max),
           answers(options.answer_bytes_max),
           status(std::make_shared<const PeerStatus>()) {}
 
-    const Member member;
+    const std::string name;
     os::Inbox<MessagePost> messages;
     os::Inbox<CallPost> calls;
     os::Inbox<MessagePost> answers;
@@ -67,22 +69,27 @@ class LinkLoop {
     void start();
 
     // Thread-safe.
-    const std::vector<std::unique_ptr<Outlet>>& outlets() const { return outlets_; }
+    std::span<const std::unique_ptr<Outlet>> outlets() const { return {outlets_.data(), outlet_count_.load()}; }
     Outlet* outlet(std::string_view peer) const;  // null: no such peer
     void wake() { bell_->ring(); }
     void set_hello(Hello hello);
+    void set_peers(std::vector<Member> peers);
     std::uint64_t next_call() { return ++last_call_; }
     std::int64_t now_us() { return clock_.monotonic_us(); }
 
   private:
-    struct Pending {  // a call that has no answer yet
+    static constexpr std::size_t peers_max = 256;  // names that one process ever meets
+    struct Pending {                               // a call that has no answer yet
         AnswerCallback done;
         std::size_t weight = 0;
         std::int64_t deadline_us = 0;
     };
     struct Peer {
         Outlet* outlet = nullptr;
-        std::unique_ptr<Connection> link;     // connected, handshake complete
+        os::HostPort address;
+        bool is_address_fixed = false;     // it is from the list, or advertised
+        bool is_wanted = false;            // it is in the list or in set_peers(); else it is dialed only when it asks
+        std::unique_ptr<Connection> link;  // connected, handshake complete
         std::unique_ptr<Connection> attempt;  // being connected, or in its handshake
         std::int64_t attempt_until_us = 0;
         std::int64_t dial_at_us = 0;
@@ -128,6 +135,8 @@ class LinkLoop {
     void publish(Peer& peer, const std::string& error, std::shared_ptr<const Hello> hello, bool is_refused = false);
     Connection::Terms terms(std::string_view wanted) const;
     Peer* peer_of(std::string_view name);
+    Peer* learn_of(const Member& member, bool is_advertised);
+    void take_peers(const std::vector<Member>& wanted);
 
     const LinksOptions options_;
     const tls::ContextPtr tls_;  // null without a secret
@@ -136,7 +145,9 @@ class LinkLoop {
     const int listener_;
     const int epoll_;
     const std::shared_ptr<os::PollBell> bell_;
-    std::vector<std::unique_ptr<Outlet>> outlets_;
+    std::array<std::unique_ptr<Outlet>, peers_max> outlets_;  // the first outlet_count_ never change
+    std::atomic<std::size_t> outlet_count_{0};
+    os::Snapshot<std::vector<Member>> new_peers_{nullptr};
     os::Snapshot<Hello> hello_;
     std::atomic<std::uint64_t> last_call_{0};
     std::atomic<bool> is_stopping_{false};
@@ -145,7 +156,8 @@ class LinkLoop {
     Prng prng_;
     Resolver resolver_;
     std::shared_ptr<const Hello> said_;  // the hello that connected peers have
-    std::vector<Peer> peers_;
+    std::shared_ptr<const std::vector<Member>> taken_peers_;
+    std::vector<Peer> peers_;  // never reallocated
     std::vector<Guest> guests_;
     std::uint64_t last_session_ = 0;
     std::int64_t now_us_ = 0;

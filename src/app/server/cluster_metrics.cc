@@ -1,0 +1,52 @@
+#include "server/cluster_metrics.h"
+
+#include <algorithm>
+#include <cmath>
+#include <vector>
+
+namespace weir::server {
+
+void register_cluster_metrics(obs::Metrics& metrics, const std::string& self, const cluster::ReadState& state) {
+    using cluster::ClusterState, cluster::NodeState;
+    using Samples = std::vector<obs::Metrics::Sample>;
+    const auto whole = [&](const char* name, const char* help, bool is_counter, auto read) {
+        metrics.on_scrape(name, help, is_counter, [state, read] {
+            return Samples{{{}, static_cast<double>(read(state()))}};
+        });
+    };
+    const auto by_node = [&](const char* name, const char* help, auto read) {
+        metrics.on_scrape(name, help, false, [state, read] {
+            Samples samples;
+            for (const NodeState& node : state().nodes)
+                samples.push_back({{{"node", node.name}}, static_cast<double>(read(node))});
+            return samples;
+        });
+    };
+    const auto is_up = [](const NodeState& node) { return node.role != "away"; };
+    whole("weir_cluster_is_leader", "1 if this node is the leader.", false,
+          [self](const ClusterState& now) { return now.leader == self; });
+    whole("weir_cluster_has_leader", "1 if this node knows a leader.", false,
+          [](const ClusterState& now) { return !now.leader.empty(); });
+    whole("weir_cluster_members", "Nodes of the cluster, including replicas and nodes that are joining.", false,
+          [](const ClusterState& now) { return now.nodes.size(); });
+    whole("weir_cluster_members_up", "Nodes that this node reaches, including itself.", false,
+          [is_up](const ClusterState& now) { return std::ranges::count_if(now.nodes, is_up); });
+    whole("weir_cluster_spare_voters", "How many more voters can fail before writes stop.", false,
+          [](const ClusterState& now) { return now.spare_voters; });
+    whole("weir_cluster_elections_total",
+          "Elections and hand-overs that this node has seen since it first saw a leader.", true,
+          [](const ClusterState& now) { return now.election_count; });
+    whole("weir_cluster_replication_sent_bytes_total",
+          "Bytes of log and heartbeats sent to other nodes, after compression.", true,
+          [](const ClusterState& now) { return now.replication_sent_bytes; });
+    by_node("weir_cluster_node_up", "1 if this node reaches that node.", is_up);
+    by_node("weir_cluster_node_lag_entries", "Committed log entries that a node has not applied.",
+            [](const NodeState& node) { return node.lag_entries; });
+    by_node(
+        "weir_cluster_node_lag_seconds", "Age of the oldest committed entry that a node has not applied.",
+        [](const NodeState& node) { return node.lag_ms < 0 ? std::nan("") : static_cast<double>(node.lag_ms) / 1000; });
+    by_node("weir_cluster_node_clock_offset_seconds", "A node's wall clock minus the cluster's.",
+            [](const NodeState& node) { return static_cast<double>(node.clock_offset_ms) / 1000; });
+}
+
+}  // namespace weir::server

@@ -1,0 +1,43 @@
+// The two ways back from lost data. Both make one node the only voter of a log with a new number (base/logs.h).
+#pragma once
+
+#include "base/result.h"
+#include "consensus/group.h"
+#include "log/wal.h"
+#include "os/disk.h"
+#include "shard/copy.h"
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+namespace weir::shard {
+
+// A log number from a random value: 1 to 999,999,999.
+std::uint32_t log_number_of(std::uint64_t random);
+
+// Writes `entries` of the write-ahead log in `wal_dir` to the file log.rest in `dir`.
+// Errors: those of log::read_entry(), disk_full.
+Status write_log_rest(os::Disk& disk, const std::string& wal_dir, const std::vector<log::RecoveredEntry>& entries,
+                      const std::string& dir);
+
+// Makes a single node of the backup in incoming_dir(), with the entries of its log.rest. `data_dir` has no log yet.
+// `log_number` 0: the log keeps its number. Returns its last index. Errors: corrupt, disk_full, io.
+Result<LogIndex> install_backup(os::Disk& disk, const std::string& data_dir, CopyManifest manifest,
+                                std::uint64_t incarnation, std::uint32_t log_number);
+
+// What the write-ahead log of a stopped node ends with.
+struct LogEnd {
+    LogIndex index;
+    Term term;
+    consensus::Membership members;
+};
+// Errors: not_found (there is no log), corrupt, io.
+Result<LogEnd> read_log_end(os::Disk& disk, const std::string& data_dir);
+
+// Makes the stopped member `address` the only voter, with all entries that it has. It can be repeated after a crash.
+// Errors: as read_log_end(), disk_full.
+Status force_only_voter(os::Disk& disk, const std::string& data_dir, const std::string& address,
+                        const consensus::Roster& roster, std::uint32_t log_number);
+
+}  // namespace weir::shard
