@@ -29,7 +29,7 @@ HOLD = "WEIR_STORAGE_HOLD_FORMAT"
 SHARED_STATEMENTS = [
     "CREATE STREAM {}typed (id TEXT, n INTEGER CHECK (n >= 0), price REAL, ok BOOLEAN, note TEXT, ts TIMESTAMP,"
     " EVENT TIME ts, DEDUP KEY (id) WITHIN 1d)",
-    "CREATE MATERIALIZED VIEW {}sums AS SELECT window_start, ok, count(*) AS events, sum(n) / 4 AS part,"
+    "CREATE MATERIALIZED VIEW {}sums AS SELECT window_start, ok, count(*) AS events, sum(n / 4) AS part,"
     " avg(price) AS mean, count(DISTINCT note) AS notes, approx_quantile(price, 0.5) AS median"
     " FROM TUMBLE({}typed, 1h) WHERE note NOT LIKE 'X%' GROUP BY window_start, ok HAVING events > 0",
     "ALTER STREAM {}typed ADD COLUMN later TEXT DEFAULT 'none'",

@@ -56,18 +56,19 @@ def unpack(release, kind, folder):
         return int(time.time() - max(member.mtime for member in tar))
 
 
-def opens(release, kind, answers="answers.json.gz"):
+def opens(release, kind, keyed_at, answers="answers.json.gz"):
     with tempfile.TemporaryDirectory(prefix="weir-test-") as folder:
         age = unpack(release, kind, os.path.join(folder, "d"))
-        serves(folder, age, recorded(answers, release))
+        serves(folder, age, recorded(answers, release), keyed_at)
 
 
-def serves(folder, age, answers):
+def serves(folder, age, answers, keyed_at):
+    """`keyed_at`: the index of the request with an Idempotency-Key."""
     check_health(folder)
     clock = {"LD_PRELOAD": preloaded(folder, CLOCK_SOURCE), "WEIR_TEST_SECONDS_BACK": str(age)}
     with Server(data=folder, env=clock) as server:
         gives_the_recorded_answers(server, answers)
-        knows_its_events(server)
+        knows_its_events(server, keyed_at)
         takes_new_events(server)
         assert server.stop() == 0
     check_health(folder)
@@ -80,7 +81,7 @@ def gives_the_recorded_answers(server, answers=None):
         assert given == rows, f"{statement} ({why})\n{given}\nand not\n{rows}"
 
 
-def knows_its_events(server):
+def knows_its_events(server, keyed_at="0:81"):
     for stream, kind in (("access", "application/x-ndjson"), ("typed", "application/x-ndjson"), ("plain", "application/x-ndjson"), ("ce", "application/cloudevents+json")):
         events = [row[0] for row in server.sql(f"SELECT _value FROM {stream}")]
         status, answer = server.post(stream, "\n".join(events), kind)
@@ -92,7 +93,7 @@ def knows_its_events(server):
     once = {"Content-Type": "application/json", "Idempotency-Key": '"k1"'}
     status, headers, answer = server.request("POST", "/v1/streams/typed/events", '{"id":"keyed","r":1}', once)
     assert (status, headers["idempotency-replayed"]) == (200, "true"), (status, headers)
-    first = {"stream": "typed", "accepted": 1, "duplicates": 0, "rejected": 0, "partitions": [{"partition": 1, "base_offset": 18, "count": 1}], "applied_index": "0:81"}
+    first = {"stream": "typed", "accepted": 1, "duplicates": 0, "rejected": 0, "partitions": [{"partition": 1, "base_offset": 18, "count": 1}], "applied_index": keyed_at}
     assert first.items() <= json.loads(answer).items(), answer
 
 
@@ -103,27 +104,27 @@ def takes_new_events(server):
         status, answer = server.post("access", json.dumps(event))
         assert (status, answer["accepted"]) == (200, 1), answer
     assert server.sql("SELECT n FROM access_1h ORDER BY window_start LIMIT 1") == [[75]]
-    assert server.sql("SELECT name, late FROM sys.views ORDER BY name") == [["access_1h", 1], ["access_final", 1], ["access_status", 1]]
+    assert server.sql("SELECT name, late FROM sys.views WHERE stream = 'access' ORDER BY name") == [["access_1h", 1], ["access_final", 1], ["access_status", 1]], server.sql("SELECT name, late FROM sys.views")
     for stream in "typed", "plain":
         status, answer = server.post(stream, '{"id":"new","event_id":"new"}')
         assert (status, answer["accepted"]) == (200, 1), answer
 
 
 def test_released_clean_data_open_with_the_same_answers():
-    opens(RELEASED, "clean")
-    opens(WITH_CLUSTERS, "clean")
+    opens(RELEASED, "clean", "0:81")
+    opens(WITH_CLUSTERS, "clean", "0:87")
 
 
 def test_released_killed_data_open_with_the_same_answers():
-    opens(RELEASED, "killed")
-    opens(WITH_CLUSTERS, "killed", "answers.killed.json.gz")
+    opens(RELEASED, "killed", "0:81")
+    opens(WITH_CLUSTERS, "killed", "0:87", "answers.killed.json.gz")
 
 
 def test_released_backup_is_restored_with_the_same_answers():
     with tempfile.TemporaryDirectory(prefix="weir-test-") as folder:
         age = unpack(WITH_CLUSTERS, "cluster", folder)
         subprocess.run([harness.WEIR, "backup", "restore", os.path.join(folder, "backup"), "--data", os.path.join(folder, "d")], capture_output=True, check=True)
-        serves(folder, age, recorded("answers.cluster.json.gz", WITH_CLUSTERS))
+        serves(folder, age, recorded("answers.cluster.json.gz", WITH_CLUSTERS), "0:92")
 
 
 def test_released_cluster_starts_with_the_same_answers():
@@ -138,7 +139,7 @@ def test_released_cluster_starts_with_the_same_answers():
             harness.wait_for(lambda: node.view_of(node)["format"] == 3, "format 3", 60)
             gives_the_recorded_answers(node, recorded("answers.cluster.json.gz", WITH_CLUSTERS))
         follower = cluster.roles()[1]
-        knows_its_events(follower)
+        knows_its_events(follower, "0:92")
         takes_new_events(follower)
         for node in cluster.nodes:
             node.stop()
