@@ -181,7 +181,7 @@ endfunction()
 enable_testing()
 # A room comes after the rooms that it uses.
 foreach(dir IN ITEMS
-    platform/base platform/obs platform/os platform/tls
+    platform/base platform/obs platform/os platform/tls platform/net
     storage/record storage/log storage/dedup storage/store
     engine/sql engine/stream engine/apply engine/query
     replication/consensus replication/replica replication/shard replication/cluster

@@ -109,7 +109,8 @@ Json schema_of(const server::SettingRecord& record) {
             schema["type"] = "array";
             schema["items"] = Json::parse(R"({"type": "object", "additionalProperties": false, "properties": {
                 "address": {"type": "string"}, "stream": {"type": "string"}, "format": {"enum": ["lines", "syslog"]},
-                "from": {"type": "array", "items": {"type": "string"}}, "tls": {"type": "boolean"}},
+                "from": {"type": "array", "items": {"type": "string"}}, "tls": {"type": "boolean"},
+                "proxy_protocol": {"type": "boolean"}},
                 "required": ["address", "stream"]})");
             return schema;
         case server::SettingType::choice:

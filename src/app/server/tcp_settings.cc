@@ -38,12 +38,12 @@ Status read_networks(const FileField& field, std::vector<tcp::Network>& out) {
 Status read_listener_field(const FileField& field, tcp::Listener& listener) {
     const std::string& text = field.value.text;
     if (field.key == "from") return read_networks(field, listener.from);
-    if (field.key == "tls") {
-        listener.uses_tls = text == "true";
+    if (field.key == "tls" || field.key == "proxy_protocol") {
+        (field.key == "tls" ? listener.uses_tls : listener.proxy_protocol) = text == "true";
         return expect_kind(field, FileKind::boolean);
     }
     if (field.key != "address" && field.key != "stream" && field.key != "format") {
-        const std::string meant = nearest(field.key, {"address", "stream", "format", "from", "tls"});
+        const std::string meant = nearest(field.key, {"address", "stream", "format", "from", "tls", "proxy_protocol"});
         return bad_listener("unknown key " + printable(field.key) +
                             (meant.empty() ? "" : "; did you mean " + meant + "?"));
     }
@@ -115,6 +115,7 @@ std::string listeners_text(const std::vector<tcp::Listener>& listeners) {
         for (const tcp::Network& network : listener.from)
             text += (&network == listener.from.data() ? ", from = [\"" : ", \"") + network.text() + '"';
         if (!listener.from.empty()) text += ']';
+        if (listener.proxy_protocol) text += ", proxy_protocol = true";
         text += listener.uses_tls ? ", tls = true }" : " }";
     }
     return '[' + text + ']';

@@ -38,6 +38,7 @@ struct Listener {
     Format format = Format::lines;
     std::vector<Network> from;  // empty: everybody who can reach the address
     bool uses_tls = false;
+    bool proxy_protocol = false;  // connections begin with a PROXY header, and `from` names the proxies
 
     bool allows(const os::SocketAddress& sender) const;
     // A listener with TLS does not, or its senders could go around it.

@@ -28,12 +28,12 @@ const std::vector<Listener>& Server::listeners() const {
 }
 
 void Server::set_certificate(tls::ContextPtr certificate) {
-    loop_->set_certificate(std::move(certificate));
+    loop_->net().set_certificate(std::move(certificate));
 }
 
 void Server::stop(std::int64_t drain_ms) {
     if (!thread_.joinable()) return;
-    loop_->post(StopRequested{drain_ms});
+    loop_->net().stop(drain_ms);
     thread_.join();
 }
 

@@ -1,6 +1,6 @@
 // The TCP door: ports that take lines of JSON or syslog messages, each for one stream.
 //
-//   socket --> TLS --> framer --> backlog --> intake --> receipt --> {"received":N}
+//   net/ --> framer --> backlog --> intake --> receipt --> {"received":N}
 //
 // There are no API keys here: a listener's `from` says who may send. When the server cannot keep up, it stops reading,
 // and TCP slows the sender down. Only UDP is dropped, and counted.

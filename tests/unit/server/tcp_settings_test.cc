@@ -11,6 +11,7 @@ namespace {
 TEST_CASE("listeners are read from the file and from a variable, and shown as they are written") {
     const std::string text =
         R"([{ address = "127.0.0.1:7000", stream = "a", format = "lines" }, )"
+        R"({ address = "127.0.0.1:7001", stream = "a", format = "lines", proxy_protocol = true }, )"
         R"({ address = "[::]:5514", stream = "b.c", format = "syslog", from = ["10.0.0.0/8", "::1"] }])";
     const ConfigFile file = ::weir::test::ok(parse_config("[tcp]\nlisteners = " + text, "w.toml"));
     CHECK(listeners_text(::weir::test::ok(load_settings({}, {}, file)).settings.tcp_listeners) == text);

@@ -23,7 +23,7 @@ TEST_CASE("Lines pass unchanged, and an unfinished one only at a proper end") {
     }
 }
 
-TEST_CASE("Syslog framings can alternate on one connection") {
+TEST_CASE("A syslog connection keeps its framing, and a length needs a whole priority behind it") {
     const auto f = [](std::string_view bytes, std::initializer_list<std::string_view> messages,
                       bool ends_truncated = false) {
         std::string want;
@@ -35,6 +35,14 @@ TEST_CASE("Syslog framings can alternate on one connection") {
     f("6 <1>a\nb4 <2>c\n<3>d\r\n<4>e\0<5>f"sv, {"<1>a\nb", "<2>c", "<3>d", "<4>e", "<5>f"});
     f("404 not found\n12\n0 <1>a\n1234567890 <1>b\n5  <1>c\n",
       {"404 not found", "12", "0 <1>a", "1234567890 <1>b", "5  <1>c"});
+    for (const std::string line :
+         {"502 <html>", "99999999 <3", "99999999 <3>x", "7 <", "7 <>", "7 <1 2>", "7 <192>x", "7 <1234>x", "2 <13>x"}) {
+        f("<1>a\n" + line + "\n<2>b\n", {"<1>a", line, "<2>b"});
+        f("4 <1>a" + line + "\n6 <2>b\nc", {"<1>a", line, "<2>b\nc"});
+        f(line + "\n4 <1>a4 <2>b", {line, "<1>a", "<2>b"});
+    }
+    f("<1>a\n502 <13>b\n<2>c\n", {"<1>a", "502 <13>b", "<2>c"});
+    f("3 <1>3 <2>", {"<1>", "<2>"});
     f("100 <1>short", {"<1>short"}, true);
 }
 

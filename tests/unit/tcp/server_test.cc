@@ -5,6 +5,7 @@
 
 #include <catch2/catch_test_macros.hpp>
 
+#include <algorithm>
 #include <cerrno>
 #include <poll.h>
 #include <thread>
@@ -65,8 +66,8 @@ class Client {
 };
 
 struct Served {
-    explicit Served(Format format, Options options = {}, const char* from = "127.0.0.0/8") {
-        options.listeners = {{{"127.0.0.1", 0}, "clicks", format, {test::ok(Network::parse(from))}, false}};
+    explicit Served(Format format, Options options = {}, const char* from = "127.0.0.0/8", bool is_proxied = false) {
+        options.listeners = {{{"127.0.0.1", 0}, "clicks", format, {test::ok(Network::parse(from))}, false, is_proxied}};
         door = test::ok(Server::open(std::move(options), {catalog, metrics, clock}, ledger));
         door->start();
     }
@@ -192,6 +193,36 @@ TEST_CASE("Senders outside `from`, beyond the limit, or that speak HTTP store no
     CHECK(browser.last_line() == R"({"received":0,"error":"unsupported","detail":"this port takes lines, not HTTP"})");
     browser.end();
     CHECK(served.stored().empty());
+}
+
+TEST_CASE("A PROXY header names the source where it is expected, and is refused elsewhere") {
+    using namespace std::string_literals;
+    const std::string text = "PROXY TCP4 192.0.2.7 10.0.0.1 4000 514\r\n";
+    const std::string binary = "\r\n\r\n\0\r\nQUIT\n\x21\x11\0\x0c\xc0\0\x02\x07\x0a\0\0\x01\x0f\xa0\x02\x02"s;
+    for (const std::string& header : {text, binary}) {
+        Served proxied(Format::syslog, {}, "127.0.0.1", true);
+        proxied.client().send(header + "<13>by TCP\n");
+        proxied.client(SOCK_DGRAM).send(header + "<13>by UDP");
+        proxied.client().send("<13>not through the proxy\n");
+        proxied.wait_for("weir_tcp_lines_total", 2);
+        proxied.wait_for("weir_tcp_refused_total", 1, {{"reason", "protocol"}});
+        const std::string stored = proxied.stored();
+        CHECK(std::ranges::count(stored, '\n') == 2);
+        for (const std::string message : {"by TCP", "by UDP"})
+            CHECK(stored.find(R"("source":"192.0.2.7","facility":"user","severity":"notice","message":")" + message) !=
+                  std::string::npos);
+
+        for (const Format format : {Format::lines, Format::syslog}) {
+            Served direct(format);
+            const Client client = direct.client();
+            client.send(header + "{}\n");
+            CHECK(client.last_line().ends_with("set proxy_protocol = true\"}"));
+            client.end();
+            if (format == Format::syslog) direct.client(SOCK_DGRAM).send(header + "<13>x");
+            direct.wait_for("weir_tcp_refused_total", format == Format::syslog ? 2 : 1, {{"reason", "protocol"}});
+            CHECK(direct.stored().empty());
+        }
+    }
 }
 
 TEST_CASE("While memory is short, short lines pass and a long one that stalls gives way") {

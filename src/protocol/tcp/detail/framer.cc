@@ -8,7 +8,8 @@
 namespace weir::tcp {
 namespace {
 
-constexpr std::size_t length_digits_max = 9;
+constexpr std::size_t length_digits_max = 7;  // no sender has a message of 10 MB
+constexpr std::size_t priority_bytes_max = 5;
 constexpr std::size_t kept_capacity_max = limits::kib;  // between messages
 
 }  // namespace
@@ -38,7 +39,7 @@ void Framer::put_syslog(std::string_view bytes, const Arrival& arrival, std::str
     while (!bytes.empty()) {
         if (framing_ == Framing::undecided) {
             bytes.remove_prefix(decide(bytes.front()) ? 1 : 0);
-            continue;
+            if (framing_ == Framing::undecided) continue;
         }
         const bool is_counted = framing_ == Framing::counted;
         const auto is_end = [](char c) { return c == '\n' || c == '\0'; };
@@ -50,27 +51,37 @@ void Framer::put_syslog(std::string_view bytes, const Arrival& arrival, std::str
         if (is_counted) left_ -= size;
         if (is_counted ? left_ > 0 : bytes.empty()) return;
         if (!is_counted) bytes.remove_prefix(1);
+        if (of_connection_ == Framing::undecided && begins_with_priority(unfinished_)) of_connection_ = framing_;
         append_syslog_event(unfinished_, arrival, is_truncated_, out);
         reset();
     }
 }
 
-// A number is a length only if a priority follows it, so that "404 not found" is a line.
+// A number is a length only if a whole priority follows it, so that "404 not found" and "502 <html>" are lines.
 bool Framer::decide(char next) {
-    if (unfinished_.ends_with(' ') && next == '<') {
-        std::from_chars(unfinished_.data(), unfinished_.data() + unfinished_.size(), left_);
-        unfinished_.clear();
-        framing_ = Framing::counted;
-        return false;
-    }
-    const bool is_digit = next >= (unfinished_.empty() ? '1' : '0') && next <= '9';
-    const bool continues = is_digit ? unfinished_.size() < length_digits_max : next == ' ' && !unfinished_.empty();
-    if (continues && !unfinished_.ends_with(' ')) {
-        unfinished_ += next;
-        return true;
-    }
+    const std::size_t space = unfinished_.find(' ');
+    const bool is_number = next >= '0' && next <= '9';
+    bool fits = false;
+    if (unfinished_.empty())
+        fits = is_number && next != '0';
+    else if (space == std::string::npos)
+        fits = next == ' ' || (is_number && unfinished_.size() < length_digits_max);
+    else if (unfinished_.ends_with(' '))
+        fits = next == '<';
+    else
+        fits = next == '>' || (is_number && unfinished_.size() - space < priority_bytes_max);
+    if (fits) unfinished_ += next;
+    if (fits && next != '>') return true;
     framing_ = Framing::delimited;
-    return false;
+    if (!fits) return false;
+    std::size_t length = 0;
+    std::from_chars(unfinished_.data(), unfinished_.data() + space, length);
+    const std::string_view priority = std::string_view(unfinished_).substr(space + 1);
+    if (!begins_with_priority(priority) || length < priority.size()) return true;
+    left_ = length - priority.size();
+    unfinished_.erase(0, space + 1);
+    framing_ = Framing::counted;
+    return true;
 }
 
 void Framer::finish(bool is_cut, const Arrival& arrival, std::string& out) {
@@ -91,7 +102,7 @@ void Framer::reset() {
     unfinished_.clear();
     if (unfinished_.capacity() > kept_capacity_max) unfinished_.shrink_to_fit();
     is_truncated_ = false;
-    framing_ = Framing::undecided;
+    framing_ = of_connection_ == Framing::delimited ? Framing::delimited : Framing::undecided;
 }
 
 }  // namespace weir::tcp

@@ -2,7 +2,9 @@
 // are split into reads.
 //
 //   lines    each line stays as it is, so that lines in and lines out can be counted alike
-//   syslog   "LENGTH <PRI>..." (octet counting), or up to a line feed or NUL (RFC 6587); decided for each message
+//   syslog   "LENGTH <PRI>..." (octet counting), or up to a line feed or NUL (RFC 6587). The first message with a
+//            priority decides. After a delimited one, no number is a length any more: a line of a stack trace could
+//            otherwise swallow the messages behind it. A connection that counts may still send a stray line.
 #pragma once
 
 #include "base/limits.h"
@@ -47,7 +49,8 @@ class Framer {
     const Format format_;
     std::string unfinished_;
     bool is_truncated_ = false;
-    Framing framing_ = Framing::undecided;
+    Framing framing_ = Framing::undecided;  // of the unfinished message
+    Framing of_connection_ = Framing::undecided;
     std::size_t left_ = 0;  // of a counted message
 };
 

@@ -1,78 +1,20 @@
 #include "tcp/detail/loop.h"
 
-#include "base/check.h"
+#include "net/proxy_header.h"
 #include "obs/log.h"
 #include "record/time.h"
 
 #include <algorithm>
-#include <csignal>
-#include <cstring>
-#include <sys/socket.h>
-#include <unistd.h>
 #include <utility>
 
 namespace weir::tcp {
 namespace {
 
-constexpr std::uint64_t tick_ms = 100;
-constexpr std::size_t read_bytes = 64 * limits::kib;  // also the largest datagram
 constexpr std::size_t udp_backlog_bytes_max = 4 * limits::mib;
-constexpr int udp_socket_bytes = 4 << 20;  // the kernel grants at most net.core.rmem_max
-constexpr int listen_backlog = 1024;
-constexpr int port_attempts_max = 20;
 constexpr std::int64_t warn_every_us = 10'000'000;
 
 // In the order of Refusal.
 constexpr std::array<const char*, 5> refusal_names{"address", "connections", "tls", "protocol", "memory"};
-
-Error cannot_listen(const os::HostPort& address, int type, int number) {
-    std::string why = std::string("tcp.listeners: cannot listen on ") + (type == SOCK_DGRAM ? "UDP " : "") +
-                      address.text() + ": " + std::strerror(number);
-    if (number == EADDRINUSE) why += "; stop the program that has this port, or choose another";
-    if (number == EACCES) why += "; ports below 1024 need privileges, so choose another, such as 5514";
-    return Error{Errc::io, why, number};
-}
-
-// Sets the port of `address` if it was 0.
-Result<int> bound_socket(os::HostPort& address, int type) {
-    os::SocketAddress where;
-    if (!os::parse_literal(address, where))
-        return Error{Errc::invalid_argument, "tcp.listeners: " + address.host + " is not an IP address"};
-    const int socket = ::socket(where.bytes.ss_family, type | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
-    if (socket < 0) return cannot_listen(address, type, errno);
-    const int on = 1;
-    if (type == SOCK_STREAM) (void)::setsockopt(socket, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on);
-    if (type == SOCK_DGRAM)
-        (void)::setsockopt(socket, SOL_SOCKET, SO_RCVBUF, &udp_socket_bytes, sizeof udp_socket_bytes);
-    if (::bind(socket, where.get(), where.size) != 0 ||
-        (type == SOCK_STREAM && ::listen(socket, listen_backlog) != 0) ||
-        ::getsockname(socket, reinterpret_cast<sockaddr*>(&where.bytes), &where.size) != 0) {
-        const int number = errno;
-        ::close(socket);
-        return cannot_listen(address, type, number);
-    }
-    address.port = where.host_port().port;
-    return socket;
-}
-
-struct Sockets {
-    int tcp = -1, udp = -1;
-};
-
-Result<Sockets> bound_sockets(Listener& listener) {
-    for (int attempt = 1;; ++attempt) {
-        os::HostPort address = listener.address;
-        const int tcp = TRY(bound_socket(address, SOCK_STREAM));
-        const Result<int> udp = listener.takes_udp() ? bound_socket(address, SOCK_DGRAM) : Result<int>(-1);
-        if (udp) {
-            listener.address = address;
-            return Sockets{tcp, udp.value()};
-        }
-        ::close(tcp);
-        // A port that the kernel chose for TCP can be taken for UDP.
-        if (listener.address.port != 0 || attempt == port_attempts_max) return udp.error();
-    }
-}
 
 // Whether nothing was stored, and the same batch can succeed later without anybody changing the configuration.
 bool is_temporary(Errc code) {
@@ -102,60 +44,37 @@ bool is_temporary(Errc code) {
     return false;
 }
 
-template <class Handle>
-Loop& loop_of(Handle* handle) {
-    return *static_cast<Loop*>(handle->loop->data);
-}
-
-void close_handle(uv_handle_t* handle, void* /*unused*/) {
-    if (uv_is_closing(handle) == 0) uv_close(handle, nullptr);
-}
-
 }  // namespace
 
 Loop::Loop(Options options, const intake::Parts& parts, intake::Ledger& ledger)
     : options_(std::move(options)),
       parts_(parts),
-      certificate_(std::exchange(options_.certificate, nullptr)),
       budget_(options_.memory, ledger, parts.catalog, parts.clock),
       intake_({.undeclared_streams = options_.undeclared_streams}, parts, budget_),
-      connections_(parts.metrics.gauge("weir_tcp_connections", "Open connections to TCP listeners.")),
-      buffer_(read_bytes),
-      plaintext_(read_bytes) {
-    mail_.set_wake([this] { bell_.ring(); });
+      connections_(parts.metrics.gauge("weir_tcp_connections", "Open connections to TCP listeners.")) {
     for (std::size_t i = 0; i < refused_.size(); ++i)
         refused_[i] = parts.metrics.counter("weir_tcp_refused_total",
                                             "Connections and datagrams that TCP listeners refused, by reason.",
                                             {{"reason", refusal_names.at(i)}});
 }
 
-Loop::~Loop() {
-    if (!is_open_) return;
-    end_run();
-    uv_run(&loop_, UV_RUN_DEFAULT);  // only closes are left
-    uv_loop_close(&loop_);
-}
-
 Status Loop::listen() {
-    if (const int failed = uv_loop_init(&loop_); failed != 0) return Error{Errc::io, uv_strerror(failed), -failed};
-    is_open_ = true;
-    loop_.data = this;
-    uv_poll_init(&loop_, &mail_poll_, bell_.descriptor());
-    uv_poll_init(&loop_, &intake_poll_, intake_.descriptor());
-    uv_prepare_init(&loop_, &before_sleep_);
-    for (uv_timer_t* timer : {&tick_, &poll_, &drain_})
-        uv_timer_init(&loop_, timer);
+    net_ = TRY(
+        net::Loop::open({options_.connections_max, std::exchange(options_.certificate, nullptr)}, *this, parts_.clock));
+    net_->watch(intake_.descriptor(), [this] { on_receipts(); });
     for (Listener& listener : options_.listeners)
         TRY(open_port(listener));
     return {};
 }
 
 Status Loop::open_port(Listener& listener) {
-    CHECK(!listener.uses_tls || certificate_.get() != nullptr);
-    const Sockets sockets = TRY(bound_sockets(listener));
+    Result<net::Bound> bound = net::bind_port(listener.address, listener.takes_udp());
+    if (!bound) return Error{bound.error().code, "tcp.listeners: " + bound.error().detail, bound.error().os_errno};
+    listener.address = bound.value().address;
+    net_->serve(std::move(bound).value(), {listener.uses_tls, listener.proxy_protocol});
     Port& port = ports_.emplace_back();
     port.listener = &listener;
-    port.datagrams.id = ++last_id_;
+    port.datagrams.id = ports_.size();
     port.datagrams.port = &port;
     port.datagrams.memory = budget_.lease(intake::Account::bodies);
     const obs::Labels labels{{"listener", listener.address.text()}};
@@ -167,52 +86,31 @@ Status Loop::open_port(Listener& listener) {
                                           "Batches that could not be stored and are tried again.", labels);
     port.resets = parts_.metrics.counter("weir_tcp_resets_total",
                                          "Connections that a sender of lines reset, which can lose lines.", labels);
-    uv_tcp_init(&loop_, &port.tcp);
-    uv_udp_init(&loop_, &port.udp);
-    port.tcp.data = port.udp.data = &port;
-    CHECK(uv_tcp_open(&port.tcp, sockets.tcp) == 0);
-    const int failed =
-        uv_listen(reinterpret_cast<uv_stream_t*>(&port.tcp), listen_backlog, [](uv_stream_t* tcp, int status) {
-            if (status == 0) loop_of(tcp).on_connection(*static_cast<Port*>(tcp->data));
-        });
-    CHECK(failed == 0);  // the socket listens already
-    if (sockets.udp < 0) return {};
-    CHECK(uv_udp_open(&port.udp, sockets.udp) == 0);
-    uv_udp_recv_start(
-        &port.udp,
-        [](uv_handle_t* udp, std::size_t, uv_buf_t* out) {
-            *out = uv_buf_init(loop_of(udp).buffer_.data(), read_bytes);
-        },
-        [](uv_udp_t* udp, ssize_t size, const uv_buf_t* in, const sockaddr* from, unsigned /*flags*/) {
-            if (size > 0)
-                loop_of(udp).on_datagram(*static_cast<Port*>(udp->data), {in->base, static_cast<std::size_t>(size)},
-                                         from);
-        });
     return {};
 }
 
 void Loop::run() {
-    // A client that has gone must make write(2) fail, not end the process.
-    sigset_t pipe;
-    sigemptyset(&pipe);
-    sigaddset(&pipe, SIGPIPE);
-    pthread_sigmask(SIG_BLOCK, &pipe, nullptr);
-    uv_poll_start(&mail_poll_, UV_READABLE, [](uv_poll_t* poll, int, int) { loop_of(poll).on_mail(); });
-    uv_poll_start(&intake_poll_, UV_READABLE, [](uv_poll_t* poll, int, int) { loop_of(poll).on_receipts(); });
-    uv_prepare_start(&before_sleep_, [](uv_prepare_t* prepare) { loop_of(prepare).on_before_sleep(); });
-    uv_timer_start(
-        &tick_, [](uv_timer_t* timer) { loop_of(timer).on_tick(); }, tick_ms, tick_ms);
-    uv_run(&loop_, UV_RUN_DEFAULT);
+    net_->run();
+    for (Port& port : ports_)
+        give_up(port.datagrams);
 }
 
-void Loop::on_datagram(Port& port, std::string_view bytes, const sockaddr* from) {
-    os::SocketAddress sender;
-    sender.size = from->sa_family == AF_INET6 ? sizeof(sockaddr_in6) : sizeof(sockaddr_in);
-    std::memcpy(&sender.bytes, from, sender.size);
-    const std::string address = source_text(sender);
-    if (!port.listener->allows(sender)) return refuse(port, Refusal::address, address + " is not in `from`");
+void Loop::on_datagram(std::size_t port_index, std::string_view bytes, const os::SocketAddress& from) {
+    Port& port = ports_[port_index];
+    std::string address = source_text(from);
+    if (!port.listener->allows(from)) return refuse(port, Refusal::address, address + " is not in `from`");
+    // Some proxies put the header into a client's first datagram only.
+    if (net::begins_proxy_header(bytes)) {
+        const Result<net::ProxyHeader> header = net::parse_proxy_header(bytes);
+        if (!port.listener->proxy_protocol)
+            return refuse(port, Refusal::protocol, address + ": " + net::unexpected_proxy_header);
+        if (!header || header.value().size == 0)
+            return refuse(port, Refusal::protocol, address + ": a datagram has a damaged PROXY protocol header");
+        address = source_text(header.value().client.value_or(from));
+        bytes.remove_prefix(header.value().size);
+    }
     Source& source = port.datagrams;
-    if (source.backlog.size() >= (account(source, 0) ? udp_backlog_bytes_max : read_bytes)) {
+    if (source.backlog.size() >= (account(source, 0) ? udp_backlog_bytes_max : net::read_bytes_max)) {
         port.dropped.add();
         return warn(port, "tcp_dropped", "UDP messages arrive faster than they can be stored");
     }
@@ -220,35 +118,32 @@ void Loop::on_datagram(Port& port, std::string_view bytes, const sockaddr* from)
                         source.backlog.lines());
 }
 
-void Loop::on_mail() {
-    bell_.hear();
-    std::vector<Mail> all;
-    mail_.drain(all);
-    for (const Mail& mail : all) {
-        if (const auto* stop = std::get_if<StopRequested>(&mail)) begin_drain(stop->drain_ms);
-        const auto* step = std::get_if<HandshakeStep>(&mail);
-        if (Sender* sender = step != nullptr ? find(step->sender) : nullptr)
-            on_handshake_step(*sender, step->is_complete);
-    }
+std::size_t Loop::next_read_bytes() const {
+    return held_bytes_ > share_bytes ? small_bytes : net::read_bytes_max;
 }
 
 void Loop::on_tick() {
     intake_.expire();
-    // close() only marks a sender. The map changes in libuv's callback.
-    for (const auto& [id, sender] : senders_) {
-        check_deadline(*sender);
-        advance(*sender);
+    for (auto& [id, sender] : senders_) {
+        check_deadline(sender);
+        advance(sender);
     }
 }
 
-void Loop::on_before_sleep() {
+std::optional<std::uint64_t> Loop::before_sleep() {
     for (Port& port : ports_)
         store(port.datagrams);
-    if (intake_.before_sleep())
-        uv_timer_start(
-            &poll_, [](uv_timer_t*) {}, intake::poll_ms, 0);
-    const auto is_stored = [](const Port& port) { return port.datagrams.backlog.size() == 0; };
-    if (is_draining_ && senders_.empty() && std::ranges::all_of(ports_, is_stored)) end_run();
+    return intake_.before_sleep() ? std::optional(intake::poll_ms) : std::nullopt;
+}
+
+void Loop::on_drain() {
+    is_draining_ = true;
+    for (auto& [id, sender] : senders_)
+        drain(sender);
+}
+
+bool Loop::is_idle() const {
+    return std::ranges::all_of(ports_, [](const Port& port) { return port.datagrams.backlog.size() == 0; });
 }
 
 void Loop::store(Source& source) {
@@ -268,11 +163,12 @@ void Loop::on_receipts() {
             Source& source = ports_[receipt.owner - 1].datagrams;
             (void)settle(source, receipt.outcome.status);  // syslog has no errors to tell
             account(source, 0);
-        } else if (Sender* sender = find(receipt.owner); sender != nullptr && sender->state != SenderState::closing) {
-            if (const Status settled = settle(*sender, receipt.outcome.status); !settled)
-                fail(*sender, settled.error());
-            if (!receipt.outcome.status) leave_to_port(*sender);
-            advance(*sender);
+        } else if (const auto found = senders_.find(receipt.owner);
+                   found != senders_.end() && found->second.state != SenderState::closing) {
+            Sender& sender = found->second;
+            if (const Status settled = settle(sender, receipt.outcome.status); !settled) fail(sender, settled.error());
+            if (!receipt.outcome.status) leave_to_port(sender);
+            advance(sender);
         }
     }
     receipts_.clear();
@@ -340,27 +236,6 @@ void Loop::warn(Port& port, std::string_view event, const std::string& why) {
 void Loop::refuse(Port& port, Refusal reason, const std::string& why) {
     refused_[static_cast<std::size_t>(reason)].add();
     warn(port, "tcp_refused", why);
-}
-
-void Loop::begin_drain(std::int64_t drain_ms) {
-    is_draining_ = true;
-    for (Port& port : ports_) {
-        close_handle(reinterpret_cast<uv_handle_t*>(&port.tcp), nullptr);
-        close_handle(reinterpret_cast<uv_handle_t*>(&port.udp), nullptr);
-    }
-    for (const auto& [id, sender] : senders_)
-        drain(*sender);
-    uv_timer_start(
-        &drain_, [](uv_timer_t* timer) { loop_of(timer).end_run(); }, static_cast<std::uint64_t>(drain_ms), 0);
-}
-
-// uv_run returns when the last handle is closed.
-void Loop::end_run() {
-    for (const auto& [id, sender] : senders_)
-        close(*sender);
-    for (Port& port : ports_)
-        give_up(port.datagrams);
-    uv_walk(&loop_, close_handle, nullptr);
 }
 
 }  // namespace weir::tcp

@@ -2,14 +2,12 @@
 
 #include "record/json.h"
 #include "record/json_string.h"
-#include "record/time.h"
+#include "tcp/detail/syslog_header.h"
 
 #include <algorithm>
 #include <array>
 #include <charconv>
-#include <map>
 #include <optional>
-#include <vector>
 
 namespace weir::tcp {
 namespace {
@@ -20,34 +18,6 @@ constexpr std::array<std::string_view, 24> facilities{"kern",   "user",   "mail"
                                                       "local2", "local3", "local4", "local5", "local6",   "local7"};
 constexpr std::array<std::string_view, 8> severities{"emerg",   "alert",  "crit", "err",
                                                      "warning", "notice", "info", "debug"};
-constexpr std::array<std::string_view, 12> months{"Jan", "Feb", "Mar", "Apr", "May", "Jun",
-                                                  "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"};
-
-// By element, then by parameter. A parameter may be repeated.
-using StructuredData = std::map<std::string_view, std::map<std::string_view, std::vector<std::string>>>;
-
-struct Fields {  // empty: absent
-    std::string_view timestamp, local_time, host, app, procid, msgid, message;
-    StructuredData structured_data;
-};
-
-bool skip(std::string_view& text, std::string_view prefix) {
-    if (!text.starts_with(prefix)) return false;
-    text.remove_prefix(prefix.size());
-    return true;
-}
-
-std::string_view take_until(std::string_view& text, std::string_view ends) {
-    const std::string_view taken = text.substr(0, text.find_first_of(ends));
-    text.remove_prefix(taken.size());
-    return taken;
-}
-
-std::string_view take_word(std::string_view& text) {
-    const std::string_view word = take_until(text, " ");
-    skip(text, " ");
-    return word;
-}
 
 std::optional<std::size_t> take_priority(std::string_view& text) {
     const std::size_t end = text.substr(0, 5).find('>');
@@ -58,101 +28,6 @@ std::optional<std::size_t> take_priority(std::string_view& text) {
         return std::nullopt;
     text.remove_prefix(end + 1);
     return priority;
-}
-
-// After the opening quote. A backslash before any other character stands for itself (RFC 5424, 6.3.3).
-std::optional<std::string> take_value(std::string_view& text) {
-    std::string value;
-    while (true) {
-        value += take_until(text, "\"\\");
-        if (skip(text, "\"")) return value;
-        if (!skip(text, "\\")) return std::nullopt;
-        const bool is_escape = text.starts_with('"') || text.starts_with('\\') || text.starts_with(']');
-        value += is_escape ? text.front() : '\\';
-        text.remove_prefix(is_escape ? 1 : 0);
-    }
-}
-
-bool take_structured_data(std::string_view& text, StructuredData& out) {
-    if (skip(text, "-")) return true;
-    while (skip(text, "[")) {
-        const std::string_view id = take_until(text, " ]=\"");
-        if (id.empty()) return false;
-        auto& parameters = out[id];
-        while (skip(text, " ")) {
-            const std::string_view name = take_until(text, " ]=\"");
-            if (name.empty() || !skip(text, "=\"")) return false;
-            std::optional<std::string> value = take_value(text);
-            if (!value) return false;
-            parameters[name].push_back(std::move(*value));
-        }
-        if (!skip(text, "]")) return false;
-    }
-    return !out.empty();
-}
-
-std::optional<Fields> parse_5424(std::string_view text) {
-    if (!skip(text, "1 ")) return std::nullopt;
-    Fields fields;
-    for (std::string_view* field : {&fields.timestamp, &fields.host, &fields.app, &fields.procid, &fields.msgid}) {
-        const std::string_view word = take_word(text);
-        if (word.empty()) return std::nullopt;
-        if (word != "-") *field = word;
-    }
-    if (!fields.timestamp.empty() && !record::parse_rfc3339(fields.timestamp)) return std::nullopt;
-    std::string_view rest = text;
-    if (take_structured_data(rest, fields.structured_data) && (rest.empty() || skip(rest, " ")))
-        text = rest;
-    else
-        fields.structured_data.clear();
-    skip(text, "\xEF\xBB\xBF");
-    fields.message = text;
-    return fields;
-}
-
-// "Oct 11 22:14:15" or "Oct  1 22:14:15", and a space after it.
-bool begins_with_local_time(std::string_view text) {
-    constexpr std::string_view shape = " _0 00:00:00 ";
-    if (text.size() < 3 + shape.size() || std::ranges::find(months, text.substr(0, 3)) == months.end()) return false;
-    return std::equal(shape.begin(), shape.end(), text.begin() + 3, [](char wanted, char c) {
-        const bool is_digit = c >= '0' && c <= '9';
-        return wanted == '0' ? is_digit : wanted == '_' ? is_digit || c == ' ' : c == wanted;
-    });
-}
-
-// "app: " or "app[procid]: "; also "app[procid] ", which rsyslog makes of an RFC 5424 header.
-bool take_tag(std::string_view& text, Fields& fields) {
-    std::string_view rest = text, procid;
-    const std::string_view app = take_until(rest, " [:");
-    if (skip(rest, "[")) {
-        procid = take_until(rest, " ]");
-        if (!skip(rest, "]")) return false;
-    }
-    if (app.empty() || (!skip(rest, ":") && procid.empty()) || !(rest.empty() || skip(rest, " "))) return false;
-    fields.app = app;
-    fields.procid = procid;
-    text = rest;
-    return true;
-}
-
-Fields parse_3164(std::string_view text) {
-    Fields fields;
-    if (begins_with_local_time(text)) {
-        fields.local_time = text.substr(0, 15);
-        text.remove_prefix(16);
-    } else if (record::parse_rfc3339(text.substr(0, text.find(' ')))) {  // rsyslog's forwarding format
-        fields.timestamp = take_word(text);
-    } else {  // without a time there is no header (RFC 3164, 4.3.2)
-        fields.message = text;
-        return fields;
-    }
-    // The C library leaves out the host.
-    if (!take_tag(text, fields)) {
-        fields.host = take_word(text);
-        take_tag(text, fields);
-    }
-    fields.message = text;
-    return fields;
 }
 
 void append_name(std::string_view name, std::string& out) {
@@ -215,6 +90,10 @@ bool is_cut_utf8(std::string_view text) {
 
 }  // namespace
 
+bool begins_with_priority(std::string_view message) {
+    return take_priority(message).has_value();
+}
+
 void append_syslog_event(std::string_view message, const Arrival& arrival, bool is_truncated, std::string& out) {
     while (message.ends_with('\n') || message.ends_with('\r') || message.ends_with('\0'))
         message.remove_suffix(1);
@@ -225,16 +104,10 @@ void append_syslog_event(std::string_view message, const Arrival& arrival, bool 
     if (!converted.empty()) message = converted;
 
     const std::optional<std::size_t> priority = take_priority(message);
-    Fields fields;
-    if (!priority)
-        fields.message = message;
-    else if (std::optional<Fields> parsed = parse_5424(message))
-        fields = std::move(*parsed);
-    else
-        fields = parse_3164(message);
+    const Fields fields = priority ? parse_header(message) : Fields{.message = message};
 
     out += '{';
-    append_text("timestamp", fields.timestamp.empty() ? arrival.time : fields.timestamp, out);
+    append_text("timestamp", fields.timestamp.empty() ? arrival.time : std::string_view(fields.timestamp), out);
     append_text("local_time", fields.local_time, out);
     append_text("source", arrival.source, out);
     if (priority) {
@@ -245,6 +118,7 @@ void append_syslog_event(std::string_view message, const Arrival& arrival, bool 
     append_text("app", fields.app, out);
     append_text("procid", fields.procid, out);
     append_text("msgid", fields.msgid, out);
+    append_text("sequence", fields.sequence, out);
     if (!fields.structured_data.empty()) append_structured_data(fields.structured_data, out);
     append_name("message", out);
     record::append_json_string(fields.message, out);

@@ -1,0 +1,58 @@
+#include "net/socket.h"
+
+#include <cerrno>
+#include <cstring>
+#include <string>
+#include <sys/socket.h>
+#include <unistd.h>
+
+namespace weir::net {
+namespace {
+
+constexpr int udp_socket_bytes = 4 << 20;  // the kernel grants at most net.core.rmem_max
+constexpr int port_attempts_max = 20;
+
+Error cannot_listen(const os::HostPort& address, int type, int number) {
+    std::string why = std::string("cannot listen on ") + (type == SOCK_DGRAM ? "UDP " : "") + address.text() + ": " +
+                      std::strerror(number);
+    if (number == EADDRINUSE) why += "; stop the program that has this port, or choose another";
+    if (number == EACCES) why += "; ports below 1024 need privileges, so choose another, such as 5514";
+    return Error{Errc::io, why, number};
+}
+
+// Sets the port of `address` if it was 0.
+Result<Socket> bound_socket(os::HostPort& address, int type) {
+    os::SocketAddress where;
+    if (!os::parse_literal(address, where))
+        return Error{Errc::invalid_argument, address.host + " is not an IP address"};
+    Socket socket(::socket(where.bytes.ss_family, type | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
+    const int fd = socket.descriptor(), on = 1;
+    if (fd < 0) return cannot_listen(address, type, errno);
+    // For UDP, SO_REUSEADDR would let another program bind the port and take its datagrams.
+    if (type == SOCK_STREAM) (void)::setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on);
+    if (type == SOCK_DGRAM) (void)::setsockopt(fd, SOL_SOCKET, SO_RCVBUF, &udp_socket_bytes, sizeof udp_socket_bytes);
+    if (::bind(fd, where.get(), where.size) != 0 || (type == SOCK_STREAM && ::listen(fd, listen_backlog) != 0) ||
+        ::getsockname(fd, reinterpret_cast<sockaddr*>(&where.bytes), &where.size) != 0)
+        return cannot_listen(address, type, errno);
+    address.port = where.host_port().port;
+    return socket;
+}
+
+}  // namespace
+
+Socket::~Socket() {
+    if (descriptor_ >= 0) ::close(descriptor_);
+}
+
+Result<Bound> bind_port(const os::HostPort& address, bool takes_udp) {
+    for (int attempt = 1;; ++attempt) {
+        os::HostPort real = address;
+        Socket tcp = TRY(bound_socket(real, SOCK_STREAM));
+        Result<Socket> udp = takes_udp ? bound_socket(real, SOCK_DGRAM) : Result<Socket>(Socket());
+        if (udp) return Bound{real, std::move(tcp), std::move(udp).value()};
+        // A port that the kernel chose for TCP can be taken for UDP.
+        if (address.port != 0 || attempt == port_attempts_max) return udp.error();
+    }
+}
+
+}  // namespace weir::net

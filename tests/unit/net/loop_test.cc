@@ -1,0 +1,177 @@
+#include "net/loop.h"
+
+#include "net/proxy_header.h"
+#include "os/inbox.h"
+#include "support/certificate.h"
+#include "support/ok.h"
+#include "support/temp_dir.h"
+#include "tls/session.h"
+
+#include <catch2/catch_test_macros.hpp>
+
+#include <array>
+#include <atomic>
+#include <chrono>
+#include <string>
+#include <sys/socket.h>
+#include <thread>
+#include <unistd.h>
+#include <utility>
+#include <vector>
+
+namespace weir::net {
+namespace {
+
+constexpr std::string_view proxy_line = "PROXY TCP4 192.0.2.7 10.0.0.1 4000 514\r\n";
+
+struct HandClock final : Clock {
+    std::int64_t wall_ms() override { return 0; }
+    std::int64_t monotonic_us() override { return us; }
+    std::atomic<std::int64_t> us{0};
+};
+
+// Greets a client with its address, and sends back what it sends.
+class Echo final : public Protocol {
+  public:
+    explicit Echo(PortOptions port = {}, tls::ContextPtr certificate = nullptr) {
+        Bound bound = test::ok(bind_port({"127.0.0.1", 0}, true));
+        address = bound.address;
+        loop = test::ok(Loop::open({2, std::move(certificate)}, *this, clock));
+        loop->serve(std::move(bound), port);
+        thread = std::jthread([this] { loop->run(); });
+    }
+    ~Echo() override {
+        loop->stop(0);
+        if (thread.joinable()) thread.join();
+    }
+    // The next refusal or datagram.
+    std::string heard() {
+        std::vector<std::string> all;
+        notes_.wait_for(std::chrono::seconds(20));
+        notes_.drain(all);
+        return all.empty() ? "(nothing)" : all.front();
+    }
+
+    HandClock clock;
+    os::HostPort address;
+    std::unique_ptr<Loop> loop;
+    std::jthread thread;
+
+  private:
+    void on_open(Connection& connection) override { connection.write(connection.peer().host_port().host + ' '); }
+    void on_bytes(Connection& connection, std::string_view bytes) override { connection.write(bytes); }
+    void on_end(Connection& connection, bool /*is_cut*/) override { connection.finish(); }
+    void on_progress(Connection& connection) override { connection.set_reading(connection.unsent_bytes() == 0); }
+    void on_refused(Connection&, Refusal, const std::string& why) override { notes_.post(std::string(why)); }
+    void on_closed(Connection&) override {}
+    void on_datagram(std::size_t, std::string_view bytes, const os::SocketAddress&) override {
+        notes_.post(std::string(bytes));
+    }
+    void on_drain() override {}
+
+    os::Inbox<std::string> notes_{0};
+};
+
+class Peer {
+  public:
+    explicit Peer(const os::HostPort& to, int type = SOCK_STREAM) : socket_(::socket(AF_INET, type, 0)) {
+        os::SocketAddress address;
+        REQUIRE(os::parse_literal(to, address));
+        const timeval limit{20, 0};
+        ::setsockopt(socket_.descriptor(), SOL_SOCKET, SO_RCVTIMEO, &limit, sizeof limit);
+        REQUIRE(::connect(socket_.descriptor(), address.get(), address.size) == 0);
+    }
+    void send(std::string_view bytes) const { ::send(socket_.descriptor(), bytes.data(), bytes.size(), MSG_NOSIGNAL); }
+    void end() const { ::shutdown(socket_.descriptor(), SHUT_WR); }
+    std::string some() const {  // "" at the end
+        std::array<char, 4096> bytes{};
+        const ssize_t size = ::recv(socket_.descriptor(), bytes.data(), bytes.size(), 0);
+        return {bytes.data(), size > 0 ? static_cast<std::size_t>(size) : 0};
+    }
+    std::string rest() const {
+        std::string all;
+        for (std::string next = some(); !next.empty(); next = some())
+            all += next;
+        return all;
+    }
+
+  private:
+    Socket socket_;
+};
+
+TEST_CASE("All that was written arrives before the end, and a stop closes what is still open") {
+    Echo echo;
+    const Peer peer(echo.address), idle(echo.address);
+    CHECK(idle.some() == "127.0.0.1 ");
+    CHECK(Peer(echo.address).rest().empty());
+    CHECK(echo.heard() == "more than 2 connections");
+    const std::string large(4 * limits::mib, 'x');
+    const std::jthread sender([&] {
+        peer.send(large);
+        peer.end();
+    });
+    CHECK(peer.rest().size() == large.size() + 10);
+    echo.loop->stop(10);
+    echo.thread.join();
+    CHECK(idle.rest().empty());
+}
+
+TEST_CASE("No other program can bind a UDP port that is served") {
+    Echo echo;
+    os::SocketAddress address;
+    for (const char* host : {"127.0.0.1", "0.0.0.0"}) {
+        REQUIRE(os::parse_literal({host, echo.address.port}, address));
+        const Socket other(::socket(AF_INET, SOCK_DGRAM, 0));
+        const int on = 1;
+        for (const int option : {SO_REUSEADDR, SO_REUSEPORT})
+            ::setsockopt(other.descriptor(), SOL_SOCKET, option, &on, sizeof on);
+        CHECK(::bind(other.descriptor(), address.get(), address.size) != 0);
+    }
+    Peer(echo.address, SOCK_DGRAM).send("hello");
+    CHECK(echo.heard() == "hello");
+}
+
+TEST_CASE("A PROXY header may come in pieces, but must come in time") {
+    Echo echo({.has_proxy_header = true});
+    const Peer late(echo.address), peer(echo.address);
+    for (const char c : std::string(proxy_line) + "hello")
+        peer.send({&c, 1});
+    peer.end();
+    CHECK(peer.rest() == "192.0.2.7 hello");
+    echo.clock.us = 11'000'000;
+    CHECK(echo.heard() == "no PROXY protocol header within 10 s");
+    CHECK(late.rest().empty());
+}
+
+TEST_CASE("A PROXY header comes before TLS") {
+    const test::TempDir dir;
+    const test::CertificateFiles files = test::make_certificate(dir.path() + "/a", "localhost");
+    const tls::ContextPtr certificate = test::ok(tls::Context::server(files.cert, files.key));
+    Echo echo({.uses_tls = true, .has_proxy_header = true}, certificate);
+    const Peer peer(echo.address);
+    const auto session = tls::Session::connect(test::ok(tls::Context::client(files.cert)), "localhost");
+    std::string out(proxy_line), in, heard;
+    while (!test::ok(session->handshake())) {
+        peer.send(std::exchange(out, {}) + session->take_output());
+        in = peer.some();
+        REQUIRE_FALSE(in.empty());
+        session->feed(in);
+    }
+    REQUIRE(session->write("hello"));
+    session->close();
+    peer.send(session->take_output());
+    in = peer.rest();
+    session->feed(in);
+    std::array<char, 64> plain{};
+    while (const std::size_t size = test::ok(session->read(plain)))
+        heard.append(plain.data(), size);
+    CHECK(heard == "192.0.2.7 hello");
+    CHECK(session->has_ended());
+
+    Echo direct({.uses_tls = true}, certificate);
+    Peer(direct.address).send(proxy_line);
+    CHECK(direct.heard() == unexpected_proxy_header);
+}
+
+}  // namespace
+}  // namespace weir::net
