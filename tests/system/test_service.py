@@ -5,6 +5,7 @@ import socket
 import tempfile
 
 from harness import Server
+from test_tls import TlsServer
 
 
 def heard(manager, wanted):
@@ -26,3 +27,14 @@ def test_a_service_manager_hears_when_the_server_is_ready_alive_and_stopping():
             heard(manager, "WATCHDOG=1")
             os.kill(server.pid(), signal.SIGTERM)
             heard(manager, "STOPPING=1")
+
+
+def test_the_watchdog_is_neither_a_failed_handshake_nor_a_request():
+    with tempfile.TemporaryDirectory() as folder, socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as manager:
+        manager.settimeout(30)
+        manager.bind(f"{folder}/notify")
+        with TlsServer(env={"NOTIFY_SOCKET": f"{folder}/notify", "WATCHDOG_USEC": "400000"}) as server:
+            heard(manager, "WATCHDOG=1")
+            heard(manager, "WATCHDOG=1")
+            assert server.metric('weir_http_refused_total{reason="tls"}') == 0
+            assert server.metric('weir_http_request_duration_seconds_count{route="livez"}') == 0

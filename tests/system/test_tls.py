@@ -3,6 +3,7 @@ import contextlib
 import http.client
 import json
 import os
+import re
 import shutil
 import socket
 import ssl
@@ -152,3 +153,23 @@ def test_tls_a_reload_takes_a_good_certificate_and_keeps_the_old_one_otherwise()
         assert server.metric("weir_tls_certificate_expiry_timestamp_seconds") == expiry
         before.sendall(b"GET /livez HTTP/1.1\r\nHost: localhost\r\n\r\n")
         read_until(before, b"ok\n")
+
+
+def test_tls_a_renewed_certificate_is_noticed_without_a_reload():
+    listener = '[{ address = "127.0.0.1:0", stream = "s", tls = true }]'
+    with TlsServer(env={"WEIR_TCP_LISTENERS": listener}) as server:
+        cert, key = certificate(server.data, "new")
+        shutil.copy(cert, server.cert)
+        shutil.copy(key, server.key)
+        server.trust = ssl.create_default_context(cafile=cert)
+
+        def is_served(port):
+            try:
+                server.socket(port).close()
+            except ssl.SSLCertVerificationError:
+                return False
+            return True
+
+        with open(server.log.name) as log:
+            lines_port = int(re.search(r":(\d+) \(TLS\)", log.read()).group(1))
+        wait_for(lambda: is_served(server.port) and is_served(lines_port), "the new certificate")

@@ -139,11 +139,13 @@ class Node(harness.Server):
         return json.loads(body)
 
     def state(self):
-        """/v1/cluster; None while its port is closed, as it is during a copy."""
+        """/v1/cluster; None while it is down, waits or copies."""
         try:
-            return self.get("/v1/cluster")
+            status, _, body = self.request("GET", "/v1/cluster")
         except (OSError, http.client.HTTPException):
             return None
+        assert status in (200, 503), (self.name, status, body)
+        return json.loads(body) if status == 200 else None
 
     def view_of(self, other):
         return next(node for node in self.get("/v1/cluster")["nodes"] if node["name"] == other.name)

@@ -6,7 +6,9 @@
 #include "cli/exit_code.h"
 #include "cli/port_holder.h"
 #include "log/wal.h"
+#include "net/socket.h"
 #include "obs/log.h"
+#include "os/address.h"
 #include "os/clock.h"
 #include "os/service_manager.h"
 #include "os/signals.h"
@@ -17,9 +19,12 @@
 #include <cstdio>
 #include <filesystem>
 #include <memory>
+#include <poll.h>
 #include <signal.h>
 #include <string>
+#include <sys/socket.h>
 #include <unistd.h>
+#include <utility>
 
 namespace weir::cli {
 namespace {
@@ -88,17 +93,21 @@ os::ServiceManager service_manager() {
             server::variable_of(environment, "WATCHDOG_PID")};
 }
 
-// Whether the loop that owns all connections is alive: it answers /livez itself. A connection that is closed early also
-// shows that it is: above its limit of connections the loop accepts and closes them.
-bool door_answers(const std::string& http, int patience_ms, Clock& clock) {
-    constexpr int closed_within_ms = 4'000;  // less than Client waits for a connection
-    const auto address = parse_server(http);
-    if (!address) return false;
-    const std::int64_t asked_us = clock.monotonic_us();
-    Client client({address.value(), ""});
-    client.set_read_timeout_ms(patience_ms);
-    if (client.get("/livez").answered) return true;
-    return clock.monotonic_us() - asked_us < std::min(patience_ms, closed_within_ms) * std::int64_t{1000};
+// Whether the loop that owns all connections is alive: it closes a connection that ends without a request. That works
+// with and without TLS, and is counted neither as a request nor as a failed handshake.
+bool http_loop_runs(const std::string& http, int patience_ms) {
+    const Result<os::HostPort> host_port = os::parse_host_port(http);
+    os::SocketAddress address;
+    if (!host_port || !os::parse_literal(host_port.value(), address)) return false;
+    const net::Socket socket(::socket(address.bytes.ss_family, SOCK_STREAM | SOCK_CLOEXEC, 0));
+    if (socket.descriptor() < 0) return true;  // clients have used up the descriptors, which is no hang
+    const timeval patience{patience_ms / 1000, static_cast<suseconds_t>(patience_ms % 1000) * 1000};
+    ::setsockopt(socket.descriptor(), SOL_SOCKET, SO_SNDTIMEO, &patience, sizeof patience);  // limits connect()
+    // Only a timeout is a hang: a firewall may refuse a machine's connections to itself.
+    if (::connect(socket.descriptor(), address.get(), address.size) != 0) return errno != EINPROGRESS;
+    ::shutdown(socket.descriptor(), SHUT_WR);
+    pollfd closed{socket.descriptor(), POLLIN, 0};
+    return ::poll(&closed, 1, patience_ms) == 1;
 }
 
 // The process: one node after the other. A node of a cluster that needs a copy is stopped, and the next one fetches it.
@@ -122,7 +131,7 @@ class Process {
 
     int run() {
         for (;;) {  // each further round follows a copy, or a first damage
-            auto started = server::Node::start(loaded_, read_again_, starting_);
+            auto started = server::Node::start(loaded_, read_again_, starting_, [this] { return take_reload(); });
             if (!started && started.error().code == Errc::cancelled) return stopped();
             if (!started && (started.error().code != Errc::corrupt || !is_clustered() || !starting_.may_repair))
                 return failed(started.error());
@@ -152,7 +161,7 @@ class Process {
 
     // Until a signal asks for the end (null), or the node cannot go on.
     Result<std::shared_ptr<const server::Interruption>> watch(server::Node& node) {
-        print_banner(loaded_.settings, node.http_address(), server::tcp_banner(node.tcp_server()));
+        print_banner(node.settings().settings, node.http_address(), server::tcp_banner(node.tcp_server()));
         // Nodes of a cluster wait for each other, so the start of one must not.
         manager_.tell(is_clustered() ? "READY=1\nSTATUS=joining the cluster" : "STATUS=recovering: reading the log");
         const int idle_ms = is_clustered() ? interruption_look_every_ms : watch_every_ms_ > 0 ? watch_every_ms_ : -1;
@@ -170,8 +179,7 @@ class Process {
             else if (signal != 0)
                 return std::shared_ptr<const server::Interruption>();
             if (auto interruption = node.interruption()) return interruption;
-            if ((is_ready || is_clustered()) && is_watch_due() &&
-                door_answers(node.http_address(), watch_every_ms_, clock_))
+            if ((is_ready || is_clustered()) && is_watch_due() && http_loop_runs(node.http_address(), watch_every_ms_))
                 manager_.tell("WATCHDOG=1");
         }
     }
@@ -185,13 +193,22 @@ class Process {
     bool pause(int ms) {
         if (is_watch_due()) manager_.tell("WATCHDOG=1");
         const auto signal = signals_.wait(ms);
+        is_reload_due_ = is_reload_due_ || (signal && signal.value() == SIGHUP);
         return signal && signal.value() != 0 && signal.value() != SIGHUP;
+    }
+
+    // Whether SIGHUP came during the start. One that is still pending is left to watch(), and so is SIGTERM.
+    bool take_reload() {
+        sigset_t pending;
+        return std::exchange(is_reload_due_, false) ||
+               (::sigpending(&pending) == 0 && sigismember(&pending, SIGHUP) == 1);
     }
 
     // Damage that is still there after a copy is on the sender too, and is then treated as on a single node.
     void get_copy(const server::Interruption& after) {
         obs::log(obs::Level::warning, "needs_copy", {{"why", after.why}});
         starting_.after = after;
+        is_reload_due_ = true;  // the old node may have been asked to reload while it stopped
         starting_.may_repair = starting_.may_repair && after.kind != server::Interruption::Kind::damaged;
         started_us_ = clock_.monotonic_us();
     }
@@ -215,6 +232,7 @@ class Process {
     const int watch_every_ms_;
     std::int64_t next_watch_us_ = 0;
     server::Starting starting_;
+    bool is_reload_due_ = false;
 };
 
 }  // namespace

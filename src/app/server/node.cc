@@ -1,6 +1,7 @@
 #include "server/node.h"
 
 #include "base/limits.h"
+#include "http/starting_server.h"
 #include "obs/log.h"
 #include "os/address.h"
 #include "os/clock.h"
@@ -10,6 +11,7 @@
 #include "server/cluster_metrics.h"
 #include "server/identity.h"
 #include "server/server_tables.h"
+#include "server/stream_metrics.h"
 
 #include <algorithm>
 #include <array>
@@ -59,7 +61,7 @@ std::string with_host_name(const std::string& address) {
 }  // namespace
 
 Result<std::unique_ptr<Node>> Node::start(const LoadedSettings& loaded, ReadSettings read_again,
-                                          const Starting& starting) {
+                                          const Starting& starting, const std::function<bool()>& is_reload_due) {
     const Settings& settings = loaded.settings;
     os::begin_heap();
     const std::uint64_t files = os::raise_open_files();
@@ -88,9 +90,18 @@ Result<std::unique_ptr<Node>> Node::start(const LoadedSettings& loaded, ReadSett
                      "a restore to " + settings.data_dir + " was interrupted: run `weir backup restore` again"};
     Identity identity = TRY(load_identity(*node->disk_, settings.data_dir));
     node->catalog_ = catalog::LocalCatalog::make(settings.undeclared_streams);
+    std::unique_ptr<http::StartingServer> waiting;
     if (settings.is_clustered()) {
-        node->member_ =
-            TRY(ClusterMember::take(settings, identity, *node->disk_, node->clock_, *node->catalog_, starting));
+        // If the port is taken, the HTTP server reports that below.
+        if (auto opened = http::StartingServer::open(settings.http_listen, settings.door, node->clock_))
+            waiting = std::move(opened).value();
+        Starting told = starting;
+        told.waits_for = [&](const std::string& what) {
+            if (waiting) waiting->set_reason("waiting: " + what);
+            starting.waits_for(what);
+        };
+        node->member_ = TRY(ClusterMember::take(settings, identity, *node->disk_, node->clock_, *node->catalog_, told));
+        if (waiting) waiting->set_reason("this node is opening its data");
         identity = node->member_->identity();
     } else if (!identity.cluster_id.empty()) {
         return Error{Errc::conflict, settings.data_dir +
@@ -167,11 +178,14 @@ Result<std::unique_ptr<Node>> Node::start(const LoadedSettings& loaded, ReadSett
     if (node->member_) node->member_->attach(*node->shard_);
     catalog->attach(node->member_ ? node->member_->port() : *node->shard_);
     node->shard_->start();
+    register_stream_metrics(*node->metrics_, *node->shard_, node->clock_);
 
     node->short_reads_ = query::ShortReads::make(pool.shard_dir, *node->disk_, clock);
     http::ServerOptions http;
     http.listen = settings.http_listen;
-    http.rules = settings.door;
+    if (waiting) http.socket = waiting->hand_over();
+    if (is_reload_due()) (void)reload_settings(node->settings_, read_again);  // after a mistake, the old ones stay
+    http.rules = node->settings_.now()->settings.door;
     http.memory.memory_bytes = memory_bytes;
     http.undeclared_streams = settings.undeclared_streams;
     http.node_id = settings.node_id;

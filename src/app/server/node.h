@@ -28,9 +28,10 @@ namespace weir::server {
 class Node {
   public:
     // Opens everything and listens; reads its log in the background: ready() says when it serves.
+    // `is_reload_due` is asked just before the ports open: a start can take hours, and keys may be revoked during it.
     // Errors: conflict (another process has the directory), io (address in use), corrupt, invalid_argument, disk_full.
     static Result<std::unique_ptr<Node>> start(const LoadedSettings& loaded, ReadSettings read_again,
-                                               const Starting& starting);
+                                               const Starting& starting, const std::function<bool()>& is_reload_due);
     ~Node();  // drains, checkpoints, stops
 
     // A single node is ready even with a full disk. A node of a cluster is ready once it has joined and caught up.

@@ -3,6 +3,7 @@
 #include "obs/log.h"
 #include "os/clock.h"
 #include "os/thread.h"
+#include "server/certificate_watch.h"
 #include "server/setting_values.h"
 
 #include <chrono>
@@ -14,6 +15,7 @@ namespace weir::server {
 namespace {
 
 constexpr std::chrono::seconds patience{30};
+constexpr std::chrono::seconds certificate_look{1};
 
 }  // namespace
 
@@ -41,28 +43,33 @@ Result<http::Reloaded> Reloader::reload() {
 
 void Reloader::run() {
     std::vector<std::shared_ptr<Answer>> asked;
+    CertificateWatch certificate;
     while (true) {
-        asked_.wait_for(std::chrono::hours(1));
+        asked_.wait_for(certificate_look);
         asked_.drain(asked);
         if (asked.empty() && asked_.closed()) return;
-        if (asked.empty()) continue;
-        const Result<http::Reloaded> done = read();  // whoever asks from here on may have changed them since
+        if (asked.empty()) {
+            if (certificate.look(settings_, os::RealClock().wall_ms())) change_(settings_.now()->settings.door);
+            continue;
+        }
+        // A later request gets a later reading, because the files may have changed in between.
+        const Result<http::Reloaded> done = reload_settings(settings_, read_again_);
+        if (done) change_(settings_.now()->settings.door);
         for (const auto& answer : asked)
             if (answer != nullptr) answer->post(Result<http::Reloaded>(done));
         asked.clear();
     }
 }
 
-Result<http::Reloaded> Reloader::read() {
-    const Result<LoadedSettings> read = read_again_();
+Result<http::Reloaded> reload_settings(CurrentSettings& settings, const ReadSettings& read_again) {
+    const Result<LoadedSettings> read = read_again();
     // invalid_argument also where a file is gone or cannot be read: it is not the door that lacks something.
-    Result<http::Reloaded> done = read ? settings_.take(read.value(), os::RealClock().wall_ms())
+    Result<http::Reloaded> done = read ? settings.take(read.value(), os::RealClock().wall_ms())
                                        : Error{Errc::invalid_argument, read.error().detail};
     if (!done) {
         obs::log(obs::Level::warning, "settings_not_reloaded", {{"why", done.error().detail}});
         return done;
     }
-    change_(settings_.now()->settings.door);
     for (const std::string& warning : read.value().warnings)
         obs::log(obs::Level::warning, "settings", {{"warning", warning}});
     // A terminal shows warnings alone.

@@ -1,4 +1,5 @@
 // Reads the settings of a running node again, on a thread of its own: they are files, and several may ask at once.
+// The same thread notices a renewed certificate.
 #pragma once
 
 #include "os/inbox.h"
@@ -10,6 +11,10 @@
 
 namespace weir::server {
 
+// Reads the settings into `settings`, and logs the result. Errors: invalid_argument: a mistake in the settings, a line
+// each, and nothing has changed.
+Result<http::Reloaded> reload_settings(CurrentSettings& settings, const ReadSettings& read_again);
+
 class Reloader {
   public:
     // `change` is told the door's new rules, on that thread. `settings` outlives this object.
@@ -17,14 +22,12 @@ class Reloader {
     ~Reloader();  // whoever waits is answered first
 
     void ask() { asked_.post(nullptr); }  // the log tells what came of it. Any thread
-    // Asks, and waits for what comes of it. Errors: invalid_argument: a mistake in the settings, a line each, and
-    // nothing has changed; deadline, shutting_down. Any thread.
+    // Asks, and waits for what comes of it. Errors: those of reload_settings(), deadline, shutting_down. Any thread.
     Result<http::Reloaded> reload();
 
   private:
     using Answer = os::Inbox<Result<http::Reloaded>>;
     void run();
-    Result<http::Reloaded> read();
 
     CurrentSettings& settings_;
     const ReadSettings read_again_;

@@ -10,7 +10,7 @@ Result<std::unique_ptr<tcp::Server>> open_tcp_server(const Settings& settings, h
     if (settings.tcp_listeners.empty()) return std::unique_ptr<tcp::Server>();
     tcp::Options options;
     options.listeners = settings.tcp_listeners;
-    options.certificate = settings.door.tls;
+    options.certificate = http.rules.tls;
     options.undeclared_streams = settings.undeclared_streams;
     options.memory = http.memory;
     options.connections_max = std::min(tcp::connections_max, http.connections_max / 2);

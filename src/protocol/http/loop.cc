@@ -10,6 +10,7 @@
 #include <array>
 #include <csignal>
 #include <cstring>
+#include <fcntl.h>
 #include <netinet/tcp.h>
 #include <utility>
 
@@ -129,7 +130,8 @@ Status Loop::listen() {
     uv_poll_init(&loop_, &intake_poll_, intake_.descriptor());
     uv_prepare_init(&loop_, &before_sleep_);
     listener_.data = before_sleep_.data = mail_poll_.data = tick_.data = drain_.data = intake_poll_.data = this;
-    int failed = uv_tcp_bind(&listener_, reinterpret_cast<const sockaddr*>(&where), 0);
+    int failed = options_.socket >= 0 ? uv_tcp_open(&listener_, ::fcntl(options_.socket, F_DUPFD_CLOEXEC, 0))
+                                      : uv_tcp_bind(&listener_, reinterpret_cast<const sockaddr*>(&where), 0);
     if (failed == 0) {
         failed = uv_listen(reinterpret_cast<uv_stream_t*>(&listener_), backlog, [](uv_stream_t* s, int status) {
             if (status == 0) static_cast<Loop*>(s->data)->on_connection();

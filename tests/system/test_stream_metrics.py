@@ -1,0 +1,25 @@
+"""Metrics by stream."""
+import re
+
+from harness import Server
+
+
+def test_stream_metrics_count_each_outcome_in_a_bounded_number_of_series() -> None:
+    with Server() as server:
+        def count(stream: str, result: str) -> float | None:
+            server.sql("SELECT 1")  # waits until the tables show what was acknowledged
+            return server.metric(f'weir_stream_events_total{{result="{result}",stream="{stream}"}}')
+
+        server.sql("CREATE STREAM quiet (id TEXT)")
+        server.post("orders", '{"event_id":"1"}\n{"event_id":"2"}\n{"event_id":"1"}\nnot JSON\n')
+        assert [count("orders", result) for result in ("stored", "duplicate", "dead_lettered")] == [2, 1, 1]
+        assert count("quiet", "stored") == 0 and count("(other)", "stored") is None
+
+        for number in range(101):
+            assert server.post(f"s{number}", "{}")[0] == 200
+        assert (count("s97", "stored"), count("s98", "stored"), count("(other)", "stored")) == (1, None, 3)
+        text = server.request("GET", "/metrics")[2].decode()
+        assert len(re.findall(r"^weir_stream_events_total", text, re.M)) == 4 * 101
+
+        server.sql("DROP STREAM orders")
+        assert (count("orders", "stored"), count("s98", "stored")) == (None, 1)
