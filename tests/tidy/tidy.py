@@ -24,7 +24,7 @@ THIRD_PARTY = {
     r"xxhash\.h": {"record", "stream"},
     r"httplib\.h": {"cli"},
     r"boost/.*": {"http"},
-    r"nlohmann/.*": {"intake", "http", "server", "cli"},
+    r"nlohmann/.*": {"apply", "intake", "http", "server", "cli"},
     r"prometheus/.*": {"obs"},
     r"spdlog/.*": {"obs"},
     r"CLI/.*": {"cli"},

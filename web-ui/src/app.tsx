@@ -8,7 +8,7 @@ import { cluster, loadCluster, trouble } from "./cluster.ts";
 import { clock, seconds, zoneName } from "./format.ts";
 import { useKeys } from "./keys.ts";
 import { socketBlocked } from "./live.ts";
-import { match, type Page, type PageProps, pages } from "./pages.ts";
+import { isWall, match, type Page, type PageProps, pages } from "./pages.ts";
 import { theme, zone } from "./prefs.ts";
 import { base, go, Link, path } from "./router.tsx";
 import { said } from "./say.ts";
@@ -38,6 +38,7 @@ export function App() {
     const name = found && (found.rest[0] ? `${found.rest[0]}, ${found.page.title}` : found.page.title);
     document.title = [name, label.value, "Weirhouse"].filter(Boolean).join(" · ");
   }, [path.value, label.value]);
+  if (found && isWall()) return <main class="wall">{node.value.state === "locked" ? <KeyBox /> : <Outlet id={found.page.id} rest={found.rest} />}</main>;
   return (
     <>
       <a class="skip" href="#main" onClick={(e) => { e.preventDefault(); document.getElementById("main")?.focus(); }}>Skip to content</a>

@@ -1,5 +1,6 @@
 // Every view of the page: its address, its place in the rail, its keys. src/pages/ID.tsx is the view itself. The server
 // serves the shell at these addresses too: src/protocol/http/detail/routes.h.
+import { path as address, query } from "./router.tsx";
 import type { IconName } from "./ui/icons.tsx";
 
 export interface PageProps {
@@ -25,6 +26,7 @@ export const pages: Page[] = [
   { id: "view", title: "View", path: "/v/", of: "views", about: "one view: rows, open windows, late rows", manual: "windows#when-a-window-is-complete" },
   { id: "dead-letters", title: "Dead letters", path: "/dead-letters", rail: "dead", key: "d", about: "events that did not fit, by reason", manual: "sending#rejected-events" },
   { id: "sql", title: "SQL", path: "/sql", rail: "sql", key: "q", about: "ask anything", manual: "sql" },
+  { id: "dashboards", title: "Dashboards", path: "/dashboards/", rail: "dashboard", key: "a", about: "charts side by side, for the team and the wall", manual: "dashboards" },
   { id: "pipeline", title: "Pipeline", path: "/pipeline", rail: "pipeline", key: "p", about: "what feeds what, with rates and lag", manual: "monitoring" },
   { id: "queries", title: "Saved queries", path: "/queries", rail: "saved", key: "b", about: "queries that were kept", manual: "sql#saved-queries" },
   { id: "query-log", title: "Query log", path: "/query-log", rail: "clock", key: "l", about: "running and recent queries; cancel a slow one", manual: "sql#slow-queries" },
@@ -42,6 +44,9 @@ export function match(path: string): { page: Page; rest: string[] } | undefined 
   }
   return undefined;
 }
+
+// A dashboard without the frame around it.
+export const isWall = () => /^\/dashboards\/./.test(address.value) && (query.value.has("wall") || query.value.has("link"));
 
 function decode(segment: string) {
   try {

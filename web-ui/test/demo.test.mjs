@@ -17,6 +17,7 @@ const views = {
   "/v/requests_1m/late": ".cell-raw",
   "/dead-letters": ".reasons td",
   "/sql?q=SELECT%20country%2C%20sum(cents)%20AS%20cents%20FROM%20revenue_1m%20GROUP%20BY%201": ".grid-table td",
+  "/dashboards/shop": ".board .tally li",
   "/queries": ".queries li",
   "/boards": ".chart-box canvas",
   "/cluster": ".meter b >> text=MiB",

@@ -88,6 +88,11 @@ constexpr std::array command_words{
         "  weir query save top -f top.sql --description 'the busiest paths'\n"
         "  weir query show top > top.sql\n",
         "Saved queries are read-only. They are stored on the server, so the web UI and all users see the same ones.\n"},
+    CommandWords{"dashboard", "ls | export NAME | import NAME FILE | rm NAME",
+                 "  weir dashboard ls\n"
+                 "  weir dashboard export shop > shop.json\n"
+                 "  weir dashboard import shop shop.json\n",
+                 "Dashboards are stored on the server. The web UI shows and edits them.\n"},
     CommandWords{"status", "",
                  "  weir status\n"
                  "  weir status -o json | jq .ready\n"
@@ -160,6 +165,8 @@ constexpr auto effects = std::to_array<std::pair<std::string_view, const char*>>
     {"produce", "write"},
     {"query save", "write"},
     {"query rm", "destroy"},
+    {"dashboard import", "write"},
+    {"dashboard rm", "destroy"},
     {"node add", "write"},
     {"node rm", "destroy"},
     {"node force-reconfigure", "destroy"},

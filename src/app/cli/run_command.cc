@@ -2,6 +2,7 @@
 
 #include "cli/client/backup_command.h"
 #include "cli/client/client.h"
+#include "cli/client/dashboard_command.h"
 #include "cli/client/histogram.h"
 #include "cli/client/node_command.h"
 #include "cli/client/query_command.h"
@@ -104,6 +105,17 @@ Result<Exit> do_sql(const Console& console, const Words& words, const ServerChoi
     }
     Client client(server);
     return run_sql(console, client, options);
+}
+
+Result<Exit> do_dashboard(const Console& console, const Tree& tree, const Words& words, const ServerChoice& server) {
+    SqlOptions options;
+    options.format = TRY(parse_output_format(words.output.empty() ? "table" : words.output));
+    Client client(server);
+    if (tree.dashboard_ls->parsed()) return run_dashboard_list(console, client, options.format);
+    TRY(sql::check_name(words.dashboard));
+    if (tree.dashboard_export->parsed()) return run_dashboard_export(console, client, words.dashboard);
+    if (tree.dashboard_rm->parsed()) return run_dashboard_remove(console, client, words.dashboard);
+    return run_dashboard_import(console, client, words.dashboard, words.file);
 }
 
 Result<Exit> do_query(const Console& console, const Tree& tree, const Words& words, const ServerChoice& server) {
@@ -306,6 +318,7 @@ Result<Exit> run_one_command(const Console& console, const Tree& tree, const Wor
     }
     const ServerChoice server = TRY(choose_server(words, environment));
     if (tree.sql->parsed()) return do_sql(console, words, server, environment);
+    if (tree.dashboard->parsed()) return do_dashboard(console, tree, words, server);
     if (tree.query->parsed()) return do_query(console, tree, words, server);
     if (tree.produce->parsed()) return do_produce(console, words, server);
     if (tree.tail->parsed()) return do_tail(console, words, server);

@@ -256,6 +256,19 @@ void plant_client_commands(Tree& tree, Words& words) {
     for (CLI::App* command : {tree.query_ls, tree.query_show, tree.query_save, tree.query_rm, tree.query_run})
         add_client_options(command, words);
 
+    tree.dashboard = app.add_subcommand("dashboard", "list, export and import dashboards");
+    tree.dashboard->require_subcommand(1);
+    tree.dashboard_ls = tree.dashboard->add_subcommand("ls", "list the dashboards");
+    tree.dashboard_export = tree.dashboard->add_subcommand("export", "print a dashboard as JSON");
+    tree.dashboard_import = tree.dashboard->add_subcommand("import", "create or replace a dashboard from JSON");
+    tree.dashboard_rm = tree.dashboard->add_subcommand("rm", "delete a dashboard");
+    for (CLI::App* command : {tree.dashboard_export, tree.dashboard_import, tree.dashboard_rm})
+        value(command, "NAME", words.dashboard, "", "name of the dashboard")->required();
+    value(tree.dashboard_import, "FILE", words.file, "", "the JSON; - reads it from stdin")->required();
+    value(tree.dashboard_ls, "-o,--output", words.output, "FORMAT", output_text);
+    for (CLI::App* command : {tree.dashboard_ls, tree.dashboard_export, tree.dashboard_import, tree.dashboard_rm})
+        add_client_options(command, words);
+
     tree.status = app.add_subcommand("status", "show a server's health, cluster, streams, views and ingest rate");
     value(tree.status, "-o,--output", words.output, "FORMAT", output_text);
     for (CLI::App* command : {tree.sql, tree.produce, tree.tail, tree.stream_ls, tree.stream_info,

@@ -12,7 +12,7 @@
 namespace weir::apply {
 
 std::span<const CatalogKind> catalog_kinds() {
-    static const std::vector<CatalogKind> kinds = {saved_query_kind()};
+    static const std::vector<CatalogKind> kinds = {saved_query_kind(), dashboard_kind(), dashboard_link_kind()};
     return kinds;
 }
 

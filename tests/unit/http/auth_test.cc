@@ -120,15 +120,42 @@ TEST_CASE("every route x every role: 401, 403 or an answer") {
     options.rules.keys = three_keys();
     Door door(options);
     // From whom on each route answers. A route that is not listed here fails the test.
-    const std::map<RouteId, std::string> from{
-        {RouteId::ingest, "w"},   {RouteId::sql, "r"},         {RouteId::streams, "r"},      {RouteId::stream, "r"},
-        {RouteId::events, "r"},   {RouteId::event, "r"},       {RouteId::histogram, "r"},    {RouteId::views, "r"},
-        {RouteId::queries, "r"},  {RouteId::query, "r"},       {RouteId::save_query, "w"},   {RouteId::drop_query, "w"},
-        {RouteId::cluster, "r"},  {RouteId::metrics, "r"},     {RouteId::tail, "r"},         {RouteId::view_tail, "r"},
-        {RouteId::socket, "r"},   {RouteId::history, "r"},     {RouteId::livez, "all"},      {RouteId::readyz, "all"},
-        {RouteId::home, "all"},   {RouteId::shell, "all"},     {RouteId::asset, "all"},      {RouteId::reload, "a"},
-        {RouteId::add_node, "a"}, {RouteId::remove_node, "a"}, {RouteId::replace_node, "a"}, {RouteId::lead, "a"},
-        {RouteId::backup, "a"}};
+    const std::map<RouteId, std::string> from{{RouteId::ingest, "w"},
+                                              {RouteId::sql, "r"},
+                                              {RouteId::streams, "r"},
+                                              {RouteId::stream, "r"},
+                                              {RouteId::events, "r"},
+                                              {RouteId::event, "r"},
+                                              {RouteId::histogram, "r"},
+                                              {RouteId::views, "r"},
+                                              {RouteId::queries, "r"},
+                                              {RouteId::query, "r"},
+                                              {RouteId::save_query, "w"},
+                                              {RouteId::drop_query, "w"},
+                                              {RouteId::cluster, "r"},
+                                              {RouteId::metrics, "r"},
+                                              {RouteId::tail, "r"},
+                                              {RouteId::view_tail, "r"},
+                                              {RouteId::socket, "r"},
+                                              {RouteId::history, "r"},
+                                              {RouteId::livez, "all"},
+                                              {RouteId::readyz, "all"},
+                                              {RouteId::home, "all"},
+                                              {RouteId::shell, "all"},
+                                              {RouteId::asset, "all"},
+                                              {RouteId::reload, "a"},
+                                              {RouteId::add_node, "a"},
+                                              {RouteId::remove_node, "a"},
+                                              {RouteId::replace_node, "a"},
+                                              {RouteId::lead, "a"},
+                                              {RouteId::backup, "a"},
+                                              {RouteId::dashboards, "r"},
+                                              {RouteId::dashboard, "r"},
+                                              {RouteId::save_dashboard, "w"},
+                                              {RouteId::drop_dashboard, "w"},
+                                              {RouteId::share_dashboard, "a"},
+                                              {RouteId::unshare_dashboard, "a"},
+                                              {RouteId::shared_dashboard, "all"}};
     const std::string order = "rwa";
     for (const Route& route : routes) {
         std::string target(route.pattern);
@@ -176,8 +203,9 @@ TEST_CASE("a sender and a limited admin get only the routes that are listed for 
     Authenticator auth({key("s", Role::sender, "sender"), limited}, metrics, clock);
     const std::set<RouteId> of_a_stream{RouteId::ingest, RouteId::stream,    RouteId::events,
                                         RouteId::event,  RouteId::histogram, RouteId::tail};
-    const std::set<RouteId> filtered{RouteId::sql,    RouteId::streams, RouteId::views, RouteId::view_tail,
-                                     RouteId::socket, RouteId::queries, RouteId::query, RouteId::cluster};
+    const std::set<RouteId> filtered{RouteId::sql,        RouteId::streams,  RouteId::views, RouteId::view_tail,
+                                     RouteId::socket,     RouteId::queries,  RouteId::query, RouteId::cluster,
+                                     RouteId::dashboards, RouteId::dashboard};
     for (const Route& route : routes) {
         if (route.needs == Permission::open) continue;
         const auto status = [&](const std::string& secret, const char* name) {

@@ -1,10 +1,11 @@
 // Queries that were kept on the server, for everybody who may read.
 import { useSignal } from "@preact/signals";
 import { get, text, useResource } from "../api.ts";
+import { AddToDashboard } from "../dashboard/add.tsx";
 import { withUnit } from "../format.ts";
-import { Link, query, setQuery, sqlPath } from "../router.tsx";
+import { Link, query, setQuery } from "../router.tsx";
 import { say } from "../say.ts";
-import { SaveDialog, type SavedQuery } from "../sql/saved.tsx";
+import { SaveDialog, savedPath, type SavedQuery } from "../sql/saved.tsx";
 import { cliOf, CopyAs, curlOf } from "../ui/copy.tsx";
 import { Danger } from "../ui/danger.tsx";
 import { Icon } from "../ui/icons.tsx";
@@ -52,10 +53,11 @@ function List({ all, reload }: { all: SavedQuery[]; reload: () => void }) {
         {shown.map((q) => (
           <li class="panel" key={q.name}>
             <div class="panel-head">
-              <h2><Link to={sqlPath(q.sql)}>{q.name}</Link></h2>
+              <h2><Link to={savedPath(q)}>{q.name}</Link></h2>
               <span class="dim">{q.description}</span>
               <span class="spring" />
-              <Link to={sqlPath(q.sql)} class="button small" aria-label={`Run ${q.name}`}><Icon name="play" /> Run</Link>
+              <Link to={savedPath(q)} class="button small" aria-label={`Run ${q.name}`}><Icon name="play" /> Run</Link>
+              <AddToDashboard label={`Add to dashboard: ${q.name}`} tile={() => ({ title: (q.description || q.name).slice(0, 200), sql: q.sql, display: q.display })} />
               <button type="button" class="button quiet small" onClick={() => (edit.value = q)} aria-label={`Edit ${q.name}`}>Edit</button>
               <button type="button" class="button quiet small" onClick={() => (drop.value = q)} aria-label={`Delete ${q.name}`}>Delete</button>
             </div>

@@ -2,6 +2,7 @@
 import { useSignal } from "@preact/signals";
 import { useEffect, useMemo, useRef } from "preact/hooks";
 import { apiKey, get, usePart, useResource } from "../api.ts";
+import { AddToDashboard } from "../dashboard/add.tsx";
 import { clock, day, durationMs, full, seconds, withUnit, zoneName } from "../format.ts";
 import { plain } from "../json.ts";
 import { useKeys } from "../keys.ts";
@@ -185,7 +186,7 @@ export default function Sql() {
           {danger?.stream && <InUse name={danger.stream} />}
         </Danger>
       )}
-      {saving.value && <SaveDialog from={{ sql: saving.value }} close={() => (saving.value = "")} />}
+      {saving.value && <SaveDialog from={{ sql: saving.value, display: displayOf(query.value) }} close={() => (saving.value = "")} />}
       {pastOpen.value && <PastDialog close={() => (pastOpen.value = false)} open={set} />}
     </>
   );
@@ -209,6 +210,9 @@ function Answer({ now, located }: { now: Result; located: boolean }) {
           <>
             {drawable && (
               <Choice name="Show as" of={[["table", "Table"], ["chart", "Chart"]]} now={asChart ? "chart" : "table"} set={(v) => setQuery({ view: v === "chart" ? v : undefined })} />
+            )}
+            {now.state === "done" && onlyReads(now.statement) && (
+              <AddToDashboard tile={() => ({ title: now.columns.map((c) => c.name).join(", ").slice(0, 60), sql: now.statement, display: displayOf(query.value) })} />
             )}
             {now.state !== "running" && now.rows.length > 0 && (
               <div class="row tight" role="group" aria-label="Download">

@@ -1,4 +1,5 @@
-// How a result is shown. The SQL screen has it in its address.
+// How a result is shown. Saved queries and dashboard tiles keep it as `display`; the SQL screen has it in its address.
+import { sqlPath } from "../router.tsx";
 
 export const charts = [["line", "Lines"], ["columns", "Columns"], ["bars", "Bars"], ["number", "Number"], ["table", "Table"]] as const;
 export const refreshes = ["1s", "5s", "10s", "30s", "1m", "5m", "1h"];
@@ -25,4 +26,11 @@ export function displayOf(address: URLSearchParams): Display {
     refresh: /^[1-9]\d*[smhd]$/.test(text("refresh") ?? "") ? text("refresh") : undefined,
     warn_above: Number.isFinite(limit) ? limit : undefined,
   };
+}
+
+// The SQL screen with this statement, shown in this way.
+export function displayPath(sql: string, display: Display | undefined) {
+  const { chart, ...rest } = display ?? { chart: "table" };
+  const given = Object.entries({ ...(chart !== "table" && { view: "chart", chart }), ...rest }).filter(([, value]) => value !== undefined);
+  return sqlPath(sql) + given.map(([name, value]) => `&${name}=${encodeURIComponent(value!)}`).join("");
 }

@@ -1,4 +1,4 @@
-// A drawn result.
+// A drawn result, on the SQL screen and on a dashboard.
 import * as f from "../format.ts";
 import { Bars } from "../ui/bars.tsx";
 import { Chart } from "../ui/chart.tsx";

@@ -3,22 +3,27 @@ import { useSignal } from "@preact/signals";
 import { get, Problem, text } from "../api.ts";
 import { say } from "../say.ts";
 import { Dialog } from "../ui/dialog.tsx";
+import { type Display, displayPath } from "./display.ts";
 
 export interface SavedQuery {
   name: string;
   sql: string;
   description: string;
+  display?: Display;
   created_at: string;
   updated_at: string;
 }
 
+export const savedPath = (q: Pick<SavedQuery, "sql" | "display">) => displayPath(q.sql, q.display);
+
 // Of `from` what is known: the SQL of a new one, all of one that is there.
-export function SaveDialog({ from, close, saved }: { from: { name?: string; sql: string; description?: string }; close: () => void; saved?: () => void }) {
+export function SaveDialog({ from, close, saved }: { from: { name?: string; sql: string; description?: string; display?: Display }; close: () => void; saved?: () => void }) {
   const name = useSignal(from.name ?? "");
   const about = useSignal(from.description ?? "");
   const sql = useSignal(from.sql);
   const failed = useSignal("");
   const taken = useSignal(""); // a name that has a query already: saving again replaces it
+  const display = JSON.stringify(from.display) === '{"chart":"table"}' ? undefined : from.display; // a plain table is the default
   const save = async () => {
     const path = `/v1/queries/${encodeURIComponent(name.value)}`;
     try {
@@ -26,7 +31,7 @@ export function SaveDialog({ from, close, saved }: { from: { name?: string; sql:
         const there = await get(path).then(() => true, (e: unknown) => { if (e instanceof Problem && e.status === 404) return false; throw e; });
         if (there) return void (taken.value = name.value);
       }
-      await text(path, { method: "PUT", type: "application/json", body: JSON.stringify({ sql: sql.value, description: about.value }) });
+      await text(path, { method: "PUT", type: "application/json", body: JSON.stringify({ sql: sql.value, description: about.value, display }) });
       close();
       say(`Saved as ${name.value}`);
       saved?.();

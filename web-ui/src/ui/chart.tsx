@@ -91,7 +91,8 @@ const alone: uPlot.Series.Points.Filter = (u, series) => {
 const isFilling = ({ times, windows }: Props, i: number) => times[i]! >= (windows?.filling ?? Infinity);
 const lastOf = (values: (number | null)[]) => values.findLast((v) => v !== null) ?? null;
 // What the legend says unasked: now, or the last value that is complete.
-const latestOf = (props: Props, line: Line) => (line.now ? line.now() : lastOf(line.values.map((v, i) => (isFilling(props, i) ? null : v))));
+const latestOf = (props: Props, line: Line) =>
+  line.now ? line.now() : props.windows ? line.values.findLast((_, i) => !isFilling(props, i)) ?? null : lastOf(line.values);
 
 export function sentence(props: Props): string {
   const { title, unit, times, lines } = props;

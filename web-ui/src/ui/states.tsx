@@ -47,7 +47,7 @@ export function Loading({ rows = 6 }: { rows?: number }) {
   );
 }
 
-type List = "streams" | "views"; // where it would stand, and others do
+type List = "streams" | "views" | "dashboards"; // where it would stand, and others do
 
 export function Failed({ problem, retry, what, all }: { problem: Problem; retry?: () => void; what: string; all?: List }) {
   if (problem.status === 403) {

@@ -1,6 +1,8 @@
 // One column of a view as a chart: window by window, or in total for each value of a key.
 import { useSignal } from "@preact/signals";
 import { ident, rows, useResource } from "../api.ts";
+import { AddToDashboard } from "../dashboard/add.tsx";
+import type { Tile } from "../dashboard/model.ts";
 import * as f from "../format.ts";
 import { query, setQuery } from "../router.tsx";
 import type { Column } from "../sql/catalog.ts";
@@ -76,12 +78,19 @@ export function Measure({ s, columns, d, tick }: { s: Standing; columns: Column[
   const newest = Math.max(...s.marks.map((m) => f.millis(m.max_event_time) ?? -Infinity));
   const filling = times.find((t) => t >= (f.millis(s.firstOpen?.window_start) ?? Infinity) && t + sizeMs > newest);
   const stacked = how === "sum" || lines.length === 1;
+  const tile = (): Tile => ({
+    title,
+    sql: statementOf(JSON.parse(chosen.value) as Asked),
+    display: { chart: isTotal ? (by ? "bars" : "number") : how === "sum" || !by ? "columns" : "line", x: isTotal ? by : undefined, y, by: isTotal ? undefined : by, unit: unit || undefined },
+  });
   return (
     <section class="panel">
       <div class="panel-head">
         <h2>{isTotal ? "Total" : "By window"}</h2>
         {hasWindows && <span class="dim">{isTotal ? `of the newest ${windowsShown} windows` : `the newest ${f.count(times.length)}`}</span>}
         {filling !== undefined && <span class="dim grows"><i /> still filling</span>}
+        <span class="spring" />
+        <AddToDashboard tile={tile} />
       </div>
       <div class="row measure-choice">
         <Pick name="Value" of={measures.map((name) => [name, name])} now={y} set={(name) => setQuery({ y: name })} />

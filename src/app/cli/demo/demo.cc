@@ -1,6 +1,7 @@
 #include "cli/demo/demo.h"
 
 #include "cli/client/rows.h"
+#include "cli/demo/demo_dashboard.h"
 #include "cli/demo/demo_failover.h"
 #include "cli/demo/demo_traffic.h"
 #include "cli/demo/own_nodes.h"
@@ -116,6 +117,8 @@ class Demo {
     Status send(const std::string& stream, const std::string& body);
     Status send(const DemoLines& lines);
     Status save_questions();
+    Status save_dashboard();
+    std::string first_screen(const std::string& url) const;
     Status send_history();
     Status send_live();
 
@@ -174,7 +177,7 @@ void Demo::print_banner(const std::string& url, std::size_t leader) const {
         options_.data_dir.empty() ? fresh + " (removed at the end)" : options_.data_dir + " (kept)";
     console_.say("weir " WEIR_VERSION "  demo  " + people_count(options_.events_per_s) + " events/s  seed " +
                  std::to_string(options_.seed) + "  data " + data + "\n");
-    console_.say("  Page       " + url + (failover_ ? "/cluster" : "/") + "\n  HTTP       " + url +
+    console_.say("  Page       " + first_screen(url) + "\n  HTTP       " + url +
                  "/v1/streams/requests/events\n  Streams    requests, orders\n" +
                  "  Views      requests_1m, paths_10m, revenue_1m\n\n  Try, in another terminal:");
     for (const Question& question : questions)
@@ -270,6 +273,20 @@ Status Demo::save_questions() {
     return {};
 }
 
+// Unless it is there: a kept data directory keeps the user's changes to it.
+Status Demo::save_dashboard() {
+    TRY(nodes_.wait_for_leader());
+    const std::string path = std::string("/v1/dashboards/") + demo_dashboard_name;
+    if (client_.get(path).ok()) return {};
+    const Client::Outcome outcome = client_.put(path, "application/json", demo_dashboard);
+    if (!outcome.ok()) return Error{Errc::io, outcome.problem.detail};
+    return {};
+}
+
+std::string Demo::first_screen(const std::string& url) const {
+    return failover_ ? url + "/cluster" : url + "/dashboards/" + demo_dashboard_name;
+}
+
 Status Demo::send_history() {
     const std::int64_t history_events = std::min(options_.events_per_s * history_s_max, history_events_max);
     if (history_events == 0) return {};
@@ -308,7 +325,7 @@ Status Demo::show_around() {
     const std::string url = nodes_[asked_].address().text();
     print_banner(url, leader);
     const bool has_screen = std::getenv("DISPLAY") != nullptr || std::getenv("WAYLAND_DISPLAY") != nullptr;
-    if (options_.open && console_.err_is_terminal && has_screen) show_in_browser(url + (failover_ ? "/cluster" : "/"));
+    if (options_.open && console_.err_is_terminal && has_screen) show_in_browser(first_screen(url));
     return send_live();
 }
 
@@ -326,6 +343,7 @@ Exit Demo::run() {
         // All of it within one second: beside that peak the page's charts would show the live traffic as a flat line.
         if (sent && !stopped(0)) sent = nodes_.restart();
     }
+    if (sent && !stopped(0)) sent = save_dashboard();
     if (sent && !stopped(0)) sent = show_around();
     show_counts(true);
     if (!sent) {

@@ -38,6 +38,7 @@ struct Words {
     std::string stream;
     std::vector<std::string> streams;
     std::string query;
+    std::string dashboard;
     std::string description;
     std::string key_name;
     std::string key_role;
@@ -86,6 +87,11 @@ struct Tree {
     CLI::App* query_save = nullptr;
     CLI::App* query_rm = nullptr;
     CLI::App* query_run = nullptr;
+    CLI::App* dashboard = nullptr;
+    CLI::App* dashboard_ls = nullptr;
+    CLI::App* dashboard_export = nullptr;
+    CLI::App* dashboard_import = nullptr;
+    CLI::App* dashboard_rm = nullptr;
     CLI::App* status = nullptr;
     CLI::App* node = nullptr;
     CLI::App* node_ls = nullptr;

@@ -3,8 +3,15 @@
 
 #include "apply/catalog_kind.h"
 
+#include <string>
+
 namespace weir::apply {
 
 CatalogKind saved_query_kind();
+CatalogKind dashboard_kind();
+CatalogKind dashboard_link_kind();
+
+// How a saved query or a tile is shown: a JSON object. Errors: invalid_argument.
+Status check_display(const std::string& text);
 
 }  // namespace weir::apply

@@ -29,6 +29,13 @@ enum class RouteId : std::uint8_t {
     query,
     save_query,
     drop_query,
+    dashboards,
+    dashboard,
+    save_dashboard,
+    drop_dashboard,
+    share_dashboard,
+    unshare_dashboard,
+    shared_dashboard,
     cluster,
     replace_node,
     add_node,
@@ -87,6 +94,8 @@ Handler handle_sql;
 Handler handle_streams, handle_stream, handle_views;
 Handler handle_events, handle_event, handle_histogram;
 Handler handle_objects, handle_object, handle_put_object, handle_drop_object;
+Handler handle_dashboard, handle_drop_dashboard, handle_share_dashboard, handle_unshare_dashboard,
+    handle_shared_dashboard;
 Handler handle_cluster, handle_add_node, handle_remove_node, handle_replace_node, handle_lead, handle_backup;
 Handler handle_reload;
 Handler handle_metrics, handle_history;
@@ -133,6 +142,19 @@ inline constexpr auto routes = std::to_array<Route>({
      handle_put_object, object_body_bytes_max},
     {RouteId::drop_query, "drop_query", "DELETE", "/v1/queries/{query}", Permission::write, Scope::refused, Place::pool,
      handle_drop_object},
+    data_route(RouteId::dashboards, "dashboards", "/v1/dashboards", Scope::filtered, handle_objects),
+    data_route(RouteId::dashboard, "dashboard", "/v1/dashboards/{dashboard}", Scope::filtered, handle_dashboard),
+    {RouteId::save_dashboard, "save_dashboard", "PUT", "/v1/dashboards/{dashboard}", Permission::write, Scope::refused,
+     Place::pool, handle_put_object, object_body_bytes_max},
+    {RouteId::drop_dashboard, "drop_dashboard", "DELETE", "/v1/dashboards/{dashboard}", Permission::write,
+     Scope::refused, Place::pool, handle_drop_dashboard},
+    {RouteId::share_dashboard, "share_dashboard", "POST", "/v1/dashboards/{dashboard}/link", Permission::admin,
+     Scope::refused, Place::pool, handle_share_dashboard},
+    {RouteId::unshare_dashboard, "unshare_dashboard", "DELETE", "/v1/dashboards/{dashboard}/link", Permission::admin,
+     Scope::refused, Place::pool, handle_unshare_dashboard},
+    // The handler checks the link.
+    {RouteId::shared_dashboard, "shared_dashboard", "GET", "/v1/dashboards/{dashboard}/shared", Permission::open,
+     Scope::filtered, Place::pool, handle_shared_dashboard},
     {RouteId::cluster, "cluster", "GET", "/v1/cluster", Permission::read, Scope::filtered, Place::pool, handle_cluster},
     {RouteId::replace_node, "replace_node", "POST", "/v1/cluster/nodes/{node}/replace", Permission::admin,
      Scope::refused, Place::pool, handle_replace_node},
@@ -163,6 +185,8 @@ inline constexpr auto routes = std::to_array<Route>({
     open_route(RouteId::shell, "shell", "/v/*"),
     open_route(RouteId::shell, "shell", "/dead-letters"),
     open_route(RouteId::shell, "shell", "/sql"),
+    open_route(RouteId::shell, "shell", "/dashboards"),
+    open_route(RouteId::shell, "shell", "/dashboards/*"),
     open_route(RouteId::shell, "shell", "/pipeline"),
     open_route(RouteId::shell, "shell", "/queries"),
     open_route(RouteId::shell, "shell", "/query-log"),

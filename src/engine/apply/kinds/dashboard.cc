@@ -1,0 +1,139 @@
+// Dashboards, and the links that open one without a key. A link is an object of its own with its dashboard's name, so
+// saving a dashboard cannot bring back a revoked link.
+#include "apply/kinds/kinds.h"
+#include "base/limits.h"
+#include "base/utf8.h"
+#include "record/time.h"
+#include "sql/statement.h"
+
+#include <nlohmann/json.hpp>
+
+#include <algorithm>
+#include <array>
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <utility>
+
+namespace weir::apply {
+namespace {
+
+using Json = nlohmann::json;
+
+constexpr std::size_t tiles_max = 24;
+constexpr std::size_t label_bytes_max = 1024;
+constexpr std::int64_t grid_columns_max = 6, tile_rows_max = 4;
+constexpr std::int64_t refresh_ms_min = 1'000, refresh_ms_max = 86'400'000;
+constexpr auto chart_names = std::to_array<std::string_view>({"line", "columns", "bars", "number", "table"});
+
+Status demand_that(bool holds, std::string otherwise) {
+    if (holds) return {};
+    return Error{Errc::invalid_argument, std::move(otherwise)};
+}
+
+Error unknown_member_of(const std::string& name, const char* known) {
+    return {Errc::invalid_argument, "unknown member " + std::string(cut_utf8(name, 100)) + "; " + known};
+}
+
+Status check_label(const std::string& name, const Json& value) {
+    return demand_that(value.is_string() && !value.get_ref<const std::string&>().empty() &&
+                           value.get_ref<const std::string&>().size() <= label_bytes_max,
+                       name + " must be a string of 1 to " + std::to_string(label_bytes_max) + " bytes");
+}
+
+Status check_cells(const std::string& name, const Json& value, std::int64_t most) {
+    return demand_that(value.is_number_integer() && value.get<std::int64_t>() >= 1 && value.get<std::int64_t>() <= most,
+                       name + " must be a number from 1 to " + std::to_string(most));
+}
+
+Status check_display_object(const Json& display) {
+    TRY(demand_that(display.is_object(), "display must be an object"));
+    for (const auto& item : display.items()) {
+        const std::string& name = item.key();
+        const Json& value = item.value();
+        const std::string text = value.is_string() ? value.get<std::string>() : "";
+        if (name == "x" || name == "y" || name == "by" || name == "unit") {
+            TRY(check_label(name, value));
+        } else if (name == "chart") {
+            TRY(demand_that(std::ranges::count(chart_names, text) > 0,
+                            "chart must be line, columns, bars, number or table"));
+        } else if (name == "refresh") {
+            const std::int64_t ms = record::parse_duration_ms(text).value_or(0);
+            TRY(demand_that(ms >= refresh_ms_min && ms <= refresh_ms_max, "refresh must be a duration from 1s to 1d"));
+        } else if (name == "warn_above") {
+            TRY(demand_that(value.is_number(), "warn_above must be a number"));
+        } else {
+            return unknown_member_of(name, "display has chart, x, y, by, unit, refresh and warn_above");
+        }
+    }
+    return {};
+}
+
+Status check_tile(const Json& tile) {
+    TRY(demand_that(tile.is_object() && tile.contains("title") && tile.contains("sql"), "a tile needs title and sql"));
+    for (const auto& item : tile.items()) {
+        const std::string& name = item.key();
+        const Json& value = item.value();
+        if (name == "title") {
+            TRY(check_label(name, value));
+        } else if (name == "sql") {
+            TRY(demand_that(value.is_string(), "sql must be a string"));
+            // Others run it with their own key, which may be allowed more than that of its author.
+            if (const Status reads = sql::check_reads(value.get_ref<const std::string&>()); !reads)
+                return Error{Errc::invalid_argument, "its sql may only read: " + reads.error().detail};
+        } else if (name == "width" || name == "height") {
+            TRY(check_cells(name, value, name == "width" ? grid_columns_max : tile_rows_max));
+        } else if (name == "display") {
+            TRY(check_display_object(value));
+        } else {
+            return unknown_member_of(name, "a tile has title, sql, width, height and display");
+        }
+    }
+    return {};
+}
+
+Status check_dashboard(const ObjectBody& body) {
+    if (!body[1].empty()) TRY(check_cells("columns", Json::parse(body[1], nullptr, false), grid_columns_max));
+    const Json tiles = Json::parse(body[2], nullptr, false);
+    TRY(demand_that(tiles.is_array(), "tiles must be an array"));
+    if (tiles.size() > tiles_max)
+        return Error{Errc::too_large,
+                     "a dashboard is limited to " + std::to_string(tiles_max) + " tiles; start another one"};
+    for (std::size_t i = 0; i < tiles.size(); ++i) {
+        if (const Status valid = check_tile(tiles[i]); !valid)
+            return Error{valid.error().code, "tile " + std::to_string(i + 1) + ": " + valid.error().detail};
+    }
+    return {};
+}
+
+}  // namespace
+
+Status check_display(const std::string& text) {
+    return check_display_object(Json::parse(text, nullptr, false));
+}
+
+CatalogKind dashboard_kind() {
+    return {.name = "dashboard",
+            .plural = "dashboards",
+            .noun = "dashboard",
+            .nouns = "dashboards",
+            .members = {{.name = "title", .bytes_max = limits::kib, .is_required = true},
+                        {.name = "columns", .bytes_max = 8, .is_json = true},
+                        {.name = "tiles", .bytes_max = 128 * limits::kib, .is_required = true, .is_json = true}},
+            .count_max = 200,
+            .bytes_max = 8 * limits::mib,
+            .check = check_dashboard};
+}
+
+CatalogKind dashboard_link_kind() {
+    return {.name = "dashboard_link",
+            .plural = "dashboard_links",
+            .noun = "dashboard link",
+            .nouns = "dashboard links",
+            .members = {{.name = "sha256", .bytes_max = 64, .is_required = true}},
+            .count_max = 200,
+            .bytes_max = limits::mib};
+}
+
+}  // namespace weir::apply

@@ -1,0 +1,167 @@
+// What /v1/dashboards has beyond other catalog objects (objects_route.cc): the views that tiles read, and the links
+// that open a dashboard without a key.
+#include "apply/catalog_kind.h"
+#include "http/detail/call.h"
+#include "http/detail/json_object.h"
+#include "http/detail/json_text.h"
+#include "http/detail/read_wait.h"
+#include "os/clock.h"
+#include "os/digest.h"
+#include "query/query_log.h"
+#include "record/time.h"
+#include "sql/tokens.h"
+
+#include <algorithm>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <utility>
+
+namespace weir::http {
+namespace {
+
+const apply::CatalogKind& kind_of_dashboards() {
+    return *apply::find_catalog_kind("dashboard");
+}
+const apply::CatalogKind& kind_of_links() {
+    return *apply::find_catalog_kind("dashboard_link");
+}
+
+struct StoredDashboard {
+    std::shared_ptr<const catalog::CatalogSnapshot> snapshot;
+    const apply::CatalogObject* object = nullptr;  // both are the snapshot's
+    const apply::CatalogObject* link = nullptr;    // null: it is not shared
+
+    Json tiles() const { return Json::parse(object->body[2], nullptr, false); }
+};
+
+Result<StoredDashboard> find_dashboard(std::shared_ptr<const catalog::CatalogSnapshot> snapshot,
+                                       const std::string& name) {
+    const apply::ObjectMap& all = *snapshot->objects;
+    const auto object = all.find({kind_of_dashboards().name, name});
+    if (object == all.end()) return apply::no_object(kind_of_dashboards(), name);
+    const auto link = all.find({kind_of_links().name, name});
+    // A link that is older than the dashboard belongs to a deleted one of the same name.
+    const bool is_shared = link != all.end() && link->second->updated_at_ms >= object->second->created_at_ms;
+    return StoredDashboard{std::move(snapshot), object->second.get(), is_shared ? link->second.get() : nullptr};
+}
+
+Result<StoredDashboard> called_dashboard(const RouteContext& context, const Call& call) {
+    if (call.caller.streams.is_limited()) return apply::no_object(kind_of_dashboards(), call.parameter);
+    TRY(check_ready(context));
+    catalog::Catalog& names = context.parts.catalog;
+    [[maybe_unused]] const bool seen = wait_visible(context, names.home(), call.committed, own_writes_wait_ms);
+    return find_dashboard(names.snapshot(), call.parameter);
+}
+
+// The views that a query names. The page runs it again when one of them changes.
+std::set<std::string> views_named_in(const std::string& text, const catalog::CatalogSnapshot& snapshot) {
+    std::set<std::string> names;
+    for (sql::Token token = sql::next_token(text, 0); token.kind != sql::TokenKind::end;
+         token = sql::next_token(text, token.end())) {
+        const auto* view = token.is_name() ? snapshot.views.find(sql::token_value(token)) : nullptr;
+        if (view != nullptr) names.insert(view->name);
+    }
+    return names;
+}
+
+Answer dashboard_answer(const Json& json) {
+    Answer answer;
+    answer.headers = "Cache-Control: no-store\r\n";
+    answer.body = json.dump(-1, ' ', false, Json::error_handler_t::replace) + '\n';
+    return answer;
+}
+
+Answer whole_dashboard(const std::string& name, const StoredDashboard& stored) {
+    Json out = Json::object();
+    out["name"] = name;
+    out["title"] = stored.object->body[0];
+    out["shared"] = stored.link != nullptr;
+    out["created_at"] = record::format_rfc3339(stored.object->created_at_ms);
+    out["updated_at"] = record::format_rfc3339(stored.object->updated_at_ms);
+    if (!stored.object->body[1].empty()) out["columns"] = Json::parse(stored.object->body[1], nullptr, false);
+    Json views = Json::array();
+    const Json tiles = stored.tiles();
+    for (const Json& tile : tiles)
+        views.push_back(Json(views_named_in(tile.value("sql", ""), *stored.snapshot)));
+    out["tiles"] = tiles;
+    out["views"] = std::move(views);
+    return dashboard_answer(out);
+}
+
+Answer dashboard_changed(const RouteContext& context, const Call& call, const Result<catalog::Changed>& changed,
+                         Json out = Json::object()) {
+    if (!changed) return refused(changed.error());
+    out["name"] = call.parameter;
+    out["applied_index"] = index_text(context.parts.catalog.home().id(), changed.value().index);
+    return dashboard_answer(out);
+}
+
+Result<catalog::Changed> drop_dashboard(const RouteContext& context, const Call& call) {
+    const auto unshared = context.parts.catalog.drop_object(kind_of_links(), call.parameter);
+    if (!unshared && unshared.error().code != Errc::not_found) return unshared.error();
+    return context.parts.catalog.drop_object(kind_of_dashboards(), call.parameter);
+}
+
+// 256 random bits, as 64 hex digits.
+std::string new_link_secret() {
+    os::Digest bytes{};
+    std::ranges::generate(bytes, [] { return static_cast<std::uint8_t>(os::random_u64()); });
+    return os::hex_of(bytes);
+}
+
+}  // namespace
+
+Answer handle_dashboard(const RouteContext& context, const Call& call, const Parameters&, Reply&) {
+    const auto stored = called_dashboard(context, call);
+    return stored ? whole_dashboard(call.parameter, stored.value()) : refused(stored.error());
+}
+
+Answer handle_drop_dashboard(const RouteContext& context, const Call& call, const Parameters&, Reply&) {
+    return dashboard_changed(context, call, drop_dashboard(context, call));
+}
+
+Answer handle_share_dashboard(const RouteContext& context, const Call& call, const Parameters&, Reply&) {
+    if (const auto stored = called_dashboard(context, call); !stored) return refused(stored.error());
+    if (const Status room = check_disk_space(context); !room) return refused(room.error());
+    const std::string secret = new_link_secret();
+    Json out = Json::object();
+    out["link"] = secret;
+    const apply::ObjectBody body{os::hex_of(os::Sha256().of(secret))};
+    return dashboard_changed(context, call, context.parts.catalog.put_object(kind_of_links(), call.parameter, body),
+                             out);
+}
+
+Answer handle_unshare_dashboard(const RouteContext& context, const Call& call, const Parameters&, Reply&) {
+    return dashboard_changed(context, call, context.parts.catalog.drop_object(kind_of_links(), call.parameter));
+}
+
+// The caller has no key. It gets the dashboard, or with `tile` the result of that tile's stored query.
+Answer handle_shared_dashboard(const RouteContext& context, const Call& call, const Parameters& parameters,
+                               Reply& reply) {
+    if (auto problem = check_known(parameters, {"link", "tile"})) return answer_of(*problem);
+    if (const Status ready = check_ready(context); !ready) return refused(ready.error());
+    const os::Digest presented = os::Sha256().of(parameter(parameters, "link").value_or(""));
+    const auto stored = find_dashboard(context.parts.catalog.snapshot(), call.parameter);
+    const auto known = stored && stored.value().link != nullptr ? os::parse_digest(stored.value().link->body[0])
+                                                                : std::optional<os::Digest>();
+    // The same answer whether or not the dashboard exists.
+    if (!known || !os::same_digest(*known, presented))
+        return refused({Errc::not_found, "this link opens no dashboard; it may have been revoked or replaced"});
+    const auto number = parameter(parameters, "tile");
+    if (!number) return whole_dashboard(call.parameter, stored.value());
+    const Json tiles = stored.value().tiles();
+    const auto tile = parse_unsigned(*number, INT32_MAX);
+    if (!tile || static_cast<std::size_t>(*tile) >= tiles.size())
+        return answer_of(bad_parameter("tile must be a number below " + std::to_string(tiles.size())));
+    Call asked = call;
+    asked.caller = {.peer = call.caller.peer, .name = "link:" + call.parameter, .only_reads = true};
+    asked.content_type = "text/plain";
+    asked.body =
+        std::string(query::QueryLog::page_mark) + ' ' + tiles[static_cast<std::size_t>(*tile)].value("sql", "");
+    return handle_sql(context, asked, {}, reply);
+}
+
+}  // namespace weir::http

@@ -1,0 +1,52 @@
+"""Dashboards: the API, the commands, keys and links."""
+import hashlib
+import json
+
+from harness import Server
+
+BOARD = {"title": "Shop", "columns": 2, "tiles": [{"title": "Answer", "sql": "SELECT 42", "display": {"unit": "€"}}]}
+
+
+def ask(server, method, path, body=None, key=None):
+    headers = {"Content-Type": "application/json", **({"Authorization": f"Bearer {key}"} if key else {})}
+    status, _, answer = server.request(method, path, None if body is None else json.dumps(body), headers)
+    return status, json.loads(answer)
+
+
+def test_dashboards_are_imported_checked_and_kept():
+    with Server() as server:
+        assert server.cli("dashboard", "import", "shop", "-", input=json.dumps(BOARD).encode()).returncode == 0
+        tile = BOARD["tiles"][0]
+        for tiles, words in (([{**tile, "sql": "DROP STREAM s"}], "tile 1: its sql may only read"),
+                             ([tile, {**tile, "width": 7}], "tile 2: width must be"),
+                             ([{**tile, "display": {"refresh": "5ms"}}], "refresh must be"),
+                             ([{**tile, "colour": 1}], "unknown member colour"),
+                             ([3], "needs title and sql"), ([tile] * 25, "limited to 24 tiles")):
+            status, answer = ask(server, "PUT", "/v1/dashboards/shop", {**BOARD, "tiles": tiles})
+            assert status in (400, 413) and words in answer["detail"], answer
+        server.kill()
+        server.start()
+        assert json.loads(server.cli("dashboard", "export", "shop").stdout) == BOARD
+        assert b"shop,Shop,1," in server.cli("dashboard", "ls", "-o", "csv").stdout
+        assert server.cli("dashboard", "rm", "shop").returncode == 0
+        assert server.cli("dashboard", "export", "shop").returncode == 5
+
+
+def test_dashboards_respect_keys_and_a_link_opens_only_its_own():
+    keys = [f"{name}:{role}:{hashlib.sha256(name.encode()).hexdigest()}{streams}" for name, role, streams in
+            (("a", "admin", ""), ("w", "writer", ""), ("r", "reader", ""), ("team", "admin", ":shop"))]
+    with Server(env={"WEIR_AUTH_KEYS": ",".join(keys)}) as server:
+        shop, other = "/v1/dashboards/shop", "/v1/dashboards/other"
+        assert [ask(server, "PUT", shop, BOARD, key)[0] for key in (None, "r", "team", "w")] == [401, 403, 403, 200]
+        assert ask(server, "PUT", other, BOARD, "w")[0] == 200
+        assert [ask(server, "GET", shop, key=key)[0] for key in (None, "team", "r")] == [401, 404, 200]
+        assert ask(server, "GET", "/v1/dashboards", key="team")[1] == {"dashboards": []}
+        assert ask(server, "POST", shop + "/link", key="w")[0] == 403
+        link = ask(server, "POST", shop + "/link", key="a")[1]["link"]
+        assert ask(server, "GET", f"{shop}/shared?link={link}&tile=0")[1]["rows"] == [[42]]
+        assert ask(server, "GET", f"{shop}/shared?link={link}&tile=1")[0] == 400
+        for path in (f"{other}/shared?link={link}", f"{shop}/shared", f"{shop}/shared?link=0&tile=0"):
+            assert ask(server, "GET", path)[0] == 404, path
+        assert ask(server, "GET", "/v1/streams", key=link)[0] == 401
+        assert ask(server, "DELETE", shop, key="w")[0] == 200 and ask(server, "PUT", shop, BOARD, "w")[0] == 200
+        assert ask(server, "GET", f"{shop}/shared?link={link}")[0] == 404

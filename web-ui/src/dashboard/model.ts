@@ -1,0 +1,57 @@
+// Dashboards as the API has them.
+import { get, Problem, text } from "../api.ts";
+import type { Display } from "../sql/display.ts";
+
+export interface Tile {
+  title: string;
+  sql: string;
+  width?: number; // in columns and rows of the grid; 1 by default
+  height?: number;
+  display?: Display;
+}
+export interface Dashboard {
+  title: string;
+  columns?: number;
+  tiles: Tile[];
+  shared?: boolean; // a link opens it
+}
+export interface Listed {
+  name: string;
+  title: string;
+  tiles: Tile[];
+  updated_at: string;
+}
+
+export const dashboardPath = (name: string) => `/dashboards/${encodeURIComponent(name)}`;
+export const dashboardApi = (name: string) => `/v1${dashboardPath(name)}`;
+export const sharedApi = (name: string, link: string) => `${dashboardApi(name)}/shared?link=${encodeURIComponent(link)}`;
+export const listDashboards = async (signal?: AbortSignal) => (await get<{ dashboards: Listed[] }>("/v1/dashboards", { signal })).dashboards;
+
+const save = (name: string, { title, columns, tiles }: Dashboard) => text(dashboardApi(name), { method: "PUT", type: "application/json", body: JSON.stringify({ title, columns, tiles }) });
+
+// Reads it again first, so that what a colleague changed a moment ago is kept.
+export const change = async (name: string, edit: (now: Dashboard) => Dashboard) => save(name, edit(await get<Dashboard>(dashboardApi(name))));
+
+// Returns the name, which is made from the title and is not one of `taken`.
+export async function create(title: string, tiles: Tile[], taken: Listed[]): Promise<string> {
+  const stem = title.toLowerCase().replace(/[^a-z0-9]+/g, "_").replace(/^[^a-z]+|_$/g, "").slice(0, 60) || "dashboard";
+  let name = stem;
+  for (let n = 2; taken.some((d) => d.name.toLowerCase() === name); n++) name = `${stem}_${n}`;
+  await save(name, { title, tiles });
+  return name;
+}
+
+// Replaces one tile by what `edit` makes of the list and its place in it.
+export const changeTile = (name: string, tile: Tile, edit: (tiles: Tile[], at: number) => void) =>
+  change(name, (now) => {
+    const at = now.tiles.findIndex((t) => JSON.stringify(t) === JSON.stringify(tile));
+    if (at < 0) throw new Problem(409, "conflict", "Somebody else has changed this tile. Close the dialog and try again.");
+    edit(now.tiles, at);
+    return now;
+  });
+
+// By default the grid is about as wide as high, which suits a 16:9 screen.
+export function columnsOf({ columns, tiles }: Dashboard): number {
+  const cells = tiles.reduce((sum, t) => sum + (t.width ?? 1) * (t.height ?? 1), 0);
+  return columns ?? Math.min(6, Math.max(1, Math.ceil(Math.sqrt(cells))));
+}

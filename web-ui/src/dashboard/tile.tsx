@@ -1,0 +1,129 @@
+// One tile: its query, when it runs again, and what it shows when the data is missing, old or cannot be read.
+import type { Signal } from "@preact/signals";
+import { useEffect, useMemo, useRef } from "preact/hooks";
+import { node, type Resource, useResource } from "../api.ts";
+import * as f from "../format.ts";
+import { plain } from "../json.ts";
+import { listen, socketBlocked, type Subscription } from "../live.ts";
+import { visible } from "../prefs.ts";
+import { AnswerReader, apart, cells, isNumber } from "../sql/answer.ts";
+import type { Column } from "../sql/catalog.ts";
+import { draw, rolesOf } from "../sql/drawing.ts";
+import { Figure } from "../sql/figure.tsx";
+import { Icon } from "../ui/icons.tsx";
+import { Time } from "../ui/values.tsx";
+import { serverNow } from "../views.ts";
+import type { Tile } from "./model.ts";
+
+interface Answer {
+  columns: Column[];
+  rows: string[];
+  truncated: boolean;
+  tookMs: number;
+}
+
+const tableRowsMax = 50;
+
+// Reloads `result` when one of `views` changes. A subscription only has to say that something changed, so it takes one
+// row and is then made anew, which skips the other rows. Reloading after `subscribed` misses no change.
+function useChanges(views: string[], result: Resource<Answer>) {
+  useEffect(() => {
+    let held: Subscription[] = [];
+    let timer: ReturnType<typeof setTimeout> | undefined;
+    const subscribe = () => {
+      timer = undefined;
+      if (result.loading.peek() && held.length > 0) return later(50);
+      const before = held;
+      held = views.map((view) => listen({ topic: `views/${view}`, from: "end" }, { subscribed: () => visible.peek() && result.reload(), rows: changed, resync: changed, end: () => later(5000) }, 1));
+      before.forEach((s) => s.close());
+    };
+    const later = (ms: number) => void (timer ??= setTimeout(subscribe, ms));
+    // A slow query takes at most a quarter of the time.
+    const pause = () => (result.error.peek() ? 5000 : Math.max(400, 3 * (result.data.peek()?.tookMs ?? 0)));
+    const changed = () => later(result.error.peek() ? pause() : result.at.peek() + pause() - Date.now());
+    subscribe();
+    return () => {
+      clearTimeout(timer);
+      held.forEach((s) => s.close());
+    };
+  }, [views.join()]);
+}
+
+// `run` gives the text of the query's response. `views`: those that the query reads. `polls`: there is no WebSocket to
+// tell of their changes. `now` ticks, so that a tile turns stale by itself.
+export function TileBox({ tile, run, views, polls, columns, now, edit }: {
+  tile: Tile;
+  run: (abort: AbortSignal) => Promise<string>;
+  views: string[];
+  polls: boolean;
+  columns: number;
+  now: Signal<number>;
+  edit?: () => void;
+}) {
+  const display = tile.display ?? {};
+  const refreshMs = f.durationMs(display.refresh ?? "10s") ?? 10_000;
+  const emptySince = useRef<number | undefined>(undefined);
+  const result = useResource<Answer>(async (abort) => {
+    const began = performance.now();
+    const answer: Answer = { columns: [], rows: [], truncated: false, tookMs: 0 };
+    const reader = new AnswerReader(answer.rows, (head) => (answer.columns = apart(head)));
+    reader.take(await run(abort), true);
+    const hasValue = answer.rows.some((row) => cells(row).some((value) => value !== "null"));
+    emptySince.current = hasValue ? undefined : emptySince.current ?? Date.now();
+    return { ...answer, truncated: reader.end?.truncated ?? false, tookMs: performance.now() - began };
+  }, (last) => (views.length > 0 && (polls || socketBlocked.peek()) ? Math.min(refreshMs, Math.max(700, 3 * (last?.tookMs ?? 0))) : refreshMs));
+  useChanges(polls ? [] : views, result);
+
+  const answer = result.data.value, error = result.error.value;
+  const drawn = useMemo(() => {
+    if (!answer || display.chart === "table") return undefined;
+    const roles = rolesOf(answer.columns, answer.rows, display);
+    return roles.y.length === 0 ? undefined : draw(answer.columns, answer.rows, roles, display, 8 * (tile.height ?? 1));
+  }, [answer]);
+  const since = (ms: number) => f.shortTime(Math.floor(ms / 1000) * 1000);
+  const isOffline = error?.status === 0 || node.value.state === "down";
+  const isOverdue = now.value - result.at.value > 2 * refreshMs + 15_000;
+  // A series is stale when three of its steps have passed without a row.
+  const end = drawn?.kind === "series" && drawn.times.length > 2 ? drawn.times.at(-1)! + drawn.stepMs : undefined;
+  const hasEnded = drawn?.kind === "series" && end !== undefined && serverNow() - end > Math.max(3 * drawn.stepMs, 60_000) + refreshMs;
+  const [state, note] =
+    error && !isOffline ? ["failed", answer ? `Failed; showing the result of ${since(result.at.value)}: ${error.detail}` : `Failed: ${error.detail}`]
+    : !answer ? ["loading", isOffline ? "The server is not responding." : ""]
+    : isOffline || isOverdue ? ["old", `Not updated since ${since(result.at.value)}`]
+    : hasEnded ? ["old", `No new data since ${since(end)}`]
+    : ["fresh", ""];
+  const left = drawn?.kind === "bars" ? drawn.left : drawn ? 0 : (answer?.rows.length ?? 0) - tableRowsMax;
+  return (
+    <section class="board-tile" data-state={state} aria-label={tile.title} style={{ "--width": Math.min(tile.width ?? 1, columns), "--height": tile.height ?? 1 }}>
+      <header>
+        <h2 title={tile.title}>{tile.title}</h2>
+        {answer?.truncated ? <span class="dim">first {f.full(answer.rows.length, "rows")}</span> : left > 0 && <span class="dim">{f.full(left)} more</span>}
+        {edit && <button type="button" class="button quiet small" aria-label={`Edit ${tile.title}`} onClick={edit}>Edit</button>}
+      </header>
+      <div class="board-body">
+        {!answer ? state === "loading" && !note && <div class="bone" /> : emptySince.current !== undefined ? <p class="board-empty">No rows since {since(emptySince.current)}</p>
+          : drawn ? <Figure drawn={drawn} display={display} title={tile.title} height="fill" /> : <Table answer={answer} name={tile.title} />}
+      </div>
+      {note && <p class="board-note" title={note}><Icon name={state === "failed" ? "warn" : "clock"} /> {note}</p>}
+    </section>
+  );
+}
+
+function Table({ answer: { columns, rows }, name }: { answer: Answer; name: string }) {
+  const read = rows.slice(0, tableRowsMax).map(cells);
+  const side = (c: number) => (read.some((row) => isNumber(row[c]!)) ? "right num" : "");
+  return (
+    <div class="board-table" tabIndex={0} role="region" aria-label={`Rows of ${name}`}>
+      <table class="table">
+        <thead><tr>{columns.map((column, c) => <th key={c} class={side(c)}>{column.name}</th>)}</tr></thead>
+        <tbody>
+          {read.map((row, r) => (
+            <tr key={r}>
+              {row.map((v, c) => <td key={c} class={side(c)}>{v === "null" ? "–" : columns[c]!.type === "TIMESTAMP" ? <Time at={plain(v)} short /> : isNumber(v) && v.includes(".") ? f.amount(v)[0] : plain(v)}</td>)}
+            </tr>
+          ))}
+        </tbody>
+      </table>
+    </div>
+  );
+}

@@ -1,0 +1,156 @@
+// The list of dashboards, and one of them: in the frame, or alone on a wall screen (?wall, or a shared link).
+import { useSignal } from "@preact/signals";
+import { useEffect } from "preact/hooks";
+import { answerTo, get, node, text, useResource } from "../api.ts";
+import { recent } from "../dashboard/add.tsx";
+import { SettingsDialog, ShareDialog, TileDialog } from "../dashboard/dialogs.tsx";
+import { Field, FormDialog } from "../dashboard/form.tsx";
+import { columnsOf, create, type Dashboard, dashboardApi, dashboardPath, listDashboards, sharedApi, type Tile } from "../dashboard/model.ts";
+import { TileBox } from "../dashboard/tile.tsx";
+import * as f from "../format.ts";
+import { useKeys } from "../keys.ts";
+import { isWall, type PageProps } from "../pages.ts";
+import { visible } from "../prefs.ts";
+import { go, Link, query, viewPath } from "../router.tsx";
+import { cliOf, CopyAs, curlOf, shell } from "../ui/copy.tsx";
+import { Danger } from "../ui/danger.tsx";
+import { Dialog } from "../ui/dialog.tsx";
+import { Icon } from "../ui/icons.tsx";
+import { Empty, Failed, Loading, Shown } from "../ui/states.tsx";
+import { Name, Status } from "../ui/values.tsx";
+import { loadViews } from "../views.ts";
+
+export default function Dashboards({ rest: [name] }: PageProps) {
+  const link = query.value.get("link");
+  return name ? <One key={`${name} ${link}`} name={name} link={link} /> : <All />;
+}
+
+function All() {
+  const list = useResource(listDashboards, 10_000);
+  const creating = useSignal(false);
+  return (
+    <>
+      <div class="page-head">
+        <h1>Dashboards</h1>
+        <span class="spring" />
+        <button type="button" class="button small" onClick={() => (creating.value = true)}><Icon name="plus" /> New dashboard</button>
+        <CopyAs forms={() => ({ curl: curlOf("/v1/dashboards"), cli: cliOf("dashboard ls"), sql: "SELECT * FROM sys.dashboards" })} />
+      </div>
+      <Shown of={list} what="The list of dashboards">
+        {(all) => all.length === 0 ? <Empty title="There is no dashboard yet" icon="dashboard"><Sources /></Empty> : (
+          <ul class="board-list">
+            {all.map((d) => (
+              <li key={d.name}>
+                <Link to={dashboardPath(d.name)} class="tile">
+                  <b>{d.title}</b>
+                  <span class="tile-note">{f.full(d.tiles.length, "tiles")}, changed {f.ago(f.millis(d.updated_at)!)}</span>
+                </Link>
+              </li>
+            ))}
+          </ul>
+        )}
+      </Shown>
+      {creating.value && (
+        <FormDialog title="New dashboard" verb="Create" close={() => (creating.value = false)} submit={async (field) => go(dashboardPath(await create(field("title"), [], await listDashboards())))}>
+          <Field label="Title" name="title" required maxLength={200} />
+        </FormDialog>
+      )}
+    </>
+  );
+}
+
+// Where tiles come from.
+function Sources() {
+  const views = useResource(loadViews).data.value ?? [];
+  return (
+    <>
+      <p>Open a chart and choose <b>Add to dashboard</b> beside it. {views.length > 0 ? "Start from a view or a query:" : "Start from a query:"}</p>
+      <div class="row board-sources">
+        {views.slice(0, 12).map((v) => <Link key={v.name} to={viewPath(v.name)} class="button small" aria-label={v.name}><Icon name="views" /> <Name of={v.name} /></Link>)}
+        {views.length > 12 && <Link to="/views" class="button small">All {f.full(views.length)} views</Link>}
+        <Link to="/queries" class="button small"><Icon name="saved" /> Saved queries</Link>
+        <Link to="/sql" class="button small"><Icon name="sql" /> SQL</Link>
+      </div>
+    </>
+  );
+}
+
+// The time, to the second, while the tab is visible.
+function useNow() {
+  const now = useSignal(Date.now());
+  useEffect(() => {
+    const timer = setInterval(() => visible.peek() && (now.value = Date.now()), 1000);
+    return () => clearInterval(timer);
+  }, []);
+  return now;
+}
+
+// With `link`, everything is read through the dashboard's own route, which needs no key.
+function One({ name, link }: { name: string; link: string | null }) {
+  const board = useResource((signal) => get<Dashboard & { views: string[][] }>(link ? sharedApi(name, link) : dashboardApi(name), { signal }), 10_000);
+  const open = useSignal<Tile | "add" | "settings" | "share" | "delete" | undefined>(undefined);
+  const now = useNow();
+  const wall = isWall();
+  const here = dashboardPath(name);
+  recent.name = name;
+  useKeys(link ? [] : [{ keys: "w", about: "wall mode on or off", run: () => go(wall ? here : `${here}?wall`) }, { keys: "Escape", about: "leave wall mode", run: () => wall && go(here) }]);
+  const error = board.error.value;
+  const d = error?.status === 404 ? undefined : board.data.value;
+  if (!d)
+    return (
+      <>
+        <div class="page-head"><h1>{name}</h1></div>
+        {error ? <Failed problem={error} retry={board.reload} what="The dashboard" all={link ? undefined : "dashboards"} /> : <Loading />}
+      </>
+    );
+  const close = () => {
+    open.value = undefined;
+    board.reload();
+  };
+  const button = (what: typeof open.value, label: string) => <button type="button" class="button small" onClick={() => (open.value = what)}>{label}</button>;
+  const columns = columnsOf(d);
+  return (
+    <>
+      <div class="page-head board-head">
+        <h1>{d.title}</h1>
+        <span class="spring" />
+        {wall ? (
+          <>
+            {!link && <Link to={here} class="button quiet small">Exit wall mode</Link>}
+            {node.value.state === "down" ? <Status tone="err">disconnected</Status> : <Status tone="ok">live</Status>}
+            <Clock now={now} />
+          </>
+        ) : (
+          <>
+            {button("add", "Add tile")}
+            {button("settings", "Settings")}
+            {button("share", "Share")}
+            {button("delete", "Delete")}
+            <Link to={`${here}?wall`} class="button small primary"><Icon name="wall" /> Wall mode</Link>
+            <CopyAs forms={() => ({ curl: curlOf(dashboardApi(name)), cli: cliOf(`dashboard export ${shell(name)}`) })} />
+          </>
+        )}
+      </div>
+      {d.tiles.length === 0 ? <Empty title="This dashboard has no tiles yet" icon="dashboard">{!wall && <Sources />}</Empty> : (
+        <div class="board" style={{ "--columns": columns }}>
+          {d.tiles.map((tile, i) => (
+            <TileBox key={`${i} ${JSON.stringify(tile)}`} tile={tile} views={(d.views[i] ?? []).slice(0, 2)} polls={link !== null} columns={columns} now={now}
+              run={(signal) => (link ? text(`${sharedApi(name, link)}&tile=${i}`, { signal }) : answerTo(tile.sql, { signal }))}
+              edit={wall ? undefined : () => (open.value = tile)} />
+          ))}
+        </div>
+      )}
+      {typeof open.value === "object" && <TileDialog name={name} tile={open.value} close={close} />}
+      {open.value === "add" && <Dialog title="Add a tile" onClose={close}><div class="form"><Sources /></div></Dialog>}
+      {open.value === "settings" && <SettingsDialog name={name} of={d} close={close} />}
+      {open.value === "share" && <ShareDialog name={name} of={d} close={close} />}
+      {open.value === "delete" && (
+        <Danger title={`Delete ${d.title}?`} text={d.tiles.map((t) => t.title).join("\n") || "no tiles"} name={name} verb="Delete it" close={() => (open.value = undefined)} run={() => text(dashboardApi(name), { method: "DELETE" }).then(() => go("/dashboards"))}>
+          <p>This deletes the dashboard and its link for everyone. Its data stays.</p>
+        </Danger>
+      )}
+    </>
+  );
+}
+
+const Clock = ({ now }: { now: { value: number } }) => <span class="board-clock num"><b>{f.clock(now.value, { withSeconds: false })}</b> <span class="dim">{f.zoneName()}</span></span>;

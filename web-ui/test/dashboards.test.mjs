@@ -1,0 +1,92 @@
+import assert from "node:assert/strict";
+import { createHash } from "node:crypto";
+import test from "node:test";
+import { accessible, looks, Node, noFaults, tab } from "./harness.mjs";
+
+const node = await Node.start();
+await node.sql("CREATE STREAM orders (country TEXT, total INTEGER)");
+await node.sql("CREATE MATERIALIZED VIEW sales AS SELECT window_start, country, count(*) AS n, sum(total) AS revenue FROM TUMBLE(orders, 1m) GROUP BY 1, 2");
+await node.send("orders", [{ country: "DE", total: 1200 }, { country: "DE", total: 300 }, { country: "<b>US</b>", total: 700 }]);
+const put = (on, name, board, key) => on.ask(`/v1/dashboards/${name}`, { method: "PUT", key, body: JSON.stringify(board), headers: { "Content-Type": "application/json" } });
+
+test("revenue by country is on the wall after eight clicks, and follows the view", async () => {
+  const page = await tab(node.url);
+  const clicks = [["link", "Views"], ["link", "sales"], ["button", "revenue"], ["button", "country"], ["button", "Total"], ["button", "Add to dashboard"], ["button", "Add"], ["link", "Wall mode"]];
+  assert.ok(clicks.length <= 8);
+  for (const [role, name] of clicks) {
+    if (name === "Add") await page.getByLabel("Name of the new dashboard").waitFor().then(() => accessible(page));
+    await page.getByRole(role, { name, exact: true }).click();
+  }
+  const bars = page.locator(".wall").getByRole("region", { name: "revenue by country" }).locator("li");
+  await bars.nth(1).waitFor();
+  assert.deepEqual(await bars.allTextContents(), ["DE1,500", "<b>US</b>700"]);
+  assert.ok(await page.evaluate(() => !document.querySelector("nav") && document.documentElement.scrollHeight <= innerHeight));
+  await looks(page, "wall");
+  await page.context().close();
+});
+
+test("a tile over a view follows it without waiting for its refresh interval", async (t) => {
+  await put(node, "live", { title: "Live", tiles: [{ title: "Orders", sql: "SELECT sum(n) FROM sales", display: { refresh: "1d" } }] });
+  const page = await tab(`${node.url}/dashboards/live`);
+  await page.locator(".big-value", { hasText: "3" }).waitFor();
+  const took = [];
+  for (const count of [4, 5, 6]) {
+    const began = performance.now();
+    await node.send("orders", [{ country: "FR", total: 1 }]);
+    await page.waitForFunction((n) => Number(document.querySelector(".big-value").textContent) === n, count, { polling: 20 });
+    took.push(Math.round(performance.now() - began));
+  }
+  t.diagnostic(`from sending to the screen: ${took.join(", ")} ms`);
+  noFaults(page);
+  await page.context().close();
+});
+
+test("empty, stale and failed tiles say since when; a tile is edited", async () => {
+  await node.sql("CREATE STREAM gone (a TEXT)");
+  const old = "SELECT column1 AS at, 1 AS n FROM (VALUES ('2025-01-01T10:00:00Z'), ('2025-01-01T10:01:00Z'), ('2025-01-01T10:02:00Z'))";
+  const tiles = Object.entries({ Empty: "SELECT 1 WHERE 0", Old: old, Fails: "SELECT count(*) + 7 FROM gone" }).map(([title, sql]) => ({ title, sql, display: { refresh: "1s" } }));
+  await put(node, "states", { title: "States", tiles });
+  const page = await tab(`${node.url}/dashboards/states`, { expectErrors: true });
+  await page.getByText(/^No rows since \d/).waitFor();
+  await page.getByText("No new data since 2025-01-01 10:03:00").waitFor();
+  await page.locator(".big-value", { hasText: "7" }).waitFor();
+  await node.sql("DROP STREAM gone");
+  await page.locator("[data-state=failed]", { hasText: /7.*Failed; showing the result of/ }).waitFor();
+  await looks(page, "dashboard");
+  await page.getByRole("button", { name: "Edit Fails" }).click();
+  await page.getByRole("dialog").getByLabel("SQL").fill("SELECT 8");
+  await page.getByLabel("Unit").fill("€");
+  await accessible(page);
+  await page.getByRole("button", { name: "Save", exact: true }).click();
+  await page.locator(".big-value", { hasText: "€ 8" }).waitFor();
+  noFaults(page);
+  await page.context().close();
+});
+
+test("a saved query keeps its chart, unit and refresh interval", async () => {
+  const page = await tab(`${node.url}/sql?q=SELECT%205&view=chart&chart=number&unit=kg&refresh=5s`, { expectErrors: true });
+  await page.getByRole("button", { name: "Save", exact: true }).click();
+  await page.getByRole("dialog").getByLabel("Name").fill("five");
+  await page.keyboard.press("Enter");
+  await page.getByRole("dialog").waitFor({ state: "detached" });
+  await page.goto(`${node.url}/queries`);
+  await page.getByRole("link", { name: "Run five" }).click();
+  await page.locator(".big-value", { hasText: "5 kg" }).waitFor();
+  assert.equal(new URL(page.url()).searchParams.get("refresh"), "5s");
+  await page.context().close();
+});
+
+test("a link shows its dashboard without a key, until it is revoked", async () => {
+  const locked = await Node.start({ env: { WEIR_AUTH_KEYS: `ops:admin:${createHash("sha256").update("ops").digest("hex")}` } });
+  await put(locked, "one", { title: "One", tiles: [{ title: "Answer", sql: "SELECT 42" }] }, "ops");
+  const admin = await tab(`${locked.url}/dashboards/one`, { first: (p) => p.addInitScript(() => sessionStorage.setItem("weir.key", "ops")) });
+  for (const name of ["Share", "Create a link"]) await admin.getByRole("button", { name }).click();
+  const guest = await tab(await admin.locator(".snippet pre").textContent());
+  await guest.locator(".wall .big-value", { hasText: "42" }).waitFor();
+  noFaults(guest);
+  await admin.getByRole("button", { name: "Revoke the link" }).click();
+  await admin.getByRole("dialog").waitFor({ state: "detached" });
+  await guest.reload();
+  await guest.getByText("this link opens no dashboard").waitFor();
+  for (const page of [admin, guest]) await page.context().close();
+});
