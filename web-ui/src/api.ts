@@ -129,7 +129,7 @@ export const get = async <T,>(path: string, options: Options & { signal?: AbortS
   parse(await text(path, { signal: options.signal }), options) as T;
 
 // What came of events that are sent. Where all are rejected it is a 400 that tells the same as a 200.
-export async function sendEvents<T extends { accepted: number }>(path: string, body: string, type: string): Promise<T> {
+export async function sendEvents<T extends { accepted: number }>(path: string, body: BodyInit, type: string): Promise<T> {
   const response = await ask(path, { body, type });
   const isTold = (response.ok || response.status === 400) && isOf(response, "application/json");
   if (!isTold) throw await problemOf(response);

@@ -1,4 +1,5 @@
 // What a stream is: its columns and how events fared against them; its settings; its partitions.
+import type { ComponentChildren } from "preact";
 import { type Resource, rows, ident, useResource } from "../api.ts";
 import * as f from "../format.ts";
 import { Link } from "../router.tsx";
@@ -30,7 +31,7 @@ interface Fault {
 export const faultsSql = (name: string) =>
   `SELECT reason, column_name, count(*) AS events, max(received_at) AS last FROM ${ident(`${name}_dead_letters`)} GROUP BY 1, 2 ORDER BY 3 DESC`;
 
-export function Schema({ info }: { info: StreamInfo }) {
+export function Schema({ info, declare }: { info: StreamInfo; declare: ComponentChildren }) {
   const faults = useResource((s) => rows<Fault>(faultsSql(info.name), { signal: s }), 10_000);
   const of = (column: string | null) => faults.data.value?.filter((x) => x.column_name === column) ?? [];
   const other = of(null);
@@ -40,6 +41,8 @@ export function Schema({ info }: { info: StreamInfo }) {
         <div class="panel-head">
           <h2>Columns</h2>
           <span class="dim">version {info.version}{info.settings.undeclared ? ", created by the first event: no column rejects events" : ""}</span>
+          <span class="spring" />
+          {declare}
         </div>
         <Wide name="Columns">
           <table class="table cards">
@@ -85,17 +88,20 @@ const FaultLine = ({ fault, info }: { fault: Fault; info: StreamInfo }) => (
 const words: Record<string, [string, string]> = {
   partitions: ["Partitions", "how many consumers can read in parallel"],
   partition_by: ["Partitioned by", "events with the same value stay in order"],
-  retain: ["Kept for", "counted from arrival"],
-  retain_bytes: ["Kept at most", "the oldest events are deleted first"],
+  retain: ["Retention", "counted from arrival"],
+  retain_bytes: ["Maximum size", "the oldest events are deleted first"],
   event_time: ["Event time", "the column that assigns events to windows"],
   delay: ["Delay", "how long to wait for out-of-order events"],
   idle_after: ["Idle after", "how long until a silent partition no longer keeps windows open"],
-  max_future: ["Furthest in the future", "events dated later become dead letters"],
+  max_future: ["Max future", "events dated later become dead letters"],
   dedup_key: ["Deduplicated by", "events with the same key are stored once"],
   dedup_within: ["Dedup window", "how long a key is remembered, from arrival"],
-  on_error: ["Bad events", "kept as dead letters, or only counted"],
+  on_error: ["Invalid events", "kept as dead letters, or only counted"],
   undeclared: ["Created by its first event", "no schema was declared"],
 };
+
+// The server stores a statement with words that only it needs.
+const forPeople = (statement: string) => statement.replace(/ LENIENT$/, "");
 
 const Changes = ({ of }: { of: StreamInfo["changes"] }) => (
   <section class="panel">
@@ -104,7 +110,7 @@ const Changes = ({ of }: { of: StreamInfo["changes"] }) => (
       <table class="table">
         <thead><tr><th>Time</th><th>Key</th><th>Statement</th></tr></thead>
         <tbody>
-          {of.map((c, i) => <tr key={i}><td><Time at={c.time} /></td><td>{c.key ?? "–"}</td><td><pre class="wrap-text">{c.statement}</pre></td></tr>).reverse()}
+          {of.map((c, i) => <tr key={i}><td><Time at={c.time} /></td><td>{c.key ?? "–"}</td><td><pre class="wrap-text">{forPeople(c.statement)}</pre></td></tr>).reverse()}
         </tbody>
       </table>
     </Wide>
@@ -121,15 +127,15 @@ export function Settings({ of }: { of: Resource<StreamInfo> }) {
             <dl class="facts">
               {Object.entries(info.settings).filter(([k]) => k !== "statement").map(([k, v]) => (
                 <div key={k}>
-                  <dt>{words[k]?.[0] ?? k}<small class="dim">{words[k]?.[1]}</small></dt>
+                  <dt>{words[k]?.[0] ?? k.replaceAll("_", " ")}<small class="dim">{words[k]?.[1]}</small></dt>
                   <dd class="num">{k.endsWith("_bytes") ? f.bytes(v as number) : Array.isArray(v) ? v.join(", ") : typeof v === "boolean" ? (v ? "yes" : "no") : String(v)}</dd>
                 </div>
               ))}
             </dl>
           </section>
           <section class="panel">
-            <div class="panel-head"><h2>Definition</h2><span class="spring" /><Copy text={info.settings.statement} /></div>
-            <pre class="pad wrap-text">{info.settings.statement}</pre>
+            <div class="panel-head"><h2>Definition</h2><span class="spring" /><Copy text={forPeople(info.settings.statement)} /></div>
+            <pre class="pad wrap-text">{forPeople(info.settings.statement)}</pre>
           </section>
           {info.changes.length > 0 && <Changes of={info.changes} />}
           <section class="panel">

@@ -51,8 +51,8 @@ export function EventPanel({ stream, id, known, onClose, onPick }: { stream: str
         {(e) => (
           <>
             <dl class="event-facts">
-              <div><dt>Arrived</dt><dd>{e.append_time ? <Time at={e.append_time} /> : <span class="dim">RETAIN took what knew its time</span>}</dd></div>
-              {e.cursor && <div><dt>Cursor</dt><dd class="mono">{e.cursor} <Link to={`${streamPath(stream)}?from=${encodeURIComponent(e.cursor)}`}>read on from here</Link></dd></div>}
+              <div><dt>Arrived</dt><dd>{e.append_time ? <Time at={e.append_time} /> : <span class="dim">no longer known</span>}</dd></div>
+              {e.cursor && <div><dt>Cursor</dt><dd class="mono">{e.cursor} <Link to={`${streamPath(stream)}?from=${encodeURIComponent(e.cursor)}`}>Read from here</Link></dd></div>}
             </dl>
             <Payload data={e.data} size={e.size} whole={() => load(path, undefined).then((w) => w.data)} name={`${stream}-${partition}-${offset}.json`} onPick={onPick} />
           </>

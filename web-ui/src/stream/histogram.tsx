@@ -3,12 +3,13 @@
 import { useSignal } from "@preact/signals";
 import { useRef } from "preact/hooks";
 import { get, useResource } from "../api.ts";
-import { ago, clock, day, full, millis, withUnit, zoneName } from "../format.ts";
+import { ago, clock, day, full, withUnit, zoneName } from "../format.ts";
 import { useKeys } from "../keys.ts";
 import { query, setQuery } from "../router.tsx";
 import { Choice, plainly } from "../ui/choice.tsx";
 import { Failed, Loading } from "../ui/states.tsx";
 import { Status } from "../ui/values.tsx";
+import { ageNow, ages, timeNow } from "./scope.ts";
 
 interface Answer {
   from_ms: number;
@@ -23,13 +24,9 @@ interface Answer {
 }
 
 const buckets = 80;
-const ages = ["5m", "1h", "24h", "7d", "all"] as const;
 const histogramPath = (stream: string) => `/v1/streams/${encodeURIComponent(stream)}/histogram`;
 const silentMs = 60_000;
 const newestIn = (a: Answer) => a.buckets.findLast((b) => b.events > 0);
-const ageNow = () => query.value.get("range") ?? "1h";
-// from_ms= or to_ms= of the address; undefined where that is no time, as if it were not there.
-export const timeNow = (name: "from_ms" | "to_ms") => millis(Number(query.value.get(name) ?? NaN));
 const msOf: Record<string, number> = { "5m": 300_000, "1h": 3_600_000, "24h": 86_400_000, "7d": 604_800_000 };
 
 // `since`: when the stream was made; there is nothing to show from before.
@@ -55,6 +52,7 @@ export function Histogram({ stream, since }: { stream: string; since: number | u
   }, 5_000);
   const a = found.data.value;
   const from = timeNow("from_ms");
+  const isComparing = query.value.has("compare") && from === undefined;
   return (
     <section class="panel histogram" aria-label="Events over time">
       <div class="panel-head">
@@ -64,7 +62,8 @@ export function Histogram({ stream, since }: { stream: string; since: number | u
         </span>
         {a?.last !== undefined && a.to_ms - a.last >= silentMs && <Status tone="warn">Last event {ago(a.last, a.to_ms)}</Status>}
         <span class="spring" />
-        <Choice name="Time range" keys="t" of={plainly(ages)} now={ages.find((a) => a === ageNow()) ?? "1h"} set={(age) => setQuery({ range: age === "1h" ? undefined : age })} />
+        <button type="button" class="button small" aria-pressed={isComparing} title="Compare the last 10 minutes with the time before. Drag over the bars to compare another range." onClick={() => setQuery({ compare: isComparing ? undefined : "10m", from_ms: undefined, to_ms: undefined }, { replace: false })}>What changed?</button>
+        <Choice name="Time range" keys="t" of={plainly(ages)} now={ageNow()} set={(age) => setQuery({ range: age === "1h" ? undefined : age })} />
       </div>
       {a ? <Bars a={a} chosen={from === undefined ? undefined : [from, timeNow("to_ms") ?? Infinity]} /> : found.error.value ? <Failed problem={found.error.value} what="The histogram" /> : <Loading rows={2} />}
     </section>

@@ -1,5 +1,6 @@
 // Sends events from the page: first as a dry run, which says what would become of each and stores nothing.
 import { useSignal } from "@preact/signals";
+import type { ComponentChildren } from "preact";
 import { type Problem, sendEvents } from "../api.ts";
 import type { Verdict } from "../dead.ts";
 import * as f from "../format.ts";
@@ -40,7 +41,7 @@ function sample(info: StreamInfo): string {
   return pretty(JSON.stringify(info.settings.undeclared ? { event_id: `by-hand-${Date.now().toString(36)}`, event_type: "test", hello: "world" } : root));
 }
 
-export function Produce({ info }: { info: StreamInfo }) {
+export function Produce({ info, chooser }: { info: StreamInfo; chooser: ComponentChildren }) {
   const body = useSignal(sample(info));
   const busy = useSignal(false);
   const answer = useSignal<Answer | undefined>(undefined);
@@ -71,9 +72,11 @@ export function Produce({ info }: { info: StreamInfo }) {
       <div class="pad stack">
         <textarea id="produce-body" spellcheck={false} rows={12} value={body.value} onInput={(e) => (body.value = e.currentTarget.value)} />
         <div class="row">
-          <button type="button" class="button primary" disabled={busy.value || body.value.trim() === ""} onClick={() => void send(true)}>Try it: store nothing</button>
+          <button type="button" class="button primary" disabled={busy.value || body.value.trim() === ""} onClick={() => void send(true)}>Dry run</button>
           <button type="button" class="button" disabled={busy.value || body.value.trim() === ""} onClick={() => void send(false)}>Send</button>
           <button type="button" class="button quiet" onClick={() => (body.value = sample(info))}>Another example</button>
+          <span class="spring" />
+          {chooser}
         </div>
         <div role="status">
           {answer.value && <Verdicts answer={answer.value} stream={info.name} />}
@@ -104,7 +107,7 @@ function Verdicts({ answer: a, stream }: { answer: Answer; stream: string }) {
     <>
       <p class="row">
         <b>{a.dry_run ? "Nothing was stored." : "Sent, and on disk."}</b>
-        <span>{a.dry_run && "It would give: "}accepted {f.full(a.accepted)}, duplicates {f.full(a.duplicates)}, rejected {f.full(a.rejected)}.</span>
+        <span>{a.dry_run && "Sending would give: "}accepted {f.full(a.accepted)}, duplicates {f.full(a.duplicates)}, rejected {f.full(a.rejected)}.</span>
       </p>
       {list.length > 0 && (
         <ul class="verdicts">

@@ -1,17 +1,21 @@
-// The live tail, newest first: on a phone, too, the newest event is in sight. Events go from the socket into a ring; at most one paint a frame puts what is in sight into rows that
-// are used again and again: about 40 elements, whatever the rate. A pause freezes the view, never the buffer.
+// The live list, newest first. Events go from the socket into a ring. At most four times a second, what is in sight is
+// put into rows that are reused: about 40, whatever the rate. A pause freezes the view, never the buffer.
 import { batch, type Signal, useSignal } from "@preact/signals";
+import type { ComponentChildren } from "preact";
 import { useEffect, useRef } from "preact/hooks";
 import { get } from "../api.ts";
-import { clock, count, full, millis, percent, zoneName } from "../format.ts";
+import { count, full, millis, percent, zoneName } from "../format.ts";
 import { useKeys } from "../keys.ts";
 import { linkState, listen, type LiveEvent, type Subscription } from "../live.ts";
 import { place, visible, zone } from "../prefs.ts";
 import { say } from "../say.ts";
 import { Icon } from "../ui/icons.tsx";
+import { fillCells, type Layout, makeCells, tracksOf } from "./cells.ts";
+import type { Field } from "./fields.ts";
 import { Ring } from "./ring.ts";
 
-const rowPx = 24;
+const paintEveryMs = 250;
+const pointer = "the pointer rests on the list";
 const kept = 50_000;
 const charsKept = 64 << 20;
 const credit = 20_000;
@@ -27,6 +31,11 @@ export interface TailProps {
   where: string;
   total: number | undefined; // events of the stream
   chosen: string | undefined; // "partition/offset"
+  layout: Layout;
+  heading: Field | "columns" | undefined; // the one whose popover is open
+  tools: ComponentChildren; // at the right of the head
+  children: ComponentChildren; // the popover
+  onHeading: (of: Field | "columns", left: number) => void;
   onSearchAll: () => void;
   onOpen: (event: LiveEvent) => void;
 }
@@ -48,7 +57,7 @@ const nothing: Facts = { received: 0, filtered: 0, skipped: 0, passed: 0, rate: 
 // Of an end before the first event. Who leaves out the quotes of a text has named a column.
 function whyNothing({ ended, failed }: Facts) {
   const name = /no such column: (.+)/.exec(ended)?.[1];
-  return name ? `The stream has no column ${name}. If it is a text, put it in single quotes: '${name}'` : failed ? "Nothing was read." : "Nothing came.";
+  return name ? `The stream has no column ${name}. If it is a text, put it in single quotes: '${name}'` : failed ? "Nothing was read." : "No events arrived in this time.";
 }
 
 interface Row {
@@ -57,7 +66,7 @@ interface Row {
   index: number;
 }
 
-export function Tail({ stream, from, to, where, total, chosen, onSearchAll, onOpen }: TailProps) {
+export function Tail({ stream, from, to, where, total, chosen, layout, heading, tools, children, onHeading, onSearchAll, onOpen }: TailProps) {
   const facts = useSignal<Facts>(nothing);
   const paused = useSignal(false);
   const why = useSignal("");
@@ -69,7 +78,7 @@ export function Tail({ stream, from, to, where, total, chosen, onSearchAll, onOp
   open.current = onOpen;
 
   useEffect(() => {
-    const e = new Engine(box.current!, space.current!, { stream, from, to, where }, facts, paused, why, (event) => open.current(event));
+    const e = new Engine(box.current!, space.current!, { stream, from, to, where }, layout, facts, paused, why, (event) => open.current(event));
     engine.current = e;
     return () => {
       e.close();
@@ -77,11 +86,12 @@ export function Tail({ stream, from, to, where, total, chosen, onSearchAll, onOp
     };
   }, [stream, from, to, where, tries.value]);
   useEffect(() => engine.current?.choose(chosen), [chosen]);
+  useEffect(() => engine.current?.arrange(layout), [layout]);
   useEffect(() => engine.current?.repaint(), [zone.value, place.value]);
 
-  const toggle = () => engine.current?.pause(!paused.value, "by you");
+  const toggle = () => engine.current?.pause(!paused.value || why.value === pointer, "by you");
   useKeys([
-    { keys: "Space", about: "pause or go on", run: toggle },
+    { keys: "Space", about: "pause or resume", run: toggle },
     { keys: "l", about: "live", run: () => engine.current?.pause(false, "") },
     { keys: "j", about: "the event below", run: () => engine.current?.move(-1) },
     { keys: "k", about: "the event above", run: () => engine.current?.move(1) },
@@ -94,32 +104,67 @@ export function Tail({ stream, from, to, where, total, chosen, onSearchAll, onOp
   const all = Math.max(total ?? 0, looked); // `total` is a few seconds old
   const isSearch = where !== "" && to === undefined && (from === "latest" || from === "beginning") && looked > 0;
   const state = f.ended ? "ended" : linkState.value !== "open" ? "connecting" : paused.value ? "paused" : f.atEnd ? "live" : "reading";
+  const isPinned = paused.value && why.value !== pointer;
+  const headingFor = (of: Field | "columns", label: string, name = "") => (
+    <button type="button" key={label} class={name} title={of === "columns" ? "Choose columns" : `Top values of ${label}`} aria-haspopup="dialog" aria-expanded={heading === of} onClick={(e) => onHeading(of, e.currentTarget.getBoundingClientRect().left - e.currentTarget.closest(".tail")!.getBoundingClientRect().left)}>
+      <span>{label}</span><Icon name="down" size={12} />
+    </button>
+  );
   return (
-    <section class="panel tail" aria-label="Events as they come">
+    <section class="panel tail" aria-label="Live events">
       <div class="panel-head">
         {f.failed ? <button type="button" class="button small" onClick={() => tries.value++}>Try again</button> : (
-          <button type="button" class={`button small ${paused.value ? "primary" : ""}`} onClick={toggle} disabled={f.ended !== ""}>
-            <Icon name={paused.value ? "play" : "pause"} /> {paused.value ? (f.pending > 0 ? `Go on, ${count(f.pending)} new` : "Go on") : "Pause"}
+          <button type="button" class={`button small ${isPinned ? "primary" : ""}`} onClick={toggle} disabled={f.ended !== ""}>
+            <Icon name={isPinned ? "play" : "pause"} /> {isPinned ? "Resume" : "Pause"}
           </button>
         )}
-        <span class={`status ${state === "live" || state === "reading" ? "ok" : f.failed ? "err" : state === "ended" ? "off" : "warn"}`} data-state={state}>
+        <span class={`status ${state === "live" || state === "reading" ? "ok" : f.failed ? "err" : state === "ended" ? "off" : "warn"}`} data-state={state} title={state === "paused" ? `Paused: ${why.value}` : undefined}>
           <Icon name={state === "live" ? "dot" : state === "paused" ? "pause" : f.failed ? "cross" : state === "ended" ? "check" : "clock"} />
           {state === "live" && "live"}
           {state === "reading" && "catching up"}
-          {state === "paused" && `paused: ${why.value}`}
+          {state === "paused" && (f.pending > 0 ? `paused, ${count(f.pending)} new` : "paused")}
           {state === "connecting" && "connecting"}
           {state === "ended" && f.ended}
         </span>
+        <span class="num dim wide">{f.rate < 10 ? full(Math.round(f.rate * 10) / 10) : count(Math.round(f.rate))} events/s</span>
         <span class="spring" />
-        <span class="num dim">{f.rate < 10 ? full(Math.round(f.rate * 10) / 10) : count(Math.round(f.rate))} events/s</span>
+        {tools}
+      </div>
+      {isSearch && (
+        <p class="searched num" role="status" data-fact="found">
+          <span><b>{full(f.received)}</b> found in {looked >= all ? `all ${full(all)}` : `the ${from === "latest" ? "newest" : "oldest"} ${full(looked)} of ${full(all)}`}{looked < all && from !== "latest" && f.ended === "" && ", still searching"}</span>
+          {looked < all && from === "latest" && <button type="button" class="button small" onClick={onSearchAll}>Search all</button>}
+        </p>
+      )}
+      <div class="popover-anchor">{children}</div>
+      <div class="tail-table scroll-x" style={tracksOf(layout)}>
+        <div class={`tail-head ${layout.shown.length === 0 ? "json" : ""}`}>
+          <span>Arrived {zoneName()}</span>
+          {layout.shown.length === 0 ? <><span>Partition:offset</span><span>Event</span></> : [...layout.shown.map((c) => headingFor(c, c.name, c.kind === "number" ? "n" : "")), headingFor("columns", "other fields")]}
+        </div>
+        <div
+          class="tail-box"
+          ref={box}
+          role="listbox"
+          tabIndex={0}
+          aria-label={`Events of ${stream}`}
+          aria-live="off"
+          aria-busy={f.received === 0}
+          onKeyDown={(e) => {
+            const by = { ArrowDown: -1, ArrowUp: 1, PageDown: -20, PageUp: 20 }[e.key];
+            if (by !== undefined) {
+              e.preventDefault();
+              engine.current?.move(by);
+            } else if (e.key === "Home") engine.current?.pause(false, "");
+            else if (e.key === "Enter") engine.current?.openCurrent();
+            else return;
+            e.stopPropagation();
+          }}
+        >
+          <div class="tail-space" ref={space} role="presentation" />
+        </div>
       </div>
       <p class="honesty num" title="Received: sent to this tab. In the list: still held by this tab. No longer in the list: the list keeps the newest, the stream has the others. Not matching the filter: read by the server and not sent. Missed: deleted by RETAIN before they were read.">
-        {isSearch && (
-          <span class="searched" role="status" data-fact="found">
-            <b>{full(f.received)}</b> found in {looked >= all ? `all ${full(all)}` : `the ${from === "latest" ? "newest" : "oldest"} ${full(looked)} of ${full(all)}`}
-            {looked < all && (from === "latest" ? <button type="button" class="button small" onClick={onSearchAll}>Search all</button> : f.ended === "" && ", still searching")}
-          </span>
-        )}
         <span data-fact="received"><b>{full(f.received)}</b> received</span>
         <span data-fact="shown"><b>{full(list)}</b> in the list</span>
         <span data-fact="forgotten"><b>{full(f.oldest)}</b> no longer in the list</span>
@@ -127,28 +172,6 @@ export function Tail({ stream, from, to, where, total, chosen, onSearchAll, onOp
         <span data-fact="skipped" class={f.skipped > 0 ? "warn-text" : ""}><b>{full(f.skipped)}</b> missed</span>
         {f.passed > 0 && <span data-fact="passed" class="warn-text"><b>{full(f.passed)}</b> arrived while this tab was hidden (they are stored)</span>}
       </p>
-      <div class="tail-head" aria-hidden="true"><span>Arrived {zoneName()}</span><span><span class="wide">Partition:offset</span><span class="slim">Place</span></span><span>Event</span></div>
-      <div
-        class="tail-box"
-        ref={box}
-        role="listbox"
-        tabIndex={0}
-        aria-label={`Events of ${stream}`}
-        aria-live="off"
-        aria-busy={f.received === 0}
-        onKeyDown={(e) => {
-          const by = { ArrowDown: -1, ArrowUp: 1, PageDown: -20, PageUp: 20 }[e.key];
-          if (by !== undefined) {
-            e.preventDefault();
-            engine.current?.move(by);
-          } else if (e.key === "Home") engine.current?.pause(false, "");
-          else if (e.key === "Enter") engine.current?.openCurrent();
-          else return;
-          e.stopPropagation();
-        }}
-      >
-        <div class="tail-space" ref={space} role="presentation" />
-      </div>
       {f.received === 0 && (
         <p class="tail-empty dim">
           {f.ended ? whyNothing(f) : !f.atEnd && from !== "end" ? "Reading." : where === "" ? "Waiting for the next event." : f.filtered > 0 ? `${f.filtered === 1 ? "The event does not match" : `None of ${full(f.filtered)} events match`} the filter. Waiting for one that does.` : "Waiting for an event that matches the filter."}
@@ -168,6 +191,9 @@ class Engine {
   private total = 0; // shown up to here; behind ring.n while paused
   private top = 0; // scroll position that this set itself
   private height = 0;
+  private rowPx = 24;
+  private paintedAt = 0;
+  private timer: ReturnType<typeof setTimeout> | undefined;
   private current = -1; // index in the ring
   private pressed = -1; // likewise, of the row on which the button went down
   private chosen: string | undefined;
@@ -185,6 +211,7 @@ class Engine {
     private box: HTMLElement,
     private space: HTMLElement,
     private ask: { stream: string; from: string; to?: number; where: string },
+    private columns: Layout,
     private facts: Signal<Facts>,
     private paused: Signal<boolean>,
     private why: Signal<string>,
@@ -199,6 +226,8 @@ class Engine {
     box.addEventListener("wheel", this.onWheel, { passive: true });
     space.addEventListener("pointerdown", this.onPress);
     space.addEventListener("click", this.onClick);
+    space.addEventListener("pointermove", this.onPoint);
+    box.addEventListener("pointerleave", this.onLeave);
     document.addEventListener("selectionchange", this.onSelect);
     this.ticker = setInterval(() => this.tick(), tickMs);
     this.stops.push(visible.subscribe((shown) => this.onVisible(shown)));
@@ -223,11 +252,14 @@ class Engine {
     this.sub?.close();
     cancelAnimationFrame(this.frame);
     clearInterval(this.ticker);
+    clearTimeout(this.timer);
     this.size.disconnect();
     this.box.removeEventListener("scroll", this.onScroll);
     this.box.removeEventListener("wheel", this.onWheel);
     this.space.removeEventListener("pointerdown", this.onPress);
     this.space.removeEventListener("click", this.onClick);
+    this.space.removeEventListener("pointermove", this.onPoint);
+    this.box.removeEventListener("pointerleave", this.onLeave);
     document.removeEventListener("selectionchange", this.onSelect);
     for (const stop of this.stops) stop();
     this.ring.clear();
@@ -261,7 +293,7 @@ class Engine {
     let taken = 0;
     for (const e of events) {
       if (this.ask.to !== undefined && (millis(e.append_time) ?? 0) > this.ask.to) {
-        this.f.ended = "the end of the chosen time";
+        this.f.ended = "end of the selected range";
         this.sub?.close();
         break;
       }
@@ -280,7 +312,10 @@ class Engine {
     }
     this.dirty = true;
     if (events.length > 0 && this.f.ended === "") this.sub?.credit(events.length);
-    this.schedule();
+    this.timer ??= setTimeout(() => {
+      this.timer = undefined;
+      this.schedule();
+    }, this.paintedAt + paintEveryMs - performance.now());
   }
 
   // A hidden tab has no socket; behind a short absence the subscription goes on by its cursor, and nothing is missed.
@@ -294,12 +329,12 @@ class Engine {
   }
 
   pause(on: boolean, why: string) {
-    if (on === this.paused.peek()) return;
+    if (on === this.paused.peek() && (!on || this.why.peek() !== pointer)) return;
     batch(() => {
       this.paused.value = on;
       this.why.value = why;
     });
-    say(on ? `Paused: ${why}` : "Live", false);
+    if (why !== pointer) say(on ? `Paused: ${why}` : "Live", false);
     if (!on) getSelection()?.removeAllRanges();
     this.repaint();
   }
@@ -315,6 +350,7 @@ class Engine {
   }
 
   private showCurrent() {
+    const { rowPx } = this;
     const y = (this.total - 1 - this.current) * rowPx;
     if (y < this.box.scrollTop) this.scrollTo(y);
     else if (y + rowPx > this.box.scrollTop + this.box.clientHeight) this.scrollTo(y + rowPx - this.box.clientHeight);
@@ -329,6 +365,14 @@ class Engine {
   choose(chosen: string | undefined) {
     this.chosen = chosen;
     this.repaint();
+  }
+
+  arrange(columns: Layout) {
+    if (columns === this.columns) return;
+    this.columns = columns;
+    this.rows = [];
+    this.space.textContent = "";
+    this.layout();
   }
 
   repaint() {
@@ -358,6 +402,15 @@ class Engine {
     this.openCurrent();
   };
 
+  // Rows stay under a mouse. Rows that were stored before must still appear, and a finger does not rest.
+  private onPoint = (event: PointerEvent) => {
+    if (event.pointerType === "mouse" && !this.isPast && !this.paused.peek()) this.pause(true, pointer);
+  };
+
+  private onLeave = () => {
+    if (this.why.peek() === pointer) this.pause(false, pointer);
+  };
+
   private onSelect = () => {
     const s = getSelection();
     if (s && !s.isCollapsed && s.anchorNode && this.space.contains(s.anchorNode)) this.pause(true, "text is selected");
@@ -367,7 +420,7 @@ class Engine {
     const top = this.box.scrollTop;
     const isResize = this.box.clientHeight !== this.height; // the browser moved it, nobody scrolled
     if (Math.abs(top - this.top) > 2 && !isResize) {
-      const atNewest = top < rowPx / 2;
+      const atNewest = top < this.rowPx / 2;
       if (top > this.top && !atNewest) this.pause(true, "you scrolled down");
       else if (atNewest && this.why.peek() === "you scrolled down") this.pause(false, "");
       this.top = top;
@@ -389,19 +442,16 @@ class Engine {
 
   private layout() {
     this.height = this.box.clientHeight;
-    const wanted = Math.ceil(this.box.clientHeight / rowPx) + 4;
+    this.rowPx = parseInt(getComputedStyle(this.box).getPropertyValue("--row"));
+    const wanted = Math.ceil(this.box.clientHeight / this.rowPx) + 3;
     while (this.rows.length < wanted) {
       const row = document.createElement("div");
       row.className = "tail-row";
       row.setAttribute("role", "option");
       row.setAttribute("aria-selected", "false");
       row.style.display = "none"; // until it has an event
-      const cells = ["t", "o", "v"].map((name) => {
-        const cell = document.createElement("span");
-        cell.className = name;
-        row.append(cell);
-        return cell;
-      });
+      const cells = makeCells(this.columns);
+      row.append(...cells);
       row.id = `tail-row-${this.rows.length}`;
       this.rows.push({ box: row, cells, index: -1 });
       this.space.append(row);
@@ -418,7 +468,8 @@ class Engine {
     this.frame = 0;
     if (!this.dirty) return;
     this.dirty = false;
-    const { ring, rows } = this;
+    this.paintedAt = performance.now();
+    const { ring, rows, rowPx } = this;
     const live = !this.paused.peek();
     if (live) this.total = ring.n;
     const first = Math.min(ring.first, this.total);
@@ -437,10 +488,7 @@ class Engine {
         continue;
       }
       if (row.index !== index) {
-        const [t, o, v] = row.cells as [HTMLElement, HTMLElement, HTMLElement];
-        t.textContent = clock(millis(e.append_time) ?? 0);
-        o.textContent = `${e.partition}:${e.offset}`;
-        v.textContent = e.value.length > 600 ? `${e.value.slice(0, 600)}…` : e.value;
+        fillCells(row.cells, this.columns, e);
         if (row.index < 0) row.box.style.display = "";
         const isChosen = this.chosen === `${e.partition}/${e.offset}` || index === this.current;
         row.box.setAttribute("aria-selected", String(isChosen));

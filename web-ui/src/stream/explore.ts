@@ -1,0 +1,5 @@
+// The parts of the Stream view that are loaded when somebody first opens one.
+export { Compare } from "./compare.tsx";
+export { CountBy, Declare } from "./proposal.tsx";
+export { Upload } from "./upload.tsx";
+export { ColumnChoice, TopValues } from "./values.tsx";

@@ -1,0 +1,150 @@
+// What the page treats as a stream's columns: those of its schema, and the members that its newest events have.
+import { items, kindAt, plain, skipSpace, unquote } from "../json.ts";
+import { ident } from "../sql/ident.ts";
+import type { StreamInfo } from "./about.tsx";
+
+export interface Field {
+  name: string;
+  path: string; // $.a.b
+  sql: string; // reads it in a query
+  kind: "text" | "number" | "time";
+  type: string; // as declared, or the type that fits the sample
+  isDeclared: boolean;
+  isUsual: boolean; // shown unless the address chooses columns
+  isIdentity: boolean; // the dedup key or the event time
+  isMeasure: boolean; // a number whose mean has a meaning: a duration, not a status code
+  chars: number; // that most of its values fit in
+  high: number; // where its bar is full
+  fallback?: string; // the column's DEFAULT
+}
+
+export const sampleSize = 200;
+const usualMost = 10;
+const membersMost = 200;
+const depthMost = 4;
+const charsMost = 64 << 10; // of an event that are read
+
+export const literal = (text: string) => `'${text.replaceAll("'", "''")}'`;
+const step = (name: string) => (/^[A-Za-z_]\w*$/.test(name) ? `.${name}` : `."${name}"`);
+const stepsOf = (path: string) => [...path.matchAll(/\."([^"]*)"|\.([^.[]+)|\[(\d+)\]/g)].map((m) => (m[3] ? Number(m[3]) : (m[1] ?? m[2]!)));
+const canonical = (path: string) => `$${stepsOf(path).map((s) => (typeof s === "number" ? `[${s}]` : step(s))).join("")}`;
+
+// The values of an event by path, as they were sent. An array is one value. Of two members with one name the first counts.
+export function membersOf(event: string): Map<string, string> {
+  const text = event.slice(0, charsMost);
+  const found = new Map<string, string>();
+  const visit = (at: number, path: string, depth: number) => {
+    for (const item of items(text, at, 0, membersMost).items) {
+      const name = unquote(item.key!);
+      if (name.includes('"') || found.size === membersMost) continue; // no path can name it
+      const to = path + step(name);
+      if (depth < depthMost && kindAt(text, item.start) === "object") visit(item.start, to, depth + 1);
+      else if (!found.has(to)) found.set(to, text.slice(item.start, item.end));
+    }
+  };
+  const start = skipSpace(text, 0);
+  if (kindAt(text, start) === "object") visit(start, "$", 1);
+  return found;
+}
+
+export function tokenAt(event: string, path: string): string | undefined {
+  const text = event.slice(0, charsMost);
+  let place: { start: number; end: number } | undefined = { start: skipSpace(text, 0), end: text.length };
+  for (const s of stepsOf(path)) {
+    if (kindAt(text, place.start) !== (typeof s === "number" ? "array" : "object")) return undefined;
+    const all: ReturnType<typeof items>["items"] = items(text, place.start).items;
+    place = typeof s === "number" ? all[s] : all.find((item) => unquote(item.key!) === s);
+    if (!place) return undefined;
+  }
+  return text.slice(place.start, place.end);
+}
+
+// A value on one line. A long one may have been cut inside an escape.
+export function shortText(token: string, most = 200): string {
+  if (token.length > most) return `${token.slice(token.startsWith('"') ? 1 : 0, most)}…`;
+  try {
+    return plain(token).replace(/\s/g, " ");
+  } catch {
+    return token;
+  }
+}
+
+export const labelOf = (path: string) => stepsOf(path).join(".");
+const isTime = (token: string) => /^"\d{4}-\d\d-\d\d([T ]\d\d:\d\d[\d:.]*(Z|[+-]\d\d:?\d\d)?)?"$/.test(token);
+const isCode = (name: string) => /(^|[_.\s-])(id|code|status|port|year|zip|version|no|number)$/i.test(name) || /[a-z](Id|Code)$/.test(name);
+
+function typeOf(tokens: string[]): string {
+  if (tokens.some((t) => /^[[{]/.test(t))) return "JSON";
+  if (tokens.every((t) => /^-?\d{1,18}$/.test(t))) return "INTEGER";
+  if (tokens.every((t) => /^-?\d/.test(t) && !/^-?\d{19,}$/.test(t))) return "REAL";
+  if (tokens.every((t) => t === "true" || t === "false")) return "BOOLEAN";
+  return tokens.every(isTime) ? "TIMESTAMP" : "TEXT";
+}
+
+const nearTop = (values: number[], share: number) => values.sort((a, b) => a - b)[Math.floor((values.length - 1) * share + 0.5)] ?? 0;
+
+export function fieldsOf(info: StreamInfo, sample: string[]): Field[] {
+  const seen = new Map<string, string[]>();
+  for (const event of sample)
+    for (const [path, token] of membersOf(event)) {
+      if (token === "null") continue;
+      if (!seen.has(path)) seen.set(path, []);
+      seen.get(path)!.push(token);
+    }
+  const { undeclared, dedup_key: key = [], event_time: time } = info.settings;
+  const identity = new Set(info.columns.filter((c) => c.name === time || (key as string[]).includes(c.name)).map((c) => canonical(c.path)));
+  const make = (name: string, path: string, sql: string, type: string, isDeclared: boolean): Field => {
+    const tokens = seen.get(path) ?? [];
+    const kind = type === "INTEGER" || type === "REAL" ? "number" : type === "TIMESTAMP" ? "time" : "text";
+    const numbers = tokens.map((t) => Math.abs(Number(shortText(t)))).filter(Number.isFinite);
+    return {
+      name, path, sql, type, kind, isDeclared,
+      isUsual: false,
+      isIdentity: identity.has(path),
+      isMeasure: kind === "number" && !isCode(name) && !identity.has(path),
+      chars: tokens.length === 0 ? 12 : Math.min(nearTop(tokens.map((t) => shortText(t).length), kind === "text" ? 0.95 : 1), 36),
+      high: kind === "number" ? nearTop(numbers, 0.98) : 0,
+    };
+  };
+  const declared = undeclared ? [] : info.columns.filter((c) => c.path !== "$").map((c) => ({ ...make(c.name, canonical(c.path), ident(c.name), c.type, true), fallback: c.default?.replace(/^'(.*)'$/, "$1") }));
+  // A view cannot read _value, but it can read a column that holds the whole event.
+  const whole = ident(info.columns.find((c) => c.path === "$" && c.type === "JSON")?.name ?? "_value");
+  const order = [...seen.keys()];
+  const members = order
+    .filter((path) => !declared.some((d) => path === d.path || path.startsWith(`${d.path}.`)))
+    .sort((a, b) => seen.get(b)!.length - seen.get(a)!.length)
+    .slice(0, membersMost)
+    .map((path) => make(declared.some((d) => d.name === labelOf(path)) ? path : labelOf(path), path, `${whole} ->> ${literal(path)}`, typeOf(seen.get(path)!), false));
+  const ofSchema = declared.filter((f) => !f.isIdentity);
+  for (const f of (ofSchema.length > 0 ? ofSchema : members.filter((m) => !m.isIdentity && m.type !== "JSON")).slice(0, usualMost)) f.isUsual = true;
+  return [...declared, ...members.sort((a, b) => order.indexOf(a.path) - order.indexOf(b.path))];
+}
+
+// Measures, those that look like a duration first.
+export function measuresOf(fields: Field[]): Field[] {
+  const isDuration = (f: Field) => Number(/duration|latency|elapsed|(^|_)(ms|us|seconds)$/i.test(f.name));
+  return fields.filter((f) => f.isMeasure).sort((a, b) => isDuration(b) - isDuration(a));
+}
+
+// The condition that a field has, or does not have, a value. `token` is the value as a query returned it.
+export function conditionOf(field: Field, token: string, has = true): string {
+  if (token === "null") return `${field.sql} IS ${has ? "" : "NOT "}NULL`;
+  const isText = token.startsWith('"') || (field.isDeclared && field.type === "JSON");
+  const value = !isText ? token.toUpperCase() : literal(field.isDeclared && field.type === "JSON" ? token : plain(token));
+  return `${field.sql} ${has ? "=" : "IS NOT"} ${value}`; // <> would also remove events without the field
+}
+
+// The condition that the JSON in `column` contains a text, however the sender escaped it. `isWhole`: not inside a longer word.
+export function containsSql(column: string, text: string, isWhole = false): string {
+  const sent = JSON.stringify(text).slice(1, -1);
+  const escaped = (toCase: (hex: string) => string) => sent.replace(/[\u0080-\uffff]/g, (c) => `\\u${toCase(c.charCodeAt(0).toString(16).padStart(4, "0"))}`);
+  const forms = new Set([text, sent, sent.replaceAll("/", "\\/"), escaped((h) => h), escaped((h) => h.toUpperCase())]);
+  const one = (form: string) => {
+    const edge = (c: string) => (/[A-Za-z0-9]/.test(c) ? "[^A-Za-z0-9]" : "");
+    const pattern = `*${edge(text[0]!)}${form.replace(/[*?[]/g, "[$&]")}${edge(text.at(-1)!)}*`;
+    const has = `instr(${column}, ${literal(form)}) > 0`;
+    // The server takes patterns of up to 100 bytes. A text that long is no part of another word.
+    return isWhole && new TextEncoder().encode(pattern).length <= 100 ? `${has} AND ' ' || replace(${column}, '\\n', ' ') || ' ' GLOB ${literal(pattern)}` : has;
+  };
+  return forms.size === 1 ? one(text) : `(${[...forms].map(one).join(" OR ")})`;
+}

@@ -1,0 +1,163 @@
+// What opens below a column's heading: its most frequent values, or the choice of columns.
+import { useSignal } from "@preact/signals";
+import type { ComponentChildren } from "preact";
+import { useEffect, useRef } from "preact/hooks";
+import { get, ident, type Problem, quote, sql, tokens, useResource } from "../api.ts";
+import * as f from "../format.ts";
+import { go, sqlPath } from "../router.tsx";
+import { say } from "../say.ts";
+import { Icon } from "../ui/icons.tsx";
+import { Shown } from "../ui/states.tsx";
+import type { StreamInfo } from "./about.tsx";
+import { conditionOf, type Field, measuresOf, shortText } from "./fields.ts";
+import { addChip, chips, histogramRange, selection, shownOf, toggleColumn, whereOf } from "./scope.ts";
+import { chartSql, events, type Measure, measureLabel, measureSql, numberSql, timeSql } from "./statements.ts";
+
+const newest = 10_000;
+const valuesMost = 8;
+
+function Popover({ title, note, left, onClose, children }: { title: string; note?: string; left: number; onClose: () => void; children: ComponentChildren }) {
+  const box = useRef<HTMLDivElement>(null);
+  useEffect(() => {
+    const before = document.activeElement;
+    box.current!.focus({ preventScroll: true });
+    box.current!.scrollIntoView({ block: "nearest" });
+    const away = (e: Event) => !(e.target as HTMLElement).closest(".popover, .tail-head button") && onClose();
+    addEventListener("pointerdown", away);
+    return () => {
+      removeEventListener("pointerdown", away);
+      if (before instanceof HTMLElement && document.activeElement === document.body) before.focus({ preventScroll: true });
+    };
+  }, []);
+  return (
+    <div class="popover" ref={box} role="dialog" aria-label={title} tabIndex={-1} style={{ "--left": `${left}px` }} onKeyDown={(e) => {
+      if (e.key !== "Escape") return;
+      e.stopPropagation();
+      onClose();
+    }}>
+      <div class="popover-head">
+        <b class="mono">{title}</b>
+        <span class="dim">{note}</span>
+        <button type="button" class="button quiet small" onClick={onClose} aria-label="Close"><Icon name="cross" /></button>
+      </div>
+      {children}
+    </div>
+  );
+}
+
+export function ColumnChoice({ fields, left, onClose }: { fields: Field[]; left: number; onClose: () => void }) {
+  const shown = shownOf(fields);
+  return (
+    <Popover title="Columns" note="of the schema and the newest events" left={left} onClose={onClose}>
+      <div class="column-choice">
+        {fields.map((field) => (
+          <label class="check" key={field.path}>
+            <input type="checkbox" checked={shown.includes(field)} onChange={() => toggleColumn(fields, field)} />
+            <span class="mono">{field.name}</span> <small class="dim">{field.type}</small>
+          </label>
+        ))}
+      </div>
+    </Popover>
+  );
+}
+
+// The selected range, or the time since the newest events began to arrive.
+async function scopeOf(stream: string, abort?: AbortSignal): Promise<string[]> {
+  if (selection().length > 0) return selection();
+  const found = await get<{ events: { append_time: string }[] }>(`/v1/streams/${encodeURIComponent(stream)}/events?last=${newest}&limit=1`, { raw: "value", signal: abort });
+  return found.events.map((e) => `_append_time >= ${quote(e.append_time)}`);
+}
+
+interface Props {
+  info: StreamInfo;
+  fields: Field[];
+  field: Field;
+  left: number;
+  onCount: (measure: Measure) => void;
+  onClose: () => void;
+}
+
+export function TopValues({ info, fields, field, left, onCount, onClose }: Props) {
+  const from = ident(info.name);
+  const choices = field.isMeasure ? [] : measuresOf(fields).flatMap((of): Measure[] => [{ of, how: "avg" }, { of, how: "sum" }]);
+  const chosen = useSignal(0);
+  const measure = choices[chosen.value];
+  const found = useResource(async (signal) => {
+    const third = choices[chosen.value];
+    const where = whereOf([...chips(), ...(await scopeOf(info.name, signal))]);
+    const top = await tokens(`SELECT ${field.sql}, count(*), ${third ? measureSql(third) : "NULL"}, sum(count(*)) OVER (), count(*) OVER () FROM ${from}${where} GROUP BY 1 ORDER BY 2 DESC, 1 LIMIT ${valuesMost}`, { signal });
+    const n = numberSql(field);
+    const range = field.isMeasure ? (await sql(`SELECT min(${n}), avg(${n}), max(${n}) FROM ${from}${where}`, { signal })).rows[0] : undefined;
+    return { rows: top.rows as [string, string, string, string, string][], range: range as f.Num[] | undefined };
+  });
+  const chart = async (by: Field | undefined, what: Measure) => {
+    const time = timeSql(info, fields);
+    const spanOf = async (scope: string[]) => (await sql(`SELECT max(epoch_ms(${time})) - min(epoch_ms(${time})) FROM ${from}${whereOf([...chips(), ...scope])}`)).rows[0]![0];
+    try {
+      let scope = selection().length > 0 ? selection() : histogramRange();
+      let span = await spanOf(scope);
+      if (span === null) span = await spanOf((scope = await scopeOf(info.name))); // a stream that has been silent
+      const rows = found.data.value?.rows ?? [];
+      // Lines for the values that are listed: a chart has room for no more.
+      const listed = by && Number(span) >= 10_000 && Number(rows[0]?.[4]) > valuesMost ? [rows.map(([token]) => conditionOf(by, token)).join(" OR ")] : [];
+      go(`${sqlPath(chartSql(info.name, whereOf([...scope, ...chips(), ...listed]), time, Number(span), by, what))}&view=chart`);
+    } catch (e) {
+      say(`The chart failed: ${(e as Problem).detail}`);
+    }
+  };
+  const filter = (token: string, has: boolean) => {
+    addChip(conditionOf(field, token, has));
+    onClose();
+  };
+  const total = Number(found.data.value?.rows[0]?.[3] ?? 0);
+  const note = found.data.value && `in ${selection().length > 0 ? "the selected" : "the newest"} ${f.full(total, "events")}${chips().length > 0 ? " that match" : ""}`;
+  return (
+    <Popover title={field.name} note={note} left={left} onClose={onClose}>
+      <Shown of={found} what="Counting values" rows={4}>
+        {({ rows, range }) => {
+          const others = Number(rows[0]?.[4] ?? 0) - rows.length;
+          const rest = total - rows.reduce((sum, row) => sum + Number(row[1]), 0);
+          const share = (n: number) => <td class="right num">{f.full(n)} <span class="dim part">{f.percent(n, total)}</span></td>;
+          return (
+            <>
+              {range && <dl class="spread">{["Minimum", "Mean", "Maximum"].map((name, i) => <div key={name}><dt>{name}</dt><dd class="num">{f.count(range[i])}</dd></div>)}</dl>}
+              <table class="table top-values">
+                <thead>
+                  <tr>
+                    <th>Value</th><th class="right">Events</th>
+                    {measure && <th class="right third"><select aria-label="Measure" value={chosen.value} onChange={(e) => (chosen.value = Number(e.currentTarget.value))}>{choices.map((m, i) => <option key={i} value={i}>{measureLabel(m)}</option>)}</select></th>}
+                    <th><span class="offscreen">Filter</span></th>
+                  </tr>
+                </thead>
+                <tbody>
+                  {rows.map(([token, n, value]) => {
+                    const text = token === "null" ? "no value" : token === '""' ? "empty" : shortText(token);
+                    return (
+                      <tr key={token}>
+                        <td class={token === "null" || token === '""' ? "value dim" : "value mono"} title={text} style={{ "--share": String(Number(n) / Number(rows[0]![1])) }}>{text}</td>
+                        {share(Number(n))}
+                        {measure && <td class="right num third">{f.count(Number(value))}</td>}
+                        <td class="right num">
+                          {token.length < 1000 && field.type !== "BLOB" && [true, false].map((has) => <button type="button" key={has} class="button quiet small" aria-label={`${has ? "Only" : "Without"} ${text}`} onClick={() => filter(token, has)}>{has ? "Only" : "Without"}</button>)}
+                        </td>
+                      </tr>
+                    );
+                  })}
+                  {others > 0 && <tr><td class="dim">{f.full(others, "others")}</td>{share(rest)}{measure && <td class="third" />}<td /></tr>}
+                </tbody>
+              </table>
+              <div class="row popover-foot">
+                {field.isMeasure ? <button type="button" class="button small primary" onClick={() => void chart(undefined, { of: field, how: "avg" })}>Chart {field.name}</button> : (
+                  <button type="button" class="button small primary" onClick={() => void chart(field.kind === "time" ? undefined : field, events)}>Chart by {field.name}</button>
+                )}
+                {measure && <button type="button" class="button small" onClick={() => void chart(field.kind === "time" ? undefined : field, measure)}>Chart {measureLabel(measure)}</button>}
+                {!field.sql.startsWith("_value") && <button type="button" class="button small" onClick={() => onCount(measure?.of?.sql.startsWith("_value") ? events : (measure ?? events))}>Count by {field.name}</button>}
+                <button type="button" class="button small quiet" onClick={() => { toggleColumn(fields, field); onClose(); }}>Hide column</button>
+              </div>
+            </>
+          );
+        }}
+      </Shown>
+    </Popover>
+  );
+}
