@@ -1,11 +1,13 @@
 // Dead letters: what the server keeps of events that it refused, one table a stream.
 import { ident, quote, rows, text } from "./api.ts";
 import type * as f from "./format.ts";
+import { containsSql } from "./stream/fields.ts";
 
 export interface Refusing {
   stream: string;
   received: f.Num;
   dead_lettered: f.Num;
+  resent: f.Num;
 }
 export interface Group {
   stream: string;
@@ -24,6 +26,7 @@ export interface Letter {
   content_type: string;
   bytes: f.Num; // null: too large for SQL
   start: string | null;
+  value: string | null; // the JSON that was rejected; for malformed JSON, the text around the fault
 }
 
 // What each reason means (contract: the order in which events are checked).
@@ -42,36 +45,57 @@ export const meanings: Record<string, string> = {
 
 export const ranges = { "1h": "the last hour", "24h": "the last 24 hours", "7d": "the last 7 days", all: "all stored dead letters" } as const;
 export type Range = keyof typeof ranges;
-const since = (range: Range) => (range === "all" ? "" : ` AND received_at >= ago('${range}')`);
+
+// Which dead letters are listed.
+export interface Filter {
+  range: Range;
+  search: string;
+  isResent: boolean;
+}
+export const isResentSql = (stream: string) => `id IN (SELECT id FROM sys.resent WHERE stream = ${quote(stream)})`;
+const filterSql = (stream: string, { range, search, isResent }: Filter) =>
+  [
+    range !== "all" && `received_at >= ago('${range}')`,
+    `${isResent ? "" : "NOT "}${isResentSql(stream)}`,
+    search && `(${containsSql("CAST(raw AS TEXT)", search)} OR instr(message, ${quote(search)}) > 0)`,
+  ].filter(Boolean).join(" AND ");
 
 // A column's path stands at the head of the message: "$.status: expected INTEGER".
 const pathOf = "CASE WHEN message LIKE '$%: %' THEN substr(message, 1, instr(message, ': ') - 1) END";
-const groupsOf = (stream: string, range: Range) =>
-  `SELECT ${quote(stream)} AS stream, reason, column_name, ${pathOf} AS path, count(*) AS n, min(received_at) AS first, max(received_at) AS last, min(message) AS message FROM ${ident(`${stream}_dead_letters`)} WHERE true${since(range)} GROUP BY 2, 3, 4`;
+export const pathIn = (message: string) => /^(\$.*?): /.exec(message)?.[1];
+const groupsOf = (stream: string, filter: Filter) =>
+  `SELECT ${quote(stream)} AS stream, reason, column_name, ${pathOf} AS path, count(*) AS n, min(received_at) AS first, max(received_at) AS last, min(message) AS message FROM ${ident(`${stream}_dead_letters`)} WHERE ${filterSql(stream, filter)} GROUP BY 2, 3, 4`;
 
-export const refusingSql = "SELECT stream, received, dead_lettered FROM sys.counters WHERE dead_lettered > 0 ORDER BY dead_lettered DESC";
+export const refusingSql = "SELECT stream, received, dead_lettered, (SELECT count(*) FROM sys.resent AS r WHERE r.stream = c.stream) AS resent FROM sys.counters AS c WHERE dead_lettered > 0 ORDER BY dead_lettered DESC";
 
-export const streamsMost = 50; // asked in one look
-export const groupsSql = (streams: string[], range: Range) =>
-  `${streams.slice(0, streamsMost).map((s) => groupsOf(s, range)).join(" UNION ALL ")} ORDER BY n DESC LIMIT 500`;
+export const streamsMost = 20; // a query joins no more with UNION
+export const groupsSql = (streams: string[], filter: Filter) =>
+  `${streams.slice(0, streamsMost).map((s) => groupsOf(s, filter)).join(" UNION ALL ")} ORDER BY n DESC LIMIT 500`;
 
 export interface Picked {
   stream: string;
   reason: string;
   column: string | null;
 }
-const where = (p: Picked, range: Range) => `reason = ${quote(p.reason)} AND column_name IS ${p.column === null ? "NULL" : quote(p.column)}${since(range)}`;
-export const lettersSql = (p: Picked, range: Range, most: number) =>
-  `SELECT id, received_at, message, content_type, length(CAST(raw AS BLOB)) AS bytes, CASE WHEN typeof(raw) = 'text' THEN substr(raw, 1, 200) END AS start FROM ${ident(`${p.stream}_dead_letters`)} WHERE ${where(p, range)} ORDER BY id DESC LIMIT ${most}`;
+export const pickedSql = (p: Picked) => `reason = ${quote(p.reason)} AND column_name IS ${p.column === null ? "NULL" : quote(p.column)}`;
+const where = (p: Picked, filter: Filter) => `${pickedSql(p)} AND ${filterSql(p.stream, filter)}`;
+// Malformed JSON has a message such as "byte 17: ...".
+const valueSql = `CASE WHEN typeof(raw) <> 'text' THEN NULL WHEN message LIKE 'byte %' THEN CAST(substr(CAST(raw AS BLOB), max(CAST(substr(message, 6) AS INTEGER) - 40, 1), 60) AS TEXT) WHEN json_valid(raw) THEN substr(raw -> ${pathOf}, 1, 200) END`;
+export const lettersSql = (p: Picked, filter: Filter, most: number) =>
+  `SELECT id, received_at, message, content_type, length(CAST(raw AS BLOB)) AS bytes, CASE WHEN typeof(raw) = 'text' THEN substr(raw, 1, 200) END AS start, ${valueSql} AS value FROM (SELECT * FROM ${ident(`${p.stream}_dead_letters`)} WHERE ${where(p, filter)} ORDER BY id DESC LIMIT ${most}) ORDER BY id DESC`;
+
+export const letterPath = (stream: string, l: { id: number; reason: string; column: string | null; isResent: boolean }) =>
+  `/dead-letters?${new URLSearchParams({ stream, range: "all", in: stream, reason: l.reason, ...(l.column && { column: l.column }), id: String(l.id), ...(l.isResent && { show: "resent" }) })}`;
 
 // One of them with the first `most` of its exact bytes; undefined: RETAIN took it.
-export interface Opened extends Omit<Letter, "start"> {
+export interface Opened extends Omit<Letter, "start" | "value"> {
+  resent_at: string | null;
   reason: string;
   data: Uint8Array;
 }
 export async function openLetter(stream: string, id: string, most: number, abort: AbortSignal): Promise<Opened | undefined> {
   const found = await rows<Omit<Opened, "data"> & { hex: string }>(
-    `SELECT id, received_at, reason, message, content_type, length(CAST(raw AS BLOB)) AS bytes, ${hexOf(0, most)} AS hex FROM ${ident(`${stream}_dead_letters`)} WHERE id = ${Number(id)}`,
+    `SELECT id, received_at, reason, message, content_type, length(CAST(raw AS BLOB)) AS bytes, ${hexOf(0, most)} AS hex, (SELECT rfc3339(epoch_ms(resent_at)) FROM sys.resent WHERE stream = ${quote(stream)} AND id = ${Number(id)}) AS resent_at FROM ${ident(`${stream}_dead_letters`)} WHERE id = ${Number(id)}`,
     { signal: abort },
   );
   return found[0] && { ...found[0], data: bytesOf(found[0].hex) };
@@ -97,14 +121,14 @@ export async function loadBytes(stream: string, id: string, size: number): Promi
 
 // The whole of a group as NDJSON, a thousand rows a request: no answer grows without bound, every role may.
 const exportRows = 1000;
-export const exportSql = (p: Picked, range: Range, after?: number) =>
-  `SELECT * FROM ${ident(`${p.stream}_dead_letters`)} WHERE ${where(p, range)}${after === undefined ? "" : ` AND id > ${after}`} ORDER BY id`;
-export async function exportLetters(p: Picked, range: Range, told: (n: number) => void): Promise<Blob> {
+export const exportSql = (p: Picked, filter: Filter, after?: number) =>
+  `SELECT * FROM ${ident(`${p.stream}_dead_letters`)} WHERE ${where(p, filter)}${after === undefined ? "" : ` AND id > ${after}`} ORDER BY id`;
+export async function exportLetters(p: Picked, filter: Filter, told: (n: number) => void): Promise<Blob> {
   const parts: Blob[] = [];
   let after = -1;
   let n = 0;
   for (;;) {
-    const lines = await text("/v1/sql?format=ndjson", { body: JSON.stringify({ query: `${exportSql(p, range, after)} LIMIT ${exportRows}` }), type: "application/json" });
+    const lines = await text("/v1/sql?format=ndjson", { body: JSON.stringify({ query: `${exportSql(p, filter, after)} LIMIT ${exportRows}` }), type: "application/json" });
     if (lines === "") break;
     parts.push(new Blob([lines]));
     const all = lines.trimEnd().split("\n");

@@ -1,15 +1,17 @@
 // Refused events: which, why, their bytes, and a way to repair and send them again.
-import { useSignal } from "@preact/signals";
+import { signal, useSignal } from "@preact/signals";
 import { useEffect, useRef } from "preact/hooks";
-import { type Problem, rows, sendEvents, useResource } from "../api.ts";
-import { exportLetters, exportSql, type Group, groupsSql, type Letter, lettersSql, loadBytes, meanings, openLetter, type Picked, type Range, ranges, type Refusing, refusingSql, streamsMost, type Verdict } from "../dead.ts";
+import { rows, useResource } from "../api.ts";
+import { exportLetters, exportSql, type Filter, type Group, groupsSql, type Letter, lettersSql, loadBytes, meanings, openLetter, pathIn, type Picked, type Range, ranges, type Refusing, refusingSql, streamsMost } from "../dead.ts";
+import { Fix } from "../dead/fix.tsx";
 import * as f from "../format.ts";
 import { parse, pretty } from "../json.ts";
 import { Link, query, setQuery, streamPath } from "../router.tsx";
 import { say } from "../say.ts";
+import { labelOf } from "../stream/fields.ts";
 import { textOf } from "../ui/bytes.tsx";
 import { Choice, plainly } from "../ui/choice.tsx";
-import { cliOf, Copy, CopyAs, curlOf, shell } from "../ui/copy.tsx";
+import { cliOf, CopyAs, curlOf, shell } from "../ui/copy.tsx";
 import { Icon } from "../ui/icons.tsx";
 import { Payload, preview } from "../ui/payload.tsx";
 import { save } from "../ui/save.ts";
@@ -21,6 +23,8 @@ const rangeNow = (): Range => {
   const asked = query.value.get("range");
   return asked !== null && asked in ranges ? (asked as Range) : "24h";
 };
+const filterNow = (): Filter => ({ range: rangeNow(), search: query.value.get("q") ?? "", isResent: query.value.get("show") === "resent" });
+const resends = signal(0); // counts them, so that lists are read again
 const pickedNow = (): Picked | undefined => {
   const q = query.value;
   const [stream, reason] = [q.get("in"), q.get("reason")];
@@ -34,12 +38,13 @@ interface Looked {
 // Scans of dead letters are made anew only when a counter has moved.
 let known = { key: "", groups: [] as Group[] };
 async function look(abort: AbortSignal): Promise<Looked> {
-  const range = rangeNow();
+  const filter = filterNow();
+  resends.value;
   const only = query.value.get("stream");
   const all = await rows<Refusing>(refusingSql, { signal: abort });
   const refusing = only ? all.filter((r) => r.stream === only) : all;
-  const key = `${range} ${refusing.map((r) => `${r.stream} ${r.dead_lettered}`).join()} ${range === "all" ? "" : Math.floor(Date.now() / 60_000)}`;
-  if (key !== known.key) known = { key, groups: refusing.length === 0 ? [] : await rows<Group>(groupsSql(refusing.map((r) => r.stream), range), { signal: abort }) };
+  const key = `${JSON.stringify(filter)} ${refusing.map((r) => `${r.stream} ${r.dead_lettered} ${r.resent}`).join()} ${filter.range === "all" ? "" : Math.floor(Date.now() / 60_000)}`;
+  if (key !== known.key) known = { key, groups: refusing.length === 0 ? [] : await rows<Group>(groupsSql(refusing.map((r) => r.stream), filter), { signal: abort }) };
   return { refusing, groups: known.groups };
 }
 
@@ -50,7 +55,7 @@ export default function DeadLetters() {
     const p = pickedNow();
     const only = query.value.get("stream");
     const streams = only ? [only] : (data.data.value?.refusing.map((r) => r.stream) ?? []);
-    return p ? exportSql(p, rangeNow()) : streams.length === 0 ? refusingSql : groupsSql(streams, rangeNow());
+    return p ? exportSql(p, filterNow()) : streams.length === 0 ? refusingSql : groupsSql(streams, filterNow());
   };
   return (
     <>
@@ -71,8 +76,12 @@ export default function DeadLetters() {
         ) : (
           <>
             <Headline d={d} />
+            <div class="row letter-filter">
+              <input type="search" aria-label="Search dead letters" placeholder="Search events and messages" spellcheck={false} maxLength={500} key={filterNow().search} defaultValue={filterNow().search} onChange={(e) => setQuery({ q: e.currentTarget.value.trim(), id: undefined })} />
+              <Choice name="Show" of={[["open", "Unresolved"], ["resent", `Resent (${f.count(d.refusing.reduce((sum, r) => sum + Number(r.resent), 0))})`]]} now={filterNow().isResent ? "resent" : "open"} set={(show) => setQuery({ show: show === "open" ? undefined : show, id: undefined })} />
+            </div>
             <Groups d={d} picked={picked} />
-            {picked && <One key={`${picked.stream} ${picked.reason} ${picked.column} ${rangeNow()}`} p={picked} n={d.groups.filter((g) => same(g, picked)).reduce((sum, g) => sum + Number(g.n), 0)} />}
+            {picked && <One key={`${picked.stream} ${picked.reason} ${picked.column} ${JSON.stringify(filterNow())}`} p={picked} n={d.groups.filter((g) => same(g, picked)).reduce((sum, g) => sum + Number(g.n), 0)} />}
           </>
         )}
       </Shown>
@@ -89,10 +98,13 @@ function Headline({ d }: { d: Looked }) {
   const last = d.groups.map((g) => g.last).sort().at(-1);
   const worst = d.groups[0];
   const from = d.refusing.length === 1 ? d.refusing[0]!.stream : `${f.count(d.refusing.length)} streams`;
+  const { search, isResent } = filterNow();
+  const resent = d.refusing.some((r) => Number(r.resent) > 0);
+  if (search || isResent) return <Says tone="off" head={`${n === 0 ? "No dead letter" : f.withUnit(n, "dead letters")} ${[isResent && (n > 1 ? "were resent" : "was resent"), search && `${n > 1 ? "contain" : "contains"} ${search}`].filter(Boolean).join(" and ")}.`}>Of {ranges[rangeNow()]}.</Says>;
   return (
     <Says
       tone={n > 0 ? "warn" : "ok"}
-      head={n === 0 ? `No event became a dead letter in ${ranges[rangeNow()]}.` : `${f.count(n)} ${n === 1 ? "event became a dead letter" : "events became dead letters"} in ${ranges[rangeNow()]}${last ? `, the last ${f.ago(f.millis(last)!)}` : ""}.`}
+      head={resent ? `${n === 0 ? "No dead letter" : f.withUnit(n, "dead letters")} of ${ranges[rangeNow()].replace(" dead letters", "")} ${n > 1 ? "are" : "is"} unresolved.` : n === 0 ? `No event became a dead letter in ${ranges[rangeNow()]}.` : `${f.count(n)} ${n === 1 ? "event became a dead letter" : "events became dead letters"} in ${ranges[rangeNow()]}${last ? `, the last ${f.ago(f.millis(last)!)}` : ""}.`}
     >
       {worst && n > 0 && `Most often (${f.percent(Number(worst.n), n)}): ${meanings[worst.reason] ?? worst.reason}${worst.path ? `, at ${worst.path}` : ""}. `}
       In total, {f.count(ever)} of the {f.withUnit(received, "events")} received by {from} ({f.percent(ever, received)}).
@@ -137,7 +149,10 @@ function Groups({ d, picked }: { d: Looked; picked: Picked | undefined }) {
 const lettersMost = 50;
 
 function One({ p, n }: { p: Picked; n: number }) {
-  const list = useResource((abort) => rows<Letter>(lettersSql(p, rangeNow(), lettersMost), { signal: abort }), 15_000);
+  const list = useResource((abort) => {
+    resends.value;
+    return rows<Letter>(lettersSql(p, filterNow(), lettersMost), { signal: abort });
+  }, 15_000);
   const first = useRef<string | undefined>(undefined); // opened unasked; it stays when newer ones come: somebody reads or edits it
   const exported = useSignal<number | undefined>(undefined);
   const there = list.data.value !== undefined;
@@ -145,7 +160,7 @@ function One({ p, n }: { p: Picked; n: number }) {
   const exportAll = async () => {
     exported.value = 0;
     try {
-      save(await exportLetters(p, rangeNow(), (done) => (exported.value = done)), `${p.stream}_dead_letters_${p.reason}.ndjson`);
+      save(await exportLetters(p, filterNow(), (done) => (exported.value = done)), `${p.stream}_dead_letters_${p.reason}.ndjson`);
       say(`Exported ${f.withUnit(exported.value, "dead letters")}`);
     } catch (e) {
       say(`The export failed: ${(e as Error).message}`);
@@ -171,10 +186,9 @@ function One({ p, n }: { p: Picked; n: number }) {
                 {letters.map((l) => (
                   <li key={String(l.id)}>
                     <Link to={here(String(l.id))} aria-current={String(l.id) === id ? "page" : undefined}>
-                      <span class="num">{f.clock(f.millis(l.received_at)!)} <span class="dim">{f.zoneName()}</span></span>
+                      <span class="num">{f.clock(f.millis(l.received_at)!)} <span class="dim">{f.zoneName()}</span> {filterNow().isResent && <Status tone="ok">resent</Status>}</span>
                       <span class="num dim">{l.bytes === null ? "too large for SQL" : f.bytes(l.bytes)}</span>
-                      <span class="say">{l.message}</span>
-                      <code>{l.start ?? "bytes that are not text"}</code>
+                      <Offending letter={l} />
                     </Link>
                   </li>
                 ))}
@@ -188,6 +202,13 @@ function One({ p, n }: { p: Picked; n: number }) {
   );
 }
 
+// The value that was rejected. The reason is the same for the whole list.
+function Offending({ letter: { message, value, start } }: { letter: Letter }) {
+  const path = pathIn(message);
+  if (path) return <code>{labelOf(path)}: <b class="wrong">{value ?? "missing"}</b></code>;
+  return <><span class="say">{message}</span><code>{value && !start?.startsWith(value) ? `…${value}` : (start ?? "bytes that are not text")}</code></>;
+}
+
 const here = (id: string) => {
   const q = new URLSearchParams(query.value);
   q.set("id", id);
@@ -195,13 +216,17 @@ const here = (id: string) => {
 };
 
 function LetterPanel({ p, id }: { p: Picked; id: string }) {
-  const opened = useResource((abort) => openLetter(p.stream, id, preview, abort).then((l) => l ?? null));
-  const fix = useSignal<string | undefined>(undefined);
+  const opened = useResource((abort) => {
+    resends.value;
+    return openLetter(p.stream, id, preview, abort).then((l) => l ?? null);
+  });
+  const fix = useSignal<{ original: string; start: string } | undefined>(undefined);
   return (
     <section class="panel" aria-label={`Dead letter ${id}`}>
       <div class="panel-head">
         <h2>Dead letter {f.full(Number(id))}</h2>
         <span class="dim">of {p.stream}</span>
+        {opened.data.value?.resent_at && <><span class="spring" /><Status tone="ok">resent at <Time at={opened.data.value.resent_at} short /></Status></>}
       </div>
       <Shown of={opened} what="The dead letter">
         {(l) => {
@@ -212,9 +237,9 @@ function LetterPanel({ p, id }: { p: Picked; id: string }) {
             const text = textOf(await whole())!;
             try {
               parse(text);
-              fix.value = pretty(text);
+              fix.value = { original: text, start: pretty(text) };
             } catch {
-              fix.value = text;
+              fix.value = { original: text, start: text };
             }
           };
           return (
@@ -224,12 +249,12 @@ function LetterPanel({ p, id }: { p: Picked; id: string }) {
                 <dt>Received</dt><dd><Time at={l.received_at} /></dd>
                 <dt>Sent as</dt><dd>{l.content_type}</dd>
               </dl>
-              {l.bytes === null ? <p class="dim pad">This event is too large to show. The message says how large it is.</p> : (
+              {fix.value ? <Fix p={p} id={Number(id)} {...fix.value} wrong={pathIn(l.message)} onSent={() => resends.value++} /> : l.bytes === null ? <p class="dim pad">This event is too large to show. The message says how large it is.</p> : (
                 <>
                   <Payload data={l.data} size={size} whole={whole} isJson={l.reason !== "malformed_json"} name={`${p.stream}-dead-letter-${id}`} />
-                  {textOf(l.data, size > l.data.length) !== undefined && (fix.value !== undefined ? <Fix p={p} start={fix.value} type={l.content_type} /> : (
-                    <div class="fix"><div class="row"><button type="button" class="button" onClick={() => void begin()}><Icon name="send" /> Fix and retry</button><span class="dim">edit the event, test it against the current schema, then send it</span></div></div>
-                  ))}
+                  {!l.resent_at && textOf(l.data, size > l.data.length) !== undefined && (
+                    <div class="fix"><div class="row"><button type="button" class="button primary" onClick={() => void begin()}><Icon name="send" /> Fix and resend</button><span class="dim">Edit the event, do a dry run, then send it.</span></div></div>
+                  )}
                 </>
               )}
             </>
@@ -238,67 +263,4 @@ function LetterPanel({ p, id }: { p: Picked; id: string }) {
       </Shown>
     </section>
   );
-}
-
-interface Answer {
-  verdicts?: Verdict[];
-  accepted: number;
-  duplicates: number;
-  rejected: number;
-  errors: { code: string; message: string }[];
-  partitions: { partition: number; base_offset: f.Num }[];
-}
-type Outcome = { text: string; tone: "ok" | "warn" | "err"; words: string; sent: boolean; at?: { partition: number; offset: f.Num } };
-
-// Dry run first: only what the server would take now can be sent.
-function Fix({ p, start, type }: { p: Picked; start: string; type: string }) {
-  const body = useSignal(start);
-  const busy = useSignal(false);
-  const outcome = useSignal<Outcome | undefined>(undefined);
-  const events = `/v1/streams/${encodeURIComponent(p.stream)}/events`;
-  const send = async (dry: boolean) => {
-    const mine = body.value;
-    busy.value = true;
-    try {
-      const a = await sendEvents<Answer>(`${events}${dry ? "?dry_run=true" : ""}`, mine, /^application\/cloudevents\+json/.test(type) ? type : "application/json");
-      outcome.value = told(a, mine, dry);
-    } catch (e) {
-      const problem = e as Problem;
-      outcome.value = { text: mine, tone: "err", words: problem.status === 403 ? `this key may not send events: ${problem.detail}` : problem.detail ?? String(e), sent: false };
-    }
-    busy.value = false;
-  };
-  useEffect(() => document.getElementById("fix-text")?.focus(), []);
-  const now = outcome.value;
-  const tried = now !== undefined && now.text === body.value;
-  return (
-    <div class="fix">
-      <label>
-        The event, for {p.stream}
-        <textarea id="fix-text" spellcheck={false} rows={Math.min(18, Math.max(5, start.split("\n").length + 1))} value={body.value} onInput={(e) => (body.value = e.currentTarget.value)} />
-      </label>
-      <div class="row">
-        <button type="button" class="button" disabled={busy.value} onClick={() => void send(true)}>Try</button>
-        <button type="button" class="button primary" title={tried ? undefined : "Try it first"} disabled={busy.value || !tried || now.tone !== "ok" || now.sent} onClick={() => void send(false)}><Icon name="send" /> Send</button>
-        <span role="status">{tried ? <Status tone={now.tone}>{now.sent && now.at ? <Link to={streamPath(p.stream, `p/${now.at.partition}/o/${now.at.offset}`)}>{now.words}</Link> : now.words}</Status> : <span class="dim">{now ? "changed since it was tried" : "Try is a dry run: it stores nothing"}</span>}</span>
-      </div>
-      <Copy text={curlOf(`${events}?dry_run=true`, { data: body.value })} label="Copy as curl" />
-      <p class="dim">This sends a new event. The dead letter stays as it is.</p>
-    </div>
-  );
-}
-
-function told(a: Answer, mine: string, dry: boolean): Outcome {
-  const v = a.verdicts?.[0];
-  const many = a.accepted + a.duplicates + a.rejected;
-  if (a.rejected > 0) {
-    const why = v?.outcome === "rejected" ? `${v.reason}: ${v.message}` : a.errors[0] ? `${a.errors[0].code}: ${a.errors[0].message}` : "rejected";
-    return { text: mine, tone: "err", words: dry ? `would become a dead letter again: ${why}` : `a dead letter again: ${why}`, sent: !dry };
-  }
-  if (a.duplicates > 0)
-    return { text: mine, tone: "warn", words: `a duplicate${v?.of?.partition !== undefined ? ` of partition ${v.of.partition}, offset ${f.full(v.of.offset)}` : ""}: ${dry ? "nothing would be" : "nothing was"} stored`, sent: !dry };
-  if (a.accepted === 0) return { text: mine, tone: "warn", words: "there is no event in it", sent: false };
-  const at = a.partitions[0];
-  const n = many === 1 ? "" : `${f.count(many)} events `;
-  return dry ? { text: mine, tone: "ok", words: `${n}would be accepted`, sent: false } : { text: mine, tone: "ok", words: `${n}stored${at ? `: partition ${at.partition}, offset ${f.full(at.base_offset)}` : ""}`, sent: true, at: at && { partition: at.partition, offset: at.base_offset } };
 }

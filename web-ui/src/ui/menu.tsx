@@ -1,4 +1,5 @@
-// The palette (Ctrl+K): every view, every stream, every view of a stream, by name; and the manual, by any word.
+// The palette (Ctrl+K): every view, every stream, every view of a stream and every saved query, by name; the manual, by
+// any word; and the search for a value in all events.
 import { computed, signal, useSignal } from "@preact/signals";
 import { useEffect, useRef } from "preact/hooks";
 import { get } from "../api.ts";
@@ -6,7 +7,7 @@ import { bindings } from "../keys.ts";
 import { loadManual, search, type Section, sectionsOf } from "../manual.ts";
 import { pages } from "../pages.ts";
 import { letterKeys } from "../prefs.ts";
-import { go, Link, streamPath, viewPath } from "../router.tsx";
+import { go, Link, sqlPath, streamPath, viewPath } from "../router.tsx";
 import { Dialog } from "./dialog.tsx";
 
 export const paletteOpen = signal(false);
@@ -17,6 +18,8 @@ interface Entry {
   about: string;
   to: string;
 }
+
+const upload: Entry = { label: "Upload a file", about: "send CSV or JSON to a stream", to: "/s/" };
 
 export function Palette() {
   const text = useSignal("");
@@ -33,15 +36,22 @@ export function Palette() {
     const views = get<{ views: { name: string }[] }>("/v1/views").then((a) => {
       for (const v of a.views) found.push({ label: v.name, about: "view", to: viewPath(v.name) });
     });
-    void Promise.allSettled([streams, views]).then(() => (names.value = found));
+    const queries = get<{ queries: { name: string; sql: string }[] }>("/v1/queries").then((a) => {
+      for (const q of a.queries) found.push({ label: q.name, about: "saved query", to: sqlPath(q.sql) });
+    });
+    void Promise.allSettled([streams, views, queries]).then(() => (names.value = found));
   }, []);
   const shown = useRef(
     computed(() => {
-      const all = [...pages.filter((p) => p.rail).map((p) => ({ label: p.title, about: p.about, to: p.path })), ...names.value];
+      const all = [...pages.filter((p) => p.rail).map((p) => ({ label: p.title, about: p.about, to: p.path })), upload, ...names.value];
       const words = text.value.toLowerCase().split(/\s+/).filter(Boolean);
       const named = all.filter((e) => words.every((w) => `${e.label} ${e.about}`.toLowerCase().includes(w)));
       const explained = search(sections.value, words).map((s) => ({ label: s.title, about: `manual: ${s.page}`, to: s.to }));
-      return [...named, ...explained].slice(0, 50);
+      const entries = [...named, ...explained].slice(0, 50);
+      // One word that names nothing is most likely a value. Otherwise the best match comes first.
+      const value = text.value.trim();
+      if (value) entries.splice(named.length === 0 && words.length === 1 ? 0 : 1, 0, { label: `Find ${value}`, about: "in all events and dead letters", to: `/find?q=${encodeURIComponent(value)}` });
+      return entries;
     }),
   ).current;
   const take = (entry: Entry | undefined) => {
@@ -57,7 +67,7 @@ export function Palette() {
         class="palette-input"
         type="text"
         autofocus
-        placeholder="Find a page, stream, view or manual topic"
+        placeholder="A page, stream, manual topic, or any value in your events"
         role="combobox"
         aria-label="Go to"
         aria-expanded="true"
@@ -78,13 +88,12 @@ export function Palette() {
       />
       <ul id="palette-list" class="palette-list" role="listbox" aria-label="Places" ref={list}>
         {shown.value.map((entry, i) => (
-          <li id={`palette-${i}`} key={entry.to} role="option" aria-selected={i === index} onPointerMove={() => (at.value = i)} onClick={() => take(entry)}>
+          <li id={`palette-${i}`} key={entry.about + entry.label + entry.to} role="option" aria-selected={i === index} onPointerMove={() => (at.value = i)} onClick={() => take(entry)}>
             <span>{entry.label}</span>
             <span class="dim">{entry.about}</span>
           </li>
         ))}
       </ul>
-      {shown.value.length === 0 && <p class="dim pad">Nothing found</p>}
     </Dialog>
   );
 }
