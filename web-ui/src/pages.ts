@@ -21,10 +21,10 @@ export interface Page {
 export const pages: Page[] = [
   { id: "overview", title: "Overview", path: "/", rail: "overview", key: "o", about: "rates, latency, and what needs attention", manual: "monitoring" },
   { id: "streams", title: "Streams", path: "/streams", rail: "streams", key: "s", about: "every stream, its rate and size", manual: "streams" },
-  { id: "stream", title: "Stream", path: "/s/", of: "streams", about: "one stream: live events, schema, settings", manual: "sending" },
+  { id: "stream", title: "Stream", path: "/s/", of: "streams", about: "one stream: live events, schema, settings", manual: "exploring" },
   { id: "views", title: "Views", path: "/views", rail: "views", key: "v", about: "windows that are counted and summed", manual: "windows" },
   { id: "view", title: "View", path: "/v/", of: "views", about: "one view: rows, open windows, late rows", manual: "windows#when-a-window-is-complete" },
-  { id: "dead-letters", title: "Dead letters", path: "/dead-letters", rail: "dead", key: "d", about: "events that did not fit, by reason", manual: "sending#rejected-events" },
+  { id: "dead-letters", title: "Dead letters", path: "/dead-letters", rail: "dead", key: "d", about: "rejected events, by reason", manual: "exploring#fix-dead-letters" },
   { id: "find", title: "Find", path: "/find", about: "a value in all events, dead letters and late rows", manual: "exploring#find-a-value" },
   { id: "sql", title: "SQL", path: "/sql", rail: "sql", key: "q", about: "ask anything", manual: "sql" },
   { id: "dashboards", title: "Dashboards", path: "/dashboards/", rail: "dashboard", key: "a", about: "charts side by side, for the team and the wall", manual: "dashboards" },

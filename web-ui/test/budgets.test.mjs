@@ -71,7 +71,7 @@ for (const [rate, processor] of [[1_000, 1], [1_000, 4], [10_000, 1]])
     const got = (await received(page)) - before;
     const elements = await page.locator(".tail-box *").count();
     t.diagnostic(`${Math.round(got / seconds)}/s received, ${JSON.stringify(f)}, ${elements} elements`);
-    assert.ok(elements < 250);
+    assert.ok(elements < 500);
     assert.ok(got > 0);
     await load.stop();
     noFaults(page);

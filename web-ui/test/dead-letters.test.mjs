@@ -24,9 +24,9 @@ test("dead letters by reason, in every theme and size", async () => {
 test("one of them, its bytes, in every theme and size", async () => {
   await everyLook(`${url}?in=access&reason=check_failed&column=status`, "dead-letter", async (page) => {
     await page.locator(".tree .j-key").first().waitFor();
-    await page.getByRole("button", { name: "Fix and retry" }).click();
-    await page.getByRole("button", { name: "Try", exact: true }).click();
-    await page.getByText(/would become a dead letter again/).first().waitFor();
+    await page.getByRole("button", { name: "Fix and resend" }).click();
+    await page.getByRole("button", { name: "Dry run", exact: true }).click();
+    await page.getByText(/still invalid/).first().waitFor();
     await page.evaluate(() => scrollTo(0, 0)); // a control half below the top bar is no smaller for that
   }, { expectErrors: true });
 });
@@ -65,28 +65,27 @@ test("the exact bytes: order and doubles of keys, digits, bytes that are no text
   await page.context().close();
 });
 
-test("fix and retry: tried first, then sent, then the same again is a duplicate", async () => {
+test("fix and resend: a dry run first, then it is sent and marked", async () => {
   const page = await tab(`${url}?in=access&reason=check_failed&column=status`, { expectErrors: true }); // all of it refused is a 400
   const before = (await node.sql("SELECT count(*) FROM access")).rows[0][0];
-  await page.getByRole("button", { name: "Fix and retry" }).click();
+  await page.getByRole("button", { name: "Fix and resend" }).click();
   const box = page.getByLabel(/^The event, for access/);
-  const send = page.getByRole("button", { name: "Send", exact: true });
+  const send = page.getByRole("button", { name: "Resend", exact: true });
   assert.ok(await send.isDisabled());
-  await page.getByRole("button", { name: "Try", exact: true }).click();
-  await page.locator(".fix").getByText(/would become a dead letter again: check_failed/).waitFor();
+  await page.getByRole("button", { name: "Dry run", exact: true }).click();
+  await page.locator(".fix").getByText(/still invalid: check_failed/).waitFor();
   assert.ok(await send.isDisabled());
   await box.fill((await box.inputValue()).replace('"status": 7', '"status": 307'));
-  await page.getByText("changed since it was tried").waitFor();
-  await page.getByRole("button", { name: "Try", exact: true }).click();
-  await page.locator(".fix").getByText("would be accepted").waitFor();
+  await page.getByText("changed since the dry run").waitFor();
+  await page.getByRole("button", { name: "Dry run", exact: true }).click();
+  await page.locator(".fix").getByText("would be stored").waitFor();
   assert.equal((await node.sql("SELECT count(*) FROM access")).rows[0][0], before, "a try stores nothing");
   await send.click();
   await page.locator(".fix").getByText("stored: partition 0, offset 40").waitFor();
   const stored = await node.ask("/v1/streams/access/events?from=beginning&limit=100");
   assert.match(stored.text, /"a": ?1712238412889623552/);
-  assert.ok(await send.isDisabled(), "once");
-  await page.getByRole("button", { name: "Try", exact: true }).click();
-  await page.locator(".fix").getByText(/a duplicate of partition 0, offset 40: nothing would be stored/).waitFor();
+  await page.getByText(/^resent at/).waitFor();
+  assert.equal(await send.count(), 0, "once");
   noFaults(page);
   await page.context().close();
 });
@@ -94,7 +93,7 @@ test("fix and retry: tried first, then sent, then the same again is a duplicate"
 test("newer letters do not take the place of the one that is read, nor what was typed", async () => {
   await node.send("later", ["the first"]);
   const page = await tab(`${url}?in=later&reason=malformed_json`, { first: (p) => p.clock.install() });
-  await page.getByRole("button", { name: "Fix and retry" }).click();
+  await page.getByRole("button", { name: "Fix and resend" }).click();
   await page.getByLabel(/^The event, for later/).fill('{"typed":1}');
   await node.send("later", ["the second"]);
   await page.clock.fastForward(15_000);
@@ -141,8 +140,8 @@ test("none yet; a reader sees and may not send; a look that fails says so", asyn
   await page.context().close();
   await other.ask("/v1/streams/s/events", { key: "all-of-it", body: '{"event_id":"1"}\nnothing', headers: { "Content-Type": "application/x-ndjson" } });
   page = await unlocked(`${other.url}/dead-letters?in=s&reason=malformed_json`);
-  await page.getByRole("button", { name: "Fix and retry" }).click();
-  await page.getByRole("button", { name: "Try", exact: true }).click();
+  await page.getByRole("button", { name: "Fix and resend" }).click();
+  await page.getByRole("button", { name: "Dry run", exact: true }).click();
   await page.locator(".fix").getByText(/this key may not send events/).waitFor();
   await accessible(page);
   await page.route("**/v1/sql", (r) => r.fulfill({ status: 408, contentType: "application/problem+json", body: '{"code":"deadline","detail":"it took longer than 10 s"}' }));

@@ -8,7 +8,7 @@ import { binary, noFaults, shot, tab, visit } from "./harness.mjs";
 const views = {
   "/": ".bar-key b:not(:text-is('0'))",
   "/streams": ".rows-box a >> text=requests",
-  "/s/requests": ".tail-row >> text=path",
+  "/s/requests": ".tail-row >> text=GET",
   "/s/requests/schema": ".misfit",
   "/s/requests/settings": ".facts dd",
   "/views": "text=revenue_1m",

@@ -27,7 +27,7 @@ test("the tabs of a stream, in every theme and size", async () => {
     await page.getByText("CREATE STREAM").first().waitFor();
     assert.equal(await page.locator(".facts div", { hasText: "Created by its first event" }).innerText(), "Created by its first event\nno schema was declared\nno");
   });
-  await everyLook(`${url}/send`, "send", (page) => page.getByRole("button", { name: /Try it/ }).waitFor());
+  await everyLook(`${url}/send`, "send", (page) => page.getByRole("button", { name: /Dry run/ }).waitFor());
   await everyLook(`${node.url}/s/nothing`, "no-stream", (page) => page.getByRole("heading", { name: "Not there" }).waitFor(), { expectErrors: true });
 });
 
@@ -41,8 +41,8 @@ test("a narrow window shows how events fared against each column, without scroll
 
 test("a narrow window holds what a dry run says, and the text that was tried", async () => {
   const page = await tab(`${url}/send`, { size: narrow });
-  await page.getByRole("button", { name: /Try it/ }).click();
-  await page.getByText("It would give: accepted 1, duplicates 0, rejected 0.").waitFor();
+  await page.getByRole("button", { name: /Dry run/ }).click();
+  await page.getByText("Sending would give: accepted 1, duplicates 0, rejected 0.").waitFor();
   const box = await page.getByLabel("Events to send").boundingBox();
   assert.ok(box.x + box.width <= narrow.width, `it ends at ${box.x + box.width}`);
   noFaults(page);
@@ -51,7 +51,7 @@ test("a narrow window holds what a dry run says, and the text that was tried", a
 
 test("a quiet stream shows its latest events at once, then what comes; with a filter those of the latest that pass", async () => {
   await node.sql("CREATE STREAM quiet (n INTEGER) PARTITIONS 1");
-  const page = await tab(`${node.url}/s/quiet`);
+  const page = await tab(`${node.url}/s/quiet?view=json`);
   await live(page);
   await page.getByText("Waiting for the next event.").waitFor();
   await node.send("quiet", Array.from({ length: 250 }, (_, n) => ({ n })));
@@ -62,7 +62,7 @@ test("a quiet stream shows its latest events at once, then what comes; with a fi
   await page.getByRole("option", { name: /"n":250/ }).waitFor();
   await until(async () => (await fact(page, "received")) === 201, "200 that were stored, and the new one");
   await shot(page, "stream-latest");
-  await page.goto(`${node.url}/s/quiet?where=n+%3D+7`);
+  await page.goto(`${node.url}/s/quiet?view=json&where=n+%3D+7`);
   await page.getByRole("option", { name: /"n":7}/ }).waitFor();
   await page.goto(`${node.url}/s/quiet?where=n+%3C+0`);
   await page.getByText("None of 251 events match the filter. Waiting for one that does.").waitFor();
@@ -119,7 +119,7 @@ test("what was stored before the tail began is in no rate of arrival", async () 
 });
 
 test("the tail counts every event, shows few elements, and follows", async () => {
-  const page = await tab(`${url}?from=end`);
+  const page = await tab(`${url}?from=end&view=json`);
   await live(page);
   for (let i = 0; i < 20; i++) await node.send("access", Array.from({ length: 250 }, (_, j) => event(`a${i}-${j}`)));
   await until(async () => (await fact(page, "received")) === 5000, "5,000 were received");
@@ -133,40 +133,45 @@ test("the tail counts every event, shows few elements, and follows", async () =>
 });
 
 test("a pause freezes the view, not the buffer; going on shows the latest", async () => {
-  const page = await tab(url);
+  const page = await tab(`${url}?view=json`);
   await live(page);
   await node.send("access", [event("before")]);
   await page.getByRole("option", { name: /ebefore/ }).waitFor();
   await page.keyboard.press("Space");
-  await page.locator('[data-state="paused"]', { hasText: "by you" }).waitFor();
+  await page.getByTitle("Paused: by you").waitFor();
   await node.send("access", Array.from({ length: 40 }, (_, i) => event(`p${i}`)));
-  await page.getByRole("button", { name: "Go on, 40 new" }).waitFor();
+  await page.getByText("paused, 40 new").waitFor();
   assert.equal(await page.getByRole("option", { name: /ep39/ }).count(), 0);
   await accessible(page);
   await page.keyboard.press("l");
   await page.getByRole("option", { name: /ep39/ }).waitFor();
   await page.locator(".tail-box").hover();
   await page.mouse.wheel(0, 300);
-  await page.locator('[data-state="paused"]', { hasText: "you scrolled down" }).waitFor();
+  await page.getByTitle("Paused: you scrolled down").waitFor();
   noFaults(page);
   await page.context().close();
 });
 
-test("a click opens the event that was under the pointer when the button went down, though others rush in", async () => {
-  const page = await tab(url);
+test("a resting pointer holds the rows, and a click opens the one below it", async () => {
+  const page = await tab(`${url}?view=json`);
   await live(page);
   const some = (name) => node.send("access", Array.from({ length: 60 }, (_, i) => event(`${name}${i}`)));
   await some("c");
   await page.getByRole("option", { name: /ec59/ }).waitFor();
   const { x, y } = await page.getByRole("option", { name: /ec55/ }).boundingBox();
   await page.mouse.move(x + 300, y + 8);
-  await page.mouse.down();
   await some("d");
-  await page.getByRole("option", { name: /ed59/ }).waitFor();
+  await page.getByText("paused, 60 new").waitFor();
+  await page.mouse.move(x + 300, 0);
+  const newer = page.getByRole("option", { name: /ed55/ });
+  await newer.hover();
+  await page.mouse.down();
+  await some("e");
+  await page.getByText("paused, 60 new").waitFor();
   await page.mouse.up();
-  await page.locator(".tree").getByText('"ec55"').waitFor();
-  await page.locator('[data-state="paused"]', { hasText: "you chose an event" }).waitFor();
-  const chosen = await page.getByRole("option", { name: /ec55/, selected: true }).boundingBox();
+  await page.locator(".tree").getByText('"ed55"').waitFor();
+  await page.getByTitle("Paused: you chose an event").waitFor();
+  const chosen = await page.getByRole("option", { name: /ed55/, selected: true }).boundingBox();
   const list = await page.locator(".tail-box").boundingBox();
   assert.ok(chosen.y >= list.y && chosen.y + chosen.height <= list.y + list.height, "it is in sight");
   noFaults(page);
@@ -202,7 +207,7 @@ test("a stream that is dropped and made anew, here or by a server with other dat
     await live(page);
   };
   await mortal.send("shop", [{ n: 1 }]);
-  await visit(page, "/s/shop");
+  await visit(page, "/s/shop?view=json");
   await isAnew(1);
   await mortal.sql("DROP STREAM shop");
   await page.locator('.err[data-state="ended"]', { hasText: "there is no stream shop" }).waitFor();
@@ -413,7 +418,7 @@ test("64-bit numbers, the order and doubles of keys are shown exactly as sent: l
   const raw = '{"z":1.0,"id":1712238412889623552,"a":1,"a":2,"big":23958446825181076828,"s":"<img src=x onerror=alert(1)>"}';
   await node.send("exact", [raw]);
   const place = await node.sql("SELECT _partition, _offset FROM exact");
-  const page = await tab(`${node.url}/s/exact`);
+  const page = await tab(`${node.url}/s/exact?view=json`);
   await live(page);
   await node.send("exact", [raw]);
   const first = () => page.locator(".tail-row .v").first().textContent();
@@ -523,7 +528,7 @@ test("sending: a dry run says what would become of each event and stores nothing
   const box = page.getByLabel("Events to send");
   await box.fill('{"event_id":"hand-1","p":{"status":200,"path":"/x"}}\n{"event_id":"hand-1","p":{"status":200,"path":"/x"}}\n{"event_id":"hand-2","p":{"status":1}}');
   const before = (await node.sql("SELECT received FROM sys.counters WHERE stream = 'access'")).rows[0][0];
-  await page.getByRole("button", { name: /Try it/ }).click();
+  await page.getByRole("button", { name: /Dry run/ }).click();
   await page.getByText("Nothing was stored.").waitFor();
   await page.getByText("check_failed").waitFor();
   assert.equal((await node.sql("SELECT received FROM sys.counters WHERE stream = 'access'")).rows[0][0], before);

@@ -81,6 +81,10 @@ constexpr std::array command_words{
                  "  weir stream event access 0:41 > event.json  partition 0, offset 41\n"
                  "  weir stream ls --prefix shop. -o json\n",
                  ""},
+    CommandWords{"dead-letters", "resend STREAM",
+                 "  weir dead-letters resend access --where \"reason = 'wrong_type'\" --set status=200 --dry-run\n"
+                 "  weir dead-letters resend access             after the stream was changed\n",
+                 "Running it twice stores nothing twice. Exit code 7: some are still invalid, and stay as they are.\n"},
     CommandWords{
         "query", "ls | show NAME | save NAME 'STATEMENT' | rm NAME | run NAME",
         "  weir query save by_status 'SELECT status, count(*) FROM access GROUP BY 1'\n"
@@ -163,6 +167,7 @@ constexpr auto effects = std::to_array<std::pair<std::string_view, const char*>>
     {"config reload", "write"},
     {"sql", "destroy"},
     {"produce", "write"},
+    {"dead-letters resend", "write"},
     {"query save", "write"},
     {"query rm", "destroy"},
     {"dashboard import", "write"},

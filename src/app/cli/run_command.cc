@@ -6,6 +6,7 @@
 #include "cli/client/histogram.h"
 #include "cli/client/node_command.h"
 #include "cli/client/query_command.h"
+#include "cli/client/resend_command.h"
 #include "cli/client/status.h"
 #include "cli/client/tail.h"
 #include "cli/config_command.h"
@@ -324,6 +325,8 @@ Result<Exit> run_one_command(const Console& console, const Tree& tree, const Wor
     if (tree.tail->parsed()) return do_tail(console, words, server);
     const OutputFormat format = TRY(parse_output_format(words.output.empty() ? "table" : words.output));
     Client client(server);
+    if (tree.dead_letters_resend->parsed())
+        return run_resend(console, client, {words.stream, words.where, words.edits, words.dry_run}, format);
     if (tree.config_reload->parsed()) return run_config_reload(console, client, format);
     if (tree.backup_create->parsed()) return run_backup_create(console, client, words.backup_dir);
     if (tree.node_ls->parsed()) return run_node_list(console, client, format);

@@ -236,6 +236,18 @@ void plant_client_commands(Tree& tree, Words& words) {
     value(tree.stream_event, "STREAM", words.stream, "", "name of the stream")->required();
     value(tree.stream_event, "PLACE", words.place, "", "partition and offset, such as 0:41")->required();
 
+    CLI::App* resend = app.add_subcommand("dead-letters", "correct rejected events and send them again")
+                           ->require_subcommand(1)
+                           ->add_subcommand("resend", "send dead letters again, each at most once");
+    tree.dead_letters_resend = resend;
+    value(resend, "STREAM", words.stream, "", "name of the stream")->required();
+    value(resend, "--where", words.where, "SQL", "only the dead letters that match this condition");
+    value(resend, "--set", words.edits, "PATH=VALUE", "set a member of each event; can be repeated")
+        ->allow_extra_args(false);
+    resend->add_flag("--dry-run", words.dry_run, "report the outcome without storing anything");
+    value(resend, "-o,--output", words.output, "FORMAT", output_text);
+    add_client_options(resend, words);
+
     tree.query = app.add_subcommand("query", "save queries and run them by name");
     tree.query->require_subcommand(1);
     tree.query_ls = tree.query->add_subcommand("ls", "list the saved queries");

@@ -571,9 +571,16 @@ Status Applier::apply_retain(const log::Retain& retain) {
     return {};
 }
 
-// Late rows go with their events.
+// Late rows go with their events, and marks of resending with their dead letters.
 void Applier::drop_late_rows(const Stream& stream, PartitionNo partition, std::int64_t start_offset) {
-    if (partition == dead_letter_partition) return;
+    if (partition == dead_letter_partition) {
+        if (!writes_rows()) return;
+        row_changes_.emplace_back([this, id = stream.def->id.packed(), start_offset]() -> Status {
+            return database_->exec("DELETE FROM _resent WHERE stream = " + std::to_string(id) + " AND id < " +
+                                   std::to_string(start_offset));
+        });
+        return;
+    }
     for (const auto* view : stream.views) {
         std::erase_if(late_, [&](const auto& row) {
             return row.view == view && row.partition == partition && row.offset < start_offset;

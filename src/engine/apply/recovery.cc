@@ -2,6 +2,7 @@
 #include "apply/applier.h"
 #include "apply/detail/build.h"
 #include "apply/detail/state.h"
+#include "apply/resent.h"
 #include "apply/tables.h"
 #include "base/check.h"
 #include "base/wire.h"
@@ -304,6 +305,7 @@ Status Applier::open_database() {
     }
     database_ = TRY(store::Database::open(path, database));
     TRY(database_->exec(tables_ddl));
+    TRY(database_->exec(resent_ddl));
     auto read = TRY(database_->prepare("PRAGMA user_version"));
     const bool is_told = TRY(read->step()) && read->column(0).integer == tables_version;
     read.reset();

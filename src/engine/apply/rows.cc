@@ -295,6 +295,7 @@ Result<std::string> Applier::digest() {
     TRY(add_table("SELECT * FROM _bad_times ORDER BY stream"));
     TRY(add_table("SELECT * FROM _queries ORDER BY name"));
     TRY(add_table("SELECT * FROM _catalog_objects ORDER BY kind, name"));
+    TRY(add_table("SELECT * FROM _resent ORDER BY stream, id"));
     TRY(add_table("SELECT * FROM _changes ORDER BY stream, number"));
     const std::string live = " WHERE view IN (SELECT id FROM _objects WHERE state <> 'building') ";
     TRY(add_table("SELECT * FROM _views" + live + "ORDER BY view"));

@@ -2,6 +2,7 @@
 // does not compile.
 #include "apply/applier.h"
 #include "apply/detail/state.h"
+#include "apply/resent.h"
 #include "apply/tables.h"
 #include "base/limits.h"
 
@@ -42,6 +43,7 @@ class Applier::Sections {
         Stream* stream = find_stream(batch.stream);
         if (stream == nullptr) return {};  // an earlier entry dropped it, and its events go with it
         TRY(self_.apply_batch(batch, part_, append_ms_));
+        if (batch.stream.is_null()) mark_resent(batch);
         auto at = std::ranges::find_if(journal_, [stream](const auto& item) {
             return item.first == stream && item.second.kind == log::JournalKind::data;
         });
@@ -51,6 +53,20 @@ class Applier::Sections {
         }
         at->second.batches.push_back({batch.partition, batch.count, batch.base_offset});
         return {};
+    }
+
+    void mark_resent(const log::BatchSection& answers) {
+        for (const record::Fingerprint& key : answers.fingerprints) {
+            const DeadLetterId letter = letter_of(key);
+            const Stream* stream = find_stream(letter.stream);
+            if (stream == nullptr || !self_.writes_rows()) continue;
+            if (letter.id < stream->dead->start_offset() || letter.id >= stream->dead->end_offset()) continue;
+            self_.row_changes_.emplace_back([&applier = self_, letter, time_ms = append_ms_]() -> Status {
+                return applier.database_->exec("INSERT OR IGNORE INTO _resent VALUES (" +
+                                               std::to_string(letter.stream.packed()) + ", " +
+                                               std::to_string(letter.id) + ", " + std::to_string(time_ms) + ")");
+            });
+        }
     }
 
     Status operator()(const log::CountsSection& counts) {

@@ -37,8 +37,8 @@ struct SystemTable {
     std::size_t object_column = 0;  // if it is not the first
 };
 
-const std::array<SystemTable, 6>& system_tables() {
-    static const std::array<SystemTable, 6> tables = {{
+const std::array<SystemTable, 7>& system_tables() {
+    static const std::array<SystemTable, 7> tables = {{
         {"sys.streams",
          {{"name", "TEXT"},
           {"id", "TEXT"},
@@ -107,6 +107,11 @@ const std::array<SystemTable, 6>& system_tables() {
          "main._objects o ON o.id = n.view LEFT JOIN (SELECT view, CASE WHEN count(*) = count(watermark) THEN "
          "min(watermark) END AS least FROM main._watermarks GROUP BY view) l ON l.view = n.view WHERE o.state NOT LIKE "
          "'stopped%'",
+         true},
+        {"sys.resent",
+         {{"stream", "TEXT"}, {"id", "INTEGER"}, {"resent_at", "TIMESTAMP"}},
+         "SELECT o.name AS stream, r.id AS id, r.time AS resent_at FROM main._objects o JOIN main._resent r ON "
+         "r.stream = o.id",
          true},
         {"sys.changes",
          {{"stream", "TEXT"}, {"time", "TIMESTAMP"}, {"key", "TEXT"}, {"object", "TEXT"}, {"statement", "TEXT"}},

@@ -60,7 +60,8 @@ TEST_CASE("programs read what a command can do, and its options") {
         if (!effect.empty() && effect != "read") beyond_reading += string_of(info["name"]) + ": " + effect + "\n";
     }
     CHECK(beyond_reading ==
-          "serve: write\ndemo: write\nconfig reload: write\nsql: destroy\nproduce: write\nquery save: write\n"
+          "serve: write\ndemo: write\nconfig reload: write\nsql: destroy\nproduce: write\n"
+          "dead-letters resend: write\nquery save: write\n"
           "query rm: destroy\ndashboard import: write\ndashboard rm: destroy\nnode replace: write\nnode "
           "transfer-leader: write\nbackup create: write\n"
           "backup restore: write\nbench ingest: write\nbench e2e: "

@@ -52,6 +52,7 @@ struct Words {
     bool follow = false;
     std::int64_t batch = 1000;
     std::int64_t in_flight = 8;
+    std::vector<std::string> edits;
     bool dry_run = false;
     std::string retry_for = "30s";
     std::string prefix;
@@ -92,6 +93,7 @@ struct Tree {
     CLI::App* dashboard_export = nullptr;
     CLI::App* dashboard_import = nullptr;
     CLI::App* dashboard_rm = nullptr;
+    CLI::App* dead_letters_resend = nullptr;
     CLI::App* status = nullptr;
     CLI::App* node = nullptr;
     CLI::App* node_ls = nullptr;

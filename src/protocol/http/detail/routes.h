@@ -24,6 +24,7 @@ enum class RouteId : std::uint8_t {
     events,
     event,
     histogram,
+    resend,
     views,
     queries,
     query,
@@ -92,7 +93,7 @@ struct RouteContext;
 using Handler = Answer(const RouteContext&, const Call&, const Parameters&, Reply&);
 Handler handle_sql;
 Handler handle_streams, handle_stream, handle_views;
-Handler handle_events, handle_event, handle_histogram;
+Handler handle_events, handle_event, handle_histogram, handle_resend;
 Handler handle_objects, handle_object, handle_put_object, handle_drop_object;
 Handler handle_dashboard, handle_drop_dashboard, handle_share_dashboard, handle_unshare_dashboard,
     handle_shared_dashboard;
@@ -135,6 +136,8 @@ inline constexpr auto routes = std::to_array<Route>({
     data_route(RouteId::events, "events", "/v1/streams/{stream}/events", Scope::stream, handle_events),
     data_route(RouteId::event, "event", "/v1/streams/{stream}/event", Scope::stream, handle_event),
     data_route(RouteId::histogram, "histogram", "/v1/streams/{stream}/histogram", Scope::stream, handle_histogram),
+    {RouteId::resend, "resend", "POST", "/v1/streams/{stream}/dead-letters/resend", Permission::write, Scope::stream,
+     Place::pool, handle_resend, sql_body_bytes_max, true},
     data_route(RouteId::views, "views", "/v1/views", Scope::filtered, handle_views),
     data_route(RouteId::queries, "queries", "/v1/queries", Scope::filtered, handle_objects),
     data_route(RouteId::query, "query", "/v1/queries/{query}", Scope::filtered, handle_object),
@@ -181,6 +184,7 @@ inline constexpr auto routes = std::to_array<Route>({
     open_route(RouteId::asset, "asset", "/assets/*"),
     open_route(RouteId::shell, "shell", "/streams"),
     open_route(RouteId::shell, "shell", "/s/*"),
+    open_route(RouteId::shell, "shell", "/find"),
     open_route(RouteId::shell, "shell", "/views"),
     open_route(RouteId::shell, "shell", "/v/*"),
     open_route(RouteId::shell, "shell", "/dead-letters"),

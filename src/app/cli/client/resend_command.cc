@@ -1,0 +1,67 @@
+#include "cli/client/resend_command.h"
+
+#include "base/text.h"
+#include "cli/detail/json.h"
+
+#include <cstddef>
+#include <cstdint>
+
+namespace weir::cli {
+namespace {
+
+constexpr std::int64_t invalid_letters_shown = 5;
+
+// The members of the request that all pages share. A value that is JSON is passed on as text, with all its digits.
+Result<std::string> resend_members(const ResendOptions& options) {
+    std::string set;
+    for (const std::string& edit : options.edits) {
+        const std::size_t equals = edit.find('=');
+        if (equals == 0 || equals == std::string::npos)
+            return Error{Errc::invalid_argument, "--set expects PATH=VALUE, such as status=200, but got " + edit};
+        const std::string path = (edit.starts_with("$") ? "" : "$.") + edit.substr(0, equals);
+        const std::string value = edit.substr(equals + 1);
+        set += set.empty() ? "" : ",";
+        set += "{\"path\":" + to_text(path) + ",\"value\":" + (parse_json(value) ? value : to_text(value)) + "}";
+    }
+    return "\"set\":[" + set + "],\"dry_run\":" + (options.is_dry_run ? "true" : "false") +
+           (options.where.empty() ? "" : ",\"where\":" + to_text(options.where));
+}
+
+}  // namespace
+
+Exit run_resend(const Console& console, Client& client, const ResendOptions& options, OutputFormat format) {
+    const Result<std::string> members = resend_members(options);
+    if (!members) {
+        console.error(members.error().detail);
+        return Exit::usage;
+    }
+    Json totals = {{"stored", 0}, {"duplicate", 0}, {"already_resent", 0}, {"invalid", 0}};
+    const std::string path = "/v1/streams/" + url_escape(options.stream) + "/dead-letters/resend";
+    for (std::string after; true;) {  // each page begins at a later id
+        const Client::Outcome answer = client.post(path, "application/json", "{" + members.value() + after + "}");
+        if (!answer.ok()) {
+            if (!after.empty() && !options.is_dry_run)
+                console.say("some dead letters were resent; running this again stores nothing twice");
+            return report(console, answer.problem);
+        }
+        const Result<Json> page = parse_json(answer.answer.body);
+        if (!page) return report(console, not_weir(client.choice().address, answer.answer));
+        for (const Json& letter : member(page.value(), "letters")) {
+            const std::string outcome = string_of(member(letter, "outcome"));
+            const std::int64_t count = integer_of(totals[outcome]) + 1;
+            totals[outcome] = count;
+            if (outcome == "invalid" && count <= invalid_letters_shown)
+                console.say("dead letter " + to_text(member(letter, "id")) +
+                            " is still invalid: " + printable(string_of(member(letter, "message"))));
+        }
+        if (!member(page.value(), "next").is_number()) break;
+        after = ",\"after\":" + to_text(member(page.value(), "next"));
+    }
+    const std::string text = to_text(totals);
+    console.write(format == OutputFormat::json ? text + "\n" : format_rows(parse_object(text).value(), format));
+    console.flush();
+    if (options.is_dry_run) console.say("dry run: nothing was stored");
+    return integer_of(totals["invalid"]) > 0 ? Exit::partial : Exit::ok;
+}
+
+}  // namespace weir::cli

@@ -1,0 +1,200 @@
+// POST /v1/streams/{stream}/dead-letters/resend: corrects one page of dead letters in a query, and sends them again.
+#include "base/format.h"
+#include "base/limits.h"
+#include "http/detail/call.h"
+#include "http/detail/json_object.h"
+#include "http/detail/json_text.h"
+#include "http/detail/read_wait.h"
+#include "intake/resend.h"
+#include "sql/tokens.h"
+#include "statement/execute.h"
+#include "store/database.h"
+
+#include <array>
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+namespace weir::http {
+namespace {
+
+constexpr std::size_t page_letters_max = 500;
+constexpr std::size_t page_letter_bytes_max = 4 * limits::mib;  // and the letter that exceeds it
+constexpr std::size_t letter_edits_max = 32;
+
+struct Resend {
+    std::string where = "true";
+    std::string corrected = "raw";  // SQL; ?1 is the request's body, so that values keep every digit
+    std::optional<std::int64_t> id;
+    std::optional<std::string> event;
+    std::int64_t after = -1;
+    bool is_dry_run = false;
+};
+
+Error bad_resend(std::string detail) {
+    return {Errc::invalid_argument, std::move(detail)};
+}
+
+// The condition must stay inside its parentheses.
+Status check_letter_condition(const std::string& where) {
+    int open = 0;
+    const auto tokens = TRY(sql::tokenize(where));
+    for (const sql::Token& token : tokens) {
+        if (token.kind == sql::TokenKind::bad) return bad_resend("where: " + sql::bad_token_reason(token));
+        if (token.kind == sql::TokenKind::parameter) return bad_resend("where takes no parameters");
+        open += token.is("(") ? 1 : token.is(")") ? -1 : 0;
+        if (open < 0) break;
+    }
+    if (open != 0) return bad_resend("where has unbalanced parentheses");
+    return {};
+}
+
+Result<std::string> corrected_sql(const Json& set) {
+    if (set.empty()) return std::string("raw");
+    if (set.size() > letter_edits_max) return bad_resend("set has more than 32 entries");
+    std::string edits;
+    for (std::size_t i = 0; i < set.size(); ++i) {
+        const Json& edit = set[i];
+        if (edit.size() != 2 || !edit.contains("value") || !edit.contains("path") || !edit["path"].is_string() ||
+            !edit["path"].get<std::string>().starts_with("$."))
+            return bad_resend(R"(each entry of set must look like {"path": "$.status", "value": 200})");
+        edits += ", " + store::quote_text(edit["path"].get<std::string>()) + ", json(?1 -> '$.set[" +
+                 std::to_string(i) + "].value')";
+    }
+    return "iif(typeof(raw) = 'text' AND json_valid(raw), json_set(raw" + edits + "), raw)";
+}
+
+Result<Resend> parse_resend(std::string_view body) {
+    Resend resend;
+    const Json json = TRY(read_json_object(body, R"(the body must be a JSON object, such as {"dry_run": true})"));
+    for (const auto& [name, value] : json.items()) {
+        const bool is_id = value.is_number_unsigned() && value.get<std::int64_t>() >= 0;
+        if (name == "where" && value.is_string())
+            resend.where = value.get<std::string>();
+        else if (name == "set" && value.is_array())
+            resend.corrected = TRY(corrected_sql(value));
+        else if (name == "id" && is_id)
+            resend.id = value.get<std::int64_t>();
+        else if (name == "event" && value.is_string())
+            resend.event = value.get<std::string>();
+        else if (name == "after" && is_id)
+            resend.after = value.get<std::int64_t>();
+        else if (name == "dry_run" && value.is_boolean())
+            resend.is_dry_run = value.get<bool>();
+        else
+            return bad_resend(name.substr(0, 100) +
+                              " is unknown or has the wrong type; use where (text), set (array), id (number), event "
+                              "(text), after (number) and dry_run (boolean)");
+    }
+    if (resend.event && (!resend.id || json.contains("set")))
+        return bad_resend("event replaces one dead letter: give its id, and no set");
+    TRY(check_letter_condition(resend.where));
+    return resend;
+}
+
+// Rows of id, whether it is a CloudEvent, and the event. It stops the query when the page is full.
+class LetterPage final : public query::ResultSink {
+  public:
+    bool columns(const std::vector<query::QueryColumn>& columns) override { return columns.size() == 3; }
+    bool row(const std::vector<store::Value>& values) override {
+        for (std::size_t i = 0; i < values.size(); ++i)
+            if (!part({.column = i, .value = values[i]})) return false;
+        return true;
+    }
+    bool part(const query::RowPart& part) override {
+        if (part.column == 0) {
+            is_full = letters.size() == page_letters_max || bytes_ >= page_letter_bytes_max;
+            if (is_full) return false;
+            letters.emplace_back().id = part.value.integer;
+        } else if (part.column == 1) {
+            letters.back().is_cloud_event = part.value.integer == 1;
+        } else {
+            letters.back().event += part.value.text;
+            bytes_ += part.value.text.size();
+        }
+        return true;
+    }
+    std::vector<intake::Letter> letters;
+    bool is_full = false;
+
+  private:
+    std::size_t bytes_ = 0;
+};
+
+Status read_letters(const RouteContext& context, const Call& call, const std::string& stream, const Resend& resend,
+                    LetterPage& page) {
+    statement::Request request;
+    request.text = "SELECT id, content_type LIKE 'application/cloudevents%', " + resend.corrected + " FROM " +
+                   store::quote_name(stream + "_dead_letters") + " WHERE id > " + std::to_string(resend.after) +
+                   (resend.id ? " AND id = " + std::to_string(*resend.id) : "") +
+                   " AND id NOT IN (SELECT id FROM sys.resent WHERE stream = " + store::quote_text(stream) + ") AND (" +
+                   resend.where + "\n) ORDER BY id LIMIT " + std::to_string(page_letters_max + 1);
+    if (resend.corrected != "raw") request.parameters.push_back({.type = store::ValueType::text, .text = call.body});
+    request.arrived_us = call.arrived_us;
+    request.committed = call.committed;
+    bool is_current = true;
+    request.on_read = [&is_current](const statement::Freshness& read, std::int64_t) { is_current = read.is_current(); };
+    const statement::Outcome outcome = statement::execute(context.statements, call.caller, request, page);
+    // A node that lags may not know that a letter was resent.
+    if (!is_current) return Error{Errc::overloaded, "this node is behind the log; nothing was resent, try again"};
+    if (outcome.summary || page.is_full) return {};
+    const Error& error = outcome.summary.error();
+    return Error{error.code == Errc::not_found ? Errc::invalid_argument : error.code, error.detail};
+}
+
+void append_letter(std::string& out, const intake::Letter& letter) {
+    constexpr auto outcomes = std::to_array<std::string_view>({"stored", "duplicate", "invalid", "already_resent"});
+    append_comma(out);
+    out += '{';
+    append_member(out, "id", letter.id);
+    append_member(out, "outcome", outcomes.at(static_cast<std::size_t>(letter.outcome)));
+    if (letter.outcome == intake::Letter::Outcome::invalid) {
+        append_member(out, "reason", record::reject_name(letter.reason));
+        append_member(out, "message", letter.message);
+    } else if (letter.place) {
+        append_member(out, "partition", letter.place->partition);
+        append_member(out, "offset", letter.place->offset);
+    }
+    out += '}';
+}
+
+Result<std::string> resend_page(const RouteContext& context, const Call& call) {
+    const Resend resend = TRY(parse_resend(call.body));
+    TRY(check_ready(context));
+    const auto snapshot = catalog::within(context.parts.catalog.snapshot(), call.caller.streams);
+    const record::StreamPtr stream = snapshot->stream(call.parameter);
+    if (!stream) return catalog::no_stream(*snapshot, call.parameter);
+    TRY(require_format(snapshot->format, Format::v3, "resending dead letters"));
+    LetterPage page;
+    TRY(read_letters(context, call, stream->name, resend, page));
+    if (resend.event && !page.letters.empty()) page.letters.front().event = *resend.event;
+    const intake::Parts parts{context.parts.catalog, context.parts.metrics, context.parts.clock};
+    const LogIndex index = TRY(intake::resend(parts, stream, page.letters, resend.is_dry_run));
+
+    std::string out = "{";
+    append_member(out, "stream", stream->name);
+    append_flag(out, "dry_run", resend.is_dry_run);
+    out += ",\"letters\":[";
+    for (const intake::Letter& letter : page.letters)
+        append_letter(out, letter);
+    out += "],\"next\":" + (page.is_full ? std::to_string(page.letters.back().id) : "null");
+    append_member(out, "applied_index", index_text(context.parts.catalog.shard_of(*stream).id(), index));
+    return out + "}\n";
+}
+
+}  // namespace
+
+Answer handle_resend(const RouteContext& context, const Call& call, const Parameters& parameters, Reply&) {
+    if (auto problem = check_known(parameters, {})) return answer_of(*problem);
+    auto body = resend_page(context, call);
+    if (!body) return refused(body.error());
+    Answer answer;
+    answer.body = std::move(body).value();
+    return answer;
+}
+
+}  // namespace weir::http

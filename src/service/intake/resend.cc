@@ -1,0 +1,93 @@
+#include "intake/resend.h"
+
+#include "apply/resent.h"
+#include "intake/detail/decoder.h"
+
+#include <algorithm>
+#include <chrono>
+#include <cstddef>
+#include <future>
+#include <memory>
+#include <set>
+#include <utility>
+
+namespace weir::intake {
+namespace {
+
+constexpr std::chrono::seconds resend_patience{30};
+
+// The request for a letter. Nothing: the letter is invalid, and says why.
+Result<std::optional<replica::IngestRequest>> request_for(Decoder& decoder, const record::StreamPtr& stream,
+                                                          Letter& letter, bool is_dry_run) {
+    Work work;
+    work.plan.stream = stream->name;
+    work.plan.dry_run = is_dry_run;
+    work.shape = letter.is_cloud_event ? record::BodyShape::cloudevents : record::BodyShape::json;
+    work.body = std::move(letter.event);
+    work.body.reserve(work.body.size() + record::JsonDecoder::padding_bytes);
+    decoder.with_stream(work, stream);
+    if (!work.outcome.status && work.outcome.status.error().code != Errc::too_large) return work.outcome.status.error();
+    if (!work.request) {
+        letter.reason = work.outcome.status ? record::Reject::not_an_object : record::Reject::too_large;
+        letter.message = work.outcome.status ? "it holds no event, or is too large to read" : "it is too large";
+    } else if (const auto& rejected = work.request->events->rejected; !rejected.empty()) {
+        letter.reason = rejected.front().reason;
+        letter.message = rejected.front().message;
+        work.request.reset();
+    } else if (!is_dry_run) {
+        work.request->key = std::make_unique<replica::RequestKey>();
+        work.request->key->id = apply::resend_key({stream->id, letter.id});
+        work.request->key->answer = [](const replica::IngestOutcome&) { return std::string("resent"); };
+    }
+    return std::move(work.request);
+}
+
+void note_outcome(const replica::IngestOutcome& outcome, Letter& letter) {
+    if (outcome.in_progress || outcome.answered_at >= 0) {
+        letter.outcome = Letter::Outcome::already_resent;
+    } else if (outcome.accepted > 0) {
+        letter.outcome = Letter::Outcome::stored;
+        if (!outcome.partitions.empty())
+            letter.place = Letter::Place{outcome.partitions[0].partition, outcome.partitions[0].base_offset};
+    } else {
+        letter.outcome = Letter::Outcome::duplicate;
+        if (!outcome.duplicate_of.empty())
+            letter.place = Letter::Place{outcome.duplicate_of[0].partition, outcome.duplicate_of[0].offset};
+    }
+}
+
+}  // namespace
+
+Result<LogIndex> resend(const Parts& parts, const record::StreamPtr& stream, std::vector<Letter>& letters,
+                        bool is_dry_run) {
+    shard::Handle& shard = parts.catalog.shard_of(*stream);
+    Decoder decoder(Options{}, parts, SIZE_MAX);
+    std::vector<std::pair<Letter*, std::future<replica::IngestOutcome>>> sent;
+    std::set<record::Fingerprint> tried;  // a dry run leaves no trace, so admission cannot see these duplicates
+    for (Letter& letter : letters) {
+        auto request = TRY(request_for(decoder, stream, letter, is_dry_run));
+        if (!request) continue;
+        const auto& ids = request->events->fingerprint;
+        if (is_dry_run && ids.size() == 1 && ids[0].has_key() && !tried.insert(ids[0]).second) {
+            letter.outcome = Letter::Outcome::duplicate;
+            continue;
+        }
+        const auto promise = std::make_shared<std::promise<replica::IngestOutcome>>();
+        sent.emplace_back(&letter, promise->get_future());
+        request->done = [promise](replica::IngestOutcome&& outcome) { promise->set_value(std::move(outcome)); };
+        if (!shard.submit(std::move(*request)))
+            return Error{Errc::overloaded, "the ingest queue is full; try again later"};
+    }
+    LogIndex index = shard.visible();
+    for (auto& [letter, future] : sent) {
+        if (future.wait_for(resend_patience) != std::future_status::ready)
+            return Error{Errc::timed_out, "the events were not committed within 30 s; it is safe to try again"};
+        const replica::IngestOutcome outcome = future.get();
+        TRY(outcome.status);
+        note_outcome(outcome, *letter);
+        index = std::max(index, outcome.applied_index);
+    }
+    return index;
+}
+
+}  // namespace weir::intake

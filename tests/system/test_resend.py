@@ -1,0 +1,82 @@
+"""Correcting dead letters and sending them again: each is stored at most once, whoever asks and however often."""
+import json
+from concurrent.futures import ThreadPoolExecutor
+
+from harness import Server
+from test_keys import Client, keys_variable
+from three_nodes import Cluster
+
+CREATE = "CREATE STREAM shop_log (n INTEGER, status INTEGER NOT NULL)"
+PATH = "/v1/streams/shop_log/dead-letters/resend"
+FIX = {"set": [{"path": "$.status", "value": 200}]}
+
+
+def wrong(count):
+    return "".join(f'{{"n":{n},"status":"OK","price":1.10}}\n' for n in range(count))
+
+
+def resend(server, *words):
+    done = server.cli("dead-letters", "resend", "shop_log", "-o", "json", *words)
+    return done.returncode, {name: n for name, n in json.loads(done.stdout).items() if n}
+
+
+def test_resend_stores_each_letter_once_also_after_a_crash():
+    with Server() as server:
+        server.sql(CREATE)
+        server.post("shop_log", wrong(600) + '{"status":"?"}\n{"broken\n')
+        fix = ("--where", "instr(raw, 'OK')", "--set", "status=200", "--set", "a.big=23958446825181076828")
+        assert resend(server, *fix, "--dry-run") == (0, {"stored": 600})
+        assert server.sql("SELECT count(*) FROM shop_log") == [[0]]
+        assert resend(server, *fix) == (0, {"stored": 600})
+        assert server.sql("SELECT _value FROM shop_log WHERE n = 7") == [
+            ['{"n":7,"status":200,"price":1.10,"a":{"big":23958446825181076828}}']]
+        server.kill()
+        server.start()
+        assert resend(server, *fix) == (0, {})
+        assert resend(server) == (7, {"invalid": 2})
+        assert server.sql("SELECT stored, dead_lettered FROM sys.counters") == [[600, 602]]
+        assert server.sql("SELECT stream, count(*), max(id) FROM sys.resent") == [["shop_log", 600, 599]]
+        server.sql("DROP STREAM shop_log")
+        server.sql(CREATE)
+        server.post("shop_log", wrong(1))
+        assert resend(server, *fix) == (0, {"stored": 1})
+
+
+def test_resend_marks_duplicates_and_refuses_bad_requests():
+    with Server() as server:
+        server.sql("CREATE STREAM shop_log (n INTEGER, status INTEGER, DEDUP KEY (n) WITHIN 1h)")
+        server.post("shop_log", wrong(2) + wrong(2))
+        for body in ({"where": "1) OR (1"}, {"where": "nope = 1"}, {"event": "{}"}, {"dryrun": True}, {"set": [1]},
+                     {"id": -1}, {"set": [{"path": "status", "value": 1}]}):
+            assert server.request("POST", PATH, json.dumps(body))[0] == 400, body
+        for more in (("--dry-run",), ()):
+            assert resend(server, "--set", "status=200", *more) == (0, {"stored": 2, "duplicate": 2})
+        assert server.sql("SELECT count(*) FROM sys.resent") == [[4]]
+
+
+def test_resend_needs_a_writer_of_the_stream():
+    with Server(env=keys_variable()) as server:
+        ops = Client(server, "ops")
+        for stream in ("shop_log", "secret"):
+            ops.sql(CREATE.replace("shop_log", stream))
+            ops.send(stream, wrong(1))
+        body = json.dumps(FIX)
+        assert [Client(server, key).ask("POST", PATH, body)[0] for key in ("analyst", "till")] == [403, 403]
+        shop = Client(server, "shop_admin")
+        assert shop.ask("POST", PATH.replace("shop_log", "secret"), body)[0] == 404
+        assert shop.ask("POST", PATH, json.dumps({"where": "(SELECT count(*) FROM secret_dead_letters)"}))[0] == 400
+        assert shop.ask("POST", PATH, body)[0] == ops.ask("POST", PATH.replace("shop_log", "secret"), body)[0] == 200
+        assert shop.sql("SELECT stream, id FROM sys.resent") == [["shop_log", 0]]
+
+
+def test_resend_on_three_nodes_at_once_stores_nothing_twice():
+    with Cluster() as cluster:
+        cluster.leader().sql(CREATE)
+        cluster.leader().post("shop_log", wrong(100))
+        with ThreadPoolExecutor(3) as threads:
+            answers = list(threads.map(lambda node: node.request("POST", PATH, json.dumps(FIX)), cluster.nodes))
+        assert [status for status, _, _ in answers] == [200] * 3, answers
+        stored = [e["id"] for _, _, body in answers for e in json.loads(body)["letters"] if e["outcome"] == "stored"]
+        assert sorted(stored) == list(range(100))
+        for node in cluster.nodes:
+            assert node.sql("SELECT count(*), (SELECT count(*) FROM sys.resent) FROM shop_log") == [[100, 100]]

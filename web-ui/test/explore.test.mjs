@@ -1,0 +1,142 @@
+// Questions that the page answers without typed SQL, each in at most eight clicks.
+import assert from "node:assert/strict";
+import test from "node:test";
+import { accessible, looks, Node, noFaults, tab, until } from "./harness.mjs";
+
+const node = await Node.start();
+const ago = (minutes) => new Date(Date.now() - minutes * 60_000).toISOString();
+await node.sql("CREATE STREAM requests (id TEXT, visitor TEXT, path TEXT, status INTEGER, duration_ms REAL, ts TIMESTAMP, EVENT TIME ts, DEDUP KEY (id) WITHIN 1h) PARTITIONS 1");
+await node.sql("CREATE MATERIALIZED VIEW requests_1m AS SELECT window_start, count(*) AS n FROM TUMBLE(requests, 1m) GROUP BY window_start LATENESS 1m");
+await node.sql("CREATE STREAM orders (visitor TEXT, cents INTEGER)");
+const paths = ["/", "/search", "/checkout", "/<img src=x onerror=alert(1)>"];
+await node.send("requests", Array.from({ length: 800 }, (_, i) => ({
+  id: `r${i}`, visitor: `v${620 + (i % 99)}`, path: paths[i % 4], status: 200, duration_ms: (i % 4 === 2 && i > 640 ? 400 : 40) + (i % 7), ts: ago((800 - i) / 16), agent: "curl",
+})));
+await node.send("requests", [{ id: "late", visitor: "v624", path: "/", status: 200, duration_ms: 40, ts: ago(45) }]);
+await node.send("orders", [{ visitor: "v6240", cents: 1 }, { visitor: "v624", cents: "12 EUR" }]);
+
+// A tab, and a click that counts.
+async function visitor(at, options) {
+  const page = await tab(node.url + at, options);
+  let clicks = 0;
+  const click = (name, role = "button") => {
+    assert.ok(++clicks <= 8, "at most eight clicks");
+    return page.getByRole(role, { name, exact: typeof name === "string" }).first().click();
+  };
+  const end = () => {
+    noFaults(page);
+    return page.context().close();
+  };
+  return { page, click, end };
+}
+
+test("why one customer's order is missing", async () => {
+  const { page, click, end } = await visitor("/streams");
+  await page.getByRole("link", { name: "requests" }).first().waitFor();
+  await page.keyboard.press("Control+k");
+  await page.getByRole("combobox").fill("v624");
+  await page.keyboard.press("Enter");
+  await page.getByText("11 events contain v624. One is a dead letter.").waitFor();
+  await page.getByText('$.cents: expected INTEGER, got "12 EUR"').waitFor();
+  await page.getByRole("row", { name: /stored, but late.*requests_1m/ }).waitFor();
+  await page.getByText("Searched: orders 0 of 1 · requests 10 of 801 · dead letters 1 of 1 · late rows 1 of 1. All of the last 24 hours was read").waitFor();
+  await looks(page, "find");
+  await click("Fix and resend", "link");
+  await page.locator(".letters").getByText('cents: "12 EUR"').waitFor();
+  await end();
+});
+
+test("a search can be cancelled, and says what it did not read", async () => {
+  const { page, click, end } = await visitor("/streams", { first: (p) => p.route("**/requests/histogram?*", () => undefined) });
+  await click(/Ctrl K|Go to/);
+  await page.getByRole("combobox").fill("v624");
+  await page.keyboard.press("Enter");
+  await page.getByText("Searching requests").waitFor();
+  await click("Cancel");
+  await page.getByText("The search is incomplete.").waitFor();
+  await page.getByText("Cancelled before the end of requests").waitFor();
+  await end();
+});
+
+test("which path got slow in the last ten minutes", async () => {
+  const { page, click, end } = await visitor("/streams");
+  await click("requests", "link");
+  await click("What changed?");
+  assert.match(await page.locator(".changes li").first().textContent(), /^path \/checkout mean of duration_ms \d\d\S* → [34]\d\d/);
+  await looks(page, "compare");
+  await click("Only path /checkout");
+  await page.getByText("Too few events to compare").waitFor();
+  await end();
+});
+
+test("columns follow the schema; a heading filters, hides, and proposes a view", async () => {
+  const { page, click, end } = await visitor("/s/requests");
+  await page.getByRole("option", { name: /<img src=x.*agent=curl/ }).first().waitFor();
+  assert.deepEqual(await page.locator(".tail-head button").allTextContents(), ["visitor", "path", "status", "duration_ms", "other fields"]);
+  await click("status");
+  await click("Hide column");
+  assert.deepEqual(new URL(page.url()).searchParams.getAll("column"), ["visitor", "path", "duration_ms"]);
+  await click("path");
+  await page.getByRole("row", { name: /^\/search 200 25/ }).waitFor();
+  await looks(page, "top-values");
+  await click("Without /search");
+  await page.getByText("601 found in all 801").waitFor();
+  await click("path");
+  await click("Count by path");
+  await page.getByText("WHERE path IS NOT '/search'").waitFor();
+  await accessible(page);
+  await click("Create view");
+  await page.waitForURL(/\/v\/requests_by_path$/);
+  assert.deepEqual((await node.sql("SELECT sum(events) FROM requests_by_path")).rows, [[601]]);
+  await end();
+});
+
+test("a CSV file becomes a chart, and a schema", async () => {
+  const { page, click, end } = await visitor("/s/", { expectErrors: true });
+  await page.getByText("Choose a file").waitFor();
+  const csv = `day;Country name;total\n${Array.from({ length: 30 }, (_, i) => `2026-03-${10 + (i >> 1)};${i % 2 ? "DE" : '"F;R"'};${i}.5\n`).join("")}`;
+  await page.evaluate((text) => {
+    const dataTransfer = new DataTransfer();
+    dataTransfer.items.add(new File([text], "Sales.csv"));
+    document.body.dispatchEvent(new DragEvent("drop", { dataTransfer, bubbles: true, cancelable: true }));
+  }, csv);
+  await page.getByText("Dry run: 30 events would be stored.").waitFor();
+  await page.getByRole("row", { name: "2026-03-10 F;R 0.5" }).waitFor();
+  assert.equal((await node.ask("/v1/streams/sales")).status, 404);
+  await looks(page, "upload");
+  await click("Send 30 events");
+  await click("Country name");
+  await click("Chart mean of total");
+  await page.getByRole("img", { name: /mean_total.*F;R/ }).waitFor();
+  await page.goBack();
+  await click("Declare columns");
+  await page.getByText("Country_name TEXT FROM '$.\"Country name\"'").waitFor();
+  await click("Create stream");
+  await page.getByRole("row", { name: /^day TIMESTAMP/ }).waitFor();
+  await end();
+});
+
+test("a dead letter, and all like it", async () => {
+  await node.sql("CREATE STREAM access (n INTEGER, status INTEGER)");
+  await node.send("access", [{ n: -1, status: "?" }, ...Array.from({ length: 74 }, (_, n) => ({ n, status: "OK" }))]);
+  const { page, click, end } = await visitor("/dead-letters?stream=access");
+  await click("wrong_type");
+  await click("Fix and resend");
+  await until(() => page.evaluate(() => document.activeElement.selectionEnd - document.activeElement.selectionStart === 4), "the wrong value is selected");
+  await page.keyboard.type("200");
+  await click("Dry run");
+  await click("Resend");
+  await page.getByText('73 more have status "OK". Set it to 200 in all of them?').waitFor();
+  await click("Dry run");
+  await page.getByText("Dry run: 73 would be stored.").waitFor();
+  await page.evaluate(() => scrollTo(0, 0));
+  await looks(page, "similar");
+  await click("Resend 73");
+  await until(async () => (await page.locator(".letters li").count()) === 1, "resent letters leave the list");
+  assert.deepEqual((await node.sql("SELECT count(DISTINCT n), count(*), max(status) FROM access")).rows, [[74, 74, 200]]);
+  await click("Resent (74)");
+  await page.getByLabel("Search dead letters").fill('"n":41');
+  await page.keyboard.press("Enter");
+  await page.getByText('1 dead letter was resent and contains "n":41.').waitFor();
+  await end();
+});
