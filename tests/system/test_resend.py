@@ -71,6 +71,7 @@ def test_resend_needs_a_writer_of_the_stream():
 
 def test_resend_on_three_nodes_at_once_stores_nothing_twice():
     with Cluster() as cluster:
+        cluster.start()
         cluster.leader().sql(CREATE)
         cluster.leader().post("shop_log", wrong(100))
         with ThreadPoolExecutor(3) as threads:

@@ -84,7 +84,7 @@ test("fix and resend: a dry run first, then it is sent and marked", async () => 
   await page.locator(".fix").getByText("stored: partition 0, offset 40").waitFor();
   const stored = await node.ask("/v1/streams/access/events?from=beginning&limit=100");
   assert.match(stored.text, /"a": ?1712238412889623552/);
-  await page.getByText(/^resent at/).waitFor();
+  await page.getByText("resent at").waitFor();
   assert.equal(await send.count(), 0, "once");
   noFaults(page);
   await page.context().close();

@@ -34,7 +34,7 @@ test("why one customer's order is missing", async () => {
   const { page, click, end } = await visitor("/streams");
   await page.getByRole("link", { name: "requests" }).first().waitFor();
   await page.keyboard.press("Control+k");
-  await page.getByRole("combobox").fill("v624");
+  await page.getByRole("combobox", { name: "Go to" }).fill("v624");
   await page.keyboard.press("Enter");
   await page.getByText("11 events contain v624. One is a dead letter.").waitFor();
   await page.getByText('$.cents: expected INTEGER, got "12 EUR"').waitFor();
@@ -49,7 +49,7 @@ test("why one customer's order is missing", async () => {
 test("a search can be cancelled, and says what it did not read", async () => {
   const { page, click, end } = await visitor("/streams", { first: (p) => p.route("**/requests/histogram?*", () => undefined) });
   await click(/Ctrl K|Go to/);
-  await page.getByRole("combobox").fill("v624");
+  await page.getByRole("combobox", { name: "Go to" }).fill("v624");
   await page.keyboard.press("Enter");
   await page.getByText("Searching requests").waitFor();
   await click("Cancel");

@@ -264,7 +264,7 @@ function Filter({ fields }: { fields: Field[] }) {
           text.value = "";
         }}
       >
-        <label class="where"><span>where</span><input ref={input} type="text" class="mono" spellcheck={false} autocomplete="off" placeholder="a word to find, or a condition: status >= 500" value={text.value} onInput={(e) => (text.value = e.currentTarget.value)} /></label>
+        <label class="where"><span>where</span><input ref={input} type="text" class="mono" spellcheck={false} autocomplete="off" placeholder="a word, or status >= 500" value={text.value} onInput={(e) => (text.value = e.currentTarget.value)} /></label>
         <label class="from"><span>from</span>
           {typing.value ? <input type="text" class="mono" ref={(e) => e?.focus()} defaultValue={new Date(Date.now() - 60_000).toISOString()} onBlur={() => (typing.value = false)} onChange={(e) => {
             const ms = f.millis(e.currentTarget.value);

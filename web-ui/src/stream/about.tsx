@@ -3,6 +3,7 @@ import type { ComponentChildren } from "preact";
 import { type Resource, rows, ident, useResource } from "../api.ts";
 import * as f from "../format.ts";
 import { Link } from "../router.tsx";
+import { shownStatement } from "../sql/shown.ts";
 import { Copy } from "../ui/copy.tsx";
 import { Failed, Shown } from "../ui/states.tsx";
 import { Count, Time, Wide } from "../ui/values.tsx";
@@ -100,9 +101,6 @@ const words: Record<string, [string, string]> = {
   undeclared: ["Created by its first event", "no schema was declared"],
 };
 
-// The server stores a statement with words that only it needs.
-const forPeople = (statement: string) => statement.replace(/ LENIENT$/, "");
-
 const Changes = ({ of }: { of: StreamInfo["changes"] }) => (
   <section class="panel">
     <div class="panel-head"><h2>Changes</h2></div>
@@ -110,7 +108,7 @@ const Changes = ({ of }: { of: StreamInfo["changes"] }) => (
       <table class="table">
         <thead><tr><th>Time</th><th>Key</th><th>Statement</th></tr></thead>
         <tbody>
-          {of.map((c, i) => <tr key={i}><td><Time at={c.time} /></td><td>{c.key ?? "–"}</td><td><pre class="wrap-text">{forPeople(c.statement)}</pre></td></tr>).reverse()}
+          {of.map((c, i) => <tr key={i}><td><Time at={c.time} /></td><td>{c.key ?? "–"}</td><td><pre class="wrap-text">{shownStatement(c.statement)}</pre></td></tr>).reverse()}
         </tbody>
       </table>
     </Wide>
@@ -134,8 +132,8 @@ export function Settings({ of }: { of: Resource<StreamInfo> }) {
             </dl>
           </section>
           <section class="panel">
-            <div class="panel-head"><h2>Definition</h2><span class="spring" /><Copy text={forPeople(info.settings.statement)} /></div>
-            <pre class="pad wrap-text">{forPeople(info.settings.statement)}</pre>
+            <div class="panel-head"><h2>Definition</h2><span class="spring" /><Copy text={shownStatement(info.settings.statement)} /></div>
+            <pre class="pad wrap-text">{shownStatement(info.settings.statement)}</pre>
           </section>
           {info.changes.length > 0 && <Changes of={info.changes} />}
           <section class="panel">

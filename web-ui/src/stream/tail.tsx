@@ -442,7 +442,7 @@ class Engine {
 
   private layout() {
     this.height = this.box.clientHeight;
-    this.rowPx = parseInt(getComputedStyle(this.box).getPropertyValue("--row"));
+    this.rowPx = parseInt(getComputedStyle(this.box).getPropertyValue("--row")) || this.rowPx; // none once it has left the page
     const wanted = Math.ceil(this.box.clientHeight / this.rowPx) + 3;
     while (this.rows.length < wanted) {
       const row = document.createElement("div");
