@@ -82,8 +82,8 @@ constexpr std::array command_words{
                  "  weir stream ls --prefix shop. -o json\n",
                  ""},
     CommandWords{"dead-letters", "resend STREAM",
-                 "  weir dead-letters resend access --where \"reason = 'wrong_type'\" --set status=200 --dry-run\n"
-                 "  weir dead-letters resend access             after the stream was changed\n",
+                 "  weir dead-letters resend access --set status=200 --dry-run\n"
+                 "  weir dead-letters resend access --where \"reason = 'check_failed'\"\n",
                  "Running it twice stores nothing twice. Exit code 7: some are still invalid, and stay as they are.\n"},
     CommandWords{
         "query", "ls | show NAME | save NAME 'STATEMENT' | rm NAME | run NAME",
@@ -305,7 +305,7 @@ std::vector<OptionInfo> options_of_parts(const std::vector<CommandInfo>& command
 
 std::string command_list(const std::vector<CommandInfo>& commands) {
     // These share a line, so that the list fits into 24.
-    constexpr auto minor = std::to_array<std::string_view>({"completion", "man", "version", "help"});
+    constexpr auto minor = std::to_array<std::string_view>({"inspect", "completion", "man", "version", "help"});
     std::vector<Line> lines;
     std::string others;
     for (const CommandInfo& command : commands) {

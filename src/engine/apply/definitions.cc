@@ -406,7 +406,8 @@ Status Applier::drop_stream(ObjectId id, bool with_views) {
                 "DELETE FROM _objects WHERE id = " + text + "; DELETE FROM _ends WHERE stream = " + text +
                 "; DELETE FROM _journals WHERE stream = " + text + "; DELETE FROM _known_ids WHERE stream = " + text +
                 "; DELETE FROM _counters WHERE stream = " + text + "; DELETE FROM _bad_times WHERE stream = " + text +
-                "; DELETE FROM _last_events WHERE stream = " + text + "; DELETE FROM _resent WHERE stream = " + text + "; DELETE FROM _changes WHERE stream = " + text);
+                "; DELETE FROM _last_events WHERE stream = " + text + "; DELETE FROM _resent WHERE stream = " + text +
+                "; DELETE FROM _changes WHERE stream = " + text);
         });
     }
     std::erase(touched_, &stream);

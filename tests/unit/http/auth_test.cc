@@ -120,7 +120,8 @@ TEST_CASE("every route x every role: 401, 403 or an answer") {
     options.rules.keys = three_keys();
     Door door(options);
     // From whom on each route answers. A route that is not listed here fails the test.
-    const std::map<RouteId, std::string> from{{RouteId::resend, "w"}, {RouteId::ingest, "w"},
+    const std::map<RouteId, std::string> from{{RouteId::resend, "w"},
+                                              {RouteId::ingest, "w"},
                                               {RouteId::sql, "r"},
                                               {RouteId::streams, "r"},
                                               {RouteId::stream, "r"},
@@ -201,7 +202,7 @@ TEST_CASE("a sender and a limited admin get only the routes that are listed for 
     ApiKey limited = key("l", Role::admin, "limited");
     limited.streams = sql::StreamScope::of({"shop_*"}).value();
     Authenticator auth({key("s", Role::sender, "sender"), limited}, metrics, clock);
-    const std::set<RouteId> of_a_stream{RouteId::ingest, RouteId::resend, RouteId::stream,    RouteId::events,
+    const std::set<RouteId> of_a_stream{RouteId::ingest, RouteId::resend,    RouteId::stream, RouteId::events,
                                         RouteId::event,  RouteId::histogram, RouteId::tail};
     const std::set<RouteId> filtered{RouteId::sql,        RouteId::streams,  RouteId::views, RouteId::view_tail,
                                      RouteId::socket,     RouteId::queries,  RouteId::query, RouteId::cluster,

@@ -1,0 +1,1 @@
+import{a}from"./shared-5.js";import{a as t,b as s}from"./shared-23.js";import{E as n,I as o,K as p}from"./shared-1.js";var r=Object.keys(a),i=()=>r.find(e=>e===o.value.get("span"))??"1h",c=()=>n(s,{name:"Time range",keys:"t",of:t(r),now:i(),set:e=>p({span:e==="1h"?void 0:e})});export{i as a,c as b};
