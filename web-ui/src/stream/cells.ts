@@ -12,7 +12,7 @@ export const layoutOf = (all: Field[], shown: Field[]): Layout => ({ shown, hidd
 
 // The grid's tracks, and the least width that they need.
 export function tracksOf({ shown }: Layout) {
-  const widths = shown.map((f) => Math.ceil(Math.max(f.chars, Math.min(f.name.length + 2, 24)) * 7.4) + (f.isMeasure ? 48 : 4));
+  const widths = shown.map((f) => Math.ceil(Math.max(f.chars, Math.min(f.name.length + 3.5, 24)) * 7.4) + (f.isMeasure ? 48 : 4));
   const tracks = shown.length === 0 ? "112px 104px minmax(0, 1fr)" : `112px ${widths.map((px) => `${px}px`).join(" ")} minmax(0, 1fr)`;
   return { "--tracks": tracks, "--least": `${widths.reduce((sum, px) => sum + px + 16, 240)}px` };
 }
