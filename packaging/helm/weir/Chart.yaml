@@ -1,0 +1,6 @@
+apiVersion: v2
+name: weir
+description: A cluster of Weirhouse, real-time data ingestion in one program
+type: application
+version: 0.1.0
+appVersion: "0.1.0"

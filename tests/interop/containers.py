@@ -1,0 +1,263 @@
+#!/usr/bin/env python3
+"""The Helm chart and the Compose file, without a container engine. usage: containers.py path/to/weir [name-part ...]
+
+helm and docker-compose render them. Each container then runs with the rendered command, environment, user and files in
+a root and a network namespace of its own, and the rendered probes ask it. Needs root, iproute2 and python3-yaml.
+"""
+import hashlib
+import json
+import os
+import re
+import shutil
+import subprocess
+import sys
+import tempfile
+import urllib.error
+import urllib.request
+from pathlib import Path
+
+ROOT = Path(__file__).resolve().parents[2]
+sys.path.insert(0, str(ROOT / "tests" / "system"))
+
+import harness  # noqa: E402
+import run as runner  # noqa: E402
+from harness import Skip, wait_for  # noqa: E402
+
+CHART = ROOT / "packaging/helm/weir"
+KEY, HEALTH_KEY, SECRET = "key-of-an-admin", "key-of-a-reader", "5" * 64
+KEYS = [f"{name}:{role}:{hashlib.sha256(key.encode()).hexdigest()}"
+        for name, role, key in (("ops", "admin", KEY), ("health", "reader", HEALTH_KEY))]
+
+
+def output(*command, **more):
+    return subprocess.run(command, stdout=subprocess.PIPE, text=True, check=True, **more).stdout
+
+
+def tool(name):
+    if shutil.which(name) is None:
+        raise Skip(f"{name} is not installed")
+    return name
+
+
+def image():
+    """The environment, user and command that the Dockerfile gives a container."""
+    lines = dict(re.findall(r"^(ENV|USER|ENTRYPOINT|CMD) (.*)$", (ROOT / "packaging/Dockerfile").read_text(), re.M))
+    env = dict(pair.split("=") for pair in lines["ENV"].split())
+    return env, lines["USER"], json.loads(lines["ENTRYPOINT"]), json.loads(lines["CMD"])
+
+
+class Container:
+    count = 0
+
+    def __init__(self, folder, host, env, user, command):
+        Container.count += 1
+        self.host, self.env, self.user, self.command, self.process = host, env, user, command, None
+        self.net, self.address = f"c{Container.count}", f"10.77.0.{Container.count + 1}"
+        self.root = Path(folder, self.net)
+        self.log = Path(folder, f"{self.net}.log")
+        libraries = re.findall(r"/\S+", subprocess.run(["ldd", harness.WEIR], capture_output=True, text=True).stdout)
+        for source, target in [(harness.WEIR, "/usr/bin/weir"), *zip(libraries, libraries)]:
+            self.path(target).parent.mkdir(parents=True, exist_ok=True)
+            shutil.copy(source, self.path(target))
+        for name in ("proc", "dev", "etc", "data"):
+            self.path(name).mkdir()
+        os.mknod(self.path("dev/null"), 0o020000, os.makedev(1, 3))
+        self.path("dev/null").chmod(0o666)
+        output("sh", "-ec", f"""
+            ip netns add {self.net}
+            ip link add {self.net} type veth peer name eth0 netns {self.net}
+            ip link set {self.net} master hub up
+            ip -n {self.net} address add {self.address}/24 dev eth0
+            ip -n {self.net} link set eth0 up
+            ip -n {self.net} link set lo up""")
+
+    def path(self, inside):
+        return self.root / inside.lstrip("/")
+
+    def inside(self, command):
+        enter = 'mount -t proc proc "$0/proc"; exec chroot --userspec="$USERSPEC" --groups= "$0" "$@"'
+        settings = [f"{name}={value}" for name, value in self.env.items()]
+        return ["ip", "netns", "exec", self.net, "env", "-i", f"PATH={os.environ['PATH']}", f"USERSPEC={self.user}",
+                *settings, "sh", "-ec", enter, str(self.root), *command]
+
+    def start(self):
+        with self.log.open("a") as log:
+            self.process = subprocess.Popen(self.inside(self.command), stdout=log, stderr=log)
+
+    def ask(self, path, body=None, host=None, key=KEY, port=8080):
+        """Status and body; status 0 if nothing answers."""
+        assert self.process.poll() is None, self.log.read_text()
+        headers = {**({"Authorization": f"Bearer {key}"} if key else {}), **({"Host": host} if host else {})}
+        request = urllib.request.Request(f"http://{self.address}:{port}{path}", body, headers)
+        try:
+            with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(request, timeout=30) as answer:
+                return answer.status, answer.read()
+        except urllib.error.HTTPError as refusal:
+            return refusal.code, refusal.read()
+        except OSError:
+            return 0, b""
+
+    def send(self, number, host=None):
+        event = json.dumps({"event_id": str(number)}).encode()
+        wait_for(lambda: self.ask("/v1/streams/s/events", event, host)[0] == 200, f"event {number} is stored", 60)
+
+    def count_events(self):
+        return json.loads(self.ask("/v1/sql", b'{"sql": "SELECT count(*) FROM s"}')[1])["rows"]
+
+    def cluster(self):
+        return json.loads(self.ask("/v1/cluster")[1])
+
+
+class Network:
+    """Containers with a folder for their roots. Leaving it ends them."""
+
+    def __enter__(self):
+        self.folder, self.containers = tempfile.mkdtemp(prefix="weir-containers-"), []
+        return self
+
+    def add(self, *arguments):
+        self.containers.append(Container(self.folder, *arguments))
+        return self.containers[-1]
+
+    def publish_names(self):
+        hosts = "".join(f"{one.address} {one.host}\n" for one in self.containers)
+        for one in self.containers:
+            one.path("etc/hosts").write_text(hosts)
+
+    def __exit__(self, failure, *_):
+        for one in self.containers:
+            if one.process:
+                one.process.kill()
+                one.process.wait()
+                if failure:
+                    print(f"--- {one.host}\n{one.log.read_text()[-2000:]}")
+        shutil.rmtree(self.folder)
+
+
+def render(*values):
+    import yaml
+    text = output(tool("helm"), "template", "shop", str(CHART), "--namespace", "data", *values)
+    return {(item["kind"], item["metadata"]["name"]): item["spec"] for item in yaml.safe_load_all(text) if item}
+
+
+def add_pod(network, stateful_set, number):
+    """Does what the kubelet does with the pod's template."""
+    name, pod = f"shop-{number}", stateful_set["template"]["spec"]
+    container, rights = pod["containers"][0], pod["securityContext"]
+    env, _, entry_point, _ = image()
+    for item in container["env"]:
+        assert "value" in item or item["valueFrom"] == {"fieldRef": {"fieldPath": "metadata.name"}}
+        env[item["name"]] = re.sub(r"\$\((\w+)\)", lambda found: env[found.group(1)], item.get("value", name))
+    made = network.add(f"{name}.{stateful_set['serviceName']}.data.svc.cluster.local", env,
+                       f"{rights['runAsUser']}:{rights['runAsGroup']}", entry_point + container["args"])
+    mounts = {mount["name"]: made.path(mount["mountPath"]) for mount in container["volumeMounts"]}
+    (mounts["data"] / "lost+found").mkdir(mode=0o700)
+    os.chown(mounts["data"], 0, rights["fsGroup"])
+    mounts["data"].chmod(0o2775)
+    (mounts["secret"] / "..data").mkdir(parents=True)
+    for entry, text in (("cluster.secret", SECRET), ("keys", "\n".join(KEYS))):
+        file = mounts["secret"] / "..data" / entry
+        file.write_text(text)
+        os.chown(file, 0, rights["fsGroup"])
+        file.chmod(pod["volumes"][0]["secret"]["defaultMode"])
+        (mounts["secret"] / entry).symlink_to(f"..data/{entry}")
+    return made
+
+
+def probe(stateful_set, pod, kind):
+    container = stateful_set["template"]["spec"]["containers"][0]
+    get = container[f"{kind}Probe"]["httpGet"]
+    port = next(port["containerPort"] for port in container["ports"] if port["name"] == get["port"])
+    return pod.ask(get["path"], key=None, port=port)[0]
+
+
+def test_the_chart_lets_pods_find_each_other_before_they_are_ready():
+    output(tool("helm"), "lint", "--strict", str(CHART))
+    objects = render()
+    assert objects["StatefulSet", "shop"]["podManagementPolicy"] == "Parallel"
+    assert objects["Service", objects["StatefulSet", "shop"]["serviceName"]]["publishNotReadyAddresses"] is True
+    assert objects["PodDisruptionBudget", "shop"]["maxUnavailable"] == 1
+    two = subprocess.run(["helm", "template", str(CHART), "--set", "replicas=2"], capture_output=True, text=True)
+    assert "replicas must be at least 3" in two.stderr
+
+
+def test_the_charts_pods_form_a_cluster_restart_in_turn_and_take_a_fourth():
+    stateful_set = render()["StatefulSet", "shop"]
+    with Network() as network:
+        def become_ready(*pods):
+            wait_for(lambda: all(probe(stateful_set, pod, "readiness") == 200 for pod in pods), "ready pods", 90)
+
+        pods = [add_pod(network, stateful_set, number) for number in range(stateful_set["replicas"])]
+        for pod in pods:
+            pod.start()
+        for pod in pods:  # DNS does not know the pods yet
+            wait_for(lambda: probe(stateful_set, pod, "startup") == 200, "the startup probe", 60)
+            assert (probe(stateful_set, pod, "liveness"), probe(stateful_set, pod, "readiness")) == (200, 503)
+        network.publish_names()
+        become_ready(*pods)
+        for number, pod in enumerate(reversed(pods)):
+            wait_for(lambda: pod.cluster()["highly_available"], "a highly available cluster", 60)
+            pod.process.terminate()
+            assert pod.process.wait(60) == 0
+            next(other for other in pods if other is not pod).send(number, host="shop.data.svc:8080")
+            pod.start()
+            become_ready(pod)
+        assert [pod.count_events() for pod in pods] == [[[3]]] * 3
+
+        fourth = add_pod(network, render("--set", "replicas=4")["StatefulSet", "shop"], 3)
+        network.publish_names()
+        fourth.start()
+        add = pods[0].inside(["/usr/bin/weir", "node", "add", "shop-3", "--api-key", KEY])
+        wait_for(lambda: subprocess.run(add, capture_output=True).returncode == 0, "weir node add", 60)
+        become_ready(fourth)
+        assert fourth.count_events() == [[3]]
+
+
+def test_the_compose_file_runs_a_cluster_that_survives_a_kill():
+    given = {"WEIR_CLUSTER_SECRET": SECRET, "WEIR_AUTH_KEYS": ",".join(KEYS), "WEIR_HEALTH_KEY": HEALTH_KEY}
+    rendered = output(tool("docker-compose"), "-f", str(ROOT / "packaging/compose.yaml"), "config", "--format", "json",
+                      env={**os.environ, **given})
+    services = json.loads(rendered)["services"]
+    env, user, entry_point, command = image()
+    with Network() as network:
+        nodes = [network.add(name, {**env, **service["environment"]}, user, entry_point + command)
+                 for name, service in services.items()]
+        network.publish_names()
+
+        def is_healthy(node):
+            kind, *check = services[node.host]["healthcheck"]["test"]
+            return kind == "CMD" and subprocess.run(node.inside(check), capture_output=True).returncode == 0
+
+        assert not is_healthy(nodes[0])
+        for node in nodes:
+            shutil.chown(node.path(services[node.host]["volumes"][0]["target"]), *map(int, user.split(":")))
+            node.start()
+        wait_for(lambda: all(map(is_healthy, nodes)) and nodes[0].cluster()["highly_available"], "healthy nodes", 90)
+        nodes[0].send(1)
+        nodes[0].process.kill()
+        nodes[0].process.wait()
+        nodes[1].send(2, host="n2:8080")
+        nodes[0].start()
+        wait_for(lambda: is_healthy(nodes[0]), "the node is healthy again", 60)
+        assert nodes[0].count_events() == [[2]]
+
+
+def main():
+    if len(sys.argv) < 2:
+        print(__doc__.split("\n")[0], file=sys.stderr)
+        return 2
+    if os.geteuid() != 0 or shutil.which("ip") is None:
+        print("SKIPPED containers: needs root and iproute2\n0 passed, 0 failed, 1 skipped")
+        return 0
+    if "CONTAINERS_ARE_ISOLATED" not in os.environ:
+        # In namespaces of its own, the test changes nothing of this machine's network, and reaches nothing beyond it.
+        prepare = """mkdir -p /run/netns; mount -t tmpfs none /run/netns; ip link set lo up
+            ip link add hub type bridge; ip address add 10.77.0.1/24 dev hub; ip link set hub up; exec "$@" """
+        os.execvpe("unshare", ["unshare", "--net", "--mount", "sh", "-ec", prepare, "sh", sys.executable, *sys.argv],
+                   {**os.environ, "CONTAINERS_ARE_ISOLATED": "1"})
+    harness.WEIR = os.path.abspath(sys.argv[1])
+    return runner.run_all([(name, test) for name, test in globals().items() if name.startswith("test_")], sys.argv[2:])
+
+
+if __name__ == "__main__":
+    sys.exit(main())
