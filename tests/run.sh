@@ -120,7 +120,7 @@ sanitizers() {
   build fuzz all && ctest_run fuzz && script "fuzz" python3 tests/fuzz/run.py build/fuzz --seconds 4 --runs 30000
   # Where threads meet; the other rooms have none of their own. The preset leaves out tests that are [one-thread], or [large]:
   # megabytes take minutes there, and smaller tests go the same ways.
-  local threads=(os_test tls_test obs_test query_test cluster_test shard_test intake_test tcp_test http_test)
+  local threads=(os_test tls_test net_test obs_test query_test cluster_test shard_test intake_test feed_test tcp_test http_test)
   build tsan "${threads[@]}" && ctest_run tsan -R "^($(IFS='|'; echo "${threads[*]}"))\$"
 }
 
