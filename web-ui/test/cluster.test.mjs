@@ -57,6 +57,7 @@ test("three nodes; then the leader is killed; then another one", async () => {
   await visit(page, "/");
   await page.locator(".headline.warn").getByText(`${leader} is away.`).waitFor();
   await visit(page, "/streams");
+  await page.getByRole("heading", { name: "Streams" }).waitFor();
   await page.locator(".banner.warn").getByText(`${leader} is away.`).waitFor();
   await accessible(page);
   await shot(page, "cluster-banner");
