@@ -35,7 +35,10 @@ SHARED_STATEMENTS = [
     "ALTER STREAM {}typed ADD COLUMN later TEXT DEFAULT 'none'",
 ]
 # Only the new program knows these. They must wait for format 3.
-NEW_STATEMENTS: list[str] = []
+NEW_REQUESTS: list[tuple[str, str, dict[str, object]]] = [
+    ("PUT", "/v1/dashboards/board", {"title": "Board", "tiles": [{"title": "One", "sql": "SELECT 1"}]}),
+    ("PUT", "/v1/queries/shown", {"sql": "SELECT 1", "display": {"unit": "ms"}}),
+]
 
 JSON_EVENTS = """\
 {"id":"a","n":1,"price":1.5,"ok":true,"note":"x","ts":"2024-05-01T10:00:00Z"}
@@ -109,15 +112,19 @@ def use_everything(server: Server, prefix: str) -> list[str]:
             f"SELECT name, sql, description, created_at FROM sys.queries WHERE name LIKE '{prefix}%'"]
 
 
+def use_new_features(server: Server, prefix: str) -> Iterator[tuple[int, dict[str, str], bytes]]:
+    for method, path, body in NEW_REQUESTS:
+        yield server.request(method, path, json.dumps(body).replace("{}", prefix), {"Content-Type": "application/json"})
+
+
 def new_features_wait(server: Server, prefix: str) -> None:
-    for statement in NEW_STATEMENTS:
-        status, headers, body = server.sql_answer(statement.replace("{}", prefix))
-        assert status == 503 and "retry-after" in headers and b"needs data format 3" in body, (statement, status, body)
+    for status, headers, body in use_new_features(server, prefix):
+        assert status == 503 and "retry-after" in headers and b"needs data format 3" in body, (status, body)
 
 
 def new_features_work(server: Server, prefix: str) -> None:
-    for statement in NEW_STATEMENTS:
-        server.sql(statement.replace("{}", prefix))
+    for status, _, body in use_new_features(server, prefix):
+        assert status == 200, (status, body)
 
 
 def old_program_refuses(data: str, backup: str) -> None:
