@@ -1,9 +1,9 @@
-// Cost of the hot path from decoded columns to window rows, in ns a row: store::Expression and stream::Tumble.
+// Cost of the hot path from decoded columns to window rows, in ns a row: store::Expression and stream::Operator.
 // Not a test: run it by hand, on a quiet machine. It prints the thread's CPU time, the best of several rounds.
 #include "base/prng.h"
 #include "record/columns.h"
 #include "store/expression.h"
-#include "stream/tumble.h"
+#include "stream/aggregation.h"
 
 #include <catch2/catch_test_macros.hpp>
 
@@ -100,13 +100,13 @@ void expression(const record::Schema& schema, const std::vector<record::ColumnBa
 }
 
 void tumble(const char* what, const record::Schema& schema, const std::vector<record::ColumnBatch>& input,
-            const stream::TumblePlan& plan) {
+            const stream::AggregationPlan& plan) {
     std::vector<std::uint32_t> rows(rows_per_batch);
     for (std::size_t i = 0; i < rows.size(); ++i)
         rows[i] = static_cast<std::uint32_t>(i);
     report(what, [&] {
         const auto state = stream::make_memory_store();
-        auto view = stream::Tumble::open(schema, plan, *state, "v");
+        auto view = stream::open_aggregation(schema, plan, *state, "v");
         REQUIRE(view);
         std::vector<stream::LateRow> late;
         std::int64_t offset = 0;
@@ -140,15 +140,15 @@ TEST_CASE("cost of expressions and windows") {
     });
 
     using stream::Aggregate;
-    using Kind = stream::TumbleKey::Kind;
-    stream::TumblePlan plan;
-    plan.size_ms = 3'600'000;
+    using Kind = stream::GroupTerm::Kind;
+    stream::AggregationPlan plan;
+    plan.windows.size = 3'600'000;
     plan.lateness_ms = 7LL * 86'400'000;
     plan.delay_ms = 1'800'000;
     plan.keys = {{Kind::window_start, {}}, {Kind::input, {0, ""}}};
     plan.aggregates = {{Aggregate::count_star, {}}, {Aggregate::sum, {1, ""}}};
     tumble("tumble  window, status: count(*), sum(bytes)", schema, input, plan);
-    stream::TumblePlan other = plan;
+    stream::AggregationPlan other = plan;
     other.aggregates.push_back({Aggregate::max, {2, ""}});
     other.aggregates.push_back({Aggregate::avg, {2, ""}});
     tumble("tumble  the same with max(price), avg(price)", schema, input, other);

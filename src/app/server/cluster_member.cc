@@ -168,7 +168,8 @@ Status ClusterMember::connect(bool is_empty, cluster::Listener listener, Clock& 
                 const auto present = names_.snapshot();
                 return std::ranges::count(present->loose, id, &apply::Definitions::Loose::id) > 0 ||
                        std::any_of(present->views.begin(), present->views.end(), [id](const auto& view) {
-                           return view.value->id == id && view.value->state != "live";
+                           return view.value->replacement == id ||
+                                  (view.value->id == id && view.value->state != "live");
                        });
             },
         .finish_statements = [this] { names_.finish_abandoned(); },

@@ -111,7 +111,7 @@ Status Applier::apply(log::Committed&& committed) {
     if (applied_ == rows_index_) {
         // SQLite holds everything up to here already.
         for (auto& [id, view] : views_) {
-            if (view->tumble) view->tumble->discard_dirty_rows();
+            if (view->op) view->op->discard_dirty_rows();
         }
     }
     return held_bytes_ >= flush_bytes ? flush_logs() : Status();
@@ -131,7 +131,8 @@ Status Applier::look_ahead(const log::Committed& entry) {
         });
     };
     for (auto& [id, view] : views_) {
-        if (!view->build || view->stopped() || !is_dropped(*view)) continue;
+        // Whether a replacement has stopped decides what "view live" does, so only the log may stop one.
+        if (!view->build || view->stopped() || view->replaces != nullptr || !is_dropped(*view)) continue;
         set_stopped(*view, "it is being dropped");
         unsettled_ = true;
     }
@@ -268,27 +269,28 @@ Status Applier::feed_view(View& view, PartitionNo partition, std::int64_t base_o
     if (view.stopped()) return {};
     if (view.first_ms == INT64_MAX) view.first_ms = append_ms;
     // A new group has its keys and aggregates, each about as long as the event; expressions may make more of it.
-    const std::size_t texts = view.plan.tumble.keys.size() + view.plan.tumble.aggregates.size();
+    const std::size_t texts = view.plan.aggregation.keys.size() + view.plan.aggregation.aggregates.size();
     const std::size_t group_bytes =
-        256 + view.tumble->group_bytes() + texts * (columns.bytes.size() / std::max<std::size_t>(columns.rows, 1));
+        (256 + view.op->group_bytes() + texts * (columns.bytes.size() / std::max<std::size_t>(columns.rows, 1))) *
+        static_cast<std::size_t>(view.plan.aggregation.windows.per_event_max());
     std::size_t rows_a_step = std::max<std::size_t>(fed_bytes_max / group_bytes, 1);
     std::size_t from = 0;
     do {
-        const std::uint64_t dirty_before = view.tumble->dirty_bytes();
+        const std::uint64_t dirty_before = view.op->dirty_bytes();
         stream::PartitionRows input;
         input.partition = partition;
         input.base_offset = base_offset + static_cast<std::int64_t>(from);
         input.columns = &columns;
         input.rows = rows.subspan(from, std::min(rows_a_step, rows.size() - from));
         input.append_time_ms = append_ms;
-        const auto done = view.tumble->process(input, view.late);
+        const auto done = view.op->process(input, view.late);
         if (!done && done.error().code == Errc::overloaded) {
             rows_a_step = (input.rows.size() + 1) / 2;
             continue;
         }
         view.changed = view.touched = true;
         TRY(done);
-        const std::uint64_t dirty = view.tumble->dirty_bytes();
+        const std::uint64_t dirty = view.op->dirty_bytes();
         fed_bytes_ += std::max<std::uint64_t>(input.rows.size() * group_bytes, dirty - std::min(dirty, dirty_before));
         if (fed_bytes_ >= fed_bytes_max) TRY(spill_views());
         from += input.rows.size();
@@ -299,7 +301,7 @@ Status Applier::feed_view(View& view, PartitionNo partition, std::int64_t base_o
 // After an index was fed whole, so that a view closes windows at the same place live, in a replay and in a build.
 void Applier::fit_view(View& view) {
     if (view.stopped()) return;
-    const auto had = view.tumble->fit();
+    const auto had = view.op->fit();
     if (!had) return stop_view(view, had.error().detail + "; DROP it and CREATE it with fewer groups");
     if (had.value().empty() || std::exchange(view.is_at_limit, true)) return;
     obs::log(obs::Level::warning, "view_at_limit",
@@ -319,22 +321,19 @@ Status Applier::keep_late(View& view, std::string_view bytes) {
     record::Record record;
     std::size_t next = 0;
     while (next < late.size() && TRY(records.next(record))) {
-        while (next < late.size() && late[next].offset == record.offset) {
-            PendingLate row;
-            row.view = &view;
-            row.partition = late[next].partition;
-            row.offset = record.offset;
-            row.window_start_ms = late[next].window_start_ms;
-            row.event_time_ms = late[next].event_time_ms;
-            row.raw = std::string(record.value);
-            late_bytes_ += row.raw.size() + sizeof(PendingLate);
-            late_.push_back(std::move(row));
-            next++;
+        if (late[next].offset != record.offset) continue;
+        const stream::LateRow& missed = late[next++];
+        std::int64_t start_ms = missed.window_start_ms;
+        for (std::uint32_t i = 0; i < missed.windows;
+             i++, start_ms = view.plan.aggregation.windows.next_start_ms(start_ms)) {
+            late_.push_back(
+                {&view, missed.partition, record.offset, start_ms, missed.event_time_ms, std::string(record.value)});
+            late_bytes_ += record.value.size() + sizeof(PendingLate);
+            // There may be any number of them: they go to SQLite's open transaction, not to memory.
+            if (late_bytes_ >= late_bytes_max) TRY(spill_late());
         }
     }
     if (next != late.size()) return Error{Errc::corrupt, "a late record is not in its batch"};
-    // A build over a long log may find any number of them: they go to SQLite's open transaction, not to memory.
-    if (late_bytes_ >= late_bytes_max) TRY(spill_late());
     return {};
 }
 
@@ -350,13 +349,13 @@ Status Applier::spill_views() {
     checkpoint_wanted_ = true;
     if (writes_rows()) TRY(begin_rows());
     for (auto& [id, view] : views_) {
-        if (!view->tumble) continue;
+        if (!view->op) continue;
         if (writes_rows()) {
             if (view->touched) TRY(write_view_rows(*view));
         } else if (!view->build) {
-            view->tumble->discard_dirty_rows();
+            view->op->discard_dirty_rows();
         }
-        auto spilled = view->tumble->spill(drafts_);
+        auto spilled = view->op->spill(drafts_);
         // What cannot be written stays in memory; LMDB calls a full disk by other names, too.
         if (!spilled && spilled.error().code == Errc::corrupt) return spilled;
     }
@@ -446,14 +445,15 @@ Status Applier::apply_view_live(View& view) {
     TRY(flush_logs());
     while (!TRY(feed_build(view, stream, INT64_MAX))) {
     }
-    view.tumble->release_rows();  // what it was made from is shown at once
+    view.op->release_rows();  // what it was made from is shown at once
     view.changed = view.touched = true;
     view.build.reset();
     count_builds();
     if (!view.stopped()) view.state = "live";
     view.state_changed = true;
-    tell_view(view);
     touch(stream);
+    if (view.replaces != nullptr) return finish_replacement(view);
+    tell_view(view);
     return {};
 }
 
@@ -462,7 +462,7 @@ Status Applier::apply_tick(Stream& stream, std::int64_t append_ms) {
     stream.told_due_ms = INT64_MIN;  // the next one is told in any case
     for (auto* view : stream.views) {
         if (view->build || view->stopped()) continue;
-        tick_view(*view->tumble, view->plan.tumble, view->arrivals(stream), stream.def->schema.idle_after_ms,
+        tick_view(*view->op, view->plan.aggregation, view->arrivals(stream), stream.def->schema.idle_after_ms,
                   append_ms);
         view->changed = view->touched = true;
     }
@@ -493,7 +493,7 @@ Status Applier::apply_flush(View& view) {
         for (const log::SegmentState& segment : partition->state().segments)
             highest_ms = std::max(highest_ms, segment.max_time_ms);
     }
-    flush_view(*view.tumble, view.plan.tumble, highest_ms);
+    flush_view(*view.op, view.plan.aggregation, highest_ms);
     view.changed = view.touched = true;
     touch(stream);
     return {};
@@ -507,7 +507,7 @@ void Applier::tell_needs(Stream& stream) {
     for (const auto* view : stream.views) {
         keep = keep || view->build;
         if (view->build || view->stopped()) continue;
-        due_ms = std::min(due_ms, tick_due_ms(*view->tumble, view->plan.tumble, view->arrivals(stream),
+        due_ms = std::min(due_ms, tick_due_ms(*view->op, view->plan.aggregation, view->arrivals(stream),
                                               stream.def->schema.idle_after_ms));
     }
     if (due_ms != INT64_MAX && stream.last_tick_ms != INT64_MIN)
@@ -757,7 +757,7 @@ void Applier::hold_readers(bool hold) {
 std::uint64_t Applier::dirty_bytes() const {
     std::uint64_t bytes = 0;
     for (const auto& [id, view] : views_)
-        bytes += view->tumble ? view->tumble->dirty_bytes() : 0;
+        bytes += view->op ? view->op->dirty_bytes() : 0;
     return bytes;
 }
 
@@ -851,11 +851,12 @@ Status Applier::begin_checkpoint() {
     for (auto& [id, view] : views_) {
         if (!view->changed) continue;
         view->changed = false;
-        if (view->tumble) TRY(view->tumble->collect_checkpoint(changes));
-        TRY(changes.add({object_key('v', id), ViewRecord{view->stream, view->name, view->statement, view->created_at_ms,
-                                                         view->state, view->build ? view->build->cursor() : LogIndex(0),
-                                                         view->has_one_delay, view->first_ms, view->engines}
-                                                  .encode()}));
+        if (view->op) TRY(view->op->collect_checkpoint(changes));
+        TRY(changes.add({object_key('v', id),
+                         ViewRecord{view->stream, view->name, view->statement, view->created_at_ms, view->state,
+                                    view->build ? view->build->cursor() : LogIndex(0), view->has_one_delay,
+                                    view->first_ms, view->engines, view->replaces != nullptr}
+                             .encode()}));
     }
     for (const auto& id : catalog_changed_) {
         if (auto it = catalog_.find(id); it != catalog_.end())
@@ -912,7 +913,7 @@ void Applier::checkpoint_done(CheckpointDone&& done) {
     counters_.checkpoint_us.fetch_add(static_cast<std::uint64_t>(clock_.monotonic_us() - last_checkpoint_us_),
                                       std::memory_order_relaxed);
     for (auto& [id, view] : views_) {
-        if (view->tumble) view->tumble->checkpoint_done();
+        if (view->op) view->op->checkpoint_done();
     }
     unlink_later(done.replaced_runs);
     for (auto& result : done.streams) {

@@ -241,6 +241,7 @@ class Applier {
     Status define_view(const log::DefineView& define, std::int64_t append_ms);
     View* view_named(const std::string& name) const;
     Status check_replaceable(const View& view, const Stream& stream, const sql::CreateView& create) const;
+    Status finish_replacement(View& view);
     Status drop_stream(ObjectId id, bool with_views);
     Status drop_view(ObjectId id);
     void record_change(ObjectId stream, const std::string& object, const log::Author& author);  // definitions.cc

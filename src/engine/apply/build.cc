@@ -98,12 +98,12 @@ Status Applier::Build::feed_record(Applier& applier, View& view, Stream& stream,
         case log::JournalKind::tick:
             arrivals_.first_ms = stream.arrivals.first_ms;  // retention may have taken the record that it was
             arrivals_.leaps = stream.arrivals.leaps;
-            tick_view(*view.tumble, view.plan.tumble, arrivals_, stream.def->schema.idle_after_ms,
+            tick_view(*view.op, view.plan.aggregation, arrivals_, stream.def->schema.idle_after_ms,
                       record.append_time_ms);
             return {};
         case log::JournalKind::flush:
             if (!record.batches.empty() && record.batches[0].base_offset == static_cast<std::int64_t>(view.id.packed()))
-                flush_view(*view.tumble, view.plan.tumble);
+                flush_view(*view.op, view.plan.aggregation);
             return {};
         case log::JournalKind::data:
             break;

@@ -161,6 +161,7 @@ std::string ViewRecord::encode() const {
     out.u8(has_one_delay ? 1 : 0);
     out.i64(first_ms);
     out.bytes(engines);
+    if (is_replacement) out.u8(1);
     return bytes;
 }
 
@@ -176,6 +177,7 @@ Result<ViewRecord> ViewRecord::decode(std::string_view bytes) {
     record.has_one_delay = in.u8() != 0;
     record.first_ms = in.i64();
     if (in.ok() && !in.at_end()) record.engines = std::string(in.bytes());
+    if (in.ok() && !in.at_end()) record.is_replacement = in.u8() != 0;
     if (!in.ok() || !in.at_end()) return Error{Errc::corrupt, "a view's record in the checkpoint is malformed"};
     return record;
 }

@@ -8,7 +8,7 @@
 //   "v" id(8, big)     a view: definition, state (ViewRecord)
 //   "c" id(8, big)     a catalog entry (CatalogRecord)
 //   "k" ..., "q" ...   a catalog object (object_store.h)
-//   "o" id(8, big) ... a view's operator state (stream::Tumble)
+//   "o" id(8, big) ... a view's operator state (stream::Operator)
 #pragma once
 
 #include "base/format.h"
@@ -92,6 +92,7 @@ struct ViewRecord {
     std::int64_t first_ms = INT64_MIN;
     // The versions of SQLite that evaluated its expressions, oldest first: "3.40.1, 3.46.1". "" in records of before.
     std::string engines = {};
+    bool is_replacement = false;  // it is being built, and another view still has its name. Format 3
     std::string encode() const;
     static Result<ViewRecord> decode(std::string_view bytes);
 };

@@ -200,9 +200,9 @@ Status Applier::alter_stream(Stream& stream, const log::DefineStream& define) {
         view->has_one_delay = view->has_one_delay && !times_change;
         view->changed = true;
         view->touched = view->touched || times_change;
-        if (view->plan.tumble.delay_ms == schema.delay_ms) continue;
-        view->plan.tumble.delay_ms = schema.delay_ms;
-        if (view->tumble) view->tumble->set_delay(schema.delay_ms);
+        if (view->plan.aggregation.delay_ms == schema.delay_ms) continue;
+        view->plan.aggregation.delay_ms = schema.delay_ms;
+        if (view->op) view->op->set_delay(schema.delay_ms);
     }
     stream.told_due_ms = INT64_MIN;  // ticks may be due at other times
     touch(stream);
@@ -246,19 +246,19 @@ Applier::View* Applier::view_named(const std::string& name) const {
 
 // OR REPLACE makes the rows again from the log. Where the log no longer holds what rows were made of, they would go.
 Status Applier::check_replaceable(const View& view, const Stream& stream, const sql::CreateView& create) const {
-    const std::string what_to_do =
-        ". DROP MATERIALIZED VIEW " + view.name + " and create it again if you no longer need them";
     for (std::size_t p = 0; p < stream.partitions.size(); p++) {
         const auto& log = *stream.partitions[p];
-        if (log.start_offset() > 0) {
+        if (log.start_offset() > 0 && !create.from_retained) {
             return Error{Errc::conflict, "OR REPLACE recomputes the rows of view " + view.name +
                                              " from the events, and RETAIN has removed some of them (partition " +
                                              std::to_string(p) + " of " + stream.def->name + " begins at offset " +
-                                             std::to_string(log.start_offset()) + "): rows would be lost" + what_to_do};
+                                             std::to_string(log.start_offset()) +
+                                             "): rows would be lost. Add FROM RETAINED if you no longer need them"};
         }
         if (create.from_now && log.end_offset() > 0) {
             return Error{Errc::conflict, "OR REPLACE with FROM NOW: the rows of the events in " + stream.def->name +
-                                             " would be lost" + what_to_do};
+                                             " would be lost. DROP MATERIALIZED VIEW " + view.name +
+                                             " and create it again if you no longer need them"};
         }
     }
     return {};
@@ -273,7 +273,18 @@ Status Applier::define_view(const log::DefineView& define, std::int64_t append_m
     auto planned = plan_view(*it->second->def, create);
     if (!planned) return planned.error();
 
-    const View* replaced = create.or_replace ? view_named(define.name) : nullptr;
+    const auto mark_defined = [&] {
+        const auto entry = catalog_.find(define.id);
+        if (entry == catalog_.end() || std::exchange(entry->second.was_defined, true)) return;
+        catalog_changed_.push_back(define.id);
+    };
+    View* replaced = create.or_replace ? view_named(define.name) : nullptr;
+    if (replaced != nullptr && replaced->replacement != nullptr && replaced->statement == sql::definition(create)) {
+        // Back to the definition that is still running. Its catalog entry goes as that of a dropped view does.
+        mark_defined();
+        record_change(define.stream, define.name, define.author);
+        return drop_view(replaced->replacement->id);
+    }
     if (replaced != nullptr) TRY(check_replaceable(*replaced, *it->second, create));
 
     auto view = std::make_unique<View>();
@@ -284,17 +295,27 @@ Status Applier::define_view(const log::DefineView& define, std::int64_t append_m
     view->created_at_ms = append_ms;
     if (create.from_now) view->first_ms = INT64_MAX;
     view->plan = std::move(planned).value();
-    view->plan.tumble.groups_max = options_.groups_max;
-    view->plan.tumble.shared_cache = view_cache_;
+    view->plan.aggregation.groups_max = options_.groups_max;
+    view->plan.aggregation.shared_cache = view_cache_;
     view->touched = true;
-    auto tumble = stream::Tumble::open(it->second->def->schema, view->plan.tumble, drafts_, object_key('o', define.id));
-    if (!tumble) return tumble.error();
-    view->tumble = std::move(tumble).value();
-    if (replaced != nullptr) TRY(drop_view(replaced->id));
+    auto op =
+        stream::open_aggregation(it->second->def->schema, view->plan.aggregation, drafts_, object_key('o', define.id));
+    if (!op) return op.error();
+    view->op = std::move(op).value();
     // Over a stream without events there is nothing to build, and every replica sees that at this entry.
     const bool building =
         !create.from_now && std::any_of(it->second->partitions.begin(), it->second->partitions.end(),
                                         [](const auto& log) { return log->end_offset() > log->start_offset(); });
+    // The old view goes on answering during the build, unless it has no rows to show yet.
+    const bool stands_by = building && replaced != nullptr && !replaced->build && present_.format >= Format::v3;
+    if (stands_by) {
+        if (replaced->replacement != nullptr) TRY(drop_view(replaced->replacement->id));
+        replaced->replacement = view.get();
+        replaced->replacement_failure.clear();
+        view->replaces = replaced;
+    } else if (replaced != nullptr) {
+        TRY(drop_view(replaced->id));
+    }
     if (building) {
         view->state = "building";
         view->build = std::make_shared<Build>(LogIndex(0), it->second->partitions.size());
@@ -304,10 +325,7 @@ Status Applier::define_view(const log::DefineView& define, std::int64_t append_m
     it->second->views.push_back(&present);
     count_builds();
     touch(*it->second);
-    if (auto entry = catalog_.find(define.id); entry != catalog_.end() && !entry->second.was_defined) {
-        entry->second.was_defined = true;
-        catalog_changed_.push_back(define.id);
-    }
+    mark_defined();
     if (writes_rows()) {
         std::string columns = "_k BLOB PRIMARY KEY NOT NULL";
         for (std::size_t i = 0; i < present.plan.columns.size(); i++) {
@@ -326,7 +344,7 @@ Status Applier::define_view(const log::DefineView& define, std::int64_t append_m
         // By value: the view may be dropped again before the next row commit.
         const bool counts_rows = !present.plan.row_per_group;
         row_changes_.push_back([this, define, statement = present.statement, append_ms, columns, by_key, building,
-                                counts_rows]() -> Status {
+                                counts_rows, stands_by, window = create.window.kind]() -> Status {
             TRY(database_->exec(
                 "CREATE TABLE IF NOT EXISTS " + store::quote_name(view_table(define.id)) + "(" + columns +
                 ") WITHOUT ROWID; CREATE TABLE IF NOT EXISTS " + store::quote_name(late_table(define.id)) +
@@ -339,17 +357,24 @@ Status Applier::define_view(const log::DefineView& define, std::int64_t append_m
                                     store::quote_name(table) + "(" + by_key + ")"));
             }
             if (counts_rows) TRY(database_->exec(row_count_triggers(define.id)));
+            if (window != sql::WindowKind::tumble) {
+                TRY(database_->exec("INSERT OR REPLACE INTO _view_windows VALUES (" +
+                                    std::to_string(define.id.packed()) +
+                                    (window == sql::WindowKind::hop ? ", 'hop')" : ", NULL)")));
+            }
+            const std::string name = stands_by ? replacement_name(define.name) : define.name;
             auto insert =
                 TRY(database_->prepare("INSERT OR REPLACE INTO _objects(id, kind, name, stream, version, statement, "
                                        "created_at, state, progress) "
-                                       "VALUES (?1, 'view', ?2, ?3, 1, ?4, ?5, ?6, ?7)"));
+                                       "VALUES (?1, ?8, ?2, ?3, 1, ?4, ?5, ?6, ?7)"));
             insert->bind(1, store::Value::of(static_cast<std::int64_t>(define.id.packed())));
-            insert->bind(2, store::Value::of(std::string_view(define.name)));
+            insert->bind(2, store::Value::of(std::string_view(name)));
             insert->bind(3, store::Value::of(static_cast<std::int64_t>(define.stream.packed())));
             insert->bind(4, store::Value::of(std::string_view(statement)));
             insert->bind(5, store::Value::of(append_ms));
             insert->bind(6, store::Value::of(std::string_view(building ? "building" : "live")));
             insert->bind(7, store::Value::of(building ? 0.0 : 1.0));
+            insert->bind(8, store::Value::of(std::string_view(stands_by ? "replacement" : "view")));
             TRY(insert->step());
             return {};
         });
@@ -359,10 +384,40 @@ Status Applier::define_view(const log::DefineView& define, std::int64_t append_m
     return {};
 }
 
+// At its entry "view live" a replacement takes the name, unless its build has stopped. No statement waits for this
+// entry, so the catalog entry of the view that goes is removed here too.
+Status Applier::finish_replacement(View& view) {
+    View& old = *view.replaces;
+    const bool has_failed = view.stopped();
+    const ObjectId gone = has_failed ? view.id : old.id;
+    if (has_failed) {
+        old.replacement_failure = "the new definition of " + old.name + " " + view.state + ". The old view stays";
+        record_change(old.stream, old.name, {"", "-- " + old.replacement_failure});
+    } else {
+        old.replacement = view.replaces = nullptr;
+    }
+    TRY(drop_view(gone));
+    drop_catalog(gone);
+    if (has_failed) return {};
+    if (writes_rows()) {
+        row_changes_.push_back([this, id = view.id, name = view.name] {
+            return database_->exec("UPDATE _objects SET kind = 'view', name = " + store::quote_text(name) +
+                                   " WHERE id = " + std::to_string(id.packed()));
+        });
+    }
+    tell_view(view);
+    return {};
+}
+
 Status Applier::drop_view(ObjectId id) {
     const auto it = views_.find(id);
     if (it == views_.end()) return {};
     View& view = *it->second;
+    if (view.replacement != nullptr) TRY(drop_view(view.replacement->id));
+    if (view.replaces != nullptr) {
+        view.replaces->replacement = nullptr;
+        tell_view(*view.replaces);
+    }
     const ObjectId of = view.stream;
     if (auto stream = streams_.find(view.stream); stream != streams_.end()) std::erase(stream->second->views, &view);
     std::erase_if(late_, [&](const auto& row) { return row.view == &view; });
@@ -375,7 +430,7 @@ Status Applier::drop_view(ObjectId id) {
                 "DROP TABLE IF EXISTS " + store::quote_name(view_table(id)) + "; DROP TABLE IF EXISTS " +
                 store::quote_name(late_table(id)) + "; DELETE FROM _objects WHERE id = " + text +
                 "; DELETE FROM _views WHERE view = " + text + "; DELETE FROM _watermarks WHERE view = " + text +
-                "; DELETE FROM _windows WHERE view = " + text);
+                "; DELETE FROM _windows WHERE view = " + text + "; DELETE FROM _view_windows WHERE view = " + text);
         });
     }
     tell_gone(id, view.name);
@@ -392,7 +447,7 @@ Status Applier::drop_stream(ObjectId id, bool with_views) {
     if (!stream.views.empty() && !with_views) {
         std::vector<std::string> names;
         for (const auto* view : stream.views)
-            names.push_back(view->name);
+            if (view->replaces == nullptr || view->replaces->stream != id) names.push_back(view->name);
         return Error{Errc::conflict, sql::depends_text(stream.def->name, std::move(names))};
     }
     while (!stream.views.empty())
@@ -446,8 +501,14 @@ void Applier::tell_stream(const record::StreamPtr& stream) {
 }
 
 void Applier::tell_view(const View& view) {
-    present_.views.put(view.name, std::make_shared<ViewDefinition>(
-                                      ViewDefinition{view.id, view.name, view.stream, view.statement, view.state}));
+    const View& named = view.replaces != nullptr ? *view.replaces : view;
+    ViewDefinition told{named.id, named.name, named.stream, named.statement, named.state};
+    if (named.replacement != nullptr) {
+        told.replacement = named.replacement->id;
+        told.replacement_statement = named.replacement->statement;
+    }
+    told.replacement_failure = named.replacement_failure;
+    present_.views.put(named.name, std::make_shared<ViewDefinition>(std::move(told)));
     loose_.erase(view.id);
     definitions_changed_ = true;
 }

@@ -24,6 +24,10 @@ struct ViewDefinition {
     ObjectId stream;
     std::string statement;
     std::string state;  // "live", "building", "stopped: ..."
+    // What CREATE OR REPLACE is building to take its place. Null id: nothing.
+    ObjectId replacement = {};
+    std::string replacement_statement = {};
+    std::string replacement_failure = {};  // why the last one stopped; forgotten at a restart
 };
 using ViewPtr = std::shared_ptr<const ViewDefinition>;
 

@@ -10,8 +10,8 @@
 #include "record/batch.h"
 #include "record/time.h"
 #include "sql/statement.h"
+#include "stream/aggregation.h"
 #include "stream/state_store.h"
-#include "stream/tumble.h"
 
 #include <algorithm>
 #include <array>
@@ -31,6 +31,7 @@ using store::ValueType;
 constexpr std::uint64_t state_map_bytes = 64ull << 30;  // reserved, not used
 constexpr std::uint64_t spill_dirty_bytes = 64ull << 20;
 constexpr std::uint64_t rows_a_commit = 100'000;
+constexpr std::int64_t groups_a_step = 100'000;  // that the operator is asked to update at once
 constexpr std::size_t shown_bytes_max = 60;
 
 bool same(const Value& a, const Value& b) {
@@ -93,7 +94,7 @@ class Recompute {
         TRY(plan());
         if (!found_.why_not.empty()) return std::move(found_);
         state_ = TRY(stream::open_lmdb(input_.spill_dir + "/state", state_map_bytes));
-        tumble_ = TRY(stream::Tumble::open(schema_, plan_.tumble, *state_, "o"));
+        op_ = TRY(stream::open_aggregation(schema_, plan_.aggregation, *state_, "o"));
         rows_ = TRY(store::Database::open(input_.spill_dir + "/rows.db", {}));
         TRY(make_table("due"));
         TRY(make_table("held"));
@@ -104,7 +105,7 @@ class Recompute {
         TRY(feed_all());
         if (!found_.why_not.empty()) return std::move(found_);
         TRY(take_rows("due"));
-        tumble_->release_rows();
+        op_->release_rows();
         TRY(take_rows("held"));
         TRY(remove_old_rows());
         TRY(rows_->commit(false));
@@ -144,7 +145,7 @@ class Recompute {
     record::Schema schema_;
     ViewPlan plan_;
     std::unique_ptr<stream::StateStore> state_;
-    std::unique_ptr<stream::Tumble> tumble_;
+    std::unique_ptr<stream::Operator> op_;
     std::unique_ptr<store::Database> rows_;
     std::unique_ptr<store::Statement> is_held_;
     std::uint64_t written_ = 0;
@@ -205,13 +206,12 @@ Status Recompute::feed_all() {
         // What the journal itself no longer has was appended before.
         if (std::exchange(is_first, false) && is_cut()) cut_append_ms_ = record->append_time_ms;
         TRY(feed_record(*record));
-        TRY(spill());
     }
 }
 
 // As apply does after each entry.
 void Recompute::fit() {
-    const auto had = tumble_->fit();
+    const auto had = op_->fit();
     if (!had) found_.why_not = had.error().detail;
 }
 
@@ -219,7 +219,7 @@ void Recompute::fit() {
 Status Recompute::remove_old_rows() {
     for (const char* table : {"due", "held"}) {
         const auto remove = TRY(rows_->prepare("DELETE FROM " + std::string(table) + " WHERE _k < ?1"));
-        const std::string key = stream::row_key_from(tumble_->removed_before_ms());
+        const std::string key = stream::row_key_from(op_->removed_before_ms());
         remove->bind(1, Value::of_blob(key));
         TRY(remove->step());
     }
@@ -230,12 +230,12 @@ Status Recompute::feed_record(const log::JournalRecord& record) {
     switch (record.kind) {
         case log::JournalKind::tick:
             arrivals_.first_ms = input_.stream.first_arrival_ms;
-            tick_view(*tumble_, plan_.tumble, arrivals_, schema_.idle_after_ms, record.append_time_ms);
+            tick_view(*op_, plan_.aggregation, arrivals_, schema_.idle_after_ms, record.append_time_ms);
             return {};
         case log::JournalKind::flush:
             if (!record.batches.empty() &&
                 record.batches[0].base_offset == static_cast<std::int64_t>(input_.view_id.packed()))
-                flush_view(*tumble_, plan_.tumble);
+                flush_view(*op_, plan_.aggregation);
             return {};
         case log::JournalKind::data:
             break;
@@ -299,17 +299,18 @@ Status Recompute::feed_columns(PartitionNo partition, std::int64_t base_offset, 
     input.partition = partition;
     input.columns = &columns_;
     input.append_time_ms = append_ms;
-    std::size_t rows_a_step = batch_rows_.size();
+    auto rows_a_step = static_cast<std::size_t>(groups_a_step / plan_.aggregation.windows.per_event_max());
     for (std::size_t from = 0; from < batch_rows_.size();) {
         input.base_offset = base_offset + first + static_cast<std::int64_t>(from);
         input.rows = std::span(batch_rows_).subspan(from, std::min(rows_a_step, batch_rows_.size() - from));
-        Status done = tumble_->process(input, late);
+        Status done = op_->process(input, late);
         if (!done && done.error().code == Errc::overloaded) {
             rows_a_step = (input.rows.size() + 1) / 2;
             continue;
         }
         TRY(std::move(done));
         from += input.rows.size();
+        TRY(spill());
     }
     return {};
 }
@@ -320,13 +321,15 @@ Status Recompute::look_up_late(const std::vector<stream::LateRow>& late, std::st
     auto records = TRY(record::RecordIterator::open(view, limits::batch_bytes_max));
     record::Record record;
     for (std::size_t next = 0; next < late.size() && TRY(records.next(record));) {
-        for (; next < late.size() && late[next].offset == record.offset; ++next) {
-            const stream::LateRow& row = late[next];
-            const std::string where =
-                "partition " + std::to_string(row.partition) + ", offset " + std::to_string(row.offset);
+        if (late[next].offset != record.offset) continue;
+        const stream::LateRow& row = late[next++];
+        const std::string where =
+            "partition " + std::to_string(row.partition) + ", offset " + std::to_string(row.offset);
+        std::int64_t start_ms = row.window_start_ms;
+        for (std::uint32_t i = 0; i < row.windows; ++i, start_ms = plan_.aggregation.windows.next_start_ms(start_ms)) {
             find_late_->bind(1, Value::of(std::int64_t{row.partition}));
             find_late_->bind(2, Value::of(row.offset));
-            find_late_->bind(3, Value::of(row.window_start_ms));
+            find_late_->bind(3, Value::of(start_ms));
             if (!TRY(find_late_->step())) {
                 late_rows_.note(where, "the row is missing in the view, but the events produce it");
                 continue;
@@ -342,7 +345,7 @@ Status Recompute::look_up_late(const std::vector<stream::LateRow>& late, std::st
 }
 
 Status Recompute::take_windows() {
-    return tumble_->take_changed_windows([this](std::int64_t start_ms, std::uint64_t groups) -> Status {
+    return op_->take_changed_windows([this](std::int64_t start_ms, std::uint64_t groups) -> Status {
         if (groups > 0)
             open_windows_[start_ms] = groups;
         else
@@ -361,7 +364,7 @@ Status Recompute::take_rows(const std::string& table) {
     const auto gone = TRY(rows_->prepare("DELETE FROM " + table + " WHERE _k = ?1"));
     // A row that is held back and would be gone is not one that can be compared either.
     const auto gone_held = TRY(rows_->prepare("INSERT OR REPLACE INTO held(_k) VALUES (?1)"));
-    return tumble_->take_dirty_rows(
+    return op_->take_dirty_rows(
         [&](std::string_view key, const std::vector<Value>& row) -> Status {
             put->bind(1, Value::of_blob(key));
             for (std::size_t i = 0; i < plan_.columns.size(); ++i)
@@ -380,7 +383,7 @@ Status Recompute::take_rows(const std::string& table) {
 
 // Rows to SQLite, then groups to the state store: what a checkpoint does.
 Status Recompute::spill() {
-    if (tumble_->dirty_bytes() < spill_dirty_bytes) return {};
+    if (op_->dirty_bytes() < spill_dirty_bytes) return {};
     TRY(take_windows());
     TRY(take_rows("due"));
     if (written_ >= rows_a_commit) {
@@ -389,9 +392,9 @@ Status Recompute::spill() {
         written_ = 0;
     }
     stream::StateChanges changes(nullptr);
-    TRY(tumble_->collect_checkpoint(changes));
+    TRY(op_->collect_checkpoint(changes));
     TRY(state_->commit(changes.take_rest()));
-    tumble_->checkpoint_done();
+    op_->checkpoint_done();
     return {};
 }
 
@@ -405,7 +408,7 @@ bool Recompute::is_unchecked(std::string_view key) {
         const auto start_ms = stream::row_window_start(key);
         if (!start_ms || *start_ms <= least_ms) return true;
     }
-    if (plan_.tumble.emit_every_ms == 0) return false;
+    if (plan_.aggregation.emit_every_ms == 0) return false;
     is_held_->bind(1, Value::of_blob(key));
     const Result<bool> held = is_held_->step();
     is_held_->reset();
@@ -424,7 +427,7 @@ void Recompute::note(std::string_view key, const store::Statement* view, const s
         const int at = static_cast<int>(i) + 1;
         const ViewColumn& column = plan_.columns[i];
         const bool is_time = column.type == "TIMESTAMP";
-        if (column.slot < plan_.tumble.keys.size()) {
+        if (column.slot < plan_.aggregation.keys.size()) {
             where += (where.empty() ? "" : ", ") + column.name + " = " + shown(any.column(at), is_time);
         }
         if (view == nullptr || made == nullptr || same(view->column(at), made->column(at))) continue;
@@ -434,7 +437,7 @@ void Recompute::note(std::string_view key, const store::Statement* view, const s
     if (view == nullptr) what = "the row is missing in the view, but the events produce it";
     if (made == nullptr) what = "the view has the row, but the events do not produce it";
     if (what.empty()) return;
-    if (found_.differences++ < differences_told_max) found_.told.push_back(where + ": " + what);
+    if (found_.differences++ < differences_told_max) found_.told.push_back((where.empty() ? "" : where + ": ") + what);
 }
 
 // Both in the order of their keys.
@@ -479,8 +482,7 @@ Status Recompute::compare_beside() {
         const std::int64_t start_ms = windows->column(0).integer;
         const auto made = open_windows_.extract(start_ms);
         const std::string where = record::format_rfc3339(start_ms);
-        std::int64_t end_ms = 0;
-        if (__builtin_add_overflow(start_ms, plan_.tumble.size_ms, &end_ms)) end_ms = INT64_MAX;
+        const std::int64_t end_ms = plan_.aggregation.windows.end_ms(start_ms);
         if (made.empty())
             windows_.note(where, "it is open in the view, but should not be");
         else if (static_cast<std::int64_t>(made.mapped()) != windows->column(2).integer)
@@ -493,12 +495,12 @@ Status Recompute::compare_beside() {
         windows_.note(record::format_rfc3339(window.first), "it is not open in the view, but should be");
     windows_.tell(found_.beside);
 
-    const stream::ViewCounts counts = tumble_->counts();
+    const stream::ViewCounts counts = op_->counts();
     const std::pair<const char*, std::uint64_t> counters[] = {{"seen", counts.seen},
                                                               {"filtered", counts.filtered},
                                                               {"windowed", counts.windowed},
                                                               {"late", counts.late},
-                                                              {"open_groups", tumble_->open_groups()}};
+                                                              {"open_groups", op_->open_groups()}};
     const auto told =
         TRY(view_db_.prepare("SELECT seen, filtered, windowed, late, open_groups FROM _views WHERE view = " + view));
     const bool has_counters = TRY(told->step());

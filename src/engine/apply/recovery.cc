@@ -238,17 +238,29 @@ Status Applier::recover_views(const std::string& engine) {
         if (is_other_engine) view->engines += ", " + now;
         view->state = record.state;
         view->plan = std::move(plan).value();
-        view->plan.tumble.groups_max = options_.groups_max;
-        view->plan.tumble.shared_cache = view_cache_;
-        if (record.state == "building" || record.built_up_to.value != 0)
+        view->plan.aggregation.groups_max = options_.groups_max;
+        view->plan.aggregation.shared_cache = view_cache_;
+        if (record.state == "building" || record.built_up_to.value != 0 || record.is_replacement)
             view->build = std::make_shared<Build>(record.built_up_to, stream->second->partitions.size());
         view->changed = is_other_engine;
-        auto tumble =
-            stream::Tumble::open(stream->second->def->schema, view->plan.tumble, drafts_, object_key('o', id));
-        if (!tumble) return at(tumble.error(), "state of view " + record.name);
-        view->tumble = std::move(tumble).value();
+        auto op =
+            stream::open_aggregation(stream->second->def->schema, view->plan.aggregation, drafts_, object_key('o', id));
+        if (!op) return at(op.error(), "state of view " + record.name);
+        view->op = std::move(op).value();
         stream->second->views.push_back(view.get());
         views_[id] = std::move(view);
+    }
+    for (const auto& [id, record] : records) {
+        if (!record.is_replacement) continue;
+        View& view = *views_.at(id);
+        const auto old = std::ranges::find_if(views_, [&view](const auto& other) {
+            return other.first != view.id && compare_names(other.second->name, view.name) == 0;
+        });
+        if (old == views_.end())
+            return Error{Errc::corrupt,
+                         "the checkpoint has a replacement for view " + view.name + ", but not the view"};
+        view.replaces = old->second.get();
+        view.replaces->replacement = &view;
     }
     count_builds();
     return {};

@@ -47,7 +47,7 @@ Status Applier::commit_rows(bool durable) {
             stream->touched = false;
             stream->touched_partitions.clear();
             for (auto* view : stream->views) {
-                if (view->tumble && !view->build) view->tumble->discard_dirty_rows();
+                if (view->op && !view->build) view->op->discard_dirty_rows();
             }
         }
         touched_.clear();
@@ -156,13 +156,12 @@ Status Applier::write_stream_rows(Stream& stream) {
 }
 
 Status Applier::write_windows(View& view) {
-    const std::int64_t size_ms = view.plan.tumble.size_ms;
-    return view.tumble->take_changed_windows([&](std::int64_t start_ms, std::uint64_t groups) -> Status {
+    return view.op->take_changed_windows([&](std::int64_t start_ms, std::uint64_t groups) -> Status {
         store::Statement& statement = groups > 0 ? *put_window_ : *delete_window_;
         statement.bind(1, number(view.id.packed()));
         statement.bind(2, number(start_ms));
         if (groups > 0) {
-            statement.bind(3, number(start_ms > INT64_MAX - size_ms ? INT64_MAX : start_ms + size_ms));
+            statement.bind(3, number(view.plan.aggregation.windows.end_ms(start_ms)));
             statement.bind(4, number(groups));
         }
         TRY(statement.step());
@@ -172,7 +171,7 @@ Status Applier::write_windows(View& view) {
 
 // By KEEP, once nothing of them is due any more. After a restart it may say again what the table has done.
 Status Applier::remove_old_rows(View& view) {
-    const std::int64_t before_ms = view.tumble->removed_before_ms();
+    const std::int64_t before_ms = view.op->removed_before_ms();
     if (before_ms <= view.rows_removed_before_ms) return {};
     view.rows_removed_before_ms = before_ms;
     const bool watched = changes_.wants(view.id);
@@ -187,7 +186,7 @@ Status Applier::remove_old_rows(View& view) {
 
 Status Applier::write_view_rows(View& view) {
     view.touched = false;
-    if (view.tumble && view.tumble->has_dirty_rows()) {
+    if (view.op && view.op->has_dirty_rows()) {
         if (!view.put_row) {
             std::string names = "_k", values = "?1", updates;
             for (std::size_t i = 0; i < view.plan.columns.size(); i++) {
@@ -195,7 +194,7 @@ Status Applier::write_view_rows(View& view) {
                 names += ", " + column;
                 values += ", ?" + std::to_string(i + 2);
                 // What a row is grouped by is in _k. Were it set again, SQLite would also write the index by key again.
-                if (view.plan.columns[i].slot < view.plan.tumble.keys.size()) continue;
+                if (view.plan.columns[i].slot < view.plan.aggregation.keys.size()) continue;
                 updates += (updates.empty() ? "" : ", ") + column + " = excluded." + column;
             }
             const std::string on_conflict = updates.empty() ? "NOTHING" : "UPDATE SET " + updates;
@@ -232,26 +231,26 @@ Status Applier::write_view_rows(View& view) {
             pauses.step();
             return {};
         };
-        TRY(view.tumble->take_dirty_rows(on_row, on_gone));
+        TRY(view.op->take_dirty_rows(on_row, on_gone));
     }
-    if (view.tumble) {
+    if (view.op) {
         TRY(remove_old_rows(view));
-        const auto counts = view.tumble->counts();
+        const auto counts = view.op->counts();
         put_view_->bind(1, number(view.id.packed()));
-        put_view_->bind(2, view.plan.row_per_group ? number(view.tumble->groups_created()) : Value::null());
+        put_view_->bind(2, view.plan.row_per_group ? number(view.op->groups_created()) : Value::null());
         put_view_->bind(3, number(counts.seen));
         put_view_->bind(4, number(counts.filtered));
         put_view_->bind(5, number(counts.windowed));
         put_view_->bind(6, number(counts.late));
-        put_view_->bind(7, number(view.tumble->open_groups()));
+        put_view_->bind(7, number(view.op->open_groups()));
         TRY(put_view_->step());
-        const auto& partitions = view.tumble->partitions();
+        const auto& partitions = view.op->partitions();
         const Stream& stream = *streams_.at(view.stream);
         for (std::size_t p = 0; p < partitions.size(); p++) {
             const auto partition = static_cast<PartitionNo>(p);
             put_watermark_->bind(1, number(view.id.packed()));
             put_watermark_->bind(2, number(std::int64_t{partition}));
-            const std::int64_t watermark_ms = view.tumble->watermark_ms(partition);
+            const std::int64_t watermark_ms = view.op->watermark_ms(partition);
             put_watermark_->bind(3, watermark_ms == INT64_MIN ? Value::null() : number(watermark_ms));
             put_watermark_->bind(4, partitions[p].any ? number(partitions[p].max_event_time_ms) : Value::null());
             put_watermark_->bind(5, number(idle_from_ms(stream.arrivals, partition, stream.def->schema.idle_after_ms)));
@@ -297,6 +296,7 @@ Result<std::string> Applier::digest() {
     TRY(add_table("SELECT * FROM _catalog_objects ORDER BY kind, name"));
     TRY(add_table("SELECT * FROM _resent ORDER BY stream, id"));
     TRY(add_table("SELECT * FROM _changes ORDER BY stream, number"));
+    TRY(add_table("SELECT * FROM _view_windows ORDER BY view"));
     const std::string live = " WHERE view IN (SELECT id FROM _objects WHERE state <> 'building') ";
     TRY(add_table("SELECT * FROM _views" + live + "ORDER BY view"));
     TRY(add_table("SELECT * FROM _watermarks" + live + "ORDER BY view, partition"));

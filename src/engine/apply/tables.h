@@ -5,8 +5,10 @@
 #pragma once
 
 #include "base/ids.h"
+#include "sql/tokens.h"
 
 #include <string>
+#include <string_view>
 
 namespace weir::apply {
 
@@ -27,6 +29,7 @@ CREATE TABLE IF NOT EXISTS _last_events(stream INTEGER PRIMARY KEY, append_time 
 CREATE TABLE IF NOT EXISTS _bad_times(stream INTEGER PRIMARY KEY, events INTEGER NOT NULL);
 CREATE TABLE IF NOT EXISTS _views(view INTEGER PRIMARY KEY, row_count INTEGER NOT NULL, seen INTEGER NOT NULL,
   filtered INTEGER NOT NULL, windowed INTEGER NOT NULL, late INTEGER NOT NULL, open_groups INTEGER NOT NULL);
+CREATE TABLE IF NOT EXISTS _view_windows(view INTEGER PRIMARY KEY, kind TEXT);
 CREATE TABLE IF NOT EXISTS _watermarks(view INTEGER NOT NULL, partition INTEGER NOT NULL, watermark INTEGER,
   max_event_time INTEGER, idle INTEGER NOT NULL, PRIMARY KEY (view, partition)) WITHOUT ROWID;
 CREATE TABLE IF NOT EXISTS _windows(view INTEGER NOT NULL, window_start INTEGER NOT NULL, window_end INTEGER NOT NULL,
@@ -42,8 +45,9 @@ CREATE TABLE IF NOT EXISTS _changes(stream INTEGER NOT NULL, number INTEGER NOT 
 // queries. _changes: who changed a stream or one of its views; `number` counts from 1 in each stream, and the last
 // changes_kept rows stay. Like the rows of views they are not in the state store.
 constexpr int changes_kept = 100;
-// _objects.kind: 'stream' or 'view'; state: 'live', 'building', 'stopped: <why>'.
-// _watermarks.idle: the append time from which on the partition is idle, unless a record comes; 0: it never is.
+// _view_windows.kind: 'hop', or NULL without a window. Tumbling views have no row.
+// _objects.kind: 'stream', 'view' or 'replacement' (see replacement_name()); state: 'live', 'building', 'stopped:
+// <why>'. _watermarks.idle: the append time from which on the partition is idle, unless a record comes; 0: it never is.
 // _windows: those that a view has state of.
 // _ends.partition -1: dead letters. last_segment, last_bytes: log::ReadBound. bytes: the partition's log in all
 // segments. _journals.state: log::JournalState::encode(). _known_ids.state: dedup::KnownIds::encode(), as of the last
@@ -55,6 +59,11 @@ inline std::string view_table(ObjectId id) {
 }
 inline std::string late_table(ObjectId id) {
     return "l" + id.file_text();
+}
+
+// What _objects calls a view that CREATE OR REPLACE is building, while the old view has the name.
+inline std::string replacement_name(std::string_view name) {
+    return sql::lower_ascii(name) + " (replacement)";
 }
 
 // The shard's answers (log::answers_stream), made by the first entry that brings one. WITHIN and RETAIN as there.

@@ -6,7 +6,7 @@
 #include "apply/tables.h"
 #include "dedup/known_ids.h"
 #include "sql/statement.h"
-#include "stream/tumble.h"
+#include "stream/aggregation.h"
 
 #include <algorithm>
 #include <array>
@@ -122,10 +122,14 @@ class Comparison {
                                        "1"};
         }
         for (const auto& [id, view] : records_.views) {
-            table.rows[{field(id)}] = {field("view"),         field(view.name),
-                                       field(view.stream),    "1",
-                                       field(view.statement), field(view.created_at_ms),
-                                       field(view.state),     is_building(view) ? any_value : "1"};
+            table.rows[{field(id)}] = {field(view.is_replacement ? "replacement" : "view"),
+                                       field(view.is_replacement ? replacement_name(view.name) : view.name),
+                                       field(view.stream),
+                                       "1",
+                                       field(view.statement),
+                                       field(view.created_at_ms),
+                                       field(view.state),
+                                       is_building(view) ? any_value : "1"};
         }
         return table;
     }
@@ -202,22 +206,23 @@ class Comparison {
             const auto stream = records_.streams.find(view.stream);
             if (stream == records_.streams.end()) continue;  // the view's own check says so
             RecordedPlan plan = TRY(recorded_plan(view, stream->second));
-            const auto tumble = TRY(stream::Tumble::open(plan.schema, plan.view.tumble, state_, object_key('o', id)));
+            const auto op =
+                TRY(stream::open_aggregation(plan.schema, plan.view.aggregation, state_, object_key('o', id)));
             const bool is_moving = is_building(view);
             const auto told = [is_moving](std::string value) { return is_moving ? any_value : std::move(value); };
-            const stream::ViewCounts counts = tumble->counts();
+            const stream::ViewCounts counts = op->counts();
             // Whether its table has so many rows is asked of the table.
             views.rows[{field(id)}] = {any_value,
                                        told(field(counts.seen)),
                                        told(field(counts.filtered)),
                                        told(field(counts.windowed)),
                                        told(field(counts.late)),
-                                       told(field(tumble->open_groups()))};
-            for (std::size_t p = 0; p < tumble->partitions().size(); ++p) {
+                                       told(field(op->open_groups()))};
+            for (std::size_t p = 0; p < op->partitions().size(); ++p) {
                 const auto number = static_cast<PartitionNo>(p);
-                const stream::PartitionWatermark& partition = tumble->partitions()[p];
+                const stream::PartitionWatermark& partition = op->partitions()[p];
                 watermarks.rows[{field(id), field(std::int64_t{number})}] = {
-                    told(time_field(tumble->watermark_ms(number))),
+                    told(time_field(op->watermark_ms(number))),
                     told(partition.any ? field(partition.max_event_time_ms) : "NULL"),
                     told(idle_field(view, stream->second, plan.schema.idle_after_ms, number))};
             }

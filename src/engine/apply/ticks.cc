@@ -52,7 +52,7 @@ std::int64_t idle_from_ms(const Arrivals& arrivals, PartitionNo partition, std::
 
 namespace {
 
-void raise_watermarks(stream::Tumble& view, const stream::TumblePlan& plan, const Arrivals& arrivals,
+void raise_watermarks(stream::Operator& view, const stream::AggregationPlan& plan, const Arrivals& arrivals,
                       std::int64_t idle_after_ms, std::int64_t append_ms) {
     const auto& partitions = view.partitions();
     const auto count = static_cast<PartitionNo>(partitions.size());
@@ -80,17 +80,17 @@ void raise_watermarks(stream::Tumble& view, const stream::TumblePlan& plan, cons
 
 }  // namespace
 
-void tick_view(stream::Tumble& view, const stream::TumblePlan& plan, const Arrivals& arrivals,
+void tick_view(stream::Operator& view, const stream::AggregationPlan& plan, const Arrivals& arrivals,
                std::int64_t idle_after_ms, std::int64_t append_ms) {
     (void)view.on_append_time(append_ms);
     raise_watermarks(view, plan, arrivals, idle_after_ms, append_ms);
     const std::int64_t least_ms = view.least_watermark_ms();
     if (plan.keep_ms < 0 || least_ms == INT64_MIN) return;
     // The first window that did not end more than KEEP before.
-    view.remove_before(stream::window_start(minus(minus(least_ms, plan.keep_ms), 1), plan.size_ms, plan.offset_ms));
+    view.remove_before(plan.windows.first_start_ms(minus(minus(least_ms, plan.keep_ms), 1)));
 }
 
-void flush_view(stream::Tumble& view, const stream::TumblePlan& plan, std::int64_t stream_highest_ms) {
+void flush_view(stream::Operator& view, const stream::AggregationPlan& plan, std::int64_t stream_highest_ms) {
     const auto& partitions = view.partitions();
     std::int64_t highest_ms = stream_highest_ms;
     for (const auto& partition : partitions) {
@@ -104,15 +104,17 @@ void flush_view(stream::Tumble& view, const stream::TumblePlan& plan, std::int64
 namespace {
 
 // The least watermark from which on a tick removes rows; INT64_MAX: there are none to remove.
-std::int64_t removes_at_ms(const stream::Tumble& view, const stream::TumblePlan& plan) {
+std::int64_t removes_at_ms(const stream::Operator& view, const stream::AggregationPlan& plan) {
     if (plan.keep_ms < 0 || view.rows_from_ms() == INT64_MAX) return INT64_MAX;
-    return plus(plus(view.rows_from_ms(), std::max(plan.size_ms, plan.keep_ms / removals_a_keep)),
+    const std::int64_t from_ms = view.rows_from_ms();
+    return plus(std::max(plan.windows.end_ms(from_ms), plus(from_ms, plan.keep_ms / removals_a_keep)),
                 plus(plan.keep_ms, 1));
 }
 
 // Of watermarks: the earliest append time at which they would close or remove something.
-std::int64_t watermarks_due_ms(const stream::Tumble& view, const stream::TumblePlan& plan, const Arrivals& arrivals,
-                               std::int64_t idle_after_ms) {
+std::int64_t watermarks_due_ms(const stream::Operator& view, const stream::AggregationPlan& plan,
+                               const Arrivals& arrivals, std::int64_t idle_after_ms) {
+    if (plan.windows.is_all_time()) return INT64_MAX;
     const std::int64_t removes_ms = removes_at_ms(view, plan);
     if ((view.open_groups() == 0 && removes_ms == INT64_MAX) || arrivals.first_ms == INT64_MIN) return INT64_MAX;
     const std::int64_t least_ms = view.least_watermark_ms();
@@ -142,7 +144,7 @@ std::int64_t watermarks_due_ms(const stream::Tumble& view, const stream::TumbleP
 
 }  // namespace
 
-std::int64_t tick_due_ms(const stream::Tumble& view, const stream::TumblePlan& plan, const Arrivals& arrivals,
+std::int64_t tick_due_ms(const stream::Operator& view, const stream::AggregationPlan& plan, const Arrivals& arrivals,
                          std::int64_t idle_after_ms) {
     return std::min(view.rows_due_at_ms(), watermarks_due_ms(view, plan, arrivals, idle_after_ms));
 }

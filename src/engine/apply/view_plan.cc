@@ -1,5 +1,6 @@
 #include "apply/view_plan.h"
 
+#include "record/calendar.h"
 #include "sql/tokens.h"
 #include "store/expression.h"
 
@@ -100,7 +101,8 @@ void explain_window_bound(Error& error) {
     for (const std::string_view bound : {"window_start", "window_end"}) {
         if (!sql::same_word(error.detail, "no such column: " + std::string(bound))) continue;
         error.detail =
-            std::string(bound) + " cannot be part of an expression in a view: compute with it when you query the view";
+            std::string(bound) +
+            " cannot be part of an expression over events: use it in the columns or HAVING of a view with a window";
     }
 }
 
@@ -125,44 +127,53 @@ Status check_expressions(const record::Schema& schema, const std::vector<Placed>
     return std::move(compiled).error();
 }
 
-// For the keys, then for all aggregates: the types that their expressions tell.
-std::vector<std::string> expression_types(const sql::CreateView& statement, const sql::TableShape& shape) {
-    std::vector<std::string> types;
-    for (const sql::ViewKey& key : statement.keys)
-        types.push_back(key.kind == sql::ViewKey::Kind::expression ? sql::expression_type(key.sql, shape) : "");
-    for (const auto* items : {&statement.items, &statement.having_aggregates}) {
-        for (const sql::ViewItem& item : *items) {
-            if (item.is_aggregate)
-                types.push_back(aggregate_type(item.aggregate, sql::expression_type(item.argument_sql, shape)));
-        }
-    }
-    return types;
-}
+// Of a key or an aggregate.
+struct SlotType {
+    std::string stored;  // of its column in the view's table; "": an expression decides a row at a time
+    std::string told;    // by its text
+};
 
-// HAVING as an expression over the operator's row; times are compared in time.
-Result<Placed> having_of(const record::Schema& schema, const stream::TumblePlan& plan, const sql::CreateView& statement,
-                         const std::vector<std::string>& slot_types) {
+// HAVING or a computed column as an expression over the operator's row; times are compared in time. `what` starts an
+// error message.
+Result<std::string> over_row(const record::Schema& schema, const stream::AggregationPlan& plan,
+                             const std::vector<sql::RowPiece>& pieces, const std::vector<SlotType>& types,
+                             const std::string& what) {
     sql::TableShape row;
-    Placed having;
-    const std::vector<std::string> told = expression_types(statement, sql::stream_shape(statement.stream, schema));
-    for (const auto& piece : statement.having) {
-        having.sql += having.sql.empty() ? "" : " ";
+    Placed whole;
+    for (const auto& piece : pieces) {
+        whole.sql += whole.sql.empty() ? "" : " ";
         for (const auto& [at, origin] : piece.places)
-            having.places.emplace_back(having.sql.size() + at, origin);
+            whole.places.emplace_back(whole.sql.size() + at, origin);
         if (piece.key < 0 && piece.aggregate < 0) {
-            having.sql += piece.text;
+            whole.sql += piece.text;
             continue;
         }
-        const auto slot = piece.key >= 0 ? static_cast<std::size_t>(piece.key)
-                                         : plan.keys.size() + static_cast<std::size_t>(piece.aggregate);
+        const std::size_t slot = piece.slot(plan.keys.size());
         const std::string term = stream::row_term(schema, plan, slot);
-        row.columns.emplace_back(term, slot_types.at(slot));
+        const SlotType& type = types.at(slot);
+        row.columns.emplace_back(term, type.stored);
         // The call changes no value. It marks the term as one from JSON, which is compared as it is in a query.
-        const bool is_json = told.at(slot) == sql::some_json || told.at(slot) == "JSON";
-        having.sql +=
-            is_json && plan.semantics != store::Semantics::first ? "weir_json_like(" + term + ", NULL)" : term;
+        const bool is_json = type.told == sql::some_json || type.told == "JSON";
+        whole.sql += is_json && plan.semantics != store::Semantics::first ? "weir_json_like(" + term + ", NULL)" : term;
     }
-    return rewritten(having.sql, having.places, row, plan.semantics);
+    Placed expression = TRY(rewritten(whole.sql, whole.places, row, plan.semantics));
+    auto checked = stream::check_row_expression(schema, plan, expression.sql);
+    if (checked) return std::move(expression.sql);
+    Error error = placed(std::move(checked).error(), expression.places);
+    error.detail = what + ": " + error.detail;
+    return error;
+}
+
+Result<stream::Windows> windows_of(const sql::ViewWindow& window) {
+    constexpr std::int64_t day_ms = 86'400'000;
+    using Unit = record::Calendar::Unit;
+    if (window.kind == sql::WindowKind::none) return stream::Windows{.size = stream::Windows::all_time};
+    const std::int64_t offset_ms = window.offset_ms.value_or(0);
+    if (!window.in_months && window.zone.empty()) return stream::Windows{window.size, window.slide, offset_ms};
+    const std::int64_t unit = window.in_months ? 1 : day_ms;
+    auto calendar = TRY(
+        record::Calendar::make(window.in_months ? Unit::month : Unit::day, window.zone, window.zone_table, offset_ms));
+    return stream::Windows{window.size / unit, window.slide / unit, 0, std::move(calendar)};
 }
 
 }  // namespace
@@ -170,15 +181,14 @@ Result<Placed> having_of(const record::Schema& schema, const stream::TumblePlan&
 Result<ViewPlan> plan_view(const record::Stream& stream, const sql::CreateView& statement) {
     const auto shape = sql::stream_shape(stream.name, stream.schema);
     ViewPlan plan;
-    auto& tumble = plan.tumble;
-    tumble.size_ms = statement.window_ms;
-    tumble.offset_ms = statement.window_offset_ms;
-    tumble.lateness_ms = statement.lateness_ms.value_or(stream::never_late_ms);
-    tumble.keep_ms = statement.keep_ms;
-    tumble.exact_sums = statement.semantics >= 2;
-    tumble.semantics = static_cast<store::Semantics>(std::max(statement.semantics, 1));
-    tumble.delay_ms = stream.schema.delay_ms;
-    tumble.partitions = stream.schema.partitions;
+    auto& aggregation = plan.aggregation;
+    aggregation.windows = TRY(windows_of(statement.window));
+    aggregation.lateness_ms = statement.lateness_ms.value_or(stream::never_late_ms);
+    aggregation.keep_ms = statement.keep_ms;
+    aggregation.exact_sums = statement.semantics >= 2;
+    aggregation.semantics = static_cast<store::Semantics>(std::max(statement.semantics, 1));
+    aggregation.delay_ms = stream.schema.delay_ms;
+    aggregation.partitions = stream.schema.partitions;
 
     std::vector<Placed> expressions;  // compiled once here, to refuse what does not
     auto input_of = [&](const std::string& sql, const sql::Places& places, std::string& type) -> Result<stream::Input> {
@@ -188,33 +198,48 @@ Result<ViewPlan> plan_view(const record::Stream& stream, const sql::CreateView& 
             type = record::type_name(stream.schema.columns[static_cast<std::size_t>(input.column)].type);
             return input;
         }
-        expressions.push_back(TRY(rewritten(sql, places, shape, tumble.semantics)));
+        expressions.push_back(TRY(rewritten(sql, places, shape, aggregation.semantics)));
         input.sql = expressions.back().sql;
         return input;
     };
 
-    std::vector<std::string> slot_types;
+    // FILTER (WHERE c) makes an argument NULL where c does not hold, and aggregates leave NULLs out.
+    auto filter = [&](const sql::ViewItem& item, stream::Input& input) -> Status {
+        if (item.filter_sql.empty()) return {};
+        if (input.column >= 0) {
+            const record::Column& column = stream.schema.columns[static_cast<std::size_t>(input.column)];
+            input = {-1, sql::quoted_name(column.name), column.type};
+        }
+        expressions.push_back(TRY(rewritten(item.filter_sql, item.filter_places, shape, aggregation.semantics)));
+        input.sql = "CASE WHEN (" + expressions.back().sql + "\n) THEN (" + input.sql + "\n) END";
+        return {};
+    };
+    const auto told_type = [&](const std::string& text) {
+        return sql::expression_type(text, shape, statement.semantics);
+    };
+
+    std::vector<SlotType> slot_types;
     for (const auto& key : statement.keys) {
-        stream::TumbleKey tumble_key;
+        stream::GroupTerm tumble_key;
         std::string type = "TIMESTAMP";
         switch (key.kind) {
             case sql::ViewKey::Kind::window_start:
-                tumble_key.kind = stream::TumbleKey::Kind::window_start;
+                tumble_key.kind = stream::GroupTerm::Kind::window_start;
                 break;
             case sql::ViewKey::Kind::window_end:
-                tumble_key.kind = stream::TumbleKey::Kind::window_end;
+                tumble_key.kind = stream::GroupTerm::Kind::window_end;
                 break;
             case sql::ViewKey::Kind::expression:
-                tumble_key.kind = stream::TumbleKey::Kind::input;
+                tumble_key.kind = stream::GroupTerm::Kind::input;
                 type.clear();
                 tumble_key.input = TRY(input_of(key.sql, key.places, type));
                 break;
         }
-        tumble.keys.push_back(std::move(tumble_key));
-        slot_types.push_back(std::move(type));
+        aggregation.keys.push_back(std::move(tumble_key));
+        slot_types.push_back({std::move(type), key.kind == sql::ViewKey::Kind::expression ? told_type(key.sql) : ""});
     }
     auto add_aggregate = [&](const sql::ViewItem& item) -> Status {
-        stream::TumbleAggregate aggregate;
+        stream::AggregateTerm aggregate;
         aggregate.kind = aggregate_of(item.aggregate);
         std::string type;
         if (item.aggregate != sql::AggregateKind::count_star)
@@ -223,39 +248,48 @@ Result<ViewPlan> plan_view(const record::Stream& stream, const sql::CreateView& 
             item.aggregate == sql::AggregateKind::arg_max || item.aggregate == sql::AggregateKind::arg_min;
         std::string by_type;
         if (has_by) aggregate.by = TRY(input_of(item.second_sql, item.second_places, by_type));
+        if (aggregate.kind == stream::Aggregate::count_star && !item.filter_sql.empty()) {
+            aggregate.kind = stream::Aggregate::count;
+            aggregate.input.sql = "1";
+        }
+        TRY(filter(item, has_by ? aggregate.by : aggregate.input));
         aggregate.quantile = item.quantile;
-        tumble.aggregates.push_back(std::move(aggregate));
-        slot_types.push_back(aggregate_type(item.aggregate, type));
+        aggregation.aggregates.push_back(std::move(aggregate));
+        slot_types.push_back(
+            {aggregate_type(item.aggregate, type), aggregate_type(item.aggregate, told_type(item.argument_sql))});
         return {};
     };
     for (const auto& item : statement.items) {
         ViewColumn column;
         column.name = item.name;
-        column.slot = item.is_aggregate ? slot_types.size() : static_cast<std::size_t>(item.key);
-        if (item.is_aggregate) TRY(add_aggregate(item));
-        column.type = slot_types.at(column.slot);
+        if (item.computed.empty()) {
+            column.slot = item.is_aggregate ? slot_types.size() : static_cast<std::size_t>(item.key);
+            if (item.is_aggregate) TRY(add_aggregate(item));
+            column.type = slot_types.at(column.slot).stored;
+        }
         plan.columns.push_back(std::move(column));
     }
-    for (const auto& item : statement.having_aggregates)
+    for (const auto& item : statement.inner_aggregates)
         TRY(add_aggregate(item));
     if (!statement.where_sql.empty()) {
-        expressions.push_back(TRY(rewritten(statement.where_sql, statement.where_places, shape, tumble.semantics)));
-        tumble.where_sql = expressions.back().sql;
+        expressions.push_back(
+            TRY(rewritten(statement.where_sql, statement.where_places, shape, aggregation.semantics)));
+        aggregation.where_sql = expressions.back().sql;
     }
-    TRY(check_expressions(stream.schema, expressions, tumble.semantics));
-    tumble.emit = statement.emit == sql::EmitMode::final_only ? stream::Emit::final_rows : stream::Emit::changes;
-    tumble.emit_every_ms = statement.emit_every_ms;
-    plan.row_per_group = tumble.emit == stream::Emit::changes && tumble.emit_every_ms == 0 &&
+    TRY(check_expressions(stream.schema, expressions, aggregation.semantics));
+    aggregation.emit = statement.emit == sql::EmitMode::final_only ? stream::Emit::final_rows : stream::Emit::changes;
+    aggregation.emit_every_ms = statement.emit_every_ms;
+    plan.row_per_group = aggregation.emit == stream::Emit::changes && aggregation.emit_every_ms == 0 &&
                          statement.having_sql.empty() && statement.keep_ms < 0;
-    if (!statement.having_sql.empty()) {
-        const Placed having = TRY(having_of(stream.schema, tumble, statement, slot_types));
-        tumble.having_sql = having.sql;
-        if (auto checked = stream::check_having(stream.schema, tumble); !checked) {
-            Error error = placed(std::move(checked).error(), having.places);
-            error.detail = "HAVING: " + error.detail;
-            return error;
-        }
+    for (std::size_t i = 0; i < statement.items.size(); ++i) {
+        const sql::ViewItem& item = statement.items[i];
+        if (item.computed.empty()) continue;
+        plan.columns[i].slot = slot_types.size() + aggregation.computed_sql.size();
+        aggregation.computed_sql.push_back(
+            TRY(over_row(stream.schema, aggregation, item.computed, slot_types, "column " + item.name)));
     }
+    if (!statement.having.empty())
+        aggregation.having_sql = TRY(over_row(stream.schema, aggregation, statement.having, slot_types, "HAVING"));
     return plan;
 }
 

@@ -5,7 +5,7 @@
 #include "record/stream.h"
 #include "sql/rewrite.h"
 #include "sql/statement.h"
-#include "stream/tumble.h"
+#include "stream/aggregation.h"
 
 #include <string>
 #include <vector>
@@ -16,11 +16,11 @@ namespace weir::apply {
 struct ViewColumn {
     std::string name;
     std::string type;      // "TIMESTAMP", "INTEGER" ...; "" when an expression decides a row at a time
-    std::size_t slot = 0;  // in the operator's row: keys first, then aggregates
+    std::size_t slot = 0;  // in the operator's row: keys, aggregates, then computed columns
 };
 
 struct ViewPlan {
-    stream::TumblePlan tumble;
+    stream::AggregationPlan aggregation;
     std::vector<ViewColumn> columns;
     bool row_per_group = true;  // each group has its row at once and for ever: no HAVING, FINAL, EVERY or KEEP
 };

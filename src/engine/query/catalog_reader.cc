@@ -78,11 +78,17 @@ const std::array<SystemTable, 7>& system_tables() {
           {"seen", "INTEGER"},
           {"filtered", "INTEGER"},
           {"windowed", "INTEGER"},
-          {"late", "INTEGER"}},
+          {"late", "INTEGER"},
+          {"kind", "TEXT"},
+          {"windows", "TEXT"},
+          {"replacement_progress", "REAL"}},
          "SELECT o.name AS name, s.name AS stream, o.state AS state, o.progress AS progress, coalesce(v.row_count, 0) "
          "AS rows, "
          "coalesce(v.seen, 0) AS seen, coalesce(v.filtered, 0) AS filtered, coalesce(v.windowed, 0) AS windowed, "
-         "coalesce(v.late, 0) AS late FROM main._objects o LEFT JOIN main._objects s ON s.id = o.stream "
+         "coalesce(v.late, 0) AS late, o.kind AS kind, iif(w.view IS NULL, 'tumble', w.kind) AS windows, r.progress AS "
+         "replacement_progress FROM main._objects o LEFT JOIN main._objects s ON s.id = o.stream "
+         "LEFT JOIN main._objects r ON r.name = lower(o.name) || ' (replacement)' "
+         "LEFT JOIN main._view_windows w ON w.view = o.id "
          "LEFT JOIN main._views v ON v.view = o.id WHERE o.kind = 'view'",
          true},
         {"sys.watermarks",
@@ -93,7 +99,7 @@ const std::array<SystemTable, 7>& system_tables() {
           {"idle", "BOOLEAN"}},
          "SELECT o.name AS view, w.partition AS partition, w.watermark AS watermark, w.max_event_time AS "
          "max_event_time, w.idle > 0 AND w.idle <= weir_append_time() AS idle "
-         "FROM main._watermarks w JOIN main._objects o ON o.id = w.view",
+         "FROM main._watermarks w JOIN main._objects o ON o.id = w.view WHERE o.kind = 'view'",
          true},
         // Final: the least watermark has passed its end; what LATENESS still lets in corrects it.
         {"sys.open_windows",
@@ -106,7 +112,7 @@ const std::array<SystemTable, 7>& system_tables() {
          "CASE WHEN n.window_end <= l.least THEN 'final' ELSE 'open' END AS state FROM main._windows n JOIN "
          "main._objects o ON o.id = n.view LEFT JOIN (SELECT view, CASE WHEN count(*) = count(watermark) THEN "
          "min(watermark) END AS least FROM main._watermarks GROUP BY view) l ON l.view = n.view WHERE o.state NOT LIKE "
-         "'stopped%'",
+         "'stopped%' AND o.kind = 'view'",
          true},
         {"sys.resent",
          {{"stream", "TEXT"}, {"id", "INTEGER"}, {"resent_at", "TIMESTAMP"}},
@@ -267,6 +273,7 @@ Result<std::optional<CatalogReader::Table>> CatalogReader::look_up(std::string_v
 Result<std::optional<CatalogReader::Object>> CatalogReader::visible_object(std::string_view name) {
     auto object = TRY(object_where("name = ?1", Value::of(name)));
     if (!object) object = TRY(object_where("name = ?1 COLLATE NOCASE ORDER BY name", Value::of(name)));
+    if (object && !object->is_view && !object->stream.is_null()) object.reset();  // a replacement that is being built
     if (!object || !scope_.is_limited()) return object;
     std::optional<Object> stream = object;
     if (object->is_view) stream = TRY(object_where("id = ?1", id_value(object->stream)));

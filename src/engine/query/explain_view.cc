@@ -1,4 +1,5 @@
 // EXPLAIN VIEW: what a view stands at and why, from the tables that apply writes (apply/tables.h).
+#include "apply/tables.h"
 #include "query/catalog_reader.h"
 #include "record/time.h"
 #include "sql/statement.h"
@@ -48,6 +49,20 @@ struct Windows {
     std::optional<std::int64_t> first_start_ms, first_end_ms;  // of the first that is not final
 };
 
+// "windows of 10m that start every 1m, LATENESS 1h"
+std::string windows_text(const sql::CreateView& create) {
+    const sql::ViewWindow& window = create.window;
+    if (window.kind == sql::WindowKind::none) return "no window: one row for each group";
+    const auto length = [&window](std::int64_t n) {
+        return window.in_months ? std::to_string(n) + "mo" : record::format_duration(n);
+    };
+    return "windows of " + length(window.size) +
+           (window.kind == sql::WindowKind::hop ? " that start every " + length(window.slide) : "") +
+           (window.zone.empty() ? "" : " in " + window.zone) + ", " +
+           (create.lateness_ms ? "LATENESS " + record::format_duration(*create.lateness_ms) : "no event is late") +
+           (create.keep_ms >= 0 ? ", KEEP " + record::format_duration(create.keep_ms) : "");
+}
+
 }  // namespace
 
 Result<std::vector<std::string>> CatalogReader::explain_view(std::string_view name) {
@@ -95,10 +110,15 @@ Result<std::vector<std::string>> CatalogReader::explain_view(std::string_view na
     if (view.state == "building") head += " (" + std::to_string(static_cast<int>(view.progress * 100)) + " %)";
     lines.push_back(head + ", over stream " + table.stream->name);
     lines.push_back(view.statement);
-    lines.push_back("windows of " + record::format_duration(create.window_ms) + ", " +
-                    (create.lateness_ms ? "LATENESS " + record::format_duration(*create.lateness_ms)
-                                        : std::string("no event is late")) +
-                    (create.keep_ms >= 0 ? ", KEEP " + record::format_duration(create.keep_ms) : "") + ", EMIT " +
+    const std::string replacement = apply::replacement_name(view.name);
+    TRY(reader_.query_internal("SELECT CAST(progress * 100 AS INTEGER) FROM main._objects WHERE name = ?1",
+                               [&](const Row& row) {
+                                   lines.push_back("a new definition is being built (" +
+                                                   std::to_string(row[0].integer) +
+                                                   " %), and replaces this one when it is done");
+                               },
+                               {Value::of(std::string_view(replacement))}));
+    lines.push_back(windows_text(create) + ", EMIT " +
                     (create.emit == sql::EmitMode::final_only ? "FINAL" : "CHANGES") +
                     (create.emit_every_ms > 0 ? " EVERY " + record::format_duration(create.emit_every_ms) : ""));
     TRY(reader_.query_internal(
@@ -107,6 +127,13 @@ Result<std::vector<std::string>> CatalogReader::explain_view(std::string_view na
                             " = filtered " + std::to_string(row[2].integer) + " + windowed " +
                             std::to_string(row[3].integer) + " + late " + std::to_string(row[4].integer));
         }));
+    if (create.window.kind == sql::WindowKind::none) {
+        TRY(reader_.query_internal("SELECT open_groups FROM main._views WHERE view = " + id, [&](const Row& row) {
+            lines.push_back("state: " + counted(row[0].integer, "group") +
+                            ", which stay open for as long as the view exists");
+        }));
+        return lines;
+    }
     lines.push_back("state: " + counted(windows.groups, "group") + " in " + counted(windows.count, "window") + ", " +
                     std::to_string(windows.final) + " of them final and kept for late events");
     if (watermarks.empty()) {

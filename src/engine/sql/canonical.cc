@@ -4,6 +4,8 @@
 #include "sql/statement.h"
 #include "sql/tokens.h"
 
+#include <algorithm>
+
 namespace weir::sql {
 namespace {
 
@@ -56,6 +58,19 @@ std::string aggregate_text(const ViewItem& item) {
     return {};
 }
 
+std::string item_text(const CreateView& view, const ViewItem& item) {
+    if (!item.computed_sql.empty()) return item.computed_sql;
+    if (!item.is_aggregate) return view.keys[static_cast<std::size_t>(item.key)].sql;
+    return aggregate_text(item) + (item.filter_sql.empty() ? "" : " FILTER (WHERE " + item.filter_sql + ")");
+}
+
+constexpr std::int64_t week_ms = 7LL * 86'400'000;
+constexpr std::int64_t first_monday_ms = 4LL * 86'400'000;  // 1970 began on a Thursday
+
+bool slides_by_weeks(const ViewWindow& window) {
+    return window.kind != WindowKind::none && !window.in_months && window.slide % week_ms == 0;
+}
+
 }  // namespace
 
 // Every default is written out: a later version's defaults must not change what an old entry means.
@@ -96,27 +111,19 @@ std::string canonical(const CreateView& statement) {
     out += quoted_if_needed(statement.name) + " AS SELECT ";
     for (const ViewItem& item : statement.items) {
         if (&item != statement.items.data()) out += ", ";
-        const std::string text =
-            item.is_aggregate ? aggregate_text(item) : statement.keys[static_cast<std::size_t>(item.key)].sql;
-        out += text + " AS " + quoted_if_needed(item.name);
+        out += item_text(statement, item) + " AS " + quoted_if_needed(item.name);
     }
-    out += " FROM TUMBLE(" + quoted_if_needed(statement.stream) + ", " + record::format_duration(statement.window_ms) +
-           ")";
-    if (statement.window_offset_ms != 0) {
-        const bool negative = statement.window_offset_ms < 0;
-        out += std::string(" OFFSET ") + (negative ? "-" : "") +
-               record::format_duration(negative ? -statement.window_offset_ms : statement.window_offset_ms);
-    }
+    out += " FROM " + source_text(statement);
     if (!statement.where_sql.empty()) out += " WHERE " + statement.where_sql;
-    out += " GROUP BY ";
     for (std::size_t i = 0; i < statement.keys.size(); ++i)
-        out += (i == 0 ? "" : ", ") + statement.keys[i].sql;
+        out += (i == 0 ? " GROUP BY " : ", ") + statement.keys[i].sql;
     if (!statement.having_sql.empty()) out += " HAVING " + statement.having_sql;
     if (statement.lateness_ms) out += " LATENESS " + record::format_duration(*statement.lateness_ms);
     if (statement.keep_ms >= 0) out += " KEEP " + record::format_duration(statement.keep_ms);
     out += statement.emit == EmitMode::changes ? " EMIT CHANGES" : " EMIT FINAL";
     if (statement.emit_every_ms > 0) out += " EVERY " + record::format_duration(statement.emit_every_ms);
     if (statement.from_now) out += " FROM NOW";
+    if (statement.from_retained) out += " FROM RETAINED";
     if (statement.semantics > 1) out += " SEMANTICS " + std::to_string(statement.semantics);
     return out;
 }
@@ -127,14 +134,48 @@ std::string definition(CreateStream statement) {
 }
 
 std::string definition(CreateView statement) {
-    statement.if_not_exists = statement.or_replace = false;
+    statement.if_not_exists = statement.or_replace = statement.from_retained = false;
     return canonical(statement);
 }
 
+std::string source_text(const CreateView& statement) {
+    const ViewWindow& window = statement.window;
+    std::string stream = quoted_if_needed(statement.stream);
+    if (window.kind == WindowKind::none) return stream;
+    const auto length = [&window](std::int64_t n) {
+        return ", " + (window.in_months ? std::to_string(n) + "mo" : record::format_duration(n));
+    };
+    std::string out = window.kind == WindowKind::hop
+                          ? "HOP(" + stream + length(window.size) + length(window.slide) + ")"
+                          : "TUMBLE(" + stream + length(window.size) + ")";
+    if (!window.zone.empty())
+        out += " ZONE " + quote_string(window.zone) + " VERSION " + quote_string(window.zone_table);
+    const std::int64_t offset_ms = window.offset_ms.value_or(0);
+    const bool is_default_zero = !slides_by_weeks(window) || statement.semantics == 1 || statement.semantics == 2;
+    if (!window.offset_ms || (offset_ms == 0 && is_default_zero)) return out;
+    return out + (offset_ms < 0 ? " OFFSET -" : " OFFSET ") + record::format_duration(std::max(offset_ms, -offset_ms));
+}
+
+std::string_view third_feature(const CreateView& statement) {
+    if (statement.window.kind == WindowKind::none) return "a view without a window";
+    if (statement.window.kind == WindowKind::hop) return "HOP";
+    if (statement.window.in_months) return "a window of months";
+    if (!statement.window.zone.empty()) return "ZONE";
+    for (const auto* items : {&statement.items, &statement.inner_aggregates}) {
+        for (const ViewItem& item : *items) {
+            if (!item.filter_sql.empty()) return "FILTER";
+            if (!item.computed_sql.empty()) return "a column that is computed from aggregates or GROUP BY terms";
+        }
+    }
+    return {};
+}
+
 void settle(CreateView& statement, int semantics) {
-    if (statement.semantics == 0) statement.semantics = semantics;
+    if (statement.semantics == 0) statement.semantics = std::max(semantics, third_feature(statement).empty() ? 1 : 3);
     if (!statement.lateness_ms && (statement.semantics == 1 || statement.emit == EmitMode::final_only))
         statement.lateness_ms = 0;
+    if (!statement.window.offset_ms && statement.semantics >= 3 && slides_by_weeks(statement.window))
+        statement.window.offset_ms = first_monday_ms;
 }
 
 Result<CreateView> stored_view(std::string_view text) {

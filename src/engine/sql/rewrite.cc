@@ -226,27 +226,54 @@ std::string expression_type(const std::string& text, const TableShape& shape, in
     return operands.count() > 0 ? operands.type_of({0, operands.count()}) : std::string();
 }
 
-TableShape view_shape(const CreateView& view, const record::Schema& schema) {
+namespace {
+
+// For the keys, then for all aggregates: the types that their expressions tell.
+std::vector<std::string> row_types(const CreateView& view, const record::Schema& schema) {
     const TableShape stream = stream_shape(view.stream, schema);
+    std::vector<std::string> types;
+    types.reserve(view.keys.size());
+    for (const ViewKey& key : view.keys)
+        types.push_back(key.kind == ViewKey::Kind::expression ? expression_type(key.sql, stream, view.semantics)
+                                                              : "TIMESTAMP");
+    for (const auto* items : {&view.items, &view.inner_aggregates}) {
+        for (const ViewItem& item : *items) {
+            if (!item.is_aggregate) continue;
+            std::string& type = types.emplace_back();
+            if (item.aggregate == AggregateKind::count_star || item.aggregate == AggregateKind::count ||
+                item.aggregate == AggregateKind::count_distinct) {
+                type = "INTEGER";
+            } else if (item.aggregate == AggregateKind::avg || item.aggregate == AggregateKind::approx_quantile) {
+                type = "REAL";
+            } else {
+                type = expression_type(item.argument_sql, stream, view.semantics);
+                const bool number = type == "INTEGER" || type == "REAL";
+                if (item.aggregate == AggregateKind::sum && !number) type = some_number;
+            }
+        }
+    }
+    return types;
+}
+
+}  // namespace
+
+TableShape view_shape(const CreateView& view, const record::Schema& schema) {
+    TableShape row;
+    for (std::string& type : row_types(view, schema))
+        row.columns.emplace_back("_r" + std::to_string(row.columns.size()), std::move(type));
     TableShape shape;
     shape.name = view.name;
+    std::size_t next_aggregate = view.keys.size();
     for (const ViewItem& item : view.items) {
-        std::string type;
-        if (!item.is_aggregate) {
-            const ViewKey& key = view.keys[static_cast<std::size_t>(item.key)];
-            type =
-                key.kind == ViewKey::Kind::expression ? expression_type(key.sql, stream, view.semantics) : "TIMESTAMP";
-        } else if (item.aggregate == AggregateKind::count_star || item.aggregate == AggregateKind::count ||
-                   item.aggregate == AggregateKind::count_distinct) {
-            type = "INTEGER";
-        } else if (item.aggregate == AggregateKind::avg || item.aggregate == AggregateKind::approx_quantile) {
-            type = "REAL";
-        } else {
-            type = expression_type(item.argument_sql, stream, view.semantics);
-            const bool number = type == "INTEGER" || type == "REAL";
-            if (item.aggregate == AggregateKind::sum && !number) type = some_number;
+        if (item.computed.empty()) {
+            const std::size_t slot = item.is_aggregate ? next_aggregate++ : static_cast<std::size_t>(item.key);
+            shape.columns.emplace_back(item.name, row.columns[slot].second);
+            continue;
         }
-        shape.columns.emplace_back(item.name, std::move(type));
+        std::string text;
+        for (const RowPiece& piece : item.computed)
+            text += (piece.text.empty() ? row.columns[piece.slot(view.keys.size())].first : piece.text) + " ";
+        shape.columns.emplace_back(item.name, expression_type(text, row, view.semantics));
     }
     return shape;
 }

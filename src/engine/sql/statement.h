@@ -6,6 +6,7 @@
 #include "record/schema.h"
 #include "sql/places.h"
 
+#include <cstddef>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -50,7 +51,20 @@ enum class AggregateKind : std::uint8_t {
     approx_quantile,
 };
 
-// One item of the view's SELECT list, in order.
+// A piece of HAVING or of a computed column: text, or what stands for a value of the row.
+struct RowPiece {
+    std::string text;    // where neither of the others is set
+    int key = -1;        // index into CreateView::keys
+    int aggregate = -1;  // index into the aggregates of items, in order, then CreateView::inner_aggregates
+    Places places = {};  // of the text, or of what is in its stead
+
+    // Of a piece without text: its place in a row that has all keys, then all aggregates.
+    std::size_t slot(std::size_t keys) const {
+        return key >= 0 ? static_cast<std::size_t>(key) : keys + static_cast<std::size_t>(aggregate);
+    }
+};
+
+// One item of the view's SELECT list, in order: a key, an aggregate, or an expression over those.
 struct ViewItem {
     std::string name;            // alias or the text
     std::int64_t position = -1;  // in the statement that was parsed
@@ -61,7 +75,11 @@ struct ViewItem {
     Places places;             // of argument_sql
     std::string second_sql;    // y of arg_max(x, y) and arg_min(x, y), q of approx_quantile(x, q); else empty
     Places second_places;
-    double quantile = 0;  // what q says
+    double quantile = 0;     // what q says
+    std::string filter_sql;  // FILTER (WHERE ...) of the aggregate; empty: none
+    Places filter_places;
+    std::string computed_sql;        // as written; empty: a key or an aggregate
+    std::vector<RowPiece> computed;  // the same in pieces
 };
 
 // One GROUP BY term.
@@ -72,12 +90,16 @@ struct ViewKey {
     Places places;    // of sql
 };
 
-// A piece of HAVING: text, or what stands for a value of the row.
-struct HavingPiece {
-    std::string text;    // where neither of the others is set
-    int key = -1;        // index into CreateView::keys
-    int aggregate = -1;  // index into the aggregates of items, in order, then CreateView::having_aggregates
-    Places places = {};  // of the text, or of what is in its stead
+enum class WindowKind : std::uint8_t { none, tumble, hop };
+
+// FROM stream, FROM TUMBLE(stream, size) or FROM HOP(stream, size, slide), with ZONE and OFFSET.
+struct ViewWindow {
+    WindowKind kind = WindowKind::none;
+    bool in_months = false;  // size and slide; else they are milliseconds
+    std::int64_t size = 0;
+    std::int64_t slide = 0;                 // of TUMBLE: the size
+    std::optional<std::int64_t> offset_ms;  // nullopt: not said
+    std::string zone, zone_table;           // empty: UTC
 };
 
 enum class EmitMode : std::uint8_t { changes, final_only };
@@ -88,20 +110,20 @@ struct CreateView {
     bool or_replace = false;  // not together with if_not_exists
     std::string stream;
     std::int64_t stream_position = -1;  // of its name in the statement that was parsed
-    std::int64_t window_ms = 0;         // TUMBLE(stream, size)
-    std::int64_t window_offset_ms = 0;
+    ViewWindow window;
     std::vector<ViewItem> items;
-    std::vector<ViewKey> keys;  // must hold window_start or window_end
+    std::vector<ViewKey> keys;  // with a window, one of them is window_start or window_end
     std::string where_sql;
     Places where_places;
     std::string having_sql;  // as written; names of items, GROUP BY terms and aggregates. Empty: every row
-    std::vector<HavingPiece> having;
-    std::vector<ViewItem> having_aggregates;  // that HAVING asks for and no item has
+    std::vector<RowPiece> having;
+    std::vector<ViewItem> inner_aggregates;   // of HAVING and computed columns, and no item by themselves
     std::optional<std::int64_t> lateness_ms;  // nullopt: not said; once settled, that no event is ever late
     std::int64_t keep_ms = -1;                // KEEP; -1: rows stay
     EmitMode emit = EmitMode::changes;
     std::int64_t emit_every_ms = 0;  // of changes; 0: at once
     bool from_now = false;           // FROM NOW: what the stream held before the view is not in it
+    bool from_retained = false;      // FROM RETAINED: OR REPLACE may lose the rows of events that RETAIN has removed
     int semantics = 0;               // SEMANTICS: see view_semantics; 0: not said
     Sent sent = {};
 };
@@ -184,11 +206,15 @@ std::string canonical(const CreateView& statement);
 // Whether that can be parsed again, as a start must: it may be longer than what came, `because` says of what. Errors:
 // too_large.
 Status check_length(std::string_view canonical_text, std::string_view because);
-// The same without IF NOT EXISTS and OR REPLACE: what is defined, not when.
+// The same without IF NOT EXISTS, OR REPLACE and FROM RETAINED: what is defined, not when.
 std::string definition(CreateStream statement);
 std::string definition(CreateView statement);
 
-// Gives the view these semantics, with their defaults, unless it names its own.
+// "TUMBLE(orders, 1d) ZONE 'Europe/Berlin' ...", or the stream's name: what follows FROM.
+std::string source_text(const CreateView& statement);
+// What the view uses that came with SEMANTICS 3, such as "HOP"; empty: nothing.
+std::string_view third_feature(const CreateView& statement);
+// Gives the view these semantics, or the oldest that has all it uses, with their defaults, unless it names its own.
 void settle(CreateView& statement, int semantics);
 // A view's definition as the log, the checkpoint and the tables have it, settled. Errors: as parse(); corrupt: it is
 // another statement.

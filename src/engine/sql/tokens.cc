@@ -2,6 +2,7 @@
 
 #include "base/limits.h"
 #include "base/name_map.h"
+#include "record/calendar.h"
 #include "record/time.h"
 
 #include <algorithm>
@@ -106,7 +107,8 @@ Token number_token(std::string_view text, std::size_t from) {
     while (at < text.size() && continues_word(text[at]))
         ++at;
     const Token whole = make(TokenKind::bad, text, from, at);
-    if (record::parse_duration_ms(whole.text)) return make(TokenKind::duration, text, from, at);
+    if (record::parse_duration_ms(whole.text) || record::parse_months(whole.text))
+        return make(TokenKind::duration, text, from, at);
     if (parse_size_bytes(whole.text)) return make(TokenKind::size, text, from, at);
     return whole;
 }

@@ -80,7 +80,7 @@ Result<PlannedInput> plan_input(const record::Schema& schema, const Input& input
     return planned;
 }
 
-Result<PlannedAggregate> plan_one(const record::Schema& schema, const TumbleAggregate& wanted, bool exact_sums,
+Result<PlannedAggregate> plan_one(const record::Schema& schema, const AggregateTerm& wanted, bool exact_sums,
                                   std::vector<std::string>& expressions) {
     PlannedAggregate planned;
     planned.kind = wanted.kind;
@@ -147,14 +147,14 @@ Result<PlannedAggregate> plan_one(const record::Schema& schema, const TumbleAggr
 
 }  // namespace
 
-Result<AggregateLayout> plan_aggregates(const record::Schema& schema, const TumblePlan& plan,
+Result<AggregateLayout> plan_aggregates(const record::Schema& schema, const AggregationPlan& plan,
                                         std::vector<std::string>& expressions) {
     AggregateLayout layout;
     layout.partitions = static_cast<std::uint32_t>(plan.partitions);
     layout.exact_sums = plan.exact_sums;
-    for (const TumbleAggregate& wanted : plan.aggregates) {
+    for (const AggregateTerm& wanted : plan.aggregates) {
         // Who asks for the median of x mostly asks for its p99 too.
-        const auto same = std::ranges::find_if(plan.aggregates, [&](const TumbleAggregate& other) {
+        const auto same = std::ranges::find_if(plan.aggregates, [&](const AggregateTerm& other) {
             return &other == &wanted || (wanted.kind == Aggregate::approx_quantile && other.kind == wanted.kind &&
                                          other.input == wanted.input);
         });

@@ -12,7 +12,7 @@ namespace {
 // Where a value counts.
 enum ValueSet : std::uint64_t { counts_nowhere = 0, counts_in_first = 1, counts_in_second = 2 };
 
-GroupCache::Options cache_options(const TumblePlan& plan, const GroupLayout& layout, std::string prefix,
+GroupCache::Options cache_options(const AggregationPlan& plan, const GroupLayout& layout, std::string prefix,
                                   std::uint64_t cache_bytes) {
     GroupCache::Options options;
     options.prefix = std::move(prefix);
@@ -33,7 +33,7 @@ Value one_of_equals(const Value& value) {
 
 }  // namespace
 
-DistinctSets::DistinctSets(const record::Schema& schema, const TumblePlan& plan, const GroupLayout& layout,
+DistinctSets::DistinctSets(const record::Schema& schema, const AggregationPlan& plan, const GroupLayout& layout,
                            std::string prefix, std::uint64_t cache_bytes, StateReader& state,
                            std::uint64_t& state_bytes)
     : layout_(layout), values_(cache_options(plan, layout, std::move(prefix), cache_bytes), state, state_bytes) {

@@ -12,8 +12,8 @@ using store::ValueType;
 
 namespace {
 
-constexpr std::size_t having_rows_max = 256;  // judged together
-constexpr std::size_t having_bytes_max = 4u << 20;
+constexpr std::size_t judged_rows_max = 256;  // judged together
+constexpr std::size_t judged_bytes_max = 4u << 20;
 
 }  // namespace
 
@@ -31,17 +31,17 @@ std::size_t Emission::OwnedRow::bytes() const {
     return bytes;
 }
 
-Emission::Emission(const TumblePlan& plan, const GroupLayout& layout, KeyPlan& keys, GroupCache& groups,
-                   std::unique_ptr<Having> having)
+Emission::Emission(const AggregationPlan& plan, const GroupLayout& layout, KeyPlan& keys, GroupCache& groups,
+                   std::unique_ptr<RowExpressions> expressions)
     : mode_(plan.emit == Emit::final_rows ? Mode::final_rows
             : plan.emit_every_ms > 0      ? Mode::every
                                           : Mode::changes),
-      size_ms_(plan.size_ms),
+      windows_(plan.windows),
       every_ms_(plan.emit_every_ms),
       layout_(layout),
       keys_(keys),
       groups_(groups),
-      having_(std::move(having)) {}
+      expressions_(std::move(expressions)) {}
 
 // ---- A batch
 
@@ -89,7 +89,7 @@ void Emission::before_update(std::span<const std::uint32_t> groups, const std::v
 void Emission::on_created(std::uint32_t index) {
     if (mode_ != Mode::final_rows) return;
     const Window& window = *groups_.table().group(index).window;
-    if (!window.is_final) next_final_end_ms_ = std::min(next_final_end_ms_, saturating_add(window.start_ms, size_ms_));
+    if (!window.is_final) next_final_end_ms_ = std::min(next_final_end_ms_, windows_.end_ms(window.start_ms));
 }
 
 void Emission::hold(std::uint32_t index) {
@@ -111,10 +111,10 @@ void Emission::on_held_change(std::uint32_t index) {
 void Emission::on_watermark(std::int64_t least_ms) {
     if (mode_ != Mode::final_rows || least_ms < next_final_end_ms_) return;
     next_final_end_ms_ = INT64_MAX;
-    // All windows are of one size, so their starts order their ends.
+    // Their starts order their ends.
     for (auto& [start_ms, window] : groups_.windows()) {
         if (window.is_final) continue;
-        const std::int64_t end_ms = saturating_add(start_ms, size_ms_);
+        const std::int64_t end_ms = windows_.end_ms(start_ms);
         if (end_ms > least_ms) {
             next_final_end_ms_ = end_ms;
             break;
@@ -145,7 +145,7 @@ void Emission::restore(const State& state, std::int64_t least_ms) {
     due_epoch_ = written_epoch_ = state.written_epoch;
     next_final_end_ms_ = INT64_MAX;
     for (auto& [start_ms, window] : groups_.windows()) {
-        const std::int64_t end_ms = saturating_add(start_ms, size_ms_);
+        const std::int64_t end_ms = windows_.end_ms(start_ms);
         window.is_final = mode_ == Mode::final_rows && end_ms <= least_ms;
         window.has_evicted_rows = mode_ == Mode::every && window.last_epoch >= written_epoch_;
         last_change_epoch_ = std::max(last_change_epoch_, window.last_epoch);
@@ -231,37 +231,34 @@ void Emission::read_row(const GroupState& state, bool first_only, std::vector<Va
     read_aggregates(layout_.aggregates, {merged_.words.data(), merged_.texts.data()}, row);
 }
 
-// Gives rows on, through HAVING where there is one.
+// Gives rows on, through HAVING and computed columns where there are any.
 class Emission::Writer {
   public:
     Writer(Emission& emission, const OnRow& on_row, const OnGone& on_gone)
         : emission_(emission), on_row_(on_row), on_gone_(on_gone) {
-        if (emission_.having_ != nullptr) emission_.having_->clear();  // what an error left
+        if (emission_.expressions_ != nullptr) emission_.expressions_->clear();  // what an error left
     }
 
     Status write(std::string_view key, const std::vector<Value>& row) {
-        if (emission_.having_ == nullptr) return on_row_(key, row);
-        Having& having = *emission_.having_;
-        having.add(row);
+        if (emission_.expressions_ == nullptr) return on_row_(key, row);
+        RowExpressions& expressions = *emission_.expressions_;
+        expressions.add(row);
         OwnedRow& pending = pending_.emplace_back(OwnedRow{std::string(key), row, {}});
         pending.own_texts();
         bytes_ += pending.bytes();
-        if (having.rows() < having_rows_max && having.bytes() + bytes_ < having_bytes_max) return {};
+        if (expressions.rows() < judged_rows_max && expressions.bytes() + bytes_ < judged_bytes_max) return {};
         return judge();
     }
 
     // Whether the table has a row that fails is not known: it is taken out all the same.
     Status judge() {
         if (pending_.empty()) return {};
-        std::vector<bool> passes;
-        TRY(emission_.having_->evaluate(passes));
-        for (std::size_t i = 0; i < pending_.size(); ++i) {
-            if (passes[i]) {
-                TRY(on_row_(pending_[i].key, pending_[i].values));
-            } else {
-                TRY(on_gone_(pending_[i].key));
-            }
-        }
+        TRY(emission_.expressions_->evaluate([this](std::size_t i, bool passes, std::span<const Value> computed) {
+            OwnedRow& row = pending_[i];
+            if (!passes) return on_gone_(row.key);
+            row.values.insert(row.values.end(), computed.begin(), computed.end());
+            return on_row_(row.key, row.values);
+        }));
         pending_.clear();
         bytes_ = 0;
         return {};

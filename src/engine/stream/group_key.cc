@@ -1,7 +1,7 @@
 #include "stream/detail/group_key.h"
 
 #include "base/check.h"
-#include "stream/tumble.h"
+#include "stream/aggregation.h"
 
 #include <algorithm>
 

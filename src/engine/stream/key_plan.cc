@@ -1,7 +1,6 @@
 #include "stream/detail/key_plan.h"
 
 #include "base/check.h"
-#include "stream/detail/time.h"
 
 namespace weir::stream::detail {
 
@@ -31,13 +30,13 @@ KeyPart column_part(const record::Schema& schema, int column) {
     return part;
 }
 
-Result<KeyPlan> KeyPlan::make(const record::Schema& schema, const TumblePlan& plan,
+Result<KeyPlan> KeyPlan::make(const record::Schema& schema, const AggregationPlan& plan,
                               std::vector<std::string>& expressions) {
     KeyPlan keys;
-    keys.size_ms_ = plan.size_ms;
-    for (const TumbleKey& key : plan.keys) {
+    keys.windows_ = plan.windows;
+    for (const GroupTerm& key : plan.keys) {
         keys.kinds_.push_back(key.kind);
-        if (key.kind != TumbleKey::Kind::input) continue;
+        if (key.kind != GroupTerm::Kind::input) continue;
         if (key.input.column >= static_cast<int>(schema.columns.size())) {
             return Error{Errc::invalid_argument,
                          "a key reads column " + std::to_string(key.input.column) + ", which the stream does not have"};
@@ -65,15 +64,15 @@ void KeyPlan::read(std::string_view key, std::vector<Value>& row) {
     CHECK(values_.size() == parts_.size());
     const std::int64_t start = key_window_start(key);
     std::size_t next = 0;
-    for (const TumbleKey::Kind kind : kinds_) {
+    for (const GroupTerm::Kind kind : kinds_) {
         switch (kind) {
-            case TumbleKey::Kind::window_start:
+            case GroupTerm::Kind::window_start:
                 row.push_back(Value::of(start));
                 break;
-            case TumbleKey::Kind::window_end:
-                row.push_back(Value::of(saturating_add(start, size_ms_)));
+            case GroupTerm::Kind::window_end:
+                row.push_back(Value::of(windows_.end_ms(start)));
                 break;
-            case TumbleKey::Kind::input:
+            case GroupTerm::Kind::input:
                 row.push_back(values_[next++]);
                 break;
         }

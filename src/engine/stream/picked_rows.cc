@@ -1,5 +1,8 @@
 #include "stream/detail/picked_rows.h"
 
+#include <algorithm>
+#include <iterator>
+
 namespace weir::stream::detail {
 
 Status PickedRows::pick(const PartitionRows& input, const Watermarks& watermarks, PartitionWatermark& watermark,
@@ -17,9 +20,8 @@ Status PickedRows::pick(const PartitionRows& input, const Watermarks& watermarks
     starts_ms.reserve(count);
     if (has_where) TRY(where_->evaluate(*input.columns, input.rows, passes_));
 
-    std::int64_t window_begin = 0;
-    std::int64_t window_end = 0;  // empty: the first row computes its window
-    std::int64_t closes = 0;
+    // The first window of the pane closes first.
+    std::int64_t first_closes = pane_.windows.empty() ? 0 : closes_at(pane_.windows.front());
     std::int64_t now = watermarks.of(watermark);
     std::uint64_t filtered = 0;
     std::uint64_t late_count = 0;
@@ -30,24 +32,29 @@ Status PickedRows::pick(const PartitionRows& input, const Watermarks& watermarks
         if (has_where && passes_.values[i].integer == 0) {
             ++filtered;
         } else {
-            // Rows come mostly in order: the division is skipped while they stay in one window.
-            if (e < window_begin || e >= window_end) {
-                window_begin = window_start(e, size_ms_, offset_ms_);
-                window_end = saturating_add(window_begin, size_ms_);
-                closes = closes_at(window_begin);
+            // Rows come mostly in order: the division is skipped while they stay in one pane.
+            if (e < pane_.from_ms || e >= pane_.to_ms) {
+                windows_.find_pane(e, pane_);
+                first_closes = closes_at(pane_.windows.front());
             }
-            if (closes <= now) {
+            const std::int64_t offset = input.base_offset + static_cast<std::int64_t>(i);
+            auto window = pane_.windows.cbegin();
+            const auto end = pane_.windows.cend();
+            if (first_closes <= now) {
+                while (window != end && closes_at(*window) <= now)
+                    ++window;
                 ++late_count;
-                late.push_back(
-                    {input.partition, input.base_offset + static_cast<std::int64_t>(i), row, window_begin, e});
-            } else {
+                late.push_back({input.partition, offset, row, pane_.windows.front().start_ms, e,
+                                static_cast<std::uint32_t>(window - pane_.windows.cbegin())});
+            }
+            for (; window != end; ++window) {
                 rows.push_back(row);
-                starts_ms.push_back(window_begin);
+                starts_ms.push_back(window->start_ms);
                 if (with_positions) {
                     times_ms.push_back(e);
-                    offsets.push_back(input.base_offset + static_cast<std::int64_t>(i));
+                    offsets.push_back(offset);
                 }
-                if (with_second) second.push_back(window_end <= now ? 1 : 0);
+                if (with_second) second.push_back(window->end_ms <= now ? 1 : 0);
             }
         }
         if (e > watermark.max_event_time_ms || !watermark.any) {
@@ -59,7 +66,24 @@ Status PickedRows::pick(const PartitionRows& input, const Watermarks& watermarks
     counts.seen += count;
     counts.filtered += filtered;
     counts.late += late_count;
-    counts.windowed += rows.size();
+    counts.windowed += count - filtered - late_count;
+    return {};
+}
+
+Status PickedRows::evaluate(store::Expression& expression, const record::ColumnBatch& batch, store::Evaluated& out) {
+    if (windows_.per_event_max() == 1) return expression.evaluate(batch, rows, out);
+    records_.clear();
+    std::ranges::unique_copy(rows, std::back_inserter(records_));
+    TRY(expression.evaluate(batch, records_, out));
+    // From the back, so that no value is overwritten before its last copy.
+    const std::size_t width = out.expressions;
+    out.values.resize(rows.size() * width);
+    std::size_t record = records_.size() - 1;
+    for (std::size_t i = rows.size(); i-- > 0;) {
+        if (rows[i] != records_[record]) --record;
+        for (std::size_t e = 0; e < width; ++e)
+            out.values[i * width + e] = out.values[record * width + e];
+    }
     return {};
 }
 

@@ -10,11 +10,11 @@ constexpr std::uint8_t meta_version = 1;
 
 }  // namespace
 
-std::string state_shape(const TumblePlan& plan, const GroupLayout& layout, std::size_t keys) {
+std::string state_shape(const AggregationPlan& plan, const GroupLayout& layout, std::size_t keys) {
     std::string out;
     WireWriter writer(out);
-    writer.i64(plan.size_ms);
-    writer.i64(plan.offset_ms);
+    writer.i64(plan.windows.size);
+    writer.i64(plan.windows.offset_ms);
     writer.u32(static_cast<std::uint32_t>(keys));
     for (const PlannedAggregate& aggregate : layout.aggregates.aggregates) {
         writer.u8(static_cast<std::uint8_t>(aggregate.kind));

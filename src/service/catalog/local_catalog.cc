@@ -76,7 +76,7 @@ Status check_view(const record::Stream& stream, const sql::CreateView& statement
                      0, item.position};
     }
     const apply::ViewPlan plan = TRY(apply::plan_view(stream, statement));
-    Status sound = stream::check_constants(stream.schema, plan.tumble);
+    Status sound = stream::check_constants(stream.schema, plan.aggregation);
     if (sound) return {};
     Error error = std::move(sound).error();
     error.position = -1;  // in an expression as it was rewritten
@@ -147,8 +147,8 @@ std::string definition_of(const std::string& statement) {
 }
 
 // Whether a view's definition is what the statement says, by the defaults that it was created with.
-bool is_unchanged(const ViewDefinition& view, sql::CreateView statement) {
-    auto present = sql::stored_view(view.statement);
+bool is_unchanged(const std::string& definition, sql::CreateView statement) {
+    auto present = sql::stored_view(definition);
     if (!present) return false;
     sql::settle(statement, present.value().semantics);
     return sql::definition(std::move(present).value()) == sql::definition(std::move(statement));
@@ -186,7 +186,7 @@ Error differs_in_case(std::string_view name) {
                 " is taken by one that differs only in case; names in SQL are case-insensitive, so choose another"};
 }
 
-// What FROM TUMBLE names is no stream.
+// What FROM names is no stream.
 Error no_source(const CatalogSnapshot& present, const sql::CreateView& statement) {
     Error error{Errc::not_found, "there is no stream named " + statement.stream, 0, statement.stream_position};
     const auto view = present.view(statement.stream);
@@ -234,7 +234,8 @@ class Local final : public LocalCatalog {
     // The second half of whatever was dropped or replaced; then `outcome` is told. `dropped`: its own object was.
     void finish_drops(const Promise& promise, Outcome outcome, bool dropped);
     void resume(const CatalogSnapshot& present, const std::vector<Loose>& halves);
-    void wait_built(ObjectId view);
+    // Errors: conflict (it was to replace another view, and its build has stopped).
+    Status wait_built(ObjectId id, const std::string& name);
 
     const bool undeclared_;
     shard::Handle* shard_ = nullptr;
@@ -490,14 +491,27 @@ Result<Changed> Local::create(const sql::CreateView& as_written) {
     TRY(may_change());
     TRY(sql::check_name(as_written.name));
     sql::CreateView statement = as_written;
-    sql::settle(statement, 2);  // 3 needs format 3
-    for (;;) {                  // as above
+    const Format format = snapshot()->format;
+    sql::settle(statement, format >= Format::v3 ? sql::view_semantics : 2);
+    if (statement.from_retained) TRY(require_format(format, Format::v3, "FROM RETAINED"));
+    if (statement.semantics >= 3) {
+        const std::string_view feature = sql::third_feature(statement);
+        TRY(require_format(format, Format::v3, feature.empty() ? "SEMANTICS 3" : feature));
+    }
+    for (;;) {  // as above
         if (statement.if_not_exists) TRY(wait_settled(statement.name));
         const auto present = snapshot();
         if (const auto* taken = present->views.find(statement.name)) {
-            // OR REPLACE by what is there already leaves it alone.
-            const bool same = statement.or_replace && is_unchanged(*taken->value, as_written);
-            if (statement.if_not_exists || same) return Changed{false, taken->value->id, shard_->visible()};
+            const ViewDefinition& view = *taken->value;
+            // OR REPLACE by what is there already, or is being built, leaves it alone.
+            const bool is_replaced = !view.replacement.is_null();
+            const bool same = statement.or_replace &&
+                              is_unchanged(is_replaced ? view.replacement_statement : view.statement, as_written);
+            if (statement.if_not_exists || same) return Changed{false, view.id, shard_->visible()};
+            if (statement.or_replace && is_unchanged(view.statement, as_written)) {  // apply ends the other build
+                statement = as_written;
+                sql::settle(statement, TRY(sql::stored_view(view.statement)).semantics);
+            }
             if (!statement.or_replace) return apply::name_taken(log::ObjectKind::view, taken->name, statement.name);
         }
         if (const auto* taken = present->streams.find(statement.name))
@@ -507,20 +521,21 @@ Result<Changed> Local::create(const sql::CreateView& as_written) {
         TRY(check_view(*stream, statement));
         auto changed = create_object({log::ObjectKind::view, statement.name, sql::canonical(statement)}, stream->id,
                                      statement.sent);
-        if (changed) wait_built(changed.value().id);
+        if (changed) TRY(wait_built(changed.value().id, statement.name));
         if (changed || !statement.if_not_exists || changed.error().code != Errc::already_exists) return changed;
     }
 }
 
-void Local::wait_built(ObjectId id) {
+Status Local::wait_built(ObjectId id, const std::string& name) {
     for (;;) {
         const std::uint64_t change = changes_.value();
         const auto present = snapshot();
-        const auto is_building = [id](const auto& entry) {
-            return entry.value->id == id && entry.value->state == "building";
-        };
-        if (std::none_of(present->views.begin(), present->views.end(), is_building)) return;
-        if (!changes_.wait_for(change + 1, build_wait)) return;
+        const auto* named = present->views.find(name);
+        if (named == nullptr) return {};
+        const ViewDefinition& view = *named->value;
+        if (view.id != id && !view.replacement_failure.empty()) return Error{Errc::conflict, view.replacement_failure};
+        if (view.replacement != id && (view.id != id || view.state != "building")) return {};
+        if (!changes_.wait_for(change + 1, build_wait)) return {};
     }
 }
 
@@ -558,7 +573,11 @@ Result<Changed> Local::drop(const sql::DropObject& statement) {
         finish_drops(promise, {{}, id, index}, true);  // definitions were told before, of whatever else the entry took
     });
     if (!taken) return Error{Errc::shutting_down, "the server is stopping"};
-    return wait(promise);
+    const Changed dropped = TRY(wait(promise));
+    // Its replacement may have taken the name just before the entry.
+    const auto successor = statement.is_view ? snapshot()->view(statement.name) : nullptr;
+    if (successor != nullptr && successor->id == view->replacement) return drop(statement);
+    return dropped;
 }
 
 Result<Changed> Local::flush(const sql::FlushView& statement) {

@@ -18,7 +18,7 @@ stream::Event at(std::int64_t time_ms, PartitionNo partition = 0) {
     return {partition, time_ms, {n(200), n(1)}};
 }
 
-stream::TumblePlan plan_of(std::int32_t partitions, std::int64_t lateness_ms = 0, std::int64_t delay_ms = 0) {
+stream::AggregationPlan plan_of(std::int32_t partitions, std::int64_t lateness_ms = 0, std::int64_t delay_ms = 0) {
     auto plan = stream::simple_plan();
     plan.partitions = partitions;
     plan.lateness_ms = lateness_ms;
@@ -27,7 +27,7 @@ stream::TumblePlan plan_of(std::int32_t partitions, std::int64_t lateness_ms = 0
 }
 
 struct Ticked {
-    explicit Ticked(stream::TumblePlan of)
+    explicit Ticked(stream::AggregationPlan of)
         : plan(std::move(of)), state(stream::make_memory_store()), run(plan, *state) {
         arrivals.last_ms.assign(static_cast<std::size_t>(plan.partitions), INT64_MIN);
     }
@@ -42,7 +42,7 @@ struct Ticked {
     std::int64_t due(std::int64_t idle_ms = -1) const { return tick_due_ms(*run.view, plan, arrivals, idle_ms); }
     std::int64_t watermark(PartitionNo p) const { return run.view->watermark_ms(p); }
 
-    stream::TumblePlan plan;
+    stream::AggregationPlan plan;
     std::unique_ptr<stream::StateStore> state;
     ViewRun run;
     Arrivals arrivals;

@@ -35,16 +35,16 @@ TEST_CASE("view plan: plain columns are read directly, other expressions by SQLi
         "'2024-01-01T00:00:00Z' "
         "GROUP BY window_start, status LATENESS 2h");
     REQUIRE(planned.has_value());
-    const auto& tumble = planned.value().tumble;
-    CHECK(tumble.size_ms == 3'600'000);
-    CHECK(tumble.lateness_ms == 7'200'000);
-    CHECK(tumble.delay_ms == 300'000);
-    CHECK(tumble.partitions == 3);
-    REQUIRE(tumble.keys.size() == 2);
-    CHECK(tumble.keys[1].input.column == 1);
-    CHECK(tumble.aggregates[1].input.column == 1);
-    CHECK(tumble.aggregates[6].input.column == -1);
-    CHECK(tumble.where_sql.find("weir_time") != std::string::npos);  // compared in time
+    const auto& aggregation = planned.value().aggregation;
+    CHECK(aggregation.windows.size == 3'600'000);
+    CHECK(aggregation.lateness_ms == 7'200'000);
+    CHECK(aggregation.delay_ms == 300'000);
+    CHECK(aggregation.partitions == 3);
+    REQUIRE(aggregation.keys.size() == 2);
+    CHECK(aggregation.keys[1].input.column == 1);
+    CHECK(aggregation.aggregates[1].input.column == 1);
+    CHECK(aggregation.aggregates[6].input.column == -1);
+    CHECK(aggregation.where_sql.find("weir_time") != std::string::npos);  // compared in time
     std::vector<std::string> types;
     for (const auto& column : planned.value().columns)
         types.push_back(column.type);
@@ -62,15 +62,15 @@ TEST_CASE("view plan: EMIT, HAVING and the aggregates that HAVING alone asks for
     for (const auto& column : planned.value().columns)
         types.push_back(column.type);
     CHECK(types == std::vector<std::string>{"TIMESTAMP", "TIMESTAMP", "JSON", "INTEGER", ""});
-    const auto& tumble = planned.value().tumble;
-    REQUIRE(tumble.aggregates.size() == 5);  // max(size) is not shown
-    CHECK(tumble.aggregates[2].kind == stream::Aggregate::count_distinct);
-    CHECK(tumble.aggregates[4].kind == stream::Aggregate::max);
-    CHECK(tumble.emit_every_ms == 2000);
+    const auto& aggregation = planned.value().aggregation;
+    REQUIRE(aggregation.aggregates.size() == 5);  // max(size) is not shown
+    CHECK(aggregation.aggregates[2].kind == stream::Aggregate::count_distinct);
+    CHECK(aggregation.aggregates[4].kind == stream::Aggregate::max);
+    CHECK(aggregation.emit_every_ms == 2000);
     CHECK_FALSE(planned.value().row_per_group);
-    CHECK(tumble.having_sql.find("_r3 > 3") == 0);
-    CHECK(tumble.having_sql.find("_r1 > weir_time('2024-01-01')") != std::string::npos);  // compared in time
-    CHECK(tumble.having_sql.find("CASE _r4t") != std::string::npos);                      // of any type
+    CHECK(aggregation.having_sql.find("_r3 > 3") == 0);
+    CHECK(aggregation.having_sql.find("_r1 > weir_time('2024-01-01')") != std::string::npos);  // compared in time
+    CHECK(aggregation.having_sql.find("CASE _r4t") != std::string::npos);                      // of any type
     const auto of_two = plan(
         "CREATE MATERIALIZED VIEW v AS SELECT window_start, arg_max(ts, size) AS a, arg_min(id, ts > '2024-01-01') AS "
         "b, "
@@ -80,14 +80,14 @@ TEST_CASE("view plan: EMIT, HAVING and the aggregates that HAVING alone asks for
     for (const auto& column : of_two.value().columns)
         types.push_back(column.type);
     CHECK(types == std::vector<std::string>{"TIMESTAMP", "TIMESTAMP", "TEXT", "REAL"});
-    CHECK(of_two.value().tumble.aggregates[0].by.column == 2);
-    CHECK(of_two.value().tumble.aggregates[1].by.sql.find("weir_time('2024-01-01')") != std::string::npos);
-    CHECK(of_two.value().tumble.aggregates[2].quantile == 0.9);
-    CHECK(of_two.value().tumble.having_sql.find("_r1 > weir_time('2024-01-01')") != std::string::npos);
+    CHECK(of_two.value().aggregation.aggregates[0].by.column == 2);
+    CHECK(of_two.value().aggregation.aggregates[1].by.sql.find("weir_time('2024-01-01')") != std::string::npos);
+    CHECK(of_two.value().aggregation.aggregates[2].quantile == 0.9);
+    CHECK(of_two.value().aggregation.having_sql.find("_r1 > weir_time('2024-01-01')") != std::string::npos);
     const auto final_rows =
         plan("CREATE MATERIALIZED VIEW v AS SELECT window_start FROM TUMBLE(s, 1h) GROUP BY window_start EMIT FINAL");
     REQUIRE(final_rows.has_value());
-    CHECK(final_rows.value().tumble.emit == stream::Emit::final_rows);
+    CHECK(final_rows.value().aggregation.emit == stream::Emit::final_rows);
     CHECK_FALSE(final_rows.value().row_per_group);
     for (const char* having : {"random() > count(*)", "count(*) > now()", "count(*) IN (SELECT 1)",
                                "sin(avg(size)) > 0", "count(*) > nothing(1)", "window_start > 'nonsense'"}) {

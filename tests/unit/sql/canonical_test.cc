@@ -35,13 +35,13 @@ std::string meaning(const CreateStream& s) {
 
 std::string meaning(const CreateView& v) {
     std::string out = v.name + "|" + v.stream + "|" + std::to_string(v.if_not_exists) + "," +
-                      std::to_string(v.window_ms) + "," + std::to_string(v.window_offset_ms) + "," +
+                      std::to_string(v.window.size) + "," + std::to_string(v.window.offset_ms.value_or(0)) + "," +
                       std::to_string(v.lateness_ms.value_or(-1)) + "," + std::to_string(v.semantics) + "," +
                       std::to_string(v.keep_ms) + "," + std::to_string(static_cast<int>(v.emit)) + "," +
                       std::to_string(v.emit_every_ms) + "|" + v.where_sql + "|" + v.having_sql;
-    for (const HavingPiece& p : v.having)
+    for (const RowPiece& p : v.having)
         out += "\nhaving " + p.text + "|" + std::to_string(p.key) + "|" + std::to_string(p.aggregate);
-    for (const ViewItem& i : v.having_aggregates)
+    for (const ViewItem& i : v.inner_aggregates)
         out += "\nits aggregate " + std::to_string(static_cast<int>(i.aggregate)) + "|" + i.argument_sql;
     for (const ViewKey& k : v.keys)
         out += "\nkey " + k.name + "|" + k.sql + "|" + std::to_string(static_cast<int>(k.kind));

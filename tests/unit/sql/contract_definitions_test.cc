@@ -39,7 +39,7 @@ TEST_CASE(
     auto final_only = parsed<CreateView>(text + " EMIT FINAL");
     settle(final_only, view_semantics);
     CHECK(final_only.lateness_ms == 0);
-    CHECK(view.window_offset_ms == 0);
+    CHECK(view.window.offset_ms.value_or(0) == 0);
     CHECK(view.emit == EmitMode::changes);
 }
 

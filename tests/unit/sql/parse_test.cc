@@ -227,8 +227,8 @@ TEST_CASE("CREATE MATERIALIZED VIEW: an hourly view") {
       FROM TUMBLE(access, 1h) GROUP BY window_start, status LATENESS 7d EMIT CHANGES;)");
     CHECK(v.name == "access_1h");
     CHECK(v.stream == "access");
-    CHECK(v.window_ms == 3'600'000);
-    CHECK(v.window_offset_ms == 0);
+    CHECK(v.window.size == 3'600'000);
+    CHECK(v.window.offset_ms.value_or(0) == 0);
     CHECK(v.lateness_ms == 7LL * 86'400'000);
     CHECK(v.where_sql.empty());
     REQUIRE(v.keys.size() == 2);
@@ -266,7 +266,7 @@ TEST_CASE("CREATE MATERIALIZED VIEW: GROUP BY by text, column, alias and ordinal
     CHECK(v.keys[1].sql == "bytes");
     CHECK(v.keys[2].kind == ViewKey::Kind::window_end);
     CHECK(v.items[0].key == 2);
-    CHECK(v.window_offset_ms == -900'000);
+    CHECK(v.window.offset_ms.value_or(0) == -900'000);
     CHECK(v.where_sql == "a IS NOT DISTINCT FROM 'b' AND CASE WHEN x THEN 1 ELSE 0 END");
     CHECK(v.lateness_ms == 60'000);
     // An item's own text goes before another's alias.
@@ -290,7 +290,6 @@ TEST_CASE("CREATE MATERIALIZED VIEW: what is wrong, and where") {
     invalid(start + "* FROM TUMBLE(s, 1h)", "*", "SELECT *");
     invalid(start + "a, FROM TUMBLE(s, 1h)", "FROM", "expected an expression");
     invalid(start + "a + FROM TUMBLE(s, 1h)", "FROM", "expected the rest of an expression");
-    invalid(start + "a FROM s GROUP BY a", "s GROUP", "FROM TUMBLE(s, 1h)");
     invalid(start + "a FROM TUMBEL(s, 1h)", "TUMBEL", "did you mean TUMBLE?");
     invalid(start + "a FROM TUMBLE(s)", ")", "expected ',' after the stream");
     invalid(start + "a FROM TUMBLE(s, 1)", "1)", "expected a duration");
@@ -333,7 +332,7 @@ TEST_CASE("CREATE MATERIALIZED VIEW: count(DISTINCT), first and last") {
     invalid(view_of("window_start, count(DISTINCT *)", "GROUP BY 1"), "*) FROM", "count() needs an expression");
     invalid(view_of("window_start, count(DISTINCT a, b)", "GROUP BY 1"), "a, b", "one argument");
     invalid(view_of("window_start, first()", "GROUP BY 1"), ") FROM", "first() needs an expression");
-    unbuilt(view_of("window_start, last(count(*))", "GROUP BY 1"), "count(*", "an expression over aggregates");
+    invalid(view_of("window_start, last(count(*))", "GROUP BY 1"), "count(*", "inside another aggregate");
 }
 
 TEST_CASE("CREATE MATERIALIZED VIEW: aggregates of two arguments") {
@@ -351,8 +350,8 @@ TEST_CASE("CREATE MATERIALIZED VIEW: aggregates of two arguments") {
     CHECK(v.items[3].aggregate == AggregateKind::approx_quantile);
     CHECK(v.items[3].argument_sql == "a + 1");
     CHECK(v.items[3].quantile == 0.99);
-    REQUIRE(v.having_aggregates.size() == 1);
-    CHECK(v.having_aggregates[0].quantile == 1);
+    REQUIRE(v.inner_aggregates.size() == 1);
+    CHECK(v.inner_aggregates[0].quantile == 1);
     invalid(view_of("window_start, arg_max(a)", "GROUP BY 1"), "a) FROM", "arg_max(x, y) is the x where y is greatest");
     invalid(view_of("window_start, arg_min(a, )", "GROUP BY 1"), "a, )", "arg_min(x, y) is the x where y is least");
     invalid(view_of("window_start, arg_max(a, b, c)", "GROUP BY 1"), "a, b, c", "expected two arguments");
@@ -363,8 +362,7 @@ TEST_CASE("CREATE MATERIALIZED VIEW: aggregates of two arguments") {
     for (const char* q : {"-0.5", "1.01", "'0.5'", "a", "0.5 + 0.1", "1e999", "50", "0x1"})
         invalid(view_of("window_start, approx_quantile(path, " + std::string(q) + ")", "GROUP BY 1"),
                 std::string(q) + ")", "a number from 0 to 1");
-    unbuilt(view_of("window_start, arg_max(a, sum(b))", "GROUP BY 1"), "sum(b", "an expression over aggregates");
-    unbuilt(view_of("window_start, arg_max(a, b) + 1", "GROUP BY 1"), "arg_max", "an expression over aggregates");
+    invalid(view_of("window_start, arg_max(a, sum(b))", "GROUP BY 1"), "sum(b", "inside another aggregate");
     unbuilt(view_of("window_start, arg_max(DISTINCT a, b)", "GROUP BY 1"), "DISTINCT", "arg_max(DISTINCT ...)");
 }
 
@@ -392,7 +390,7 @@ TEST_CASE("CREATE MATERIALIZED VIEW: EMIT") {
 // HAVING as the plan reads it: k0 ... for keys, a0 ... for aggregates.
 std::string having_of(const CreateView& v) {
     std::string out;
-    for (const HavingPiece& piece : v.having) {
+    for (const RowPiece& piece : v.having) {
         out += out.empty() ? "" : " ";
         out += piece.key >= 0         ? "k" + std::to_string(piece.key)
                : piece.aggregate >= 0 ? "a" + std::to_string(piece.aggregate)
@@ -421,10 +419,10 @@ TEST_CASE("CREATE MATERIALIZED VIEW: HAVING can only use GROUP BY terms, items a
     const CreateView own =
         having("window_start, count(*) AS n", "max(bytes) > 3 AND count(DISTINCT path) > max( bytes ) + n");
     CHECK(having_of(own) == "a1 > 3 AND a2 > a1 + a0");
-    REQUIRE(own.having_aggregates.size() == 2);
-    CHECK(own.having_aggregates[0].aggregate == AggregateKind::max);
-    CHECK(own.having_aggregates[0].argument_sql == "bytes");
-    CHECK(own.having_aggregates[1].aggregate == AggregateKind::count_distinct);
+    REQUIRE(own.inner_aggregates.size() == 2);
+    CHECK(own.inner_aggregates[0].aggregate == AggregateKind::max);
+    CHECK(own.inner_aggregates[0].argument_sql == "bytes");
+    CHECK(own.inner_aggregates[1].aggregate == AggregateKind::count_distinct);
     // A term of GROUP BY goes before another item's name.
     CHECK(having_of(view(view_of("window_start, count(*) AS status, status AS s",
                                  "GROUP BY window_start, status HAVING status > 3"))) == "k1 > 3");
@@ -439,8 +437,7 @@ TEST_CASE("CREATE MATERIALIZED VIEW: HAVING can only use GROUP BY terms, items a
     wrong("n > 1 HAVING n > 2", "HAVING n > 2", "twice");
     invalid(view_of("window_start", "HAVING 1 GROUP BY 1"), "HAVING", "HAVING must come after GROUP BY");
     unbuilt(view_of(items, "GROUP BY window_start, status, lower(path) HAVING median(n) > 1"), "median", "median()");
-    unbuilt(view_of(items, "GROUP BY window_start, status, lower(path) HAVING sum(count(*)) > 1"), "count(*)) >",
-            "an expression over aggregates");
+    wrong("sum(count(*)) > 1", "count(*)) >", "inside another aggregate");
 }
 
 TEST_CASE("CREATE MATERIALIZED VIEW: 200 terms, not 201") {
@@ -464,19 +461,56 @@ TEST_CASE("a definition has 200 parentheses within each other, not 201") {
     CHECK(nested(30'000).error().code == Errc::invalid_argument);  // was read for minutes
 }
 
+TEST_CASE("CREATE MATERIALIZED VIEW: windows and columns that cannot work") {
+    const std::string start = "CREATE MATERIALIZED VIEW v AS SELECT ";
+    const auto from = [&](const std::string& rest, std::string_view at, std::string_view why) {
+        invalid(start + "count(*) FROM " + rest, at, why);
+    };
+    from("HOP(s, 1m, 10m)", "10m", "HOP(s, 10m, 1m)");
+    from("HOP(s, 10m)", ")", "needs a slide");
+    from("HOP(s, 1001s, 1s)", "1s", "1001 windows");
+    from("HOP(s, 1mo, 1d)", "1d", "both the size and the slide");
+    from("HOP(s, 1h, 1m) OFFSET 2m", "2m", "shorter than the slide");
+    from("TUMBLE(s, 1h) ZONE 'Europe/Paris'", "ZONE", "whole days");
+    from("TUMBLE(s, 1d) ZONE 'Paris'", "'Paris'", "no time zone");
+    from("TUMBLE(s, 1d) OFFSET 1h ZONE 'UTC'", "ZONE", "before OFFSET");
+    from("TUMBLE(s, 1mo) OFFSET 1d", "OFFSET", "from January");
+    from("s LATENESS 1h", "LATENESS", "needs a window");
+    from("s KEEP 1h", "KEEP", "needs a window");
+    from("s EMIT FINAL", "FINAL", "needs a window");
+    from("s SEMANTICS 2", "SEMANTICS", "needs SEMANTICS 3");
+    from("s FROM NOW FROM RETAINED", "FROM RETAINED", "cannot be combined");
+    invalid(start + "a FROM s", "SELECT", "an aggregate or GROUP BY");
+    invalid(start + "sum(a) FILTER (b) FROM s", "b)", "FILTER (WHERE");
+    invalid(start + "sum(a) + b FROM s", "b FROM", "nor in GROUP BY");
+    invalid(start + "x + y * 2 FROM s GROUP BY x + y", "x + y * 2", "nor in GROUP BY");
+    invalid(start + "2 - x - y FROM s GROUP BY x - y", "x - y FROM", "nor in GROUP BY");
+    CHECK(view(start + "(x + y) * 2, x + y > count(*) FROM s GROUP BY x + y").items[1].computed[0].key == 0);
+}
+
+TEST_CASE("CREATE MATERIALIZED VIEW: weeks start on Monday from SEMANTICS 3 on") {
+    const auto stored = [](const std::string& source, int semantics) {
+        CreateView made =
+            view("CREATE MATERIALIZED VIEW v AS SELECT count(*) FROM " + source + " GROUP BY window_start");
+        settle(made, semantics);
+        return source_text(stored_view(canonical(made)).value());
+    };
+    CHECK(stored("TUMBLE(s, 1w)", 2) == "TUMBLE(s, 7d)");
+    CHECK(stored("TUMBLE(s, 1w) OFFSET 0", 2) == "TUMBLE(s, 7d)");
+    CHECK(stored("TUMBLE(s, 1w)", 3) == "TUMBLE(s, 7d) OFFSET 4d");
+    CHECK(stored("TUMBLE(s, 1w) OFFSET 0", 3) == "TUMBLE(s, 7d) OFFSET 0s");
+    CHECK(stored("HOP(s, 1w, 1d)", 3) == "HOP(s, 7d, 1d)");
+    CHECK(stored("TUMBLE(s, 3mo) ZONE 'asia/tokyo'", 3).starts_with("TUMBLE(s, 3mo) ZONE 'Asia/Tokyo' VERSION '20"));
+}
+
 TEST_CASE("CREATE MATERIALIZED VIEW: what is not built is named") {
     const std::string start = "CREATE MATERIALIZED VIEW v AS SELECT ";
-    unbuilt(start + "a FROM HOP(s, SIZE 1h)", "HOP", "HOP");
     unbuilt(start + "a FROM SESSION(s, GAP 1h)", "SESSION", "SESSION");
     unbuilt(start + "DISTINCT a FROM TUMBLE(s, 1h)", "DISTINCT", "SELECT DISTINCT");
     unbuilt(start + "sum(DISTINCT a) FROM TUMBLE(s, 1h)", "DISTINCT", "sum(DISTINCT");
-    unbuilt(start + "sum(a) / count(*) FROM TUMBLE(s, 1h)", "sum", "an expression over aggregates");
-    unbuilt(start + "first(a) || 'x' FROM TUMBLE(s, 1h)", "first", "an expression over aggregates");
     unbuilt(start + "median(a) FROM TUMBLE(s, 1h)", "median", "median()");
-    unbuilt(start + "sum(a) FILTER (WHERE b) FROM TUMBLE(s, 1h)", "FILTER", "FILTER");
     unbuilt(start + "sum(a) OVER () FROM TUMBLE(s, 1h)", "OVER", "OVER");
     unbuilt(view_of("window_start", "JOIN t USING (a) GROUP BY 1"), "JOIN", "JOIN");
-    unbuilt(view_of("window_start", "ZONE 'Europe/Paris' GROUP BY 1"), "ZONE", "ZONE");
     unbuilt(view_of("window_start", "GROUP BY 1 EMIT CHANGES EVERY 1s THEN FINAL"), "THEN", "THEN FINAL");
     unbuilt(view_of("window_start", "GROUP BY 1 LATE TO x"), "LATE", "LATE TO");
     unbuilt(view_of("window_start", "GROUP BY 1 ORDER BY 1"), "ORDER", "ORDER BY");

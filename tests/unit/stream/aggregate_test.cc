@@ -36,10 +36,10 @@ struct Sample {
 
 // One group, one column: what the aggregate reads after these samples. With `split`, the samples from there on go to a
 // second set of accumulators, which is merged. Afterwards the state goes through its bytes.
-std::string fold_samples(const TumbleAggregate& aggregate, ColumnType type, const std::vector<Sample>& samples,
+std::string fold_samples(const AggregateTerm& aggregate, ColumnType type, const std::vector<Sample>& samples,
                          std::size_t split, bool exact_sums = false) {
     const record::Schema schema = make_schema({{"c", type}});
-    TumblePlan plan;
+    AggregationPlan plan;
     plan.partitions = 3;
     plan.aggregates = {aggregate};
     plan.exact_sums = exact_sums;
@@ -322,8 +322,7 @@ TEST_CASE("approx_quantile: numbers of any kind, NULLs left out, text counts as 
             std::vector<Sample> samples;
             for (const Value& value : values)
                 samples.push_back({static_cast<std::uint32_t>(samples.size() % 3), value, 0, 0});
-            const TumbleAggregate aggregate{
-                Aggregate::approx_quantile, x.empty() ? Input{0, ""} : Input{-1, x}, {}, 0.5};
+            const AggregateTerm aggregate{Aggregate::approx_quantile, x.empty() ? Input{0, ""} : Input{-1, x}, {}, 0.5};
             const std::string seen = fold_samples(aggregate, type, samples, split);
             if (split > 0) CHECK(seen == out);
             out = seen;
@@ -346,22 +345,22 @@ TEST_CASE("approx_quantile: the rank is of the share as it is written") {
     for (std::uint32_t i = 1; i <= 100; ++i)
         samples.push_back({0, n(i), 0, i});
     for (const int percent : {7, 14, 28, 50, 55, 56, 99}) {
-        const TumbleAggregate aggregate{Aggregate::approx_quantile, Input{0, ""}, {}, percent / 100.0};
+        const AggregateTerm aggregate{Aggregate::approx_quantile, Input{0, ""}, {}, percent / 100.0};
         CHECK(fold_samples(aggregate, ColumnType::integer, samples, 40) == std::to_string(percent) + ".000000");
     }
 }
 
 TEST_CASE("approx_quantile: those of one x share their state") {
     const record::Schema schema = make_schema({{"a", ColumnType::integer}, {"b", ColumnType::integer}});
-    const auto words = [&](const std::vector<TumbleAggregate>& aggregates) {
-        TumblePlan plan;
+    const auto words = [&](const std::vector<AggregateTerm>& aggregates) {
+        AggregationPlan plan;
         plan.aggregates = aggregates;
         std::vector<std::string> sql;
         auto layout = plan_aggregates(schema, plan, sql);
         REQUIRE(layout);
         return std::pair(layout.value().words, sql.size());
     };
-    const TumbleAggregate a{Aggregate::approx_quantile, {0, ""}, {}, 0.5},
+    const AggregateTerm a{Aggregate::approx_quantile, {0, ""}, {}, 0.5},
         b{Aggregate::approx_quantile, {1, ""}, {}, 0.5}, half{Aggregate::approx_quantile, {-1, "a / 2"}, {}, 0.5},
         high{Aggregate::approx_quantile, {-1, "a / 2"}, {}, 0.9};
     CHECK(words({a, a}) == words({a}));
@@ -382,7 +381,7 @@ TEST_CASE("integers and reals compare without rounding") {
 
 TEST_CASE("state of any bytes is refused or read, never more") {
     const record::Schema schema = make_schema({{"c", ColumnType::text}});
-    TumblePlan plan;
+    AggregationPlan plan;
     plan.aggregates = {{Aggregate::min, {0, ""}}, {Aggregate::count_star, {}}};
     SECTION("of rows that an extreme picks") {
         plan.aggregates[0] = {Aggregate::arg_max, {0, ""}, {0, ""}};

@@ -7,7 +7,7 @@ namespace weir::stream {
 namespace {
 
 // Feeds one record: an event time, or none, in an entry of this append time.
-std::vector<LateRow> feed(Tumble& view, std::int64_t offset, std::int64_t event_ms, std::int64_t append_ms) {
+std::vector<LateRow> feed(Operator& view, std::int64_t offset, std::int64_t event_ms, std::int64_t append_ms) {
     record::ColumnBatch batch;
     batch.reset(events_schema());
     store::add_row(events_schema(), batch, {n(200), n(1)});
@@ -18,7 +18,7 @@ std::vector<LateRow> feed(Tumble& view, std::int64_t offset, std::int64_t event_
     return late;
 }
 
-std::string rows(Tumble& view) {
+std::string rows(Operator& view) {
     std::string out;
     REQUIRE(view.take_dirty_rows(
         [&](std::string_view, const std::vector<Value>& row) -> Status {
@@ -33,7 +33,7 @@ std::string rows(Tumble& view) {
 
 TEST_CASE("an event without an event time has that of its append, for its window, its lateness and the watermark") {
     auto state = make_memory_store();
-    auto view = Tumble::open(events_schema(), simple_plan(), *state, "v/").value();
+    auto view = open_aggregation(events_schema(), simple_plan(), *state, "v/").value();
     constexpr std::int64_t none = record::event_time_is_append_time;
     CHECK(feed(*view, 0, none, 5300).empty());
     CHECK(view->watermark_ms(0) == 5300);

@@ -9,13 +9,13 @@
 namespace weir::stream {
 namespace {
 
-TumblePlan distinct_plan(const Input& input) {
-    TumblePlan plan = simple_plan();
+AggregationPlan distinct_plan(const Input& input) {
+    AggregationPlan plan = simple_plan();
     plan.aggregates = {{Aggregate::count_distinct, input}};
     return plan;
 }
 
-std::string rows_of(const TumblePlan& plan, const std::vector<Event>& log) {
+std::string rows_of(const AggregationPlan& plan, const std::vector<Event>& log) {
     auto state = make_memory_store();
     ViewRun run(plan, *state);
     REQUIRE(run.feed(log, 0, log.size()));
@@ -27,7 +27,7 @@ Event with_bytes(std::int64_t bytes, std::int64_t status = 200, std::int64_t tim
 }
 
 TEST_CASE("count(DISTINCT): by column, NULLs left out, one set a group") {
-    const TumblePlan bytes = distinct_plan({1, ""});
+    const AggregationPlan bytes = distinct_plan({1, ""});
     CHECK(rows_of(bytes, {with_bytes(1),
                           with_bytes(2),
                           with_bytes(1),
@@ -59,7 +59,7 @@ TEST_CASE("count(DISTINCT): of an expression 1 and 1.0 are one value, text and b
 }
 
 TEST_CASE("count(DISTINCT): several of them beside other aggregates") {
-    TumblePlan plan = simple_plan();
+    AggregationPlan plan = simple_plan();
     plan.aggregates = {{Aggregate::count_distinct, {1, ""}},
                        {Aggregate::count_star, {}},
                        {Aggregate::count_distinct, {-1, "bytes % 2"}},
@@ -116,7 +116,7 @@ TEST_CASE("count(DISTINCT): a checkpoint writes the values that are new, and set
 }
 
 TEST_CASE("count(DISTINCT): memory holds as much as its bound, the store the rest") {
-    TumblePlan plan = distinct_plan({1, ""});
+    AggregationPlan plan = distinct_plan({1, ""});
     plan.cache_bytes = 100'000;
     auto state = make_memory_store();
     ViewRun run(plan, *state);

@@ -16,19 +16,19 @@ namespace {
 
 struct NamedPlan {
     std::string name;
-    TumblePlan plan;
+    AggregationPlan plan;
 };
 
 std::vector<NamedPlan> plans(std::uint64_t seed) {
     Prng prng(seed * 7919);
-    TumblePlan base = model_plan();
-    base.offset_ms = static_cast<std::int64_t>(prng.below(1999)) - 999;
+    AggregationPlan base = model_plan();
+    base.windows.offset_ms = static_cast<std::int64_t>(prng.below(1999)) - 999;
     base.lateness_ms = static_cast<std::int64_t>(prng.below(3)) * 1500;
     base.delay_ms = static_cast<std::int64_t>(prng.below(3)) * 700;
     base.exact_sums = seed % 2 == 0;
     std::vector<NamedPlan> out;
     for (const bool with_having : {false, true}) {
-        TumblePlan plan = base;
+        AggregationPlan plan = base;
         if (with_having) plan.having_sql = model_having;
         const std::string having = with_having ? " having" : "";
         out.push_back({"changes" + having, plan});
@@ -41,7 +41,7 @@ std::vector<NamedPlan> plans(std::uint64_t seed) {
     return out;
 }
 
-ViewModel model_of(const TumblePlan& plan, const Log& log) {
+ViewModel model_of(const AggregationPlan& plan, const Log& log) {
     ViewModel model(plan);
     std::int64_t offsets[partitions] = {};
     for (std::size_t i = 0; i < log.events.size(); ++i)
@@ -61,7 +61,7 @@ void feed_all(ViewRun& view, const Log& log, std::size_t per_batch, Prng& prng) 
     }
 }
 
-Seen run(const TumblePlan& plan, const Log& log, std::size_t per_batch, std::uint64_t seed) {
+Seen run(const AggregationPlan& plan, const Log& log, std::size_t per_batch, std::uint64_t seed) {
     Prng prng(seed);
     auto state = make_memory_store();
     ViewRun view(plan, *state);

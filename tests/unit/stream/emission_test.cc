@@ -14,7 +14,7 @@ struct Feed {
     ViewRun run;
     std::vector<Event> log;
 
-    explicit Feed(const TumblePlan& plan) : run(plan, *state) {}
+    explicit Feed(const AggregationPlan& plan) : run(plan, *state) {}
     Feed& add(Event event, std::int64_t append_ms = 0) {
         log.push_back(std::move(event));
         run.append_ms = append_ms;
@@ -27,16 +27,16 @@ struct Feed {
     }
 };
 
-TumblePlan final_plan(std::int64_t lateness_ms = 0, std::int32_t partitions = 1) {
-    TumblePlan plan = simple_plan();
+AggregationPlan final_plan(std::int64_t lateness_ms = 0, std::int32_t partitions = 1) {
+    AggregationPlan plan = simple_plan();
     plan.emit = Emit::final_rows;
     plan.lateness_ms = lateness_ms;
     plan.partitions = partitions;
     return plan;
 }
 
-TumblePlan every_plan() {
-    TumblePlan plan = simple_plan();
+AggregationPlan every_plan() {
+    AggregationPlan plan = simple_plan();
     plan.emit_every_ms = 100;
     plan.lateness_ms = 10'000;
     return plan;
@@ -57,7 +57,7 @@ TEST_CASE("EMIT FINAL: a window's rows come once, when the least watermark has p
 }
 
 TEST_CASE("EMIT FINAL: DELAY and a raised watermark count, records need not come") {
-    TumblePlan plan = final_plan();
+    AggregationPlan plan = final_plan();
     plan.delay_ms = 300;
     Feed feed(plan);
     CHECK(feed.add(at(0)).add(at(1299)).rows() == "");
@@ -103,7 +103,7 @@ TEST_CASE("EMIT FINAL with LATENESS: the state goes at end and lateness, after t
 }
 
 TEST_CASE("EMIT FINAL: rows of groups that only the state store has") {
-    TumblePlan plan = final_plan(1000);
+    AggregationPlan plan = final_plan(1000);
     plan.cache_bytes = 1;
     Feed feed(plan);
     for (int i = 0; i < 50; ++i)
@@ -124,7 +124,7 @@ TEST_CASE("EMIT FINAL: rows of groups that only the state store has") {
 }
 
 TEST_CASE("EMIT FINAL: a checkpoint that is collected before the rows are taken leaves what they are made of") {
-    TumblePlan plan = final_plan();
+    AggregationPlan plan = final_plan();
     plan.cache_bytes = 1;
     Feed feed(plan);
     for (int i = 0; i < 20; ++i)
@@ -172,7 +172,7 @@ TEST_CASE("EMIT CHANGES EVERY: rows come as the cut in append time found them") 
 }
 
 TEST_CASE("EMIT CHANGES EVERY: a window that is over has its last rows written at once") {
-    TumblePlan plan = every_plan();
+    AggregationPlan plan = every_plan();
     plan.lateness_ms = 0;
     Feed feed(plan);
     feed.add(at(0), 1000).add(at(1, 404), 1010).add(at(1000), 1020);
@@ -195,7 +195,7 @@ TEST_CASE("EMIT CHANGES EVERY: a view that caught up shows all of it") {
 }
 
 TEST_CASE("EMIT CHANGES EVERY: what is held back outlives restarts and leaves memory") {
-    TumblePlan plan = every_plan();
+    AggregationPlan plan = every_plan();
     plan.cache_bytes = 1;
     Feed feed(plan);
     for (int i = 0; i < 30; ++i)
@@ -225,7 +225,7 @@ TEST_CASE("EMIT CHANGES EVERY: what is held back outlives restarts and leaves me
 }
 
 TEST_CASE("HAVING: a row that stops to satisfy it is gone, and comes back when it does again") {
-    TumblePlan plan = simple_plan();
+    AggregationPlan plan = simple_plan();
     plan.having_sql = "_r2 > 1 AND " + row_term(events_schema(), plan, 3) + " < 100";
     Feed feed(plan);
     CHECK(feed.add(at(0)).rows() == "");
@@ -240,8 +240,8 @@ TEST_CASE("HAVING: a row that stops to satisfy it is gone, and comes back when i
 }
 
 TEST_CASE("HAVING: typed slots and slots of any type") {
-    TumblePlan plan = simple_plan();
-    plan.keys.push_back({TumbleKey::Kind::input, {-1, "CASE WHEN bytes > 5 THEN 'big' ELSE bytes END"}});
+    AggregationPlan plan = simple_plan();
+    plan.keys.push_back({GroupTerm::Kind::input, {-1, "CASE WHEN bytes > 5 THEN 'big' ELSE bytes END"}});
     plan.aggregates = {{Aggregate::max, {3, ""}}, {Aggregate::avg, {2, ""}}, {Aggregate::first, {-1, "price"}}};
     const auto passes = [&](const std::string& having) {
         plan.having_sql = having;
@@ -275,7 +275,7 @@ TEST_CASE("HAVING: typed slots and slots of any type") {
 }
 
 TEST_CASE("HAVING: a sum is a number, also one that does not fit 64 bits") {
-    TumblePlan plan = simple_plan();
+    AggregationPlan plan = simple_plan();
     const std::string sum = row_term(events_schema(), plan, 3);
     for (const auto& [having, wanted] : std::vector<std::pair<std::string, std::string>>{
              {" > 9e18", "0,200,2,18446744073709551616.000000"},
@@ -292,11 +292,11 @@ TEST_CASE("HAVING: a sum is a number, also one that does not fit 64 bits") {
 
 TEST_CASE("HAVING: what it refuses, and a plan that mixes EVERY with FINAL") {
     auto state = make_memory_store();
-    const auto open = [&](TumblePlan plan) {
-        auto view = Tumble::open(events_schema(), plan, *state, "v1/");
+    const auto open = [&](AggregationPlan plan) {
+        auto view = open_aggregation(events_schema(), plan, *state, "v1/");
         return view ? std::string("ok") : std::string(errc_name(view.error().code));
     };
-    TumblePlan plan = simple_plan();
+    AggregationPlan plan = simple_plan();
     for (const auto& [having, wanted] :
          std::vector<std::pair<const char*, const char*>>{{"_r2 > 1", "ok"},
                                                           {"_r2 >", "invalid_argument"},
@@ -306,7 +306,8 @@ TEST_CASE("HAVING: what it refuses, and a plan that mixes EVERY with FINAL") {
         INFO(having);
         plan.having_sql = having;
         CHECK(open(plan) == wanted);
-        CHECK(check_having(events_schema(), plan).has_value() == (std::string(wanted) == "ok"));
+        CHECK(check_row_expression(events_schema(), plan, plan.having_sql).has_value() ==
+              (std::string(wanted) == "ok"));
     }
     plan = simple_plan();
     plan.aggregates = {{Aggregate::avg, {2, ""}}};
@@ -322,7 +323,7 @@ TEST_CASE("HAVING: what it refuses, and a plan that mixes EVERY with FINAL") {
 }
 
 TEST_CASE("HAVING: many rows are judged in order, also when taking them fails once") {
-    TumblePlan plan = simple_plan();
+    AggregationPlan plan = simple_plan();
     plan.having_sql = "_r1 % 2 = 0";
     Feed feed(plan);
     std::vector<Event> log;

@@ -9,8 +9,8 @@
 namespace weir::stream {
 namespace {
 
-TumblePlan open_plan() {
-    TumblePlan plan = simple_plan();
+AggregationPlan open_plan() {
+    AggregationPlan plan = simple_plan();
     plan.lateness_ms = never_late_ms;
     return plan;
 }
@@ -23,7 +23,7 @@ void restart(ViewRun& run) {
 }
 
 TEST_CASE("above a limit the oldest windows close: their rows stay, and what comes for them is late") {
-    TumblePlan plan = open_plan();
+    AggregationPlan plan = open_plan();
     plan.groups_max = 3;
     auto state = make_memory_store();
     ViewRun run(plan, *state);
@@ -56,7 +56,7 @@ TEST_CASE("above a limit the oldest windows close: their rows stay, and what com
 
 TEST_CASE("the number of windows, of distinct values and the bytes of state have limits, too") {
     const std::string long_text(10'000, 'x');
-    const auto closes = [&](TumblePlan plan, const std::string& what) {
+    const auto closes = [&](AggregationPlan plan, const std::string& what) {
         INFO(what);
         auto state = make_memory_store();
         ViewRun run(plan, *state);
@@ -76,7 +76,7 @@ TEST_CASE("the number of windows, of distinct values and the bytes of state have
         CHECK(run.view->open_groups() == (what == "3 distinct values" ? 2 : 3));
         CHECK(run.seen.table.size() == 6);
     };
-    TumblePlan plan = open_plan();
+    AggregationPlan plan = open_plan();
     plan.windows_max = 3;
     closes(plan, "3 open windows");
     plan = open_plan();
@@ -94,7 +94,7 @@ TEST_CASE("the number of windows, of distinct values and the bytes of state have
 
 TEST_CASE("EMIT FINAL and EVERY: a window that closes at a limit has its last rows written at once") {
     for (const bool is_final : {true, false}) {
-        TumblePlan plan = simple_plan();
+        AggregationPlan plan = simple_plan();
         plan.partitions = 2;  // the other one has no event: nothing is final
         plan.windows_max = 1;
         if (is_final)
@@ -114,7 +114,7 @@ TEST_CASE("EMIT FINAL and EVERY: a window that closes at a limit has its last ro
 }
 
 TEST_CASE("KEEP: what is removed takes no more rows, also after a restart") {
-    TumblePlan plan = open_plan();
+    AggregationPlan plan = open_plan();
     plan.keep_ms = 10'000;
     auto state = make_memory_store();
     ViewRun run(plan, *state);
@@ -138,7 +138,7 @@ TEST_CASE("KEEP: what is removed takes no more rows, also after a restart") {
 }
 
 TEST_CASE("KEEP: of many groups only the oldest go at once, at least a window") {
-    TumblePlan plan = open_plan();
+    AggregationPlan plan = open_plan();
     plan.keep_ms = 10'000;
     auto state = make_memory_store();
     ViewRun run(plan, *state);

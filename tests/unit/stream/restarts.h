@@ -20,7 +20,7 @@ inline std::int64_t append_ms_of(std::size_t index) {
 
 // Checkpoints that end some entries after they began, and power cuts after which the view is opened from the last
 // checkpoint and the log is replayed; the table is ahead of the state then, as SQLite is.
-inline Seen run_with_restarts(const TumblePlan& plan, const Log& log, std::uint64_t seed, int& restarts) {
+inline Seen run_with_restarts(const AggregationPlan& plan, const Log& log, std::uint64_t seed, int& restarts) {
     Prng prng(seed);
     auto state = make_memory_store();
     ViewRun view(plan, *state);

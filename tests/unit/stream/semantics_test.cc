@@ -13,8 +13,8 @@ Event event_at(std::int64_t time_ms, PartitionNo partition = 0) {
     return {partition, time_ms, {n(200), n(1)}};
 }
 
-TumblePlan plan_of(std::int64_t lateness_ms, std::int64_t delay_ms = 0, std::int32_t partitions = 1) {
-    TumblePlan plan = simple_plan();
+AggregationPlan plan_of(std::int64_t lateness_ms, std::int64_t delay_ms = 0, std::int32_t partitions = 1) {
+    AggregationPlan plan = simple_plan();
     plan.lateness_ms = lateness_ms;
     plan.delay_ms = delay_ms;
     plan.partitions = partitions;
@@ -27,7 +27,7 @@ struct View {
     ViewRun run;
     std::vector<Event> log;
 
-    explicit View(const TumblePlan& plan) : run(plan, *state) {}
+    explicit View(const AggregationPlan& plan) : run(plan, *state) {}
     View& add(const std::vector<Event>& events) {
         for (const Event& event : events) {
             log.push_back(event);
@@ -94,21 +94,21 @@ TEST_CASE("S7: a watermark moves without a record when the log says so, and keep
 }
 
 TEST_CASE("S8: windows are [start, end), by floor division, shifted by OFFSET, also below zero") {
-    TumblePlan plan = plan_of(1'000'000);
+    AggregationPlan plan = plan_of(1'000'000);
     CHECK(View(plan)
               .add({event_at(0), event_at(999), event_at(1000), event_at(-1), event_at(-1000), event_at(-1001)})
               .rows() == "-2000,200,1,1 | -1000,200,2,2 | 0,200,2,2 | 1000,200,1,1");
-    plan.offset_ms = 250;
+    plan.windows.offset_ms = 250;
     CHECK(View(plan).add({event_at(0), event_at(249), event_at(250), event_at(-750), event_at(-751)}).rows() ==
           "-1750,200,1,1 | -750,200,3,3 | 250,200,1,1");
-    plan.offset_ms = -250;
+    plan.windows.offset_ms = -250;
     CHECK(View(plan).add({event_at(749), event_at(750), event_at(-250), event_at(-251)}).rows() ==
           "-1250,200,1,1 | -250,200,2,2 | 750,200,1,1");
 }
 
 TEST_CASE("S10: OFFSET counts wherever a window's end is computed: late, final, dropped") {
-    TumblePlan plan = plan_of(0);
-    plan.offset_ms = 250;
+    AggregationPlan plan = plan_of(0);
+    plan.windows.offset_ms = 250;
     plan.emit = Emit::final_rows;
     View view(plan);
     view.add({event_at(300), event_at(1249)});
@@ -138,7 +138,7 @@ TEST_CASE("S13: late is said by the record's own partition, whatever the others 
 }
 
 TEST_CASE("S14: a window is final once; what LATENESS lets in corrects its row until the state goes") {
-    TumblePlan plan = plan_of(1000);
+    AggregationPlan plan = plan_of(1000);
     plan.emit = Emit::final_rows;
     View view(plan);
     view.add({event_at(0)});
@@ -153,7 +153,7 @@ TEST_CASE("S14: a window is final once; what LATENESS lets in corrects its row u
 }
 
 TEST_CASE("S15: the first row of a group after the window's end is a correction like any other") {
-    TumblePlan plan = plan_of(1000);
+    AggregationPlan plan = plan_of(1000);
     plan.emit = Emit::final_rows;
     View view(plan);
     view.add({event_at(1500)});
@@ -165,7 +165,7 @@ TEST_CASE("S15: the first row of a group after the window's end is a correction 
 }
 
 TEST_CASE("S16: a window that is restored knows the watermark: late stays late, final stays final") {
-    TumblePlan plan = plan_of(1000);
+    AggregationPlan plan = plan_of(1000);
     plan.emit = Emit::final_rows;
     View view(plan);
     Event other = event_at(1);
@@ -241,7 +241,7 @@ TEST_CASE("S17: a watermark does not fall when DELAY becomes longer, and rises a
 
 TEST_CASE("S18: a watermark is computed a record at a time: the cut into batches does not show") {
     const Log log = make_log(18, 600);
-    TumblePlan plan = plan_of(500, 300, partitions);
+    AggregationPlan plan = plan_of(500, 300, partitions);
     std::string first;
     for (const std::size_t per_batch : {1u, 37u, 500u, 600u}) {
         auto state = make_memory_store();
@@ -262,7 +262,7 @@ TEST_CASE("S18: a watermark is computed a record at a time: the cut into batches
 
 TEST_CASE("S20: EMIT FINAL is one row a group and window, ever, where LATENESS is 0; there is no row without events") {
     const Log log = make_log(20, 800);
-    TumblePlan plan = plan_of(0, 500, partitions);
+    AggregationPlan plan = plan_of(0, 500, partitions);
     plan.emit = Emit::final_rows;
     auto state = make_memory_store();
     ViewRun run(plan, *state);
@@ -285,7 +285,7 @@ TEST_CASE("S20: EMIT CHANGES is one row a group and window, the latest; a row ha
 }
 
 TEST_CASE("S21: EVERY writes at the first entry whose append time is at or behind the next boundary") {
-    TumblePlan plan = plan_of(10'000);
+    AggregationPlan plan = plan_of(10'000);
     plan.emit_every_ms = 1000;
     View view(plan);
     const auto add = [&](std::int64_t append_ms) {
@@ -301,8 +301,8 @@ TEST_CASE("S21: EVERY writes at the first entry whose append time is at or behin
 
 TEST_CASE("S22: aggregates do not depend on the order in which partitions meet") {
     Log log = make_log(22, 900);
-    TumblePlan plan = plan_of(2000, 100, partitions);
-    plan.keys = {{TumbleKey::Kind::window_start, {}}};
+    AggregationPlan plan = plan_of(2000, 100, partitions);
+    plan.keys = {{GroupTerm::Kind::window_start, {}}};
     plan.aggregates = {{Aggregate::sum, {2, ""}},
                        {Aggregate::avg, {2, ""}},
                        {Aggregate::first, {3, ""}},

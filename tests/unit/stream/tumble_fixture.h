@@ -1,7 +1,7 @@
 // A stream of test events, and a view driven the way apply drives it: batches in, rows into a table, checkpoints.
 #pragma once
 
-#include "stream/tumble.h"
+#include "stream/aggregation.h"
 #include "unit/store/batch_builder.h"
 
 #include <catch2/catch_test_macros.hpp>
@@ -66,12 +66,12 @@ inline bool same(const Seen& a, const Seen& b) {
 
 class ViewRun {
   public:
-    ViewRun(TumblePlan plan, StateStore& state) : plan_(std::move(plan)), state_(&state) { open(); }
+    ViewRun(AggregationPlan plan, StateStore& state) : plan_(std::move(plan)), state_(&state) { open(); }
 
     // As after a restart: a new view on what the store has. Rows stay, as SQLite's do.
     void open() {
         drafts = std::make_unique<StateDrafts>(*state_);
-        auto opened = Tumble::open(events_schema(), plan_, *drafts, "v1/");
+        auto opened = open_aggregation(events_schema(), plan_, *drafts, "v1/");
         INFO((opened ? "" : opened.error().detail));
         REQUIRE(opened);
         view = std::move(opened).value();
@@ -162,7 +162,7 @@ class ViewRun {
     }
 
     std::unique_ptr<StateDrafts> drafts;
-    std::unique_ptr<Tumble> view;
+    std::unique_ptr<Operator> view;
     std::vector<StateChange> pending;
     StateSource pending_drafts;
     Seen seen;
@@ -170,15 +170,15 @@ class ViewRun {
     std::int64_t append_ms = 0;  // of the entries fed
 
   private:
-    TumblePlan plan_;
+    AggregationPlan plan_;
     StateStore* state_;
 };
 
 // window_start, status | count(*), sum(bytes); windows of 1000 ms.
-inline TumblePlan simple_plan() {
-    TumblePlan plan;
-    plan.size_ms = 1000;
-    plan.keys = {{TumbleKey::Kind::window_start, {}}, {TumbleKey::Kind::input, {0, ""}}};
+inline AggregationPlan simple_plan() {
+    AggregationPlan plan;
+    plan.windows.size = 1000;
+    plan.keys = {{GroupTerm::Kind::window_start, {}}, {GroupTerm::Kind::input, {0, ""}}};
     plan.aggregates = {{Aggregate::count_star, {}}, {Aggregate::sum, {1, ""}}};
     return plan;
 }

@@ -12,19 +12,19 @@
 namespace weir::stream {
 namespace {
 
-TumblePlan make_plan(Prng& prng) {
-    TumblePlan plan;
-    plan.size_ms = 1000;
-    plan.offset_ms = static_cast<std::int64_t>(prng.below(1999)) - 999;
+AggregationPlan make_plan(Prng& prng) {
+    AggregationPlan plan;
+    plan.windows.size = 1000;
+    plan.windows.offset_ms = static_cast<std::int64_t>(prng.below(1999)) - 999;
     plan.lateness_ms = static_cast<std::int64_t>(prng.below(3)) * 1500;
     plan.delay_ms = static_cast<std::int64_t>(prng.below(3)) * 700;
     plan.partitions = partitions;
     if (prng.chance(0.3)) plan.where_sql = "status < 400 OR path IS NULL";
-    plan.keys = {{TumbleKey::Kind::window_start, {}}, {TumbleKey::Kind::window_end, {}}};
-    if (prng.chance(0.6)) plan.keys.push_back({TumbleKey::Kind::input, {0, ""}});
-    if (prng.chance(0.5)) plan.keys.push_back({TumbleKey::Kind::input, {3, ""}});
+    plan.keys = {{GroupTerm::Kind::window_start, {}}, {GroupTerm::Kind::window_end, {}}};
+    if (prng.chance(0.6)) plan.keys.push_back({GroupTerm::Kind::input, {0, ""}});
+    if (prng.chance(0.5)) plan.keys.push_back({GroupTerm::Kind::input, {3, ""}});
     if (prng.chance(0.3))
-        plan.keys.push_back({TumbleKey::Kind::input, {-1, "CASE WHEN bytes % 3 = 0 THEN price ELSE bytes % 2 END"}});
+        plan.keys.push_back({GroupTerm::Kind::input, {-1, "CASE WHEN bytes % 3 = 0 THEN price ELSE bytes % 2 END"}});
     plan.aggregates = {{Aggregate::count_star, {}},
                        {Aggregate::count, {3, ""}},
                        {Aggregate::sum, {1, ""}},
@@ -41,7 +41,7 @@ TumblePlan make_plan(Prng& prng) {
     return plan;
 }
 
-Seen run(const TumblePlan& plan, const Log& log, std::size_t per_batch) {
+Seen run(const AggregationPlan& plan, const Log& log, std::size_t per_batch) {
     auto state = make_memory_store();
     ViewRun view(plan, *state);
     for (std::size_t at = 0; at < log.events.size(); at += per_batch) {
@@ -56,7 +56,7 @@ TEST_CASE("rule: a derived row is the log's alone: results do not depend on how 
     for (std::uint64_t seed = 1; seed <= 12; ++seed) {
         INFO("seed " << seed);
         Prng prng(seed);
-        const TumblePlan plan = make_plan(prng);
+        const AggregationPlan plan = make_plan(prng);
         const Log log = make_log(seed, 1200);
         const Seen whole = run(plan, log, log.events.size());
         CHECK(whole.counts.seen == 1200);
@@ -72,8 +72,8 @@ TEST_CASE("count, sum and lateness agree with a naive model") {
     for (std::uint64_t seed = 1; seed <= 10; ++seed) {
         INFO("seed " << seed);
         Prng prng(seed + 100);
-        TumblePlan plan = make_plan(prng);
-        plan.keys = {{TumbleKey::Kind::window_start, {}}, {TumbleKey::Kind::input, {0, ""}}};
+        AggregationPlan plan = make_plan(prng);
+        plan.keys = {{GroupTerm::Kind::window_start, {}}, {GroupTerm::Kind::input, {0, ""}}};
         plan.aggregates = {{Aggregate::count_star, {}}, {Aggregate::count, {1, ""}}};
         plan.where_sql = "status IS NULL OR status <> 300";
         const Log log = make_log(seed + 100, 2000);
@@ -85,8 +85,8 @@ TEST_CASE("count, sum and lateness agree with a naive model") {
         for (const Event& event : log.events) {
             std::int64_t& high = highest[event.partition];
             const bool any = high != INT64_MIN;
-            std::int64_t start = event.time_ms - plan.offset_ms;
-            start = start - ((start % 1000) + 1000) % 1000 + plan.offset_ms;
+            std::int64_t start = event.time_ms - plan.windows.offset_ms;
+            start = start - ((start % 1000) + 1000) % 1000 + plan.windows.offset_ms;
             const Value& status = event.values[0];
             if (status.type != store::ValueType::null && status.integer == 300) {
                 ++filtered;
@@ -118,7 +118,7 @@ TEST_CASE("restarts from a checkpoint do not show, with much memory and with non
     for (std::uint64_t seed = 1; seed <= 25; ++seed) {
         INFO("seed " << seed);
         Prng prng(seed * 31);
-        TumblePlan plan = make_plan(prng);
+        AggregationPlan plan = make_plan(prng);
         const Log log = make_log(seed * 31, 1000);
         const Seen whole = run(plan, log, log.events.size());
         for (const std::uint64_t cache_bytes : {64u << 20, 20'000u, 1u}) {
@@ -142,7 +142,7 @@ TEST_CASE(
     "clean",
     "[rule]") {
     Prng prng(4);
-    TumblePlan plan = make_plan(prng);
+    AggregationPlan plan = make_plan(prng);
     plan.lateness_ms = 1'000'000;
     plan.cache_bytes = 1;
     const Log log = make_log(4, 500);

@@ -1,5 +1,4 @@
-#include "stream/tumble.h"
-
+#include "stream/aggregation.h"
 #include "unit/stream/tumble_fixture.h"
 
 #include <catch2/catch_test_macros.hpp>
@@ -7,7 +6,7 @@
 namespace weir::stream {
 namespace {
 
-Seen run(const TumblePlan& plan, const std::vector<Event>& log) {
+Seen run(const AggregationPlan& plan, const std::vector<Event>& log) {
     auto state = make_memory_store();
     ViewRun view(plan, *state);
     REQUIRE(view.feed(log, 0, log.size()));
@@ -48,18 +47,18 @@ TEST_CASE("events fall in windows and groups") {
     // Sorted by window, then key; NULL first.
     std::vector<Event> log = {at(1500, -3), at(1500, 7), at(-1, 5), at(1500, 0)};
     log[3].values = {Value::null(), Value::null()};
-    TumblePlan plan = simple_plan();
+    AggregationPlan plan = simple_plan();
     plan.lateness_ms = 10'000;
     CHECK(run(plan, log).rows() == "-1000,5,1,1 | 1000,null,1,null | 1000,-3,1,1 | 1000,7,1,1");
 }
 
 TEST_CASE("keys and aggregates come in the plan's order") {
-    TumblePlan plan = simple_plan();
-    plan.offset_ms = 100;
-    plan.keys = {{TumbleKey::Kind::input, {3, ""}},
-                 {TumbleKey::Kind::window_end, {}},
-                 {TumbleKey::Kind::input, {-1, "status / 100"}},
-                 {TumbleKey::Kind::window_start, {}}};
+    AggregationPlan plan = simple_plan();
+    plan.windows.offset_ms = 100;
+    plan.keys = {{GroupTerm::Kind::input, {3, ""}},
+                 {GroupTerm::Kind::window_end, {}},
+                 {GroupTerm::Kind::input, {-1, "status / 100"}},
+                 {GroupTerm::Kind::window_start, {}}};
     plan.aggregates = {{Aggregate::max, {3, ""}}, {Aggregate::avg, {2, ""}}, {Aggregate::sum, {-1, "bytes * 2"}}};
     const std::vector<Event> log = {{0, 150, {n(204), n(3), Value::of(1.5), t("/a")}},
                                     {0, 1099, {n(200), n(4), Value::of(2.5), t("/a")}},
@@ -68,17 +67,17 @@ TEST_CASE("keys and aggregates come in the plan's order") {
 }
 
 TEST_CASE("a view without keys or aggregates of its own") {
-    TumblePlan plan = simple_plan();
+    AggregationPlan plan = simple_plan();
     plan.keys.clear();
     CHECK(run(plan, {at(0), at(1)}).rows() == "2,2");
     plan.aggregates.clear();
-    plan.keys = {{TumbleKey::Kind::window_start, {}}};
+    plan.keys = {{GroupTerm::Kind::window_start, {}}};
     plan.lateness_ms = 5000;
     CHECK(run(plan, {at(0), at(1), at(1000)}).rows() == "0 | 1000");
 }
 
 TEST_CASE("late: the watermark of the own partition, before the record") {
-    TumblePlan plan = simple_plan();
+    AggregationPlan plan = simple_plan();
     plan.lateness_ms = 500;
     plan.delay_ms = 100;
     // The watermark is 1499: 1000 + 500 > 1499, so window 0 still takes rows; one more millisecond and it does not.
@@ -94,7 +93,7 @@ TEST_CASE("late: the watermark of the own partition, before the record") {
 }
 
 TEST_CASE("partitions do not make each other late, and a silent one holds the least watermark back") {
-    TumblePlan plan = simple_plan();
+    AggregationPlan plan = simple_plan();
     plan.partitions = 2;
     auto state = make_memory_store();
     ViewRun run(plan, *state);
@@ -113,7 +112,7 @@ TEST_CASE("partitions do not make each other late, and a silent one holds the le
 }
 
 TEST_CASE("filtered and late records move the watermark too") {
-    TumblePlan plan = simple_plan();
+    AggregationPlan plan = simple_plan();
     plan.where_sql = "status < 400";
     const Seen filtered = run(plan, {at(5000, 404), at(0, 200), at(6000, 500), at(4999, 200)});
     CHECK(filtered.counts.seen == 4);
@@ -154,7 +153,7 @@ TEST_CASE("a raised watermark closes windows, never falls, and is kept") {
 }
 
 TEST_CASE("times at the ends of int64") {
-    TumblePlan plan = simple_plan();
+    AggregationPlan plan = simple_plan();
     plan.delay_ms = 1000;
     plan.lateness_ms = 1000;
     const Seen seen =
@@ -164,8 +163,8 @@ TEST_CASE("times at the ends of int64") {
 }
 
 TEST_CASE("a text that is longer than its share of a row is NULL there, as what fails is") {
-    TumblePlan plan = simple_plan();
-    plan.keys = {{TumbleKey::Kind::window_start, {}}, {TumbleKey::Kind::input, {3, ""}}};
+    AggregationPlan plan = simple_plan();
+    plan.keys = {{GroupTerm::Kind::window_start, {}}, {GroupTerm::Kind::input, {3, ""}}};
     plan.aggregates = {{Aggregate::min, {3, ""}}, {Aggregate::max, {-1, "path || ''"}}};
     const std::string fits(row_text_bytes_max / 4, 'a');  // the key stands in the row twice
     const std::string too_long = fits + "a";
@@ -177,7 +176,7 @@ TEST_CASE("a text that is longer than its share of a row is NULL there, as what 
 }
 
 TEST_CASE("what expressions make of a batch has a bound: fewer rows then, and nothing was counted") {
-    TumblePlan plan = simple_plan();
+    AggregationPlan plan = simple_plan();
     plan.aggregates = {{Aggregate::count_star, {}}, {Aggregate::max, {-1, "path || ''"}}};
     auto state = make_memory_store();
     ViewRun run(plan, *state);
@@ -224,7 +223,7 @@ TEST_CASE("dirty rows: taken once, discarded on demand, kept when the taker fail
 }
 
 TEST_CASE("changed windows: each with its groups, once; gone ones with none") {
-    TumblePlan plan = simple_plan();
+    AggregationPlan plan = simple_plan();
     auto state = make_memory_store();
     ViewRun run(plan, *state);
     const auto changed = [&] {
@@ -317,18 +316,18 @@ TEST_CASE("dropped windows leave the state store") {
 
 TEST_CASE("a plan that makes no sense, an expression that is not allowed, a state of another shape") {
     auto state = make_memory_store();
-    const auto open = [&](const TumblePlan& plan) {
-        auto view = Tumble::open(events_schema(), plan, *state, "v1/");
+    const auto open = [&](const AggregationPlan& plan) {
+        auto view = open_aggregation(events_schema(), plan, *state, "v1/");
         return view ? std::string("ok") : std::string(errc_name(view.error().code));
     };
     CHECK(open(simple_plan()) == "ok");
-    TumblePlan plan = simple_plan();
-    plan.size_ms = 0;
+    AggregationPlan plan = simple_plan();
+    plan.windows.size = 0;
     CHECK(open(plan) == "invalid_argument");
     plan = simple_plan();
-    plan.offset_ms = 1000;
+    plan.windows.offset_ms = 1000;
     CHECK(open(plan) == "invalid_argument");
-    plan.offset_ms = -999;
+    plan.windows.offset_ms = -999;
     CHECK(open(plan) == "ok");
     plan = simple_plan();
     plan.partitions = 0;
@@ -401,7 +400,7 @@ TEST_CASE("golden: a state that version 0.1 wrote is read, goes on, and is writt
         changes.push_back({from_hex(key), from_hex(value)});
     REQUIRE(state->commit(changes));
 
-    TumblePlan plan = simple_plan();
+    AggregationPlan plan = simple_plan();
     plan.partitions = 2;
     plan.lateness_ms = 500;
     plan.delay_ms = 100;

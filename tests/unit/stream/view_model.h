@@ -17,11 +17,11 @@ namespace weir::stream {
 // window_start, status | count(*), count(DISTINCT path), count(DISTINCT bytes % 8), first(path), last(bytes),
 // sum(price), min(bytes), arg_max(path, bytes % 8), arg_min(bytes, price), approx_quantile(price, 0.5),
 // approx_quantile(price, 0.9)
-inline TumblePlan model_plan() {
-    TumblePlan plan;
-    plan.size_ms = 1000;
+inline AggregationPlan model_plan() {
+    AggregationPlan plan;
+    plan.windows.size = 1000;
     plan.partitions = 3;
-    plan.keys = {{TumbleKey::Kind::window_start, {}}, {TumbleKey::Kind::input, {0, ""}}};
+    plan.keys = {{GroupTerm::Kind::window_start, {}}, {GroupTerm::Kind::input, {0, ""}}};
     plan.aggregates = {{Aggregate::count_star, {}},
                        {Aggregate::count_distinct, {3, ""}},
                        {Aggregate::count_distinct, {-1, "bytes % 8"}},
@@ -44,19 +44,20 @@ inline std::string group_of(const std::string& row) {
 
 class ViewModel {
   public:
-    explicit ViewModel(TumblePlan plan) : plan_(std::move(plan)) {}
+    explicit ViewModel(AggregationPlan plan) : plan_(std::move(plan)) {}
 
     // An event of the log in order, with its offset in its partition.
     void add(const Event& event, std::int64_t offset, std::int64_t append_ms) {
         std::int64_t& high = highest_[event.partition];
         const bool any = seen_.contains(event.partition);
-        std::int64_t start = event.time_ms - plan_.offset_ms;
-        start = start - ((start % plan_.size_ms) + plan_.size_ms) % plan_.size_ms + plan_.offset_ms;
+        std::int64_t start = event.time_ms - plan_.windows.offset_ms;
+        start =
+            start - ((start % plan_.windows.size) + plan_.windows.size) % plan_.windows.size + plan_.windows.offset_ms;
         const std::int64_t watermark = any ? high - plan_.delay_ms : INT64_MIN;
-        if (any && start + plan_.size_ms + plan_.lateness_ms <= watermark) {
+        if (any && start + plan_.windows.size + plan_.lateness_ms <= watermark) {
             ++late;
         } else {
-            Row row{event, offset, append_ms, any && start + plan_.size_ms <= watermark};
+            Row row{event, offset, append_ms, any && start + plan_.windows.size <= watermark};
             groups_[{start, event.values[0].type == store::ValueType::null ? INT64_MIN : event.values[0].integer}]
                 .push_back(row);
         }
@@ -71,7 +72,7 @@ class ViewModel {
         const std::int64_t least = least_watermark();
         for (const auto& [key, all] : groups_) {
             std::vector<Row> rows = all;
-            const std::int64_t end = key.first + plan_.size_ms;
+            const std::int64_t end = key.first + plan_.windows.size;
             if (plan_.emit == Emit::final_rows && end > least) continue;
             const bool is_closed = end + plan_.lateness_ms <= least;
             if (plan_.emit_every_ms > 0 && !is_closed) {
@@ -88,7 +89,7 @@ class ViewModel {
     std::map<std::string, std::string> first_rows() const {
         std::map<std::string, std::string> out;
         for (const auto& [key, all] : groups_) {
-            if (key.first + plan_.size_ms > least_watermark()) continue;
+            if (key.first + plan_.windows.size > least_watermark()) continue;
             std::vector<Row> rows = all;
             std::erase_if(rows, [](const Row& row) { return row.after_end; });
             const std::string text = row_of(key, rows);
@@ -211,7 +212,7 @@ class ViewModel {
         return any ? Value::of(total) : Value::null();
     }
 
-    TumblePlan plan_;
+    AggregationPlan plan_;
     std::map<Key, std::vector<Row>> groups_;
     std::map<PartitionNo, std::int64_t> highest_;
     std::set<PartitionNo> seen_;

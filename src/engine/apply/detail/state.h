@@ -5,7 +5,7 @@
 #include "apply/detail/ticks.h"
 #include "record/json.h"
 #include "store/database.h"
-#include "stream/tumble.h"
+#include "stream/operator.h"
 
 #include <algorithm>
 #include <map>
@@ -117,15 +117,19 @@ struct Applier::View {
     std::string engines = store::Database::engine_version();  // likewise
     std::string state = "live";
     ViewPlan plan;
-    std::unique_ptr<stream::Tumble> tumble;  // null: stopped and not loadable
-    bool changed = true;                     // since the last checkpoint
-    bool touched = false;                    // since the last row commit
-    bool state_changed = false;              // `state`, since the last row commit
+    std::unique_ptr<stream::Operator> op;  // null: stopped and not loadable
+    bool changed = true;                   // since the last checkpoint
+    bool touched = false;                  // since the last row commit
+    bool state_changed = false;            // `state`, since the last row commit
     std::unique_ptr<store::Statement> put_row, delete_row, put_late;
     std::shared_ptr<Build> build;                     // until the entry "view live", stopped on the way or not
     std::vector<stream::LateRow> late;                // of the batch that it is being fed
     bool is_at_limit = false;                         // fit_view() has said so
     std::int64_t rows_removed_before_ms = INT64_MIN;  // from the table, since the start
+    // While CREATE OR REPLACE builds a view, the old one keeps the name. Each points to the other.
+    View* replaces = nullptr;
+    View* replacement = nullptr;
+    std::string replacement_failure;
     bool stopped() const { return state.starts_with("stopped"); }
     // What it saw of its stream's.
     Arrivals arrivals(const Stream& of) const {

@@ -11,7 +11,7 @@
 
 #include "base/ids.h"
 #include "log/entry.h"
-#include "stream/tumble.h"
+#include "stream/aggregation.h"
 
 #include <cstdint>
 #include <vector>
@@ -31,17 +31,18 @@ struct Arrivals {
 };
 
 // `idle_after_ms` -1: never idle.
-void tick_view(stream::Tumble& view, const stream::TumblePlan& plan, const Arrivals& arrivals,
+void tick_view(stream::Operator& view, const stream::AggregationPlan& plan, const Arrivals& arrivals,
                std::int64_t idle_after_ms, std::int64_t append_ms);
 
 // Moves every watermark to the highest event time of the stream, minus DELAY: the highest that the view has seen, or
 // `stream_highest_ms`, for a view FROM NOW has not seen all that its stream holds.
-void flush_view(stream::Tumble& view, const stream::TumblePlan& plan, std::int64_t stream_highest_ms = INT64_MIN);
+void flush_view(stream::Operator& view, const stream::AggregationPlan& plan,
+                std::int64_t stream_highest_ms = INT64_MIN);
 
 // The earliest append time at which a tick would make a window of the view final, drop one's state, release rows that
 // EVERY holds back or remove some by KEEP; INT64_MAX: none would (no window is open, or a partition waits for records
 // that only the sender can bring).
-std::int64_t tick_due_ms(const stream::Tumble& view, const stream::TumblePlan& plan, const Arrivals& arrivals,
+std::int64_t tick_due_ms(const stream::Operator& view, const stream::AggregationPlan& plan, const Arrivals& arrivals,
                          std::int64_t idle_after_ms);
 
 // The append time from which on a tick counts the partition as idle, unless a record comes; 0: none does.

@@ -171,7 +171,7 @@ Result<TokenSpan> Cursor::parenthesised(std::string_view what) {
     return span;
 }
 
-Result<TokenSpan> Cursor::expression(std::string_view what) {
+Result<TokenSpan> Cursor::expression(std::string_view what, bool with_filter) {
     TokenSpan span{at_, at_};
     bool operand = false;         // the last token ended an operand
     bool after_distinct = false;  // of IS [NOT] DISTINCT FROM
@@ -185,6 +185,11 @@ Result<TokenSpan> Cursor::expression(std::string_view what) {
             if (operand && !call) break;
             TRY(parenthesised(what));
             operand = true;
+            continue;
+        }
+        if (with_filter && operand && token.is_word("filter") && peek(1).is("(") && tokens_[at_ - 1].is(")")) {
+            advance();
+            TRY(parenthesised("FILTER"));
             continue;
         }
         if (token.kind == TokenKind::op) {

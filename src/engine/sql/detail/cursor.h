@@ -45,8 +45,9 @@ class Cursor {
     Result<TokenSpan> parenthesised(std::string_view what);
     // The longest run of tokens that one SQL expression can be: it ends at an operand that nothing joins to the next
     // token
-    // ("status AS s", "bytes > 0 GROUP"), at a comma or a closing parenthesis. Not empty.
-    Result<TokenSpan> expression(std::string_view what);
+    // ("status AS s", "bytes > 0 GROUP"), at a comma or a closing parenthesis. Not empty. `with_filter`: it goes on
+    // over the FILTER (...) of a call.
+    Result<TokenSpan> expression(std::string_view what, bool with_filter = false);
 
     // The text of a span with each gap (white space, comments) as one space.
     std::string text(TokenSpan span) const;

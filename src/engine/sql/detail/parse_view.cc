@@ -1,6 +1,7 @@
 #include "base/limits.h"
 #include "sql/detail/parse_having.h"
 #include "sql/detail/parse_stream.h"
+#include "sql/detail/parse_window.h"
 #include "sql/detail/view_aggregates.h"
 
 #include <algorithm>
@@ -11,8 +12,9 @@ namespace {
 // One SELECT item before GROUP BY is known.
 struct Item {
     TokenSpan span;
-    std::string alias;  // empty: none
-    std::optional<AggregateCall> aggregate;
+    std::string alias;                       // empty: none
+    std::optional<AggregateCall> aggregate;  // where it is one as a whole
+    bool has_aggregate = false;
 };
 
 class ViewParser {
@@ -33,7 +35,7 @@ class ViewParser {
         } while (cursor_.accept_op(","));
         if (!cursor_.sees({"FROM"})) return cursor_.unexpected({"FROM", "','"});
         cursor_.advance();
-        TRY(window());
+        TRY(parse_source(cursor_, view_));
         if (cursor_.accept({"WHERE"})) {
             const TokenSpan where = TRY(cursor_.expression("the condition after WHERE"));
             view_.where_sql = cursor_.text(where);
@@ -42,7 +44,10 @@ class ViewParser {
         TRY(group_by(select));
         TRY(trailing());
         TRY(resolve_items());
-        TRY(resolve_having());
+        TRY(resolve_expressions());
+        if (const std::string_view feature = third_feature(view_);
+            semantics_ != nullptr && view_.semantics < 3 && !feature.empty())
+            return cursor_.error(*semantics_, std::string(feature) + " needs SEMANTICS 3");
         return std::move(view_);
     }
 
@@ -50,14 +55,12 @@ class ViewParser {
     Status item() {
         Item item;
         const Token& where = cursor_.peek();
-        if (where.is("*"))
-            return cursor_.error(where, "SELECT * in a windowed view: name the GROUP BY terms and aggregates");
-        item.span = TRY(cursor_.expression("an expression after SELECT"));
-        if (cursor_.sees({"OVER"}) || cursor_.sees({"FILTER"})) {
-            return cursor_.unsupported(cursor_.peek(), lower_ascii(cursor_.peek().text) == "over"
-                                                           ? "OVER (window functions) in a view is not built yet"
-                                                           : "FILTER in a view is not built yet: use WHERE");
-        }
+        if (where.is("*")) return cursor_.error(where, "SELECT * in a view: name the GROUP BY terms and aggregates");
+        item.span = TRY(cursor_.expression("an expression after SELECT", true));
+        if (cursor_.sees({"OVER"}))
+            return cursor_.unsupported(cursor_.peek(), "OVER (window functions) in a view is not built yet");
+        if (cursor_.sees({"FILTER"}))
+            return cursor_.error(cursor_.peek(), "FILTER follows an aggregate: count(*) FILTER (WHERE condition)");
         TRY(classify(item));
         if (cursor_.accept({"AS"})) {
             item.alias = TRY(cursor_.name("a name after AS"));
@@ -71,83 +74,37 @@ class ViewParser {
         return {};
     }
 
-    // "SELECT a FORM TUMBLE(": an alias does not stand before a window.
+    // "SELECT a FORM TUMBLE(": an alias does not stand before a name.
     bool slip_of_from() const {
         const Token& token = cursor_.peek();
-        return token.kind == TokenKind::word && cursor_.peek(1).is_word("TUMBLE") &&
+        return token.kind == TokenKind::word && cursor_.peek(1).is_name() && !cursor_.peek(1).is_word("FROM") &&
                !nearest_word(token.text, {"FROM"}).empty();
     }
 
-    // An item is an aggregate as a whole, or has none in it.
     Status classify(Item& item) {
-        const auto call = TRY(aggregate_at(cursor_, item.span.first));
-        if (!call || call->last != item.span.last) return refuse_aggregates(cursor_, item.span);
-        item.aggregate = call;
-        return {};
+        for (std::size_t at = item.span.first; at < item.span.last && !item.has_aggregate; ++at) {
+            const auto call = TRY(aggregate_at(cursor_, at));
+            item.has_aggregate = call.has_value();
+            if (call && at == item.span.first && call->last == item.span.last) item.aggregate = call;
+        }
+        return item.has_aggregate ? Status() : refuse_aggregates(cursor_, item.span);
     }
 
-    Status window() {
-        const Token& where = cursor_.peek();
-        for (const std::string_view other : {"HOP", "SESSION", "CUMULATE"}) {
-            if (where.is_word(other) && cursor_.peek(1).is("(")) {
-                return cursor_.unsupported(
-                    where, std::string(other) + " windows are not built yet: the window is TUMBLE(stream, size)");
-            }
-        }
-        if (where.is("("))
-            return cursor_.unsupported(
-                where, "a subquery in a view's FROM is not built yet: the source is TUMBLE(stream, size)");
-        if (!where.is_word("TUMBLE") || !cursor_.peek(1).is("(")) {
-            if (where.is_name() && !cursor_.peek(1).is("(")) {
-                return cursor_.error(where, place_of(where) + ": a view reads a stream through a window: FROM TUMBLE(" +
-                                                std::string(where.text.substr(0, 250)) + ", 1h)");
-            }
-            return cursor_.unexpected({"TUMBLE"});
-        }
-        cursor_.advance();
-        TRY(cursor_.expect_op("(", "TUMBLE"));
-        view_.stream_position = static_cast<std::int64_t>(cursor_.peek().position);
-        view_.stream = TRY(cursor_.name("a stream after TUMBLE("));
-        if (cursor_.peek().is("-") || cursor_.peek().is(".")) {
-            return cursor_.error(cursor_.peek(),
-                                 place_of(cursor_.peek()) + ": a name that contains '-' or '.' needs double quotes");
-        }
-        TRY(cursor_.expect_op(",", "the stream in TUMBLE"));
-        const Token& size = cursor_.peek();
-        view_.window_ms = TRY(cursor_.duration("the stream in TUMBLE"));
-        if (view_.window_ms == 0) return cursor_.error(size, "a window's size must be above zero, such as 1h");
-        TRY(cursor_.expect_op(")", "the window's size"));
-        return more_sources();
-    }
+    bool has_window() const { return view_.window.kind != WindowKind::none; }
 
-    // Between the window and GROUP BY: OFFSET is ours, the rest is named and refused.
-    Status more_sources() {
-        const Token& where = cursor_.peek();
-        if (cursor_.accept({"OFFSET"})) return offset(where);
-        if (where.is(",")) return cursor_.unsupported(where, "a second source in a view is not built yet");
-        for (const std::string_view word : {"JOIN", "LEFT", "INNER", "CROSS", "NATURAL", "FULL", "RIGHT"}) {
-            if (where.is_word(word))
-                return cursor_.unsupported(where, "JOIN in a view is not built yet: join when you query");
-        }
-        if (where.is_word("ZONE"))
-            return cursor_.unsupported(where, "ZONE is not built yet: windows are cut in UTC; OFFSET shifts them");
-        if (where.is_word("AS"))
-            return cursor_.unsupported(where, "an alias of the window is not built yet: leave it out");
-        return {};
-    }
-
-    Status offset(const Token& where) {
-        if (has_offset_) return cursor_.error(where, "OFFSET is given twice");
-        has_offset_ = true;
-        const bool negative = cursor_.accept_op("-");
-        const Token& token = cursor_.peek();
-        const std::int64_t ms = TRY(cursor_.duration("OFFSET"));
-        if (ms >= view_.window_ms) return cursor_.error(token, "OFFSET must be shorter than the window");
-        view_.window_offset_ms = negative ? -ms : ms;
-        return {};
+    Status check_window(const Token& clause, std::string_view what) const {
+        if (has_window()) return {};
+        return cursor_.error(clause, std::string(what) + " needs a window, such as FROM TUMBLE(" +
+                                         quoted_if_needed(view_.stream) + ", 1h): without one, a row never ends");
     }
 
     Status group_by(const Token& select) {
+        if (!cursor_.sees({"GROUP"}) && !has_window()) {
+            if (std::ranges::any_of(items_, &Item::has_aggregate)) return {};
+            if (cursor_.peek().kind == TokenKind::word && !nearest_word(cursor_.peek().text, {"GROUP"}).empty())
+                return cursor_.unexpected({"GROUP"});
+            return cursor_.error(select, "a view needs an aggregate or GROUP BY");
+        }
         if (!cursor_.sees({"GROUP"})) {
             const Token& where = cursor_.peek();
             if (where.kind == TokenKind::word && !cursor_.sees({"LATENESS"}) && !cursor_.sees({"EMIT"})) {
@@ -164,9 +121,10 @@ class ViewParser {
         } while (cursor_.accept_op(","));
         const bool windowed =
             std::ranges::any_of(view_.keys, [](const ViewKey& key) { return key.kind != ViewKey::Kind::expression; });
-        if (!windowed) {
-            return cursor_.error(where,
-                                 "GROUP BY must contain window_start or window_end, or the groups would grow forever");
+        if (has_window() && !windowed) {
+            return cursor_.error(
+                where, "GROUP BY must contain window_start or window_end; for totals over all time, read FROM " +
+                           quoted_if_needed(view_.stream) + " without a window");
         }
         return {};
     }
@@ -201,7 +159,7 @@ class ViewParser {
         if (std::ranges::any_of(items_, [&](const Item& item) { return cursor_.key(item.span) == key; })) return term;
         const std::string name = token_value(cursor_.token(term.first));
         for (const Item& item : items_) {
-            if (!item.alias.empty() && !item.aggregate && same_word(item.alias, name)) return item.span;
+            if (!item.alias.empty() && !item.has_aggregate && same_word(item.alias, name)) return item.span;
         }
         return term;
     }
@@ -215,7 +173,7 @@ class ViewParser {
                                             std::to_string(items_.size()) + " items");
         }
         const Item& item = items_[number - 1];
-        if (item.aggregate)
+        if (item.has_aggregate)
             return cursor_.error(
                 where, "GROUP BY " + std::string(where.text) + " is an aggregate: rows cannot be grouped by it");
         return &item;
@@ -229,8 +187,9 @@ class ViewParser {
         if (span.last == span.first + 1) {
             const Token& token = cursor_.token(span.first);
             if (token.is_name()) key.name = token_value(token);
-            if (token.is_name() && same_word(key.name, "window_start")) key.kind = ViewKey::Kind::window_start;
-            if (token.is_name() && same_word(key.name, "window_end")) key.kind = ViewKey::Kind::window_end;
+            const bool may_be_bound = token.is_name() && has_window();
+            if (may_be_bound && same_word(key.name, "window_start")) key.kind = ViewKey::Kind::window_start;
+            if (may_be_bound && same_word(key.name, "window_end")) key.kind = ViewKey::Kind::window_end;
         }
         view_.keys.push_back(std::move(key));
         key_texts_.push_back(text);
@@ -245,8 +204,7 @@ class ViewParser {
         }
         if (cursor_.sees({"LATE", "TO"}))
             return cursor_.unsupported(where, "LATE TO is not built yet: late rows are in " + view_.name + "_late");
-        if (cursor_.sees({"ZONE"}))
-            return cursor_.unsupported(where, "ZONE is not built yet: windows are cut in UTC; OFFSET shifts them");
+        if (cursor_.sees({"ZONE"})) return cursor_.error(where, "ZONE must come right after the window, before OFFSET");
         if (cursor_.sees({"FROM"}))
             return cursor_.unsupported(where, "a view starts with the first event, or with FROM NOW at its creation");
         if (cursor_.sees({"UNION"}) || cursor_.sees({"WINDOW"}))
@@ -261,27 +219,29 @@ class ViewParser {
             if (cursor_.accept({"LATENESS"})) {
                 if (has_lateness) return cursor_.error(where, "LATENESS is given twice");
                 has_lateness = true;
+                TRY(check_window(where, "LATENESS"));
                 view_.lateness_ms = TRY(cursor_.duration("LATENESS"));
             } else if (cursor_.accept({"KEEP"})) {
                 if (view_.keep_ms >= 0) return cursor_.error(where, "KEEP is given twice");
+                TRY(check_window(where, "KEEP"));
                 const Token& duration = cursor_.peek();
                 view_.keep_ms = TRY(cursor_.duration("KEEP"));
                 if (view_.keep_ms == 0) return cursor_.error(duration, "KEEP needs a duration above zero");
             } else if (cursor_.accept({"HAVING"})) {
                 if (!having_.empty()) return cursor_.error(where, "HAVING is given twice");
-                having_ = TRY(cursor_.expression("the condition after HAVING"));
+                having_ = TRY(cursor_.expression("the condition after HAVING", true));
                 view_.having_sql = cursor_.text(having_);
             } else if (cursor_.accept({"EMIT"})) {
                 if (has_emit) return cursor_.error(where, "EMIT is given twice");
                 has_emit = true;
                 TRY(emit());
-            } else if (cursor_.accept({"OFFSET"})) {
-                TRY(offset(where));
-            } else if (cursor_.accept({"FROM", "NOW"})) {
-                if (view_.from_now) return cursor_.error(where, "FROM NOW is given twice");
-                view_.from_now = true;
+            } else if (cursor_.sees({"OFFSET"})) {
+                TRY(parse_offset(cursor_, view_.window));
+            } else if (cursor_.sees({"FROM", "NOW"}) || cursor_.sees({"FROM", "RETAINED"})) {
+                TRY(start());
             } else if (cursor_.accept({"SEMANTICS"})) {
                 if (view_.semantics != 0) return cursor_.error(where, "SEMANTICS is given twice");
+                semantics_ = &where;
                 view_.semantics = static_cast<int>(TRY(cursor_.integer("SEMANTICS", 1, view_semantics)));
             } else {
                 TRY(refuse_clause());
@@ -292,8 +252,22 @@ class ViewParser {
         return {};
     }
 
+    Status start() {
+        const Token& where = cursor_.peek();
+        const bool is_now = cursor_.accept({"FROM", "NOW"});
+        if (!is_now) TRY(cursor_.expect({"FROM", "RETAINED"}));
+        bool& said = is_now ? view_.from_now : view_.from_retained;
+        if (said) return cursor_.error(where, is_now ? "FROM NOW is given twice" : "FROM RETAINED is given twice");
+        if (view_.from_now || view_.from_retained)
+            return cursor_.error(where, "FROM NOW and FROM RETAINED cannot be combined");
+        said = true;
+        return {};
+    }
+
     Status emit() {
+        const Token& where = cursor_.peek();
         if (cursor_.accept({"FINAL"})) {
+            TRY(check_window(where, "EMIT FINAL"));
             view_.emit = EmitMode::final_only;
             if (cursor_.sees({"EVERY"}))
                 return cursor_.error(cursor_.peek(),
@@ -312,7 +286,7 @@ class ViewParser {
         return {};
     }
 
-    // Each item is an aggregate or one of the keys.
+    // Each item is an aggregate, one of the keys, or computed from those.
     Status resolve_items() {
         for (Item& item : items_) {
             const Token& where = cursor_.token(item.span.first);
@@ -320,21 +294,14 @@ class ViewParser {
             if (item.aggregate) out = aggregate_item(cursor_, *item.aggregate);
             out.position = static_cast<std::int64_t>(where.position);
             out.name = !item.alias.empty() ? item.alias : plain_name(item.span);
-            if (!item.aggregate) {
-                const std::string key = cursor_.key(item.span);
-                auto found = std::ranges::find(key_texts_, key);
-                if (found == key_texts_.end()) {
-                    if (!is_window_bound(where, item.span)) {
-                        return cursor_.error(where, "'" + cursor_.text(item.span).substr(0, 60) +
-                                                        "' is neither an aggregate (" + std::string(aggregate_names()) +
-                                                        ") nor in GROUP BY");
-                    }
-                    // The window's other bound: the one in GROUP BY determines it.
-                    add_key(item.span, key);
-                    found = key_texts_.end() - 1;
-                }
+            const std::string key = cursor_.key(item.span);
+            // The window's other bound: the one in GROUP BY determines it.
+            if (std::ranges::count(key_texts_, key) == 0 && is_window_bound(where, item.span)) add_key(item.span, key);
+            if (const auto found = std::ranges::find(key_texts_, key); !item.aggregate && found != key_texts_.end()) {
                 out.key = static_cast<int>(found - key_texts_.begin());
                 view_.keys[static_cast<std::size_t>(out.key)].name = out.name;
+            } else if (!item.aggregate) {
+                out.computed_sql = cursor_.text(item.span);
             }
             if (out.name.size() > limits::name_bytes_max)
                 return cursor_.error(where, "this column needs a name: add AS name");
@@ -348,22 +315,29 @@ class ViewParser {
         return {};
     }
 
-    Status resolve_having() {
-        if (having_.empty()) return {};
+    // Computed columns first: HAVING may name them.
+    Status resolve_expressions() {
         HavingNames names;
         names.keys = key_texts_;
         for (const Item& item : items_) {
             if (item.aggregate) names.aggregates.push_back(item.aggregate->key(cursor_));
         }
-        names.add_bound = [this](TokenSpan span) {
-            add_key(span, cursor_.key(span));
-            return static_cast<int>(view_.keys.size()) - 1;
-        };
-        return sql::resolve_having(cursor_, having_, std::move(names), view_);
+        if (has_window()) {
+            names.add_bound = [this](TokenSpan span) {
+                add_key(span, cursor_.key(span));
+                return static_cast<int>(view_.keys.size()) - 1;
+            };
+        }
+        for (std::size_t i = 0; i < items_.size(); ++i) {
+            if (view_.items[i].computed_sql.empty()) continue;
+            view_.items[i].computed = TRY(resolve_row(cursor_, items_[i].span, RowClause::column, names, view_));
+        }
+        view_.having = TRY(resolve_row(cursor_, having_, RowClause::having, names, view_));
+        return {};
     }
 
-    static bool is_window_bound(const Token& token, TokenSpan span) {
-        if (span.last != span.first + 1 || !token.is_name()) return false;
+    bool is_window_bound(const Token& token, TokenSpan span) const {
+        if (!has_window() || span.last != span.first + 1 || !token.is_name()) return false;
         const std::string name = token_value(token);
         return same_word(name, "window_start") || same_word(name, "window_end");
     }
@@ -378,7 +352,7 @@ class ViewParser {
     std::vector<Item> items_;
     std::vector<std::string> key_texts_;  // Cursor::key of each of view_.keys
     TokenSpan having_;
-    bool has_offset_ = false;
+    const Token* semantics_ = nullptr;  // the word, where it is said
 };
 
 }  // namespace

@@ -70,6 +70,18 @@ Status split_arguments(const Cursor& cursor, AggregateCall& call) {
     return {};
 }
 
+// FILTER (WHERE ...) behind the call.
+Status read_filter(const Cursor& cursor, AggregateCall& call) {
+    if (!cursor.token(call.last).is_word("FILTER") || !cursor.token(call.last + 1).is("(")) return {};
+    const Token& where = cursor.token(call.last + 2);
+    const std::size_t closing = closing_of(cursor, call.last + 1);
+    if (!where.is_word("WHERE") || closing <= call.last + 3)
+        return cursor.error(where, place_of(where) + ": expected FILTER (WHERE condition)");
+    call.filter = {call.last + 3, closing};
+    call.last = closing + 1;
+    return refuse_aggregates(cursor, call.filter);
+}
+
 }  // namespace
 
 std::string_view aggregate_names() {
@@ -114,6 +126,7 @@ Result<std::optional<AggregateCall>> aggregate_at(const Cursor& cursor, std::siz
     if (has_comma && (call.kind == AggregateKind::min || call.kind == AggregateKind::max))
         return std::optional<AggregateCall>();
     if (has_comma) return cursor.error(first, written + "() takes one argument");
+    TRY(read_filter(cursor, call));
     const bool star = is_star(cursor, call.argument);
     if (call.kind == AggregateKind::count && (star || call.argument.empty())) {
         call.kind = AggregateKind::count_star;
@@ -136,6 +149,8 @@ ViewItem aggregate_item(const Cursor& cursor, const AggregateCall& call) {
     item.second_sql = cursor.text(call.second);
     item.second_places = cursor.places(call.second);
     item.quantile = call.quantile;
+    item.filter_sql = cursor.text(call.filter);
+    item.filter_places = cursor.places(call.filter);
     return item;
 }
 
@@ -153,9 +168,9 @@ Status refuse_aggregates(const Cursor& cursor, TokenSpan span) {
         // min and max of one row's values are no aggregates.
         for (const auto& [name, kind] : aggregates) {
             if (kind == AggregateKind::min || kind == AggregateKind::max || !token.is_word(name)) continue;
-            return cursor.unsupported(token, "an expression over aggregates is not built yet: select " +
-                                                 std::string(name) +
-                                                 "() by itself and compute when you query the view");
+            return cursor.error(token, std::string(name) +
+                                           "() is an aggregate: it cannot be used in GROUP BY, in FILTER or inside "
+                                           "another aggregate");
         }
     }
     return {};

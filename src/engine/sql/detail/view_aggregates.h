@@ -16,11 +16,13 @@ struct AggregateCall {
     TokenSpan argument;    // empty of count(*)
     TokenSpan second;      // y of arg_max and arg_min, q of approx_quantile
     double quantile = 0;   // what q says
-    std::size_t last = 0;  // behind its ')'
+    TokenSpan filter;      // the condition of FILTER (WHERE ...)
+    std::size_t last = 0;  // behind its last ')'
 
     // Equal for calls that mean the same.
     std::string key(const Cursor& cursor) const {
-        return std::to_string(static_cast<int>(kind)) + cursor.key(argument) + "," + cursor.key(second);
+        return std::to_string(static_cast<int>(kind)) + cursor.key(argument) + "," + cursor.key(second) + "," +
+               cursor.key(filter);
     }
 };
 

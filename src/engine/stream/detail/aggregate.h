@@ -27,9 +27,9 @@
 #include "record/schema.h"
 #include "store/expression.h"
 #include "store/value.h"
+#include "stream/aggregation.h"
 #include "stream/detail/group_table.h"
 #include "stream/detail/key_plan.h"
-#include "stream/tumble.h"
 
 #include <cstdint>
 #include <span>
@@ -88,7 +88,7 @@ struct AggregateLayout {
 };
 
 // Expressions that the aggregates need are appended to `expressions`. Errors: invalid_argument (no such column).
-Result<AggregateLayout> plan_aggregates(const record::Schema& schema, const TumblePlan& plan,
+Result<AggregateLayout> plan_aggregates(const record::Schema& schema, const AggregationPlan& plan,
                                         std::vector<std::string>& expressions);
 
 // Rows of one batch and partition with the group that each falls in.

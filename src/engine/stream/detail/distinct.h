@@ -22,8 +22,8 @@ namespace weir::stream::detail {
 
 class DistinctSets {
   public:
-    DistinctSets(const record::Schema& schema, const TumblePlan& plan, const GroupLayout& layout, std::string prefix,
-                 std::uint64_t cache_bytes, StateReader& state, std::uint64_t& state_bytes);
+    DistinctSets(const record::Schema& schema, const AggregationPlan& plan, const GroupLayout& layout,
+                 std::string prefix, std::uint64_t cache_bytes, StateReader& state, std::uint64_t& state_bytes);
 
     Status load() { return values_.load(); }
     GroupCache& values() { return values_; }

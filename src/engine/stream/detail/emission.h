@@ -13,11 +13,11 @@
 #pragma once
 
 #include "base/result.h"
+#include "stream/aggregation.h"
 #include "stream/detail/group_cache.h"
 #include "stream/detail/group_layout.h"
-#include "stream/detail/having.h"
 #include "stream/detail/key_plan.h"
-#include "stream/tumble.h"
+#include "stream/detail/row_expressions.h"
 
 #include <cstdint>
 #include <functional>
@@ -33,9 +33,9 @@ class Emission {
   public:
     enum class Mode : std::uint8_t { changes, every, final_rows };
 
-    // The references must outlive it. `having`: null where the plan has none.
-    Emission(const TumblePlan& plan, const GroupLayout& layout, KeyPlan& keys, GroupCache& groups,
-             std::unique_ptr<Having> having);
+    // The references must outlive it. `expressions`: null where the plan has neither HAVING nor a computed column.
+    Emission(const AggregationPlan& plan, const GroupLayout& layout, KeyPlan& keys, GroupCache& groups,
+             std::unique_ptr<RowExpressions> expressions);
 
     Mode mode() const { return mode_; }
 
@@ -121,12 +121,12 @@ class Emission {
     void forget_held();
 
     const Mode mode_;
-    const std::int64_t size_ms_;
+    const Windows windows_;
     const std::int64_t every_ms_;
     const GroupLayout& layout_;
     KeyPlan& keys_;
     GroupCache& groups_;
-    std::unique_ptr<Having> having_;
+    std::unique_ptr<RowExpressions> expressions_;
 
     std::vector<std::uint32_t> dirty_;  // indices with row_dirty, and stale ones
 

@@ -10,10 +10,10 @@
 #pragma once
 
 #include "base/result.h"
+#include "stream/aggregation.h"
 #include "stream/detail/group_key.h"
 #include "stream/detail/group_table.h"
 #include "stream/state_drafts.h"
-#include "stream/tumble.h"
 
 #include <cstdint>
 #include <functional>
@@ -112,10 +112,10 @@ class GroupCache {
     // gets another round. `new_groups`: that came, or may go, since the last call; what one call looks at hangs on it.
     void evict(std::size_t new_groups);
 
-    // See Tumble::collect_checkpoint.
+    // See Operator::collect_checkpoint.
     Status collect(StateChanges& changes);
     void checkpoint_done();
-    // See Tumble::spill. Whoever keeps indices of groups has to renumber() them by `moved`.
+    // See Operator::spill. Whoever keeps indices of groups has to renumber() them by `moved`.
     Status spill(StateDrafts& drafts, std::vector<std::uint32_t>& moved);
     std::uint64_t dirty_bytes() const { return dirty_bytes_; }
 

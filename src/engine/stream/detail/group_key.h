@@ -57,6 +57,8 @@ class KeyWriter {
     }
     // Begins another key of the same window.
     void begin_same_window() { size_ = window_bytes; }
+    // The same values in another window.
+    void set_window(std::int64_t window_start_ms) { store(0, flip_sign(window_start_ms)); }
     void add_null() { tag(KeyTag::null, 1); }
     void add_whole(std::int64_t v) {
         tag(KeyTag::whole, 9);

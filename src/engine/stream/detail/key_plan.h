@@ -6,8 +6,8 @@
 #include "record/schema.h"
 #include "store/expression.h"
 #include "store/value.h"
+#include "stream/aggregation.h"
 #include "stream/detail/group_key.h"
-#include "stream/tumble.h"
 
 #include <cstdint>
 #include <string>
@@ -61,7 +61,7 @@ inline void write_part(KeyWriter& writer, const KeyPart& part, const record::Col
 class KeyPlan {
   public:
     // Expressions that the keys need are appended to `expressions`. Errors: invalid_argument (no such column).
-    static Result<KeyPlan> make(const record::Schema& schema, const TumblePlan& plan,
+    static Result<KeyPlan> make(const record::Schema& schema, const AggregationPlan& plan,
                                 std::vector<std::string>& expressions);
 
     const std::vector<KeyPart>& parts() const { return parts_; }
@@ -70,9 +70,9 @@ class KeyPlan {
     void read(std::string_view key, std::vector<store::Value>& row);
 
   private:
-    std::vector<TumbleKey::Kind> kinds_;
+    std::vector<GroupTerm::Kind> kinds_;
     std::vector<KeyPart> parts_;  // of the kinds that are inputs
-    std::int64_t size_ms_ = 0;
+    Windows windows_;
     std::vector<store::Value> values_;
     std::vector<std::string> texts_;
 };

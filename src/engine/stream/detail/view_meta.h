@@ -8,10 +8,10 @@
 // Little-endian. Golden in tumble_test.
 #pragma once
 
+#include "stream/aggregation.h"
 #include "stream/detail/emission.h"
 #include "stream/detail/group_layout.h"
 #include "stream/detail/watermarks.h"
-#include "stream/tumble.h"
 
 #include <cstdint>
 #include <string>
@@ -29,7 +29,7 @@ struct ViewMeta {
 };
 
 // What a group's bytes depend on: a plan of another shape cannot read them.
-std::string state_shape(const TumblePlan& plan, const GroupLayout& layout, std::size_t keys);
+std::string state_shape(const AggregationPlan& plan, const GroupLayout& layout, std::size_t keys);
 
 std::string encode_meta(std::string_view shape, const ViewMeta& meta, const Watermarks& watermarks, bool has_epochs);
 // False: not of this shape.

@@ -3,8 +3,8 @@
 #pragma once
 
 #include "base/check.h"
+#include "stream/aggregation.h"
 #include "stream/detail/time.h"
-#include "stream/tumble.h"
 
 #include <algorithm>
 #include <cstdint>

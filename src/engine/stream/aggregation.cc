@@ -1,4 +1,4 @@
-#include "stream/tumble.h"
+#include "stream/aggregation.h"
 
 #include "base/check.h"
 #include "base/limits.h"
@@ -8,9 +8,9 @@
 #include "stream/detail/emission.h"
 #include "stream/detail/group_cache.h"
 #include "stream/detail/group_layout.h"
-#include "stream/detail/having.h"
 #include "stream/detail/key_plan.h"
 #include "stream/detail/picked_rows.h"
+#include "stream/detail/row_expressions.h"
 #include "stream/detail/view_meta.h"
 #include "stream/detail/watermarks.h"
 
@@ -36,12 +36,9 @@ constexpr char meta_key = 'm';  // detail/view_meta.h
 
 constexpr std::size_t evaluated_bytes_max = 16 * limits::mib;  // what expressions make of the rows of one process()
 
-Status check_plan(const TumblePlan& plan) {
+Status check_plan(const AggregationPlan& plan) {
     const auto refuse = [](const char* why) { return Error{Errc::invalid_argument, why}; };
-    if (plan.size_ms <= 0) return refuse("a window's size must be above zero");
-    if (plan.offset_ms <= -plan.size_ms || plan.offset_ms >= plan.size_ms) {
-        return refuse("a window's offset must be smaller than its size");
-    }
+    TRY(plan.windows.check());
     if (plan.lateness_ms < 0 || plan.delay_ms < 0) return refuse("LATENESS and DELAY cannot be negative");
     if (plan.partitions < 1 || plan.partitions > limits::partitions_max) return refuse("a bad number of partitions");
     if (plan.emit_every_ms < 0) return refuse("EVERY cannot be negative");
@@ -51,11 +48,11 @@ Status check_plan(const TumblePlan& plan) {
 
 // Whether the first row of a window must be told apart from its corrections although they came before it. With one
 // partition none can: it is its own least watermark.
-bool needs_second_set(const TumblePlan& plan) {
+bool needs_second_set(const AggregationPlan& plan) {
     return plan.emit == Emit::final_rows && plan.lateness_ms > 0 && plan.partitions > 1;
 }
 
-GroupLayout plan_layout(const TumblePlan& plan, detail::AggregateLayout aggregates) {
+GroupLayout plan_layout(const AggregationPlan& plan, detail::AggregateLayout aggregates) {
     GroupLayout layout;
     layout.has_second = needs_second_set(plan);
     const std::uint32_t sets = layout.has_second ? 2 : 1;
@@ -70,7 +67,7 @@ GroupLayout plan_layout(const TumblePlan& plan, detail::AggregateLayout aggregat
     return layout;
 }
 
-GroupCache::Options groups_options(const TumblePlan& plan, const GroupLayout& layout, const std::string& prefix) {
+GroupCache::Options groups_options(const AggregationPlan& plan, const GroupLayout& layout, const std::string& prefix) {
     GroupCache::Options options;
     options.prefix = prefix;
     options.words = layout.words;
@@ -87,8 +84,8 @@ GroupCache::Options groups_options(const TumblePlan& plan, const GroupLayout& la
 }
 
 // What each text of a row may have (row_text_bytes_max).
-std::size_t share_texts(detail::KeyPlan& keys, detail::AggregateLayout& layout) {
-    std::size_t texts = layout.texts;
+std::size_t share_texts(detail::KeyPlan& keys, detail::AggregateLayout& layout, std::size_t computed) {
+    std::size_t texts = layout.texts + computed;
     for (const detail::KeyPart& part : keys.parts())
         texts += part.source == detail::KeyPart::Source::whole || part.source == detail::KeyPart::Source::real ? 0 : 2;
     const std::size_t share = row_text_bytes_max / std::max<std::size_t>(texts, 1);
@@ -102,13 +99,13 @@ std::size_t share_texts(detail::KeyPlan& keys, detail::AggregateLayout& layout) 
 struct Compiled {
     std::unique_ptr<store::Expression> where;
     std::unique_ptr<store::Expression> values;  // keys, then arguments
-    std::unique_ptr<detail::Having> having;
+    std::unique_ptr<detail::RowExpressions> of_rows;
 };
 
-class TumbleView final : public Tumble {
+class Aggregation final : public Operator {
   public:
-    TumbleView(const record::Schema& schema, TumblePlan plan, StateReader& state, std::string prefix,
-               detail::KeyPlan keys, GroupLayout layout, Compiled compiled)
+    Aggregation(const record::Schema& schema, AggregationPlan plan, StateReader& state, std::string prefix,
+                detail::KeyPlan keys, GroupLayout layout, Compiled compiled)
         : plan_(std::move(plan)),
           state_(state),
           prefix_(std::move(prefix)),
@@ -117,7 +114,7 @@ class TumbleView final : public Tumble {
           picked_(plan_, std::move(compiled.where), {layout_.aggregates.has_positions, layout_.has_second}),
           expression_(std::move(compiled.values)),
           groups_(groups_options(plan_, layout_, prefix_), state, state_bytes_),
-          emission_(plan_, layout_, keys_, groups_, std::move(compiled.having)),
+          emission_(plan_, layout_, keys_, groups_, std::move(compiled.of_rows)),
           watermarks_(plan_.partitions, plan_.delay_ms) {
         if (layout_.id_word != no_word)
             sets_.emplace(schema, plan_, layout_, prefix_, plan_.cache_bytes / 2, state, state_bytes_);
@@ -156,6 +153,8 @@ class TumbleView final : public Tumble {
     Result<std::string> fit() override {
         std::string had;
         for (std::string too_much = excess(); !too_much.empty(); too_much = excess()) {
+            if (plan_.windows.is_all_time())
+                return Error{Errc::too_large, "it has more than " + too_much + ": use WHERE, or a window"};
             if (groups_.windows().size() < 2) {
                 return Error{Errc::too_large, "its newest window alone has more than " + too_much +
                                                   ": reduce the groups with WHERE, or use smaller windows"};
@@ -215,6 +214,7 @@ class TumbleView final : public Tumble {
     bool has_dirty_rows() const override { return emission_.has_rows(); }
     Status take_changed_windows(
         const std::function<Status(std::int64_t start_ms, std::uint64_t groups)>& on_window) override {
+        if (plan_.windows.is_all_time()) changed_windows_.clear();
         while (!changed_windows_.empty()) {
             const auto window = groups_.windows().find(*changed_windows_.begin());
             const std::uint64_t groups = window == groups_.windows().end() ? 0 : window->second.groups;
@@ -271,11 +271,11 @@ class TumbleView final : public Tumble {
     std::int64_t next_close_ms() const override {
         const GroupCache::Windows& windows = groups_.windows();
         if (windows.empty()) return INT64_MAX;
-        // All windows are of one size: their starts order their ends, and when their states go.
+        // Their starts order their ends, and when their states go.
         const std::int64_t drops_ms = picked_.closes_at(windows.begin()->first);
-        const auto not_final = windows.upper_bound(detail::saturating_subtract(watermarks_.least(), plan_.size_ms));
+        const auto not_final = windows.lower_bound(plan_.windows.first_start_ms(watermarks_.least()));
         if (not_final == windows.end()) return drops_ms;
-        return std::min(drops_ms, detail::saturating_add(not_final->first, plan_.size_ms));
+        return std::min(drops_ms, plan_.windows.end_ms(not_final->first));
     }
 
     Status load() {
@@ -307,7 +307,7 @@ class TumbleView final : public Tumble {
         row_groups_.resize(picked_.size());
         accumulators_.resize(picked_.size());
         if (picked_.size() == 0) return {};
-        if (expression_ != nullptr) TRY(expression_->evaluate(batch, picked_.rows, evaluated_));
+        if (expression_ != nullptr) TRY(picked_.evaluate(*expression_, batch, evaluated_));
 
         detail::GroupTable& table = groups_.table();
         std::uint32_t last = no_group;
@@ -315,14 +315,19 @@ class TumbleView final : public Tumble {
         os::Pauses pauses(256);
         for (std::size_t i = 0; i < picked_.size(); ++i) {
             pauses.step();
-            if (i == 0 || picked_.starts_ms[i] != picked_.starts_ms[i - 1]) {
-                writer_.begin(picked_.starts_ms[i]);
-                window = nullptr;
+            const bool is_same_window = i > 0 && picked_.starts_ms[i] == picked_.starts_ms[i - 1];
+            if (!is_same_window) window = nullptr;
+            if (i > 0 && picked_.rows[i] == picked_.rows[i - 1]) {
+                writer_.set_window(picked_.starts_ms[i]);
             } else {
-                writer_.begin_same_window();
+                if (is_same_window) {
+                    writer_.begin_same_window();
+                } else {
+                    writer_.begin(picked_.starts_ms[i]);
+                }
+                for (const detail::KeyPart& part : keys_.parts())
+                    write_part(writer_, part, batch, picked_.rows[i], &evaluated_, i);
             }
-            for (const detail::KeyPart& part : keys_.parts())
-                write_part(writer_, part, batch, picked_.rows[i], &evaluated_, i);
             const std::string_view key = writer_.key();
             // Neighbours often share their group; comparing is cheaper than hashing.
             if (last == no_group || table.group(last).key() != key) {
@@ -413,7 +418,6 @@ class TumbleView final : public Tumble {
         if (groups_.windows().empty()) return;
         const std::int64_t least_ms = watermarks_.least();
         emission_.on_watermark(least_ms);
-        // All windows are of one size, so their starts order their ends.
         while (!groups_.windows().empty() && picked_.closes_at(groups_.windows().begin()->first) <= least_ms)
             drop_window(groups_.windows().begin());
     }
@@ -453,7 +457,7 @@ class TumbleView final : public Tumble {
         if (keep) emission_.on_closing();
     }
 
-    TumblePlan plan_;
+    AggregationPlan plan_;
     StateReader& state_;
     std::string prefix_;
     detail::KeyPlan keys_;
@@ -483,16 +487,6 @@ class TumbleView final : public Tumble {
 
 }  // namespace
 
-std::int64_t window_start(std::int64_t event_ms, std::int64_t size_ms, std::int64_t offset_ms) {
-    __extension__ typedef __int128 int128;
-    const int128 from_offset = int128{event_ms} - offset_ms;
-    int128 quotient = from_offset / size_ms;
-    if (from_offset % size_ms < 0) --quotient;
-    const int128 start = quotient * size_ms + offset_ms;
-    // A window that would begin before time itself begins with it.
-    return start < int128{INT64_MIN} ? INT64_MIN : static_cast<std::int64_t>(start);
-}
-
 std::uint64_t SharedCache::grow(std::uint64_t held, std::uint64_t wanted) {
     const std::uint64_t left = bytes < bytes_max ? bytes_max - bytes : 0;
     const std::uint64_t share = bytes_max / std::max<std::uint64_t>(holders, 1);
@@ -501,36 +495,33 @@ std::uint64_t SharedCache::grow(std::uint64_t held, std::uint64_t wanted) {
     return given;
 }
 
-Status check_having(const record::Schema& schema, const TumblePlan& plan) {
-    TRY(detail::Having::compile(schema, plan));
-    return {};
-}
-
-Status check_constants(const record::Schema& schema, const TumblePlan& plan) {
+Status check_constants(const record::Schema& schema, const AggregationPlan& plan) {
     std::vector<std::string> expressions;
     const auto add = [&expressions](const std::string& sql) {
         if (!sql.empty()) expressions.push_back(sql);
     };
     add(plan.where_sql);
-    for (const TumbleKey& key : plan.keys)
+    for (const GroupTerm& key : plan.keys)
         add(key.input.sql);
-    for (const TumbleAggregate& aggregate : plan.aggregates) {
+    for (const AggregateTerm& aggregate : plan.aggregates) {
         add(aggregate.input.sql);
         add(aggregate.by.sql);
     }
     for (const std::string& sql : expressions)
         TRY(store::check_constants(schema, sql));
-    if (plan.having_sql.empty()) return {};
-    return store::check_constants(TRY(detail::Having::compile(schema, plan))->schema(), plan.having_sql);
+    const record::Schema row = detail::row_schema(schema, plan);
+    for (const std::string& sql : plan.computed_sql)
+        TRY(store::check_constants(row, sql));
+    return plan.having_sql.empty() ? Status() : store::check_constants(row, plan.having_sql);
 }
 
-Result<std::unique_ptr<Tumble>> Tumble::open(const record::Schema& schema, TumblePlan plan, StateReader& state,
-                                             std::string prefix) {
+Result<std::unique_ptr<Operator>> open_aggregation(const record::Schema& schema, AggregationPlan plan,
+                                                   StateReader& state, std::string prefix) {
     TRY(check_plan(plan));
     std::vector<std::string> expressions;
     detail::KeyPlan keys = TRY(detail::KeyPlan::make(schema, plan, expressions));
     GroupLayout layout = plan_layout(plan, TRY(detail::plan_aggregates(schema, plan, expressions)));
-    const std::size_t text_bytes_max = share_texts(keys, layout.aggregates);
+    const std::size_t text_bytes_max = share_texts(keys, layout.aggregates, plan.computed_sql.size());
     Compiled compiled;
     if (!expressions.empty())
         compiled.values = TRY(store::Expression::compile(schema, expressions, store::Use::again,
@@ -542,11 +533,12 @@ Result<std::unique_ptr<Tumble>> Tumble::open(const record::Schema& schema, Tumbl
         TRY(compile(plan.where_sql));  // alone, for the error's position
         compiled.where = TRY(compile("(" + plan.where_sql + "\n) IS TRUE"));
     }
-    if (!plan.having_sql.empty()) compiled.having = TRY(detail::Having::compile(schema, plan));
-    auto view = std::make_unique<TumbleView>(schema, std::move(plan), state, std::move(prefix), std::move(keys),
-                                             std::move(layout), std::move(compiled));
+    if (!plan.having_sql.empty() || !plan.computed_sql.empty())
+        compiled.of_rows = TRY(detail::RowExpressions::compile(schema, plan, {text_bytes_max, evaluated_bytes_max}));
+    auto view = std::make_unique<Aggregation>(schema, std::move(plan), state, std::move(prefix), std::move(keys),
+                                              std::move(layout), std::move(compiled));
     TRY(view->load());
-    return std::unique_ptr<Tumble>(std::move(view));
+    return std::unique_ptr<Operator>(std::move(view));
 }
 
 }  // namespace weir::stream

@@ -1,8 +1,10 @@
-#include "stream/detail/having.h"
+#include "stream/detail/row_expressions.h"
 
 #include "base/check.h"
 
+#include <algorithm>
 #include <bit>
+#include <numeric>
 
 namespace weir::stream {
 
@@ -11,16 +13,16 @@ namespace {
 using record::ColumnType;
 
 // nullopt: an expression decides, a row at a time.
-std::optional<ColumnType> slot_type(const record::Schema& schema, const TumblePlan& plan, std::size_t slot) {
+std::optional<ColumnType> slot_type(const record::Schema& schema, const AggregationPlan& plan, std::size_t slot) {
     const auto input_type = [&](const Input& input) -> std::optional<ColumnType> {
-        if (input.column < 0) return std::nullopt;
+        if (input.column < 0) return input.type;
         return schema.columns.at(static_cast<std::size_t>(input.column)).type;
     };
     if (slot < plan.keys.size()) {
-        const TumbleKey& key = plan.keys[slot];
-        return key.kind == TumbleKey::Kind::input ? input_type(key.input) : ColumnType::timestamp;
+        const GroupTerm& key = plan.keys[slot];
+        return key.kind == GroupTerm::Kind::input ? input_type(key.input) : ColumnType::timestamp;
     }
-    const TumbleAggregate& aggregate = plan.aggregates.at(slot - plan.keys.size());
+    const AggregateTerm& aggregate = plan.aggregates.at(slot - plan.keys.size());
     switch (aggregate.kind) {
         case Aggregate::count_star:
         case Aggregate::count:
@@ -49,7 +51,7 @@ std::string slot_name(std::size_t slot, const char* part = "") {
 
 }  // namespace
 
-std::string row_term(const record::Schema& schema, const TumblePlan& plan, std::size_t slot) {
+std::string row_term(const record::Schema& schema, const AggregationPlan& plan, std::size_t slot) {
     const bool is_aggregate = slot >= plan.keys.size();
     if (const std::optional<ColumnType> type = slot_type(schema, plan, slot)) {
         // As in a query: `min(k) > 9` compares a text with a number, where the column `k > 9` reads the number as text.
@@ -64,6 +66,11 @@ std::string row_term(const record::Schema& schema, const TumblePlan& plan, std::
     return "(CASE " + slot_name(slot, "t") + " WHEN 1 THEN " + slot_name(slot, "i") + " WHEN 2 THEN " +
            slot_name(slot, "r") + " WHEN 3 THEN " + slot_name(slot, "s") + " WHEN 4 THEN " + slot_name(slot, "b") +
            " END)";
+}
+
+Status check_row_expression(const record::Schema& schema, const AggregationPlan& plan, const std::string& sql) {
+    TRY(store::Expression::compile(detail::row_schema(schema, plan), {sql}, store::Use::again, {}, plan.semantics));
+    return {};
 }
 
 namespace detail {
@@ -84,18 +91,17 @@ void add_null(record::ColumnData& column, ColumnType type) {
 
 }  // namespace
 
-Result<std::unique_ptr<Having>> Having::compile(const record::Schema& schema, const TumblePlan& plan) {
-    std::unique_ptr<Having> having(new Having());
+record::Schema row_schema(const record::Schema& schema, const AggregationPlan& plan) {
+    record::Schema row;
     const auto add_column = [&](std::string name, ColumnType type) {
         record::Column column;
         column.name = std::move(name);
         column.type = type;
-        having->schema_.columns.push_back(std::move(column));
+        row.columns.push_back(std::move(column));
     };
     for (std::size_t slot = 0; slot < plan.keys.size() + plan.aggregates.size(); ++slot) {
-        having->slots_.push_back(slot_type(schema, plan, slot));
-        if (having->slots_.back()) {
-            add_column(slot_name(slot), *having->slots_.back());
+        if (const std::optional<ColumnType> type = slot_type(schema, plan, slot)) {
+            add_column(slot_name(slot), *type);
             continue;
         }
         add_column(slot_name(slot, "t"), ColumnType::integer);
@@ -104,16 +110,29 @@ Result<std::unique_ptr<Having>> Having::compile(const record::Schema& schema, co
         add_column(slot_name(slot, "s"), ColumnType::text);
         add_column(slot_name(slot, "b"), ColumnType::blob);
     }
-    const auto compile = [&](const std::string& sql) {
-        return store::Expression::compile(having->schema_, {sql}, store::Use::again, {}, plan.semantics);
-    };
-    TRY(compile(plan.having_sql));  // alone, for the error's position
-    having->expression_ = TRY(compile("(" + plan.having_sql + "\n) IS TRUE"));
-    having->clear();
-    return having;
+    return row;
 }
 
-void Having::add(const std::vector<Value>& row) {
+Result<std::unique_ptr<RowExpressions>> RowExpressions::compile(const record::Schema& schema,
+                                                                const AggregationPlan& plan,
+                                                                store::ResultBounds bounds) {
+    std::unique_ptr<RowExpressions> made(new RowExpressions());
+    made->schema_ = row_schema(schema, plan);
+    for (std::size_t slot = 0; slot < plan.keys.size() + plan.aggregates.size(); ++slot)
+        made->slots_.push_back(slot_type(schema, plan, slot));
+    std::vector<std::string> expressions = plan.computed_sql;
+    made->has_having_ = !plan.having_sql.empty();
+    if (made->has_having_) {
+        TRY(check_row_expression(schema, plan, plan.having_sql));  // alone, for the error's position
+        expressions.insert(expressions.begin(), "(" + plan.having_sql + "\n) IS TRUE");
+    }
+    made->expression_ =
+        TRY(store::Expression::compile(made->schema_, expressions, store::Use::again, bounds, plan.semantics));
+    made->clear();
+    return made;
+}
+
+void RowExpressions::add(const std::vector<Value>& row) {
     CHECK(row.size() == slots_.size());
     std::size_t at = 0;
     const std::vector<bool>& used = expression_->columns_used();
@@ -149,14 +168,26 @@ void Having::add(const std::vector<Value>& row) {
     ++batch_.rows;
 }
 
-Status Having::evaluate(std::vector<bool>& passes) {
-    passes.clear();
-    if (batch_.rows == 0) return {};
-    Status evaluated = expression_->evaluate(batch_, {}, evaluated_);
-    for (std::size_t row = 0; evaluated && row < batch_.rows; ++row)
-        passes.push_back(evaluated_.values[row].integer != 0);
+Status RowExpressions::evaluate(const OnResult& on_row) {
+    std::vector<std::uint32_t> all(batch_.rows);
+    std::iota(all.begin(), all.end(), 0);
+    for (std::size_t from = 0, step = all.size(); from < all.size();) {
+        const auto some = std::span(all).subspan(from, std::min(step, all.size() - from));
+        const Status evaluated = expression_->evaluate(batch_, some, evaluated_);
+        if (!evaluated && evaluated.error().code == Errc::overloaded) {
+            step = (some.size() + 1) / 2;
+            continue;
+        }
+        TRY(Status(evaluated));
+        for (std::size_t i = 0; i < some.size(); ++i) {
+            const auto values =
+                std::span(evaluated_.values).subspan(i * evaluated_.expressions, evaluated_.expressions);
+            TRY(on_row(from + i, !has_having_ || values[0].integer != 0, values.subspan(has_having_ ? 1 : 0)));
+        }
+        from += some.size();
+    }
     clear();
-    return evaluated;
+    return {};
 }
 
 }  // namespace detail

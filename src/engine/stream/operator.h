@@ -1,0 +1,146 @@
+// What apply runs for a view: (state, batch) -> (state, changed rows, late rows). Deterministic: nothing but the plan,
+// the records and their offsets decides. Owner: the apply thread.
+#pragma once
+
+#include "base/ids.h"
+#include "base/limits.h"
+#include "base/result.h"
+#include "record/columns.h"
+#include "store/value.h"
+#include "stream/state_drafts.h"
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace weir::stream {
+
+// What the groups of all views take of memory. Who holds some asks for more as it grows; once all is given away, each
+// holder gets its share and no more. Owner: the thread that applies.
+struct SharedCache {
+    std::uint64_t bytes_max = limits::views_cache_bytes;
+    std::uint64_t bytes = 0;
+    std::uint64_t holders = 0;
+    // What a holder of `held` may have that wants `wanted`; taken.
+    std::uint64_t grow(std::uint64_t held, std::uint64_t wanted);
+};
+
+// One run of records of one partition, in offset order: row rows[i] of `columns` has offset base_offset + i.
+// A row whose columns.event_time_ms is_stamped() has the event time append_time_ms.
+struct PartitionRows {
+    PartitionNo partition = 0;
+    std::int64_t base_offset = 0;
+    const record::ColumnBatch* columns = nullptr;
+    std::span<const std::uint32_t> rows;
+    std::int64_t append_time_ms = 0;  // of the entry
+};
+
+struct LateRow {
+    PartitionNo partition = 0;
+    std::int64_t offset = 0;
+    std::uint32_t row = 0;  // of the batch
+    std::int64_t window_start_ms = 0;
+    std::int64_t event_time_ms = 0;
+    std::uint32_t windows = 1;  // that it missed: this one and those that follow it
+};
+
+// seen = filtered + windowed + late. A record that missed some of its windows is late.
+struct ViewCounts {
+    std::uint64_t seen = 0, filtered = 0, windowed = 0, late = 0;
+};
+
+struct PartitionWatermark {
+    bool any = false;  // a record was seen
+    std::int64_t max_event_time_ms = INT64_MIN;
+    std::int64_t raised_ms = INT64_MIN;  // the highest that raise_watermark() asked for; INT64_MIN: never
+};
+
+// A row as the view's table is to have it: keys, aggregates, then computed columns, in plan order. `encoded_key` sorts
+// like (window_start, keys...) and is the row's identity. Values are valid inside the call only.
+using OnRow = std::function<Status(std::string_view encoded_key, const std::vector<store::Value>& row)>;
+// The table is to have no row under this key; it may have none.
+using OnGone = std::function<Status(std::string_view encoded_key)>;
+
+class Operator {
+  public:
+    virtual ~Operator() = default;
+
+    // Late rows are appended to `late`. Append times never go back. Errors, after which nothing is counted or appended:
+    // overloaded (of so many rows at once what expressions make of them is too much: feed fewer), corrupt (state
+    // store).
+    virtual Status process(const PartitionRows& rows, std::vector<LateRow>& late) = 0;
+    // Once an entry of the log was fed whole, and never before: how it is cut into process() must not show. Closes the
+    // oldest windows while the view has more than its plan allows; what comes for them later is late. Answers what it
+    // had too much of, else nothing. Errors: too_large (the newest window alone has it: the view stops).
+    virtual Result<std::string> fit() = 0;
+
+    // KEEP, as of a tick: windows that start before it take no more rows, and the table is to lose theirs once the rows
+    // that are due are written. Of many groups only the oldest go (removed_groups_max).
+    virtual void remove_before(std::int64_t start_ms) = 0;
+    virtual std::int64_t removed_before_ms() const = 0;  // as far as it went since it was opened; INT64_MIN: nowhere
+    virtual std::int64_t rows_from_ms() const = 0;       // with KEEP: earlier windows have no rows; INT64_MAX: none has
+
+    // A watermark that the log moved without a record (a tick for a partition without one, FLUSH, idleness): it never
+    // falls, and what is at or below the present one changes nothing.
+    virtual void raise_watermark(PartitionNo partition, std::int64_t watermark_ms) = 0;
+
+    // DELAY is another from here on. No watermark falls; a smaller DELAY raises them at once.
+    virtual void set_delay(std::int64_t delay_ms) = 0;
+
+    // The log came to this append time without a record of the stream (process() says its own). True: rows that EMIT
+    // CHANGES EVERY held back became due.
+    virtual bool on_append_time(std::int64_t append_ms) = 0;
+    // The append time at which rows that are held back become due; INT64_MAX: none is.
+    virtual std::int64_t rows_due_at_ms() const = 0;
+    // Whatever EVERY holds back becomes due: a view that has caught up shows what it was made from.
+    virtual void release_rows() = 0;
+
+    // The rows that are due since the last call. A group may come twice, as EMIT FINAL made it and as it was corrected;
+    // the later call holds. Mostly in the order of keys. An error of on_row or on_gone is passed on, and everything
+    // stays due. Errors: corrupt, io.
+    virtual Status take_dirty_rows(const OnRow& on_row, const OnGone& on_gone) = 0;
+    virtual bool has_dirty_rows() const = 0;
+    // Windows whose number of groups changed since the last call, or that have state no more (0 groups), in order. An
+    // error of on_window is passed on, and what it was not told of is told again.
+    virtual Status take_changed_windows(
+        const std::function<Status(std::int64_t start_ms, std::uint64_t groups)>& on_window) = 0;
+    // Forgets what the two above would say (replay below the rows' index).
+    virtual void discard_dirty_rows() = 0;
+
+    // What changed since the last checkpoint, as changes for the state store (dropped groups too). The changes count as
+    // stored only when checkpoint_done() follows; until then their groups stay in memory, and the next collect says
+    // them again. Between the two, process() goes on as usual. The rows must be taken, and be durable, before: a
+    // restart from this checkpoint does not make them again. Errors: as of StateDrafts::add().
+    virtual Status collect_checkpoint(StateChanges& changes) = 0;
+    virtual void checkpoint_done() = 0;
+    // The same of groups and values alone, at once and in between: they leave memory, and the next checkpoint takes
+    // them from the drafts. `drafts`: what it was opened with. Errors: as of StateDrafts::add(); nothing is lost.
+    virtual Status spill(StateDrafts& drafts) = 0;
+    virtual std::uint64_t dirty_bytes() const = 0;  // state to write at the next checkpoint
+    virtual std::size_t group_bytes() const = 0;    // of a group's numbers, in memory
+
+    virtual ViewCounts counts() const = 0;
+    virtual std::int64_t watermark_ms(PartitionNo partition) const = 0;  // INT64_MIN: none yet
+    virtual const std::vector<PartitionWatermark>& partitions() const = 0;
+    virtual std::int64_t least_watermark_ms() const = 0;  // over all partitions
+    // The next least watermark that makes an open window final or drops its state; INT64_MAX: no window is open.
+    virtual std::int64_t next_close_ms() const = 0;
+    virtual std::uint64_t open_groups() const = 0;
+    virtual std::uint64_t distinct_values() const = 0;  // of open groups
+    virtual std::uint64_t state_bytes() const = 0;      // of groups and values, in memory or not
+    // Since the view's beginning, dropped ones too: without HAVING, FINAL and EVERY the number of the view's rows. Kept
+    // in the state.
+    virtual std::uint64_t groups_created() const = 0;
+};
+
+// Of a row's encoded key; nullopt: it is none.
+std::optional<std::int64_t> row_window_start(std::string_view encoded_key);
+// The keys of rows whose windows start before it are below this, all others are not.
+std::string row_key_from(std::int64_t window_start_ms);
+
+}  // namespace weir::stream
