@@ -61,6 +61,8 @@ TEST_CASE("Only a plausible name is a host or an app") {
     reads("Dec 20 09:20:01 started", "Dec 20 09:20:01|||started");
     reads("Dec 20 09:20:01 10.0.0.1 postfix/smtpd[7]: x", "Dec 20 09:20:01|10.0.0.1|postfix/smtpd|x");
     reads("Dec 20 09:20:01 web1 (root): x", "Dec 20 09:20:01|web1|(root)|x");
+    reads("Dec 20 09:20:01 2001:db8::1 su: x", "Dec 20 09:20:01|2001:db8::1|su|x");
+    reads("Dec 20 09:20:01 web1 482913570264[7]: x", "Dec 20 09:20:01|web1|482913570264|x");
     reads("Dec 20 09:20:01 ROOT: x", "Dec 20 09:20:01||ROOT|x");
     reads(R"(1 2026-01-05T09:20:01Z web1 {"a": 1, "b": 2})", R"(@2026-01-05T09:20:01Z|web1||{"a": 1, "b": 2})");
 }

@@ -72,8 +72,9 @@ bool is_host(std::string_view text) {
     return is_name(text, "-_.@/") && (is_letter(text.front()) || is_digit(text.front()));
 }
 
-bool is_app(std::string_view text) {
-    return is_name(text, "-_./@()+$#") && std::ranges::any_of(text, is_letter);
+// A number is an app only with a procid: Docker's tag is the id of a container, which may have no letter.
+bool is_app(std::string_view text, std::string_view procid) {
+    return is_name(text, "-_./@()+$#") && (!procid.empty() || std::ranges::any_of(text, is_letter));
 }
 
 // "app: " or "app[procid]: "; also "app[procid] ", which rsyslog makes of an RFC 5424 header.
@@ -84,7 +85,8 @@ bool take_tag(std::string_view& text, Fields& fields) {
         procid = take_until(rest, " ]");
         if (!skip(rest, "]") || !(procid.empty() || is_name(procid, "-_./:"))) return false;
     }
-    if (!is_app(app) || (!skip(rest, ":") && procid.empty()) || !(rest.empty() || skip(rest, " "))) return false;
+    if (!is_app(app, procid) || (!skip(rest, ":") && procid.empty()) || !(rest.empty() || skip(rest, " ")))
+        return false;
     fields.app = app;
     fields.procid = procid;
     text = rest;
@@ -142,7 +144,8 @@ bool take_local_time(std::string_view& text, Fields& fields) {
     if (!skip_shape(rest, "00:00:00") && !skip_shape(rest, "0:00:00")) return false;
     if (skip_shape(rest, ".0")) take_all_of(rest, digit_characters);
     std::string_view more = rest;
-    if (!has_year && more.starts_with(" 20") && skip_shape(more, " 0000") && more.find_first_of(" :") == 0) rest = more;
+    const bool may_be_year = !has_year && more.starts_with(" 20") && skip_shape(more, " 0000");
+    if (may_be_year && (more.starts_with(' ') || more.starts_with(": "))) rest = more;  // not the host 2001:db8::1
     more = rest;
     const std::string_view zone = skip(more, " ") ? take_all_of(more, capitals) : std::string_view();
     const bool is_zone =
