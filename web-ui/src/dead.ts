@@ -35,6 +35,7 @@ export const meanings: Record<string, string> = {
   malformed_json: "not valid JSON",
   too_deep: "nested too deeply",
   not_an_object: "valid JSON, but not an object",
+  bad_cloudevent: "a CloudEvent without specversion 1.0, id, source or type",
   missing_dedup_key: "a DEDUP KEY column is missing",
   bad_event_time: "the event time is missing or invalid",
   future_event_time: "the event time is further in the future than MAX FUTURE allows",

@@ -21,6 +21,7 @@ export interface Source {
   name: string;
   kind: "stream" | "dead letters" | "late rows";
   found: number;
+  resent?: number; // of the dead letters that were found
   read: number;
   total?: number; // undefined until it is known
   failure?: string;
@@ -91,10 +92,11 @@ export async function find(search: Search, value: string, age: string, isWhole: 
   async function inLetters(s: Source) {
     const from = `FROM ${ident(`${s.name}_dead_letters`)} WHERE ${age === "all" ? "true" : `received_at >= ago('${age}')`}`;
     s.total = (await rows<{ n: number }>(`SELECT count(*) AS n ${from}`, { signal }))[0]!.n;
-    const found = await rows<{ id: number; at: string; reason: string; column_name: string | null; message: string; text: string; resent: number; n: number }>(
-      `SELECT id, received_at AS at, reason, column_name, message, iif(typeof(raw) = 'text', substr(raw, 1, ${textMost}), '') AS text, ${isResentSql(s.name)} AS resent, count(*) OVER () AS n ${from} AND ${containsSql("CAST(raw AS TEXT)", value, isWhole)} ORDER BY resent, id DESC LIMIT ${listedMost}`, { signal });
+    const found = await rows<{ id: number; at: string; reason: string; column_name: string | null; message: string; text: string; resent: number; n: number; n_resent: number }>(
+      `SELECT id, received_at AS at, reason, column_name, message, iif(typeof(raw) = 'text', substr(raw, 1, ${textMost}), '') AS text, ${isResentSql(s.name)} AS resent, count(*) OVER () AS n, sum(${isResentSql(s.name)}) OVER () AS n_resent ${from} AND ${containsSql("CAST(raw AS TEXT)", value, isWhole)} ORDER BY resent, id DESC LIMIT ${listedMost}`, { signal });
     for (const r of found) search.hits.push({ at: millis(r.at) ?? 0, stream: s.name, text: r.text, letter: { id: r.id, reason: r.reason, column: r.column_name, message: r.message, isResent: Boolean(r.resent) } });
     s.found = found[0]?.n ?? 0;
+    s.resent = found[0]?.n_resent;
     s.read = s.total;
   }
 

@@ -22,7 +22,7 @@ const streamsAsked = 5; // for their dead letters: a query each
 
 async function deadLetters(stream: string, signal: AbortSignal): Promise<Item[]> {
   const span = spanNow();
-  const sql = `SELECT count(*) AS n, max(message) AS example FROM ${ident(`${stream}_dead_letters`)} WHERE received_at >= ago(${quote(span)}) GROUP BY reason ORDER BY 1 DESC`;
+  const sql = `SELECT count(*) AS n, max(message) AS example FROM ${ident(`${stream}_dead_letters`)} WHERE received_at >= ago(${quote(span)}) AND id NOT IN (SELECT id FROM sys.resent WHERE stream = ${quote(stream)}) GROUP BY reason ORDER BY 1 DESC`;
   const item = (text: string): Item[] => [{ icon: "dead", subject: stream, text, button: "Show dead letters", to: `/dead-letters?stream=${encodeURIComponent(stream)}` }];
   const reasons = await rows<{ n: number; example: string }>(sql, { signal, timeoutMs: 2000 }).catch(() => undefined);
   if (!reasons) return item("has dead letters.");

@@ -93,7 +93,7 @@ const isWholeSearch = (search: Search) => search.state === "done" && !search.sou
 
 function Summary({ search, hits, value, range }: { search: Search; hits: Hit[]; value: string; range: Range }) {
   const n = sum(search.sources, (s) => (s.kind === "late rows" ? 0 : s.found));
-  const resent = hits.filter((h) => h.letter?.isResent).length;
+  const resent = sum(search.sources, (s) => s.resent ?? 0);
   const dead = sum(search.sources, (s) => (s.kind === "dead letters" ? s.found : 0)) - resent;
   const newest = hits.find((h) => h.letter && !h.letter.isResent);
   const late = hits.filter((h) => h.stored?.lateFor.length).length;
