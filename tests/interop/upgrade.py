@@ -38,6 +38,11 @@ SHARED_STATEMENTS = [
 NEW_REQUESTS: list[tuple[str, str, dict[str, object]]] = [
     ("PUT", "/v1/dashboards/board", {"title": "Board", "tiles": [{"title": "One", "sql": "SELECT 1"}]}),
     ("PUT", "/v1/queries/shown", {"sql": "SELECT 1", "display": {"unit": "ms"}}),
+    *(("POST", "/v1/sql", {"query": "CREATE MATERIALIZED VIEW " + view}) for view in (
+        "{}hops AS SELECT window_start, count(*) AS events FROM HOP({}typed, 1h, 10m) GROUP BY window_start",
+        "{}total AS SELECT ok, sum(n) / 4 AS part FROM {}typed GROUP BY ok",
+        "{}third AS SELECT window_start, count(*) AS events FROM TUMBLE({}typed, 1h) GROUP BY window_start SEMANTICS 3",
+    )),
 ]
 
 JSON_EVENTS = """\
