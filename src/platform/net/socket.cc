@@ -2,6 +2,7 @@
 
 #include <cerrno>
 #include <cstring>
+#include <netinet/in.h>
 #include <string>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -26,8 +27,9 @@ Result<Socket> bound_socket(os::HostPort& address, int type) {
     if (!os::parse_literal(address, where))
         return Error{Errc::invalid_argument, address.host + " is not an IP address"};
     Socket socket(::socket(where.bytes.ss_family, type | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
-    const int fd = socket.descriptor(), on = 1;
+    const int fd = socket.descriptor(), on = 1, off = 0;
     if (fd < 0) return cannot_listen(address, type, errno);
+    if (where.bytes.ss_family == AF_INET6) (void)::setsockopt(fd, IPPROTO_IPV6, IPV6_V6ONLY, &off, sizeof off);
     // For UDP, SO_REUSEADDR would let another program bind the port and take its datagrams.
     if (type == SOCK_STREAM) (void)::setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on);
     if (type == SOCK_DGRAM) (void)::setsockopt(fd, SOL_SOCKET, SO_RCVBUF, &udp_socket_bytes, sizeof udp_socket_bytes);

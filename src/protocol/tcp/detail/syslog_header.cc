@@ -68,6 +68,7 @@ bool is_name(std::string_view text, std::string_view punctuation) {
 
 // A name or an IP address. Relays write "source@host" and "host/relay".
 bool is_host(std::string_view text) {
+    if (text == "(none)") return true;  // what Linux calls a machine without a name
     if (std::ranges::count(text, ':') > 1) return text.find_first_not_of("0123456789abcdefABCDEF:.") >= text.find('%');
     return is_name(text, "-_.@/") && (is_letter(text.front()) || is_digit(text.front()));
 }
