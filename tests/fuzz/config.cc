@@ -56,6 +56,9 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
         require(printed.find(digest) == std::string::npos);
         environment["WEIR_AUTH_KEYS"] += key.name + ':' + auth::role_name(key.role) + ':' + digest + ',';
     }
+    if (const Settings& settings = loaded.value().settings;
+        settings.cluster_secret_file.empty() && !settings.cluster_secret.empty())
+        environment["WEIR_CLUSTER_SECRET"] = settings.cluster_secret;  // it is printed as "(hidden)"
     const auto again_file = parse_config(printed, "again.toml");
     require(again_file.has_value());
     const auto again = load_settings({}, environment, again_file.value());

@@ -71,7 +71,7 @@ RowSet rows_of(const server::LoadedSettings& loaded) {
 Json choices_of(const server::SettingRecord& record) {
     Json choices = Json::array();
     const std::string_view text = record.allowed;
-    constexpr const char* letters = "abcdefghijklmnopqrstuvwxyz";
+    constexpr const char* letters = "abcdefghijklmnopqrstuvwxyz0123456789";
     for (std::size_t at = text.find_first_of(letters); at != std::string_view::npos;) {
         const std::size_t end = std::min(text.find_first_not_of(letters, at), text.size());
         const std::string word(text.substr(at, end - at));

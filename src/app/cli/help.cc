@@ -296,6 +296,8 @@ std::vector<OptionInfo> options_of_parts(const std::vector<CommandInfo>& command
                 for (const CommandInfo* other : parts) {
                     if (has(other)) names += (names.empty() ? "" : ", ") + other->name.substr(name.size() + 1);
                 }
+                if (parts.size() > 5 && std::ranges::count_if(parts, has) + 1 == std::ssize(parts))  // too long a list
+                    names = "not " + (*std::ranges::find_if_not(parts, has))->name.substr(name.size() + 1);
                 options.back().text = names + ": " + option.text;
             }
         }

@@ -289,7 +289,7 @@ void plant_client_commands(Tree& tree, Words& words) {
 }
 
 void plant_node_commands(Tree& tree, Words& words) {
-    tree.node = tree.app.add_subcommand("node", "list and manage the nodes of a cluster");
+    tree.node = tree.app.add_subcommand("node", "list and manage a cluster's nodes");
     tree.node->require_subcommand(1);
     tree.node_ls = tree.node->add_subcommand("ls", "list the nodes with their roles and lag");
     value(tree.node_ls, "-o,--output", words.output, "FORMAT", output_text);

@@ -47,7 +47,11 @@ TEST_CASE("print, whole") {
           "tcp.listeners = []\n"
           "cluster.nodes = []\n"
           "cluster.listen = \"\"\n"
+          "cluster.advertise = \"\"\n"
+          "cluster.secret = \"\"\n"
           "cluster.secret_file = \"\"\n"
+          "cluster.compression = \"lz4\"\n"
+          "cluster.copy_rate = \"\"\n"
           "auth.mode = \"auto\"\n"
           "# auth.keys = \"ops:admin\" (name:role; digests are not shown)\n"
           "auth.root_key_file = \"\"\n"
@@ -57,6 +61,7 @@ TEST_CASE("print, whole") {
           "storage.apply_lag_bytes = \"1GiB\"\n"
           "storage.wal_keep = \"4GiB\"\n"
           "storage.fsync = \"quorum\"\n"
+          "storage.hold_format = false\n"
           "streams.undeclared = \"allow\"\n"
           "ui.label = \"\"\n"
           "ui.colour = \"none\"\n"
@@ -79,6 +84,7 @@ TEST_CASE("the schema has every setting, with its type, and nothing else is allo
     const Json& sections = schema["properties"];
     CHECK(sections["insecure"]["type"] == "boolean");
     CHECK(sections["auth"]["properties"]["mode"]["enum"] == Json({"none", "keys", "auto"}));
+    CHECK(sections["cluster"]["properties"]["compression"]["enum"] == Json::array({"lz4", "none"}));
     CHECK(sections["storage"]["properties"]["fsync"]["enum"] == Json({"quorum"}));
     CHECK(sections["http"]["properties"]["hosts"]["items"]["type"] == "string");
     CHECK(sections["auth"]["properties"]["keys"]["items"]["required"].size() == 3);

@@ -62,8 +62,8 @@ TEST_CASE("programs read what a command can do, and its options") {
     CHECK(beyond_reading ==
           "serve: write\ndemo: write\nconfig reload: write\nsql: destroy\nproduce: write\n"
           "dead-letters resend: write\nquery save: write\n"
-          "query rm: destroy\ndashboard import: write\ndashboard rm: destroy\nnode replace: write\nnode "
-          "transfer-leader: write\nbackup create: write\n"
+          "query rm: destroy\ndashboard import: write\ndashboard rm: destroy\nnode add: write\nnode rm: destroy\n"
+          "node replace: write\nnode transfer-leader: write\nnode force-reconfigure: destroy\nbackup create: write\n"
           "backup restore: write\nbench ingest: write\nbench e2e: "
           "write\nbench sql: write\n"
           "bench dedup: write\nbench nexmark: write\nbench wal: write\nbench cluster: write\n");

@@ -57,8 +57,9 @@ TEST_CASE("node ls shows roles, lag, the last election and the outlook") {
           "n1: connection refused\n");
     CHECK(run_node_list(csv.console, client, OutputFormat::csv) == Exit::ok);
     CHECK(
-        csv.out().starts_with("name,role,address,version,voter,applied,lag_entries,lag_ms,last_contact_ms,problem\n"
-                              "n1,away,a:1,1,true,9000,1200,,4200,connection refused\n"));
+        csv.out().starts_with("name,role,address,version,voter,applied,lag_entries,lag_ms,last_contact_ms,problem,"
+                              "change,warning\n"
+                              "n1,away,a:1,1,true,9000,1200,,4200,connection refused,,\n"));
 }
 
 TEST_CASE("a cluster accepts writes with a leader and a majority of its voters") {

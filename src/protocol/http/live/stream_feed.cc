@@ -61,7 +61,8 @@ Result<std::shared_ptr<const EncodedPage>> StreamFeed::page(const std::string& s
 }
 
 Result<std::shared_ptr<const EncodedPage>> StreamFeed::page_of_time(const std::string& shard_dir, ObjectId stream,
-                                                                    std::int64_t append_time_ms) {
+                                                                    std::int64_t append_time_ms,
+                                                                    std::uint32_t log_number) {
     query::EventQuery query;
     query.shard_dir = shard_dir;
     query.stream = stream;
@@ -69,6 +70,7 @@ Result<std::shared_ptr<const EncodedPage>> StreamFeed::page_of_time(const std::s
     query.bytes_max = tail_page_bytes;
     query.from = query::EventQuery::From::append_time;
     query.append_time_ms = append_time_ms;
+    query.cursor.log = log_number;
     return std::shared_ptr<const EncodedPage>(
         std::make_shared<const EncodedPage>(encode(TRY(read(query)), {stream.shard, LogIndex(0), 0})));
 }

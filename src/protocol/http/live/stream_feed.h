@@ -54,7 +54,7 @@ class StreamFeed {
                                                     log::JournalPlace at);
     // The first page of a tail that begins at an append time; not kept.
     Result<std::shared_ptr<const EncodedPage>> page_of_time(const std::string& shard_dir, ObjectId stream,
-                                                            std::int64_t append_time_ms);
+                                                            std::int64_t append_time_ms, std::uint32_t log_number);
     void forget(ObjectId stream);
     // Drops what was kept before the call before this one: nobody came for it in between or all have passed.
     void age();

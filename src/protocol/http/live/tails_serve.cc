@@ -266,7 +266,7 @@ void Tails::after_batch(Tail& tail, bool caught_up) {
 
 void Tails::serve_stream(Tail& tail) {
     const std::string dir = shards_.at(tail.shard.value).port->data_dir();
-    auto page = tail.time_ms ? feed_.page_of_time(dir, tail.object, *tail.time_ms)
+    auto page = tail.time_ms ? feed_.page_of_time(dir, tail.object, *tail.time_ms, tail.cursor.log)
                              : feed_.page(dir, tail.object, tail.cursor, tail.at);
     if (!page) {
         const TailId id = tail.id;
@@ -353,6 +353,7 @@ void Tails::start_filter(Tail& tail, bool only_check) {
     if (tail.time_ms) {
         query.events.from = query::EventQuery::From::append_time;
         query.events.append_time_ms = *tail.time_ms;
+        query.events.cursor.log = tail.cursor.log;
     } else {
         query.events.from = query::EventQuery::From::cursor;
         query.events.cursor = tail.cursor;
