@@ -47,8 +47,15 @@ def test_resend_marks_duplicates_and_refuses_bad_requests():
         server.sql("CREATE STREAM shop_log (n INTEGER, status INTEGER, DEDUP KEY (n) WITHIN 1h)")
         server.post("shop_log", wrong(2) + wrong(2))
         for body in ({"where": "1) OR (1"}, {"where": "nope = 1"}, {"event": "{}"}, {"dryrun": True}, {"set": [1]},
-                     {"id": -1}, {"set": [{"path": "status", "value": 1}]}):
+                     {"id": -1}, {"where": ""}, {"where": " "}, {"set": [{"path": "status", "value": 1}]}):
             assert server.request("POST", PATH, json.dumps(body))[0] == 400, body
+        empty = server.cli("dead-letters", "resend", "shop_log", "--where", "", "--set", "status=200")
+        assert empty.returncode != 0 and b"empty" in empty.stderr, empty
+        same_key = ("--set", "status=200", "--set", "n=9")
+        several = server.cli("dead-letters", "resend", "shop_log", *same_key)
+        assert several.returncode != 0 and b"DEDUP KEY" in several.stderr, several
+        assert resend(server, *same_key, "--where", "id = 0", "--dry-run") == (0, {"stored": 1})
+        assert server.sql("SELECT count(*) FROM sys.resent") == [[0]]
         for more in (("--dry-run",), ()):
             assert resend(server, "--set", "status=200", *more) == (0, {"stored": 2, "duplicate": 2})
         assert server.sql("SELECT count(*) FROM sys.resent") == [[4]]

@@ -241,7 +241,12 @@ void plant_client_commands(Tree& tree, Words& words) {
                            ->add_subcommand("resend", "send dead letters again, each at most once");
     tree.dead_letters_resend = resend;
     value(resend, "STREAM", words.stream, "", "name of the stream")->required();
-    value(resend, "--where", words.where, "SQL", "only the dead letters that match this condition");
+    value(resend, "--where", words.where, "SQL", "only the dead letters that match this condition")
+        ->check(CLI::Validator(
+            [](const std::string& said) {
+                return std::string(said.empty() ? "the condition is empty; leave --where out to resend all" : "");
+            },
+            ""));
     value(resend, "--set", words.edits, "PATH=VALUE", "set a member of each event; can be repeated")
         ->allow_extra_args(false);
     resend->add_flag("--dry-run", words.dry_run, "report the outcome without storing anything");

@@ -6,6 +6,7 @@
 #include "http/detail/json_text.h"
 #include "http/detail/read_wait.h"
 #include "intake/resend.h"
+#include "record/path.h"
 #include "sql/tokens.h"
 #include "statement/execute.h"
 #include "store/database.h"
@@ -29,6 +30,7 @@ constexpr std::size_t letter_edits_max = 32;
 struct Resend {
     std::string where = "true";
     std::string corrected = "raw";  // SQL; ?1 is the request's body, so that values keep every digit
+    std::vector<std::string> set_paths;
     std::optional<std::int64_t> id;
     std::optional<std::string> event;
     std::int64_t after = -1;
@@ -41,6 +43,8 @@ Error bad_resend(std::string detail) {
 
 // The condition must stay inside its parentheses.
 Status check_letter_condition(const std::string& where) {
+    if (where.find_first_not_of(" \t\r\n") == std::string::npos)
+        return bad_resend("where is empty; give a condition, or leave it out to resend all dead letters");
     int open = 0;
     const auto tokens = TRY(sql::tokenize(where));
     for (const sql::Token& token : tokens) {
@@ -93,7 +97,33 @@ Result<Resend> parse_resend(std::string_view body) {
     if (resend.event && (!resend.id || json.contains("set")))
         return bad_resend("event replaces one dead letter: give its id, and no set");
     TRY(check_letter_condition(resend.where));
+    if (json.contains("set"))
+        for (const Json& edit : json["set"])
+            resend.set_paths.push_back(edit["path"].get<std::string>());
     return resend;
+}
+
+// Without quotes, and with a dot at the end, so that a path begins with those of its parents.
+std::string comparable_path(const std::string& path) {
+    const auto steps = record::parse_path(path);
+    if (!steps) return path + ".";
+    std::string text = "$.";
+    for (const record::PathStep& step : steps.value())
+        text += (step.index < 0 ? step.name : std::to_string(step.index)) + ".";
+    return text;
+}
+
+// For several letters: those that become duplicates would count as resent, and could never be sent again.
+Status check_dedup_key_is_kept(const record::Schema& schema, const Resend& resend) {
+    for (const int index : schema.dedup_key) {
+        const record::Column& column = schema.columns[static_cast<std::size_t>(index)];
+        for (const std::string& path : resend.set_paths)
+            if (comparable_path(column.path_text).starts_with(comparable_path(path)))
+                return bad_resend("set gives several dead letters the same " + column.name +
+                                  ", which is part of the DEDUP KEY, so all but one could be dropped as duplicates for "
+                                  "good; nothing was resent. Select one letter at a time, such as with where id = 7");
+    }
+    return {};
 }
 
 // Rows of id, whether it is a CloudEvent, and the event. It stops the query when the page is full.
@@ -171,6 +201,7 @@ Result<std::string> resend_page(const RouteContext& context, const Call& call) {
     TRY(require_format(snapshot->format, Format::v3, "resending dead letters"));
     LetterPage page;
     TRY(read_letters(context, call, stream->name, resend, page));
+    if (page.letters.size() > 1 || page.is_full) TRY(check_dedup_key_is_kept(stream->schema, resend));
     if (resend.event && !page.letters.empty()) page.letters.front().event = *resend.event;
     const intake::Parts parts{context.parts.catalog, context.parts.metrics, context.parts.clock};
     const LogIndex index = TRY(intake::resend(parts, stream, page.letters, resend.is_dry_run));
