@@ -74,13 +74,15 @@ export interface Ask {
   body?: BodyInit;
   type?: string; // of the body
   method?: string;
+  idempotencyKey?: string;
   signal?: AbortSignal;
 }
 
-export async function ask(path: string, { body, type, method, signal: abort }: Ask = {}): Promise<Response> {
+export async function ask(path: string, { body, type, method, idempotencyKey, signal: abort }: Ask = {}): Promise<Response> {
   const headers: Record<string, string> = {};
   if (apiKey.peek()) headers["Authorization"] = `Bearer ${keyBytes()}`;
   if (type) headers["Content-Type"] = type;
+  if (idempotencyKey) headers["Idempotency-Key"] = idempotencyKey;
   let response: Response;
   try {
     response = await fetch(base + path, { method: method ?? (body === undefined ? "GET" : "POST"), headers, body, signal: abort });
@@ -129,8 +131,8 @@ export const get = async <T,>(path: string, options: Options & { signal?: AbortS
   parse(await text(path, { signal: options.signal }), options) as T;
 
 // What came of events that are sent. Where all are rejected it is a 400 that tells the same as a 200.
-export async function sendEvents<T extends { accepted: number }>(path: string, body: BodyInit, type: string): Promise<T> {
-  const response = await ask(path, { body, type });
+export async function sendEvents<T extends { accepted: number }>(path: string, body: BodyInit, type: string, idempotencyKey?: string): Promise<T> {
+  const response = await ask(path, { body, type, idempotencyKey });
   const isTold = (response.ok || response.status === 400) && isOf(response, "application/json");
   if (!isTold) throw await problemOf(response);
   return parse(await response.text()) as unknown as T;

@@ -92,7 +92,7 @@ export function TileBox({ tile, run, views, polls, columns, now, edit }: {
     : isOffline || isOverdue ? ["old", `Not updated since ${since(result.at.value)}`]
     : hasEnded ? ["old", `No new data since ${since(end)}`]
     : ["fresh", ""];
-  const left = drawn?.kind === "bars" ? drawn.left : drawn ? 0 : (answer?.rows.length ?? 0) - tableRowsMax;
+  const left = drawn?.kind === "bars" || (drawn?.kind === "series" && display.chart !== "columns") ? drawn.left : drawn ? 0 : (answer?.rows.length ?? 0) - tableRowsMax;
   return (
     <section class="board-tile" data-state={state} aria-label={tile.title} style={{ "--width": Math.min(tile.width ?? 1, columns), "--height": tile.height ?? 1 }}>
       <header>

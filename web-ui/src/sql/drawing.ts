@@ -44,7 +44,7 @@ export function rolesOf(columns: Column[], rows: string[], display: Display): Ro
 }
 
 export type Drawn =
-  | { kind: "series"; times: number[]; stepMs: number; lines: Line[]; folded: number } // `folded` lines are summed as "others"
+  | { kind: "series"; times: number[]; stepMs: number; lines: Line[]; left: number } // `left` series have no line of their own
   | { kind: "bars"; bars: Bar[]; left: number } // `left` rows have no bar
   | { kind: "number"; value: number }
   | { kind: "none"; why: string };
@@ -68,6 +68,8 @@ export function draw(columns: Column[], rows: string[], { x, y, split, overTime 
   }
   const { times, lines, twice } = linesOf(points);
   if (twice) return { kind: "none", why: "Several rows have the same time. Group by time, or split by a column that distinguishes them." };
+  // Nothing says whether the series can be added up: means and percentiles cannot.
+  if (display.chart === "number" && lines.length > 1) return { kind: "none", why: "A number shows one series, and this result has several. Group by time only, or choose another chart." };
   const stepMs = times.length > 1 ? Math.min(...times.slice(1).map((t, i) => t - times[i]!)) : 60_000;
-  return { kind: "series", times, stepMs, lines: split >= 0 ? largestEight(lines) : lines, folded: Math.max(0, lines.length - 8) };
+  return { kind: "series", times, stepMs, lines: split >= 0 ? largestEight(lines, display.chart === "columns") : lines, left: Math.max(0, lines.length - 8) };
 }

@@ -18,8 +18,7 @@ export function Figure({ drawn, display, title, height }: { drawn: Drawn; displa
   if (display.chart === "number") {
     // The newest step is left out while it fills: a count would look like a sudden drop.
     const complete = Math.max(1, filling === undefined ? times.length : times.indexOf(filling));
-    const sums = times.slice(0, complete).map((_, i) => (lines.some((l) => l.values[i] !== null) ? lines.reduce((sum, l) => sum + (l.values[i] ?? 0), 0) : null));
-    return <BigNumber times={times} values={sums} display={display} />;
+    return <BigNumber times={times} values={lines[0]?.values.slice(0, complete) ?? []} display={display} />;
   }
   const windows = display.chart === "columns" ? { ends: windowEnds(times, stepMs), filling, stacked: true } : undefined;
   return <Chart title={title} unit={display.unit ?? ""} times={times} lines={lines} height={height} area={lines.length === 1} windows={windows} />;

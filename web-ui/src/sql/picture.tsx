@@ -53,7 +53,7 @@ export function Picture({ columns: given, rows }: { columns: Column[]; rows: str
       </div>
       <Figure drawn={drawn} display={display} title={y.map((c) => columns[c]!.name).join(", ")} height={300} />
       {drawn.kind === "bars" && drawn.left > 0 && <p class="dim pad">The first {drawn.bars.length} rows; {full(drawn.left)} more are in the table.</p>}
-      {drawn.kind === "series" && drawn.folded > 0 && <p class="dim pad">The 8 largest series. "others" is the sum of the other {full(drawn.folded)}.</p>}
+      {drawn.kind === "series" && drawn.left > 0 && <p class="dim pad">The 8 largest series{display.chart === "columns" ? `. "others" is the sum of the other ${full(drawn.left)}` : `; ${full(drawn.left)} more are in the table`}.</p>}
     </div>
   );
 }

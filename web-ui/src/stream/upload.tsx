@@ -1,5 +1,6 @@
 // A file for a stream: its first rows, what a dry run says about all of it, and a button that sends it.
 import { useSignal } from "@preact/signals";
+import { useMemo } from "preact/hooks";
 import { Problem, sendEvents, useResource } from "../api.ts";
 import * as f from "../format.ts";
 import { items, skipSpace, valueEnd } from "../json.ts";
@@ -84,10 +85,12 @@ export function Upload({ file, stream, onClose, onSent }: { file: File; stream: 
   const preview = useResource(() => look(file));
   const tried = useResource(() => preview.data.value && sendEvents<Outcome>(`${path()}?dry_run=true`, file, preview.data.value.type));
   const dry = tried.error.value || tried.loading.value ? undefined : tried.data.value;
+  // Sending again after a lost response stores nothing twice. Plain HTTP has no crypto.randomUUID.
+  const idempotencyKey = useMemo(() => crypto.getRandomValues(new Uint32Array(4)).join("-"), [file, name.value]);
   const send = async () => {
     busy.value = true;
     try {
-      const sent = await sendEvents<Outcome>(path(), file, preview.data.value!.type);
+      const sent = await sendEvents<Outcome>(path(), file, preview.data.value!.type, idempotencyKey);
       say(`Stored ${f.full(sent.accepted, "events")}${counts(sent)}`);
       onClose();
       go(streamPath(name.value));

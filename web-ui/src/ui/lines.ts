@@ -24,11 +24,11 @@ export function linesOf(points: Point[]) {
 }
 type Lines = ReturnType<typeof linesOf>["lines"];
 
-// The eight largest lines. The rest become one, "others": their sum.
-export function largestEight(lines: Lines) {
+// The eight largest lines. In a stack, which adds its lines up anyway, the rest become one, "others".
+export function largestEight(lines: Lines, isStacked: boolean) {
   const sorted = [...lines].sort((a, b) => b.sum - a.sum);
   const rest = sorted.splice(8);
-  if (rest.length === 0) return sorted;
+  if (rest.length === 0 || !isStacked) return sorted;
   const values = rest[0]!.values.map((_, i) => rest.reduce<number | null>((sum, l) => (l.values[i] === null ? sum : (sum ?? 0) + l.values[i]!), null));
   return [...sorted, { label: "others", values, color: 0 }];
 }

@@ -79,7 +79,7 @@ export function Measure({ s, columns, d, tick }: { s: Standing; columns: Column[
   const filling = times.find((t) => t >= (f.millis(s.firstOpen?.window_start) ?? Infinity) && t + sizeMs > newest);
   const stacked = how === "sum" || lines.length === 1;
   const tile = (): Tile => ({
-    title,
+    title: isTotal && hasWindows ? `${title}, newest ${windowsShown} windows` : title,
     sql: statementOf(JSON.parse(chosen.value) as Asked),
     display: { chart: isTotal ? (by ? "bars" : "number") : how === "sum" || !by ? "columns" : "line", x: isTotal ? by : undefined, y, by: isTotal ? undefined : by, unit: unit || undefined },
   });
