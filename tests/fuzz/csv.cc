@@ -60,7 +60,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
                                     {"e", ColumnType::timestamp, parse_path("$.e[1]").value()}};
     if (size < 2) return 0;
     CsvOptions options;
-    options.detects_all = (data[0] & 1) != 0;
+    if ((data[0] & 1) != 0) options.has_header = (data[0] & 32) == 0;
     if ((data[0] & 2) != 0) options.separator = ';';
     if ((data[0] & 4) != 0) options.decimal_mark = ',';
     if ((data[0] & 8) != 0) options.title_rows = 1;

@@ -26,7 +26,7 @@ def with_decimal_commas(rows):
     return [[*row[:3], row[3].replace(".", ","), *row[4:]] for row in rows]
 
 
-# How a program saves it, and the type it has over HTTP; none where only `weir produce` looks closely enough.
+# How a program saves it, and the type it has over HTTP.
 TABLES = {
     "plain": (table(end="\n").encode(), "text/csv"),
     "german": (table(";", rows=with_decimal_commas(ROWS)).encode("cp1252"), "text/csv; charset=windows-1252"),
@@ -37,7 +37,8 @@ TABLES = {
     "spaces": (table(header=[" " + name for name in HEADER], rows=[[" " + f if '"' not in f else f for f in row] for row in ROWS]).encode(), "text/csv"),
     "words": (table(header=["Order ID", "CUSTOMER", "Placed at", "Total ", " paid", "Note"]).encode("utf-8-sig"), "text/csv"),
     "separators": (table(header=[*HEADER, ""], rows=[[*row, ""] for row in [*ROWS, [""] * 6]]).encode(), "text/csv"),
-    "titles": (table(before=[["Orders", "", "", "", "", ""], [""] * 6]).encode(), None),
+    "titles": (table(before=[["Orders", "", "", "", "", ""], [""] * 6]).encode(), "text/csv"),
+    "totals": (table(rows=[*ROWS, ["Total", "", "", "2169.25", "", ""]]).encode("cp1252"), "text/csv"),
 }
 
 

@@ -8,7 +8,7 @@ def send(server, stream, *events):
     """(accepted, duplicates, warnings)"""
     status, answer = server.post(stream, "\n".join(json.dumps(event) if isinstance(event, dict) else event for event in events))
     assert status == 200 and answer["rejected"] == 0, answer
-    return answer["accepted"], answer["duplicates"], answer.get("warnings", [])
+    return answer["accepted"], answer["duplicates"], [w for w in answer.get("warnings", []) if w["code"] != "no_event_time"]
 
 
 def test_identity_an_undeclared_stream_discards_nothing_that_differs():

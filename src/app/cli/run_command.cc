@@ -91,7 +91,7 @@ Result<Exit> do_sql(const Console& console, const Words& words, const ServerChoi
     options.file = words.file;
     options.min_index = words.min_index;
     options.rows_max = words.rows_max;
-    options.format = TRY(parse_output_format(words.output.empty() ? "table" : words.output));
+    options.format = TRY(parse_result_format(words.output.empty() ? "table" : words.output));
     if (!words.timeout.empty()) options.timeout_ms = TRY(duration_of(words.timeout, "--timeout"));
     const bool at_terminal = isatty(STDIN_FILENO) != 0 && console.out_is_terminal;
     if (options.statement.empty() && options.file.empty() && at_terminal) {
@@ -142,30 +142,29 @@ Result<Exit> do_query(const Console& console, const Tree& tree, const Words& wor
 // How the input is to be read.
 Result<InputOptions> produce_input(const Words& words) {
     InputOptions input;
-    input.format = TRY(parse_event_format(words.input_format.empty() ? "ndjson" : words.input_format));
+    input.format =
+        words.input_format.empty() ? event_format_of(words.files) : TRY(parse_event_format(words.input_format));
     if (!words.encoding.empty()) {
         input.encoding = record::parse_text_encoding(words.encoding);
         if (!input.encoding)
             return Error{Errc::invalid_argument, "--encoding takes " + std::string(record::text_encodings_read) +
                                                      ", not \"" + printable(words.encoding) + "\""};
     }
-    const bool is_about_tables = !words.separator.empty() || !words.decimal_mark.empty() || words.title_rows >= 0;
-    if (is_about_tables && input.format != EventFormat::csv)
-        return Error{Errc::invalid_argument, "--separator, --decimal and --title-rows need --format csv"};
-    if (words.separator == "tab" || words.separator == "\\t") {
-        input.table.separator = '\t';
-    } else if (!words.separator.empty()) {
-        const char c = words.separator[0];
-        if (words.separator.size() > 1 || c == '"' || static_cast<unsigned char>(c) >= 0x80 || c == '\n' || c == '\r')
-            return Error{Errc::invalid_argument, "--separator takes one ASCII character other than a quote, or tab"};
-        input.table.separator = c;
+    if (words.has_header && words.has_no_header)
+        return Error{Errc::invalid_argument, "--header and --no-header exclude each other"};
+    using Option = std::pair<const char*, std::string>;
+    for (const auto& [name, text] : {Option{"separator", words.separator}, Option{"decimal", words.decimal_mark},
+                                     Option{"title-rows", words.title_rows < 0 ? "" : std::to_string(words.title_rows)},
+                                     Option{"header", words.has_header      ? "present"
+                                                      : words.has_no_header ? "absent"
+                                                                            : ""}}) {
+        if (text.empty()) continue;
+        if (input.format != EventFormat::csv)
+            return Error{Errc::invalid_argument,
+                         "--no-header, --separator, --decimal and --title-rows need --format csv"};
+        if (const Status set = input.table.set(name, text); !set)
+            return Error{Errc::invalid_argument, "--" + set.error().detail};
     }
-    if (!words.decimal_mark.empty()) {
-        if (words.decimal_mark != "," && words.decimal_mark != ".")
-            return Error{Errc::invalid_argument, "--decimal takes , or ."};
-        input.table.decimal_mark = words.decimal_mark[0];
-    }
-    if (words.title_rows >= 0) input.table.title_rows = words.title_rows;
     return input;
 }
 

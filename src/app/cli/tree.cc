@@ -184,14 +184,18 @@ void plant_client_commands(Tree& tree, Words& words) {
         ->required();
     value(tree.produce, "FILE", words.files, "", "one or more files, also compressed; default - (stdin)");
     value(tree.produce, "--format", words.input_format, "FORMAT",
-          "ndjson (default; any JSON), csv, combined (access log) or raw (text lines)");
+          "ndjson (default; any JSON), csv (default for .csv), combined (access log) or raw (text lines)");
     value(tree.produce, "--encoding", words.encoding, "NAME",
-          "utf-8, utf-16, windows-1252 or macintosh; default: detected");
+          "such as utf-16, windows-1251, gbk or shift_jis; default: detected");
     value(tree.produce, "--separator", words.separator, "CHAR",
           "csv: field separator, a character or tab; default: detected");
     value(tree.produce, "--decimal", words.decimal_mark, "MARK", "csv: decimal mark, ',' or '.'; default: detected");
     value(tree.produce, "--title-rows", words.title_rows, "N", "csv: rows above the header; default: detected")
         ->check(between(0, 1'000'000));
+    tree.produce->add_flag("--no-header", words.has_no_header,
+                           "csv: the fields are the stream's columns in their order");
+    tree.produce->add_flag("--header", words.has_header,
+                           "csv: the first row is the header, even if it looks like data");
     value(tree.produce, "--rate", words.rate, "N", "maximum events per second; default unlimited")
         ->check(between(0.001, 1e9));
     value(tree.produce, "--batch", words.batch, "N", "lines per request, up to 1 MiB; default 1000")

@@ -10,6 +10,7 @@
 #include "store/reader.h"
 
 #include <algorithm>
+#include <array>
 #include <charconv>
 #include <deque>
 #include <map>
@@ -37,7 +38,9 @@ class PartitionEvents {
     }
 
     // The value of the record at `offset`; offsets rise from call to call. Errors: corrupt (it is not there).
-    Result<std::string_view> at(std::int64_t offset) {
+    Result<std::string_view> at(std::int64_t offset) { return TRY(record_at(offset)).value; }
+
+    Result<record::Record> record_at(std::int64_t offset) {
         while (true) {
             if (!iterator_) {
                 const auto bytes = TRY(reader_->next());
@@ -56,7 +59,7 @@ class PartitionEvents {
             if (record.offset < offset) continue;
             if (record.offset > offset)
                 return Error{Errc::corrupt, "the log has no record at offset " + std::to_string(offset)};
-            return record.value;
+            return record;
         }
     }
 
@@ -175,7 +178,74 @@ class PageReader {
         return start;
     }
 
+    // `page` has the last events by their cursors, which go through an entry partition by partition. This makes it the
+    // last ones in the order of their arrival. An entry that does not tell that order stays as it is.
+    Status order_by_arrival(EventPage& page) {
+        if (page.events.empty()) return {};
+        std::vector<std::vector<PlannedBatch>> entries;
+        TRY(walk({page.next.shard, page.events.front().cursor.index, 0},
+                 [&](const PlannedBatch& batch) -> Result<std::uint64_t> {
+                     if (entries.empty() || entries.back().front().index != batch.index) entries.emplace_back();
+                     entries.back().push_back(batch);
+                     return static_cast<std::uint64_t>(batch.to_offset - batch.from_offset);
+                 }));
+        std::map<std::pair<PartitionNo, std::int64_t>, std::size_t> places;  // in the order in which the log is read
+        std::vector<Event> events;                                           // the latest first
+        for (auto entry = entries.rbegin(); entry != entries.rend(); ++entry)
+            TRY(add_backwards(*entry, page.events.size(), events));
+        std::ranges::reverse(events);
+        for (std::size_t i = 0; i < events.size(); ++i)
+            places[{events[i].partition, events[i].offset}] = i;
+        open_.clear();
+        std::uint64_t bytes = 0;
+        for (const auto& [place, i] : places) {
+            events[i].value = TRY(value_at(place.first, snapshot_.bounds.at(place.first), place.second));
+            bytes += events[i].value.size();
+            if (bytes > query_.bytes_max) return {};
+        }
+        page.events = std::move(events);
+        return {};
+    }
+
   private:
+    // Adds the entry's events without their values, the latest first, until there are `wanted`.
+    Status add_backwards(const std::vector<PlannedBatch>& entry, std::size_t wanted, std::vector<Event>& events) {
+        std::vector<std::vector<std::uint8_t>> follows(entry.size());
+        std::array<std::size_t, 257> followers{};  // by Record::follows
+        for (std::size_t b = 0; b < entry.size(); ++b) {
+            const PlannedBatch& batch = entry[b];
+            follows[b].resize(static_cast<std::size_t>(batch.to_offset - batch.from_offset));
+            if (entry.size() == 1) break;
+            const std::string dir = apply::partition_dir(query_.shard_dir, query_.stream, batch.partition);
+            auto log = TRY(PartitionEvents::open(disk_, dir, snapshot_.bounds.at(batch.partition), batch.from_offset));
+            std::int64_t offset = batch.from_offset;
+            for (std::uint8_t& link : follows[b]) {
+                link = TRY(log.record_at(offset++)).follows;
+                ++followers[link];
+            }
+        }
+        // The last event is the one that no other follows.
+        std::size_t at = entry.size() - 1;
+        for (std::size_t b = 0; b < entry.size(); ++b)
+            if (followers[static_cast<std::size_t>(entry[b].partition) + 1] < follows[b].size()) at = b;
+        while (events.size() < wanted) {
+            if (follows[at].empty()) {
+                for (std::size_t b = 0; b < entry.size(); ++b)
+                    if (!follows[b].empty()) at = b;
+                if (follows[at].empty()) break;
+            }
+            const PlannedBatch& batch = entry[at];
+            const int before = follows[at].back() - 1;
+            follows[at].pop_back();
+            const auto number = static_cast<std::uint32_t>(follows[at].size());
+            const Cursor cursor{query_.stream.shard, batch.index, batch.ordinal + number};
+            events.push_back({cursor, batch.partition, batch.from_offset + number, batch.append_time_ms, {}});
+            const auto next = std::ranges::find(entry, before, &PlannedBatch::partition);
+            if (next != entry.end()) at = static_cast<std::size_t>(next - entry.begin());
+        }
+        return {};
+    }
+
     std::string journal_dir() const { return apply::stream_dir(query_.shard_dir, query_.stream) + "/journal"; }
 
     // Batch by batch from `start` on. `take` answers how many of a batch's events it took; fewer than all end the
@@ -295,7 +365,9 @@ class ShardEventReader final : public EventReader {
     Result<EventPage> read(const EventQuery& query) override {
         const LogSnapshot snapshot = TRY(snapshot_of(query));
         PageReader pages(disk_, query, snapshot);
-        return pages.read(TRY(start_of(query, snapshot, pages)));
+        EventPage page = TRY(pages.read(TRY(start_of(query, snapshot, pages))));
+        if (query.last >= 0 && page.at_end) TRY(PageReader(disk_, query, snapshot).order_by_arrival(page));
+        return page;
     }
     Result<EventPlan> plan(const EventQuery& query) override {
         const LogSnapshot snapshot = TRY(snapshot_of(query));

@@ -1,9 +1,11 @@
 // ALTER STREAM: its clauses, the definition that it makes, and which definition may follow which.
 #include "base/limits.h"
+#include "record/stream.h"
 #include "record/time.h"
 #include "record/time_rule.h"
 #include "sql/detail/parse_stream.h"
 #include "sql/rewrite.h"
+#include "sql/settle_stream.h"
 #include "sql/statement.h"
 #include "sql/tokens.h"
 
@@ -72,9 +74,20 @@ class AlterParser {
     Status setting() {
         const Token& where = cursor_.peek();
         if (cursor_.accept({"RETAIN"})) {
-            TRY(set_duration(alter_.retain_ms, where, "RETAIN"));
+            const auto position = static_cast<std::int64_t>(cursor_.peek().position);
+            const std::int64_t ms =
+                cursor_.accept({"FOREVER"}) ? record::retain_forever_ms : TRY(cursor_.duration("RETAIN"));
+            TRY(set(alter_.retain_ms, where, "RETAIN", ms, position));
             if (alter_.retain_ms->value == 0) return at(*alter_.retain_ms, "RETAIN 0 would keep nothing");
             return cursor_.sees({"MAX"}) && !cursor_.sees({"MAX", "FUTURE"}) ? max_size() : Status{};
+        }
+        if (cursor_.accept({"ZONE", "VERSION"})) {
+            alter_.zone_table = record::TimeRule::newest_table();
+            if (cursor_.accept({"LATEST"})) return {};
+            if (cursor_.peek().kind != TokenKind::string) return cursor_.unexpected({"LATEST"});
+            alter_.zone_table = token_value(cursor_.peek());
+            cursor_.advance();
+            return {};
         }
         if (cursor_.accept({"DELAY"})) return set_duration(alter_.delay_ms, where, "DELAY");
         if (cursor_.accept({"MAX", "FUTURE"})) return set_duration(alter_.max_future_ms, where, "MAX FUTURE");
@@ -172,10 +185,50 @@ std::string keys_of(const record::Schema& schema) {
 bool same_column(const record::Column& a, const record::Column& b) {
     return a.name == b.name && a.type == b.type && a.path == b.path && a.not_null == b.not_null &&
            a.check_sql == b.check_sql && a.default_sql == b.default_sql &&
-           (a.time_rule == b.time_rule || (a.time_rule && b.time_rule && *a.time_rule == *b.time_rule));
+           (a.time_rule == b.time_rule || (a.time_rule && b.time_rule && b.time_rule->continues(*a.time_rule)));
+}
+
+// `before`: the column's rule so far, or null. A column keeps its table of time zones until it is told otherwise.
+Status settle_time_rule(record::Column& column, const record::TimeRule* before, Format in_force) {
+    using record::TimeRule;
+    if (column.time_rule == nullptr) return {};
+    const std::shared_ptr<const TimeRule> rule = column.time_rule;
+    if (!rule->zone().empty() && !rule->names_table()) {
+        if (before != nullptr && before->zone() == rule->zone())
+            column.time_rule =
+                TRY(TimeRule::make(rule->format(), rule->zone(), before->table(), before->first_table()));
+        else if (in_force < Format::v3)
+            column.time_rule = TRY(TimeRule::make(rule->format(), rule->zone(), std::string(TimeRule::format_2_table)));
+    }
+    if (column.time_rule->table() > TimeRule::format_2_table)
+        TRY(require_format(in_force, Format::v3, "the table " + column.time_rule->table() + " of time zones"));
+    if (rule->is_date_serial()) TRY(require_format(in_force, Format::v3, "FORMAT '" + rule->format() + "'"));
+    const std::string fault = before == nullptr && in_force >= Format::v3 ? rule->format_fault() : std::string();
+    if (!fault.empty()) return Error{Errc::invalid_argument, "column " + column.name + ": " + fault};
+    return {};
+}
+
+Status check_retain(std::int64_t retain_ms, Format in_force) {
+    return retain_ms == record::retain_forever_ms ? require_format(in_force, Format::v3, "RETAIN FOREVER") : Status{};
 }
 
 }  // namespace
+
+Status settle_stream(CreateStream& statement, const record::Schema* present, Format in_force) {
+    for (std::size_t c = 0; c < statement.schema.columns.size(); ++c) {
+        const bool was_there = present != nullptr && c < present->columns.size();
+        TRY(settle_time_rule(statement.schema.columns[c], was_there ? present->columns[c].time_rule.get() : nullptr,
+                             in_force));
+    }
+    return check_retain(statement.retain_ms, in_force);
+}
+
+Status settle_stream(AlterStream& statement, Format in_force) {
+    for (AlterStream::NewColumn& added : statement.columns)
+        TRY(settle_time_rule(added.column, nullptr, in_force));
+    if (!statement.zone_table.empty()) TRY(require_format(in_force, Format::v3, "SET ZONE VERSION"));
+    return statement.retain_ms ? check_retain(statement.retain_ms->value, in_force) : Status{};
+}
 
 Result<AlterStream> parse_alter_stream(Cursor& cursor) {
     return AlterParser(cursor).parse();
@@ -190,6 +243,14 @@ Result<CreateStream> altered(CreateStream stream, const AlterStream& statement) 
     for (const auto& added : statement.columns)
         TRY(add(stream, added));
     TRY(rewrite_checks(stream, columns_before));
+    for (record::Column& column : schema.columns) {
+        const std::shared_ptr<const record::TimeRule> rule = column.time_rule;
+        if (statement.zone_table.empty() || rule == nullptr || rule->zone().empty()) continue;
+        if (statement.zone_table < rule->table())
+            return at(-1, "column " + column.name + " has the newer table " + rule->table() + " of time zones");
+        column.time_rule =
+            TRY(record::TimeRule::make(rule->format(), rule->zone(), statement.zone_table, rule->first_table()));
+    }
     if (statement.retain_ms) stream.retain_ms = statement.retain_ms->value;
     if (statement.retain_bytes) stream.retain_bytes = statement.retain_bytes->value;
     for (const auto* of_time : {&statement.delay_ms, &statement.max_future_ms, &statement.idle_after_ms}) {

@@ -14,7 +14,8 @@ std::string column_text(const record::Column& column) {
     if (const record::TimeRule* rule = column.time_rule.get()) {
         if (!rule->format().empty()) out += " FORMAT " + quote_string(rule->format());
         if (!rule->zone().empty())
-            out += " ZONE " + quote_string(rule->zone()) + " VERSION " + quote_string(rule->table());
+            out += " ZONE " + quote_string(rule->zone()) + " VERSION " + quote_string(rule->first_table());
+        if (rule->table() != rule->first_table()) out += " TO " + quote_string(rule->table());
     }
     if (column.not_null) out += " NOT NULL";
     if (!column.check_sql.empty()) out += " CHECK (" + column.check_sql + ")";

@@ -166,6 +166,7 @@ struct AlterStream {
     std::optional<Setting> max_future_ms;
     std::optional<Setting> idle_after_ms;  // -1: never
     std::optional<Setting> dedup_within_ms;
+    std::string zone_table = {};  // of time zones, for new events; empty: it stays
     Sent sent = {};
 };
 

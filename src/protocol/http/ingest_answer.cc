@@ -62,6 +62,21 @@ void append_verdicts(std::string& out, const replica::IngestOutcome& outcome) {
         out += ",\"verdicts_truncated\":true";
 }
 
+// A key that may only send cannot ask for the stream, but needs its columns to make events of a table.
+void add_table_columns(std::string& out, const record::Schema& schema) {
+    out.resize(out.rfind('}'));
+    out += ",\"columns\":[";
+    for (std::size_t c = 0; c < schema.columns.size() && !schema.lenient; ++c) {
+        append_comma(out);
+        out += '{';
+        append_member(out, "name", schema.columns[c].name);
+        append_member(out, "type", record::type_name(schema.columns[c].type));
+        append_member(out, "path", schema.columns[c].path_text);
+        out += '}';
+    }
+    out += "]}\n";
+}
+
 Answer key_in_use() {
     Problem p;
     p.status = 409;
@@ -77,7 +92,11 @@ Answer key_in_use() {
 Answer ingest_answer(const intake::Receipt& receipt) {
     const replica::IngestOutcome& outcome = receipt.outcome;
     if (outcome.in_progress) return key_in_use();
-    if (outcome.status) return answer_to(receipt.plan.stream, outcome, receipt.warnings);
+    if (outcome.status) {
+        Answer answer = answer_to(receipt.plan.stream, outcome, receipt.warnings);
+        if (receipt.table_stream) add_table_columns(answer.body, receipt.table_stream->schema);
+        return answer;
+    }
     const Error& error = outcome.status.error();
     if (error.code == Errc::timed_out) return unknown_outcome(error.detail);
     if (error.code == Errc::unsupported && !receipt.plan.shape)
@@ -155,6 +174,7 @@ void append_warnings(std::string& out, const replica::IngestOutcome& outcome,
         append_comma(out);
         out += '{';
         append_member(out, "code", warning.code);
+        if (warning.count > 0) append_member(out, "count", warning.count);
         append_member(out, "message", warning.message);
         out += '}';
     }

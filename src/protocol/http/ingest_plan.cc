@@ -171,8 +171,14 @@ std::optional<Problem> plan_ingest(const RequestHead& head, std::string stream, 
     }
     if (same_text(type.name, table_type)) {
         plan.shape = record::BodyShape::ndjson;
-        plan.table = type.charset.empty() ? record::TextEncoding::utf8 : record::parse_text_encoding(type.charset);
-        if (plan.table) return std::nullopt;
+        intake::Table& table = plan.table.emplace();
+        for (const auto& [name, value] : type.parameters) {
+            if (const Status set = table.options.set(name, value); !set)
+                return unsupported_media("in Content-Type, " + set.error().detail);
+        }
+        if (type.charset.empty()) return std::nullopt;
+        table.encoding = record::parse_text_encoding(type.charset);
+        if (table.encoding) return std::nullopt;
         return unsupported_media("the charset of a table must be one of " + std::string(record::text_encodings_read) +
                                  ", but it is " + type.charset.substr(0, 50));
     }

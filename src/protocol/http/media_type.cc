@@ -79,7 +79,9 @@ MediaType media_type_of(std::string_view field) {
         const std::string_view parameter = trimmed(rest.substr(0, end));
         rest = trimmed(rest.substr(end + 1));
         std::string value = take_value(rest);
-        if (type.charset.empty() && same_text(parameter, "charset")) type.charset = std::move(value);
+        if (type.charset.empty() && same_text(parameter, "charset")) type.charset = value;
+        std::string& known_as = type.parameters.emplace_back(parameter, std::move(value)).first;
+        std::ranges::transform(known_as, known_as.begin(), lower);
     }
     return type;
 }

@@ -15,6 +15,23 @@ namespace {
 
 constexpr std::size_t plain_bytes_max = 128 * limits::kib;  // whoever writes slices has not seen the rest
 
+bool is_table(ResultFormat format) {
+    return format == ResultFormat::csv || format == ResultFormat::excel;
+}
+
+// Whether a spreadsheet would take the text for a formula, or for a number that loses digits: 007, 5E10, a long id.
+bool needs_text_mark(std::string_view text) {
+    constexpr std::size_t exact_digits_max = 15;
+    constexpr std::string_view digits = "0123456789";
+    const std::size_t first = text.find_first_not_of(' ');
+    if (first == std::string_view::npos) return false;
+    if (std::string_view("=+-@\t\r\n").find(text[first]) != std::string_view::npos) return true;
+    const std::size_t other = text.find_first_not_of(digits);
+    if (other == std::string_view::npos) return text.size() > exact_digits_max || (text.size() > 1 && text[0] == '0');
+    return other > 0 && other + 1 < text.size() && (text[other] == 'e' || text[other] == 'E') &&
+           text.find_first_not_of(digits, other + 1) == std::string_view::npos;
+}
+
 bool is_plain_csv(std::string_view text) {
     return !text.empty() && text.size() <= plain_bytes_max && text.find_first_of(",\"\r\n") == std::string_view::npos &&
            text.front() != ' ' && text.back() != ' ';
@@ -36,9 +53,12 @@ void append_csv_part(std::string& out, std::string_view text, bool is_plain) {
     }
 }
 
-void append_csv_text(std::string& out, std::string_view text) {
-    const bool is_plain = is_plain_csv(text);
+void append_csv_text(std::string& out, std::string_view text, ResultFormat format) {
+    const bool is_excel = format == ResultFormat::excel;
+    // In many countries a spreadsheet cuts at semicolons, and a formula could begin after one.
+    const bool is_plain = is_plain_csv(text) && !(is_excel && text.find_first_of(";\t") != std::string_view::npos);
     if (!is_plain) out += '"';
+    if (is_excel && needs_text_mark(text)) out += '\'';
     append_csv_part(out, text, is_plain);
     if (!is_plain) out += '"';
 }
@@ -77,10 +97,10 @@ void append_scalar(std::string& out, std::string_view type, const store::Value& 
     }
 }
 
-void append_csv_value(std::string& out, std::string_view type, const store::Value& value) {
+void append_csv_value(std::string& out, std::string_view type, const store::Value& value, ResultFormat format) {
     if (value.type == store::ValueType::null) return;
     if (value.type == store::ValueType::text)
-        append_csv_text(out, value.text);
+        append_csv_text(out, value.text, format);
     else
         append_scalar(out, type, value, "");
 }
@@ -97,6 +117,7 @@ std::optional<ResultFormat> result_format(std::string_view name) {
     if (name.empty()) return ResultFormat::rows;
     if (name == "ndjson" || name == "JSONEachRow") return ResultFormat::ndjson;
     if (name == "csv" || name == "CSVWithNames") return ResultFormat::csv;
+    if (name == "excel") return ResultFormat::excel;
     if (name == "JSON") return ResultFormat::json_objects;
     return std::nullopt;
 }
@@ -109,6 +130,7 @@ std::string_view content_type_of(ResultFormat format) {
         case ResultFormat::ndjson:
             return "application/x-ndjson";
         case ResultFormat::csv:
+        case ResultFormat::excel:
             return "text/csv; charset=utf-8; header=present";
     }
     return "application/json";
@@ -159,9 +181,11 @@ void ResultWriter::columns(const std::vector<query::QueryColumn>& columns, std::
             out += ",\"data\":[";
             break;
         case ResultFormat::csv:
+        case ResultFormat::excel:
+            if (format_ == ResultFormat::excel && !columns.empty()) out += "\xEF\xBB\xBF";
             for (std::size_t i = 0; i < columns.size(); ++i) {
                 if (i > 0) out += ',';
-                append_csv_text(out, columns[i].name);
+                append_csv_text(out, columns[i].name, format_);
             }
             if (!columns.empty()) out += '\n';
             break;
@@ -178,14 +202,14 @@ void ResultWriter::begin_value(std::size_t column, std::string& out) {
         out += ',';
     } else {
         if (is_listed && rows_ > 0) out += ',';
-        if (format_ != ResultFormat::csv) out += is_object ? '{' : '[';
+        if (!is_table(format_)) out += is_object ? '{' : '[';
     }
     if (is_object) out += keys_[column];
 }
 
 void ResultWriter::end_row(std::string& out) {
-    if (format_ != ResultFormat::csv) out += format_ == ResultFormat::rows ? ']' : '}';
-    if (format_ == ResultFormat::ndjson || format_ == ResultFormat::csv) out += '\n';
+    if (!is_table(format_)) out += format_ == ResultFormat::rows ? ']' : '}';
+    if (format_ == ResultFormat::ndjson || is_table(format_)) out += '\n';
     ++rows_;
 }
 
@@ -193,30 +217,31 @@ void ResultWriter::row(const std::vector<store::Value>& values, std::string& out
     CHECK(values.size() == types_.size());
     for (std::size_t i = 0; i < values.size(); ++i) {
         begin_value(i, out);
-        if (format_ == ResultFormat::csv)
-            append_csv_value(out, types_[i], values[i]);
+        if (is_table(format_))
+            append_csv_value(out, types_[i], values[i], format_);
         else
             append_json_value(out, types_[i], values[i]);
     }
     // A row of one NULL would be an empty line, which readers skip.
-    if (format_ == ResultFormat::csv && values.size() == 1 && values[0].type == store::ValueType::null) out += "\"\"";
+    if (is_table(format_) && values.size() == 1 && values[0].type == store::ValueType::null) out += "\"\"";
     end_row(out);
 }
 
 void ResultWriter::part(const query::RowPart& part, std::string& out) {
     CHECK(part.column < types_.size());
-    const bool is_csv = format_ == ResultFormat::csv;
+    const bool is_csv = is_table(format_);
     const bool is_blob = part.value.type == store::ValueType::blob;
     const bool is_whole = part.begins && part.ends;
     if (part.begins) begin_value(part.column, out);
     if (is_whole) {
         if (is_csv)
-            append_csv_value(out, types_[part.column], part.value);
+            append_csv_value(out, types_[part.column], part.value, format_);
         else
             append_json_value(out, types_[part.column], part.value);
     } else {
         const bool is_bare = is_csv ? is_blob : part.is_json;
         if (part.begins && !is_bare) out += '"';
+        if (part.begins && !is_blob && format_ == ResultFormat::excel && needs_text_mark(part.value.text)) out += '\'';
         if (is_blob)
             append_base64(out, part.value.text);
         else if (is_csv)
@@ -232,7 +257,7 @@ void ResultWriter::part(const query::RowPart& part, std::string& out) {
 
 void ResultWriter::end(const ResultEnd& end, std::string& out) {
     if (!began_) columns({}, out);
-    if (format_ == ResultFormat::ndjson || format_ == ResultFormat::csv) return;
+    if (format_ == ResultFormat::ndjson || is_table(format_)) return;
     out += ']';
     if (format_ == ResultFormat::json_objects) append_member(out, "rows", rows_);
     append_flag(out, "truncated", end.truncated);
@@ -250,7 +275,7 @@ void ResultWriter::end(const ResultEnd& end, std::string& out) {
 }
 
 std::string_view end_field_names(ResultFormat format) {
-    const bool says_in_fields = format == ResultFormat::ndjson || format == ResultFormat::csv;
+    const bool says_in_fields = format == ResultFormat::ndjson || is_table(format);
     return says_in_fields ? "X-Applied-Index, X-Truncated" : std::string_view();
 }
 

@@ -115,6 +115,8 @@ struct Admission::StreamState {
     std::uint64_t duplicate = 0, refused = 0, bad_times = 0;  // since the last entry that told
     std::uint32_t version = UINT32_MAX;                       // the oldest one that what is pending was validated under
     LogIndex bucket_begun;                                    // the entry for which the index knows the bucket
+    record::ReaderVersion reader = record::ReaderVersion::second;  // of what is pending: a batch names only one
+    std::uint8_t follows = 0;                                      // record::Record::follows of the next event
     bool touched = false;
     bool batch_partition_chosen = false;  // in the pending entry
     std::int64_t oldest_append_ms = INT64_MAX, oldest_bucket = INT64_MAX;
@@ -358,6 +360,9 @@ std::int64_t Admission::step() {
                !(pending_ &&
                  (pending_->closed || pending_->bytes >= limits::entry_bytes_target ||
                   pending_->bytes_max + entry_bytes_of(requests_.front()) > limits::request_entry_bytes_max))) {
+            const IngestRequest& next = requests_.front();
+            const StreamState* const state = find(next.stream->id);
+            if (state != nullptr && state->touched && next.events && next.events->reader != state->reader) break;
             auto request = std::move(requests_.front());
             requests_.pop_front();
             admit(std::move(request));
@@ -578,6 +583,7 @@ void Admission::admit_events(StreamState& state, IngestRequest& request, IngestO
     // stream's keys and partitions alike, and the sender has not been told of the later one.
     const auto& schema = request.stream->schema;
     state.version = std::min(state.version, request.stream->version);
+    state.reader = events->reader;
 
     std::vector<std::vector<std::uint32_t>> chosen(state.partitions.size());  // rows by partition
     std::vector<std::int64_t> first_offset(state.partitions.size());
@@ -641,7 +647,8 @@ void Admission::admit_events(StreamState& state, IngestRequest& request, IngestO
                 const Room& room = rooms[static_cast<std::size_t>(partition)];
                 tail.builder.reserve(room.records, room.bytes);
             }
-            tail.builder.add(time_ms, key_text, body.substr(raw.offset, raw.size));
+            tail.builder.add(time_ms, key_text, body.substr(raw.offset, raw.size), {}, state.follows);
+            if (state.partitions.size() > 1) state.follows = static_cast<std::uint8_t>(partition + 1);
             if (state.index) {
                 tail.fingerprints.push_back(id);
                 pending_ids_ += id.has_key() ? 1 : 0;
@@ -783,7 +790,7 @@ void Admission::seal_and_propose() {
         section.max_time_ms = tail.builder.max_timestamp_ms();
         section.fingerprints = std::move(tail.fingerprints);
         section.batch = tail.builder.finish(section.base_offset, static_cast<std::int32_t>(term_.value & 0x7fffffff),
-                                            record::Codec::none, record::reader_version);
+                                            record::Codec::none, state.reader);
         log::EntryBuffer::Part part;
         part.is_batch = true;
         part.head = static_cast<std::uint32_t>(buffer->owned.size());
@@ -806,6 +813,7 @@ void Admission::seal_and_propose() {
         }
         add_batch(*state, dead_letter_partition, state->dead);
         state->touched = false;
+        state->follows = 0;
         state->version = UINT32_MAX;
         if (state->batch_partition_chosen) {
             state->batch_partition_chosen = false;

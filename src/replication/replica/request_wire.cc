@@ -87,6 +87,8 @@ std::string encode_request(const IngestRequest& request) {
     for (std::size_t row = 0; request.dry_run && row < events.raw.size(); row++)
         out.u32(row < request.dry_run->first_row.size() ? request.dry_run->first_row[row]
                                                         : static_cast<std::uint32_t>(row));
+    // Only format 3 has later readers, and only its programs expect this byte.
+    if (events.reader > record::ReaderVersion::second) out.u8(static_cast<std::uint8_t>(events.reader));
     return bytes;
 }
 
@@ -140,6 +142,8 @@ Result<IngestRequest> decode_request(std::string_view bytes, const StreamNamed& 
         request.dry_run->first_row.push_back(in.u32());
         is_sound = is_sound && request.dry_run->first_row.back() <= row;
     }
+    if (!in.at_end()) events->reader = static_cast<record::ReaderVersion>(in.u8());
+    is_sound = is_sound && events->reader <= record::reader_version;
     if (!in.ok() || !is_sound || !in.at_end()) return broken;
 
     request.stream = stream_named(name);

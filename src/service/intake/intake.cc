@@ -127,6 +127,7 @@ Ticket Intake::State::submit(std::uint64_t owner, Plan plan, std::string body, L
     Job& job = jobs_[ticket.value];
     job.owner = owner;
     job.work = std::make_shared<Work>();
+    job.work->is_table = plan.table.has_value();
     job.work->plan = std::move(plan);
     job.work->body = std::move(body);
     job.body = std::move(memory);
@@ -177,8 +178,8 @@ void Intake::State::decode_on(TaskThread& thread, Decoder& decoder, Ticket ticke
 void Intake::State::make_stream(Ticket ticket, Job& job) {
     const std::string& name = job.work->plan.stream;
     TaskThread& thread = stream_threads_[std::hash<std::string>()(name) % stream_threads];
-    const bool is_taken = thread.post([this, ticket, name, kind = job.work->first.kind] {
-        Result<record::StreamPtr> stream = parts_.catalog.ensure_stream(name, kind);
+    const bool is_taken = thread.post([this, ticket, name, first = job.work->first] {
+        Result<record::StreamPtr> stream = ensure_stream(parts_.catalog, name, first);
         // The fate of the stream is unknown, but that of the events is not.
         if (!stream && stream.error().code == Errc::timed_out)
             stream = Error{Errc::overloaded, "stream " + name + " could not be created in time; nothing was stored"};
@@ -308,6 +309,7 @@ void Intake::State::end(Ticket ticket, Job& job, replica::IngestOutcome outcome)
         Work& work = *job.work;
         receipt.plan = std::move(work.plan);
         receipt.warnings = std::move(work.warnings);
+        if (work.is_table && receipt.plan.dry_run) receipt.table_stream = work.stream;
         receipt.body_print = work.body_print;
         if (job.place == Place::shard) receipt.shard = &parts_.catalog.shard_of(*work.stream);
     }

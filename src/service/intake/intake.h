@@ -50,6 +50,7 @@ struct Receipt {
     // These may be empty if the deadline has passed.
     Plan plan;
     std::vector<Warning> warnings;
+    record::StreamPtr table_stream;  // of a dry run of a table: its sender may ask which columns there are
     record::Fingerprint body_print;  // if the plan has a key
     shard::Handle* shard = nullptr;  // null: the events reached none
 };

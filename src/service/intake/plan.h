@@ -2,9 +2,11 @@
 #pragma once
 
 #include "intake/body.h"
+#include "record/csv.h"
 #include "record/json.h"
 #include "record/text_encoding.h"
 
+#include <cstdint>
 #include <functional>
 #include <optional>
 #include <string>
@@ -19,12 +21,17 @@ struct MadeEvent {
     std::string message;
 };
 
+struct Table {
+    std::optional<record::TextEncoding> encoding{};  // nullopt: detected
+    record::CsvOptions options{};
+};
+
 struct Plan {
     std::string stream;
     std::string content_type;                // as sent; kept with dead letters
     std::optional<record::BodyShape> shape;  // nullopt: JSON, if it looks like it
-    // The body is a CSV table in this encoding. It becomes NDJSON once the stream is known.
-    std::optional<record::TextEncoding> table;
+    // The body is a CSV table. It becomes NDJSON once the stream is known.
+    std::optional<Table> table;
     Coding coding = Coding::identity;
     std::string key;        // makes the whole body safe to send again; empty: none
     std::string principal;  // whose key it is; empty if there are no API keys
@@ -35,8 +42,9 @@ struct Plan {
 
 // Something that the sender should know although the events were stored.
 struct Warning {
-    std::string_view code;  // no_event_id, table
+    std::string_view code;  // no_event_id, no_event_time, table, and those of record::CsvCount
     std::string message;
+    std::int64_t count = 0;  // of rows; 0: it is about the stream or the table
 };
 
 }  // namespace weir::intake

@@ -133,7 +133,7 @@ void BatchBuilder::reserve(std::size_t records, std::size_t bytes) {
 }
 
 void BatchBuilder::add(std::int64_t timestamp_ms, std::optional<std::string_view> key, std::string_view value,
-                       std::span<const Header> headers) {
+                       std::span<const Header> headers, std::uint8_t follows) {
     if (count_ == 0) {
         out_.resize(batch_header_bytes);
         base_ms_ = min_ms_ = max_ms_ = timestamp_ms;
@@ -156,7 +156,7 @@ void BatchBuilder::add(std::int64_t timestamp_ms, std::optional<std::string_view
 
     char lead[5 * varint_bytes_max];
     char* at = put_signed(lead, static_cast<std::int64_t>(body));
-    *at++ = 0;  // record attributes: none are defined
+    *at++ = static_cast<char>(follows);
     at = put_varint(at, delta_ms);
     at = put_signed(at, count_);
     at = put_signed(at, key_length);
@@ -304,7 +304,8 @@ Result<bool> RecordIterator::next(Record& out) {
     if (!take_varint(at_, length) || length < 1 || static_cast<std::size_t>(length) > at_.size())
         return corrupt("a record's length");
     std::string_view body = at_.substr(0, static_cast<std::size_t>(length));
-    body.remove_prefix(1);  // attributes: none are defined
+    out.follows = static_cast<std::uint8_t>(body[0]);
+    body.remove_prefix(1);
     if (!take_varlong(body, delta_ms) || !take_varint(body, offset_delta)) return corrupt("a record's deltas");
     if (offset_delta < 0) return corrupt("a negative offset delta");
     if (!take_nullable(body, out.key) || !take_nullable(body, out.value)) return corrupt("a record's key or value");

@@ -60,9 +60,9 @@ class BatchBuilder {
     std::int64_t min_timestamp_ms() const { return min_ms_; }
     std::int64_t max_timestamp_ms() const { return max_ms_; }
     // `key` nullopt is Kafka's null key; a value with data() == nullptr is its null value (a tombstone). Bytes are
-    // copied unchanged. Cost: about 40 ns for a value of 260 bytes.
+    // copied unchanged. `follows`: see Record. Cost: about 40 ns for a value of 260 bytes.
     void add(std::int64_t timestamp_ms, std::optional<std::string_view> key, std::string_view value,
-             std::span<const Header> headers = {});
+             std::span<const Header> headers = {}, std::uint8_t follows = 0);
     // Sets lengths, counts, offsets, epoch and CRC; returns the batch, valid until the next call on this object.
     // `codec` none, lz4 or zstd compresses the records part; the other two are CHECKed. Precondition: !empty().
     // `reader`: by whose rules the events were accepted.
@@ -105,6 +105,10 @@ struct Record {
     std::string_view value;
     std::string_view headers;                     // raw: varint count, then {key, value} pairs
     ReaderVersion reader = ReaderVersion::first;  // of its batch
+    // Ours, in the attributes that Kafka does not use: 1 + the partition of the stream's event that arrived just before
+    // this one in the same entry; 0: none, or unknown. An entry has a batch for each partition, and this keeps the
+    // order among them.
+    std::uint8_t follows = 0;
 };
 
 // The headers of a record. Errors: corrupt.

@@ -1,15 +1,16 @@
 #include "record/csv.h"
 
-#include "base/limits.h"
+#include "base/utf8.h"
 #include "record/detail/csv_layout.h"
-#include "record/detail/csv_number.h"
+#include "record/detail/csv_profile.h"
 #include "record/detail/csv_splitter.h"
+#include "record/detail/csv_values.h"
 #include "record/json_string.h"
-#include "record/json_syntax.h"
 
 #include <algorithm>
 #include <array>
-#include <map>
+#include <charconv>
+#include <cmath>
 #include <unordered_map>
 #include <unordered_set>
 #include <utility>
@@ -17,38 +18,38 @@
 namespace weir::record {
 namespace {
 
-constexpr std::size_t sample_bytes = 64 * limits::kib;
 constexpr std::size_t listed_max = 10;  // of columns in a note
+constexpr std::size_t name_bytes_shown = 100;
 
-// How databases write a missing value.
-constexpr std::array<std::string_view, 3> missing_words{"NULL", "null", "\\N"};
-
-// How a field's text becomes a value.
-enum class ValueKind : std::uint8_t { open, text, number, json, blob, other };
-
-ValueKind kind_of(ColumnType type) {
-    switch (type) {
-        case ColumnType::text:
-            return ValueKind::text;
-        case ColumnType::integer:
-        case ColumnType::real:
-            return ValueKind::number;
-        case ColumnType::json:
-            return ValueKind::json;
-        case ColumnType::boolean:
-        case ColumnType::timestamp:
-            return ValueKind::other;
-        case ColumnType::blob:
-            return ValueKind::blob;
-    }
-    return ValueKind::open;
-}
+constexpr const char* without_header =
+    "if the table has no header, use weir produce --no-header, or header=absent in Content-Type";
 
 struct Member {
     std::size_t field = 0;          // where in the row
     std::vector<std::string> path;  // of names as JSON strings: several where the column reads a member of a member
-    ValueKind kind = ValueKind::open;
+    CsvValues values;
+    double sum = 0, subtotal = 0;  // of its numbers: all, and those since the last row of totals
 };
+
+// Why a row is no event.
+enum class Skip : std::uint8_t { title, empty, header, total };
+constexpr std::array<std::string_view, 4> skip_reasons{"above the header", "without any value", "repeating the header",
+                                                       "with totals"};
+
+struct Tally {
+    std::int64_t rows = 0, first_line = 0;
+    void add(std::int64_t line) { first_line = rows++ == 0 ? line : first_line; }
+    std::string text(std::string_view what) const {
+        return std::to_string(rows) + (rows == 1 ? " row " : " rows ") + std::string(what) +
+               (rows == 1 ? " (line " : " (the first in line ") + std::to_string(first_line) + ")";
+    }
+};
+
+double double_of(std::string_view number) {
+    double value = 0;
+    std::from_chars(number.data(), number.data() + number.size(), value);
+    return value;
+}
 
 bool has_names_alone(const CsvColumn& column) {
     return !column.path.empty() &&
@@ -95,11 +96,35 @@ void group(std::vector<Member>& members) {
 std::string listed(const std::vector<std::string>& items) {
     std::string out;
     for (std::size_t i = 0; i < std::min(items.size(), listed_max); ++i)
-        out += (i == 0 ? "" : ", ") + items[i];
+        out += (i == 0 ? "" : ", ") + std::string(cut_utf8(items[i], name_bytes_shown));
     return out + (items.size() > listed_max ? ", ..." : "");
 }
 
 }  // namespace
+
+Status CsvOptions::set(std::string_view name, std::string_view value) {
+    const auto bad = [name](const char* wanted) {
+        return Error{Errc::invalid_argument, std::string(name) + " takes " + wanted};
+    };
+    if (name == "separator") {
+        if (value == "tab" || value == "\\t") value = "\t";
+        if (value.size() != 1 || value.find_first_of("\"\r\n") == 0 || static_cast<unsigned char>(value[0]) >= 0x80)
+            return bad("one ASCII character other than a quote, or tab");
+        separator = value[0];
+    } else if (name == "decimal") {
+        if (value != "," && value != ".") return bad(", or .");
+        decimal_mark = value[0];
+    } else if (name == "title-rows") {
+        std::int32_t count = -1;
+        const char* const end = value.data() + value.size();
+        if (std::from_chars(value.data(), end, count).ptr != end || count < 0) return bad("a number of rows");
+        title_rows = count;
+    } else if (name == "header") {
+        if (folded_name(value) != "present" && folded_name(value) != "absent") return bad("present or absent");
+        has_header = folded_name(value) == "present";
+    }
+    return {};
+}
 
 CsvColumns csv_columns(const Schema& schema) {
     CsvColumns columns;
@@ -116,32 +141,42 @@ struct CsvReader::State {
     std::string sample;  // until the layout is known
     std::optional<CsvSplitter> splitter;
     std::optional<CsvLayout> layout;
-    std::vector<std::string> notes;
-    bool has_noted_mark = false;
+    CsvConventions table;
 
     std::int64_t rows = 0;  // that were read, those above the header too
-    bool has_header = false;
-    std::size_t header_fields = 0;
+    bool has_names = false;
+    std::vector<std::string> names;  // of the fields
     bool has_quoted_header = false;  // all of it: then "" says no more than nothing
     std::vector<Member> members;
+    std::size_t named_fields = 0;  // up to the last member's
     std::size_t names_bytes = 0;
     std::string json;
+
+    std::int64_t events = 0;
+    std::array<Tally, skip_reasons.size()> skipped;
+    Tally short_rows;
 
     State(const CsvOptions& wanted, CsvColumns known, CsvSink& to)
         : options(wanted), columns(std::move(known)), sink(to) {}
 
     Status begin(bool is_whole);
-    Status take(std::string_view text);
-    Status end_row();
-    Status take_header();
-    bool name_member(std::size_t field, std::string_view header, std::unordered_set<std::string>& leaves,
+    Status take(std::string_view text, bool is_whole);
+    Status end_row(std::string_view ahead, bool is_whole, bool has_line_end);
+    Status take_names(std::string_view ahead, bool is_whole);
+    void make_up_names(std::size_t fields);
+    Status check_header(const std::vector<FieldProfile>& profiles) const;
+    Status name_members(const std::vector<FieldProfile>& profiles);
+    bool name_member(std::size_t field, const FieldProfile& profile, std::unordered_set<std::string>& leaves,
                      std::unordered_set<std::string>& objects);
     void note_unmatched();
+    void settle_values();
+    std::string take_row(bool has_line_end);
+    void skip(Skip why) { skipped[static_cast<std::size_t>(why)].add(splitter->line()); }
+    bool is_total();
     bool is_too_long() const;
     void make_event();
     void make_array();
-    std::optional<std::string> number_in(const Member& member, std::string_view text);
-    bool append_value(const Member& member, const CsvSplitter::Field& field);
+    bool append_value(Member& member);
 };
 
 CsvReader::CsvReader(const CsvOptions& options, CsvColumns columns, CsvSink& sink)
@@ -150,10 +185,25 @@ CsvReader::~CsvReader() = default;
 CsvReader::CsvReader(CsvReader&&) noexcept = default;
 
 std::optional<CsvLayout> CsvReader::layout() const {
-    return state_->has_header ? state_->layout : std::nullopt;
+    return state_->has_names ? state_->layout : std::nullopt;
 }
 const std::vector<std::string>& CsvReader::notes() const {
-    return state_->notes;
+    return state_->table.notes;
+}
+
+std::vector<CsvCount> CsvReader::counts() const {
+    std::vector<CsvCount> out;
+    CsvCount skipped{"skipped_rows", 0, {}};
+    for (std::size_t i = 0; i < skip_reasons.size(); ++i) {
+        const Tally& tally = state_->skipped[i];
+        if (tally.rows == 0) continue;
+        skipped.message += (skipped.rows == 0 ? "skipped " : ", ") + tally.text(skip_reasons[i]);
+        skipped.rows += tally.rows;
+    }
+    if (skipped.rows > 0) out.push_back(std::move(skipped));
+    if (const Tally& tally = state_->short_rows; tally.rows > 0)
+        out.push_back({"short_rows", tally.rows, tally.text("with fewer fields than the table has columns")});
+    return out;
 }
 
 Status CsvReader::feed(std::string_view text) {
@@ -165,7 +215,7 @@ Status CsvReader::feed(std::string_view text) {
         if (s.sample.size() < sample_bytes) return {};
         TRY(s.begin(false));
     }
-    return s.take(text);
+    return s.take(text, false);
 }
 
 Status CsvReader::settle() {
@@ -173,14 +223,15 @@ Status CsvReader::settle() {
     State& s = *state_;
     const std::size_t end = s.sample.find_first_of("\r\n");
     const bool has_row = end != std::string::npos && s.sample.find_first_not_of(" \t\r\n", end) != std::string::npos;
-    return s.splitter || !has_row ? Status() : s.begin(false);
+    const bool is_enough = has_row || (s.options.has_header == false && end != std::string::npos);
+    return s.splitter || !is_enough ? Status() : s.begin(false);
 }
 
 Status CsvReader::finish() {
     State& s = *state_;
     if (!s.splitter) TRY(s.begin(true));
     const bool has_row = TRY(s.splitter->finish());
-    return has_row ? s.end_row() : Status();
+    return has_row ? s.end_row({}, true, false) : Status();
 }
 
 Status CsvReader::State::begin(bool is_whole) {
@@ -195,112 +246,205 @@ Status CsvReader::State::begin(bool is_whole) {
     layout->header_line += first_line - 1;
     splitter.emplace(CsvDialect{layout->separator, layout->has_cr_ends}, first_line);
     const std::string first = std::exchange(sample, {});
-    return take(std::string_view(first).substr(first.size() - text.size()));
+    return take(std::string_view(first).substr(first.size() - text.size()), is_whole);
 }
 
-Status CsvReader::State::take(std::string_view text) {
+Status CsvReader::State::take(std::string_view text, bool is_whole) {
     while (TRY(splitter->next(text)))
-        TRY(end_row());
+        TRY(end_row(text, is_whole, true));
     return {};
 }
 
-Status CsvReader::State::end_row() {
+// `ahead`: what has arrived after the row; `is_whole`: the table ends with that.
+Status CsvReader::State::end_row(std::string_view ahead, bool is_whole, bool has_line_end) {
     const std::int64_t row = rows++;
-    const bool is_header = !has_header && row >= layout->header_row && !splitter->is_blank();
-    if (is_header) {
-        TRY(take_header());
+    const bool is_first = !has_names && row >= layout->header_row && !splitter->is_blank();
+    if (is_first) {
+        TRY(take_names(ahead, is_whole));
         layout->header_row = static_cast<std::int32_t>(row);
     }
-    if (!has_header) return {};
-    CsvRow out{.number = row - layout->header_row, .line = splitter->line(), .json = {}, .fault = {}};
-    std::string fault;
     json.clear();
-    if (!is_header && !splitter->is_blank()) {
-        std::size_t fields = splitter->size();
-        while (fields > header_fields && splitter->field(fields - 1).text.empty())
-            --fields;  // separators at the end of each row
-        if (is_too_long()) {
-            fault = "the event is longer than a request may be";
-        } else if (splitter->has_stray_text()) {
-            fault = "text after a closing quote; a quote within a field is written twice (\"\")";
-            make_array();
-        } else if (fields > header_fields) {
-            fault = std::to_string(splitter->size()) + " fields, and the header has " + std::to_string(header_fields);
-            make_array();
-        } else {
-            make_event();
-        }
+    std::string fault;
+    if (splitter->is_blank()) {
+        if (splitter->size() > 1) skip(Skip::empty);
+    } else if (!has_names) {
+        skip(Skip::title);
+    } else if (!is_first || !layout->has_header) {
+        fault = take_row(has_line_end);
     }
-    out.json = json;
-    out.fault = fault;
-    return sink.take(out);
+    if (!has_names) return {};
+    return sink.take({.number = row - layout->header_row, .line = splitter->line(), .json = json, .fault = fault});
 }
 
-// False: there is a member of that name already.
-bool CsvReader::State::name_member(std::size_t field, std::string_view header, std::unordered_set<std::string>& leaves,
-                                   std::unordered_set<std::string>& objects) {
-    const CsvColumn* const column = column_of(header, columns);
-    Member member{field, {}, column == nullptr ? ValueKind::open : kind_of(column->type)};
-    const auto add = [&](std::string_view name) { append_json_string(name, member.path.emplace_back()); };
-    if (column != nullptr && has_names_alone(*column)) {
-        for (const PathStep& step : column->path)
-            add(step.name);
-    } else {
-        add(header);
+// Makes `json`, unless the row is skipped. Returns CsvRow::fault.
+std::string CsvReader::State::take_row(bool has_line_end) {
+    if (is_too_long()) return "the event is longer than a request may be";
+    const auto bad = [this](std::string why) {
+        make_array();
+        return why;
+    };
+    if (splitter->has_stray_text())
+        return bad("text after a closing quote; a quote within a field is written twice (\"\")");
+    std::size_t fields = splitter->size();
+    while (fields > names.size() && splitter->field(fields - 1).text.empty())
+        --fields;  // separators at the end of each row
+    const auto widths = [this] {
+        return std::to_string(splitter->size()) + (splitter->size() == 1 ? " field" : " fields") +
+               (layout->has_header ? ", and the header has " : ", and there are columns for ") +
+               std::to_string(names.size());
+    };
+    if (fields > names.size()) return bad(widths());
+    const bool is_header = layout->has_header && repeats_header(*splitter, names);
+    if (is_header || is_total()) {
+        skip(is_header ? Skip::header : Skip::total);
+        return {};
     }
-    const std::string whole = joined(member.path, member.path.size());
-    if (leaves.contains(whole) || objects.contains(whole)) {
-        // "Order ID" beside "order_id" is a column of its own.
-        std::string own;
-        append_json_string(header, own);
-        if (leaves.contains(own) || objects.contains(own)) return false;
-        member = {field, {own}, ValueKind::open};
+    if (fields < named_fields) {
+        short_rows.add(splitter->line());
+        // Its last value may be a part of one, and a DEDUP KEY would then keep the whole row out for good.
+        if (!has_line_end && events > 0 && short_rows.rows == 1) return bad("the last row is cut off: " + widths());
     }
-    for (std::size_t steps = 1; steps < member.path.size(); ++steps) {
-        if (leaves.contains(joined(member.path, steps))) return false;
+    make_event();
+    if (json.empty()) skip(Skip::empty);
+    events += json.empty() ? 0 : 1;
+    return {};
+}
+
+// A company may be called Total, so the row has to hold only numbers, and one of them has to be the sum of its column.
+bool CsvReader::State::is_total() {
+    const std::optional<std::size_t> label = total_label_of(*splitter);
+    if (!label) return false;
+    bool has_number = false, has_sum = false;
+    for (Member& member : members) {
+        if (member.field == *label || member.field >= splitter->size()) continue;
+        const std::string_view text = splitter->field(member.field).text;
+        if (text.empty()) continue;
+        const auto number =
+            member.values.is_number() ? member.values.number_in(text, splitter->line(), table) : std::nullopt;
+        if (!number) return false;
+        has_number = true;
+        const double value = double_of(*number);
+        for (const double sum : {member.sum, member.subtotal})
+            has_sum = has_sum || (value != 0 && std::abs(value - sum) <= std::abs(value) * 1e-3);
     }
-    for (std::size_t steps = 1; steps < member.path.size(); ++steps)
-        objects.insert(joined(member.path, steps));
-    leaves.insert(joined(member.path, member.path.size()));
-    for (const std::string& name : member.path)
-        names_bytes += name.size() + 4;
-    members.push_back(std::move(member));
+    if (events == 0 || (has_number && !has_sum)) {
+        table.note("line " + std::to_string(splitter->line()) +
+                   " looks like a row of totals, but its numbers are not the sums of their columns; it is kept");
+        return false;
+    }
+    for (Member& member : members)
+        member.subtotal = 0;
     return true;
 }
 
-Status CsvReader::State::take_header() {
-    const std::string where = "line " + std::to_string(splitter->line()) + ": ";
+// At the header, or at the first row of a table that has none.
+Status CsvReader::State::take_names(std::string_view ahead, bool is_whole) {
     if (splitter->size() > CsvSplitter::fields_max)
-        return Error{Errc::corrupt,
-                     where + "the header has more than " + std::to_string(CsvSplitter::fields_max) + " columns"};
-    has_header = has_quoted_header = true;
-    header_fields = splitter->size();
+        return Error{Errc::corrupt, "line " + std::to_string(splitter->line()) + ": the header has more than " +
+                                        std::to_string(CsvSplitter::fields_max) + " columns"};
+    has_quoted_header = layout->has_header;
+    for (std::size_t i = 0; layout->has_header && i < splitter->size(); ++i) {
+        names.emplace_back(splitter->field(i).text);
+        has_quoted_header = has_quoted_header && splitter->field(i).is_quoted;
+    }
+    table.separator = layout->separator;
+    table.given_mark = options.decimal_mark.value_or('\0');
+    std::vector<FieldProfile> profiles = profiles_of(*splitter, ahead, is_whole, names, table.given_mark);
+    if (layout->has_header)
+        TRY(check_header(profiles));
+    else
+        make_up_names(std::min(profiles.size(), CsvSplitter::fields_max));
+    profiles.resize(names.size());
+    TRY(name_members(profiles));
+    settle_values();
+    has_names = true;
+    return {};
+}
+
+void CsvReader::State::make_up_names(std::size_t fields) {
+    for (const CsvColumn& column : columns)
+        if (!column.path.empty()) names.push_back(column.name);
+    if (!names.empty()) return;
+    while (names.size() < fields)
+        names.push_back("column" + std::to_string(names.size() + 1));
+}
+
+// A table without a header would lose its first row, and one with other names would be NULL in every column.
+Status CsvReader::State::check_header(const std::vector<FieldProfile>& profiles) const {
+    if (std::ranges::any_of(names, [&](const std::string& name) { return column_of(name, columns) != nullptr; }))
+        return {};
+    const std::string where = "line " + std::to_string(splitter->line()) + ": ";
+    std::vector<std::string> wanted;
+    for (const CsvColumn& column : columns)
+        if (!column.path.empty()) wanted.push_back(column.name);
+    // A column that reads the whole event keeps any member.
+    if (!wanted.empty() && wanted.size() == columns.size())
+        return Error{Errc::corrupt, where + "the header names no column of the stream (" + listed(wanted) +
+                                        "); correct the names, or " + without_header};
+    const std::optional<std::string> value = options.has_header ? std::nullopt : value_in_header(names, profiles);
+    if (!value) return {};
+    return Error{Errc::corrupt, where + "this looks like data, not like a header (" + listed({*value}) + "); " +
+                                    without_header + "; if this is the header, use --header or header=present"};
+}
+
+// False: there is a member of that name already.
+bool CsvReader::State::name_member(std::size_t field, const FieldProfile& profile,
+                                   std::unordered_set<std::string>& leaves, std::unordered_set<std::string>& objects) {
+    const std::string& header = names[field];
+    const CsvColumn* column = column_of(header, columns);
+    std::vector<std::string> path;
+    if (column != nullptr && has_names_alone(*column)) {
+        for (const PathStep& step : column->path)
+            append_json_string(step.name, path.emplace_back());
+    } else {
+        append_json_string(header, path.emplace_back());
+    }
+    const auto is_taken = [&] {
+        const std::string whole = joined(path, path.size());
+        return leaves.contains(whole) || objects.contains(whole);
+    };
+    if (is_taken()) {
+        // "Order ID" beside "order_id" is a column of its own.
+        column = nullptr;
+        path.clear();
+        append_json_string(header, path.emplace_back());
+        if (is_taken()) return false;
+    }
+    for (std::size_t steps = 1; steps < path.size(); ++steps) {
+        if (leaves.contains(joined(path, steps))) return false;
+    }
+    for (std::size_t steps = 1; steps < path.size(); ++steps)
+        objects.insert(joined(path, steps));
+    leaves.insert(joined(path, path.size()));
+    for (const std::string& name : path)
+        names_bytes += name.size() + 4;
+    named_fields = std::max(named_fields, field + 1);
+    const std::optional<ColumnType> type = column != nullptr ? std::optional(column->type) : std::nullopt;
+    members.push_back({field, std::move(path), CsvValues(listed({header}), type, profile)});
+    return true;
+}
+
+Status CsvReader::State::name_members(const std::vector<FieldProfile>& profiles) {
     std::vector<std::string> unnamed, repeated;
     std::unordered_set<std::string> leaves, objects;
     // What is a column's name to the letter comes before what only resembles it.
-    std::vector<std::size_t> order;
     for (const bool wants_exact : {true, false}) {
-        for (std::size_t i = 0; i < header_fields; ++i) {
-            const std::string_view name = splitter->field(i).text;
-            const bool is_exact = std::any_of(columns.begin(), columns.end(),
-                                              [&](const CsvColumn& column) { return column.name == name; });
-            if (is_exact == wants_exact) order.push_back(i);
+        for (std::size_t i = 0; i < names.size(); ++i) {
+            const bool is_exact = std::ranges::find(columns, names[i], &CsvColumn::name) != columns.end();
+            if (is_exact != wants_exact) continue;
+            if (names[i].empty())
+                unnamed.push_back(std::to_string(i + 1));
+            else if (!name_member(i, profiles[i], leaves, objects))
+                repeated.push_back(std::to_string(i + 1) + " (" + names[i] + ")");
         }
     }
-    for (const std::size_t i : order) {
-        const CsvSplitter::Field field = splitter->field(i);
-        has_quoted_header = has_quoted_header && field.is_quoted;
-        if (field.text.empty())
-            unnamed.push_back(std::to_string(i + 1));
-        else if (!name_member(i, field.text, leaves, objects))
-            repeated.push_back(std::to_string(i + 1) + " (" + std::string(field.text) + ")");
-    }
-    if (members.empty()) return Error{Errc::corrupt, where + "no column of the header has a name"};
+    if (members.empty())
+        return Error{Errc::corrupt,
+                     "line " + std::to_string(splitter->line()) + ": no column of the header has a name"};
     std::sort(members.begin(), members.end(), [](const Member& a, const Member& b) { return a.field < b.field; });
     group(members);
     const auto note = [&](const std::vector<std::string>& fields, const char* why) {
-        if (fields.empty()) return;
-        notes.push_back((fields.size() == 1 ? "column " : "columns ") + listed(fields) + why);
+        if (!fields.empty()) table.note((fields.size() == 1 ? "column " : "columns ") + listed(fields) + why);
     };
     note(unnamed, " of the table left out: no name in the header");
     note(repeated, " of the table left out: the name is repeated in the header");
@@ -308,27 +452,30 @@ Status CsvReader::State::take_header() {
     return {};
 }
 
-// A column that the header spells in another way would be NULL in every row, and a table without a header would lose
-// its first row.
+// A column that the header spells in another way would be NULL in every row.
 void CsvReader::State::note_unmatched() {
     std::vector<std::string> unknown, unnamed;
     std::unordered_set<const CsvColumn*> named;
     for (const Member& member : members) {
-        const std::string_view header = splitter->field(member.field).text;
-        named.insert(column_of(header, columns));
-        if (member.kind == ValueKind::open) unknown.emplace_back(header);
+        named.insert(column_of(names[member.field], columns));
+        if (!member.values.is_declared()) unknown.push_back(names[member.field]);
     }
     for (const CsvColumn& column : columns)
         if (!named.contains(&column) && !column.path.empty()) unnamed.push_back(column.name);
-    if (unknown.size() == members.size() && !unnamed.empty()) {
-        notes.push_back("the header names no column of the stream (" + listed(unnamed) + ")");
-    } else if (!unknown.empty() && !unnamed.empty()) {
-        notes.push_back("the header lacks the stream's " + listed(unnamed) + ", and the stream has no column for " +
-                        listed(unknown));
-    } else if (!unknown.empty() && is_plain_number(splitter->field(members.front().field).text)) {
-        notes.push_back("line " + std::to_string(splitter->line()) +
-                        " is used as the header, but starts with a number; if it is data, add a header row");
-    }
+    if (!unknown.empty() && !unnamed.empty())
+        table.note("the header lacks the stream's " + listed(unnamed) + ", and the stream has no column for " +
+                   listed(unknown));
+}
+
+void CsvReader::State::settle_values() {
+    const auto shows = [this](char mark) {
+        return std::ranges::any_of(members,
+                                   [mark](const Member& member) { return member.values.shown_mark() == mark; });
+    };
+    if (shows('.') != shows(',')) table.shown_mark = shows('.') ? '.' : ',';
+    layout->decimal_mark = options.decimal_mark.value_or(table.shown_mark);
+    for (Member& member : members)
+        member.values.settle(table);
 }
 
 bool CsvReader::State::is_too_long() const {
@@ -340,54 +487,21 @@ bool CsvReader::State::is_too_long() const {
     return bytes > event_bytes_max;
 }
 
-std::optional<std::string> CsvReader::State::number_in(const Member& member, std::string_view text) {
-    const bool is_number = member.kind == ValueKind::number;
-    // Between commas, a point is a decimal point.
-    const bool is_plain = layout->separator == ',' && text.find(',') == std::string_view::npos;
-    if (layout->number_mark == 0 && !has_noted_mark && !is_plain && has_unclear_mark(text)) {
-        has_noted_mark = true;
-        notes.push_back(
-            "line " + std::to_string(splitter->line()) + ": " + std::string(text) +
-            " is ambiguous, and the first rows do not show the decimal mark. Such a value is read as a "
-            "decimal fraction if it has a point, and as text if it has a comma; weir produce --decimal sets the mark");
-    }
-    if (!is_number) return number_of(text, layout->decimal_mark, false);
-    auto number = column_number_of(text, layout->number_mark);
-    // A detected mark settles only what is ambiguous: it may come from another column, such as one of versions.
-    if (!number && !options.decimal_mark && layout->number_mark != 0) number = column_number_of(text, 0);
-    return number;
-}
-
 // False: the field is absent, and nothing was appended.
-bool CsvReader::State::append_value(const Member& member, const CsvSplitter::Field& field) {
-    std::string_view text = field.text;
-    const bool may_be_empty = member.kind == ValueKind::text || member.kind == ValueKind::open;
-    if (text.empty() && (!field.is_quoted || has_quoted_header || !may_be_empty)) return false;
-    if (member.kind == ValueKind::text) {
-        append_json_string(text, json);
-        return true;
-    }
-    if (member.kind == ValueKind::json && (text[0] == '{' || text[0] == '[') && is_json(text)) {
-        const std::size_t begin = json.size();
-        json += text;
-        std::replace(json.begin() + static_cast<std::ptrdiff_t>(begin), json.end(), '\n', ' ');
-        return true;
-    }
-    const bool is_typed = member.kind == ValueKind::number || member.kind == ValueKind::other;
-    if (is_typed && std::ranges::find(missing_words, text) != missing_words.end()) return false;
-    if (text == "true" || text == "false") {
-        json += text;
-    } else if (const auto number = number_in(member, text)) {
-        json += *number;
-    } else {
-        append_json_string(text, json);
-    }
+bool CsvReader::State::append_value(Member& member) {
+    const CsvSplitter::Field field = splitter->field(member.field);
+    if (field.text.empty() && (!field.is_quoted || has_quoted_header)) return false;
+    const std::size_t begin = json.size();
+    if (!member.values.append(field.text, splitter->line(), table, json)) return false;
+    const double value = member.values.is_number() ? double_of(std::string_view(json).substr(begin)) : 0;
+    member.sum += value;
+    member.subtotal += value;
     return true;
 }
 
 void CsvReader::State::make_event() {
     const std::vector<std::string>* last = nullptr;
-    for (const Member& member : members) {
+    for (Member& member : members) {
         if (member.field >= splitter->size()) continue;
         const std::size_t before = json.size();
         // Objects of the member before this one stay open as far as both are in them.
@@ -404,7 +518,7 @@ void CsvReader::State::make_event() {
             json += member.path[i];
             json += ':';
         }
-        if (append_value(member, splitter->field(member.field)))
+        if (append_value(member))
             last = &member.path;
         else
             json.resize(before);

@@ -2,16 +2,10 @@
 //
 // The header names the members. A header that is a column of the stream goes where that column reads it, and its values
 // are written for the column's type; failing an exact match, letter case, spaces and underscores do not count. Columns
-// without a name, and those whose name was there before, are left out (notes()).
+// without a name, and those whose name was there before, are left out (notes()). detail/csv_values.h says what
+// becomes of a value.
 //
-//   empty                   absent; "" in quotes is empty text, unless the whole header is in quotes or the column is
-//                           no text
-//   12, -0.5, true, false   a number, a boolean; in a TEXT column text
-//   0042, 5E10, all else    text, as it stands
-//   1234,5                  1234.5, where the table has decimal commas
-//   1.234,50  12 500        for INTEGER and REAL columns without the marks between thousands, where it is clear which
-//                           mark is which; for these columns also +2, .5 and 1,5E-05
-//   NULL, \N                absent, in an INTEGER, REAL, BOOLEAN or TIMESTAMP column
+// Title rows, rows without a value, a repeated header and rows of totals are no events; they are counted (counts()).
 //
 // Owner of a reader: one thread.
 #pragma once
@@ -29,17 +23,24 @@
 
 namespace weir::record {
 
+// What is not given is detected.
 struct CsvOptions {
-    std::optional<char> separator;           // nullopt: told by the rows: , ; | or a tab
-    std::optional<char> decimal_mark;        // '.' or ','
-    std::optional<std::int32_t> title_rows;  // above the header
-    bool detects_all = false;                // also the decimal mark and title rows, where they are not given
+    std::optional<char> separator{};           // detected: , ; | or a tab
+    std::optional<char> decimal_mark{};        // '.' or ',', of all columns
+    std::optional<std::int32_t> title_rows{};  // above the header
+    // False: the fields are the stream's columns in their order, or column1, column2 ... where it has none.
+    // nullopt: there has to be a header, and a first row that looks like data is an error.
+    std::optional<bool> has_header{};
+
+    // By the names of weir produce's flags and of the parameters of text/csv: separator, decimal, title-rows, header.
+    // Other names are ignored. Errors: invalid_argument, which begins with the name.
+    Status set(std::string_view name, std::string_view value);
 };
 
 struct CsvLayout {
     char separator = ',';
-    char decimal_mark = 0;  // 0: no number shows it; then it is a point
-    char number_mark = 0;   // the same for INTEGER and REAL columns, for which it is detected in any case
+    char decimal_mark = 0;   // 0: no column shows one, or they differ
+    bool has_header = true;  // false: the two below are of the first row
     bool has_cr_ends = false;
     std::int32_t header_row = 0;  // how many rows are above it, blank ones included
     std::int64_t header_line = 1;
@@ -56,10 +57,17 @@ using CsvColumns = std::vector<CsvColumn>;
 CsvColumns csv_columns(const Schema& schema);
 
 struct CsvRow {
-    std::int64_t number = 0;  // of the row, where the header is row 0; blank rows count
+    std::int64_t number = 0;  // of the row, where the header, or else the first row, is 0; blank rows count
     std::int64_t line = 1;    // of the text, in which it begins
-    std::string_view json;    // the event; empty: a blank row
+    std::string_view json;    // the event; empty: a row that is skipped
     std::string_view fault;  // why the row is no event; then `json` is an array of its fields, or empty if that is long
+};
+
+// Rows of one kind that the sender should know of.
+struct CsvCount {
+    std::string_view code;  // skipped_rows, short_rows
+    std::int64_t rows = 0;
+    std::string message;
 };
 
 class CsvSink {
@@ -75,8 +83,9 @@ class CsvReader {
     CsvReader(CsvReader&&) noexcept;
     CsvReader& operator=(CsvReader&&) = delete;
 
-    // UTF-8 without a byte order mark. Rows come once the first 64 KiB are there, which tell the layout. Errors:
-    // corrupt, naming the line, where what follows cannot be read either; those of the sink.
+    // UTF-8 without a byte order mark. Rows come once the first `sample_bytes` are there, which tell the layout and
+    // the types. Errors: corrupt, naming the line, where what follows cannot be read either, or before the first row if
+    // the header is missing or names no column of the stream; those of the sink.
     Status feed(std::string_view text);
     // Nothing more comes for a while: the layout follows from what is there.
     Status settle();
@@ -87,7 +96,9 @@ class CsvReader {
     std::optional<CsvLayout> layout() const;
     // What is left out or may be misread, for people: a sentence each. Later ones are appended.
     const std::vector<std::string>& notes() const;
+    std::vector<CsvCount> counts() const;  // so far; only kinds that occurred
 
+    static constexpr std::size_t sample_bytes = std::size_t{1} << 20;
     static constexpr std::size_t event_bytes_max = std::size_t{60} << 20;  // as JSON
 
   private:

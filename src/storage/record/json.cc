@@ -15,6 +15,7 @@
 #include "record/detail/json_value.h"
 #include "record/identity.h"
 #include "record/time.h"
+#include "record/time_rule.h"
 
 #include <simdjson.h>
 
@@ -190,6 +191,23 @@ std::size_t key_text_bytes(const Schema& schema, const ColumnBatch& batch, std::
     return bytes;
 }
 
+// The end of the object, array or string at `at`, by its brackets and quotes alone. Null: it has none.
+const char* end_of_element(const char* at, const char* end) {
+    std::size_t depth = 0;
+    for (bool is_text = false; at < end; ++at) {
+        if (*at == '"')
+            is_text = !is_text;
+        else if (is_text)
+            at += *at == '\\' && at + 1 < end ? 1 : 0;
+        else if (*at == '{' || *at == '[')
+            ++depth;
+        else if (*at == '}' || *at == ']')
+            --depth;
+        if (!is_text && depth == 0) return at + 1;
+    }
+    return nullptr;
+}
+
 }  // namespace
 
 std::string_view reject_name(Reject reason) {
@@ -347,7 +365,7 @@ struct JsonDecoder::State {
     void prepare(const Schema& schema);
     void decode_lines();
     void decode_json();
-    void decode_array(const char* at, const char* end);
+    void decode_array(const char* at, const char* end, bool utf8_checked);
     void take_line(const char* begin, const char* end, std::uint32_t index, bool utf8_checked);
     void take_event(const char* begin, const char* end, std::uint32_t index);
     bool take_time(const char* begin, const char* end, std::uint32_t index, std::int64_t& time_ms);
@@ -370,7 +388,8 @@ struct JsonDecoder::State {
     detail::Plan plan;
     detail::Scanner scanner;
     bool planned = false;
-    std::size_t rows_made = 0;  // the length of the vectors, at least columns.rows
+    ReaderVersion plan_reader = reader_version;  // the latest that the schema's time zones allow
+    std::size_t rows_made = 0;                   // the length of the vectors, at least columns.rows
     std::string scratch;
     std::string key_bytes;  // the typed key, the text of a key
     std::string key_part;
@@ -392,12 +411,13 @@ JsonDecoder::JsonDecoder(void (*pause)()) : state_(std::make_unique<State>()) {
 JsonDecoder::~JsonDecoder() = default;
 
 void JsonDecoder::decode(const Schema& schema, BodyShape shape, std::string_view body, std::int64_t now_ms,
-                         const FingerprintKey& hash_key, ColumnCheck* check, DecodedEvents& out) {
+                         const FingerprintKey& hash_key, ColumnCheck* check, DecodedEvents& out, ReaderVersion newest) {
     CHECK(body.size() <= limits::entry_bytes_max);
     State& s = *state_;
     s.prepare(schema);
     s.call = {&schema, body, now_ms, hash_key, shape == BodyShape::cloudevents, &out};
     out.reset(schema);
+    out.reader = std::min(newest, s.plan_reader);
     s.rows_made = 0;
     switch (shape) {
         case BodyShape::json:
@@ -418,6 +438,7 @@ void JsonDecoder::decode(const Schema& schema, BodyShape shape, std::string_view
 void JsonDecoder::refuse(const Schema& schema, std::string_view body, Reject reason, std::string message,
                          DecodedEvents& out) {
     out.reset(schema);
+    out.reader = ReaderVersion::second;  // nothing was read, and any format takes this one
     message.resize(cut_utf8(message, limits::dead_letter_message_bytes_max).size());
     out.rejected.push_back(Rejection{0, reason, -1, std::move(message), Slice{0, size32(body.size())}});
     out.lines = 1;
@@ -428,6 +449,9 @@ void JsonDecoder::State::prepare(const Schema& schema) {
     plan.build(schema, {});
     scanner.use(plan);
     planned = true;
+    plan_reader = reader_version;
+    for (const Column& column : schema.columns)
+        if (column.time_rule != nullptr) plan_reader = std::min(plan_reader, column.time_rule->reader());
 }
 
 void JsonDecoder::State::decode_lines() {
@@ -500,15 +524,10 @@ void JsonDecoder::State::decode_json() {
                 rejection.raw = Slice{0, size32(call.body.size())};
         return;
     }
-    decode_array(at, end);
-    if (utf8_checked || call.out->too_many) return;
-    // Malformed, unless something too deep comes earlier. decode_array has then left that as the only rejection.
-    const char* const bad = at + detail::first_bad_utf8({at, static_cast<std::size_t>(end - at)});
-    if (scanner.fault() == Fault::too_deep && scanner.fault_at() < bad) return;
-    reject_body(Reject::malformed_json, detail::fault_message(Fault::bad_utf8, call.body, bad));
+    decode_array(at, end, utf8_checked);
 }
 
-void JsonDecoder::State::decode_array(const char* at, const char* end) {
+void JsonDecoder::State::decode_array(const char* at, const char* end, bool utf8_checked) {
     const auto broken = [this](Fault fault, const char* where) {
         reject_body(fault == Fault::too_deep ? Reject::too_deep : Reject::malformed_json,
                     detail::fault_message(fault, call.body, where));
@@ -519,12 +538,18 @@ void JsonDecoder::State::decode_array(const char* at, const char* end) {
         at = detail::skip_space(at, end);
         if (is_full()) return;
         const char* behind = scanner.walk<false>(at, end);
-        if (behind == nullptr) return broken(scanner.fault(), scanner.fault_at());
+        const bool is_sound = behind != nullptr;
+        if (!is_sound) {
+            // These two are valid JSON, so the elements around this one can be trusted.
+            const Fault fault = scanner.fault();
+            if (fault == Fault::lone_surrogate || fault == Fault::too_deep) behind = end_of_element(at, end);
+            if (behind == nullptr) return broken(fault, scanner.fault_at());
+        }
         const std::size_t size = static_cast<std::size_t>(behind - at);
-        if (size > limits::event_bytes_max)
-            reject(at, behind, index, Reject::too_large, -1, detail::too_large_message(size));
-        else
+        if (is_sound && size <= limits::event_bytes_max && (utf8_checked || is_utf8({at, size})))
             take_event(at, behind, index);
+        else
+            take_line(at, behind, index, utf8_checked);  // which finds the reason
         at = detail::skip_space(behind, end);
         if (at == end || (*at != ',' && *at != ']')) return broken(Fault::comma_or_bracket_expected, at);
         more = *at == ',';
@@ -598,7 +623,7 @@ bool JsonDecoder::State::take_time(const char* begin, const char* end, std::uint
     const Column& column = schema.columns[static_cast<std::size_t>(schema.event_time)];
     const Token& t = scanner.token(plan.event_time_node());
     std::int64_t ms = 0;
-    const Read read = detail::read_time(column.time_rule.get(), t, scratch, ms);
+    const Read read = detail::read_time(column.time_rule.get(), t, call.out->reader, scratch, ms);
     if (read != Read::value) {
         if (schema.lenient) {
             if (read != Read::null) time_ms = event_time_unreadable;
@@ -637,7 +662,8 @@ bool JsonDecoder::State::take_columns(const char* begin, const char* end, std::u
             const Token& t = scanner.token(planned_column.node);
             Cell cell;
             Read read = time_ms == event_time_is_append_time ? Read::null : Read::wrong_type;
-            if (!is_event_time) read = detail::read_value(planned_column, t, batch.bytes, scratch, cell);
+            if (!is_event_time)
+                read = detail::read_value(planned_column, t, call.out->reader, batch.bytes, scratch, cell);
             if (read == Read::value) {
                 put_value(batch.columns[c], is_sliced(planned_column.type), row, cell);
                 continue;
@@ -813,7 +839,8 @@ void JsonDecoder::State::take_stored(const Schema& schema, const StoredEvent& ev
             column.number.push_back(0);
         if (put_shared(out, c, planned_column, row)) continue;
         Cell cell;
-        Read read = read_value(planned_column, stored_scanner.token(planned_column.node), out.bytes, scratch, cell);
+        Read read = read_value(planned_column, stored_scanner.token(planned_column.node), event.reader, out.bytes,
+                               scratch, cell);
         // A time that the door found too far ahead counts as none.
         if (schema.lenient && static_cast<int>(c) == schema.event_time && read == Read::value &&
             cell.number != event.time_ms)

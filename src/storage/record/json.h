@@ -9,7 +9,7 @@
 //   TEXT       a string; the token of a number or boolean as sent
 //   INTEGER    a number without a fraction that is in int64: 200, 7001.0, "200"; not "0200" or "5E10"
 //   REAL       a number that is finite as a double, also as text
-//   BOOLEAN    true, false, 1 or 0, also as text and in any letter case
+//   BOOLEAN    true, false, t, f, 1 or 0, also as text and in any letter case
 //   TIMESTAMP  a time in any way that has one meaning, numbers by their size (parse_time(), detail/time_forms.h)
 //   JSON       anything, the token as sent
 //   BLOB       a string in standard base64 with padding
@@ -80,6 +80,7 @@ struct DecodedEvents {
     bool too_many = false;
     // The CHECKs would take too long on this thread (ColumnCheck): nothing is decided, decode again elsewhere.
     bool unchecked = false;
+    ReaderVersion reader = ReaderVersion::second;  // by which they were read; their batch has to name it
     void reset(const Schema& schema);
     // For events whose columns nobody will read: of `columns`, event times and what `key` points to are left.
     void drop_columns();
@@ -135,11 +136,14 @@ class JsonDecoder {
     // it resets first. `now_ms` is the server's clock, for future_event_time. `check` may be null (no CHECK in the
     // schema). `hash_key` keys the fingerprints. Never fails: what is wrong with an event is a Rejection. `json`: an
     // object is one event, an array a batch (`index` is the element's); a body that is not JSON as a whole is one
-    // rejection with the whole body. `ndjson`: cut at LF first; blank lines, a CR before the LF and a byte order mark
+    // rejection with the whole body, but broken text or too much depth rejects only its element.
+    // `ndjson`: cut at LF first; blank lines, a CR before the LF and a byte order mark
     // in front are skipped, blank lines counted in `index`.
+    // `newest`: the latest reader version that may be stored.
     // Cost: about 260 ns for an event of 260 bytes and 8 columns; a request costs 150 ns beside its events.
     void decode(const Schema& schema, BodyShape shape, std::string_view body, std::int64_t now_ms,
-                const FingerprintKey& hash_key, ColumnCheck* check, DecodedEvents& out);
+                const FingerprintKey& hash_key, ColumnCheck* check, DecodedEvents& out,
+                ReaderVersion newest = reader_version);
 
     // A body that never becomes an event: one rejection of all of it. `message` is cut to its limit.
     static void refuse(const Schema& schema, std::string_view body, Reject reason, std::string message,

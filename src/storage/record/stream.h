@@ -10,6 +10,9 @@
 
 namespace weir::record {
 
+// RETAIN FOREVER: longer than any duration that SQL takes, and small enough to subtract from a time.
+constexpr std::int64_t retain_forever_ms = std::int64_t{1} << 60;
+
 struct Stream {
     ObjectId id;
     std::string name;

@@ -1,8 +1,8 @@
-// Text in other encodings, as UTF-8: UTF-16 and Windows-1252 from Windows, Mac Roman from old Macs.
+// Text in other encodings, as UTF-8: UTF-16, and the code pages of Windows, DOS, ISO 8859, old Macs and East Asia.
 //
-// What no encoding is named for is told by its bytes. ASCII is the same in all but UTF-16, so it passes at once; from
-// the first other byte on, up to 64 KiB are looked at. Bytes that are valid in no encoding stay as they are: whoever
-// reads the text refuses them.
+// Without a name, the bytes tell UTF-8, UTF-16, and the languages of western Europe in Windows-1252 or Mac Roman. Any
+// other guess would be doubtful, so it is an error. ASCII is the same in all but UTF-16, so it passes at once; from the
+// first other byte on, up to 64 KiB are looked at. UTF-8 is not validated here: whoever reads the text does that.
 //
 // Owner of a decoder: one thread.
 #pragma once
@@ -16,11 +16,14 @@
 
 namespace weir::record {
 
+// The values after these are the other code pages (detail/code_page.h).
 enum class TextEncoding : std::uint8_t { utf8, utf16_le, utf16_be, windows_1252, mac_roman };
 
 // By the names that charset parameters and people use, in any letter case. nullopt: not one that is read here.
 std::optional<TextEncoding> parse_text_encoding(std::string_view name);
-inline constexpr std::string_view text_encodings_read = "utf-8, utf-16, windows-1252 (latin1) and macintosh";
+inline constexpr std::string_view text_encodings_read =
+    "utf-8, utf-16, windows-1250 to windows-1258, windows-874, iso-8859-1 to iso-8859-16, cp437, cp850, cp852, cp858, "
+    "cp866, koi8-r, koi8-u, macintosh, mac-cyrillic, gbk, gb18030, big5, shift_jis, euc-jp or euc-kr";
 std::string_view encoding_name(TextEncoding encoding);  // "Windows-1252"
 
 // By a byte order mark in front, which says UTF-8 or UTF-16; nullopt: there is none.
@@ -28,10 +31,14 @@ std::optional<TextEncoding> marked_encoding(std::string_view text);
 
 class TextDecoder {
   public:
-    explicit TextDecoder(std::optional<TextEncoding> encoding = std::nullopt) : encoding_(encoding) {}
+    // A few bytes that fit no encoding, or binary data, may be a damaged line in a log. If they `pass`, the text counts
+    // as UTF-8, and only such lines are rejected later.
+    enum class StrayBytes : std::uint8_t { pass, stop };
+    explicit TextDecoder(std::optional<TextEncoding> encoding = std::nullopt, StrayBytes stray = StrayBytes::pass)
+        : encoding_(encoding), stray_(stray) {}
 
     // Appends what `bytes` say to `text`, without a byte order mark. A part of a character waits for the next call, and
-    // so does what is still to be looked at. Errors: corrupt (no valid UTF-16).
+    // so does what is still to be looked at. Errors: corrupt (not valid in its encoding, or the encoding is not clear).
     Status decode(std::string_view bytes, std::string& text);
     // Nothing more comes for a while: decides by what is there.
     Status settle(std::string& text);
@@ -45,11 +52,14 @@ class TextDecoder {
     enum class More : std::uint8_t { soon, later, never };
     Status step(More more, std::string& text);
     Status take_utf16(std::string& text);
-    void begin();
-    bool find_encoding(More more, std::string& text);
+    Status take_code_page(std::string& text);
+    Status begin();
+    Result<bool> find_encoding(More more, std::string& text);
 
     std::optional<TextEncoding> encoding_;
+    StrayBytes stray_;
     bool has_begun_ = false;  // the first bytes were looked at
+    std::string before_;      // the last ASCII before pending_, while the encoding is unknown
     std::string pending_;     // not decoded yet
 };
 

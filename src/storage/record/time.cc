@@ -3,6 +3,7 @@
 
 #include "record/detail/civil.h"
 #include "record/detail/time_forms.h"
+#include "record/stream.h"
 
 namespace weir::record {
 namespace {
@@ -159,6 +160,7 @@ std::optional<std::int64_t> parse_duration_ms(std::string_view text) {
 
 std::string format_duration(std::int64_t ms) {
     if (ms == 0) return "0s";
+    if (ms == retain_forever_ms) return "FOREVER";
     for (const Unit& unit : units)
         if (unit.name != "w" && ms % unit.ms == 0) return std::to_string(ms / unit.ms) + std::string(unit.name);
     return std::to_string(ms) + "ms";

@@ -8,6 +8,9 @@
 #include "record/time.h"
 
 #include <algorithm>
+#include <charconv>
+#include <cmath>
+#include <utility>
 
 namespace weir::record {
 namespace {
@@ -48,7 +51,8 @@ Result<std::string> expanded(std::string_view format) {
     const auto has = [&out](std::string_view letter) { return out.find(letter) != std::string::npos; };
     const bool has_year = has("%Y") || has("%y");
     const bool has_day = has("%j") || (has("%d") && (has("%m") || has("%b")));
-    if (!has("%s") && !(has_year && has_day)) return bad("FORMAT needs a year, a month and a day, or %s");
+    if (!has("%s") && !(has_year && has_day))
+        return bad("FORMAT needs a year, a month and a day, or %s; 'excel' reads date serials");
     if (has("%I") != has("%p")) return bad("FORMAT needs both %I and %p for hours up to 12, or %H");
     return out;
 }
@@ -56,11 +60,17 @@ Result<std::string> expanded(std::string_view format) {
 // One text by the steps of a format.
 class Reader {
   public:
-    Reader(std::string_view steps, std::string_view text) : steps_(steps), rest_(text) {}
+    // `is_strict`: by the rules after ReaderVersion::second.
+    Reader(std::string_view steps, std::string_view text, bool is_strict)
+        : steps_(steps), rest_(text), text_(text), is_strict_(is_strict) {}
+
+    // What %Z read, if that has to give the offset.
+    std::string_view abbreviation() const { return abbreviation_; }
 
     std::optional<detail::LocalTime> read(bool has_zone) {
         for (std::size_t i = 0; i < steps_.size(); ++i) {
             if (steps_[i] == ' ') {
+                if (is_strict_ && is_within_digits()) return std::nullopt;
                 skip_blanks();
             } else if (steps_[i] != '%' || steps_[++i] == '%') {
                 if (!rest_.starts_with(steps_[i])) return std::nullopt;
@@ -90,9 +100,16 @@ class Reader {
   private:
     void skip_blanks() { rest_.remove_prefix(std::min(rest_.find_first_not_of(' '), rest_.size())); }
 
+    bool is_within_digits() const {
+        const std::size_t at = text_.size() - rest_.size();
+        return at > 0 && !rest_.empty() && detail::is_digit(text_[at - 1]) && detail::is_digit(rest_[0]);
+    }
+
     bool number(std::size_t digits_max, int& out) {
         skip_blanks();
         const std::size_t count = std::min(detail::digits_at(rest_), digits_max);
+        // 26 is no %Y, and 2026111 may be in January or in November.
+        if (is_strict_ && count < digits_max && (digits_max == 4 || is_within_digits())) return false;
         out = detail::value_of_digits(rest_.substr(0, count));
         rest_.remove_prefix(count);
         return count > 0;
@@ -162,6 +179,13 @@ class Reader {
 
     // Without a ZONE nobody knows what CET means.
     bool zone_name(bool has_zone) {
+        if (is_strict_) {
+            const bool has_offset = offset_ms_.has_value();  // of %z, which has taken the name too
+            if (!has_offset && (rest_.empty() || detail::take_offset(rest_, offset_ms_))) return offset_ms_.has_value();
+            const std::string_view name = word();
+            if (!has_offset) abbreviation_ = name;
+            return has_offset || !name.empty();
+        }
         const std::string_view name = word();
         const bool is_utc = compare_names(name, "UTC") == 0 || compare_names(name, "GMT") == 0 || name == "Z";
         if (is_utc) offset_ms_ = 0;
@@ -169,7 +193,7 @@ class Reader {
     }
 
     bool epoch() {
-        constexpr std::size_t digits_max = 15;
+        const std::size_t digits_max = is_strict_ ? 11 : 15;  // more are milliseconds
         const bool is_negative = rest_.starts_with('-');
         if (is_negative) rest_.remove_prefix(1);
         const std::size_t count = detail::digits_at(rest_);
@@ -182,48 +206,115 @@ class Reader {
         return true;
     }
 
-    std::string_view steps_, rest_;
+    std::string_view steps_, rest_, text_, abbreviation_;
+    bool is_strict_;
     int year_ = 0, month_ = 0, day_ = 0, day_of_year_ = 0, hour_ = 0, minute_ = 0, second_ = 0;
     char half_ = '\0';  // A or P
     std::int64_t fraction_ms_ = 0;
     std::optional<std::int64_t> offset_ms_, epoch_s_;
 };
 
+// Spreadsheets count 29 February 1900, which never was, so only serials after it are days since 30 December 1899.
+constexpr std::int64_t serial_1900_days = detail::days_since_epoch(1899, 12, 30);
+constexpr std::int64_t serial_1904_days = detail::days_since_epoch(1904, 1, 1);
+
+std::optional<detail::LocalTime> read_serial(std::string_view text, std::int64_t epoch_days) {
+    std::string number(text);
+    std::ranges::replace(number, ',', '.');
+    double days = 0;
+    if (!detail::Decimal::parse(number)) return std::nullopt;
+    std::from_chars(number.data(), number.data() + number.size(), days);
+    const double least = epoch_days == serial_1900_days ? 61 : 1;
+    const auto end = static_cast<double>(detail::days_since_epoch(10'000, 1, 1) - epoch_days);
+    if (days < least || days >= end) return std::nullopt;
+    return detail::LocalTime{epoch_days * detail::day_ms + std::llround(days * detail::day_ms), std::nullopt};
+}
+
 }  // namespace
 
-Result<std::shared_ptr<const TimeRule>> TimeRule::make(std::string format, const std::string& zone, std::string table) {
+Result<std::shared_ptr<const TimeRule>> TimeRule::make(std::string format, const std::string& zone, std::string table,
+                                                       const std::string& first_table) {
     auto rule = std::make_shared<TimeRule>();
-    if (!format.empty()) rule->steps_ = TRY(expanded(format));
+    if (compare_names(format, "excel") == 0) rule->serial_epoch_days_ = serial_1900_days;
+    if (compare_names(format, "excel1904") == 0) rule->serial_epoch_days_ = serial_1904_days;
+    if (!format.empty() && !rule->is_date_serial()) rule->steps_ = TRY(expanded(format));
     rule->format_ = std::move(format);
-    if (!zone.empty()) {
-        rule->table_ = table.empty() ? std::string(Zone::newest_table()) : std::move(table);
-        if (!Zone::has_table(rule->table_))
-            return bad("this version of Weirhouse has no table " + rule->table_ + " of time zones; its newest is " +
-                       std::string(Zone::newest_table()));
-        rule->zone_ = Zone::find(rule->table_, zone);
-        if (rule->zone_ == nullptr)
+    if (zone.empty()) return std::shared_ptr<const TimeRule>(std::move(rule));
+    rule->names_table_ = !table.empty();
+    rule->table_ = table.empty() ? std::string(newest_table()) : std::move(table);
+    rule->first_table_ = first_table.empty() ? rule->table_ : first_table;
+    for (const std::string& version : {rule->first_table_, rule->table_}) {
+        if (!Zone::has_table(version))
+            return bad("this version of Weirhouse has no table " + version + " of time zones; its newest is " +
+                       std::string(newest_table()));
+    }
+    if (rule->table_ < rule->first_table_)
+        return bad("the table " + rule->table_ + " of time zones is older than " + rule->first_table_);
+    for (const std::string_view version : Zone::tables_between(rule->first_table_, rule->table_)) {
+        if (rule->zones_.emplace_back(Zone::find(version, zone)) == nullptr)
             return bad("there is no time zone '" + zone +
                        "': write its name in the IANA database, such as 'Europe/Berlin'");
-        rule->zone_name_ = rule->zone_->name();
     }
+    rule->zone_name_ = rule->zones_.back()->name();
+    if (rule->steps_.find("%Z") != std::string::npos)
+        rule->abbreviations_ = Zone::find(Zone::table_of_abbreviations, zone);
     return std::shared_ptr<const TimeRule>(std::move(rule));
 }
 
-bool TimeRule::operator==(const TimeRule& other) const {
-    return format_ == other.format_ && zone_name_ == other.zone_name_ && table_ == other.table_;
+std::string_view TimeRule::newest_table() {
+    return Zone::newest_table();
 }
 
-std::optional<std::int64_t> TimeRule::read(std::string_view text) const {
+bool TimeRule::continues(const TimeRule& earlier) const {
+    return format_ == earlier.format_ && zone_name_ == earlier.zone_name_ && first_table_ == earlier.first_table_ &&
+           table_ >= earlier.table_;
+}
+
+std::string TimeRule::format_fault() const {
+    std::string letters;
+    for (std::size_t i = 0; i < steps_.size(); ++i)
+        if (steps_[i] == '%') letters += steps_[++i];
+    const auto count = [&letters](std::string_view some) {
+        return std::ranges::count_if(letters, [some](char c) { return some.find(c) != std::string_view::npos; });
+    };
+    const std::string hint = ": %m is the month, %M the minute, %S the second, and %s the seconds since 1970";
+    using Part = std::pair<std::string_view, const char*>;
+    for (const auto& [some, part] : {Part{"Yy", "year"}, Part{"mbj", "month"}, Part{"dj", "day"}, Part{"HI", "hour"},
+                                     Part{"M", "minute"}, Part{"S", "second"}, Part{"f", "fraction"}, Part{"s", "time"},
+                                     Part{"p", "half of the day"}, Part{"z", "offset"}}) {
+        if (count(some) > 1) return "FORMAT has the " + std::string(part) + " twice" + hint;
+    }
+    if (count("s") > 0 && count("YymbjdHIMS") > 0) return "FORMAT has %s beside other parts of a time" + hint;
+    if (count("S") > count("M") || count("M") > count("HI"))
+        return "FORMAT has seconds without minutes, or minutes without hours" + hint;
+    return {};
+}
+
+ReaderVersion TimeRule::reader() const {
+    return table_ == format_2_table ? ReaderVersion::third_with_zones_2025b : reader_version;
+}
+
+std::optional<std::int64_t> TimeRule::read(std::string_view text, ReaderVersion reader) const {
+    const bool is_strict = reader > ReaderVersion::second;
     std::optional<detail::LocalTime> time;
-    if (!steps_.empty()) {
-        time = Reader(steps_, text).read(zone_ != nullptr);
+    if (is_date_serial()) {
+        time = read_serial(text, serial_epoch_days_);
+    } else if (!steps_.empty()) {
+        Reader steps(steps_, text, is_strict);
+        time = steps.read(!zones_.empty());
+        if (time && !time->offset_ms && !steps.abbreviation().empty()) {
+            if (abbreviations_ != nullptr)
+                time->offset_ms = abbreviations_->offset_ms_of(steps.abbreviation(), time->ms);
+            if (!time->offset_ms) return std::nullopt;
+        }
     } else {
+        if (is_strict && detail::spells_time(text)) return std::nullopt;
         if (const std::optional<std::int64_t> ms = detail::read_time_number(text)) return ms;
         time = detail::read_time_form(text);
     }
     if (!time) return std::nullopt;
-    if (time->offset_ms || zone_ == nullptr) return time->ms - time->offset_ms.value_or(0);
-    return zone_->to_utc(time->ms);
+    if (time->offset_ms || zones_.empty()) return time->ms - time->offset_ms.value_or(0);
+    return (reader < ReaderVersion::third ? zones_.front() : zones_.back())->to_utc(time->ms);
 }
 
 }  // namespace weir::record

@@ -45,7 +45,7 @@ TEST_CASE("a table is read as it was written, and that is told in a line") {
     CHECK(read_as(csv, "Preise;;\nid;n;\nM\xFCller;1,5;\nx;1;2;3\n") ==
           "3: {\"id\":\"M\u00FCller\",\"n\":1.5}\n- 1 bad_csv, line 4: 4 fields, and the header has 3; not sent\n"
           "# Windows-1252, fields separated by ';', decimal comma, header in line 2\n"
-          "# column 3 of the table left out: no name in the header\n");
+          "# column 3 of the table left out: no name in the header\n# skipped 1 row above the header (line 1)\n");
     InputOptions told = csv;
     told.encoding = record::TextEncoding::mac_roman;
     told.table.title_rows = 0;

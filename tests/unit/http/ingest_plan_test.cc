@@ -43,7 +43,7 @@ TEST_CASE("What a head says about the body") {
     f("text/plain; charset=utf-16", "", 415);
     f("text/csv", "", 200, ndjson);
     f("text/csv; charset=Windows-1252; header=present", "gzip", 200, ndjson, Coding::gzip);
-    f("text/csv; charset=koi8-r", "", 415);
+    f("text/csv; charset=utf-7", "", 415);
     f("text/html", "", 415);
     f("multipart/form-data; boundary=x", "", 415);
     f("image/png", "", 415);

@@ -243,7 +243,7 @@ TEST_CASE("A table is read as NDJSON made of its rows, and a row's number is its
     CHECK(has(
         door.ask(post("clicks", "event_id,,event_id\na,b,c\n", "text/csv")).body,
         "\"warnings\":[{\"code\":\"table\",\"message\":\"column 2 of the table left out: no name in the header\"},"));
-    CHECK(door.ask(post("clicks", "a", "text/csv; charset=koi8-r")).status == 415);
+    CHECK(door.ask(post("clicks", "a", "text/csv; charset=utf-7")).status == 415);
     const Response quote = door.ask(post("clicks", "a,b\n1,\"said \\\"yes\\\"\"\n", "text/csv"));
     CHECK(quote.status == 400);
     CHECK(has(quote.body, "line 2: a quote after a backslash"));

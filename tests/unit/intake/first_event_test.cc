@@ -10,11 +10,12 @@ TEST_CASE("The first event for an unknown name says where its stream's ids are")
     const auto f = [](std::string_view body, Undeclared kind, std::string_view maybe_id = "") {
         const auto shape =
             body.find('\n') == std::string_view::npos ? record::BodyShape::json : record::BodyShape::ndjson;
-        const FirstEvent first = look_at_first_event(shape, body);
+        const FirstEvent first = look_at_first_event(shape, body, "orders");
         INFO(body);
         CHECK(first.kind == kind);
         CHECK(first.maybe_id == maybe_id);
-        CHECK(no_id_warning("s", first).empty() == (kind != Undeclared::without_id));
+        const auto warnings = first_warnings("orders", first);
+        CHECK((!warnings.empty() && warnings[0].code == "no_event_id") == (kind == Undeclared::without_id));
     };
     f(R"({"event_id":"a","uuid":"b"})", Undeclared::events);
     f(R"({"event_id":4624})", Undeclared::events);
@@ -28,10 +29,12 @@ TEST_CASE("The first event for an unknown name says where its stream's ids are")
     f("{}", Undeclared::without_id);
     f(R"({"user_id":1,"id":2,"order_id":3,"paid":4})", Undeclared::without_id, "id");
     f(R"({"n":1,"orderId":"x"})", Undeclared::without_id, "orderId");
+    f(R"({"user_id":1})", Undeclared::without_id);
+    f(R"([{"id":1},{"id":1}])", Undeclared::without_id);
     f(R"({"paid":true,"id":""})", Undeclared::without_id);
     // What is no event says why in its answer.
     for (const char* body : {"", "nope", "nope\n", "[1]", "{\"a\":", "[[", "]}", "{\"\\"})
         f(body, Undeclared::events);
-    CHECK(no_id_warning("s", look_at_first_event(record::BodyShape::json, R"({"id":2})")).find("DEDUP KEY (id)") !=
-          std::string::npos);
+    const FirstEvent with_id = look_at_first_event(record::BodyShape::json, R"({"id":2})", "s");
+    CHECK(first_warnings("s", with_id).at(0).message.find("DEDUP KEY (id)") != std::string::npos);
 }

@@ -12,8 +12,6 @@ namespace {
 
 using namespace std::string_literals;
 
-const CsvOptions all_detected{.separator = {}, .decimal_mark = {}, .title_rows = {}, .detects_all = true};
-
 CsvColumn column_at(const char* name, ColumnType type, const std::string& path = {}) {
     return {name, type, parse_path(path.empty() ? "$." + std::string(name) : path).value()};
 }
@@ -47,6 +45,16 @@ std::string rows_of(const std::string& table, std::size_t step, const CsvOptions
     return rows.text;
 }
 
+std::string counts_of(const std::string& table) {
+    Rows rows;
+    CsvReader reader({}, {}, rows);
+    REQUIRE(reader.feed(table));
+    REQUIRE(reader.finish());
+    for (const CsvCount& count : reader.counts())
+        rows.text += std::to_string(count.rows) + " " + std::string(count.code) + "\n";
+    return rows.text;
+}
+
 std::string rows_of(const std::string& table, const CsvOptions& options = {}, const CsvColumns& columns = {}) {
     const std::string whole = rows_of(table, table.size() + 1, options, columns);
     for (const std::size_t step : {1u, 2u, 3u, 7u}) {
@@ -59,7 +67,8 @@ std::string rows_of(const std::string& table, const CsvOptions& options = {}, co
 TEST_CASE("a header names the members; a plain number is a number, and all else is text as it stands") {
     CHECK(rows_of("id,n\nx,1\ny,-2.5\n") == "2: {\"id\":\"x\",\"n\":1}\n3: {\"id\":\"y\",\"n\":-2.5}\n");
     CHECK(rows_of("a,b,c\n\"7\",\"true\",false") == "2: {\"a\":7,\"b\":true,\"c\":false}\n");
-    for (const std::string text : {"0042", "5E10", "1e3", "+1", "1.", ".5", "0x10", "NaN", "TRUE", "null", "1,5"})
+    for (const std::string text :
+         {"0042", "5E10", "1e3", "+1", "1.", ".5", "0x10", "NaN", "null", "10.100.200.100", "555 123"})
         CHECK(rows_of("a;b\n" + text + ";1") == "2: {\"a\":\"" + text + "\",\"b\":1}\n");
     CHECK(rows_of("a\n16995394648344596114") == "2: {\"a\":16995394648344596114}\n");
 }
@@ -77,7 +86,7 @@ TEST_CASE("quotes hold separators, quotes and line ends; spaces around a field d
           "2: {\"a\":\"x, \\\"y\\\"\",\"b\":\"1\\u000d\\u000a2\\u000a3\"}\n5: {\"a\":\"z\"}\n");
     CHECK(rows_of("a, b \n x , \" y, z \" \n") == "2: {\"a\":\"x\",\"b\":\" y, z \"}\n");
     CHECK(rows_of("a,b\nx\ry,2\n") == "2: {\"a\":\"x\\u000dy\",\"b\":2}\n");
-    CHECK(rows_of("a,b\rx,\"1\n2\"\ry,3\r") == "2: {\"a\":\"x\",\"b\":\"1\\u000a2\"}\n3: {\"a\":\"y\",\"b\":3}\n");
+    CHECK(rows_of("a,b\rx,\"1\n2\"\ry,3\r") == "2: {\"a\":\"x\",\"b\":\"1\\u000a2\"}\n3: {\"a\":\"y\",\"b\":\"3\"}\n");
 }
 
 TEST_CASE("a quote after a backslash is an error that names the line") {
@@ -104,17 +113,17 @@ TEST_CASE("the rows tell what separates fields") {
     CHECK(rows_of("\n\na\tb\n1\tx;y\n") == "4: {\"a\":1,\"b\":\"x;y\"}\n");
     CHECK(rows_of("last, first\tage\nSmith\t42\n") == "2: {\"last, first\":\"Smith\",\"age\":42}\n");
     CHECK(rows_of("a|b\n1|2\n") == "2: {\"a\":1,\"b\":2}\n");
-    CHECK(rows_of("a\n1;2\n") == "2: {\"a\":\"1;2\"}\n");
+    CHECK(rows_of("a\n1;2\n", {.title_rows = 0}) == "2: {\"a\":\"1;2\"}\n");
     CHECK(rows_of("sep=#\r\na#b\r\n1#x,y\r\n") == "3: {\"a\":1,\"b\":\"x,y\"}\n");
     CHECK(rows_of("a,b;c\n1,2;3\n", {.separator = ';', .decimal_mark = {}, .title_rows = {}}) ==
-          "2: {\"a,b\":\"1,2\",\"c\":3}\n");
+          "2: {\"a,b\":1.2,\"c\":3}\n");
 }
 
 TEST_CASE("columns without a name and repeated ones are left out and named") {
     CHECK(rows_of(",a,b,a\n0,1,2,3\n") ==
           "2: {\"a\":1,\"b\":2}\n# column 1 of the table left out: no name in the header\n"
           "# column 4 (a) of the table left out: the name is repeated in the header\n");
-    CHECK(rows_of("\"\",\"\"\n1,2\n") == "!line 1: no column of the header has a name\n");
+    CHECK(rows_of("\"\",\"\"\n1,2\n", {.title_rows = 0}) == "!line 1: no column of the header has a name\n");
     CHECK(rows_of(std::string(3000, 'a') + std::string(3000, ',') + "b\n") ==
           "!line 1: the header has more than 2000 columns\n");
 }
@@ -133,7 +142,8 @@ TEST_CASE("headers mean columns: to the letter, else without letter case, spaces
           "2: {\"properties\":{\"method\":\"GET\",\"status\":200},\"timestamp\":\"2026-03-05\",\"x\":1}\n"
           "3: {\"properties\":{\"status\":200}}\n");
     CHECK(rows_of("a,b\n1,2\n", {}, {column_at("n", ColumnType::text)}) ==
-          "2: {\"a\":1,\"b\":2}\n# the header names no column of the stream (n)\n");
+          "!line 1: the header names no column of the stream (n); correct the names, or if the table has no header, "
+          "use weir produce --no-header, or header=absent in Content-Type\n");
 }
 
 TEST_CASE("columns say what a value is") {
@@ -177,36 +187,69 @@ TEST_CASE("title rows and the decimal mark are found where that is asked for") {
     const std::string first = "{\"id\":\"x\",\"price\":1.5,\"city\":\"Bern\"}\n";
     const std::string table = "id;price;city\nx;1,5;Bern\ny;0,25;Rome\n";
     const auto first_of = [&](const std::string& text) {
-        const std::string rows = rows_of(text, all_detected);
+        const std::string rows = rows_of(text);
         return rows.substr(0, rows.find('\n') + 1);
     };
     CHECK(first_of(table) == "2: " + first);
     CHECK(first_of("Prices of March;;\n;;\n" + table) == "4: " + first);
     CHECK(first_of("# made by x\n# 2026-03-05\n\n" + table) == "5: " + first);
     CHECK(first_of("from;2026-03-01;\n" + table) == "3: " + first);
-    CHECK(rows_of("Orders,,\nOrder ID,total,note\nA,1,x\n", all_detected, orders) ==
+    CHECK(rows_of("Orders,,\nOrder ID,total,note\nA,1,x\n", {}, orders) ==
           "3: {\"order_id\":\"A\",\"total\":1,\"note\":\"x\"}\n");
     // A row with too many fields is no reason to take the header for a title.
-    CHECK(rows_of("id,n\nx,1\ny,a,b,c,d\n", all_detected).starts_with("2: {\"id\":\"x\",\"n\":1}\n3: ["));
+    CHECK(rows_of("id,n\nx,1\ny,a,b,c,d\n").starts_with("2: {\"id\":\"x\",\"n\":1}\n3: ["));
     CHECK(rows_of("t\nu,v\na,b\n1,2\n", {.separator = {}, .decimal_mark = {}, .title_rows = 2}) ==
           "4: {\"a\":1,\"b\":2}\n");
 }
 
 TEST_CASE("a row of data is not taken for the header, which would lose the rows above it") {
-    CHECK(rows_of("id,2024,2025\nx,1,2\ny,n/a,n/a\n", all_detected).starts_with("2: {\"id\":\"x\","));
-    CHECK(rows_of("field,count\ncity,1\nnote,3\nzip,4\n", all_detected, orders).starts_with("2: {\"field\":\"city\","));
-    CHECK(rows_of("Orders\norder_id\nA\n", all_detected, orders) == "3: {\"order_id\":\"A\"}\n");
-    CHECK(rows_of("1,x\n2,y\n", all_detected).ends_with("but starts with a number; if it is data, add a header row\n"));
+    CHECK(rows_of("id,2024,2025\nx,1,2\ny,n/a,n/a\n").starts_with("2: {\"id\":\"x\","));
+    CHECK(rows_of("field,count\ncity,1\nnote,3\nzip,4\n", {}, orders).starts_with("!line 1: the header names no"));
+    CHECK(rows_of("Orders\norder_id\nA\n", {}, orders) == "3: {\"order_id\":\"A\"}\n");
+    CHECK(rows_of("1,x\n2,y\n").starts_with("!line 1: this looks like data"));
 }
 
 TEST_CASE("1.000 is read by the decimal mark that other rows show, and named where none does") {
     CHECK(rows_of("total;note\n1.000;a\n3,5;b\n", {}, orders) ==
           "2: {\"total\":1000,\"note\":\"a\"}\n3: {\"total\":3.5,\"note\":\"b\"}\n");
     CHECK(rows_of("total;note\n1.250;1,2\n3.5;3,4\n", {}, orders).starts_with("2: {\"total\":1.250,"));
-    const std::string unclear = rows_of("total;note\n12;a\n1.000;b\n2.500;c\n", all_detected, orders);
-    CHECK(unclear.find("\n# line 3: 1.000 is ambiguous") != std::string::npos);
+    const std::string unclear = rows_of("total;note\n12;a\n1.000;b\n2.500;c\n", {}, orders);
+    CHECK(unclear.find("\n# line 3, column total: 1.000 is ambiguous") != std::string::npos);
     CHECK(unclear.find("2.500 is ambiguous") == std::string::npos);
-    CHECK(rows_of("total,note\n1.000,a\n", all_detected, orders) == "2: {\"total\":1.000,\"note\":\"a\"}\n");
+    CHECK(rows_of("total,note\n1.000,a\n", {}, orders) == "2: {\"total\":1.000,\"note\":\"a\"}\n");
+}
+
+TEST_CASE("each column has its own decimal mark") {
+    const CsvColumns reals{column_at("temp", ColumnType::real), column_at("lat", ColumnType::real)};
+    CHECK(rows_of("temp;lat\n7,5;52.520\n", {}, reals)
+              .starts_with("2: {\"temp\":7.5,\"lat\":52.520}\n# line 2, column lat: 52.520 is ambiguous"));
+    CHECK(rows_of("temp;lat\n7,5;52.520\n1.000;48.1\n", {}, reals) ==
+          "2: {\"temp\":7.5,\"lat\":52.520}\n3: {\"temp\":1000,\"lat\":48.1}\n");
+    CHECK(rows_of("temp;n\n7,5;1.250\n", {}, {reals[0], column_at("n", ColumnType::integer)}) ==
+          "2: {\"temp\":7.5,\"n\":1250}\n");
+}
+
+TEST_CASE("a column that nobody declared has one type") {
+    CHECK(rows_of("a;b;c;zip\n7,00;1,234.50;TRUE;01067\n8;NA;false;10115\n") ==
+          "2: {\"a\":7.00,\"b\":1234.50,\"c\":true,\"zip\":\"01067\"}\n3: {\"a\":8,\"c\":false,\"zip\":\"10115\"}\n");
+    CHECK(rows_of("a\n0.5\n1e-05\n") == "2: {\"a\":0.5}\n3: {\"a\":1e-05}\n");
+}
+
+TEST_CASE("a table without a header is refused, unless that is said") {
+    for (const char* table : {"ann,30\nbob,41\n", "x,2026-03-05\ny,2026-03-06\n", "GET,/a\nGET,/b\n"})
+        CHECK(rows_of(table).starts_with("!line 1: this looks like data"));
+    CHECK(rows_of("ann,30\n", {.has_header = false}) == "1: {\"column1\":\"ann\",\"column2\":30}\n");
+    CHECK(rows_of("7,ann\n", {.has_header = false}, orders) == "1: {\"order_id\":\"7\",\"customer\":\"ann\"}\n");
+    CHECK(rows_of("size,10\nm,3\n", {.has_header = true}) == "2: {\"size\":\"m\",\"10\":3}\n");
+}
+
+TEST_CASE("skipped and short rows are counted") {
+    const std::string two = "{\"id\":\"x\",\"n\":1}\n4: {\"id\":\"y\",\"n\":2}\n";
+    CHECK(counts_of("Report\nid,n\nx,1\ny,2\n,\nid,n\nTotal,3\n") == "3: " + two + "4 skipped_rows\n");
+    CHECK(counts_of("\nid,n\nx,1\ny,2\nTotal,9\nz\n") ==
+          "3: " + two + "5: {\"id\":\"Total\",\"n\":9}\n6: {\"id\":\"z\"}\n1 short_rows\n");
+    CHECK(counts_of("\nid,n\nx,1\ny,2\nz") ==
+          "3: " + two + "5: [\"z\"] [the last row is cut off: 1 field, and the header has 2]\n1 short_rows\n");
 }
 
 TEST_CASE("a database's NULL is a missing value, except in text") {
@@ -215,7 +258,7 @@ TEST_CASE("a database's NULL is a missing value, except in text") {
 
 TEST_CASE("the layout that was found is told") {
     Rows rows;
-    CsvReader reader(all_detected, {}, rows);
+    CsvReader reader({}, {}, rows);
     REQUIRE(reader.feed("Report;\nid;n\nx;1,5\n"));
     CHECK_FALSE(reader.layout());
     REQUIRE(reader.settle());

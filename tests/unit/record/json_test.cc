@@ -268,12 +268,13 @@ TEST_CASE("REAL is a finite number") {
 TEST_CASE("BOOLEAN, JSON and BLOB") {
     value_is(ColumnType::boolean, "true", "1");
     value_is(ColumnType::boolean, "false", "0");
-    for (const char* yes : {"1", "1.0", "\"true\"", "\"TRUE\"", "\"True\"", "\"1\"", R"("tr\u0075e")"})
+    for (const char* yes :
+         {"1", "1.0", "\"t\"", "\"T\"", "\"true\"", "\"TRUE\"", "\"True\"", "\"1\"", R"("tr\u0075e")"})
         value_is(ColumnType::boolean, yes, "1");
-    for (const char* no : {"0", "\"false\"", "\"False\"", "\"0\""})
+    for (const char* no : {"0", "\"f\"", "\"false\"", "\"False\"", "\"0\""})
         value_is(ColumnType::boolean, no, "0");
     value_is(ColumnType::boolean, "\"\"", "null");
-    for (const char* neither : {"2", "-1", "0.5", "\"yes\"", "\"t\"", "[]", "{}"})
+    for (const char* neither : {"2", "-1", "0.5", "\"yes\"", "\"tr\"", "[]", "{}"})
         value_is(ColumnType::boolean, neither, "wrong_type");
 
     value_is(ColumnType::json, "{ \"a\" : [1, 2.50] }", "{ \"a\" : [1, 2.50] }");
@@ -749,9 +750,8 @@ TEST_CASE("a JSON body is one event or an array of them") {
     is("7", "not_an_object");
     is("[[{}]]", "not_an_object");
     is("[" + nested(64) + "]", "not_an_object");
-    for (const char* body :
-         {"[", "[{}", "[{},", "[{},]", "[,{}]", "[{} {}]", "[{}]x", "[{}],", "[{}][{}]", "{}{}", "{}\n{}", "]", "[}",
-          "x", "[{},{\"x\":tru}]", "[{\"x\":1},{\"y\":\"\xFF\"}]", "{\"y\":\"\xFF\"}", "[{}]\xFF"}) {
+    for (const char* body : {"[", "[{}", "[{},", "[{},]", "[,{}]", "[{} {}]", "[{}]x", "[{}],", "[{}][{}]", "{}{}",
+                             "{}\n{}", "]", "[}", "x", "[{},{\"x\":tru}]", "{\"y\":\"\xFF\"}", "[{}]\xFF"}) {
         INFO(body);
         const DecodedEvents whole = decode(schema, BodyShape::json, body);
         REQUIRE(whole.rejected.size() == 1);
@@ -769,12 +769,23 @@ TEST_CASE("a JSON body is one event or an array of them") {
         CHECK(whole.rejected[0].reason == want);
         CHECK(whole.rejected[0].raw.size == body.size());
     };
-    whole_is("[{}," + nested(65) + "]", Reject::too_deep);
-    whole_is("[{}," + nested(65), Reject::too_deep);
-    whole_is("[{}," + nested(65) + ",\"\xFF\"]", Reject::too_deep);
-    whole_is("[{},\"\xFF\"," + nested(65) + "]", Reject::malformed_json);
+    whole_is("[{}," + nested(65), Reject::malformed_json);
     whole_is("[{},tru," + nested(65) + "]", Reject::malformed_json);
-    whole_is("\n " + nested(66) + "\n", Reject::too_deep);  // the batch's own brackets do not count
+    is("\n " + nested(66) + "\n", "too_deep");  // the batch's own brackets do not count
+}
+
+TEST_CASE("broken text or too much depth rejects only its element of an array") {
+    const Schema schema = schema_of({column("x", ColumnType::text)});
+    for (const std::string& bad : std::vector<std::string>{R"({"x":"\ud83d"})", R"({"\ude00":["]\"}"]})", R"("\ud83d")",
+                                                           "{\"y\":\"\xFF\"}", nested(65)}) {
+        INFO(bad);
+        const std::string body = R"([{"x":1}, )" + bad + R"( ,{"x":2}])";
+        const DecodedEvents out = decode(schema, BodyShape::json, body);
+        CHECK(out.index == std::vector<std::uint32_t>{0, 2});
+        REQUIRE(out.rejected.size() == 1);
+        CHECK(out.rejected[0].index == 1);
+        CHECK(body.substr(out.rejected[0].raw.offset, out.rejected[0].raw.size) == bad);
+    }
 }
 
 TEST_CASE("what is cut into lines decodes as what comes in an array") {
@@ -1059,6 +1070,9 @@ TEST_CASE("an event keeps the values that it had when it was stored") {
     const std::string_view strict = R"({"t":"2026-03-05T08:15:00Z","i":200,"r":1.5,"b":true,"d":250})";
     for (const ReaderVersion reader : {ReaderVersion::first, ReaderVersion::second})
         is(strict, reader, time_ms, "1772698500000,200,1.5,1,250");
+    is(R"({"t":202603050830})", ReaderVersion::second, 202603050830, "202603050830,null,null,null,1");
+    for (const char* event : {R"({"t":202603050830})", R"({"t":"260305083000"})", R"({"t":"15032026083000"})"})
+        is(event, ReaderVersion::third, append_ms, "null,null,null,null,1");
     is(R"({"t":1772698500})", ReaderVersion::first, append_ms, "null,null,null,null,1");
     is(R"({"t":1772698500})", ReaderVersion::second, time_ms, "1772698500000,null,null,null,1");
     is(R"({"d":"many"})", ReaderVersion::first, append_ms, "null,null,null,null,1");

@@ -50,7 +50,6 @@ TEST_CASE("UTF-8 and ASCII stay as they are, and so does what is no text") {
 TEST_CASE("a byte order mark is no part of the text") {
     CHECK(utf8_of("\xEF\xBB\xBF|") == "|");
     CHECK(utf8_of("\xEF\xBB\xBF", TextEncoding::utf8).empty());
-    CHECK(utf8_of("\xEF\xBB") == "\xC3\xAF\xC2\xBB");  // a part of one is two letters
 }
 
 TEST_CASE("Windows-1252 and Mac Roman are told by which letters their bytes would be") {
@@ -62,6 +61,34 @@ TEST_CASE("Windows-1252 and Mac Roman are told by which letters their bytes woul
     CHECK(utf8_of("caf\x8E, na\x95ve, \x85sterreich") == "café, naïve, Österreich");
     CHECK(utf8_of("caf\xE9", TextEncoding::mac_roman) == "cafÈ");
     CHECK(utf8_of(std::string(100'000, 'a') + "\xFC") == std::string(100'000, 'a') + "ü");
+}
+
+TEST_CASE("other encodings are read by their names, and never guessed") {
+    const auto is = [](const char* name, const std::string& bytes, const std::string& text) {
+        INFO(name);
+        CHECK(utf8_of(bytes, parse_text_encoding(name)) == text);
+        TextDecoder decoder(std::nullopt, TextDecoder::StrayBytes::stop);
+        std::string guessed;
+        REQUIRE(decoder.decode(bytes, guessed));
+        const Status done = decoder.finish(guessed);
+        REQUIRE_FALSE(done);
+        CHECK(done.error().detail.find("--encoding") != std::string::npos);
+    };
+    is("windows-1251", "\310\342\340\355,\314\356\361\352\342\340", "Иван,Москва");
+    is("KOI8-R", "\355\317\323\313\327\301", "Москва");
+    is("cp1250", "Wa\263\352sa,\243\363d\237", "Wałęsa,Łódź");
+    is("latin2", "Dvo\370\341k", "Dvořák");
+    is("cp850", "M\201ller,J\201rgen", "Müller,Jürgen");
+    is("windows-1254", "Y\375lmaz", "Yılmaz");
+    is("GBK", "\325\305\316\260,\261\261\276\251", "张伟,北京");
+    is("gb18030", "\261\261\276\251\2010\2118\2249\3746", "北京ß😀");
+    is("Shift_JIS", "\225\134,\261,\203e\203X\203g", "表,ｱ,テスト");
+    is("euc-jp", "\305\354\265\376", "東京");
+    is("EUC-KR", "\274\255\277\357", "서울");
+    is("big5", "\245x\245_", "台北");
+    CHECK(utf8_of("ab\x96", parse_text_encoding("sjis")) == "ab!the Shift JIS text ends within a character");
+    CHECK(utf8_of("ab\x96\n", parse_text_encoding("sjis")).find("!the text is not valid Shift JIS") !=
+          std::string::npos);
 }
 
 TEST_CASE("a quiet input is decided by what is there") {

@@ -81,6 +81,51 @@ TEST_CASE("ZONE is the offset of times that name none") {
     CHECK(read_by("%F %R %Z", "Europe/Berlin", "2026-03-05 08:15 CET") == "2026-03-05T07:15:00.000Z");
 }
 
+TEST_CASE("what the second reader misread is read or rejected, and its events keep their meaning") {
+    const auto is = [](std::string format, std::string_view text, std::string_view want, std::string_view before) {
+        INFO(format << " reads " << text);
+        const auto rule = TimeRule::make(std::move(format), "Europe/Berlin", "2025b").value();
+        const auto now = rule->read(text), then = rule->read(text, ReaderVersion::second);
+        CHECK((now ? format_rfc3339(*now) : "none") == want);
+        CHECK((then ? format_rfc3339(*then).substr(0, before.size()) : "none") == before);
+    };
+    is("", "202603050830", "none", "1976");
+    is("%m/%d/%Y", "3/6/26", "none", "0026");
+    is("%Y%m%d", "2026111", "none", "2026");
+    is("%s", "1772698500000", "none", "1772698500000000");
+    is("%F %R %Z", "2026-07-05 12:00 PDT", "none", "2026-07-05T10:00");
+    is("%F %R %Z", "2026-10-25 02:30 CET", "2026-10-25T01:30:00.000Z", "2026-10-25T00:30");
+    is("%F %R %Z", "2026-10-25 02:30 CEST", "2026-10-25T00:30:00.000Z", "2026-10-25T00:30");
+    is("%F %R %Z", "2026-07-05 12:00 +03", "2026-07-05T09:00:00.000Z", "none");
+}
+
+TEST_CASE("date serials of spreadsheets") {
+    CHECK(read_by("excel", "", "46086.34375") == "2026-03-05T08:15:00.000Z");
+    CHECK(read_by("excel", "Europe/Berlin", "46086,3541666667") == "2026-03-05T07:30:00.000Z");
+    CHECK(read_by("excel1904", "", "44624") == "2026-03-05T00:00:00.000Z");
+    for (const char* text : {"0.5", "60", "-3", "1772698500", "1e999", "2026-03-05"})
+        CHECK(read_by("excel", "", text) == "none");
+}
+
+TEST_CASE("the newest table has today's rules, also after 2037, and earlier events keep theirs") {
+    CHECK(read_by("", "America/Vancouver", "2027-01-15 12:00") == "2027-01-15T19:00:00.000Z");
+    CHECK(read_by("", "America/Mexico_City", "2040-07-15 12:00") == "2040-07-15T18:00:00.000Z");
+    CHECK(read_by("", "America/Sao_Paulo", "2045-01-15 12:00") == "2045-01-15T15:00:00.000Z");
+    CHECK(read_by("", "Australia/Sydney", "2500-01-15 12:00") == "2500-01-15T01:00:00.000Z");
+    const auto adopted = TimeRule::make("", "America/Vancouver", "2026f", "2025b").value();
+    CHECK(adopted->read("2027-01-15 12:00", ReaderVersion::third) == parse_time("2027-01-15 19:00"));
+    for (const ReaderVersion earlier : {ReaderVersion::second, ReaderVersion::third_with_zones_2025b})
+        CHECK(adopted->read("2027-01-15 12:00", earlier) == parse_time("2027-01-15 20:00"));
+}
+
+TEST_CASE("a FORMAT that has a part twice is a mistake") {
+    const auto fault = [](const char* format) { return TimeRule::make(format, "", "").value()->format_fault(); };
+    for (const char* format : {"%Y-%m-%d %H:%m:%S", "%F %h:%M", "%F %H:%M:%s", "%D %Y", "%F %H:%S"})
+        CHECK_FALSE(fault(format).empty());
+    for (const char* format : {"%F %T.%f %z", "%s.%f", "%Y%j", "%D %I %p", "%F %%m", "excel"})
+        CHECK(fault(format).empty());
+}
+
 TEST_CASE("a rule that cannot be meant is refused with its reason") {
     CHECK(why_no_rule("%d.%m.%Y", "Europe/Berlin", "2025b").empty());
     CHECK(why_no_rule("%H:%M").find("year") != std::string::npos);

@@ -99,7 +99,7 @@ TEST_CASE("request wire: a request that is cut, or points outside of itself, is 
         return request;
     };
     const std::string bytes = encode_request(dry());
-    for (std::size_t size = 0; size < bytes.size(); size++)
+    for (std::size_t size = 0; size + 1 < bytes.size(); size++)  // the last byte, the reader version, is optional
         CHECK(!arrived(std::string_view(bytes).substr(0, size), b.stream));
     CHECK(!arrived(bytes + 'x', b.stream));
     const auto f = [&](void (*spoil)(IngestRequest&)) {

@@ -16,6 +16,7 @@
 #include <optional>
 #include <poll.h>
 #include <strings.h>
+#include <utility>
 
 namespace weir::cli {
 namespace {
@@ -193,7 +194,17 @@ std::string ServerAddress::text() const {
     return (trust ? "https://" : "http://") + authority() + prefix;
 }
 
-Result<ServerAddress> parse_server(std::string_view url, const std::string& ca_file) {
+void ServerAddress::turn_to_next() {
+    if (others.empty()) return;
+    std::vector<ServerAddress> rest = std::exchange(others, {});
+    rest.push_back(*this);
+    *this = rest.front();
+    others.assign(rest.begin() + 1, rest.end());
+}
+
+namespace {
+
+Result<ServerAddress> parse_one_server(std::string_view url, const std::string& ca_file) {
     const bool is_https = url.starts_with("https://");
     std::string_view rest = url;
     if (is_https || rest.starts_with("http://")) rest.remove_prefix(rest.find("//") + 2);
@@ -216,6 +227,20 @@ Result<ServerAddress> parse_server(std::string_view url, const std::string& ca_f
     ServerAddress address{parsed.value().host, parsed.value().port, std::string(prefix)};
     if (is_https) address.trust = TRY(tls::Context::client(ca_file));
     return address;
+}
+
+}  // namespace
+
+Result<ServerAddress> parse_server(std::string_view url, const std::string& ca_file) {
+    ServerAddress first = TRY(parse_one_server(url.substr(0, url.find(',')), ca_file));
+    while (url.find(',') != std::string_view::npos) {
+        url.remove_prefix(std::min(url.find_first_not_of(' ', url.find(',') + 1), url.size()));
+        first.others.push_back(TRY(parse_one_server(url.substr(0, url.find(',')), ca_file)));
+        // The key must not travel unencrypted because one node is down.
+        if ((first.others.back().trust == nullptr) != (first.trust == nullptr))
+            return Error{Errc::invalid_argument, "either all servers of a list use https://, or none does"};
+    }
+    return first;
 }
 
 Exit exit_of_http(int status, std::string_view code) {
@@ -429,8 +454,28 @@ struct Client::State {
     // certificates are verified in one place.
     Outcome ask(std::string_view method, const std::string& path, std::string_view type, const std::string& body) {
         const bool is_text = path == "/readyz" || path == "/metrics";
-        if (!choice.address.trust) return ask_plain(method, path, type, body, !is_text);
-        return exchange(request_head(choice, path, type, body.size(), method) + body, "", nullptr, !is_text);
+        return on_any_server([&] {
+            if (!choice.address.trust) return ask_plain(method, path, type, body, !is_text);
+            return exchange(request_head(choice, path, type, body.size(), method) + body, "", nullptr, !is_text);
+        });
+    }
+
+    // A request is only repeated if it had no effect: it did not arrive whole, or was answered with 503.
+    Outcome on_any_server(const std::function<Outcome()>& attempt) {
+        Outcome out = attempt();
+        for (std::size_t left = choice.address.others.size(); left > 0; --left) {
+            if (out.answered ? out.answer.status != 503 : out.problem.exit != Exit::unreachable) break;
+            turn_to_next();
+            Outcome next = attempt();
+            if (next.answered || !out.answered || next.problem.exit != Exit::unreachable) out = std::move(next);
+        }
+        return out;
+    }
+
+    void turn_to_next() {
+        choice.address.turn_to_next();
+        idle.reset();
+        plain.reset();
     }
 };
 
@@ -457,8 +502,10 @@ Client::Outcome Client::remove(const std::string& path) {
 
 Client::Outcome Client::post_streamed(const std::string& path, const std::string& body, std::string_view wanted_type,
                                       const Take& take) {
-    const std::string request = request_head(state_->choice, path, "application/json", body.size()) + body;
-    return state_->exchange(request, wanted_type, &take, true);
+    return state_->on_any_server([&] {
+        const std::string request = request_head(state_->choice, path, "application/json", body.size()) + body;
+        return state_->exchange(request, wanted_type, &take, true);
+    });
 }
 
 void Client::set_read_timeout_ms(std::int64_t ms) {
@@ -471,6 +518,10 @@ void Client::stop_when_readable(int fd) {
 
 const ServerChoice& Client::choice() const {
     return state_->choice;
+}
+
+void Client::turn_to_next_server() {
+    state_->turn_to_next();
 }
 
 std::string url_escape(std::string_view text) {

@@ -12,6 +12,7 @@
 #include <memory>
 #include <string>
 #include <string_view>
+#include <vector>
 
 namespace weir::tls {
 class Context;
@@ -28,10 +29,13 @@ struct ServerAddress {
     std::uint16_t port = 80;
     std::string prefix;                           // "" or "/weir": a proxy's path, without the last '/'
     std::shared_ptr<const tls::Context> trust{};  // of https: whose certificates are accepted; null: plain HTTP
+    std::vector<ServerAddress> others{};          // nodes of the same cluster, in the order in which they are tried
+    void turn_to_next();                          // this one becomes the last of `others`
     std::string authority() const;                // "127.0.0.1:8080"
     std::string text() const;                     // "http://127.0.0.1:8080"
 };
-// "http[s]://host[:port][/prefix]", "host:port". An https server must have a certificate for its host that is signed
+// "http[s]://host[:port][/prefix]", "host:port", or several with commas between them.
+// An https server must have a certificate for its host that is signed
 // by one in the PEM file `ca_file`, or by one of the system's if that is "". Errors: invalid_argument.
 Result<ServerAddress> parse_server(std::string_view url, const std::string& ca_file = {});
 
@@ -108,7 +112,9 @@ class Client {
     // post_streamed() gives up when there is something to read, with the exit `interrupted`: the connection ends, which
     // the server takes as the end of the query.
     void stop_when_readable(int fd);
+    // With several servers, a request goes to the next one if this one cannot be reached or answers 503.
     const ServerChoice& choice() const;
+    void turn_to_next_server();
 
   private:
     struct State;

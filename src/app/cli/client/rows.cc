@@ -103,6 +103,13 @@ std::string csv_field(const Cell& cell) {
 
 }  // namespace
 
+Result<OutputFormat> parse_result_format(std::string_view text) {
+    if (text == "excel") return OutputFormat::excel;
+    Result<OutputFormat> format = parse_output_format(text);
+    if (format) return format;
+    return Error{Errc::invalid_argument, format.error().detail + "; for a spreadsheet there is also excel"};
+}
+
 Result<OutputFormat> parse_output_format(std::string_view text) {
     if (text == "table") return OutputFormat::table;
     if (text == "json") return OutputFormat::json;
@@ -290,6 +297,7 @@ std::string format_rows(const RowSet& rows, OutputFormat format, int line_width_
         case OutputFormat::ndjson:
             return format_ndjson(rows);
         case OutputFormat::csv:
+        case OutputFormat::excel:
             return format_csv(rows);
     }
     return {};

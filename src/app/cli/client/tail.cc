@@ -101,6 +101,7 @@ struct Source {
     std::optional<EventStream> events{};
     std::string last_id{};
     bool was_there = false;
+    std::size_t servers_tried = 0;  // before it was there
     std::int64_t retry_at_ms = 0;
     std::int64_t heard_ms = 0;
 };
@@ -296,7 +297,12 @@ class TailRun {
         // No answer, a node that starts or ends, or a proxy's answer while the node behind it is away.
         const int status = problem->status;
         const bool may_return = status == 0 || (status >= 502 && status <= 504);
-        if (source.was_there && may_return) return std::nullopt;
+        const bool has_untried = !source.was_there && source.servers_tried++ < client_.choice().address.others.size();
+        if (may_return && (source.was_there || has_untried)) {
+            client_.turn_to_next_server();
+            if (has_untried) source.retry_at_ms = 0;
+            return std::nullopt;
+        }
         const Exit exit = refused(source, *problem);
         if (!source.was_there) return exit;
         end(source, exit);

@@ -31,6 +31,7 @@ struct Words {
     std::string separator;
     std::string decimal_mark;
     std::int32_t title_rows = -1;
+    bool has_header = false, has_no_header = false;
     double rate = 0;
     std::string min_index;
     std::string timeout;

@@ -27,10 +27,21 @@ Result<EventFormat> parse_event_format(std::string_view text) {
                  "--format takes ndjson, csv, combined or raw, not \"" + printable(text) + "\""};
 }
 
+EventFormat event_format_of(const std::vector<std::string>& paths) {
+    const auto is_table = [](std::string path) {
+        for (char& c : path)
+            c = c >= 'A' && c <= 'Z' ? static_cast<char>(c + 32) : c;
+        if (path.ends_with(".gz") || path.ends_with(".zst")) path.resize(path.rfind('.'));
+        return path.ends_with(".csv") || path.ends_with(".tsv");
+    };
+    return !paths.empty() && std::ranges::all_of(paths, is_table) ? EventFormat::csv : EventFormat::ndjson;
+}
+
 FormatReader::FormatReader(const InputOptions& options, EventLines& out)
     : format_(options.format),
       out_(out),
-      decoder_(options.encoding),
+      decoder_(options.encoding, options.format == EventFormat::csv ? record::TextDecoder::StrayBytes::stop
+                                                                    : record::TextDecoder::StrayBytes::pass),
       json_(out),
       table_(options.table, options.columns, *this),
       has_told_encoding_(options.encoding.has_value()) {}
@@ -43,6 +54,7 @@ Status FormatReader::settle() {
     return take({}, More::later);
 }
 Status FormatReader::finish() {
+    has_counts_to_tell_ = true;
     return take({}, More::never);
 }
 
@@ -139,6 +151,7 @@ std::string FormatReader::layout_text(const record::CsvLayout& layout) const {
     const std::string separator = layout.separator == '\t' ? "tabs" : std::string("'") + layout.separator + "'";
     std::string text = "fields separated by " + separator;
     if (layout.decimal_mark != 0) text += layout.decimal_mark == ',' ? ", decimal comma" : ", decimal point";
+    if (!layout.has_header) return text + ", no header";
     return text + ", header in line " + std::to_string(layout.header_line);
 }
 
@@ -157,6 +170,10 @@ std::vector<std::string> FormatReader::take_notes() {
     }
     for (; table_notes_told_ < table_.notes().size(); ++table_notes_told_)
         notes.push_back(table_.notes()[table_notes_told_]);
+    if (std::exchange(has_counts_to_tell_, false)) {
+        for (record::CsvCount& count : table_.counts())
+            notes.push_back(std::move(count.message));
+    }
     return notes;
 }
 

@@ -26,10 +26,13 @@ namespace weir::cli {
 enum class EventFormat : std::uint8_t { ndjson, csv, combined, raw };
 Result<EventFormat> parse_event_format(std::string_view text);  // invalid_argument
 
+// By the names of the files: csv if all end in .csv or .tsv, also before .gz or .zst; else ndjson.
+EventFormat event_format_of(const std::vector<std::string>& paths);
+
 struct InputOptions {
     EventFormat format = EventFormat::ndjson;
     std::optional<record::TextEncoding> encoding{};  // nullopt: told by the text
-    record::CsvOptions table{.separator = {}, .decimal_mark = {}, .title_rows = {}, .detects_all = true};
+    record::CsvOptions table{};
     record::CsvColumns columns{};  // of the stream, for tables
 };
 
@@ -69,7 +72,7 @@ class FormatReader : private record::CsvSink {
     std::string line_;  // raw, combined: begun and not ended
     bool is_too_long_ = false, is_behind_cr_ = false;
     std::int64_t line_number_ = 1;
-    bool has_told_layout_ = false, has_told_encoding_ = false;
+    bool has_told_layout_ = false, has_told_encoding_ = false, has_counts_to_tell_ = false;
     std::size_t table_notes_told_ = 0;
 };
 

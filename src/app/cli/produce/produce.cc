@@ -31,9 +31,8 @@ constexpr double batches_per_s_least = 10;  // of --rate: so that it is no rate 
 
 struct Request {
     std::uint64_t number = 0;  // order of the input
-    std::string bytes;         // head and body
+    std::string body;
     std::int64_t events = 0;
-    std::int64_t event_bytes = 0;
     std::vector<std::int64_t> lines;  // of the file, in which its events begin
     std::string file;
     bool in_doubt = false;  // sent once with its fate unknown: it may be stored, whatever a later answer says
@@ -41,8 +40,8 @@ struct Request {
 
 class Producer {
   public:
-    Producer(const Console& console, const ServerChoice& server, EventInput input, const ProduceOptions& options)
-        : console_(console), server_(server), options_(options), input_(std::move(input)) {
+    Producer(const Console& console, ServerChoice server, EventInput input, const ProduceOptions& options)
+        : console_(console), server_(std::move(server)), options_(options), input_(std::move(input)) {
         path_ = "/v1/streams/" + url_escape(options.stream) + "/events" + (options.dry_run ? "?dry_run=true" : "");
         // Over lines that somebody types it would only be in the way.
         shows_progress_ = console.err_is_terminal && isatty(input_.fd()) == 0;
@@ -88,7 +87,7 @@ class Producer {
     Exit finish();
 
     const Console& console_;
-    const ServerChoice& server_;
+    ServerChoice server_;
     const ProduceOptions& options_;
     EventInput input_;
     std::string path_;
@@ -155,9 +154,8 @@ void Producer::take_input(bool take_less) {
         }
         waiting_.push_back({
             .number = next_number_++,
-            .bytes = request_head(server_, path_, "application/x-ndjson", batch->body.size()) + batch->body,
+            .body = std::move(batch->body),
             .events = static_cast<std::int64_t>(batch->lines.size()),
-            .event_bytes = static_cast<std::int64_t>(batch->body.size()),
             .lines = std::move(batch->lines),
             .file = std::move(batch->file),
         });
@@ -178,6 +176,10 @@ void Producer::read_input() {
 Status Producer::connect_if_due() {
     if (is_connected() || waiting_.empty() || now_ms() < connect_at_ms_) return {};
     Result<Pipe> made = Pipe::connect(server_.address, connect_timeout_ms);
+    for (std::size_t left = server_.address.others.size(); !made && left > 0; --left) {
+        server_.address.turn_to_next();
+        made = Pipe::connect(server_.address, connect_timeout_ms);
+    }
     if (!made) {
         connect_at_ms_ = now_ms() + backoff_ms_;
         backoff_ms_ = std::min(backoff_ms_ * 2, backoff_max_ms);
@@ -204,7 +206,10 @@ bool Producer::may_write() {
 void Producer::write_ahead() {
     while (may_write()) {
         const Request& front = waiting_.front();
-        const Result<std::size_t> taken = pipe_->write(std::string_view(front.bytes).substr(written_));
+        const std::string head = request_head(server_, path_, "application/x-ndjson", front.body.size());
+        const std::size_t of_head = std::min(written_, head.size());
+        const Result<std::size_t> taken = pipe_->write(std::string_view(head).substr(of_head),
+                                                       std::string_view(front.body).substr(written_ - of_head));
         if (!taken) {
             // The server may have said why before it hung up: its answer is read first.
             hinder(Exit::unreachable, taken.error().detail);
@@ -214,7 +219,7 @@ void Producer::write_ahead() {
         }
         if (taken.value() == 0) return;
         written_ += taken.value();
-        if (written_ < front.bytes.size()) continue;
+        if (written_ < head.size() + front.body.size()) continue;
         if (sent_.empty()) heard_ms_ = now_ms();
         if (options_.events_per_s > 0) {
             send_at_us_ = std::max(send_at_us_, now_us() - rate_late_us_max) +
@@ -273,7 +278,9 @@ void Producer::on_answer(PipeAnswer& answer) {
         count(request, answer);
     }
     // Nothing behind this answer was looked at. Why the server closes, the answer has said.
-    if (closes) leave_connection(0);
+    const bool tries_next = !refused_.empty() && (sent_.empty() || closes) && !server_.address.others.empty();
+    if (closes || tries_next) leave_connection(0);
+    if (tries_next) server_.address.turn_to_next();
 }
 
 void Producer::count(Request& request, const PipeAnswer& answer) {
@@ -296,7 +303,7 @@ void Producer::count(Request& request, const PipeAnswer& answer) {
     report_.duplicates += integer_of(member(body, "duplicates"));
     report_.rejected += rejected;
     report_.lines += request.events;
-    report_.bytes += request.event_bytes;
+    report_.bytes += static_cast<std::int64_t>(request.body.size());
     report_.batches += 1;
     if (!refused_.empty()) report_.out_of_order += 1;
     if (const Json& index = member(body, "applied_index"); index.is_string()) {
@@ -371,6 +378,7 @@ void Producer::connection_lost(const std::string& why) {
     for (Request& request : sent_)
         doubt(request);
     leave_connection(backoff_ms_);
+    server_.address.turn_to_next();
     backoff_ms_ = std::min(backoff_ms_ * 2, backoff_max_ms);
 }
 

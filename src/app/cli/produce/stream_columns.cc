@@ -40,7 +40,13 @@ std::optional<record::CsvColumns> stream_columns(const Console& console, Client&
                                                  std::int64_t patience_ms, Problem& problem) {
     const std::int64_t until_us = console.clock->monotonic_us() + patience_ms * 1000;
     while (true) {
-        const Client::Outcome outcome = client.get("/v1/streams/" + url_escape(stream));
+        const std::string path = "/v1/streams/" + url_escape(stream);
+        Client::Outcome outcome = client.get(path);
+        if (outcome.answer.status == 403) {  // a key that may only send
+            outcome = client.post(path + "/events?dry_run=true", "text/csv", "");
+            if (outcome.ok() && outcome.answer.body.find("\"columns\":") == std::string::npos)
+                return record::CsvColumns{};
+        }
         if (outcome.ok()) {
             auto columns = parse_stream_columns(outcome.answer.body);
             if (columns) return std::move(columns).value();

@@ -65,12 +65,13 @@ bool print_now(const Console& console, std::string_view text) {
 // The server's own rows, printed as they come: a result may be larger than the memory.
 Client::Outcome print_streamed(const Console& console, Client& client, const std::string& request,
                                OutputFormat format) {
-    const bool is_csv = format == OutputFormat::csv;
+    const bool is_csv = format != OutputFormat::ndjson;
+    const char* const name = format == OutputFormat::excel ? "excel" : is_csv ? "csv" : "ndjson";
     TerminalText terminal;
     const auto take = [&](std::string_view piece) {
         return print_now(console, console.out_is_terminal ? terminal.shown(piece) : piece);
     };
-    return client.post_streamed(is_csv ? "/v1/sql?format=csv" : "/v1/sql?format=ndjson", request,
+    return client.post_streamed(std::string("/v1/sql?format=") + name, request,
                                 is_csv ? "text/csv" : "application/x-ndjson", take);
 }
 
@@ -122,6 +123,7 @@ Client::Outcome print_answer(const Console& console, Client& client, const std::
             return print_document(console, client, request, is_torn);
         case OutputFormat::ndjson:
         case OutputFormat::csv:
+        case OutputFormat::excel:
             break;
     }
     return print_streamed(console, client, request, options.format);

@@ -2,6 +2,7 @@
 
 #include "base/limits.h"
 #include "record/path.h"
+#include "record/stream.h"
 #include "record/time.h"
 #include "record/time_rule.h"
 #include "sql/rewrite.h"
@@ -138,18 +139,22 @@ class StreamParser {
     // in.
     Status time_rule(record::Column& column) {
         const Token& first = cursor_.peek();
-        std::string format, zone, table;
+        std::string format, zone, table, first_table;
         if (cursor_.accept({"FORMAT"})) format = TRY(text_behind("FORMAT", "'%d.%m.%Y %H:%M'"));
         if (cursor_.accept({"ZONE"})) {
             zone = TRY(text_behind("ZONE", "'Europe/Berlin'"));
             if (cursor_.accept({"VERSION"})) table = TRY(text_behind("VERSION", "'2025b'"));
+            if (!table.empty() && cursor_.accept({"TO"})) {  // ALTER has adopted a newer one
+                first_table = table;
+                table = TRY(text_behind("TO", "'2026f'"));
+            }
             if (cursor_.sees({"FORMAT"})) return cursor_.error(cursor_.peek(), "FORMAT must come before ZONE");
         }
         if (format.empty() && zone.empty()) return {};
         if (column.type != record::ColumnType::timestamp)
             return cursor_.error(first, "FORMAT and ZONE only apply to a TIMESTAMP, and column " + column.name +
                                             " is " + std::string(record::type_name(column.type)));
-        auto rule = record::TimeRule::make(std::move(format), zone, std::move(table));
+        auto rule = record::TimeRule::make(std::move(format), zone, std::move(table), first_table);
         if (!rule) return cursor_.error(first, "column " + column.name + ": " + rule.error().detail);
         column.time_rule = std::move(rule).value();
         return {};
@@ -358,7 +363,7 @@ class StreamParser {
 
     Status retain() {
         const Token& where = cursor_.peek();
-        stream_.retain_ms = TRY(cursor_.duration("RETAIN"));
+        stream_.retain_ms = cursor_.accept({"FOREVER"}) ? record::retain_forever_ms : TRY(cursor_.duration("RETAIN"));
         if (stream_.retain_ms == 0) return cursor_.error(where, "RETAIN 0 would keep nothing");
         return follows({"MAX"});
     }

@@ -6,6 +6,8 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
+#include <vector>
 
 namespace weir::http {
 
@@ -21,6 +23,7 @@ bool is_accepted(std::string_view list, std::string_view name);
 struct MediaType {
     std::string_view name;  // "Application/JSON", as sent; into the field. Empty: there is none
     std::string charset;    // of the parameter, without quotes; empty: there is none
+    std::vector<std::pair<std::string, std::string>> parameters{};  // all of them, with their names in lower case
 };
 MediaType media_type_of(std::string_view field);
 

@@ -21,6 +21,7 @@ enum class ResultFormat : std::uint8_t {
     ndjson,        // ndjson, JSONEachRow: an object a row
     csv,           // csv, CSVWithNames: RFC 4180 with a line of names, lines end in LF; NULL is nothing, '' is ""
     json_objects,  // JSON: {"meta":[...],"data":[{...}],"rows":n,...}
+    excel,         // csv with a byte order mark, and a ' before text that a spreadsheet would run or change
 };
 std::optional<ResultFormat> result_format(std::string_view name);  // "" is `rows`; nullopt: no such format
 std::string_view content_type_of(ResultFormat format);

@@ -1,6 +1,7 @@
 #include "intake/detail/decoder.h"
 
 #include "base/check.h"
+#include "base/format.h"
 #include "base/limits.h"
 #include "base/wire.h"
 #include "record/csv.h"
@@ -8,12 +9,14 @@
 #include "store/expression.h"
 
 #include <algorithm>
+#include <map>
 #include <utility>
 
 namespace weir::intake {
 namespace {
 
 constexpr std::size_t checks_max = 1024;  // compiled CHECKs that are kept; above: all are compiled again
+constexpr std::size_t table_faults_max = 1000;
 
 // Rows of a table as the lines of an NDJSON body: the header is the first, so that a line's `index` is the row's
 // number.
@@ -26,6 +29,8 @@ class Lines : public record::CsvSink {
         if (text_.size() + row.json.size() >= bytes_max_)
             return Error{Errc::too_large, "as JSON, the table is larger than " +
                                               std::to_string(bytes_max_ / limits::mib) + " MiB; split it"};
+        if (!row.fault.empty() && faults.size() < table_faults_max)
+            faults[row.number] = "line " + std::to_string(row.line) + ": " + std::string(row.fault);
         text_ += row.json;
         text_ += '\n';
         return {};
@@ -34,6 +39,8 @@ class Lines : public record::CsvSink {
         text_.reserve(text_.size() + record::JsonDecoder::padding_bytes);
         return std::move(text_);
     }
+
+    std::map<std::int64_t, std::string> faults;
 
   private:
     std::size_t bytes_max_;
@@ -45,6 +52,37 @@ Step end_with(Work& work, Error error) {
     return Step::ended;
 }
 
+Error table_error(const Error& error) {
+    return {error.code == Errc::corrupt ? Errc::invalid_argument : error.code, error.detail + "; nothing was stored"};
+}
+
+// Reads all of the table, or only until its first rows have reached the reader's sink.
+Status read_table(const Table& table, std::string_view body, bool wants_all, record::CsvReader& reader) {
+    const auto marked = record::marked_encoding(body);
+    record::TextDecoder decoder(marked ? marked : table.encoding, record::TextDecoder::StrayBytes::stop);
+    constexpr std::size_t piece_bytes = 256 * limits::kib;
+    std::string text;
+    for (std::size_t at = 0; at < body.size(); at += piece_bytes) {
+        text.clear();
+        TRY(decoder.decode(body.substr(at, piece_bytes), text));
+        TRY(reader.feed(text));
+        if (!wants_all && reader.layout()) return {};
+    }
+    text.clear();
+    TRY(decoder.finish(text));
+    TRY(reader.feed(text));
+    return reader.finish();
+}
+
+// The rows are read again once the stream is there: another node may just have declared it.
+Result<FirstEvent> look_at_first_rows(const Table& table, std::string_view body, std::string_view stream) {
+    Lines lines(first_events_bytes_max);
+    record::CsvReader reader(table.options, {}, lines);
+    const Status read = read_table(table, body, false, reader);
+    if (!read && read.error().code != Errc::too_large) return read.error();
+    return look_at_first_event(record::BodyShape::ndjson, std::move(lines).text(), stream);
+}
+
 // For bodies that never reach the shard although nothing is wrong with them.
 void begin_outcome(Work& work, const shard::Handle& shard) {
     work.outcome.dry_run = work.plan.dry_run;
@@ -53,7 +91,7 @@ void begin_outcome(Work& work, const shard::Handle& shard) {
 }
 
 Step end_without_events(Work& work, const shard::Handle& shard) {
-    work.warnings.clear();
+    std::erase_if(work.warnings, [](const Warning& warning) { return warning.count == 0; });
     begin_outcome(work, shard);
     return Step::ended;
 }
@@ -105,20 +143,26 @@ Step Decoder::find_stream(Work& work) {
                                                     "; CREATE STREAM it first, because streams.undeclared is deny"});
     }
     if (is_empty_body(work.shape, work.body)) return end_without_events(work, home);
-    work.first = work.shape == record::BodyShape::cloudevents ? FirstEvent{catalog::Undeclared::cloudevents, {}}
-                 : work.plan.table                            ? look_at_first_row(*work.plan.table, work.body)
-                                                              : look_at_first_event(work.shape, work.body);
+    if (work.plan.table) {
+        if (bytes_max_ <= loop_body_bytes_max) return Step::wants_thread;
+        auto first = look_at_first_rows(*work.plan.table, work.body, name);
+        if (!first) return end_with(work, table_error(first.error()));
+        work.first = std::move(first).value();
+    } else if (work.shape == record::BodyShape::cloudevents) {
+        work.first.kind = catalog::Undeclared::cloudevents;
+    } else {
+        work.first = look_at_first_event(work.shape, work.body, name);
+    }
     if (!work.plan.dry_run && !is_view) return Step::wants_stream;
     if (!names_known) return end_with(work, home.not_ready());
     work.is_unmade = true;
-    return with_stream(work, catalog::stream_to_be(*snapshot, name, work.first.kind));
+    return with_stream(work, stream_to_be(*snapshot, name, work.first));
 }
 
 Step Decoder::with_stream(Work& work, Result<record::StreamPtr> stream) {
     if (!stream) return end_with(work, std::move(stream).error());
     work.stream = std::move(stream).value();
-    std::string warning = work.stream->schema.lenient ? no_id_warning(work.stream->name, work.first) : std::string();
-    if (!warning.empty()) work.warnings.push_back({"no_event_id", std::move(warning)});
+    if (work.stream->schema.lenient) work.warnings = first_warnings(work.stream->name, work.first);
     return decode(work);
 }
 
@@ -138,22 +182,15 @@ Result<record::ColumnCheck*> Decoder::checks_of(const record::StreamPtr& stream)
 
 // The body is a table. Errors: too_large (also: for here), corrupt.
 Status Decoder::make_lines(Work& work) const {
-    record::TextDecoder decoder(record::marked_encoding(work.body).value_or(*work.plan.table));
+    const Table table = work.plan.table.value_or(Table{});
     Lines lines(std::min(bytes_max_, limits::body_bytes_max));
-    record::CsvReader reader({}, record::csv_columns(work.stream->schema), lines);
-    constexpr std::size_t piece_bytes = 256 * limits::kib;
-    std::string text;
-    for (std::size_t at = 0; at < work.body.size(); at += piece_bytes) {
-        text.clear();
-        TRY(decoder.decode(std::string_view(work.body).substr(at, piece_bytes), text));
-        TRY(reader.feed(text));
-    }
-    text.clear();
-    TRY(decoder.finish(text));
-    TRY(reader.feed(text));
-    TRY(reader.finish());
+    record::CsvReader reader(table.options, record::csv_columns(work.stream->schema), lines);
+    TRY(read_table(table, work.body, true, reader));
     for (const std::string& note : reader.notes())
         work.warnings.push_back({"table", note});
+    for (record::CsvCount& count : reader.counts())
+        work.warnings.push_back({count.code, std::move(count.message), count.rows});
+    work.table_faults = std::move(lines.faults);
     work.body = std::move(lines).text();
     work.held_bytes = work.body.capacity();
     work.plan.table.reset();
@@ -167,8 +204,7 @@ Step Decoder::decode(Work& work) {
         if (const Status made = make_lines(work); !made) {
             const Errc code = made.error().code;
             if (code == Errc::too_large && bytes_max_ < limits::body_bytes_max) return Step::wants_thread;
-            return end_with(work, {code == Errc::corrupt ? Errc::invalid_argument : code,
-                                   made.error().detail + "; nothing was stored"});
+            return end_with(work, table_error(made.error()));
         }
     }
     const record::Stream& stream = *work.stream;
@@ -187,7 +223,9 @@ Step Decoder::decode(Work& work) {
         // In a cluster, this node's clock does not count: it may be wrong alone.
         const bool is_alone = shard.knows_read_index();
         const std::int64_t now_ms = std::max(shard.append_clock_ms(), is_alone ? parts_.clock.wall_ms() : 0);
-        decoder_.decode(stream.schema, work.shape, work.body, now_ms, shard.fingerprint_key(), check.value(), *events);
+        const bool is_format_3 = parts_.catalog.snapshot()->format >= Format::v3;
+        decoder_.decode(stream.schema, work.shape, work.body, now_ms, shard.fingerprint_key(), check.value(), *events,
+                        is_format_3 ? record::reader_version : record::ReaderVersion::second);
     }
     if (events->unchecked) {
         work.has_slow_checks = true;
@@ -197,6 +235,10 @@ Step Decoder::decode(Work& work) {
         const std::string why =
             events->rejected.empty() ? "too many events in one request" : events->rejected[0].message;
         return end_with(work, {Errc::too_large, why + "; nothing was stored"});
+    }
+    for (record::Rejection& rejection : events->rejected) {
+        if (const auto fault = work.table_faults.find(rejection.index); fault != work.table_faults.end())
+            rejection.message = fault->second;
     }
     if (events->lines == 0) return end_without_events(work, shard);
     return make_request(work, std::move(events), shard);

@@ -9,6 +9,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -28,8 +29,10 @@ struct Work {
     std::size_t decoded_bytes = 0;  // of the body and its columns
     FirstEvent first;               // of a stream that has to be created
     std::vector<Warning> warnings;
-    record::StreamPtr stream;  // once it is found or created
-    bool is_unmade = false;    // `stream` is only what the first event of a dry run would create
+    bool is_table = false;                             // Plan::table goes once the body is NDJSON
+    std::map<std::int64_t, std::string> table_faults;  // why rows are no events, by number; the first ones
+    record::StreamPtr stream;                          // once it is found or created
+    bool is_unmade = false;  // `stream` is only what the first event of a dry run would create
     record::Fingerprint body_print;
     bool has_slow_checks = false;  // that is why it needs another thread
     bool is_large = false;         // it needs weir-large

@@ -1,11 +1,13 @@
 #include "intake/detail/first_event.h"
 
 #include "base/limits.h"
-#include "record/csv.h"
+#include "record/time.h"
 
 #include <nlohmann/json.hpp>
 
 #include <algorithm>
+#include <array>
+#include <memory>
 #include <set>
 #include <utility>
 
@@ -41,68 +43,131 @@ bool is_id(const Json& event, const char* name) {
     return found->is_string() ? !found->get_ref<const std::string&>().empty() : found->is_number();
 }
 
-// id, order_id, orderId, ORDERID.
-bool looks_like_id(std::string_view name) {
-    return name == "id" || name == "ID" || name.ends_with("_id") || name.ends_with("Id") || name.ends_with("ID");
-}
-
-struct FirstRow final : record::CsvSink {
-    std::string json;
-    Status take(const record::CsvRow& row) override {
-        if (row.fault.empty()) json = row.json;
-        return json.empty() ? Status() : Error{Errc::cancelled, "the first row is enough"};
-    }
-};
-
-}  // namespace
-
-FirstEvent look_at_first_event(record::BodyShape shape, std::string_view body) {
-    if (shape == record::BodyShape::ndjson) {
-        const std::size_t begin = std::min(body.find('{'), body.size());
-        body = body.substr(begin, std::min(body.find('\n', begin), body.size()) - begin);
-    }
-    const std::string_view text = first_object(body);
+// Only the event's own members matter. Of two with the same name, the first one counts, as for columns.
+Json members_of(std::string_view text) {
     if (text.size() > limits::event_bytes_max || !record::is_shallow_json(text)) return {};
-    // Only the event's own members matter. Of two with the same name, the first one counts, as for columns.
     std::set<std::string> names;
     const auto is_kept = [&names](int depth, Json::parse_event_t event, const Json& name) {
         if (event == Json::parse_event_t::key) return depth == 1 && names.insert(name.get<std::string>()).second;
         return true;
     };
-    const Json members = Json::parse(text, is_kept, false);
+    return Json::parse(text, is_kept, false);
+}
+
+// created_at, createdAt and "Created at" are one name.
+std::string plain_member_name(std::string_view name) {
+    std::string out;
+    for (const char c : name)
+        if (c != '_' && c != ' ' && c != '-') out += c >= 'A' && c <= 'Z' ? static_cast<char>(c + 32) : c;
+    return out;
+}
+
+// id, or order_id in the stream orders. Other ids, such as user_id, name something that many events share.
+bool may_be_own_id(std::string_view member, std::string_view stream) {
+    const std::string name = plain_member_name(member), plural = plain_member_name(stream);
+    return name == "id" || (plural.ends_with('s') && name == plural.substr(0, plural.size() - 1) + "id");
+}
+
+bool is_unique(std::string_view body, const std::string& member) {
+    std::set<std::string> seen;
+    body = body.substr(0, first_events_bytes_max);
+    for (std::string_view text = first_object(body); !text.empty(); text = first_object(body)) {
+        const Json event = members_of(text);
+        if (!event.is_object()) break;
+        if (!is_id(event, member.c_str()) || !seen.insert(event[member].dump()).second) return false;
+        body.remove_prefix(static_cast<std::size_t>(text.data() - body.data()) + text.size());
+    }
+    return true;
+}
+
+// A number may also be a duration, so it has to fall into this century.
+bool is_event_time(const Json& value) {
+    constexpr std::int64_t year_2000_ms = 946'684'800'000, year_2100_ms = 4'102'444'800'000;
+    if (value.is_string()) return record::parse_time(value.get_ref<const std::string&>()).has_value();
+    const std::int64_t ms = value.is_number() ? record::parse_time(value.dump()).value_or(0) : 0;
+    return ms >= year_2000_ms && ms < year_2100_ms;
+}
+
+void choose_time(const Json& members, FirstEvent& first) {
+    constexpr std::array<std::string_view, 8> names{"timestamp", "@timestamp", "eventtime", "time",
+                                                    "ts",        "datetime",   "createdat", "date"};
+    const bool has_timestamp = members.contains("timestamp") && !members["timestamp"].is_null();
+    if (has_timestamp && is_event_time(members["timestamp"])) return;
+    for (const std::string_view wanted : names) {
+        for (const auto& [name, value] : members.items()) {
+            if (plain_member_name(name) != wanted || !is_event_time(value)) continue;
+            first.time = name;
+            return;
+        }
+    }
+    first.lacks_time = !has_timestamp;  // one that cannot be read has its own warning
+}
+
+void read_time_from(const std::string& member, record::Schema& schema) {
+    record::Column& column = schema.columns.at(static_cast<std::size_t>(schema.event_time));
+    column.path = {{member, -1}};
+    column.path_text = member.find_first_of("@ -") == std::string::npos ? "$." + member : "$.\"" + member + "\"";
+}
+
+}  // namespace
+
+FirstEvent look_at_first_event(record::BodyShape shape, std::string_view body, std::string_view stream) {
+    body.remove_prefix(std::min(body.find('{'), body.size()));
+    const bool is_lines = shape == record::BodyShape::ndjson;
+    const Json members = members_of(first_object(is_lines ? body.substr(0, body.find('\n')) : body));
     if (!members.is_object()) return {};
-    if (is_id(members, "event_id")) return {};
-    if (is_id(members, "uuid")) return {Undeclared::by_uuid, {}};
-    if (is_id(members, "message_id")) return {Undeclared::by_message_id, {}};
-    FirstEvent first{Undeclared::without_id, {}};
+    FirstEvent first;
+    choose_time(members, first);
+    first.kind = is_id(members, "event_id")     ? Undeclared::events
+                 : is_id(members, "uuid")       ? Undeclared::by_uuid
+                 : is_id(members, "message_id") ? Undeclared::by_message_id
+                                                : Undeclared::without_id;
+    if (first.kind != Undeclared::without_id) return first;
     for (const auto& [name, value] : members.items()) {
-        const bool is_better = first.maybe_id.empty() || name == "id";
-        if (is_better && looks_like_id(name) && is_id(members, name.c_str())) first.maybe_id = name;
+        if (!may_be_own_id(name, stream) || !is_id(members, name.c_str())) continue;
+        if (is_unique(body, name)) first.maybe_id = name;
+        break;
     }
     return first;
 }
 
-FirstEvent look_at_first_row(record::TextEncoding encoding, std::string_view body) {
-    constexpr std::size_t looked_at_max = 32 * limits::kib;  // this runs on the loop
-    record::TextDecoder decoder(record::marked_encoding(body).value_or(encoding));
-    std::string text;
-    FirstRow first;
-    record::CsvReader reader({}, {}, first);
-    // A table that cannot be read is reported when all of it is decoded.
-    if (decoder.decode(body.substr(0, looked_at_max), text) && decoder.settle(text) && reader.feed(text))
-        (void)reader.finish();
-    return look_at_first_event(record::BodyShape::ndjson, first.json);
+Result<record::StreamPtr> ensure_stream(catalog::Catalog& catalog, std::string_view name, const FirstEvent& first) {
+    if (!first.time.empty() && catalog.snapshot()->view(name) == nullptr && !catalog.home().disk_full()) {
+        sql::CreateStream statement = catalog::undeclared_stream(name, first.kind);
+        statement.if_not_exists = true;
+        read_time_from(first.time, statement.schema);
+        TRY(catalog.create(statement));
+    }
+    return catalog.ensure_stream(name, first.kind);
 }
 
-std::string no_id_warning(std::string_view stream, const FirstEvent& first) {
-    if (first.kind != Undeclared::without_id) return {};
-    std::string text = "the first event of stream " + std::string(stream) +
-                       " has no event_id, uuid or message_id: events that are sent again will be stored twice. ";
-    if (first.maybe_id.empty())
-        return text +
-               "To recognise them, declare the stream with a DEDUP KEY (...) of the columns that identify an event";
-    return text + "If " + first.maybe_id + " identifies an event, declare the stream with DEDUP KEY (" +
-           first.maybe_id + ")";
+Result<record::StreamPtr> stream_to_be(const catalog::CatalogSnapshot& present, std::string_view name,
+                                       const FirstEvent& first) {
+    auto stream = std::make_shared<record::Stream>(*TRY(catalog::stream_to_be(present, name, first.kind)));
+    if (!first.time.empty()) read_time_from(first.time, stream->schema);
+    return record::StreamPtr(std::move(stream));
+}
+
+std::vector<Warning> first_warnings(std::string_view stream, const FirstEvent& first) {
+    std::vector<Warning> warnings;
+    const std::string start = "the first event of stream " + std::string(stream);
+    if (first.kind == Undeclared::without_id) {
+        const std::string advice =
+            first.maybe_id.empty()
+                ? "To recognise them, declare the stream with a DEDUP KEY (...) of the columns that identify an event"
+                : "If no two events share their " + first.maybe_id + ", declare the stream with DEDUP KEY (" +
+                      first.maybe_id + ")";
+        warnings.push_back({"no_event_id", start +
+                                               " has no event_id, uuid or message_id: events that are sent again "
+                                               "will be stored twice. " +
+                                               advice});
+    }
+    if (first.lacks_time)
+        warnings.push_back({"no_event_time", start +
+                                                 " has no readable time in timestamp, @timestamp, time, ts or date: "
+                                                 "events without a timestamp count as of their arrival. To use "
+                                                 "another member, declare the stream with an EVENT TIME"});
+    return warnings;
 }
 
 }  // namespace weir::intake

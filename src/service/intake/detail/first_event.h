@@ -1,28 +1,37 @@
-// What the first event for an unknown name says about the stream that it makes. Pure functions; any thread.
+// What the first event for an unknown name says about the stream that it makes. Any thread.
 #pragma once
 
 #include "catalog/catalog.h"
+#include "intake/plan.h"
 #include "record/json.h"
-#include "record/text_encoding.h"
 
+#include <cstddef>
 #include <string>
 #include <string_view>
+#include <vector>
 
 namespace weir::intake {
 
 struct FirstEvent {
     catalog::Undeclared kind = catalog::Undeclared::events;
-    std::string maybe_id;  // without an id: the member that looks most like one; empty: there is none
+    std::string maybe_id{};  // without an id: a member that may be one; empty: there is none
+    std::string time{};      // the member that has the event time; empty: timestamp
+    bool lacks_time = false;
 };
 
-// Of a body that holds no CloudEvents. One whose first event is no JSON object has an id: its answer says what is
-// wrong.
-FirstEvent look_at_first_event(record::BodyShape shape, std::string_view body);
+// So much of a body is searched for an id that occurs twice.
+inline constexpr std::size_t first_events_bytes_max = 256 * limits::kib;
 
-// The same for a table (text/csv), by its first row.
-FirstEvent look_at_first_row(record::TextEncoding encoding, std::string_view body);
+// Of a body that holds no CloudEvents. One whose first event is no JSON object has an id and a time: its answer says
+// what is wrong.
+FirstEvent look_at_first_event(record::BodyShape shape, std::string_view body, std::string_view stream);
 
-// To be told with the answer that makes the stream; empty: its events have an id.
-std::string no_id_warning(std::string_view stream, const FirstEvent& first);
+// As Catalog::ensure_stream() and catalog::stream_to_be(), with the member that has the time.
+Result<record::StreamPtr> ensure_stream(catalog::Catalog& catalog, std::string_view name, const FirstEvent& first);
+Result<record::StreamPtr> stream_to_be(const catalog::CatalogSnapshot& present, std::string_view name,
+                                       const FirstEvent& first);
+
+// To be told with the answer that makes the stream.
+std::vector<Warning> first_warnings(std::string_view stream, const FirstEvent& first);
 
 }  // namespace weir::intake

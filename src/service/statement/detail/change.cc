@@ -1,4 +1,5 @@
 // Statements that make, change and drop definitions. To a limited key, what lies outside of its scope does not exist.
+#include "sql/settle_stream.h"
 #include "statement/detail/run.h"
 
 #include <memory>
@@ -70,7 +71,12 @@ Outcome perform(const Run& run, const sql::CreateStream& create) {
     catalog::Catalog& catalog = run.context.catalog;
     const bool writes = !create.if_not_exists || catalog.snapshot()->streams.find(create.name) == nullptr;
     if (const Status space = check_disk_space(run.context); writes && !space) return {space.error()};
-    return changed(run, catalog.create(create));
+    const Snapshot present = catalog.snapshot();
+    const record::StreamPtr stream = present->stream(create.name);
+    sql::CreateStream settled = create;
+    const Status allowed = sql::settle_stream(settled, stream ? &stream->schema : nullptr, present->format);
+    if (!allowed) return {allowed.error()};
+    return changed(run, catalog.create(settled));
 }
 
 Outcome perform(const Run& run, const sql::CreateView& create) {
@@ -85,7 +91,10 @@ Outcome perform(const Run& run, const sql::CreateView& create) {
 // ALTER and DROP run on a full disk, because they are how space is freed.
 Outcome perform(const Run& run, const sql::AlterStream& alter) {
     if (auto absent = check_visible(run, "stream", alter.name, alter.if_exists)) return std::move(*absent);
-    return changed(run, run.context.catalog.alter(alter));
+    sql::AlterStream settled = alter;
+    const Status allowed = sql::settle_stream(settled, run.context.catalog.snapshot()->format);
+    if (!allowed) return {allowed.error()};
+    return changed(run, run.context.catalog.alter(settled));
 }
 
 Outcome perform(const Run& run, const sql::DropObject& drop) {

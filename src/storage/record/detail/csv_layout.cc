@@ -105,24 +105,6 @@ std::size_t header_of(const std::vector<SampleRow>& rows, const std::vector<std:
     return first;
 }
 
-// `names`: only the columns with these headers count; null: all do.
-char mark_of_rows(const std::vector<SampleRow>& rows, std::size_t header, char separator,
-                  const std::vector<std::string>* names) {
-    std::size_t points = 0, commas = 0;
-    for (std::size_t f = 0; header < rows.size() && f < rows[header].fields.size(); ++f) {
-        if (names != nullptr && std::ranges::find(*names, folded_name(rows[header].fields[f])) == names->end())
-            continue;
-        for (std::size_t i = header + 1; i < rows.size(); ++i) {
-            const char mark = f < rows[i].fields.size() ? decimal_mark_of(rows[i].fields[f]) : '\0';
-            points += mark == '.' ? 1 : 0;
-            commas += mark == ',' ? 1 : 0;
-        }
-    }
-    if (points == 0 && commas == 0) return 0;
-    if (points > 0 && commas > 0) return separator == ',' ? '.' : ',';  // dates and versions have points, too
-    return points > 0 ? '.' : ',';
-}
-
 }  // namespace
 
 std::string folded_name(std::string_view name) {
@@ -144,17 +126,13 @@ std::string_view separator_line(std::string_view text) {
 }
 
 CsvLayout layout_of(std::string_view sample, bool is_whole, const CsvOptions& options, const CsvColumns& columns) {
-    std::vector<std::string> names, number_names;
+    std::vector<std::string> names;
     for (const CsvColumn& column : columns) {
-        const auto add = [&](std::string_view name) {
-            names.push_back(folded_name(name));
-            if (column.type == ColumnType::integer || column.type == ColumnType::real)
-                number_names.push_back(names.back());
-        };
-        add(column.name);
-        if (column.path.size() == 1) add(column.path[0].name);
+        names.push_back(folded_name(column.name));
+        if (column.path.size() == 1) names.push_back(folded_name(column.path[0].name));
     }
     CsvLayout best;
+    best.has_header = options.has_header.value_or(true);
     best.has_cr_ends = has_cr_ends(sample);
     std::tuple<std::size_t, std::size_t, std::size_t> best_fit{0, 0, 0};  // columns named, rows alike, fields
     bool is_first = true;
@@ -163,8 +141,8 @@ CsvLayout layout_of(std::string_view sample, bool is_whole, const CsvOptions& op
         if (!is_first && (options.separator || sample.find(tried) == std::string_view::npos)) continue;
         const std::vector<SampleRow> rows = split(sample, is_whole, {tried, best.has_cr_ends});
         const std::size_t header = options.title_rows ? first_row(rows, static_cast<std::size_t>(*options.title_rows))
-                                   : options.detects_all ? header_of(rows, names)
-                                                         : first_row(rows);
+                                   : best.has_header  ? header_of(rows, names)
+                                                      : first_row(rows);
         const bool is_there = header < rows.size();
         // How many rows have as many fields as the header. One field is what every wrong separator gives.
         const std::size_t fields = is_there ? rows[header].fields.size() : 0;
@@ -178,10 +156,6 @@ CsvLayout layout_of(std::string_view sample, bool is_whole, const CsvOptions& op
         best.separator = tried;
         best.header_row = static_cast<std::int32_t>(header);
         best.header_line = is_there ? rows[header].line : 1;
-        best.number_mark =
-            options.decimal_mark ? *options.decimal_mark : mark_of_rows(rows, header, tried, &number_names);
-        if (best.number_mark == 0 && options.detects_all) best.number_mark = mark_of_rows(rows, header, tried, nullptr);
-        best.decimal_mark = options.decimal_mark || options.detects_all ? best.number_mark : '\0';
     }
     return best;
 }

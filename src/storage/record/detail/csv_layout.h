@@ -1,4 +1,4 @@
-// How a table was written, told by its first rows: what separates fields, where the header is, what marks decimals.
+// How a table was written, told by its first rows: what separates fields and where the header is.
 // Pure functions.
 #pragma once
 

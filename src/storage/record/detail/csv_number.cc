@@ -96,7 +96,7 @@ bool is_plain_number(std::string_view text) {
 std::optional<std::string> number_of(std::string_view text, char decimal_mark, bool has_groups) {
     const bool is_plain = is_plain_number(text);
     if (is_plain && (decimal_mark != ',' || text.find('.') == std::string_view::npos)) return std::string(text);
-    if (text.size() > number_bytes_max) return std::nullopt;
+    if (text.size() > number_bytes_max || text.find_first_of(":/-", 1) != std::string_view::npos) return std::nullopt;
     const bool is_negative = text.starts_with('-');
     const std::string number = with_simple_spaces(text.substr(is_negative ? 1 : 0));
     if (number.empty() || !is_digit(number[0]) || !is_digit(number.back())) return std::nullopt;
@@ -144,7 +144,7 @@ std::optional<std::string> column_number_of(std::string_view text, char decimal_
 }
 
 bool has_unclear_mark(std::string_view text) {
-    if (text.starts_with('-')) text.remove_prefix(1);
+    if (text.starts_with('-') || text.starts_with('+')) text.remove_prefix(1);
     const std::size_t whole = digits_at(text, 0);
     return whole > 0 && whole <= group_digits && text[0] != '0' && text.size() == whole + 1 + group_digits &&
            (text[whole] == '.' || text[whole] == ',') && digits_at(text, whole + 1) == group_digits;

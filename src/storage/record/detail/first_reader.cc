@@ -20,8 +20,8 @@ bool read_first_time(const Token& token, std::string& scratch, std::int64_t& out
 
 }  // namespace
 
-Read first_read_value(const PlannedColumn& column, const Token& token, std::string& bytes, std::string& scratch,
-                      Cell& cell) {
+Read first_read_value(const PlannedColumn& column, const Token& token, ReaderVersion reader, std::string& bytes,
+                      std::string& scratch, Cell& cell) {
     if (token.kind == Kind::absent || token.kind == Kind::null) return Read::null;
     bool is_read = true;
     switch (column.type) {
@@ -43,7 +43,7 @@ Read first_read_value(const PlannedColumn& column, const Token& token, std::stri
         case ColumnType::blob:
             break;
     }
-    return is_read ? read_value(column, token, bytes, scratch, cell) : Read::wrong_type;
+    return is_read ? read_value(column, token, reader, bytes, scratch, cell) : Read::wrong_type;
 }
 
 }  // namespace weir::record::detail

@@ -7,7 +7,7 @@
 namespace weir::record::detail {
 
 // As read_value(), which reads all later events.
-Read first_read_value(const PlannedColumn& column, const Token& token, std::string& bytes, std::string& scratch,
-                      Cell& cell);
+Read first_read_value(const PlannedColumn& column, const Token& token, ReaderVersion reader, std::string& bytes,
+                      std::string& scratch, Cell& cell);
 
 }  // namespace weir::record::detail

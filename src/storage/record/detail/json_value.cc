@@ -101,11 +101,12 @@ Read read_whole(const Token& token, std::string_view text, std::int64_t& out) {
     return value ? Read::value : Read::wrong_type;
 }
 
-Read read_boolean(const Token& token, std::string_view text, std::int64_t& out) {
+Read read_boolean(const Token& token, std::string_view text, ReaderVersion reader, std::int64_t& out) {
     const bool is_text = token.kind == Kind::text;
-    if (is_text && compare_names(text, "true") == 0)
+    const bool takes_letters = reader > ReaderVersion::second;  // as PostgreSQL writes them
+    if (is_text && (compare_names(text, "true") == 0 || (takes_letters && (text == "t" || text == "T"))))
         out = 1;
-    else if (is_text && compare_names(text, "false") == 0)
+    else if (is_text && (compare_names(text, "false") == 0 || (takes_letters && (text == "f" || text == "F"))))
         out = 0;
     else if (read_whole(token, text, out) != Read::value || out < 0 || out > 1)
         return Read::wrong_type;
@@ -120,12 +121,12 @@ Read read_double(std::string_view text, std::int64_t& out) {
 }
 
 // What is not of the column's own kind.
-Read convert(ColumnType type, const Token& token, std::string& scratch, std::int64_t& out) {
+Read convert(ColumnType type, const Token& token, ReaderVersion reader, std::string& scratch, std::int64_t& out) {
     if (token.kind != Kind::text && token.kind != Kind::integer && token.kind != Kind::real) return Read::wrong_type;
     const std::string_view text = text_of(token, scratch);
     if (text.empty()) return Read::null;
     if (type == ColumnType::integer) return read_whole(token, text, out);
-    if (type == ColumnType::boolean) return read_boolean(token, text, out);
+    if (type == ColumnType::boolean) return read_boolean(token, text, reader, out);
     return read_double(text, out);
 }
 
@@ -184,21 +185,23 @@ bool decode_base64(std::string_view text, std::string& out) {
     return true;
 }
 
-Read read_time(const TimeRule* rule, const Token& token, std::string& scratch, std::int64_t& out) {
+Read read_time(const TimeRule* rule, const Token& token, ReaderVersion reader, std::string& scratch,
+               std::int64_t& out) {
     if (token.kind == Kind::absent || token.kind == Kind::null) return Read::null;
+    if (token.kind != Kind::text && token.kind != Kind::integer && token.kind != Kind::real) return Read::wrong_type;
+    const std::string_view text = text_of(token, scratch);
+    if (text.empty()) return Read::null;
     std::optional<std::int64_t> ms;
-    if (token.kind == Kind::text) {
-        const std::string_view text = text_of(token, scratch);
-        if (text.empty()) return Read::null;
-        ms = rule != nullptr ? rule->read(text) : parse_time(text);
-    } else if (token.kind == Kind::integer || token.kind == Kind::real) {
-        ms = rule != nullptr ? rule->read({token.begin, token.size}) : read_time_number({token.begin, token.size});
-    }
+    if (rule != nullptr)
+        ms = rule->read(text, reader);
+    else if (reader <= ReaderVersion::second || !spells_time(text))
+        ms = token.kind == Kind::text ? parse_time(text) : read_time_number(text);
     out = ms.value_or(0);
     return ms ? Read::value : Read::wrong_type;
 }
 
-Read read_value(const PlannedColumn& column, const Token& token, std::string& bytes, std::string& scratch, Cell& cell) {
+Read read_value(const PlannedColumn& column, const Token& token, ReaderVersion reader, std::string& bytes,
+                std::string& scratch, Cell& cell) {
     if (token.kind == Kind::absent || token.kind == Kind::null) return Read::null;
     const ColumnType type = column.type;
     switch (type) {
@@ -206,21 +209,22 @@ Read read_value(const PlannedColumn& column, const Token& token, std::string& by
             return read_text(token, bytes, cell);
         case ColumnType::integer:
             if (token.kind == Kind::integer && read_integer({token.begin, token.size}, cell.number)) return Read::value;
-            return convert(type, token, scratch, cell.number);
+            return convert(type, token, reader, scratch, cell.number);
         case ColumnType::real: {
             double real = 0;
             if ((token.kind != Kind::integer && token.kind != Kind::real) ||
                 !read_real({token.begin, token.size}, real))
-                return convert(type, token, scratch, cell.number);
+                return convert(type, token, reader, scratch, cell.number);
             cell.number = std::bit_cast<std::int64_t>(real);
             return Read::value;
         }
         case ColumnType::boolean:
-            if (token.kind != Kind::yes && token.kind != Kind::no) return convert(type, token, scratch, cell.number);
+            if (token.kind != Kind::yes && token.kind != Kind::no)
+                return convert(type, token, reader, scratch, cell.number);
             cell.number = token.kind == Kind::yes ? 1 : 0;
             return Read::value;
         case ColumnType::timestamp:
-            return read_time(column.time_rule.get(), token, scratch, cell.number);
+            return read_time(column.time_rule.get(), token, reader, scratch, cell.number);
         case ColumnType::json:
             cell.slice = append(bytes, token.raw());
             return Read::value;

@@ -3,6 +3,7 @@
 
 #include "record/columns.h"
 #include "record/detail/json_scan.h"
+#include "record/reader_version.h"
 
 #include <cstdint>
 #include <string>
@@ -30,10 +31,11 @@ bool decode_base64(std::string_view text, std::string& out);
 std::string_view text_of(const Token& token, std::string& scratch);
 
 // `token` as epoch milliseconds, by the column's rule where it has one; empty text is null. `scratch` as in text_of().
-Read read_time(const TimeRule* rule, const Token& token, std::string& scratch, std::int64_t& out);
+Read read_time(const TimeRule* rule, const Token& token, ReaderVersion reader, std::string& scratch, std::int64_t& out);
 
 // `token` as a value of the column: fixed-width types into cell.number, the others appended to `bytes` with cell.slice.
 // Text and numbers are converted where nothing is lost; empty text is null for the fixed-width types.
-Read read_value(const PlannedColumn& column, const Token& token, std::string& bytes, std::string& scratch, Cell& cell);
+Read read_value(const PlannedColumn& column, const Token& token, ReaderVersion reader, std::string& bytes,
+                std::string& scratch, Cell& cell);
 
 }  // namespace weir::record::detail

@@ -290,15 +290,36 @@ std::optional<std::int64_t> read_time_number(std::string_view text) {
     return size * 1000 + number->digit(point) * 100 + number->digit(point + 1) * 10 + number->digit(point + 2);
 }
 
+bool spells_time(std::string_view number) {
+    if (number.size() < 12 || !is_digit(number[4])) return false;  // most times are told apart here
+    if (number.ends_with(".0")) number.remove_suffix(2);           // pandas, in a column with gaps
+    if ((number.size() != 12 && number.size() != 14) || digits_at(number) != number.size()) return false;
+    // Midnight in milliseconds is somebody's birthday.
+    if (read_time_number(number).value_or(1) % day_ms == 0) return false;
+    const auto at = [number](std::size_t place, std::size_t count = 2) {
+        return value_of_digits(number.substr(place, count));
+    };
+    const auto is_day = [](int year, int month, int day) {
+        return year >= 1900 && year < 2100 && is_date(year, month, day);
+    };
+    const bool ends_in_clock = at(8) < 24 && at(10) < 60 && (number.size() == 12 || at(12) < 60);
+    if (ends_in_clock &&
+        (is_day(at(0, 4), at(4), at(6)) || is_day(at(4, 4), at(2), at(0)) || is_day(at(4, 4), at(0), at(2))))
+        return true;
+    const bool has_short_year = number.size() == 12 && at(0) >= 20 && at(0) <= 35;
+    return has_short_year && is_day(2000 + at(0), at(2), at(4)) && at(6) < 24 && at(8) < 60 && at(10) < 60;
+}
+
 std::optional<LocalTime> read_time_form(std::string_view text) {
     return FormReader(text).read();
 }
 
 std::string_view time_fault(std::string_view text) {
     const std::size_t digits = digits_at(text);
-    if (digits == text.size() && digits > 0)
+    if ((digits == text.size() && digits > 0) || spells_time(text))
         return "it could be a date or a number of seconds; declare the column with FORMAT";
     const char separator = digits < text.size() ? text[digits] : '\0';
+    if (digits == 5 && separator == '.') return "if it is a date serial of a spreadsheet, declare FORMAT 'excel'";
     if (digits > 0 && digits <= 2 && separator == ':') return "there is no date in it; FORMAT can describe other times";
     if (digits > 0 && digits <= 2 && (separator == '/' || separator == '-'))
         return "the order of day, month and year is ambiguous; declare the column with FORMAT, such as FORMAT "

@@ -22,6 +22,10 @@ struct LocalTime {
 // nanoseconds from 10^17; negative ones are milliseconds. nullopt: no number, too small, or digits that spell a date.
 std::optional<std::int64_t> read_time_number(std::string_view number);
 
+// Whether a number that read_time_number() takes for milliseconds is more likely a date and a time without separators:
+// 202603050830, 260305083000, 050320260830, 05032026083000.
+bool spells_time(std::string_view number);
+
 // A date, alone or with a time of day, alone or with an offset:
 //   2026-03-05 08:15:00,5 +01   20260305T081500Z   2026/3/5 8:15   05.03.2026 08:15 PM   05/Mar/2026:08:15:00 +0100
 //   Thu, 05 Mar 2026 08:15:00 GMT   Thu Mar  5 08:15:00 2026   Thu Mar 05 2026 08:15:00 GMT+0100 (CET)

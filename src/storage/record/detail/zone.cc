@@ -7,10 +7,13 @@
 #include <algorithm>
 #include <charconv>
 #include <iterator>
+#include <utility>
 
 extern "C" {
 extern const char weir_zones_2025b[];
 extern const char weir_zones_2025b_end[];
+extern const char weir_zones_2026f[];
+extern const char weir_zones_2026f_end[];
 }
 
 namespace weir::record {
@@ -20,14 +23,17 @@ struct ZoneTable {
     std::string_view version;
     const char* begin;
     const char* end;
+    // A later year is read as one of the 28 from this one on whose dates have the same weekdays. 2025b has no rules for
+    // the future, so it repeats 2010 to 2037, with the changes that those years had.
+    int last_years_begin;
 };
 // The newest last. None ever goes: definitions of streams name them.
-constexpr ZoneTable tables[] = {{"2025b", weir_zones_2025b, weir_zones_2025b_end}};
+constexpr ZoneTable tables[] = {{"2025b", weir_zones_2025b, weir_zones_2025b_end, 2010},
+                                {"2026f", weir_zones_2026f, weir_zones_2026f_end, 2101}};
 
 constexpr std::int64_t table_begin_s = -11'676'096'000;  // 1600-01-01
-// The tables end with 2037. From then on the rules of the last years hold, so a year is read as one of these 28 whose
-// dates have the same weekdays.
-constexpr int last_years_begin = 2010, last_years_end = 2038;
+constexpr int cycle_years = 28;
+constexpr std::int64_t day_s = detail::day_ms / 1000;
 
 // Cuts the front of `text` up to `separator`, which goes too.
 std::string_view take_until(std::string_view& text, char separator) {
@@ -35,6 +41,22 @@ std::string_view take_until(std::string_view& text, char separator) {
     const std::string_view front = text.substr(0, end);
     text.remove_prefix(std::min(end + 1, text.size()));
     return front;
+}
+
+std::vector<std::int64_t> numbers_of(std::string_view list) {
+    std::vector<std::int64_t> numbers;
+    while (!list.empty()) {
+        const std::string_view number = take_until(list, ',');
+        std::from_chars(number.data(), number.data() + number.size(), numbers.emplace_back());
+    }
+    return numbers;
+}
+
+// The day of a month's first, second ... (5: last) Sunday (0), Monday (1) ..., since the epoch.
+std::int64_t day_of_rule(int year, int month, std::int64_t week, std::int64_t weekday) {
+    const std::int64_t first = detail::days_since_epoch(year, month, 1);
+    const std::int64_t day = (weekday + 7 - (first + 4) % 7) % 7 + (week - 1) * 7;
+    return first + (day < detail::days_in_month(year, month) ? day : day - 7);
 }
 
 const ZoneTable* table_of(std::string_view version) {
@@ -47,7 +69,8 @@ int weekday_of_year(int year) {
 }
 
 // How many days earlier the same weekdays and dates were in a year that the tables have.
-std::int64_t days_back(std::int64_t days) {
+std::int64_t days_back(std::int64_t days, int last_years_begin) {
+    const int last_years_end = last_years_begin + cycle_years;
     const int year = detail::civil_date(days).year;
     if (year < last_years_end) return 0;
     int like = last_years_begin;
@@ -67,6 +90,13 @@ bool Zone::has_table(std::string_view table) {
     return table_of(table) != nullptr;
 }
 
+std::vector<std::string_view> Zone::tables_between(std::string_view first, std::string_view last) {
+    std::vector<std::string_view> versions;
+    for (const ZoneTable& table : tables)
+        if (table.version >= first && table.version <= last) versions.push_back(table.version);
+    return versions;
+}
+
 std::shared_ptr<const Zone> Zone::find(std::string_view table, std::string_view name) {
     const ZoneTable* const from = table_of(table);
     if (from == nullptr) return nullptr;
@@ -79,32 +109,67 @@ std::shared_ptr<const Zone> Zone::find(std::string_view table, std::string_view 
             if (compare_names(known, name) != 0) continue;
             auto zone = std::make_shared<Zone>();
             zone->name_ = known;
-            std::vector<std::int64_t> offsets;
-            for (std::string_view list = take_until(line, ' '); !list.empty();) {
-                const std::string_view number = take_until(list, ',');
-                std::from_chars(number.data(), number.data() + number.size(), offsets.emplace_back());
-            }
-            std::int64_t at_s = table_begin_s, since_s = 0;
-            zone->spans_.push_back({INT64_MIN, INT64_MAX, offsets.at(0)});
-            for (const char c : line) {
-                if (c < 'a') {
-                    since_s = since_s * 32 + (c <= '9' ? c - '0' : c - 'A' + 10);
-                    continue;
-                }
-                at_s += since_s;
-                since_s = 0;
-                zone->spans_.back().local_end_s = at_s + zone->spans_.back().offset_s;
-                zone->spans_.push_back({at_s, INT64_MAX, offsets.at(static_cast<std::size_t>(c - 'a'))});
-            }
+            zone->last_years_begin_ = from->last_years_begin;
+            zone->read(line);
             return zone;
         }
     }
     return nullptr;
 }
 
+// What follows the names.
+void Zone::read(std::string_view line) {
+    const std::vector<std::int64_t> offsets = numbers_of(take_until(line, ' '));
+    std::int64_t at_s = table_begin_s, since_s = 0;
+    spans_.push_back({INT64_MIN, INT64_MAX, offsets.at(0)});
+    for (const char c : take_until(line, ' ')) {
+        if (c < 'a') {
+            since_s = since_s * 32 + (c <= '9' ? c - '0' : c - 'A' + 10);
+            continue;
+        }
+        at_s += std::exchange(since_s, 0);
+        change(at_s, offsets.at(static_cast<std::size_t>(c - 'a')));
+    }
+    for (std::string_view list = take_until(line, ' '); !list.empty();) {
+        const std::string_view text = take_until(list, '=');
+        abbreviations_.push_back({text, numbers_of(take_until(list, ',')).at(0)});
+    }
+    if (!line.empty()) follow_rule(numbers_of(line));
+}
+
+void Zone::change(std::int64_t at_s, std::int64_t offset_s) {
+    spans_.back().local_end_s = at_s + spans_.back().offset_s;
+    spans_.push_back({at_s, INT64_MAX, offset_s});
+}
+
+// Adds the changes that come after the last one of the table.
+void Zone::follow_rule(const std::vector<std::int64_t>& rule) {
+    constexpr std::size_t numbers_a_change = 5;
+    const int first_year = detail::civil_date(spans_.back().begin_s / day_s).year;
+    for (int year = first_year; year < last_years_begin_ + cycle_years; ++year) {
+        for (std::size_t i = 0; i < rule.size(); i += numbers_a_change) {
+            const std::int64_t day = day_of_rule(year, static_cast<int>(rule[i]), rule.at(i + 1), rule.at(i + 2));
+            const std::int64_t at_s = day * day_s + rule.at(i + 3);
+            if (at_s > spans_.back().begin_s) change(at_s, rule.at(i + 4));
+        }
+    }
+}
+
+std::optional<std::int64_t> Zone::offset_ms_of(std::string_view abbreviation, std::int64_t local_ms) const {
+    std::optional<std::int64_t> latest_ms;
+    for (const Abbreviation& known : abbreviations_) {
+        if (compare_names(known.text, abbreviation) != 0) continue;
+        // It may have meant several offsets, as MSK did.
+        const std::int64_t offset_ms = known.offset_s * 1000;
+        if (to_utc(local_ms) == local_ms - offset_ms) return offset_ms;
+        if (!latest_ms) latest_ms = offset_ms;
+    }
+    return latest_ms;
+}
+
 std::int64_t Zone::to_utc(std::int64_t local_ms) const {
     const std::int64_t day = local_ms >= 0 ? local_ms / detail::day_ms : -((-local_ms - 1) / detail::day_ms) - 1;
-    const std::int64_t back_ms = days_back(day) * detail::day_ms;
+    const std::int64_t back_ms = days_back(day, last_years_begin_) * detail::day_ms;
     const std::int64_t ms = local_ms - back_ms;
     auto span = std::ranges::partition_point(
         spans_, [ms](const Span& s) { return s.local_end_s != INT64_MAX && ms >= s.local_end_s * 1000; });
@@ -114,7 +179,7 @@ std::int64_t Zone::to_utc(std::int64_t local_ms) const {
 
 std::int64_t Zone::first_reaches(std::int64_t local_ms) const {
     const std::int64_t day = local_ms / detail::day_ms - (local_ms % detail::day_ms < 0 ? 1 : 0);
-    const std::int64_t back_ms = days_back(day) * detail::day_ms;
+    const std::int64_t back_ms = days_back(day, last_years_begin_) * detail::day_ms;
     const std::int64_t ms = local_ms - back_ms;
     const auto span = std::ranges::partition_point(
         spans_, [ms](const Span& s) { return s.local_end_s != INT64_MAX && ms >= s.local_end_s * 1000; });

@@ -1,0 +1,16 @@
+// What a statement about a stream leaves to the server: the table of time zones, and whether the data format allows it.
+#pragma once
+
+#include "base/format.h"
+#include "base/result.h"
+#include "record/schema.h"
+#include "sql/statement.h"
+
+namespace weir::sql {
+
+// For statements as they were sent, not for stored ones. `present`: of the stream that has this name, or null.
+// Errors: invalid_argument (a FORMAT that is a mistake), recovering (it needs format 3).
+Status settle_stream(CreateStream& statement, const record::Schema* present, Format in_force);
+Status settle_stream(AlterStream& statement, Format in_force);
+
+}  // namespace weir::sql

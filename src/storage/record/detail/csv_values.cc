@@ -1,0 +1,130 @@
+#include "record/detail/csv_values.h"
+
+#include "record/detail/csv_number.h"
+#include "record/json_string.h"
+#include "record/json_syntax.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace weir::record {
+
+void CsvConventions::note(std::string sentence) {
+    constexpr std::size_t notes_max = 20;
+    if (notes.size() < notes_max) notes.push_back(std::move(sentence));
+}
+
+CsvValues::CsvValues(std::string name, std::optional<ColumnType> type, FieldProfile profile)
+    : name_(std::move(name)), type_(type), profile_(std::move(profile)) {
+    choose_kind();
+}
+
+void CsvValues::choose_kind() {
+    if (!type_) {
+        if (profile_.values == 0) return;
+        kind_ = profile_.is_number() ? Kind::number : profile_.is_boolean() ? Kind::boolean : Kind::text;
+        return;
+    }
+    switch (*type_) {
+        case ColumnType::text:
+        case ColumnType::blob:
+            kind_ = Kind::text;
+            break;
+        case ColumnType::integer:
+        case ColumnType::real:
+            kind_ = Kind::number;
+            break;
+        case ColumnType::json:
+            kind_ = Kind::json;
+            break;
+        case ColumnType::boolean:
+        case ColumnType::timestamp:
+            kind_ = Kind::other;
+            break;
+    }
+}
+
+char CsvValues::shown_mark() const {
+    return is_number() ? profile_.decimal_mark() : '\0';
+}
+
+void CsvValues::settle(CsvConventions& table) {
+    if (!is_number() || profile_.unclear.empty()) return;
+    choose_mark(profile_.unclear, profile_.unclear_line, table);
+    if (mark_ == 0 && !type_) kind_ = Kind::text;
+}
+
+// The other numbers of the column decide. Other columns only hint: coordinates have points in any country.
+void CsvValues::choose_mark(std::string_view unclear, std::int64_t line, CsvConventions& table) {
+    mark_ = profile_.decimal_mark();
+    if (mark_ != 0) return;
+    const char own = unclear.find('.') != std::string_view::npos ? '.' : ',', other = own == '.' ? ',' : '.';
+    const bool has_both = profile_.points > 0, is_integer = type_ == ColumnType::integer;
+    bool is_clear = true;
+    if (table.shown_mark == other) {
+        // Whole numbers beside it suggest thousands: a column with three decimals would have 500.000.
+        is_clear = is_integer || own == table.separator;
+        mark_ = is_clear || profile_.integers > 0 ? other : own;
+    } else {
+        is_clear = table.shown_mark == own || (own == '.' && table.separator == ',');
+        mark_ = is_clear || own == '.' ? own : '\0';
+    }
+    if (is_clear && !has_both) return;
+    const std::optional<std::string> number = column_number_of(unclear, mark_.value_or('\0'));
+    table.note("line " + std::to_string(line) + ", column " + name_ + ": " + std::string(unclear) +
+               " is ambiguous, and the column's other numbers do not show the decimal mark. It is read as " +
+               number.value_or("text") + "; weir produce --decimal, or decimal in Content-Type, sets the mark");
+}
+
+std::optional<std::string> CsvValues::number_in(std::string_view text, std::int64_t line, CsvConventions& table) {
+    char mark = table.given_mark;
+    if (mark == 0 && has_unclear_mark(text)) {
+        if (!mark_) choose_mark(text, line, table);
+        mark = mark_.value_or('\0');
+    }
+    if (type_) return column_number_of(text, mark);
+    if (auto number = number_of(text, mark, true)) return number;
+    if (!has_signed_exponent(text)) return std::nullopt;
+    return is_json(text) ? std::string(text) : column_number_of(text, mark);
+}
+
+// False: it has to stay text.
+bool CsvValues::append_typed(std::string_view text, std::int64_t line, CsvConventions& table, std::string& json) {
+    if (kind_ == Kind::json && (text[0] == '{' || text[0] == '[') && is_json(text)) {
+        const std::size_t begin = json.size();
+        json += text;
+        std::replace(json.begin() + static_cast<std::ptrdiff_t>(begin), json.end(), '\n', ' ');
+        return true;
+    }
+    if (const std::optional<bool> truth = boolean_of(text)) {
+        if (type_ ? text != "true" && text != "false" : kind_ != Kind::boolean) return false;
+        json += *truth ? "true" : "false";
+        return true;
+    }
+    if (kind_ == Kind::boolean) return false;
+    const char mark = table.given_mark != 0 ? table.given_mark : profile_.decimal_mark();
+    const auto number = is_number() ? number_in(text, line, table) : number_of(text, mark, false);
+    if (number) json += *number;
+    return number.has_value();
+}
+
+bool CsvValues::append(std::string_view text, std::int64_t line, CsvConventions& table, std::string& json) {
+    // The first rows had no value here. "NA" alone may be a country, so it stays text.
+    if (kind_ == Kind::unknown && !text.empty() && !is_missing_word(text)) {
+        profile_.add(text, line, table.given_mark);
+        choose_kind();
+        settle(table);
+    }
+    if (kind_ != Kind::text && kind_ != Kind::unknown) {
+        if (text.empty() || (kind_ != Kind::json && is_missing_word(text))) return false;
+        if (append_typed(text, line, table, json)) return true;
+        if (!type_ && !std::exchange(has_noted_misfit_, true))
+            table.note("line " + std::to_string(line) + ", column " + name_ + ": the first rows have " +
+                       (is_number() ? "numbers" : "booleans") +
+                       " here, and this value is stored as text; declare the stream to give the column a type");
+    }
+    append_json_string(text, json);
+    return true;
+}
+
+}  // namespace weir::record

@@ -1,0 +1,64 @@
+// The fields of a table to JSON values. Each column has one type: that of the stream's column, or else the one that
+// its values in the first rows have in common.
+//
+//   numbers    12, -0.5, 7,00, 1.234,50, 12 500, 1e-05; in a declared column also +2 and .5
+//   booleans   true and false in any letter case
+//   text       anything else, as it stands; 0042 and 5E10 make a column text
+//
+// An empty field is absent. So are NULL, \N and NA, except in text; there "" in quotes is empty text. Each column has
+// its own decimal mark. Owner: one thread.
+#pragma once
+
+#include "record/detail/csv_profile.h"
+#include "record/schema.h"
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace weir::record {
+
+// What the columns of a table share.
+struct CsvConventions {
+    char separator = ',';
+    char given_mark = 0;  // the decimal mark of all columns; 0: each has its own
+    char shown_mark = 0;  // the one that all columns show that show any; else 0
+    std::vector<std::string> notes;
+
+    void note(std::string sentence);  // keeps a limited number
+};
+
+class CsvValues {
+  public:
+    // `type`: of the stream's column; nullopt: it has none of this name.
+    CsvValues(std::string name, std::optional<ColumnType> type, FieldProfile profile);
+
+    // The decimal mark that its numbers show; 0: none, both, or it has no numbers.
+    char shown_mark() const;
+    bool is_declared() const { return type_.has_value(); }
+    bool is_number() const { return kind_ == Kind::number; }
+    // Before the first value, once `table` is known.
+    void settle(CsvConventions& table);
+
+    // False: the value is absent, and nothing was appended.
+    bool append(std::string_view text, std::int64_t line, CsvConventions& table, std::string& json);
+    // For a column of numbers: `text` as a JSON number.
+    std::optional<std::string> number_in(std::string_view text, std::int64_t line, CsvConventions& table);
+
+  private:
+    enum class Kind : std::uint8_t { unknown, text, number, boolean, json, other };
+    void choose_kind();
+    void choose_mark(std::string_view unclear, std::int64_t line, CsvConventions& table);
+    bool append_typed(std::string_view text, std::int64_t line, CsvConventions& table, std::string& json);
+
+    std::string name_;
+    std::optional<ColumnType> type_;
+    FieldProfile profile_;
+    Kind kind_ = Kind::unknown;
+    std::optional<char> mark_;  // by which 1.234 is read; 0: it stays text; nullopt: there was no such number yet
+    bool has_noted_misfit_ = false;
+};
+
+}  // namespace weir::record
