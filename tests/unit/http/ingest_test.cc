@@ -244,7 +244,7 @@ TEST_CASE("A table is read as NDJSON made of its rows, and a row's number is its
         door.ask(post("clicks", "event_id,,event_id\na,b,c\n", "text/csv")).body,
         "\"warnings\":[{\"code\":\"table\",\"message\":\"column 2 of the table left out: no name in the header\"},"));
     CHECK(door.ask(post("clicks", "a", "text/csv; charset=utf-7")).status == 415);
-    const Response quote = door.ask(post("clicks", "a,b\n1,\"said \\\"yes\\\"\"\n", "text/csv"));
+    const Response quote = door.ask(post("clicks", "n,b\n1,\"said \\\"yes\\\"\"\n", "text/csv"));
     CHECK(quote.status == 400);
     CHECK(has(quote.body, "line 2: a quote after a backslash"));
     CHECK(has(quote.body, "nothing was stored"));
@@ -259,8 +259,8 @@ TEST_CASE("A table that would be too large as JSON is refused as a body of that 
             text += "1\n";
         return text;
     };
-    CHECK(door.ask(post("clicks", name + "\n" + rows(1000), "text/csv")).status == 200);
-    const Response r = door.ask(post("clicks", name + "\n" + rows(1200), "text/csv"));
+    CHECK(door.ask(post("clicks", name + ",n\n" + rows(1000), "text/csv")).status == 200);
+    const Response r = door.ask(post("clicks", name + ",n\n" + rows(1200), "text/csv"));
     CHECK(r.status == 413);
     CHECK(has(r.body, "larger than 64 MiB"));
 }

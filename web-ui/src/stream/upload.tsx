@@ -58,18 +58,18 @@ async function look(file: File): Promise<{ type: string; rows: string[][] }> {
   const refuse = (why: string) => new Problem(-1, "unsupported_file", `${why} Use weir produce, which reads files of any size, also compressed ones.`);
   if (file.size > bytesMost) throw refuse(`The page sends files of up to ${f.bytes(bytesMost)}.`);
   const bytes = new Uint8Array(await file.arrayBuffer());
-  let charset = bytes[0] === 0xff && bytes[1] === 0xfe ? "utf-16le" : bytes[0] === 0xfe && bytes[1] === 0xff ? "utf-16be" : "utf-8";
+  const charset = bytes[0] === 0xff && bytes[1] === 0xfe ? "utf-16le" : bytes[0] === 0xfe && bytes[1] === 0xff ? "utf-16be" : "utf-8";
   let text: string;
   try {
     text = new TextDecoder(charset, { fatal: true }).decode(bytes);
   } catch {
-    text = new TextDecoder((charset = "windows-1252")).decode(bytes);
+    text = new TextDecoder("windows-1252").decode(bytes); // only for the preview
   }
   text = text.slice(skipSpace(text, 0), 256 << 10);
   if (text.includes("\0")) throw refuse("This file is not text.");
   if (text.startsWith("[")) return { type: "application/json", rows: jsonRows(items(text, 0, 0, rowsShown).items.map((i) => text.slice(i.start, i.end))) };
-  // A byte order mark tells the server about UTF-16.
-  if (!text.startsWith("{")) return { type: charset === "windows-1252" ? `text/csv; charset=${charset}` : "text/csv", rows: csvRows(text) };
+  // The server detects the encoding, and refuses a table if it is not clear.
+  if (!text.startsWith("{")) return { type: "text/csv", rows: csvRows(text) };
   const lines = text.split("\n").filter((line) => line.trim() !== "").slice(0, rowsShown);
   return isWhole(lines[0]!) ? { type: "application/x-ndjson", rows: jsonRows(lines) } : { type: "application/json", rows: jsonRows([text]) };
 }
