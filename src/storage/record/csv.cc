@@ -120,8 +120,10 @@ Status CsvOptions::set(std::string_view name, std::string_view value) {
         if (std::from_chars(value.data(), end, count).ptr != end || count < 0) return bad("a number of rows");
         title_rows = count;
     } else if (name == "header") {
-        if (folded_name(value) != "present" && folded_name(value) != "absent") return bad("present or absent");
-        has_header = folded_name(value) == "present";
+        const std::string word = folded_name(value);
+        const bool is_present = word == "present" || word == "true" || word == "yes";
+        if (!is_present && word != "absent" && word != "false" && word != "no") return bad("present or absent");
+        has_header = is_present;
     }
     return {};
 }

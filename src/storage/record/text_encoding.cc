@@ -76,13 +76,24 @@ WesternFit fit_of(std::string_view bytes, TextEncoding encoding) {
     return western_fit(text);
 }
 
+// Windows has Š and Ž where Mac Roman has ä and é. If they only begin words, as in Škoda, either may be meant.
+bool has_only_caron_initials(std::string_view text) {
+    const auto is_in_word = [](char c) { return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z'); };
+    for (std::size_t at = 0; at < text.size(); ++at) {
+        if (is_ascii(text[at])) continue;
+        if ((text[at] != '\x8A' && text[at] != '\x8E') || (at > 0 && is_in_word(text[at - 1]))) return false;
+    }
+    return true;
+}
+
 // `bytes` begins with one that is not ASCII, and `before` is the start of its word. nullopt: it is not clear.
 std::optional<TextEncoding> guessed_encoding(const std::string& before, std::string_view bytes,
                                              TextDecoder::StrayBytes stray) {
     if (is_mostly_utf8(bytes)) return TextEncoding::utf8;
     const std::string text = before + std::string(bytes);
-    for (const TextEncoding western : {TextEncoding::windows_1252, TextEncoding::mac_roman})
-        if (fit_of(text, western).is_good()) return western;
+    if (fit_of(text, TextEncoding::windows_1252).is_good()) return TextEncoding::windows_1252;
+    if (fit_of(text, TextEncoding::mac_roman).is_good() && !has_only_caron_initials(text))
+        return TextEncoding::mac_roman;
     const auto others = static_cast<std::size_t>(std::ranges::count_if(bytes, [](char c) { return !is_ascii(c); }));
     const bool is_binary = std::ranges::any_of(
         bytes, [](char c) { return is_ascii(c) && c < ' ' && c != '\t' && c != '\r' && c != '\n' && c != '\x1b'; });
