@@ -26,13 +26,15 @@ find_package(Threads REQUIRED)
 find_package(PkgConfig REQUIRED)
 
 # One interface target a third-party library; a room names the ones it owns in LIBS.
-foreach(lib IN ITEMS libuv sqlite3 lmdb simdjson libzstd liblz4 zlib snappy libxxhash cpp-httplib raft libcrypto libssl libedit)
+foreach(lib IN ITEMS libuv sqlite3 re2 lmdb simdjson libzstd liblz4 zlib snappy libxxhash cpp-httplib raft libcrypto libssl libedit)
   string(TOUPPER ${lib} up)
   string(REPLACE "-" "_" up ${up})
   pkg_check_modules(${up} REQUIRED IMPORTED_TARGET ${lib})
   add_library(ext_${lib} INTERFACE)
   target_link_libraries(ext_${lib} INTERFACE PkgConfig::${up})
 endforeach()
+# re2.pc would set the C++ standard of whoever uses it.
+set_target_properties(PkgConfig::RE2 PROPERTIES INTERFACE_COMPILE_OPTIONS "")
 pkg_check_modules(PROMETHEUS REQUIRED IMPORTED_TARGET prometheus-cpp-core)
 add_library(ext_prometheus INTERFACE)
 target_link_libraries(ext_prometheus INTERFACE PkgConfig::PROMETHEUS)

@@ -4,7 +4,7 @@
 # come from bookworm-backports, taken from the mirror that apt uses already.
 set -euo pipefail
 
-build_packages=(g++ cmake ninja-build ccache pkg-config libuv1-dev liblmdb-dev libsqlite3-dev nlohmann-json3-dev
+build_packages=(g++ cmake ninja-build ccache pkg-config libuv1-dev liblmdb-dev libsqlite3-dev libre2-dev nlohmann-json3-dev
   libcpp-httplib-dev prometheus-cpp-dev libboost-dev libsimdjson-dev libzstd-dev liblz4-dev libsnappy-dev zlib1g-dev libxxhash-dev
   libspdlog-dev libcli11-dev libssl-dev libtomlplusplus-dev libedit-dev ca-certificates)
 backports_packages=(libraft-dev)

@@ -42,8 +42,8 @@ class Postgres:
     def psql(self):
         return [os.path.join(self.programs, "psql"), self.address, "-XAtq", "-v", "ON_ERROR_STOP=1"]
 
-    def rows(self, statement):
-        done = subprocess.run([*self.psql(), "-c", statement], capture_output=True, text=True, timeout=60)
+    def rows(self, statement, *words):
+        done = subprocess.run([*self.psql(), *words, "-c", statement], capture_output=True, text=True, timeout=60)
         assert done.returncode == 0, done.stderr
         return done.stdout.splitlines()
 

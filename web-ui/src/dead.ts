@@ -81,7 +81,7 @@ export interface Picked {
 export const pickedSql = (p: Picked) => `reason = ${quote(p.reason)} AND column_name IS ${p.column === null ? "NULL" : quote(p.column)}`;
 const where = (p: Picked, filter: Filter) => `${pickedSql(p)} AND ${filterSql(p.stream, filter)}`;
 // Malformed JSON has a message such as "byte 17: ...".
-const valueSql = `CASE WHEN typeof(raw) <> 'text' THEN NULL WHEN message LIKE 'byte %' THEN CAST(substr(CAST(raw AS BLOB), max(CAST(substr(message, 6) AS INTEGER) - 40, 1), 60) AS TEXT) WHEN json_valid(raw) THEN substr(raw -> ${pathOf}, 1, 200) END`;
+const valueSql = `CASE WHEN typeof(raw) <> 'text' THEN NULL WHEN message LIKE 'byte %' THEN CAST(substr(CAST(raw AS BLOB), max(CAST(substr(message, 6, instr(message, ':') - 6) AS INTEGER) - 40, 1), 60) AS TEXT) WHEN json_valid(raw) THEN substr(raw -> ${pathOf}, 1, 200) END`;
 export const lettersSql = (p: Picked, filter: Filter, most: number) =>
   `SELECT id, received_at, message, content_type, length(CAST(raw AS BLOB)) AS bytes, CASE WHEN typeof(raw) = 'text' THEN substr(raw, 1, 200) END AS start, ${valueSql} AS value FROM (SELECT * FROM ${ident(`${p.stream}_dead_letters`)} WHERE ${where(p, filter)} ORDER BY id DESC LIMIT ${most}) ORDER BY id DESC`;
 

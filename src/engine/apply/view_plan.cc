@@ -248,6 +248,13 @@ Result<ViewPlan> plan_view(const record::Stream& stream, const sql::CreateView& 
             item.aggregate == sql::AggregateKind::arg_max || item.aggregate == sql::AggregateKind::arg_min;
         std::string by_type;
         if (has_by) aggregate.by = TRY(input_of(item.second_sql, item.second_places, by_type));
+        // As in a query, text from JSON that says a number is ordered as that number.
+        const bool is_extreme = item.aggregate == sql::AggregateKind::min || item.aggregate == sql::AggregateKind::max;
+        if (statement.semantics >= 3 && (has_by || is_extreme) &&
+            told_type(has_by ? item.second_sql : item.argument_sql) == sql::some_json) {
+            std::string& ordered = has_by ? aggregate.by.sql : aggregate.input.sql;
+            ordered = "weir_json_order(" + ordered + "\n)";
+        }
         if (aggregate.kind == stream::Aggregate::count_star && !item.filter_sql.empty()) {
             aggregate.kind = stream::Aggregate::count;
             aggregate.input.sql = "1";

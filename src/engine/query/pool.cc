@@ -345,7 +345,8 @@ class WorkerPool final : public Pool {
                     auto done = read_done(frame.body);
                     if (!done || columns.empty()) return failed(worker, done ? unexpected() : std::move(done).error());
                     exchange.reusable = true;
-                    exchange.result = QuerySummary{done.value().applied, done.value().truncated, rows};
+                    exchange.result =
+                        QuerySummary{done.value().applied, done.value().truncated, rows, done.value().warnings};
                     return exchange;
                 }
                 case FrameType::error:

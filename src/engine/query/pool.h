@@ -41,6 +41,7 @@ struct QuerySummary {
     LogIndex applied_index;  // the index that was read
     bool truncated = false;
     std::int64_t rows = 0;
+    std::vector<std::string> warnings = {};  // where the answer may not be what the query's author meant
 };
 
 // A value of a row above 1 MiB, or a slice of one: nobody here holds such a row whole. Each column's come in order. A

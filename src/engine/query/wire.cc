@@ -226,12 +226,14 @@ Result<std::vector<QueryColumn>> read_columns(std::string_view body) {
     return columns;
 }
 
-std::string done_frame(LogIndex applied, bool truncated) {
+std::string done_frame(LogIndex applied, bool truncated, const std::vector<std::string>& warnings) {
     std::string out;
     const std::size_t start = begin_frame(out, FrameType::done);
     WireWriter writer(out);
     writer.u64(applied.value);
     writer.u8(truncated ? 1 : 0);
+    for (const std::string& warning : warnings)
+        writer.bytes(warning);
     end_frame(out, start);
     return out;
 }
@@ -241,6 +243,9 @@ Result<Done> read_done(std::string_view body) {
     Done done;
     done.applied = LogIndex(reader.u64());
     done.truncated = reader.u8() != 0;
+    constexpr std::size_t count_max = 32, bytes_max = 512;
+    while (reader.ok() && !reader.at_end() && done.warnings.size() < count_max)
+        done.warnings.emplace_back(reader.bytes().substr(0, bytes_max));
     if (!reader.ok() || !reader.at_end()) return broken("end of a result");
     return done;
 }

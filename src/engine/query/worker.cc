@@ -241,7 +241,7 @@ class QueryWorker {
             if (!request) return exit_protocol;
             auto done = ready ? run(request.value()) : Result<Done>(ready.error());
             if (done) {
-                channel_.send(done_frame(done.value().applied, done.value().truncated));
+                channel_.send(done_frame(done.value().applied, done.value().truncated, done.value().warnings));
             } else {
                 channel_.send(error_frame(done.error()));
                 // What is open cannot be opened again. The parent sends nothing more to this process.
@@ -365,7 +365,10 @@ class QueryWorker {
         if (!ran) return in_users_text(std::move(ran).error());
         if (!sink.fault().empty()) return Error{Errc::too_large, sink.fault()};
         sink.finish();
-        return Done{catalog_->applied(), ran.value()};
+        Done done{catalog_->applied(), ran.value(), query.warnings};
+        for (std::string& warning : reader_->warnings())
+            done.warnings.push_back(std::move(warning));
+        return done;
     }
 
     Channel channel_;

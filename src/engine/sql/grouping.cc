@@ -23,14 +23,62 @@ constexpr std::array<std::string_view, 19> before_parenthesis = {
     "and",  "or",   "not",  "in", "where",  "by", "having", "when",  "then",  "else",
     "case", "like", "glob", "is", "select", "as", "on",     "limit", "filter"};
 // Functions of one row that answer the same for the same values. Others may be aggregates, or random().
-constexpr std::array<std::string_view, 45> row_functions = {
-    "abs",          "ceil",      "ceiling",    "floor",    "round",     "sign",      "trunc",
-    "coalesce",     "ifnull",    "nullif",     "iif",      "lower",     "upper",     "length",
-    "substr",       "substring", "trim",       "ltrim",    "rtrim",     "replace",   "instr",
-    "hex",          "quote",     "typeof",     "unicode",  "char",      "printf",    "format",
-    "date",         "time",      "datetime",   "strftime", "julianday", "unixepoch", "json_array_length",
-    "json_extract", "json_type", "json_valid", "cast",     "epoch_ms",  "rfc3339",   "bucket",
-    "weir_time",    "now",       "ago"};
+constexpr std::array<std::string_view, 56> row_functions = {"weir_timestamp",
+                                                            "weir_try_timestamp",
+                                                            "weir_interval",
+                                                            "weir_date",
+                                                            "weir_number",
+                                                            "weir_integer",
+                                                            "weir_add_months",
+                                                            "date_part",
+                                                            "concat",
+                                                            "greatest",
+                                                            "least",
+                                                            "abs",
+                                                            "ceil",
+                                                            "ceiling",
+                                                            "floor",
+                                                            "round",
+                                                            "sign",
+                                                            "trunc",
+                                                            "coalesce",
+                                                            "ifnull",
+                                                            "nullif",
+                                                            "iif",
+                                                            "lower",
+                                                            "upper",
+                                                            "length",
+                                                            "substr",
+                                                            "substring",
+                                                            "trim",
+                                                            "ltrim",
+                                                            "rtrim",
+                                                            "replace",
+                                                            "instr",
+                                                            "hex",
+                                                            "quote",
+                                                            "typeof",
+                                                            "unicode",
+                                                            "char",
+                                                            "printf",
+                                                            "format",
+                                                            "date",
+                                                            "time",
+                                                            "datetime",
+                                                            "strftime",
+                                                            "julianday",
+                                                            "unixepoch",
+                                                            "json_array_length",
+                                                            "json_extract",
+                                                            "json_type",
+                                                            "json_valid",
+                                                            "cast",
+                                                            "epoch_ms",
+                                                            "rfc3339",
+                                                            "bucket",
+                                                            "weir_time",
+                                                            "now",
+                                                            "ago"};
 constexpr std::array<std::string_view, 5> later_clauses = {"where", "group", "having", "order", "limit"};
 
 constexpr std::size_t grouped_columns_max = 200;  // each comparison with a constant takes one
@@ -277,13 +325,16 @@ class Grouping {
             if (token(i).kind == TokenKind::number) {
                 ++i;
             } else {
-                const bool is_time =
-                    token(i).is_word("now") || token(i).is_word("ago") || token(i).is_word("weir_time");
+                const bool is_time = token(i).is_word("now") || token(i).is_word("ago") ||
+                                     token(i).is_word("weir_time") || token(i).is_word("weir_timestamp") ||
+                                     token(i).is_word("weir_interval");
                 if (type != "TIMESTAMP" || !is_time || !token(i + 1).is("(")) return false;
                 const std::size_t close = scopes_.closing(i + 1);
                 if (close > i + 3) return false;
                 const TokenKind argument = token(i + 2).kind;
-                if (close == i + 3 && argument != TokenKind::string && argument != TokenKind::parameter) return false;
+                if (close == i + 3 && argument != TokenKind::string && argument != TokenKind::number &&
+                    argument != TokenKind::parameter)
+                    return false;
                 i = close + 1;
             }
             if (i == span.last) return true;

@@ -20,7 +20,8 @@ std::int64_t origin_of(const Places& places, std::int64_t at) {
     const auto& [start, origin] = *(next - 1);
     const std::size_t position = origin + (at < 0 ? 0 : static_cast<std::size_t>(at) - start);
     // Inside of what took the place of something else: not beyond it.
-    return static_cast<std::int64_t>(next == places.end() ? position : std::min(position, next->second));
+    return static_cast<std::int64_t>(next == places.end() || next->second < origin ? position
+                                                                                   : std::min(position, next->second));
 }
 
 Places through(const Places& places, const Places& earlier) {

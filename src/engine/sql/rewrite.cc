@@ -4,8 +4,10 @@
 #include "sql/detail/comparisons.h"
 #include "sql/detail/cursor.h"
 #include "sql/detail/edits.h"
+#include "sql/detail/meanings.h"
 #include "sql/detail/operands.h"
 #include "sql/detail/scopes.h"
+#include "sql/detail/translate.h"
 #include "sql/tokens.h"
 
 #include <algorithm>
@@ -95,22 +97,6 @@ class BucketBounds {
     std::vector<Edit>& edits_;
 };
 
-// A literal that is no duration is none for every row: said before one is read, and with its place.
-Status check_durations(const Cursor& cursor, const Scopes& scopes) {
-    for (std::size_t i = 0; cursor.token(i).kind != TokenKind::end; ++i) {
-        const bool is_bucket = cursor.token(i).is_word("bucket");
-        if ((!is_bucket && !cursor.token(i).is_word("ago")) || !cursor.token(i + 1).is("(")) continue;
-        const std::size_t last = scopes.closing(i + 1) - 1;
-        const Token& size = cursor.token(last);
-        const bool is_literal = size.kind == TokenKind::string || size.kind == TokenKind::number;
-        if (!is_literal || !cursor.token(last - 1).is(is_bucket ? "," : "(")) continue;
-        const auto ms = size.kind == TokenKind::string ? record::parse_duration_ms(token_value(size)) : std::nullopt;
-        if (!ms || *ms < (is_bucket ? 1 : 0))
-            return cursor.error(size, place_of(size) + ": expected a duration as text, such as '15m', '1h' or '7d'");
-    }
-    return {};
-}
-
 // Column references whose table's name needs quotes where it did not have them: sys.streams.name.
 void quote_qualifiers(const Cursor& cursor, const Scopes& scopes, std::vector<Edit>& edits) {
     std::vector<std::string> dotted;
@@ -132,14 +118,32 @@ void quote_qualifiers(const Cursor& cursor, const Scopes& scopes, std::vector<Ed
     }
 }
 
-}  // namespace
-
-std::size_t RewrittenQuery::user_position(std::size_t rewritten) const {
-    return static_cast<std::size_t>(origin_of(positions, static_cast<std::int64_t>(rewritten)));
+Error at_origin(Error error, const Places& places) {
+    if (error.position >= 0) error.position = origin_of(places, error.position);
+    return error;
 }
 
-Result<RewrittenQuery> rewrite_query(std::string_view text,
-                                     const std::function<const TableShape*(std::string_view name)>& find) {
+// The first two steps of SEMANTICS 3. `scopes_of` makes the Scopes of a Cursor.
+template <class ScopesOf>
+Result<Translated> with_meanings(std::string_view text, const ScopesOf& scopes_of, std::vector<std::string>& warnings) {
+    const Translated first = TRY(translate(text));
+    const auto convert = [&]() -> Result<Translated> {
+        const Cursor cursor(TRY(tokenize(first.text)));
+        const Scopes scopes = TRY(scopes_of(cursor));
+        std::vector<Edit> edits;
+        TRY(convert_by_type(cursor, scopes, edits, warnings));
+        keep_names(first.text, cursor, scopes, edits);
+        Places places;
+        std::string converted = apply_edits(first.text, 0, first.text.size(), edits, &places);
+        return Translated{std::move(converted), through(places, first.places)};
+    };
+    auto second = convert();
+    if (!second) return at_origin(std::move(second).error(), first.places);
+    return second;
+}
+
+// The last step for a query.
+Result<RewrittenQuery> with_comparisons(std::string_view text, const Scopes::Find& find) {
     std::vector<Token> tokens = TRY(tokenize(text));
     while (tokens.size() > 1 && tokens[tokens.size() - 2].is(";"))
         tokens.erase(tokens.end() - 2);
@@ -163,18 +167,35 @@ Result<RewrittenQuery> rewrite_query(std::string_view text,
         edits.push_back({Edit::Order::opens, cursor.token(name.span.first).position,
                          cursor.token(name.span.last - 1).end(), name.text});
     }
-    TRY(convert_compared(cursor, scopes, true, edits));
-    TRY(check_durations(cursor, scopes));
+    RewrittenQuery out;
+    TRY(convert_compared(cursor, scopes, view_semantics, edits, out.warnings));
     BucketBounds(cursor, scopes, edits).find();
     keep_names(text, cursor, scopes, edits);
     quote_qualifiers(cursor, scopes, edits);
-    RewrittenQuery out;
     out.sql = apply_edits(text, from, to, edits, &out.positions);
     out.tables = scopes.tables();
     if (explain) return out;
     for (auto& column : scopes.result_columns())
         out.column_types.push_back(std::move(column.second));
     return out;
+}
+
+}  // namespace
+
+Result<RewrittenQuery> rewrite_query(std::string_view text,
+                                     const std::function<const TableShape*(std::string_view name)>& find) {
+    std::vector<std::string> warnings;
+    const auto scopes_of = [&find](const Cursor& cursor) { return Scopes::of_query(cursor, find); };
+    const Translated meant = TRY(with_meanings(text, scopes_of, warnings));
+    auto query = with_comparisons(meant.text, find);
+    if (!query) return at_origin(std::move(query).error(), meant.places);
+    query.value().positions = through(query.value().positions, meant.places);
+    query.value().warnings.insert(query.value().warnings.begin(), warnings.begin(), warnings.end());
+    return query;
+}
+
+std::size_t RewrittenQuery::user_position(std::size_t rewritten) const {
+    return static_cast<std::size_t>(origin_of(positions, static_cast<std::int64_t>(rewritten)));
 }
 
 TableShape stream_shape(const std::string& name, const record::Schema& schema) {
@@ -185,6 +206,7 @@ TableShape stream_shape(const std::string& name, const record::Schema& schema) {
     for (const HiddenColumn& hidden : hidden_columns)
         shape.columns.emplace_back(hidden.name, hidden.type);
     shape.hidden = hidden_columns.size();
+    if (schema.event_time >= 0) shape.event_time = schema.columns[static_cast<std::size_t>(schema.event_time)].name;
     return shape;
 }
 
@@ -216,8 +238,10 @@ void explain_hidden_column(Error& error) {
                              std::string(hidden->instead));
 }
 
-std::string expression_type(const std::string& text, const TableShape& shape, int /*semantics*/) {
-    auto tokens = tokenize(text);
+std::string expression_type(const std::string& text, const TableShape& shape, int semantics) {
+    const auto translated = semantics >= 3 ? translate(text) : Result<Translated>(Translated{text, {}});
+    if (!translated) return {};
+    auto tokens = tokenize(translated.value().text);
     if (!tokens) return {};
     const Cursor cursor(std::move(tokens).value());
     const auto scopes = Scopes::of_expression(cursor, shape);
@@ -279,11 +303,19 @@ TableShape view_shape(const CreateView& view, const record::Schema& schema) {
 }
 
 Result<std::string> rewrite_expression(std::string_view text, const TableShape& shape, Places* places, int semantics) {
-    Cursor cursor(TRY(tokenize(text)));
-    const Scopes scopes = TRY(Scopes::of_expression(cursor, shape));
+    const auto scopes_of = [&shape](const Cursor& cursor) { return Scopes::of_expression(cursor, shape); };
+    std::vector<std::string> unread;  // a definition has no warnings
+    Translated meant{std::string(text), {{0, 0}}};
+    if (semantics >= 3) meant = TRY(with_meanings(text, scopes_of, unread));
+    const Cursor cursor(TRY(tokenize(meant.text)));
+    const Scopes scopes = TRY(scopes_of(cursor));
     std::vector<Edit> edits;
-    TRY(convert_compared(cursor, scopes, semantics >= 2, edits));
-    return apply_edits(text, 0, text.size(), edits, places);
+    if (auto converted = convert_compared(cursor, scopes, semantics, edits, unread); !converted)
+        return at_origin(std::move(converted).error(), meant.places);
+    Places inner;
+    std::string out = apply_edits(meant.text, 0, meant.text.size(), edits, &inner);
+    if (places != nullptr) *places = through(inner, meant.places);
+    return out;
 }
 
 }  // namespace weir::sql

@@ -24,16 +24,20 @@ inline constexpr std::string_view some_time = "TIMESTAMP?";
 inline constexpr std::string_view some_json = "JSON?";
 // The type of a column that is computed and always a number: INTEGER or REAL, row by row.
 inline constexpr std::string_view some_number = "NUMBER?";
-// What people are told: a column of these three has no single type.
+// The type of a day, which is text such as '2026-03-06', and of a length of time in milliseconds.
+inline constexpr std::string_view some_date = "DATE?";
+inline constexpr std::string_view some_duration = "DURATION?";
+// What people are told: a column of these has no single type, except that a day is text.
 inline std::string shown_type(std::string_view type) {
-    return type == some_time || type == some_json || type == some_number ? std::string() : std::string(type);
+    return std::string(type == some_date ? "TEXT" : type.ends_with('?') ? "" : type);
 }
 
 // What the catalog knows of a name: its columns and their types ("TIMESTAMP", ...). Empty: no such table.
 struct TableShape {
     std::string name;
     std::vector<std::pair<std::string, std::string>> columns;  // name, type; hidden ones too
-    std::size_t hidden = 0;  // so many of the last: found by their names, but neither by `*` nor by NATURAL JOIN
+    std::size_t hidden = 0;       // so many of the last: found by their names, but neither by `*` nor by NATURAL JOIN
+    std::string event_time = {};  // of a stream: the column of its EVENT TIME, if it has one
     bool operator==(const TableShape&) const = default;
 };
 
@@ -48,13 +52,16 @@ bool is_hidden_column(std::string_view name);
 // from here on why there is none, and what to do. Other errors stay as they are.
 void explain_hidden_column(Error& error);
 
+constexpr std::size_t warnings_max = 8;  // about a statement's text
+
 struct RewrittenQuery {
     std::string sql;
     // Catalog names that the text mentions (streams, views, sys.x), as the catalog writes them; each once.
     std::vector<std::string> tables;
     // Per result column where the text tells (min(ts) -> "TIMESTAMP"), else ""; may be shorter than the result.
     std::vector<std::string> column_types;
-    Places positions;  // of `sql` in the user's text, for error messages
+    Places positions;                   // of `sql` in the user's text, for error messages
+    std::vector<std::string> warnings;  // where the text may not mean what its author thinks
     std::size_t user_position(std::size_t rewritten) const;
 };
 

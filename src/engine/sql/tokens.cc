@@ -135,9 +135,9 @@ bool all_hex(std::string_view digits) {
     return digits.size() % 2 == 0 && std::ranges::all_of(digits, is_hex);
 }
 
-constexpr std::array<std::string_view, 10> long_operators = {"->>", "->", "||", "<<", ">>",
-                                                             "<=",  ">=", "<>", "!=", "=="};
-constexpr std::string_view short_operators = "+-*/%&|~<>=,().;";
+constexpr std::array<std::string_view, 13> long_operators = {"!~*", "!~", "~*", "->>", "->", "||", "<<",
+                                                             ">>",  "<=", ">=", "<>",  "!=", "=="};
+constexpr std::string_view short_operators = "+-*/%&|~<>=,().;^";
 
 // What SQLite, or this parser, would take for something else when it stands bare.
 constexpr std::array<std::string_view, 95> reserved_words = {
@@ -208,6 +208,7 @@ Token next_token(std::string_view text, std::size_t position) {
             ++at;
         return make(TokenKind::word, text, from, at);
     }
+    if (text.substr(from, 2) == "::") return make(TokenKind::op, text, from, from + 2);
     switch (c) {
         case '\'':
             return quoted_token(text, from, from, '\'', TokenKind::string);

@@ -61,7 +61,7 @@ std::string row_term(const record::Schema& schema, const AggregationPlan& plan, 
     // A number has a number's affinity, as a column has: `sum(bytes) > '1000'` compares numbers.
     if (is_sum) {
         return "CAST(CASE " + slot_name(slot, "t") + " WHEN 1 THEN " + slot_name(slot, "i") + " WHEN 2 THEN " +
-               slot_name(slot, "r") + " END AS NUMERIC)";
+               slot_name(slot, "r") + " END AS weir_numeric)";
     }
     return "(CASE " + slot_name(slot, "t") + " WHEN 1 THEN " + slot_name(slot, "i") + " WHEN 2 THEN " +
            slot_name(slot, "r") + " WHEN 3 THEN " + slot_name(slot, "s") + " WHEN 4 THEN " + slot_name(slot, "b") +

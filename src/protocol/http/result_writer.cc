@@ -260,6 +260,11 @@ void ResultWriter::end(const ResultEnd& end, std::string& out) {
     if (format_ == ResultFormat::ndjson || is_table(format_)) return;
     out += ']';
     if (format_ == ResultFormat::json_objects) append_member(out, "rows", rows_);
+    for (std::size_t i = 0; i < end.warnings.size(); ++i) {
+        out += i == 0 ? ",\"warnings\":[" : ",";
+        append_json_string(out, end.warnings[i]);
+    }
+    if (!end.warnings.empty()) out += ']';
     append_flag(out, "truncated", end.truncated);
     if (end.behind) append_flag(out, "behind", true);
     append_member(out, "applied_index", end.applied_index);
@@ -281,7 +286,15 @@ std::string_view end_field_names(ResultFormat format) {
 
 std::string end_fields(ResultFormat format, const ResultEnd& end) {
     if (end_field_names(format).empty()) return {};
-    return "X-Applied-Index: " + end.applied_index + "\r\nX-Truncated: " + (end.truncated ? "true" : "false") + "\r\n";
+    std::string fields =
+        "X-Applied-Index: " + end.applied_index + "\r\nX-Truncated: " + (end.truncated ? "true" : "false") + "\r\n";
+    for (const std::string& warning : end.warnings) {
+        fields += "X-Warning: ";
+        for (const char c : warning)  // it quotes events
+            fields += c >= ' ' && c <= '~' ? c : '?';
+        fields += "\r\n";
+    }
+    return fields;
 }
 
 Answer whole_answer(ResultFormat format, ResultWriter& writer, const ResultEnd& end, std::string text) {

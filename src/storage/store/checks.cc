@@ -15,6 +15,9 @@ using detail::same_name;
 using detail::Token;
 using detail::TokenKind;
 
+// A stream's definition names no semantics, so a CHECK must keep these.
+constexpr Semantics check_semantics = Semantics::second;
+
 // The row fails when the column is present and its value lies outside of [low, high] (`inside` fails: inside of it).
 struct Term {
     std::size_t column = 0;  // that is read
@@ -212,7 +215,7 @@ Result<std::unique_ptr<record::ColumnCheck>> compile_checks(const record::Schema
             continue;
         }
         // Alone first, so that an error's position counts in the text as written.
-        auto alone = Expression::compile(schema, {column.check_sql}, Use::once);
+        auto alone = Expression::compile(schema, {column.check_sql}, Use::once, {}, check_semantics);
         if (!alone) {
             Error error = alone.error();
             error.detail = "CHECK of column " + column.name + ": " + error.detail;
@@ -223,7 +226,8 @@ Result<std::unique_ptr<record::ColumnCheck>> compile_checks(const record::Schema
     }
     if (check->native.empty() && sql.empty()) return std::unique_ptr<record::ColumnCheck>();
     if (!sql.empty())
-        check->expression = TRY(Expression::compile(schema, sql, Use::once, {.made_bytes = text_bytes_max}));
+        check->expression =
+            TRY(Expression::compile(schema, sql, Use::once, {.made_bytes = text_bytes_max}, check_semantics));
     return std::unique_ptr<record::ColumnCheck>(std::move(check));
 }
 

@@ -3,6 +3,7 @@
 #include "base/check.h"
 #include "base/limits.h"
 #include "store/database.h"
+#include "store/detail/function_table.h"
 #include "store/detail/guards.h"
 #include "store/detail/known_functions.h"
 #include "store/detail/lexer.h"
@@ -244,6 +245,7 @@ class SqliteExpression final : public Expression {
         sqlite3_limit(db, SQLITE_LIMIT_ATTACHED, 0);
         TRY(register_functions(db, nullptr, use_ == Use::again, semantics_));
         TRY(detail::register_text_functions(db, semantics_));
+        if (semantics_ == Semantics::third) TRY(detail::register_third_semantics(db, nullptr, use_ == Use::again));
         const int code = sqlite3_create_module_v2(db, "batch", &batch_module, &source_, nullptr);
         if (code != SQLITE_OK) return detail::error_of(db, code, "register batch");
         // The first use makes the table, which the authoriser would take for a CREATE.
@@ -490,7 +492,8 @@ Status check_row_numbers(const record::Schema& schema, const std::string& sql) {
 }  // namespace
 
 Status check_constants(const record::Schema& schema, const std::string& sql, Use use) {
-    auto expression = TRY(Expression::compile(schema, {sql}, use));
+    auto expression =
+        TRY(Expression::compile(schema, {sql}, use, {}, use == Use::once ? Semantics::second : present_semantics));
     TRY(check_row_numbers(schema, sql));
     // What SQLite says of a path and of an escape could also be of the event's own text: this is sound JSON, then one
     // character.
@@ -514,6 +517,8 @@ Status check_constants(const record::Schema& schema, const std::string& sql, Use
             return refuse("a pattern of LIKE and GLOB has at most " + std::to_string(detail::Pattern::bytes_max) +
                               " bytes: instr(x, 'text') > 0 finds a longer text",
                           position_of_word(sql, "like") < 0 ? "glob" : "like");
+        if (failure.starts_with(detail::regex_fault) || failure.starts_with("there is no time zone"))
+            return refuse(failure, "");
         if (text.size() == 1 && failure.starts_with("ESCAPE")) return refuse(failure, "escape");
         const bool is_path = failure.starts_with("JSON path error") || failure.starts_with("bad JSON path");
         if (is_path && failure.find(text) == std::string::npos)

@@ -2,6 +2,7 @@
 
 #include "base/utf8.h"
 #include "record/time.h"
+#include "record/time_math.h"
 #include "store/database.h"
 #include "store/detail/json_functions.h"
 #include "store/detail/real_round.h"
@@ -66,6 +67,15 @@ std::optional<std::int64_t> duration_of(sqlite3_context* context, sqlite3_value*
     return std::nullopt;
 }
 
+// Of buckets that are counted from `origin_ms`, which is less than their size.
+std::optional<std::int64_t> start_from(std::int64_t origin_ms, std::int64_t ms, std::int64_t size_ms) {
+    // A duration is at most 2^62, so the sums fit.
+    const std::int64_t into = (((ms % size_ms) + size_ms) % size_ms - origin_ms + size_ms) % size_ms;
+    if (ms < INT64_MIN + into) return std::nullopt;
+    return ms - into;
+}
+
+// Before SEMANTICS 3, where weeks start on Thursday.
 template <ReadTime read>
 void bucket(sqlite3_context* context, int, sqlite3_value** arguments) {
     if (sqlite3_value_type(arguments[0]) == SQLITE_NULL || sqlite3_value_type(arguments[1]) == SQLITE_NULL) return;
@@ -73,7 +83,7 @@ void bucket(sqlite3_context* context, int, sqlite3_value** arguments) {
     if (!size) return;
     const auto ms = time_of<read>(value_of(arguments[0]));
     if (!ms) return;
-    if (const auto start = bucket_start(*ms, *size)) sqlite3_result_int64(context, *start);
+    if (const auto start = start_from(0, *ms, *size)) sqlite3_result_int64(context, *start);
 }
 
 // `bad_is_null`: text that is no time gives NULL, else an error.
@@ -152,9 +162,7 @@ void ago(sqlite3_context* context, int, sqlite3_value** arguments) {
 }  // namespace
 
 std::optional<std::int64_t> bucket_start(std::int64_t ms, std::int64_t size_ms) {
-    const std::int64_t into = ((ms % size_ms) + size_ms) % size_ms;  // a duration is at most 2^62, so the sum fits
-    if (ms < INT64_MIN + into) return std::nullopt;
-    return ms - into;
+    return start_from(record::start_of_bucket(0, {0, size_ms}), ms, size_ms);
 }
 
 namespace {

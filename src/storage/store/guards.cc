@@ -43,7 +43,7 @@ constexpr Operator symbols[] = {
 constexpr Operator words[] = {
     {"or", binds_or},         {"and", binds_and},         {"is", binds_equality},      {"isnull", binds_equality},
     {"in", binds_equality},   {"not", binds_equality},    {"notnull", binds_equality}, {"like", binds_equality},
-    {"glob", binds_equality}, {"collate", binds_collate}, {"between", binds_equality},
+    {"glob", binds_equality}, {"collate", binds_collate}, {"between", binds_equality}, {"regexp", binds_equality},
 };
 
 // SQLite's parser gives up far below this; here it bounds the recursion.
@@ -267,7 +267,7 @@ class Walk {
         if (op == "isnull" || op == "notnull") return made(begin);
         if (op == "not") {
             if (take_word("null")) return made(begin);
-            for (const std::string_view word : {"like", "glob", "between", "in"})
+            for (const std::string_view word : {"like", "glob", "regexp", "between", "in"})
                 if (take_word(word)) return equality(left, word);
             return unknown();
         }
@@ -295,7 +295,7 @@ class Walk {
             return made(begin);
         }
         const Operand right = TRY(expression(binds_equality + 1));
-        if (op == "like" || op == "glob") {
+        if (op == "like" || op == "glob" || op == "regexp") {
             read_as_text(left);
             read_as_text(right);
             if (take_word("escape")) read_as_text(TRY(expression(binds_equality + 1)));

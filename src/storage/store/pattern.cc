@@ -1,5 +1,7 @@
 #include "store/detail/pattern.h"
 
+#include "store/detail/letter_case.h"
+
 #include <algorithm>
 
 namespace weir::store::detail {
@@ -24,7 +26,8 @@ char32_t read_character(const char*& at, const char* end) {
 }
 
 Pattern::Pattern(PatternKind kind, std::string_view text, char32_t escape) {
-    const bool is_like = kind == PatternKind::like;
+    const bool is_like = kind != PatternKind::glob;
+    folds_ = kind == PatternKind::unicode_like;
     const char32_t all = is_like ? '%' : '*', one = is_like ? '_' : '?';
     const char* at = text.data();
     const char* const end = at + std::min(text.find('\0'), text.size());
@@ -48,6 +51,7 @@ Pattern::Pattern(PatternKind kind, std::string_view text, char32_t escape) {
             next_ <<= 1;
             continue;
         }
+        if (folds_) c = lower_case(upper_case(c));
         add(c, c);
         if (is_like && c < 0x80) add(other_case(c), other_case(c));
         next_ <<= 1;
@@ -89,6 +93,7 @@ const char* Pattern::read_set(const char* at, const char* end) {
 }
 
 Pattern::Parts Pattern::taking(char32_t c) const {
+    if (folds_ && c >= ascii_.size()) c = lower_case(upper_case(c));
     if (c < ascii_.size()) return ascii_[c];
     Parts named = 0;
     for (const Range& range : beyond_)

@@ -2,6 +2,7 @@
 
 #include "base/limits.h"
 #include "store/database.h"
+#include "store/detail/function_table.h"
 #include "store/detail/lexer.h"
 #include "store/detail/source_module.h"
 #include "store/detail/sqlite.h"
@@ -96,7 +97,9 @@ class SqliteReader final : public Reader {
             sqlite3_limit(db, limit.id, limit.value);
         TRY(register_functions(db, &clock_));
         TRY(detail::register_text_functions(db, present_semantics));
-        TRY(detail::register_sum_functions(db));
+        TRY(detail::register_third_semantics(db, &warnings_, false));
+        TRY(detail::register_sum_functions(db, &warnings_));
+        TRY(detail::register_aggregate_functions(db, &warnings_));
         TRY(detail::register_source_module(db, &registry_));
         registry_.go_on = [this] { return may_go_on(); };
         TRY(detail::execute(db, "PRAGMA temp_store=MEMORY; PRAGMA mmap_size=0; PRAGMA cache_size=-4096"));
@@ -202,6 +205,7 @@ class SqliteReader final : public Reader {
     Result<bool> run(const std::string& sql, const std::vector<Value>& parameters, const ReadLimits& limits,
                      RowSink& sink) override {
         registry_.error.reset();
+        warnings_ = {};
         // Inside a snapshot the names are those of its beginning.
         if (sqlite3_get_autocommit(db_.get()) != 0) TRY(load_internal_names());
         // What the statement names and nobody added is no view of ours, kept or not.
@@ -219,6 +223,8 @@ class SqliteReader final : public Reader {
         if (deadline_us_ != 0 && now_us_() >= deadline_us_) return out_of_time();
         return {};
     }
+
+    std::vector<std::string> warnings() const override { return warnings_.texts(); }
 
     void set_clock(const QueryClock& clock) override { clock_ = clock; }
 
@@ -594,7 +600,8 @@ class SqliteReader final : public Reader {
     }
 
     std::function<std::int64_t()> now_us_;
-    QueryClock clock_;  // these two before db_: functions and module point to them
+    detail::Warnings warnings_;
+    QueryClock clock_;  // these three before db_: functions and module point to them
     detail::SourceRegistry registry_;
     Connection db_;
     using Statements = std::map<std::string, Prepared>;

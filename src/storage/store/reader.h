@@ -72,6 +72,8 @@ class Reader {
     // memory), and whatever a source's scan answers. Returns whether rows were cut at rows_max.
     virtual Result<bool> run(const std::string& sql, const std::vector<Value>& parameters, const ReadLimits& limits,
                              RowSink& sink) = 0;
+    // About values that the last run could not use, for people.
+    virtual std::vector<std::string> warnings() const = 0;
     // For a source that works for long before it has a row: whether the run in progress still has time, or deadline.
     virtual Status may_go_on() const = 0;
     virtual void set_clock(const QueryClock& clock) = 0;  // for the next run

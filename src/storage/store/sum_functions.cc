@@ -22,16 +22,15 @@ class Sum {
     // Null where no row came.
     static Sum** present(sqlite3_context* context) { return static_cast<Sum**>(sqlite3_aggregate_context(context, 0)); }
 
-    void add(sqlite3_value* value, int times) {
-        const int type = sqlite3_value_numeric_type(value);
-        if (type == SQLITE_NULL) return;
+    void add(const Value& number, int times) {
+        if (number.type == ValueType::null) return;
         count_ += times;
-        if (type == SQLITE_INTEGER) {
-            whole_ += int128{sqlite3_value_int64(value)} * times;
+        if (number.type == ValueType::integer) {
+            whole_ += int128{number.integer} * times;
             return;
         }
         reals_ += times;
-        real_.add(sqlite3_value_double(value), times);
+        real_.add(number.real, times);
     }
     // False: it is no such sum.
     bool add_made(sqlite3_value* value, std::int64_t count) {
@@ -60,11 +59,11 @@ class Sum {
 };
 
 void add(sqlite3_context* context, int, sqlite3_value** arguments) {
-    if (Sum* sum = Sum::of(context)) sum->add(arguments[0], 1);
+    if (Sum* sum = Sum::of(context)) sum->add(number_argument(context, arguments[0]), 1);
 }
 
 void take_out(sqlite3_context* context, int, sqlite3_value** arguments) {
-    if (Sum* sum = Sum::of(context)) sum->add(arguments[0], -1);
+    if (Sum* sum = Sum::of(context)) sum->add(number_argument(context, arguments[0]), -1);
 }
 
 void add_made(sqlite3_context* context, int count, sqlite3_value** arguments) {
@@ -112,7 +111,7 @@ void finish(sqlite3_context* context) {
 
 }  // namespace
 
-Status register_sum_functions(sqlite3* db) {
+Status register_sum_functions(sqlite3* db, Warnings* warnings) {
     struct Function {
         const char* name;
         int arguments;
@@ -130,7 +129,7 @@ Status register_sum_functions(sqlite3* db) {
     };
     constexpr int flags = SQLITE_UTF8 | SQLITE_DETERMINISTIC | SQLITE_INNOCUOUS;
     for (const Function& f : functions) {
-        const int code = sqlite3_create_window_function(db, f.name, f.arguments, flags, nullptr, f.step, f.final,
+        const int code = sqlite3_create_window_function(db, f.name, f.arguments, flags, warnings, f.step, f.final,
                                                         f.value, f.value == nullptr ? nullptr : take_out, nullptr);
         if (code != SQLITE_OK) return error_of(db, code, "register function");
     }

@@ -38,7 +38,10 @@ TEST_CASE("text from JSON is read as a number beside one") {
     is("payload ->> 'x' IN (404, 500)", "weir_json_number(payload ->> 'x') IN (404, 500)");
     is("payload ->> 'x' > -1", "weir_json_number(payload ->> 'x') > -1");
     is("payload ->> 'x' > length(path)", "weir_json_number(payload ->> 'x') > length(path)");
-    is("payload ->> 'x' = CAST(path AS INTEGER)", "weir_json_number(payload ->> 'x') = CAST(path AS INTEGER)");
+    is("payload ->> 'x' = CAST(path AS INTEGER)",
+       "weir_json_number(payload ->> 'x') = CAST(weir_number(path) AS INTEGER)");
+    is("path > 500", "weir_json_number(path) > 500");
+    is("payload ->> 'x' + 1 > 5", "weir_number(payload ->> 'x') + 1 > 5");
     is("payload ->> 'x' IN (SELECT n FROM s)", "weir_json_number(payload ->> 'x') IN (SELECT n FROM s)");
     for (const std::string number :
          {"(SELECT 400)", "(SELECT count(*) * 2 FROM s)", "coalesce(n, NULL, 4)", "max(n, 1)", "iif(path = '', 1, 2)",
@@ -48,9 +51,8 @@ TEST_CASE("text from JSON is read as a number beside one") {
     is("payload ->> 'x' IN (5, 16995394648344596114)", "CAST(payload ->> 'x' AS TEXT) IN (5, '16995394648344596114')");
     for (const char* same :
          {"payload ->> 'x' = coalesce(path, 4)", "payload ->> 'x' IN (SELECT 1 UNION ALL SELECT 'a')",
-          "payload ->> 'x' = 'GET'", "payload ->> 'x' IN ('a', 5)", "path > 500", "payload ->> 'x' = payload ->> 'y'",
-          "payload ->> 'x' || '' = 5", "payload ->> 'x' IS NULL", "payload ->> 'x' LIKE '5%'",
-          "n IN (SELECT payload ->> 'x' FROM s)", "payload ->> 'x' + 1 > 5"})
+          "payload ->> 'x' = 'GET'", "payload ->> 'x' IN ('a', 5)", "payload ->> 'x' = payload ->> 'y'",
+          "payload ->> 'x' IS NULL", "payload ->> 'x' LIKE '5%'", "n IN (SELECT payload ->> 'x' FROM s)"})
         is(same, same);
 }
 

@@ -151,15 +151,16 @@ TEST_CASE("rewrite: a TIMESTAMP is compared in time") {
              "SELECT * FROM access WHERE TS BETWEEN weir_time('2015-05-18') AND weir_time('2015-05-19') AND path = "
              "'2015-05-18'");
     rewrites("SELECT * FROM access WHERE ts NOT BETWEEN ago('1h') AND ?",
-             "SELECT * FROM access WHERE ts NOT BETWEEN ago('1h') AND weir_time(?)");
+             "SELECT * FROM access WHERE ts NOT BETWEEN ago('1h') AND weir_timestamp(?)");
     rewrites("SELECT * FROM access WHERE ts IN ('2015-05-18', ?1, now())",
-             "SELECT * FROM access WHERE ts IN (weir_time('2015-05-18'), weir_time(?1), now())");
-    rewrites("SELECT * FROM access WHERE ts = :name", "SELECT * FROM access WHERE ts = weir_time(:name)");
+             "SELECT * FROM access WHERE ts IN (weir_time('2015-05-18'), weir_timestamp(?1), now())");
+    rewrites("SELECT * FROM access WHERE ts = :name", "SELECT * FROM access WHERE ts = weir_timestamp(:name)");
     rewrites("SELECT * FROM access a WHERE a.ts != @t AND \"a\".\"ts\" IS NOT '2015-05-18'",
-             "SELECT * FROM access a WHERE a.ts != weir_time(@t) AND \"a\".\"ts\" IS NOT weir_time('2015-05-18')");
+             "SELECT * FROM access a WHERE a.ts != weir_timestamp(@t) AND \"a\".\"ts\" IS NOT weir_time('2015-05-18')");
     rewrites("SELECT * FROM access WHERE ts IS NOT DISTINCT FROM '2015-05-18'",
              "SELECT * FROM access WHERE ts IS NOT DISTINCT FROM weir_time('2015-05-18')");
-    rewrites("SELECT * FROM access WHERE _append_time > $t", "SELECT * FROM access WHERE _append_time > weir_time($t)");
+    rewrites("SELECT * FROM access WHERE _append_time > $t",
+             "SELECT * FROM access WHERE _append_time > weir_timestamp($t)");
     rewrites("SELECT max(ts) FROM access HAVING max(ts) > '2015-05-18'",
              "SELECT max(ts) FROM access HAVING max(ts) > weir_time('2015-05-18')");
     rewrites("SELECT * FROM access WHERE bucket(ts, '1h') = '2015-05-18'",
@@ -175,8 +176,7 @@ TEST_CASE("rewrite: a TIMESTAMP is compared in time") {
     for (const char* same : {"SELECT * FROM access WHERE bucket(ts, '1h') <> now()",
                              "SELECT * FROM access WHERE bucket(ts, '1h') = now() + 1",
                              "SELECT * FROM access WHERE 1 + bucket(ts, '1h') = now()",
-                             "SELECT * FROM access WHERE bucket(ts, '1h') = now() = 1",
-                             "SELECT * FROM access WHERE bucket(status, '1h') = now()"})
+                             "SELECT * FROM access WHERE bucket(ts, '1h') = now() = 1"})
         unchanged(same);
     rewrites("SELECT bucket(ts, '1h') AS h FROM access WHERE h > '2015-05-18'",
              "SELECT bucket(ts, '1h') AS h FROM access WHERE h > weir_time('2015-05-18')");
@@ -199,9 +199,9 @@ TEST_CASE("rewrite: a TIMESTAMP in parentheses of its own") {
     where("(ts)>'2015-05-18'", "(ts)>weir_time('2015-05-18')");
     where("'2015-05-18' < (ts)", "weir_time('2015-05-18') < (ts)");
     where("'2015-05-18' < ((a.ts))", "weir_time('2015-05-18') < ((a.ts))");
-    where("NOT ((ts)) BETWEEN ? AND '2015-05-18'", "NOT ((ts)) BETWEEN weir_time(?) AND weir_time('2015-05-18')");
+    where("NOT ((ts)) BETWEEN ? AND '2015-05-18'", "NOT ((ts)) BETWEEN weir_timestamp(?) AND weir_time('2015-05-18')");
     where("status = 1 AND (ts) IN ('2015-05-18')", "status = 1 AND (ts) IN (weir_time('2015-05-18'))");
-    where("(ts) IS NOT ?1 OR (max(ts)) = ?2", "(ts) IS NOT weir_time(?1) OR (max(ts)) = weir_time(?2)");
+    where("(ts) IS NOT ?1 OR (max(ts)) = ?2", "(ts) IS NOT weir_timestamp(?1) OR (max(ts)) = weir_timestamp(?2)");
     where("((ts) > '2015-05-18')", "((ts) > weir_time('2015-05-18'))");
     where("(ts > '2015-05-18')", "(ts > weir_time('2015-05-18'))");
     where("lower((ts) > '2015-05-18')", "lower((ts) > weir_time('2015-05-18'))");
@@ -209,7 +209,7 @@ TEST_CASE("rewrite: a TIMESTAMP in parentheses of its own") {
              "SELECT (ts) = weir_time('2015-05-18') x, (ts) FROM access HAVING (ts) < weir_time('2015-05-18')");
     // Another expression than the column.
     same("hex(ts) > '2015-05-18' AND \"lower\"(ts) > 'x'");
-    same("status IN (ts) = 'x' AND 'x' = path");
+    where("status IN (ts) = 'x' AND 'x' = path", "weir_timestamp(status) IN (ts) = 'x' AND 'x' = path");
     same("'2015-05-18' < hex(ts) AND ts * 2 > 'x'");
     same("(path) > '2015-05-18'");
     refuses_query("SELECT * FROM access WHERE (ts) > 'yesterday'", "'yesterday'", "compared with a time");
@@ -222,7 +222,7 @@ TEST_CASE("rewrite: whatever a TIMESTAMP is compared with becomes a time, or is 
     const auto same = [&](const std::string& text) { where(text, text); };
     // Parentheses, signs and collations around the literal: what builders of queries write.
     where("a.ts >= ('2015-05-18')", "a.ts >= (weir_time('2015-05-18'))");
-    where("NOT (a.ts < ((?)))", "NOT (a.ts < ((weir_time(?))))");
+    where("NOT (a.ts < ((?)))", "NOT (a.ts < ((weir_timestamp(?))))");
     where("a.ts BETWEEN ('2015-05-18') AND (('2015-05-19'))",
           "a.ts BETWEEN (weir_time('2015-05-18')) AND ((weir_time('2015-05-19')))");
     where("a.ts IN (('2015-05-18'), 5)", "a.ts IN ((weir_time('2015-05-18')), 5)");
@@ -232,9 +232,10 @@ TEST_CASE("rewrite: whatever a TIMESTAMP is compared with becomes a time, or is 
     // A sign in front of the time, behind whatever an operand follows.
     where("+a.ts >= '2015-05-18'", "+a.ts >= weir_time('2015-05-18')");
     where("path = 'x' AND +a.ts = ? OR NOT + a.ts IN ('2015-05-18')",
-          "path = 'x' AND +a.ts = weir_time(?) OR NOT + a.ts IN (weir_time('2015-05-18'))");
-    where("CASE WHEN +a.ts < '2015-05-18' THEN +a.ts = ? ELSE +a.ts > ? END",
-          "CASE WHEN +a.ts < weir_time('2015-05-18') THEN +a.ts = weir_time(?) ELSE +a.ts > weir_time(?) END");
+          "path = 'x' AND +a.ts = weir_timestamp(?) OR NOT + a.ts IN (weir_time('2015-05-18'))");
+    where(
+        "CASE WHEN +a.ts < '2015-05-18' THEN +a.ts = ? ELSE +a.ts > ? END",
+        "CASE WHEN +a.ts < weir_time('2015-05-18') THEN +a.ts = weir_timestamp(?) ELSE +a.ts > weir_timestamp(?) END");
     where("+a.ts COLLATE NOCASE = '2015-05-18' AND +a.ts LIKE '2015%'",
           "+a.ts COLLATE NOCASE = weir_time('2015-05-18') AND rfc3339(+a.ts) LIKE '2015%'");
     same("-a.ts < 'x' AND ~a.ts < 'x'");
@@ -242,7 +243,7 @@ TEST_CASE("rewrite: whatever a TIMESTAMP is compared with becomes a time, or is 
     // Row values, part by part.
     where("(a.ts, path) >= ('2015-05-18', 'x')", "(a.ts, path) >= (weir_time('2015-05-18'), 'x')");
     where("(path, a.ts) IN (('x', '2015-05-18'), ('y', ?))",
-          "(path, a.ts) IN (('x', weir_time('2015-05-18')), ('y', weir_time(?)))");
+          "(path, a.ts) IN (('x', weir_time('2015-05-18')), ('y', weir_timestamp(?)))");
     // Everything that may be text.
     where("a.ts = q.ts", "a.ts = weir_time(q.ts)");
     where("nothing.t < a.ts", "weir_time(nothing.t) < a.ts");
@@ -267,7 +268,7 @@ TEST_CASE("rewrite: whatever a TIMESTAMP is compared with becomes a time, or is 
     where("(path, '2015-05-18') IN (SELECT path, ts FROM access)",
           "(path, weir_time('2015-05-18')) IN (SELECT path, ts FROM access)");
     where("(SELECT * FROM access) <> (?, '2015-05-18', ?)",
-          "(SELECT * FROM access) <> (weir_time(?), '2015-05-18', ?)");
+          "(SELECT * FROM access) <> (weir_timestamp(?), '2015-05-18', ?)");
     where("(SELECT path, q.ts) NOT IN (SELECT path, ts FROM access)",
           "(WITH weir_values(weir_0, weir_1) AS (SELECT path, q.ts) SELECT weir_0, weir_time(weir_1) FROM weir_values) "
           "NOT IN (SELECT path, ts FROM access)");
@@ -276,12 +277,14 @@ TEST_CASE("rewrite: whatever a TIMESTAMP is compared with becomes a time, or is 
     same("(path, a.ts) IN (SELECT path, ts FROM access)");
     where("q.ts IN (SELECT ts FROM access)", "weir_time(q.ts) IN (SELECT ts FROM access)");
     same("a.ts > (SELECT max(window_start) FROM access_1h) AND a.ts IN (SELECT window_start FROM access_1h)");
-    same("a.ts > status AND a.ts = a._append_time AND a.ts < now() - 60000 AND a.ts IS NOT NULL AND a.ts > -5");
+    where("a.ts > status AND a.ts = a._append_time AND a.ts < now() - 60000 AND a.ts IS NOT NULL AND a.ts > -5",
+          "a.ts > weir_timestamp(status) AND a.ts = a._append_time AND a.ts < now() - 60000 AND a.ts IS NOT NULL AND "
+          "a.ts > -5");
     // A time in what answers with one of its arguments, and in sums.
     where("coalesce(a.ts, 0) >= '2015-05-18'", "coalesce(a.ts, 0) >= weir_time('2015-05-18')");
     where("coalesce(path, a.ts) < '2015-05-18'", "weir_time(coalesce(path, a.ts)) < weir_time('2015-05-18')");
     where("CASE WHEN 1 THEN a.ts ELSE path END < 5", "weir_time(CASE WHEN 1 THEN a.ts ELSE path END) < 5");
-    where("iif(1, a.ts, now()) > ?", "iif(1, a.ts, now()) > weir_time(?)");
+    where("iif(1, a.ts, now()) > ?", "iif(1, a.ts, now()) > weir_timestamp(?)");
     where("a.ts + 1000 > '2015-05-18'", "a.ts + 1000 > weir_time('2015-05-18')");
     where("(a.ts + 1) * 2 > 'x'", "(a.ts + 1) * 2 > 'x'");
     where("a.ts - '2015-05-18' > 5", "a.ts - weir_time('2015-05-18') > 5");
@@ -289,20 +292,22 @@ TEST_CASE("rewrite: whatever a TIMESTAMP is compared with becomes a time, or is 
     where("5 * 1000 + ('2015-05-18') <= a.ts", "5 * 1000 + (weir_time('2015-05-18')) <= a.ts");
     where("a.ts BETWEEN '2015-05-18' AND ('2015-05-18' + 5)",
           "a.ts BETWEEN weir_time('2015-05-18') AND (weir_time('2015-05-18') + 5)");
-    where("a.ts > '2015-05-18' + '1h'", "a.ts > weir_time('2015-05-18') + weir_time('1h')");  // an error when it runs
+    where("a.ts > '2015-05-18' + '1h'", "a.ts > weir_timestamp('2015-05-18') + weir_interval(3600000)");
     same("a.ts > '5' + 1000");
     same("status > '2015-05-18' + 5");
     where("coalesce(a.ts, '2015-05-18') - a._append_time > 5",
-          "weir_time(coalesce(a.ts, '2015-05-18')) - a._append_time > 5");
+          "coalesce(a.ts, weir_timestamp('2015-05-18')) - a._append_time > 5");
     where("(a.ts - CASE WHEN 1 THEN a.ts ELSE ? END) / 1000 > 5",
           "(a.ts - weir_time(CASE WHEN 1 THEN a.ts ELSE ? END)) / 1000 > 5");
-    where("ifnull(a.ts, 0) - 5 > 5 AND a.ts - path > 5", "ifnull(a.ts, 0) - 5 > 5 AND a.ts - path > 5");
+    where("ifnull(a.ts, 0) - 5 > 5 AND a.ts - path > 5", "ifnull(a.ts, 0) - 5 > 5 AND a.ts - weir_number(path) > 5");
     // A time less a time is a number, and stays one as text and beside one.
     same(
         "(a.ts - a._append_time) || ' ms' = 'x' AND max(now() - a.ts) || '' = '5' AND lower(a.ts - a._append_time) = "
         "'x'");
-    same("(a.ts - a._append_time) IN (1, 2, '3') AND a.ts - a._append_time LIKE '5%' AND -a.ts + now() = '5'");
-    same("(a.ts - epoch_ms('2015-05-18')) || '' = '5' AND a.ts - a._append_time - 5 = '5'");
+    where("(a.ts - a._append_time) IN (1, 2, '3') AND a.ts - a._append_time LIKE '5%' AND -a.ts + now() = '5'",
+          "(a.ts - a._append_time) IN (1, 2, 3) AND a.ts - a._append_time LIKE '5%' AND -a.ts + now() = 5");
+    where("(a.ts - epoch_ms('2015-05-18')) || '' = '5' AND a.ts - a._append_time - 5 = '5'",
+          "(a.ts - epoch_ms('2015-05-18')) || '' = '5' AND a.ts - a._append_time - 5 = 5");
     where("(a.ts - '2015-05-18') || '' = '5'", "(a.ts - weir_time('2015-05-18')) || '' = '5'");
     where("a.ts + (now() - a.ts) = '2015-05-18'", "a.ts + (now() - a.ts) = weir_time('2015-05-18')");
     where("(5 + a.ts - a.ts + a.ts) || '' = 'x'", "rfc3339((5 + a.ts - a.ts + a.ts)) || '' = 'x'");
@@ -318,10 +323,11 @@ TEST_CASE("rewrite: whatever a TIMESTAMP is compared with becomes a time, or is 
     // Also beside a time, which it is compared with as one.
     where("a.ts || '' = a.ts AND a.ts > +a.ts || ''",
           "weir_time(rfc3339(a.ts) || '') = a.ts AND a.ts > weir_time(rfc3339(+a.ts) || '')");
-    where("date(a.ts) = '2015-05-18'", "date(rfc3339(a.ts)) = '2015-05-18'");
+    where("date(a.ts) = '2015-05-18'", "weir_try_timestamp(date(rfc3339(a.ts))) = weir_try_timestamp('2015-05-18')");
     where("strftime('%Y', a.ts) = '2015'", "strftime('%Y', rfc3339(a.ts)) = '2015'");
     where("time(a.ts - a._append_time) = 'x'", "time(rfc3339(a.ts - a._append_time)) = 'x'");
-    same("datetime(a.ts / 1000, 'unixepoch') = 'x' AND datetime(a.ts, 'unixepoch') = 'x' AND date(path) = 'x'");
+    where("datetime(a.ts / 1000, 'unixepoch') = 'x' AND datetime(a.ts, 'unixepoch') = 'x' AND date(path) = 'x'",
+          "datetime(a.ts / 1000, 'unixepoch') = 'x' AND datetime(rfc3339(a.ts), '+0 days') = 'x' AND date(path) = 'x'");
     // The answer of another comparison is no time.
     same("'x' = (a.ts > 5) AND 'x' = a.ts > 5 AND 5 < a.ts = 'x' AND 'x' = (a.ts + 1 > 5)");
     where("CASE WHEN 1 THEN a.ts > '2015-05-18' ELSE '2015-05-19' END = '2015-05-19'",
@@ -331,7 +337,7 @@ TEST_CASE("rewrite: whatever a TIMESTAMP is compared with becomes a time, or is 
     refuses_query("SELECT * FROM access WHERE (ts, 1) > ('yesterday', 1)", "'yesterday'", "compared with a time");
     refuses_query("SELECT 1 FROM my WHERE (x, 'soon') IN (SELECT path, ts FROM access)", "'soon'",
                   "compared with a time");
-    refuses_query("SELECT * FROM access WHERE ts - '1h' > 5", "'1h'", "compared with a time");
+    refuses_query("SELECT * FROM access WHERE ts - 'soon' > 5", "'soon'", "compared with a time");
     refuses_query("SELECT * FROM access WHERE ts IN texts", "texts", "IN (SELECT");
 }
 
@@ -388,7 +394,7 @@ TEST_CASE("rewrite: CASE compares its base") {
     };
     const auto same = [&](const std::string& text) { item(text, text); };
     item("CASE ts WHEN '2015-05-18' THEN 'a' WHEN ? THEN 'b' WHEN 5 THEN 'c' ELSE 'd' END",
-         "CASE ts WHEN weir_time('2015-05-18') THEN 'a' WHEN weir_time(?) THEN 'b' WHEN 5 THEN 'c' ELSE 'd' END");
+         "CASE ts WHEN weir_time('2015-05-18') THEN 'a' WHEN weir_timestamp(?) THEN 'b' WHEN 5 THEN 'c' ELSE 'd' END");
     item("case (ts) when '2015-05-18' then 1 end", "case (ts) when weir_time('2015-05-18') then 1 end");
     item("CASE max(ts) WHEN '2015-05-18' THEN 1 END", "CASE max(ts) WHEN weir_time('2015-05-18') THEN 1 END");
     item("CASE '2015-05-18' WHEN ts THEN 1 END", "CASE weir_time('2015-05-18') WHEN ts THEN 1 END");
@@ -450,7 +456,7 @@ TEST_CASE("rewrite: what a query gives on may hold times, and is compared as one
     };
     outside("ts + 1", "x > '2020-01-01'", "weir_time(x) > weir_time('2020-01-01')");
     outside("coalesce(path, ts)", "x < '2020-01-01'", "weir_time(x) < weir_time('2020-01-01')");
-    outside("CASE WHEN status = 1 THEN ts END", "x = ?", "x = weir_time(?)");
+    outside("CASE WHEN status = 1 THEN ts END", "x = ?", "x = weir_timestamp(?)");
     outside("iif(ts > 5, 'a', 'b')", "x = 'a'", "x = 'a'");
     outside("CASE WHEN ts > 5 THEN 'a' END", "x = 'a'", "x = 'a'");
     outside("coalesce(ts, 0) > 5", "x = 'a'", "x = 'a'");
@@ -521,8 +527,8 @@ TEST_CASE("rewrite: what is wrong, and where") {
     refuses_query("", "", "expected SELECT");
     refuses_query("SELECT ago('x')", "'x'", "near ''x'': expected a duration");
     refuses_query("SELECT ago(15)", "15", "expected a duration");
-    refuses_query("SELECT 1 FROM access WHERE ts > Ago ('1 day')", "'1 day'", "expected a duration");
-    refuses_query("SELECT bucket(ts, '1 day'), count(*) FROM access GROUP BY 1", "'1 day'", "expected a duration");
+    refuses_query("SELECT 1 FROM access WHERE ts > Ago ('a day')", "'a day'", "expected a duration");
+    refuses_query("SELECT bucket(ts, 'a day'), count(*) FROM access GROUP BY 1", "'a day'", "expected a duration");
     refuses_query("SELECT bucket(coalesce(ts, 0), '0m') FROM access", "'0m'", "expected a duration");
 }
 
@@ -565,7 +571,7 @@ TEST_CASE("rewrite: expressions over one table") {
     CHECK(rewrite_expression("ts > '2015-05-18' AND path > '2015-05-18'", shape).value() ==
           "ts > weir_time('2015-05-18') AND path > '2015-05-18'");
     CHECK(rewrite_expression("access.ts BETWEEN ?1 AND ?2", shape).value() ==
-          "access.ts BETWEEN weir_time(?1) AND weir_time(?2)");
+          "access.ts BETWEEN weir_timestamp(?1) AND weir_timestamp(?2)");
     CHECK(rewrite_expression("", shape).value() == "");
     CHECK(rewrite_expression("ts > 'x'", shape).error().position == 5);
     CHECK(rewrite_expression("(ts", shape).error().code == Errc::invalid_argument);
@@ -590,9 +596,9 @@ TEST_CASE("rewrite: an expression that was rewritten stays as it is") {
              "ts LIKE '2015%' OR ts > '2015-05-18'",
          }) {
         INFO(text);
-        const std::string once = rewrite_expression(text, shape).value();
+        const std::string once = rewrite_expression(text, shape, nullptr, 2).value();
         CHECK(once.find("weir_time") != std::string::npos);
-        CHECK(rewrite_expression(once, shape).value() == once);
+        CHECK(rewrite_expression(once, shape, nullptr, 2).value() == once);
     }
 }
 
@@ -603,10 +609,10 @@ TEST_CASE("rewrite: whatever expression was rewritten stays as it is") {
     int changed = 0;
     for (int i = 0; i < 10'000; ++i) {
         const std::string text = chance.condition(2);
-        const auto once = rewrite_expression(text, shape);
+        const auto once = rewrite_expression(text, shape, nullptr, 2);
         if (!once) continue;  // refused: nothing is stored
         changed += once.value() == text ? 0 : 1;
-        const auto twice = rewrite_expression(once.value(), shape);
+        const auto twice = rewrite_expression(once.value(), shape, nullptr, 2);
         INFO(text);
         REQUIRE(twice);
         REQUIRE(twice.value() == once.value());

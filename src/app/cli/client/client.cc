@@ -110,6 +110,7 @@ Status read_fields(AnswerBytes& bytes, AnswerHead& head) {
         if (is("Retry-After")) read_number(head.answer.retry_after_s);
         if (is("Weir-Stale-Ms")) read_number(head.answer.stale_ms);
         if (is("X-Truncated")) head.answer.truncated = value == "true";
+        if (is("X-Warning")) head.answer.warnings += value + "\n";
         if (is("X-Behind")) head.answer.behind = value == "true";
     }
     return Error{Errc::corrupt, "the head is too large"};

@@ -51,6 +51,7 @@ struct Answer {
     std::int64_t stale_ms = -1;       // Weir-Stale-Ms, from a node without a majority; -1: not said
     bool truncated = false;           // X-Truncated, of post_streamed() alone
     bool behind = false;              // X-Behind, likewise
+    std::string warnings = {};        // X-Warning, one a line
 };
 
 // What a server said that was not 2xx, or why it could not be asked.

@@ -16,6 +16,22 @@ namespace {
 constexpr std::size_t script_bytes_max = 16 * limits::mib;
 constexpr std::int64_t default_deadline_ms = 10'000;  // the server's; the socket waits longer than the deadline
 constexpr std::int64_t deadline_slack_ms = 20'000;
+
+// The member `warnings` of a result, one a line. They may quote events, so control characters are replaced.
+std::string warnings_of(std::string_view document) {
+    const std::size_t at = document.rfind(",\"warnings\":[");
+    if (at == std::string_view::npos) return {};
+    const Json end = Json::parse("{" + std::string(document.substr(at + 1)), nullptr, false);
+    if (!end.is_object()) return {};
+    std::string lines;
+    for (const Json& warning : end["warnings"]) {
+        for (const char c : warning.is_string() ? warning.get<std::string>() : "")
+            lines += static_cast<unsigned char>(c) < ' ' ? '?' : c;
+        lines += '\n';
+    }
+    return lines;
+}
+
 constexpr int terminal_cell_width_max = 80;  // lest one long cell tears the columns beside it apart
 // A table is printed in sections of so much: as many rows as an answer has that nobody asked to be longer.
 constexpr std::size_t section_rows_max = limits::sql_rows_default;
@@ -46,7 +62,9 @@ Client::Outcome print_table(const Console& console, Client& client, const std::s
     const auto take = [&](std::string_view piece) { return sections.feed(piece, print); };
     Client::Outcome outcome = client.post_streamed("/v1/sql", request, "application/json", take);
     if (!outcome.ok()) return outcome;
-    if (rows && console.write_error == 0 && print(sections.last())) {
+    const std::string last(sections.last());
+    if (rows && console.write_error == 0 && print(last)) {
+        outcome.answer.warnings = warnings_of(last);
         say_end(console, rows.value(), count);
         outcome.answer.truncated = rows.value().truncated;
     }
@@ -134,6 +152,10 @@ Exit say_outcome(const Console& console, const Client::Outcome& outcome, const s
     if (!outcome.ok()) {
         report_problem(console, outcome.problem, statement, line);
         return outcome.problem.exit;
+    }
+    for (std::string_view rest = outcome.answer.warnings; !rest.empty(); rest.remove_prefix(rest.find('\n') + 1)) {
+        console.flush();
+        console.say("warning: " + std::string(rest.substr(0, rest.find('\n'))));
     }
     if (outcome.answer.stale_ms >= 0) {
         console.flush();

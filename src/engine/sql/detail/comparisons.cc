@@ -1,6 +1,8 @@
 #include "sql/detail/comparisons.h"
 
+#include "record/json_look_up.h"
 #include "record/time.h"
+#include "record/time_math.h"
 #include "sql/detail/operands.h"
 #include "sql/tokens.h"
 
@@ -26,8 +28,15 @@ constexpr std::array<std::string_view, 4> pattern_words = {"like", "glob", "rege
 
 class Converter {
   public:
-    Converter(const Cursor& cursor, const Scopes& scopes, bool reads_json, std::vector<Edit>& edits)
-        : cursor_(cursor), scopes_(scopes), operands_(cursor, scopes), reads_json_(reads_json), edits_(edits) {}
+    Converter(const Cursor& cursor, const Scopes& scopes, int semantics, std::vector<Edit>& edits,
+              std::vector<std::string>& warnings)
+        : cursor_(cursor),
+          scopes_(scopes),
+          operands_(cursor, scopes),
+          reads_json_(semantics >= 2),
+          is_third_(semantics >= 3),
+          edits_(edits),
+          warnings_(warnings) {}
 
     Status run() {
         for (std::size_t i = 0; i < operands_.count(); ++i) {
@@ -35,7 +44,7 @@ class Converter {
             if (is_word(token(i), date_functions) && token(i + 1).is("(")) date_call(i);
             if (is_word(token(i), text_functions) && token(i + 1).is("(")) text_call(i);
             if (reads_json_ && is_word(token(i), path_functions) && token(i + 1).is("(")) path_call(i);
-            if (!begins_operand(i)) continue;
+            if (!operands_.begins_operand(i)) continue;
             const TokenSpan left{i, operands_.operand_end(i)};
             if (left.empty()) continue;
             TRY(sums(left));
@@ -48,22 +57,11 @@ class Converter {
   private:
     const Token& token(std::size_t i) const { return operands_.token(i); }
 
-    // Where an operand may begin. Where one cannot, operand_end() finds nothing that is compared.
-    bool begins_operand(std::size_t i) const {
-        if (i == 0) return true;
-        const Token& before = token(i - 1);
-        if (before.is(".") || is_op(before, tighter) || before.is_word("collate")) return false;
-        const bool opens = is_word(before, before_operand);
-        if (token(i).is("(")) return opens || !before.is_name();
-        if (!is_op(token(i), tighter)) return true;
-        return opens || (before.kind == TokenKind::op && !before.is(")"));  // a sign, not what stands between two
-    }
-
-    void wrap(TokenSpan span, std::string_view function, const std::string& argument = "") {
+    void wrap(TokenSpan span, std::string_view function, const std::string& argument = "", bool closes = true) {
         if (!wrapped_.insert({span.first, span.last}).second) return;
         const std::size_t begin = token(span.first).position, end = token(span.last - 1).end();
         edits_.push_back({Edit::Order::opens, begin, begin, std::string(function) + "(", end});
-        edits_.push_back({Edit::Order::closes, end, end, argument + ")"});
+        edits_.push_back({Edit::Order::closes, end, end, argument + (closes ? ")" : "")});
     }
 
     bool is_text(TokenSpan span) const {
@@ -202,6 +200,112 @@ class Converter {
 
     enum class Asks : std::uint8_t { order, equality, set };  // set: the last operand is a query behind IN
 
+    // A number beside a TIMESTAMP is seconds or milliseconds by its size, as at ingest.
+    void time_by_size(TokenSpan whole, const std::vector<Row>& rows, std::size_t c) {
+        const TokenSpan span = operands_.bare(whole);
+        const auto is_timestamp = [&](const Row& row) {
+            return c < row.parts.size() && operands_.type_of(operands_.bare(row.parts[c])) == "TIMESTAMP";
+        };
+        if (span.empty() || operands_.kind_of(span) != TimeKind::no || std::ranges::none_of(rows, is_timestamp)) return;
+        const Token& first = token(span.first);
+        if (span.last == span.first + 1 && first.kind == TokenKind::number) {
+            double number = 0;
+            std::from_chars(first.text.data(), first.text.data() + first.text.size(), number);
+            if ((number > 2000 && number < 2100) || (number > 19000101 && number < 21000101))
+                warn("a TIMESTAMP is compared with " + std::string(first.text) +
+                     ", which is milliseconds since 1970; write a date as '2026-03-01'");
+            // Larger numbers than today's microseconds and nanoseconds stand for "no limit".
+            const auto is_near = [number](double unit) { return number >= 1.1e12 * unit && number < 4.2e12 * unit; };
+            if ((number >= 1e8 && number < 1e11) || is_near(1e3) || is_near(1e6)) wrap(span, "weir_timestamp");
+            return;
+        }
+        for (const Operands::Term& term : operands_.terms(span))
+            if (is_text(operands_.bare(term.span))) return;
+        for (std::size_t i = span.first; i < span.last; ++i)
+            if (token(i).is_word("epoch_ms") || token(i).is_word("weir_time")) return;
+        const bool is_parameter = span.last == span.first + 1 && first.kind == TokenKind::parameter;
+        if (is_parameter || operands_.is_json(span) ||
+            (!first.is("-") && operands_.measure_of(span) == Measure::number))
+            wrap(span, "weir_timestamp");
+    }
+
+    void warn(std::string text) {
+        if (warnings_.size() < warnings_max) warnings_.push_back(std::move(text));
+    }
+
+    // Values of different kinds, none of them a time. SQLite puts all text above all numbers.
+    void by_what_they_say(const std::vector<TokenSpan>& parts, Asks asks) {
+        std::vector<TokenSpan> literals, json, texts;
+        bool has_number = false, has_truth = false, has_date = false;
+        for (const TokenSpan part : parts) {
+            const TokenSpan value = operands_.bare(part);
+            if (value.empty() || (asks == Asks::set && part.first == parts.back().first && operands_.is_query(part)))
+                continue;
+            const Token& first = token(value.first);
+            if (is_text(value)) literals.push_back(value);
+            if (operands_.is_json(value)) json.push_back(value);
+            // An equality with a TEXT column converts by itself, and may use an index.
+            if (operands_.is_text(value) &&
+                (asks == Asks::order || scopes_.reference_at(value.first).last != value.last))
+                texts.push_back(value);
+            has_number = has_number || (operands_.is_number(value) && !operands_.is_json(value));
+            has_truth =
+                has_truth || (value.last == value.first + 1 && (first.is_word("true") || first.is_word("false")));
+            has_date = has_date || operands_.measure_of(value) == Measure::date ||
+                       (first.is_word("datetime") && operands_.is_text(value));
+        }
+        const auto says = [this](TokenSpan literal) { return token_value(token(literal.first)); };
+        const auto says_time = [&](TokenSpan literal) {
+            return record::parse_time(says(literal)) && !record::number_of_text(says(literal));
+        };
+        const bool are_times = !literals.empty() && std::ranges::all_of(literals, says_time);
+        if (are_times && (has_date || (!json.empty() && asks == Asks::order))) {
+            for (const TokenSpan part : parts)
+                wrap(operands_.bare(part), "weir_try_timestamp");
+        } else if (has_date && has_number) {
+            warn("a date is compared with a number; write a date as '2026-03-01'");
+        } else if (!json.empty()) {
+            std::string words;
+            for (const TokenSpan literal : literals) {
+                const std::string text = says(literal);
+                const bool is_plain_number = record::number_of_text(text) && (asks == Asks::order || text.size() < 2 ||
+                                                                              text[0] != '0' || text[1] == '.');
+                if (is_plain_number || (asks != Asks::order && (same_word(text, "true") || same_word(text, "false"))))
+                    words += (words.empty() ? "" : " ") + text;
+            }
+            for (const TokenSpan value : json) {
+                if (has_truth)
+                    wrap(value, "weir_boolean");
+                else if (asks == Asks::order && !has_number && (!words.empty() || json.size() > 1))
+                    wrap(value, "CAST", " AS TEXT) COLLATE weir_numbers", false);
+                else if (!words.empty())
+                    wrap(value, "weir_json_like", ", " + quote_string(words));
+                if (value.last >= value.first + 3 && token(value.last - 2).is("->") && words.empty() &&
+                    !literals.empty() && says(literals[0]).find_first_of("\"[{") != 0 && says(literals[0]) != "null")
+                    warn("-> gives JSON, in which text has quotes; use ->> to compare with text");
+            }
+        } else if (has_number && literals.empty()) {
+            for (const TokenSpan text : texts)
+                wrap(text, "weir_json_number");
+        } else if (has_number && literals.size() + 1 <= parts.size() &&
+                   operands_.is_number(parts[is_text(operands_.bare(parts[0])) ? 1 : 0])) {
+            for (const TokenSpan literal : literals)
+                say_number(token(literal.first));
+        }
+    }
+
+    // count(*) > '5', paid = 'true', b - a > '5 minutes'
+    void say_number(const Token& literal) {
+        std::string text = token_value(literal);
+        if (same_word(text, "true") || text == "t") text = "1";
+        if (same_word(text, "false") || text == "f") text = "0";
+        if (const auto interval = record::parse_interval(text); interval && interval->months == 0)
+            text = std::to_string(interval->ms);
+        if (!record::number_of_text(text))
+            return warn("a number is compared with text that is not a number, " + place_of(literal));
+        edits_.push_back({Edit::Order::opens, literal.position, literal.end(), text});
+    }
+
     // Operands that are compared with each other.
     Status compared(const std::vector<TokenSpan>& operands, Asks asks) {
         const bool set = asks == Asks::set;
@@ -226,6 +330,7 @@ class Converter {
                 continue;
             }
             for (std::size_t c = 0; c < row.parts.size(); ++c) {
+                if (times[c] && is_third_) time_by_size(row.parts[c], rows, c);
                 if (times[c]) TRY(convert(row.parts[c]));
             }
         }
@@ -234,6 +339,7 @@ class Converter {
             for (const Row& row : rows)
                 if (c < row.parts.size()) parts.push_back(row.parts[c]);
             if (times[c] || (asks == Asks::equality && long_ids(parts))) continue;
+            if (is_third_) by_what_they_say(parts, asks);
             numbers(parts, set && c < rows.back().parts.size());
         }
         return {};
@@ -370,9 +476,11 @@ class Converter {
     const Scopes& scopes_;
     const Operands operands_;
     const bool reads_json_;
+    const bool is_third_;
     bool names_parameters_ = false;  // an edit names one
     std::map<std::size_t, std::size_t> parameters_;
     std::vector<Edit>& edits_;
+    std::vector<std::string>& warnings_;
     std::set<std::pair<std::size_t, std::size_t>> wrapped_;  // spans that are done
 };
 
@@ -382,8 +490,9 @@ bool is_comparison(const Token& token) {
     return is_op(token, order_comparisons) || is_op(token, equalities);
 }
 
-Status convert_compared(const Cursor& cursor, const Scopes& scopes, bool reads_json, std::vector<Edit>& edits) {
-    return Converter(cursor, scopes, reads_json, edits).run();
+Status convert_compared(const Cursor& cursor, const Scopes& scopes, int semantics, std::vector<Edit>& edits,
+                        std::vector<std::string>& warnings) {
+    return Converter(cursor, scopes, semantics, edits, warnings).run();
 }
 
 }  // namespace weir::sql

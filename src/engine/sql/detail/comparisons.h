@@ -25,8 +25,9 @@ namespace weir::sql {
 
 bool is_comparison(const Token& token);
 
-// `reads_json`: text from JSON too. Errors: invalid_argument (a literal that is no time), unsupported (a form that
-// cannot be converted), with position.
-Status convert_compared(const Cursor& cursor, const Scopes& scopes, bool reads_json, std::vector<Edit>& edits);
+// `semantics`: from 2 on text from JSON too; from 3 on all values are compared by what they say. Errors:
+// invalid_argument (a literal that is no time), unsupported (a form that cannot be converted), with position.
+Status convert_compared(const Cursor& cursor, const Scopes& scopes, int semantics, std::vector<Edit>& edits,
+                        std::vector<std::string>& warnings);
 
 }  // namespace weir::sql

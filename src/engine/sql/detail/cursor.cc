@@ -3,6 +3,7 @@
 #include "base/check.h"
 #include "base/utf8.h"
 #include "record/time.h"
+#include "sql/detail/translate.h"
 
 #include <algorithm>
 #include <array>
@@ -190,6 +191,11 @@ Result<TokenSpan> Cursor::expression(std::string_view what, bool with_filter) {
         if (with_filter && operand && token.is_word("filter") && peek(1).is("(") && tokens_[at_ - 1].is(")")) {
             advance();
             TRY(parenthesised("FILTER"));
+            continue;
+        }
+        if (const std::size_t behind = behind_syntax(*this, at_); behind > at_) {
+            operand = !token.is_word("ilike");
+            at_ = behind;
             continue;
         }
         if (token.kind == TokenKind::op) {

@@ -11,17 +11,57 @@ constexpr std::array<std::string_view, 18> no_operand = {
     "end",  "as",    "in",   "collate", "union",  "except", "intersect", "group",  "order",
     "join", "using", "with", "values",  "window", "over",   "filter",    "isnull", "notnull"};
 // Functions that answer with one of their arguments; of `first_passes` with the first.
-constexpr std::array<std::string_view, 4> any_passes = {"coalesce", "ifnull", "max", "min"};
-constexpr std::array<std::string_view, 9> first_passes = {
-    "nullif", "lag", "lead", "first_value", "last_value", "nth_value", "likely", "unlikely", "likelihood"};
+constexpr std::array<std::string_view, 7> any_passes = {"greatest", "least", "weir_json_order", "coalesce", "ifnull",
+                                                        "max",      "min"};
+constexpr std::array<std::string_view, 15> first_passes = {
+    "first", "last",        "arg_max",    "arg_min",   "mode",   "percentile_disc", "nullif",    "lag",
+    "lead",  "first_value", "last_value", "nth_value", "likely", "unlikely",        "likelihood"};
 // Functions whose answer is a time that is written as a number: what they give is one where times are added up.
 constexpr std::array<std::string_view, 2> time_numbers = {"epoch_ms", "weir_time"};
 constexpr std::array<std::string_view, 4> bit_operators = {"&", "|", "<<", ">>"};
 constexpr std::array<std::string_view, 2> from_json = {"->", "->>"};
-constexpr auto number_functions = std::to_array<std::string_view>(
-    {"abs",       "avg",  "ceil", "ceiling", "count", "exp",     "floor",     "instr",      "json_array_length",
-     "julianday", "ln",   "log",  "log10",   "log2",  "mod",     "pow",       "power",      "round",
-     "sign",      "sqrt", "sum",  "total",   "trunc", "unicode", "unixepoch", "weir_number"});
+constexpr auto number_functions = std::to_array<std::string_view>({"abs",
+                                                                   "avg",
+                                                                   "ceil",
+                                                                   "ceiling",
+                                                                   "count",
+                                                                   "exp",
+                                                                   "floor",
+                                                                   "instr",
+                                                                   "json_array_length",
+                                                                   "julianday",
+                                                                   "ln",
+                                                                   "log",
+                                                                   "log10",
+                                                                   "log2",
+                                                                   "mod",
+                                                                   "pow",
+                                                                   "power",
+                                                                   "round",
+                                                                   "sign",
+                                                                   "sqrt",
+                                                                   "sum",
+                                                                   "total",
+                                                                   "trunc",
+                                                                   "unicode",
+                                                                   "unixepoch",
+                                                                   "weir_number",
+                                                                   "date_part",
+                                                                   "date_diff",
+                                                                   "weir_duration_part",
+                                                                   "weir_integer",
+                                                                   "median",
+                                                                   "percentile_cont",
+                                                                   "approx_quantile",
+                                                                   "stddev_samp",
+                                                                   "stddev_pop",
+                                                                   "var_samp",
+                                                                   "var_pop"});
+constexpr auto keep_durations = std::to_array<std::string_view>({"avg", "sum", "abs", "median", "percentile_cont"});
+constexpr auto text_results =
+    std::to_array<std::string_view>({"strftime", "weir_strftime", "datetime", "substr", "substring", "replace", "trim",
+                                     "ltrim", "rtrim", "lower", "upper", "split_part", "weir_left", "weir_right",
+                                     "regexp_extract", "regexp_replace", "weir_regexp_substring", "concat", "printf"});
 constexpr std::array<std::string_view, 4> number_types = {"integer", "int", "real", "numeric"};
 constexpr std::array<std::string_view, 3> behind_value = {"when", "else", "end"};  // of a CASE
 constexpr int layers_max = 32;  // functions and parentheses around a TIMESTAMP that are looked through
@@ -42,7 +82,7 @@ bool is_op(const Token& token, Words ops) {
 }
 
 bool is_number_type(std::string_view type) {
-    return type == "INTEGER" || type == "REAL" || type == "BOOLEAN" || type == some_number;
+    return type == "INTEGER" || type == "REAL" || type == "BOOLEAN" || type == some_number || type == some_duration;
 }
 
 bool is_word(const Token& token, Words words) {
@@ -207,11 +247,83 @@ bool Operands::adds_up_to_time(TokenSpan sum, int layer) const {
     return any && times == 1;
 }
 
+Operands::Sum Operands::sum_of(const std::vector<Term>& terms, int layer) const {
+    Sum sum;
+    int times = 0, unknown = 0, literals = 0;  // `times` and `literals`: added less taken away
+    bool has_time = false, has_date = false, has_duration = false;
+    for (const Term& term : terms) {
+        const Measure measure = measure_of(term.span, layer + 1);
+        const Token& first = token(bare(term.span).first);
+        has_time = has_time || measure == Measure::time;
+        has_date = has_date || measure == Measure::date;
+        has_duration = has_duration || measure == Measure::duration;
+        sum.has_interval = sum.has_interval || first.is_word("weir_interval");
+        if (measure >= Measure::date) times += term.is_taken ? -1 : 1;
+        if (first.kind == TokenKind::string || is_word(first, time_numbers)) literals += term.is_taken ? -1 : 1;
+        unknown += measure == Measure::other ? 1 : 0;
+    }
+    sum.counts_days = has_date && !has_time && !has_duration;
+    sum.has_bare_time = sum.has_interval && !has_time && !has_date && unknown == 1;
+    if (has_time || has_date) times += literals;
+    if (times == 1 || sum.has_bare_time)
+        sum.measure = sum.counts_days ? Measure::date : Measure::time;
+    else if (times == 0 && !sum.counts_days && (has_time || has_duration))
+        sum.measure = Measure::duration;
+    return sum;
+}
+
+bool Operands::is_shifted_time(TokenSpan sum, int layer) const {
+    const Sum all = sum_of(terms(sum), layer);
+    return all.has_interval && all.measure == Measure::time;
+}
+
+Measure Operands::measure_of(TokenSpan span, int layer) const {
+    span = bare(span);
+    if (layer > layers_max || !is_operand(span)) return Measure::other;
+    if (const std::vector<Term> added = terms(span); !added.empty()) return sum_of(added, layer).measure;
+    if (operators(span).empty()) {
+        if (is_word(token(span.first), keep_durations) && token(span.first + 1).is("(")) {
+            const std::vector<TokenSpan> values = split({span.first + 2, scopes_.closing(span.first + 1)});
+            return !values.empty() && measure_of(values[0], layer + 1) == Measure::duration ? Measure::duration
+                                                                                            : Measure::number;
+        }
+        const std::string type = scopes_.type_of(span);
+        if (kind_of_type(type) != TimeKind::no) return Measure::time;
+        if (type == some_date || type == some_duration) return type == some_date ? Measure::date : Measure::duration;
+        Measure chosen = Measure::other;
+        for (const TokenSpan value : choices(span))
+            chosen = std::max(chosen, measure_of(value, layer + 1));
+        if (chosen > Measure::number) return chosen;
+    }
+    return is_number(span, layer) ? Measure::number : Measure::other;
+}
+
+bool Operands::is_text(TokenSpan span) const {
+    span = bare(span);
+    if (!is_operand(span)) return false;
+    const std::vector<std::size_t> between = operators(span);
+    if (!between.empty())
+        return token(between.back()).is("||") &&
+               std::ranges::all_of(between, [&](std::size_t at) { return is_op(token(at), gives_text); });
+    return scopes_.type_of(span) == "TEXT" || (is_word(token(span.first), text_results) && is_call(span));
+}
+
+bool Operands::begins_operand(std::size_t i) const {
+    if (i == 0) return true;
+    const Token& before = token(i - 1);
+    if (before.is(".") || is_op(before, tighter) || before.is_word("collate")) return false;
+    const bool opens = is_word(before, before_operand);
+    if (token(i).is("(")) return opens || !before.is_name();
+    if (!is_op(token(i), tighter)) return true;
+    return opens || (before.kind == TokenKind::op && !before.is(")"));  // a sign, not what stands between two
+}
+
 TimeKind Operands::kind_of(TokenSpan span, int layer) const {
     span = bare(span);
     if (layer > layers_max || !is_operand(span) || is_converted(span)) return TimeKind::no;
     if (const TimeKind kind = kind_of_type(scopes_.type_of(span)); kind != TimeKind::no) return kind;
-    if (!operators(span).empty()) return adds_up_to_time(span, layer) ? TimeKind::time : TimeKind::no;
+    if (!operators(span).empty())
+        return adds_up_to_time(span, layer) || is_shifted_time(span, layer) ? TimeKind::time : TimeKind::no;
     const std::vector<TokenSpan> values = choices(span);
     bool time = false, other = false;
     for (const TokenSpan value : values) {
@@ -240,7 +352,8 @@ std::vector<TokenSpan> Operands::choices(TokenSpan span) const {
 
 bool Operands::chooses_time(TokenSpan span, int layer) const {
     span = bare(span);
-    if (layer > layers_max || !is_operand(span) || !operators(span).empty()) return false;
+    if (layer > layers_max || !is_operand(span)) return false;
+    if (!operators(span).empty()) return is_shifted_time(span, layer);
     if (scopes_.type_of(span) == "TIMESTAMP") return true;
     const std::vector<TokenSpan> values = choices(span);
     return std::ranges::any_of(values, [&](TokenSpan value) { return !is_null(value); }) &&
@@ -281,6 +394,8 @@ std::string Operands::type_of(TokenSpan span) const {
     std::string type = scopes_.type_of(span);
     if (!type.empty()) return type;
     if (kind_of(span) != TimeKind::no) return chooses_time(span, 0) ? "TIMESTAMP" : std::string(some_time);
+    if (const Measure measure = measure_of(span); measure == Measure::date || measure == Measure::duration)
+        return std::string(measure == Measure::date ? some_date : some_duration);
     return std::string(is_json(span) ? some_json : is_number(span) ? some_number : "");
 }
 

@@ -30,6 +30,8 @@ inline constexpr std::array<std::string_view, 24> before_operand = {
 
 enum class TimeKind : unsigned char { no, time, mixed };  // mixed: a time, or whatever else stands beside it
 
+enum class Measure : unsigned char { other, number, duration, date, time };
+
 class Operands {
   public:
     // Both outlive this object. Of `scopes` the parentheses must be matched, and the types known that are asked for.
@@ -62,6 +64,20 @@ class Operands {
     };
     std::vector<Term> terms(TokenSpan span) const;
 
+    // What a value is in arithmetic with times.
+    Measure measure_of(TokenSpan span, int layer = 0) const;
+    struct Sum {
+        Measure measure = Measure::number;
+        bool has_interval = false;
+        bool counts_days = false;    // it has dates, and no time or interval
+        bool has_bare_time = false;  // an interval is added to something of unknown type, which must be a time
+    };
+    Sum sum_of(const std::vector<Term>& terms, int layer = 0) const;
+    // Whether it is text that is not from JSON: a TEXT column, or what a function of text gives.
+    bool is_text(TokenSpan span) const;
+    // Whether an operand may begin at token `i`. Where one cannot, operand_end() finds nothing that is compared.
+    bool begins_operand(std::size_t i) const;
+
     // Recursion ends 32 layers deep: what stands there is not taken for a time.
     TimeKind kind_of(TokenSpan span, int layer = 0) const;
     // Whether it is read out of JSON, and so a text or a number as it comes: `payload ->> '$.a'`, json_extract(), a
@@ -86,7 +102,8 @@ class Operands {
   private:
     // A time and a number are a time. A time less a time is a number: one more must be added than is taken away.
     bool adds_up_to_time(TokenSpan sum, int layer) const;
-    std::size_t primary_end(std::size_t at) const;  // 0: none
+    bool is_shifted_time(TokenSpan sum, int layer) const;  // by an interval
+    std::size_t primary_end(std::size_t at) const;         // 0: none
     bool is_null(TokenSpan span) const;
     bool is_call(TokenSpan span) const;
     std::vector<TokenSpan> case_values(std::size_t at) const;

@@ -1,6 +1,7 @@
 #include "sql/detail/parse_having.h"
 
 #include "base/limits.h"
+#include "sql/detail/translate.h"
 #include "sql/detail/view_aggregates.h"
 
 #include <algorithm>
@@ -47,6 +48,11 @@ class HavingResolver {
                 continue;
             }
             const Token& token = cursor_.token(i);
+            if (const std::size_t behind = behind_syntax(cursor_, i); behind > i) {
+                text(i, behind);
+                i = behind;
+                continue;
+            }
             if (!token.is_name() || is_word_of_expression(token)) {
                 i = copy(i, span);
                 continue;

@@ -208,7 +208,8 @@ class Scopes::Builder {
         if (!std::exchange(scope.finished, true)) {
             make_outputs(frame.scope);
             scope.given = scope.outputs;
-            if (frame.scope != frame.first_scope) join_compound(frame, scope);
+            scope.follows_another = frame.scope != frame.first_scope;
+            if (scope.follows_another) join_compound(frame, scope);
             if (frame.cte_columns != nullptr) hand_on(frame, *frame.cte_columns);
         }
         frame.expect_table = false;
@@ -483,6 +484,7 @@ class Scopes::Builder {
             return after_table_function(frame, at);
         }
         std::size_t next = at + 1, hidden = 0;
+        std::string event_time;
         const Columns* columns = cte(token_value(token));
         std::string qualifier = lower_ascii(token_value(token));
         if (columns == nullptr) {
@@ -501,6 +503,7 @@ class Scopes::Builder {
                 out_.shapes_.push_back(std::make_unique<Columns>(shape->columns));
                 columns = out_.shapes_.back().get();
                 hidden = shape->hidden;
+                event_time = shape->event_time;
             }
         }
         for (std::size_t i = at; i < next; ++i)
@@ -509,6 +512,7 @@ class Scopes::Builder {
         if (columns != nullptr) {
             // A CTE that is being read (recursion) has no columns yet: then nothing can be said of `*`.
             add_table(frame.scope, qualifier, columns, !columns->empty(), hidden);
+            out_.scopes_[static_cast<std::size_t>(frame.scope)].tables.back().event_time = event_time;
         } else {
             out_.scopes_[static_cast<std::size_t>(frame.scope)].tables.push_back({qualifier, {}, nullptr});
         }
@@ -653,10 +657,14 @@ std::string Scopes::type_of_in(TokenSpan span, int scope) const {
         }
         const bool whole_call = cursor_->token(span.first + 1).is("(") && partner_[span.first + 1] + 1 == span.last;
         if (!whole_call) return {};
-        for (const std::string_view name : {"bucket", "now", "ago", "weir_time"}) {
+        for (const std::string_view name : {"bucket", "now", "ago", "weir_time", "weir_timestamp", "weir_try_timestamp",
+                                            "to_timestamp", "weir_add_months", "weir_local", "weir_utc"}) {
             if (first.is_word(name)) return "TIMESTAMP";
         }
         if (first.is_word("count") || first.is_word("epoch_ms") || first.is_word("length")) return "INTEGER";
+        if (first.is_word("weir_date") || first.is_word("date")) return std::string(some_date);
+        if (first.is_word("weir_interval")) return std::string(some_duration);
+        if (first.is_word("weir_boolean")) return "BOOLEAN";
         if (first.is_word("rfc3339")) return "TEXT";
         if (first.is_word("avg")) return "REAL";
         if (first.is_one_of(first_argument)) {
@@ -689,6 +697,41 @@ std::span<const Columns::value_type> Scopes::subquery_columns(std::size_t token)
 bool Scopes::is_compound(std::size_t token) const {
     const auto subquery = subqueries_.find(token);
     return subquery != subqueries_.end() && scopes_[subquery->second].is_compound;
+}
+
+bool Scopes::is_in_compound(std::size_t token) const {
+    return scope_of_[token] >= 0 && scopes_[static_cast<std::size_t>(scope_of_[token])].follows_another;
+}
+
+TokenSpan Scopes::item_named(std::size_t token) const {
+    if (scope_of_[token] < 0) return {};
+    const Token& name = cursor_->token(token);
+    std::size_t number = 0;
+    bool is_counted = true;
+    for (const Item& item : scopes_[static_cast<std::size_t>(scope_of_[token])].items) {
+        is_counted = is_counted && item.star.empty();
+        const bool is_meant = name.is_name() ? same_word(item.name, token_value(name))
+                                             : is_counted && name.text == std::to_string(++number);
+        if (is_meant && item.span.last <= token) return item.span;
+    }
+    return {};
+}
+
+std::string Scopes::event_order(std::size_t token) const {
+    if (scope_of_[token] < 0 || scopes_[static_cast<std::size_t>(scope_of_[token])].tables.empty()) return {};
+    const Table& table = scopes_[static_cast<std::size_t>(scope_of_[token])].tables.front();
+    const std::string of = table.qualifier.empty() ? "" : quoted_name(table.qualifier) + ".";
+    if (table.hidden > 0) {
+        const std::string arrival = of + "_append_time";
+        return ", " +
+               (table.event_time.empty() ? arrival
+                                         : "coalesce(" + of + quoted_name(table.event_time) + ", " + arrival + ")") +
+               ", " + of + "_partition, " + of + "_offset";
+    }
+    if (table.ordered == nullptr) return {};
+    for (const auto& [column, type] : *table.ordered)
+        if (type == "TIMESTAMP" && !column.empty()) return ", " + of + quoted_name(column);
+    return {};
 }
 
 Columns Scopes::result_columns() const {

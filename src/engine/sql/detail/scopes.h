@@ -50,6 +50,12 @@ class Scopes {
     std::span<const Columns::value_type> subquery_columns(std::size_t token) const;
     // Whether it is several SELECTs: but for times, those behind the first may give other types.
     bool is_compound(std::size_t token) const;
+    // Whether `token` is in a SELECT that follows UNION, INTERSECT or EXCEPT.
+    bool is_in_compound(std::size_t token) const;
+    // The item of its SELECT that the number or name at `token` means in ORDER BY; empty: none.
+    TokenSpan item_named(std::size_t token) const;
+    // ", key, key": what orders the rows of the first table of the SELECT around `token` in time; empty: nothing.
+    std::string event_order(std::size_t token) const;
     // Columns of the outermost SELECT (of a compound the first), as far as each is known by its position.
     Columns result_columns() const;
     // What stands between the commas of every SELECT and has no name of its own.
@@ -61,6 +67,7 @@ class Scopes {
         std::unordered_map<std::string, std::string> types;  // lower-case column name -> type
         const Columns* ordered = nullptr;                    // for `*`; null: unknown
         std::size_t hidden = 0;                              // so many of the last of them, see TableShape
+        std::string event_time = {};
         bool hides(std::string_view column) const;
     };
     struct Item {
@@ -79,6 +86,7 @@ class Scopes {
         bool is_compound = false;   // the first of several SELECTs
         bool outputs_exact = true;  // else the first exact_count are known by position
         std::size_t exact_count = 0;
+        bool follows_another = false;  // in a compound
         bool finished = false;
     };
     struct Frame;

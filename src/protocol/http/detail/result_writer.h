@@ -31,6 +31,7 @@ struct ResultEnd {
     std::string applied_index;  // "0:17"
     double elapsed_ms = 0;
     bool behind = false;  // the result lacks events that were acknowledged before the query came
+    std::vector<std::string> warnings = {};
 };
 
 // NDJSON and CSV hold rows and nothing else: what is to be said of the whole is said in fields, in front of the answer

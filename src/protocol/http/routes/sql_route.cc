@@ -67,7 +67,7 @@ class AnswerSink : public query::ResultSink {
         }
         writer_.end(end, text_);
         reply_.piece(text_);
-        reply_.end(end.truncated ? end_fields(format_, end) : "");
+        reply_.end(end.truncated || !end.warnings.empty() ? end_fields(format_, end) : "");
         return {};
     }
 
@@ -161,6 +161,7 @@ Answer handle_sql(const RouteContext& context, const Call& call, const Parameter
     const query::QuerySummary& summary = outcome.summary.value();
     ResultEnd end;
     end.truncated = summary.truncated;
+    end.warnings = summary.warnings;
     end.applied_index = index_text(context.parts.catalog.home().id(), summary.applied_index);
     end.elapsed_ms = static_cast<double>(context.parts.clock.monotonic_us() - call.arrived_us) / 1000;
     return sink.finish(std::move(end));

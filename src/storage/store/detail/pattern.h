@@ -12,7 +12,7 @@
 
 namespace weir::store::detail {
 
-enum class PatternKind : std::uint8_t { like, glob };
+enum class PatternKind : std::uint8_t { like, glob, unicode_like };  // like ignores the case of ASCII only
 
 class Pattern {
   public:
@@ -42,6 +42,7 @@ class Pattern {
     Parts any_ = 0, inverted_ = 0;    // parts that take all, and all but what they name
     Parts runs_ = 0;                  // behind so many parts stands a * or %
     Parts next_ = 1;                  // while it is read; then all of it
+    bool folds_ = false;              // characters beyond ASCII are compared in lower case
     bool is_whole_ = true;            // false: nothing matches, for an escape or a set does not end
 };
 

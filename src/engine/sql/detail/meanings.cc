@@ -1,0 +1,232 @@
+#include "sql/detail/meanings.h"
+
+#include "record/time.h"
+#include "sql/detail/operands.h"
+#include "sql/tokens.h"
+
+#include <algorithm>
+#include <array>
+#include <charconv>
+#include <cstdint>
+#include <set>
+#include <utility>
+
+namespace weir::sql {
+namespace {
+
+constexpr auto read_as_text = std::to_array<std::string_view>(
+    {"json_object", "json_array", "json_group_array", "json_group_object", "json_quote", "json_set", "json_insert",
+     "json_replace", "group_concat", "concat", "concat_ws", "weir_left", "weir_right", "split_part", "starts_with",
+     "regexp_like", "regexp_extract", "regexp_replace"});
+constexpr auto time_first =
+    std::to_array<std::string_view>({"bucket", "weir_date", "weir_add_months", "weir_local", "weir_utc"});
+constexpr auto sqlite_dates =
+    std::to_array<std::string_view>({"date", "time", "datetime", "julianday", "unixepoch", "strftime"});
+constexpr auto extremes = std::to_array<std::string_view>({"min", "max", "greatest", "least"});
+constexpr auto row_pickers = std::to_array<std::string_view>({"first", "last", "arg_max", "arg_min"});
+constexpr auto arithmetic = std::to_array<std::string_view>({"+", "-", "*", "/", "%"});
+constexpr auto behind_sort_term = std::to_array<std::string_view>({"asc", "desc", "nulls", "limit", "rows", "range"});
+
+class TypeConverter {
+  public:
+    TypeConverter(const Cursor& cursor, const Scopes& scopes, std::vector<Edit>& edits,
+                  std::vector<std::string>& warnings)
+        : cursor_(cursor), scopes_(scopes), operands_(cursor, scopes), edits_(edits), warnings_(warnings) {}
+
+    Status run() {
+        for (std::size_t i = 0; i < operands_.count(); ++i) {
+            if (token(i).is_word("order") && token(i + 1).is_word("by")) sort_terms(i);
+            if (operands_.begins_operand(i)) computed({i, operands_.operand_end(i)});
+            if (token(i).kind == TokenKind::word && token(i + 1).is("(")) TRY(call(i));
+        }
+        return {};
+    }
+
+  private:
+    const Token& token(std::size_t i) const { return operands_.token(i); }
+
+    // `opening` ends in '(' or in an operator.
+    void wrap(TokenSpan span, std::string opening) {
+        if (span.empty() || !wrapped_.insert({span.first, span.last}).second) return;
+        const std::size_t begin = token(span.first).position, end = token(span.last - 1).end();
+        edits_.push_back({Edit::Order::opens, begin, begin, std::move(opening), end});
+        edits_.push_back({Edit::Order::closes, end, end, ")"});
+    }
+    void replace(std::size_t at, std::string text) {
+        edits_.push_back({Edit::Order::opens, token(at).position, token(at).end(), std::move(text)});
+    }
+    void warn(std::string text) {
+        if (warnings_.size() < warnings_max && std::ranges::find(warnings_, text) == warnings_.end())
+            warnings_.push_back(std::move(text));
+    }
+    bool is_string(TokenSpan span) const {
+        return span.last == span.first + 1 && token(span.first).kind == TokenKind::string;
+    }
+
+    void show(TokenSpan span) {
+        const TimeKind kind = operands_.kind_of(span);
+        if (kind != TimeKind::no) wrap(span, kind == TimeKind::time ? "rfc3339(" : "weir_time_text(");
+    }
+    void read_as_number(TokenSpan span) {
+        if (operands_.is_json(span) || operands_.is_text(span)) wrap(span, "weir_number(");
+    }
+    void sort_by_number(TokenSpan span) {
+        if (operands_.is_json(span)) wrap(span, "weir_json_order(");
+    }
+    Status check_time(TokenSpan span) const {
+        const Token& literal = token(span.first);
+        if (!is_string(span) || record::parse_time(token_value(literal))) return {};
+        return cursor_.error(literal,
+                             place_of(literal) + ": expected a time, such as '2015-05-18T00:00:00Z' or '2015-05-18'");
+    }
+    Status read_as_time(TokenSpan span) {
+        const Measure measure = operands_.measure_of(span);
+        if (measure == Measure::other || measure == Measure::number) wrap(span, "weir_try_timestamp(");
+        return check_time(span);
+    }
+
+    Status call(std::size_t at) {
+        const Token& name = token(at);
+        const std::size_t close = scopes_.closing(at + 1);
+        const std::vector<TokenSpan> arguments =
+            operands_.split({at + (token(at + 2).is_word("distinct") ? 3 : 2), close});
+        if (arguments.empty()) return {};
+        if (name.is_word("cast") && close >= at + 5 && token(close - 2).is_word("as")) {
+            if (token(close - 1).is_word("text")) show({at + 2, close - 2});
+            if (token(close - 1).is_word("integer") || token(close - 1).is_word("real"))
+                read_as_number({at + 2, close - 2});
+        }
+        if (name.is_word("weir_timestamp") || name.is_word("weir_try_timestamp")) {
+            if (operands_.type_of(arguments[0]) == "TIMESTAMP") replace(at, "");  // scans can prune by it again
+            if (name.is_word("weir_timestamp")) TRY(check_time(arguments[0]));
+        }
+        if (name.is_word("weir_join")) show(arguments[0]);
+        if (is_word(name, time_first)) TRY(read_as_time(arguments[0]));
+        if ((name.is_word("rfc3339") || name.is_word("epoch_ms")) && operands_.is_json(arguments[0]))
+            TRY(read_as_time(arguments[0]));
+        if (is_word(name, sqlite_dates)) date_argument(name, arguments);
+        if (name.is_word("date_part") && arguments.size() == 2 &&
+            operands_.measure_of(arguments[1]) == Measure::duration)
+            replace(at, "weir_duration_part");
+        for (std::size_t i = 0; i < arguments.size(); ++i) {
+            if (is_word(name, read_as_text)) show(arguments[i]);
+            if (is_word(name, extremes) || (i > 0 && is_word(name, row_pickers)) ||
+                (i > 2 && name.is_word("weir_join")))
+                sort_by_number(arguments[i]);
+            if (i > 0 && (name.is_word("date_part") || name.is_word("date_diff"))) TRY(read_as_time(arguments[i]));
+        }
+        if (is_word(name, row_pickers) && arguments.size() == (name.text.size() > 5 ? 2U : 1U))
+            add_event_order(at, close);
+        // coalesce(ts, '2026-03-01') chooses among times.
+        if (is_word(name, extremes) || name.is_word("coalesce") || name.is_word("ifnull") || name.is_word("nullif")) {
+            if (std::ranges::none_of(arguments, [this](TokenSpan a) { return operands_.kind_of(a) == TimeKind::time; }))
+                return {};
+            for (const TokenSpan argument : arguments)
+                if (is_string(argument) && check_time(argument)) wrap(argument, "weir_timestamp(");
+        }
+        return {};
+    }
+
+    // SQLite reads a number as a Julian day, or with 'unixepoch' as seconds.
+    void date_argument(const Token& name, const std::vector<TokenSpan>& arguments) {
+        const std::size_t which = name.is_word("strftime") ? 1 : 0;
+        if (which >= arguments.size()) return;
+        const TokenSpan time = arguments[which];
+        const TokenSpan next = which + 1 < arguments.size() ? arguments[which + 1] : TokenSpan{};
+        const bool says_seconds = is_string(next) && same_word(token_value(token(next.first)), "unixepoch");
+        if (says_seconds && operands_.type_of(time) == "TIMESTAMP") replace(next.first, "'+0 days'");
+        if (!says_seconds && (operands_.is_json(time) || scopes_.type_of(time) == "INTEGER"))
+            wrap(time, "weir_time_text(");
+    }
+
+    void add_event_order(std::size_t at, std::size_t close) {
+        const std::string keys = scopes_.event_order(at);
+        if (!keys.empty())
+            edits_.push_back({Edit::Order::closes_query, token(close).position, token(close).position, keys});
+        else if (token(at).text.size() <= 5)
+            warn(
+                "first() and last() found no time to go by, so they take the rows as they come; write first(x ORDER BY "
+                "ts)");
+    }
+
+    void computed(TokenSpan span) {
+        std::vector<std::size_t> between = operands_.operators(span);
+        std::erase_if(between, [this](std::size_t at) { return !is_op(token(at), arithmetic); });
+        if (between.empty()) return;
+        const std::vector<Operands::Term> terms = operands_.terms(span);
+        const Operands::Sum sum = operands_.sum_of(terms);
+        if (sum.counts_days) wrap(span, sum.measure == Measure::date ? "weir_date(" : "weir_duration_part('day', ");
+        for (const Operands::Term& term : terms) {
+            const Measure measure = operands_.measure_of(term.span);
+            if (measure == Measure::date ||
+                (measure == Measure::other && (sum.has_bare_time || (sum.counts_days && is_string(term.span)))))
+                wrap(term.span, "weir_timestamp(");
+            else if (sum.counts_days)
+                wrap(term.span, "(86400000 * ");
+            else if (sum.measure == Measure::time)
+                check_milliseconds(term.span);
+        }
+        for (const TokenSpan piece : Operands::pieces(span, between))
+            read_as_number(piece);
+    }
+
+    // now() - 3600 is 3.6 seconds ago. Multiples of five seconds are taken to be meant.
+    void check_milliseconds(TokenSpan term) {
+        term = operands_.bare(term);
+        std::uint64_t ms = 1;
+        for (std::size_t i = term.first; i < term.last; i += 2) {
+            const std::string_view text = token(i).text;
+            std::uint32_t factor = 0;
+            const auto [end, problem] = std::from_chars(text.data(), text.data() + text.size(), factor);
+            if (problem != std::errc() || end != text.data() + text.size() ||
+                (i + 1 < term.last && !token(i + 1).is("*")))
+                return;
+            ms *= factor;
+        }
+        if (ms % 5000 == 0 || ms == 1000 || ms == 1) return;
+        const std::string number = std::to_string(ms);
+        warn("a number added to or subtracted from a time is milliseconds, and so is " + number +
+             "; for other units write INTERVAL '" + number + " seconds' or INTERVAL '7 days'");
+    }
+
+    void sort_terms(std::size_t order) {
+        for (std::size_t at = order + 2;; ++at) {
+            const TokenSpan term{at, operands_.operand_end(at)};
+            const Token& next = token(term.last);
+            if (term.empty()) return;
+            if (next.kind == TokenKind::end || next.is(",") || next.is(")") || is_word(next, behind_sort_term))
+                sort_term(term);
+            for (at = term.last; token(at).kind == TokenKind::word && !token(at).is_word("limit");)
+                ++at;
+            if (!token(at).is(",")) return;
+        }
+    }
+
+    void sort_term(TokenSpan term) {
+        if (scopes_.is_in_compound(term.first)) return;  // its terms must be columns of the result
+        const TokenSpan item = term.last == term.first + 1 ? scopes_.item_named(term.first) : TokenSpan{};
+        if (item.empty()) return sort_by_number(term);
+        for (std::size_t i = item.first; i < item.last; ++i)
+            if (token(i).kind == TokenKind::parameter || is_word(token(i), extremes) ||
+                is_word(token(i), row_pickers) || token(i + 1).is_word("over"))
+                return;
+        if (operands_.is_json(item) && !token(item.last).is_word("over") && !token(item.last).is_word("filter"))
+            replace(term.first, "weir_json_order(" + cursor_.text(item) + ")");
+    }
+
+    const Cursor& cursor_;
+    const Scopes& scopes_;
+    const Operands operands_;
+    std::vector<Edit>& edits_;
+    std::vector<std::string>& warnings_;
+    std::set<std::pair<std::size_t, std::size_t>> wrapped_;
+};
+
+}  // namespace
+
+Status convert_by_type(const Cursor& cursor, const Scopes& scopes, std::vector<Edit>& edits,
+                       std::vector<std::string>& warnings) {
+    return TypeConverter(cursor, scopes, edits, warnings).run();
+}
+
+}  // namespace weir::sql

@@ -1,0 +1,80 @@
+// What the SQL functions of SEMANTICS 3 share: how they are registered, read their arguments and warn. Private to
+// store/.
+#pragma once
+
+#include "store/detail/sqlite.h"
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace weir::store::detail {
+
+// Values that a statement could not use. Owner: the connection's thread.
+class Warnings {
+  public:
+    enum class Kind : std::uint8_t { number, time, boolean };
+    // Only the first value of each kind is kept.
+    void add(Kind kind, std::string_view value);
+    const std::vector<std::string>& texts() const { return texts_; }
+
+  private:
+    unsigned seen_ = 0;  // a bit for each kind
+    std::vector<std::string> texts_;
+};
+
+struct ScalarFunction {
+    const char* name;
+    int arguments;  // -1: any number
+    void (*call)(sqlite3_context*, int, sqlite3_value**);
+};
+
+// `warnings` outlives the connection. Null: nobody reads them.
+Status register_scalars(sqlite3* db, std::span<const ScalarFunction> functions, Warnings* warnings);
+
+// For a function that was registered with its Warnings as user data.
+void warn(sqlite3_context* context, Warnings::Kind kind, std::string_view value);
+void fail_with(sqlite3_context* context, std::string_view message);
+void give_string(sqlite3_context* context, std::string_view text);
+
+bool has_null(int count, sqlite3_value** arguments);
+// Of a number the text that SQLite writes, of a blob its bytes. Valid until the function returns.
+std::string_view argument_text(sqlite3_value* value);
+// Without the quotes that a JSON column and `->` leave around a string.
+std::string_view unquoted(std::string_view text);
+// A number, or the number that all of a text says. Anything else is NULL, with a warning unless it was NULL.
+Value number_argument(sqlite3_context* context, sqlite3_value* value);
+
+// What `make` (a Result<T>) makes of the text of argument `index`. It is kept from row to row while the argument is a
+// constant. Null: `make` failed, and the function's result is its error.
+template <class T, class Make>
+std::shared_ptr<const T> compiled_argument(sqlite3_context* context, sqlite3_value** arguments, int index, Make make) {
+    using Held = std::shared_ptr<const T>;
+    if (const auto* held = static_cast<const Held*>(sqlite3_get_auxdata(context, index))) return *held;
+    auto made = make(argument_text(arguments[index]));
+    if (!made) {
+        fail_with(context, made.error().detail);
+        return nullptr;
+    }
+    Held held = std::make_shared<const T>(std::move(made).value());
+    sqlite3_set_auxdata(context, index, new Held(held), [](void* old) { delete static_cast<Held*>(old); });
+    return held;
+}
+
+// All scalar ones, in the place of the older ones with the same names.
+Status register_third_semantics(sqlite3* db, Warnings* warnings, bool bad_time_is_null);
+// `bad_time_is_null`: see register_functions().
+Status register_time_functions(sqlite3* db, Warnings* warnings, bool bad_time_is_null);
+Status register_value_functions(sqlite3* db, Warnings* warnings);
+Status register_string_functions(sqlite3* db);
+Status register_regex_functions(sqlite3* db);
+Status register_aggregate_functions(sqlite3* db, Warnings* warnings);  // for queries
+
+// How every error about a regular expression begins.
+inline constexpr std::string_view regex_fault = "regular expression: ";
+
+}  // namespace weir::store::detail

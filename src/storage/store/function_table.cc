@@ -1,0 +1,66 @@
+#include "store/detail/function_table.h"
+
+#include "base/utf8.h"
+
+#include <algorithm>
+#include <array>
+
+namespace weir::store::detail {
+
+void Warnings::add(Kind kind, std::string_view value) {
+    const auto number = static_cast<unsigned>(kind);
+    if ((seen_ >> number & 1) != 0) return;
+    seen_ |= 1U << number;
+    constexpr std::array<std::string_view, 3> kinds = {"a number", "a time", "true or false"};
+    std::string text = "text that is not " + std::string(kinds[number]) + " was left out as NULL, such as '" +
+                       std::string(cut_utf8(value, 40)) + "'";
+    if (kind == Kind::number && value.find(',') != std::string_view::npos)
+        text += "; replace(x, ',', '') removes thousands separators";
+    texts_.push_back(std::move(text));
+}
+
+Status register_scalars(sqlite3* db, std::span<const ScalarFunction> functions, Warnings* warnings) {
+    constexpr int flags = SQLITE_UTF8 | SQLITE_DETERMINISTIC | SQLITE_INNOCUOUS;
+    for (const ScalarFunction& f : functions) {
+        const int code =
+            sqlite3_create_function_v2(db, f.name, f.arguments, flags, warnings, f.call, nullptr, nullptr, nullptr);
+        if (code != SQLITE_OK) return error_of(db, code, "register function");
+    }
+    return {};
+}
+
+Status register_third_semantics(sqlite3* db, Warnings* warnings, bool bad_time_is_null) {
+    TRY(register_time_functions(db, warnings, bad_time_is_null));
+    TRY(register_value_functions(db, warnings));
+    TRY(register_string_functions(db));
+    return register_regex_functions(db);
+}
+
+void warn(sqlite3_context* context, Warnings::Kind kind, std::string_view value) {
+    if (auto* warnings = static_cast<Warnings*>(sqlite3_user_data(context))) warnings->add(kind, value);
+}
+
+void fail_with(sqlite3_context* context, std::string_view message) {
+    sqlite3_result_error(context, message.data(), static_cast<int>(message.size()));
+}
+
+void give_string(sqlite3_context* context, std::string_view text) {
+    set_result(context, Value::of(text), false);
+}
+
+bool has_null(int count, sqlite3_value** arguments) {
+    return std::any_of(arguments, arguments + count, [](auto* a) { return sqlite3_value_type(a) == SQLITE_NULL; });
+}
+
+std::string_view argument_text(sqlite3_value* value) {
+    const bool is_blob = sqlite3_value_type(value) == SQLITE_BLOB;
+    const void* bytes = is_blob ? sqlite3_value_blob(value) : sqlite3_value_text(value);
+    const auto size = static_cast<std::size_t>(sqlite3_value_bytes(value));
+    return bytes == nullptr ? std::string_view("") : std::string_view(static_cast<const char*>(bytes), size);
+}
+
+std::string_view unquoted(std::string_view text) {
+    return text.size() > 2 && text.front() == '"' && text.back() == '"' ? text.substr(1, text.size() - 2) : text;
+}
+
+}  // namespace weir::store::detail

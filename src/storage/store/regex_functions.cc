@@ -1,0 +1,143 @@
+// Regular expressions by RE2, which takes time linear in the text whatever the pattern is (SEMANTICS 3).
+//
+//   regexp(pattern, text)                            what `text REGEXP pattern` calls: a match anywhere in the text
+//   regexp_like(text, pattern [, flags])
+//   regexp_extract(text, pattern [, group])          the match, or a group of it; NULL if there is none
+//   weir_regexp_substring(text, pattern)             the first group if the pattern has one, else the match
+//   regexp_replace(text, pattern, by [, flags])      `by` names groups as \1, and the match as \0
+//
+// Flags: i ignores case, g replaces every match, s lets the dot match a line break, m lets ^ and $ match at one.
+#include "base/utf8.h"
+#include "store/detail/function_table.h"
+
+#include <algorithm>
+#include <memory>
+#include <re2/re2.h>
+#include <string>
+#include <vector>
+
+namespace weir::store::detail {
+namespace {
+
+constexpr std::size_t regex_bytes_max = 1'000;
+constexpr int regex_program_max = 2'000;  // instructions: the worst case runs each of them for each byte of the text
+// A search may read all the rest of the text, so many matches can take quadratic time.
+constexpr std::size_t searched_bytes_max = std::size_t{1} << 30;
+
+struct Regex {
+    std::unique_ptr<RE2> compiled;
+    std::string flags;
+};
+
+Result<Regex> compile_regex(std::string_view pattern, std::string_view flags) {
+    const auto fault = [](const std::string& why) {
+        return Error{Errc::invalid_argument, std::string(regex_fault) + why};
+    };
+    if (pattern.size() > regex_bytes_max) return fault("a pattern has at most 1000 bytes");
+    if (flags.find_first_not_of("gicsm") != std::string_view::npos) return fault("the flags are g, i, c, s and m");
+    std::string text;
+    for (const char flag : {'i', 's', 'm'})
+        if (flags.find(flag) != std::string_view::npos) text += {'(', '?', flag, ')'};
+    RE2::Options options;
+    options.set_log_errors(false);
+    options.set_max_mem(1 << 20);
+    Regex regex{std::make_unique<RE2>(text.append(pattern), options), std::string(flags)};
+    if (!regex.compiled->ok()) {
+        return fault(std::string(cut_utf8(regex.compiled->error(), 100)) +
+                     " (the syntax is RE2's, without backreferences and lookaround)");
+    }
+    if (regex.compiled->ProgramSize() > regex_program_max)
+        return fault("the pattern is too complex; repeat less with {n}");
+    return regex;
+}
+
+// Null: the function's result is an error.
+std::shared_ptr<const Regex> regex_argument(sqlite3_context* context, sqlite3_value** arguments, int index,
+                                            std::string_view flags = {}) {
+    const auto compile = [flags](std::string_view pattern) { return compile_regex(pattern, flags); };
+    auto regex = compiled_argument<Regex>(context, arguments, index, compile);
+    if (regex == nullptr || regex->flags == flags) return regex;
+    sqlite3_set_auxdata(context, index, nullptr, nullptr);
+    return compiled_argument<Regex>(context, arguments, index, compile);
+}
+
+re2::StringPiece piece_of(sqlite3_value* value) {
+    const std::string_view text = argument_text(value);
+    return {text.data(), text.size()};
+}
+
+template <int pattern_index>
+void regex_matches(sqlite3_context* context, int count, sqlite3_value** arguments) {
+    if (has_null(count, arguments)) return;
+    const auto regex = regex_argument(context, arguments, pattern_index, count == 3 ? argument_text(arguments[2]) : "");
+    if (regex != nullptr)
+        sqlite3_result_int(context,
+                           RE2::PartialMatch(piece_of(arguments[1 - pattern_index]), *regex->compiled) ? 1 : 0);
+}
+
+template <bool prefers_group>
+void regex_extract(sqlite3_context* context, int count, sqlite3_value** arguments) {
+    if (has_null(count, arguments)) return;
+    const auto regex = regex_argument(context, arguments, 1);
+    if (regex == nullptr) return;
+    const int groups = regex->compiled->NumberOfCapturingGroups();
+    const int group = count == 3 ? sqlite3_value_int(arguments[2]) : prefers_group ? std::min(groups, 1) : 0;
+    if (group < 0 || group > groups)
+        return fail_with(context, std::string(regex_fault) + "the pattern has no group " + std::to_string(group));
+    const re2::StringPiece text = piece_of(arguments[0]);
+    std::vector<re2::StringPiece> found(static_cast<std::size_t>(group) + 1);
+    if (!regex->compiled->Match(text, 0, text.size(), RE2::UNANCHORED, found.data(), group + 1)) return;
+    if (found.back().data() != nullptr) give_string(context, {found.back().data(), found.back().size()});
+}
+
+// RE2::GlobalReplace has no bound on what it makes.
+void regex_replace(sqlite3_context* context, int count, sqlite3_value** arguments) {
+    if (has_null(count, arguments)) return;
+    const auto regex = regex_argument(context, arguments, 1, count == 4 ? argument_text(arguments[3]) : "");
+    if (regex == nullptr) return;
+    const RE2& compiled = *regex->compiled;
+    const re2::StringPiece text = piece_of(arguments[0]), by = piece_of(arguments[2]);
+    std::string fault = "a replacement has at most 1000 bytes";
+    if (by.size() > regex_bytes_max || !compiled.CheckRewriteString(by, &fault))
+        return fail_with(context, std::string(regex_fault) + fault);
+    const auto bytes_max =
+        static_cast<std::size_t>(sqlite3_limit(sqlite3_context_db_handle(context), SQLITE_LIMIT_LENGTH, -1));
+    const auto references = static_cast<std::size_t>(std::count(by.begin(), by.end(), '\\'));
+    std::vector<re2::StringPiece> found(static_cast<std::size_t>(RE2::MaxSubmatch(by)) + 1);
+    const auto groups = static_cast<int>(found.size());
+    std::string out;
+    std::size_t copied = 0, searched = 0;
+    for (std::size_t from = 0; from <= text.size();) {
+        if (!compiled.Match(text, from, text.size(), RE2::UNANCHORED, found.data(), groups)) break;
+        searched += text.size() - from;
+        if (searched > searched_bytes_max || out.size() + references * found[0].size() > bytes_max)
+            return sqlite3_result_error_toobig(context);
+        const auto begin = static_cast<std::size_t>(found[0].data() - text.data());
+        out.append(text.data() + copied, begin - copied);
+        compiled.Rewrite(&out, by, found.data(), groups);
+        from = copied = begin + found[0].size();
+        if (regex->flags.find('g') == std::string::npos) break;
+        if (!found[0].empty()) continue;
+        for (++from; from < text.size() && (text[from] & 0xc0) == 0x80; ++from) {
+        }
+    }
+    give_string(context, out.append(text.data() + copied, text.size() - copied));
+}
+
+}  // namespace
+
+Status register_regex_functions(sqlite3* db) {
+    constexpr ScalarFunction functions[] = {
+        {"regexp", 2, regex_matches<0>},
+        {"regexp_extract", 2, regex_extract<false>},
+        {"regexp_extract", 3, regex_extract<false>},
+        {"regexp_like", 2, regex_matches<1>},
+        {"regexp_like", 3, regex_matches<1>},
+        {"regexp_replace", 3, regex_replace},
+        {"regexp_replace", 4, regex_replace},
+        {"weir_regexp_substring", 2, regex_extract<true>},
+    };
+    return register_scalars(db, functions, nullptr);
+}
+
+}  // namespace weir::store::detail

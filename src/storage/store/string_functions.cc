@@ -1,0 +1,164 @@
+// The text functions of PostgreSQL that SQLite lacks, and lower() and upper() for all of Unicode (SEMANTICS 3).
+// Positions and lengths count characters.
+#include "store/detail/function_table.h"
+#include "store/detail/letter_case.h"
+#include "store/detail/pattern.h"
+
+#include <algorithm>
+#include <cstring>
+#include <string>
+
+namespace weir::store::detail {
+namespace {
+
+constexpr std::int64_t padded_characters_max = 4'096;  // an event must not be able to request megabytes
+
+bool starts_character(char c) {
+    return (static_cast<unsigned char>(c) & 0xc0) != 0x80;
+}
+
+std::int64_t character_count(std::string_view text) {
+    return std::ranges::count_if(text, starts_character);
+}
+
+// The bytes of the first `count` characters.
+std::size_t front_bytes(std::string_view text, std::int64_t count) {
+    std::size_t at = 0;
+    for (; at < text.size() && (!starts_character(text[at]) || count-- > 0); ++at) {
+    }
+    return at;
+}
+
+void append_utf8(std::string& out, char32_t c) {
+    const int more = c < 0x80 ? 0 : c < 0x800 ? 1 : c < 0x10000 ? 2 : 3;
+    out += static_cast<char>(more == 0 ? c : (0xff80U >> more) | c >> (6 * more));
+    for (int i = more - 1; i >= 0; --i)
+        out += static_cast<char>(0x80 | (c >> (6 * i) & 0x3f));
+}
+
+// Bytes that are not UTF-8 stay as they are.
+template <char32_t (*change)(char32_t)>
+void change_case(sqlite3_context* context, int count, sqlite3_value** arguments) {
+    if (has_null(count, arguments)) return;
+    const std::string_view text = argument_text(arguments[0]);
+    std::string out;
+    out.reserve(text.size());
+    for (const char *at = text.data(), *const end = at + text.size(); at < end;) {
+        const char* const from = at;
+        const bool is_stray = !starts_character(*at);
+        const char32_t c = read_character(at, end), changed = is_stray ? c : change(c);
+        if (changed == c)
+            out.append(from, at);
+        else
+            append_utf8(out, changed);
+    }
+    give_string(context, out);
+}
+
+// concat(a, ...) and concat_ws(separator, a, ...) leave NULLs out.
+template <bool has_separator>
+void concatenate(sqlite3_context* context, int count, sqlite3_value** arguments) {
+    if (has_separator && (count == 0 || has_null(1, arguments))) return;
+    const auto bytes_max =
+        static_cast<std::size_t>(sqlite3_limit(sqlite3_context_db_handle(context), SQLITE_LIMIT_LENGTH, -1));
+    std::string out;
+    bool is_first = true;
+    for (int i = has_separator ? 1 : 0; i < count; ++i) {
+        if (has_null(1, arguments + i)) continue;
+        if (has_separator && !is_first) out += argument_text(arguments[0]);
+        out += argument_text(arguments[i]);
+        is_first = false;
+        if (out.size() > bytes_max) return sqlite3_result_error_toobig(context);
+    }
+    give_string(context, out);
+}
+
+// left(text, n) and right(text, n). A negative n says how many characters to leave out at the other end.
+template <bool is_left>
+void text_end(sqlite3_context* context, int count, sqlite3_value** arguments) {
+    if (has_null(count, arguments)) return;
+    const std::string_view text = argument_text(arguments[0]);
+    const std::int64_t all = character_count(text),
+                       n = std::clamp<std::int64_t>(sqlite3_value_int64(arguments[1]), -all, all);
+    const std::int64_t kept = n < 0 ? all + n : n;
+    give_string(context,
+                is_left ? text.substr(0, front_bytes(text, kept)) : text.substr(front_bytes(text, all - kept)));
+}
+
+template <bool is_left>
+void pad_text(sqlite3_context* context, int count, sqlite3_value** arguments) {
+    if (has_null(count, arguments)) return;
+    const std::int64_t length = std::max<std::int64_t>(sqlite3_value_int64(arguments[1]), 0);
+    if (length > padded_characters_max) return fail_with(context, "lpad() and rpad() make at most 4096 characters");
+    std::string_view text = argument_text(arguments[0]);
+    text = text.substr(0, front_bytes(text, length));
+    const std::string_view fill = count == 3 ? argument_text(arguments[2]) : " ";
+    const std::int64_t step = character_count(fill);
+    std::string padding;
+    for (std::int64_t missing = length - character_count(text); missing > 0 && step > 0; missing -= step)
+        padding += fill.substr(0, front_bytes(fill, missing));
+    give_string(context, is_left ? padding + std::string(text) : std::string(text) + padding);
+}
+
+// split_part(text, separator, n): from 1, or from the end if n is negative; '' where there is no such part.
+void split_part(sqlite3_context* context, int count, sqlite3_value** arguments) {
+    if (has_null(count, arguments)) return;
+    const std::string_view text = argument_text(arguments[0]), separator = argument_text(arguments[1]);
+    const auto part_end = [&](std::size_t from) {
+        const void* found = separator.empty()
+                                ? nullptr
+                                : ::memmem(text.data() + from, text.size() - from, separator.data(), separator.size());
+        return found == nullptr ? text.size() : static_cast<std::size_t>(static_cast<const char*>(found) - text.data());
+    };
+    std::int64_t n = sqlite3_value_int64(arguments[2]);
+    if (n == 0) return fail_with(context, "split_part() counts parts from 1");
+    if (n < 0) {
+        n += 2;
+        for (std::size_t end = part_end(0); end < text.size(); end = part_end(end + separator.size()))
+            ++n;
+    }
+    std::size_t begin = 0, end = part_end(0);
+    for (; n > 1 && end < text.size(); --n) {
+        begin = end + separator.size();
+        end = part_end(begin);
+    }
+    give_string(context, n == 1 ? text.substr(begin, end - begin) : "");
+}
+
+template <bool is_start>
+void has_end(sqlite3_context* context, int count, sqlite3_value** arguments) {
+    if (has_null(count, arguments)) return;
+    const std::string_view text = argument_text(arguments[0]), part = argument_text(arguments[1]);
+    sqlite3_result_int(context, (is_start ? text.starts_with(part) : text.ends_with(part)) ? 1 : 0);
+}
+
+void reverse_text(sqlite3_context* context, int count, sqlite3_value** arguments) {
+    if (has_null(count, arguments)) return;
+    std::string_view text = argument_text(arguments[0]);
+    std::string out;
+    while (!text.empty()) {
+        std::size_t begin = text.size() - 1;
+        while (begin > 0 && !starts_character(text[begin]))
+            --begin;
+        out += text.substr(begin);
+        text = text.substr(0, begin);
+    }
+    give_string(context, out);
+}
+
+}  // namespace
+
+Status register_string_functions(sqlite3* db) {
+    constexpr ScalarFunction functions[] = {
+        {"concat", -1, concatenate<false>}, {"concat_ws", -1, concatenate<true>},
+        {"ends_with", 2, has_end<false>},   {"lower", 1, change_case<lower_case>},
+        {"lpad", 2, pad_text<true>},        {"lpad", 3, pad_text<true>},
+        {"reverse", 1, reverse_text},       {"rpad", 2, pad_text<false>},
+        {"rpad", 3, pad_text<false>},       {"split_part", 3, split_part},
+        {"starts_with", 2, has_end<true>},  {"upper", 1, change_case<upper_case>},
+        {"weir_left", 2, text_end<true>},   {"weir_right", 2, text_end<false>},
+    };
+    return register_scalars(db, functions, nullptr);
+}
+
+}  // namespace weir::store::detail

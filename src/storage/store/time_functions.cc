@@ -1,0 +1,220 @@
+// The functions of time that SEMANTICS 3 adds. A time is epoch milliseconds, or text that is a time. sql/ writes the
+// calls whose names begin with weir_.
+//
+//   bucket(t, size [, zone])     as before, but weeks start on Monday, and a size may be months ('3mo')
+//   date_part(field, t)          weir_duration_part(field, ms) is the same for a length of time
+//   date_diff(unit, a, b)        how many boundaries of the unit lie between a and b
+//   to_timestamp(seconds)
+//   weir_timestamp(x)            CAST: a number is seconds, ms, us or ns by its size, as at ingest. Text that is not a
+//                                time is an error; for weir_try_timestamp(x) it is NULL with a warning
+//   weir_time_text(x)            RFC 3339 where x is a time by the same rules, else x
+//   weir_date(t)                 '2026-03-06'
+//   weir_interval(x)             a length of time in whole ms, from a number or from text such as '2 days'
+//   weir_add_months(t, n), weir_local(t, zone), weir_utc(t, zone), weir_strftime(format, t), weir_date_modifier(text)
+#include "base/utf8.h"
+#include "record/calendar.h"
+#include "record/time.h"
+#include "record/time_math.h"
+#include "store/detail/function_table.h"
+#include "store/functions.h"
+
+#include <cmath>
+#include <optional>
+#include <string>
+
+namespace weir::store::detail {
+namespace {
+
+using record::Interval;
+using record::LocalClock;
+
+constexpr double epoch_seconds_min = 1e8, epoch_ms_min = 1e11, epoch_us_min = 1e14, epoch_ns_min = 1e17;
+
+std::optional<std::int64_t> rounded_ms(double ms) {
+    if (!(std::abs(ms) < 9e18)) return std::nullopt;
+    return std::llround(ms);
+}
+
+// Smaller numbers than seconds_min are milliseconds.
+std::optional<std::int64_t> time_by_size(const Value& value, double seconds_min = epoch_seconds_min) {
+    if (value.type == ValueType::text) return record::parse_time(unquoted(value.text));
+    if (value.type != ValueType::integer && value.type != ValueType::real) return std::nullopt;
+    const bool is_real = value.type == ValueType::real;
+    const double size = is_real ? value.real : static_cast<double>(value.integer);
+    if (size >= seconds_min && size < epoch_ms_min) return rounded_ms(size * 1000);
+    const std::int64_t divisor = size >= epoch_ns_min ? 1'000'000 : size >= epoch_us_min ? 1'000 : 1;
+    return is_real ? rounded_ms(size / static_cast<double>(divisor)) : value.integer / divisor;
+}
+
+std::optional<std::int64_t> time_argument(sqlite3_context* context, sqlite3_value* argument) {
+    const Value value = value_of(argument);
+    if (value.type == ValueType::integer) return value.integer;
+    if (value.type == ValueType::real) return rounded_ms(std::floor(value.real));
+    if (value.type != ValueType::text) return std::nullopt;
+    const std::optional<std::int64_t> ms = record::parse_time(value.text);
+    if (!ms) warn(context, Warnings::Kind::time, value.text);
+    return ms;
+}
+
+std::optional<std::int64_t> calendar_argument(sqlite3_context* context, sqlite3_value* argument) {
+    const std::optional<std::int64_t> ms = time_argument(context, argument);
+    return ms && record::is_calendar_time(*ms) ? ms : std::nullopt;
+}
+
+void give_ms(sqlite3_context* context, std::optional<std::int64_t> ms) {
+    if (ms) sqlite3_result_int64(context, *ms);
+}
+
+std::shared_ptr<const LocalClock> zone_argument(sqlite3_context* context, sqlite3_value** arguments, int index) {
+    return compiled_argument<LocalClock>(context, arguments, index, [](std::string_view zone) {
+        return LocalClock::of(std::string(zone), record::sql_zone_table);
+    });
+}
+
+template <bool bad_is_null>
+void cast_to_timestamp(sqlite3_context* context, int, sqlite3_value** arguments) {
+    const Value value = value_of(arguments[0]);
+    const std::optional<std::int64_t> ms = time_by_size(value);
+    if (ms) return sqlite3_result_int64(context, *ms);
+    if (value.type != ValueType::text) return sqlite3_result_value(context, arguments[0]);
+    if (bad_is_null) return warn(context, Warnings::Kind::time, value.text);
+    fail_with(context, "a TIMESTAMP is compared with or cast from '" + std::string(cut_utf8(value.text, 40)) +
+                           "', which is not a time (such as '2015-05-18T00:00:00Z'); TRY_CAST(x AS TIMESTAMP) gives "
+                           "NULL instead");
+}
+
+void seconds_to_timestamp(sqlite3_context* context, int, sqlite3_value** arguments) {
+    give_ms(context, time_by_size(number_argument(context, arguments[0]), -epoch_ms_min));
+}
+
+void time_as_text(sqlite3_context* context, int, sqlite3_value** arguments) {
+    const Value value = value_of(arguments[0]);
+    const bool is_small = value.type != ValueType::text && sqlite3_value_double(arguments[0]) < epoch_seconds_min;
+    const std::optional<std::int64_t> ms = is_small ? std::nullopt : time_by_size(value);
+    if (!ms) return sqlite3_result_value(context, arguments[0]);
+    give_string(context, record::format_rfc3339(*ms));
+}
+
+void cast_to_date(sqlite3_context* context, int, sqlite3_value** arguments) {
+    if (const auto ms = calendar_argument(context, arguments[0]))
+        give_string(context, record::format_rfc3339(*ms).substr(0, 10));
+}
+
+void cast_to_interval(sqlite3_context* context, int, sqlite3_value** arguments) {
+    const Value value = value_of(arguments[0]);
+    if (value.type == ValueType::real) return give_ms(context, rounded_ms(value.real));
+    if (value.type != ValueType::text) return sqlite3_result_value(context, arguments[0]);
+    const std::optional<Interval> interval = record::parse_interval(value.text);
+    if (interval && interval->months == 0) return sqlite3_result_int64(context, interval->ms);
+    fail_with(context, "'" + std::string(cut_utf8(value.text, 40)) +
+                           "' is not an interval of a fixed length, such as '2 days'; for months write n * INTERVAL "
+                           "'1 month'");
+}
+
+void shift_by_months(sqlite3_context* context, int count, sqlite3_value** arguments) {
+    if (has_null(count, arguments)) return;
+    if (sqlite3_value_double(arguments[1]) != static_cast<double>(sqlite3_value_int64(arguments[1])))
+        return fail_with(context, "only whole months can be added to a time; write the interval in days");
+    if (const auto ms = calendar_argument(context, arguments[0]))
+        give_ms(context, record::add_months(*ms, sqlite3_value_int64(arguments[1])));
+}
+
+Result<Interval> bucket_size(std::string_view text) {
+    if (const auto ms = record::parse_duration_ms(text); ms && *ms > 0) return Interval{0, *ms};
+    if (const auto months = record::parse_months(text); months && *months > 0) return Interval{*months, 0};
+    return Error{Errc::invalid_argument, "not a duration (write it as text: '15m', '1h', '7d')"};
+}
+
+void calendar_bucket(sqlite3_context* context, int count, sqlite3_value** arguments) {
+    if (has_null(count, arguments)) return;
+    const auto size = compiled_argument<Interval>(context, arguments, 1, bucket_size);
+    const auto ms = size == nullptr ? std::nullopt : time_argument(context, arguments[0]);
+    if (!ms) return;
+    if (count == 2 && size->months == 0) return give_ms(context, bucket_start(*ms, size->ms));
+    if (!record::is_calendar_time(*ms)) return;
+    if (count == 2) return give_ms(context, record::start_of_bucket(record::bucket_number(*ms, *size), *size));
+    if (const auto clock = zone_argument(context, arguments, 2)) give_ms(context, clock->bucket_start(*ms, *size));
+}
+
+template <bool is_duration>
+void time_part(sqlite3_context* context, int count, sqlite3_value** arguments) {
+    using record::TimeField;
+    if (has_null(count, arguments)) return;
+    const auto field =
+        compiled_argument<TimeField>(context, arguments, 0, [](std::string_view name) -> Result<TimeField> {
+            const std::optional<TimeField> known = record::time_field(name);
+            if (known && (!is_duration || record::field_of_duration(*known, 0))) return *known;
+            return Error{Errc::invalid_argument, std::string(is_duration ? "a length of time" : "a time") +
+                                                     " has no field '" + std::string(cut_utf8(name, 40)) +
+                                                     "': use epoch, day, hour, minute or second"};
+        });
+    if (field == nullptr) return;
+    const auto ms = is_duration ? time_argument(context, arguments[1]) : calendar_argument(context, arguments[1]);
+    if (!ms) return;
+    const double part =
+        is_duration ? record::field_of_duration(*field, *ms).value_or(0) : record::field_of_time(*field, *ms);
+    if (*field == TimeField::epoch || *field == TimeField::second) return sqlite3_result_double(context, part);
+    sqlite3_result_int64(context, static_cast<std::int64_t>(part));
+}
+
+void count_boundaries(sqlite3_context* context, int count, sqlite3_value** arguments) {
+    if (has_null(count, arguments)) return;
+    const auto unit = compiled_argument<Interval>(context, arguments, 0, [](std::string_view name) -> Result<Interval> {
+        if (const std::optional<Interval> known = record::interval_of_unit(name)) return *known;
+        return Error{Errc::invalid_argument, "date_diff() needs a unit first: date_diff('day', earlier, later)"};
+    });
+    const auto from = calendar_argument(context, arguments[1]), to = calendar_argument(context, arguments[2]);
+    if (unit != nullptr && from && to)
+        sqlite3_result_int64(context, record::bucket_number(*to, *unit) - record::bucket_number(*from, *unit));
+}
+
+template <bool to_local>
+void change_clock(sqlite3_context* context, int count, sqlite3_value** arguments) {
+    if (has_null(count, arguments)) return;
+    const auto clock = zone_argument(context, arguments, 1);
+    const auto ms = calendar_argument(context, arguments[0]);
+    if (clock != nullptr && ms) sqlite3_result_int64(context, to_local ? clock->to_local(*ms) : clock->to_utc(*ms));
+}
+
+void give_made(sqlite3_context* context, const Result<std::string>& text) {
+    if (!text) return fail_with(context, text.error().detail);
+    give_string(context, text.value());
+}
+
+void write_time(sqlite3_context* context, int count, sqlite3_value** arguments) {
+    if (has_null(count, arguments)) return;
+    constexpr std::size_t format_bytes_max = 1000;
+    const std::string_view format = argument_text(arguments[0]);
+    if (format.size() > format_bytes_max) return fail_with(context, "a format of strftime() has at most 1000 bytes");
+    if (const auto ms = calendar_argument(context, arguments[1])) give_made(context, record::format_time(format, *ms));
+}
+
+void checked_modifier(sqlite3_context* context, int count, sqlite3_value** arguments) {
+    if (!has_null(count, arguments)) give_made(context, record::date_modifier(argument_text(arguments[0])));
+}
+
+}  // namespace
+
+Status register_time_functions(sqlite3* db, Warnings* warnings, bool bad_time_is_null) {
+    const ScalarFunction functions[] = {
+        {"bucket", 2, calendar_bucket},
+        {"bucket", 3, calendar_bucket},
+        {"date_diff", 3, count_boundaries},
+        {"date_part", 2, time_part<false>},
+        {"to_timestamp", 1, seconds_to_timestamp},
+        {"weir_add_months", 2, shift_by_months},
+        {"weir_date", 1, cast_to_date},
+        {"weir_date_modifier", 1, checked_modifier},
+        {"weir_duration_part", 2, time_part<true>},
+        {"weir_interval", 1, cast_to_interval},
+        {"weir_local", 2, change_clock<true>},
+        {"weir_strftime", 2, write_time},
+        {"weir_time_text", 1, time_as_text},
+        {"weir_timestamp", 1, bad_time_is_null ? cast_to_timestamp<true> : cast_to_timestamp<false>},
+        {"weir_try_timestamp", 1, cast_to_timestamp<true>},
+        {"weir_utc", 2, change_clock<false>},
+    };
+    return register_scalars(db, functions, warnings);
+}
+
+}  // namespace weir::store::detail

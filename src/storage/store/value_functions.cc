@@ -1,0 +1,148 @@
+// How SEMANTICS 3 converts and orders values. sql/ writes the calls whose names begin with weir_.
+//
+//   weir_number(x)            a number, or the number that all of a text says; else NULL with a warning
+//   weir_integer(x)           that, rounded
+//   weir_boolean(x)           1 or 0 from a number or from 'true', 'f', 'yes', 'off' and their like
+//   weir_json_order(x)        the number that a text says, else x: what JSON values are sorted by
+//   weir_json_like(x, y)      y is a number: the number that x says. y is text: the word of y that says the number x,
+//                             where 'true' and 'false' say 1 and 0, else x
+//   COLLATE weir_numbers      two texts that both say numbers are compared as those
+//   greatest(...), least(...) leave NULLs out
+//   round(x, -2)              rounds to hundreds
+#include "record/json_look_up.h"
+#include "store/detail/function_table.h"
+#include "store/detail/lexer.h"
+#include "store/detail/real_round.h"
+#include "store/detail/value_order.h"
+
+#include <algorithm>
+#include <cmath>
+#include <string>
+
+namespace weir::store::detail {
+namespace {
+
+// NULL: it says no number.
+Value said_number(std::string_view text) {
+    const auto number = record::number_of_text(text);
+    if (!number) return Value::null();
+    return number->is_integer ? Value::of(number->integer) : Value::of(number->real);
+}
+
+void cast_to_number(sqlite3_context* context, int, sqlite3_value** arguments) {
+    set_result(context, number_argument(context, arguments[0]), false);
+}
+
+void cast_to_integer(sqlite3_context* context, int, sqlite3_value** arguments) {
+    const Value number = number_argument(context, arguments[0]);
+    if (number.type != ValueType::real) return set_result(context, number, false);
+    if (!(std::abs(number.real) < 0x1p63)) return fail_with(context, "integer overflow");
+    sqlite3_result_int64(context, std::llround(number.real));
+}
+
+void cast_to_boolean(sqlite3_context* context, int, sqlite3_value** arguments) {
+    const Value value = value_of(arguments[0]);
+    if (value.type == ValueType::null) return;
+    if (value.type == ValueType::integer || value.type == ValueType::real)
+        return sqlite3_result_int(context, sqlite3_value_double(arguments[0]) != 0 ? 1 : 0);
+    for (const std::string_view word : {"true", "t", "yes", "y", "on", "1"})
+        if (same_name(unquoted(value.text), word)) return sqlite3_result_int(context, 1);
+    for (const std::string_view word : {"false", "f", "no", "n", "off", "0"})
+        if (same_name(unquoted(value.text), word)) return sqlite3_result_int(context, 0);
+    warn(context, Warnings::Kind::boolean, value.text);
+}
+
+void json_order(sqlite3_context* context, int, sqlite3_value** arguments) {
+    const Value value = value_of(arguments[0]);
+    const std::string_view text = unquoted(value.text);
+    const Value number = value.type == ValueType::text ? said_number(text) : Value::null();
+    // An integer beyond 64 bits keeps its digits.
+    const bool is_long = number.type == ValueType::real && text.find_first_of(".eE") == std::string_view::npos;
+    if (number.type == ValueType::null || is_long) return sqlite3_result_value(context, arguments[0]);
+    set_result(context, number, false);
+}
+
+void json_like_other(sqlite3_context* context, int, sqlite3_value** arguments) {
+    const Value value = value_of(arguments[0]), other = value_of(arguments[1]);
+    const bool is_number = value.type == ValueType::integer || value.type == ValueType::real;
+    if (!is_number && (other.type == ValueType::integer || other.type == ValueType::real)) {
+        if (value.type == ValueType::text) set_result(context, said_number(unquoted(value.text)), false);
+        return;
+    }
+    for (std::string_view words = is_number && other.type == ValueType::text ? other.text : ""; !words.empty();) {
+        const std::string_view word = words.substr(0, words.find(' '));
+        words.remove_prefix(std::min(word.size() + 1, words.size()));
+        const Value said = said_number(same_name(word, "true") ? "1" : same_name(word, "false") ? "0" : word);
+        if (said.type != ValueType::null && compare_values(said, value) == 0) return give_string(context, word);
+    }
+    sqlite3_result_value(context, arguments[0]);
+}
+
+int collate_numbers(void*, int a_size, const void* a_bytes, int b_size, const void* b_bytes) {
+    const std::string_view a(static_cast<const char*>(a_bytes), static_cast<std::size_t>(a_size));
+    const std::string_view b(static_cast<const char*>(b_bytes), static_cast<std::size_t>(b_size));
+    const Value a_number = said_number(unquoted(a)), b_number = said_number(unquoted(b));
+    const bool are_numbers = a_number.type != ValueType::null && b_number.type != ValueType::null;
+    return are_numbers ? compare_values(a_number, b_number) : a.compare(b);
+}
+
+template <int direction>
+void extreme_argument(sqlite3_context* context, int count, sqlite3_value** arguments) {
+    sqlite3_value* best = nullptr;
+    for (sqlite3_value* argument : std::span(arguments, static_cast<std::size_t>(count))) {
+        if (sqlite3_value_type(argument) == SQLITE_NULL) continue;
+        if (best == nullptr || compare_values(value_of(argument), value_of(best)) * direction > 0) best = argument;
+    }
+    if (best != nullptr) sqlite3_result_value(context, best);
+}
+
+void round_to_digits(sqlite3_context* context, int count, sqlite3_value** arguments) {
+    if (has_null(count, arguments)) return;
+    const Value number = number_argument(context, arguments[0]);
+    if (number.type == ValueType::null) return;
+    const double real = number.type == ValueType::real ? number.real : static_cast<double>(number.integer);
+    const int digits = count == 2 ? sqlite3_value_int(arguments[1]) : 0;
+    double step = 1;
+    for (int i = std::max(digits, -22); i < 0; ++i)  // 1e22 is the last exact one
+        step *= 10;
+    sqlite3_result_double(context, real_round(real / step, digits) * step);
+}
+
+}  // namespace
+
+Value number_argument(sqlite3_context* context, sqlite3_value* argument) {
+    const Value value = value_of(argument);
+    if (value.type != ValueType::text && value.type != ValueType::blob) return value;
+    std::string_view text = unquoted(value.text);
+    constexpr std::string_view blanks = " \t\r\n";
+    text.remove_prefix(std::min(text.find_first_not_of(blanks), text.size()));
+    text = text.substr(0, text.find_last_not_of(blanks) + 1);
+    if (text.starts_with('+')) text.remove_prefix(1);
+    Value number = said_number(text);
+    if (number.type == ValueType::null && text.size() > 1) {
+        // JSON has digits on both sides of the point, people may not.
+        std::string padded(text);
+        const std::size_t point = padded.find('.');
+        if (point + 1 == padded.size()) padded += '0';
+        if (point == (padded[0] == '-' ? 1U : 0U)) padded.insert(point, "0");
+        if (padded.size() == text.size() + 1) number = said_number(padded);
+    }
+    if (number.type == ValueType::null)
+        warn(context, Warnings::Kind::number, value.type == ValueType::text ? value.text : "");
+    return number;
+}
+
+Status register_value_functions(sqlite3* db, Warnings* warnings) {
+    constexpr ScalarFunction functions[] = {
+        {"greatest", -1, extreme_argument<1>},  {"least", -1, extreme_argument<-1>},
+        {"round", 1, round_to_digits},          {"round", 2, round_to_digits},
+        {"weir_boolean", 1, cast_to_boolean},   {"weir_integer", 1, cast_to_integer},
+        {"weir_json_like", 2, json_like_other}, {"weir_json_order", 1, json_order},
+        {"weir_number", 1, cast_to_number},
+    };
+    const int code = sqlite3_create_collation(db, "weir_numbers", SQLITE_UTF8, nullptr, collate_numbers);
+    if (code != SQLITE_OK) return error_of(db, code, "register collation");
+    return register_scalars(db, functions, warnings);
+}
+
+}  // namespace weir::store::detail

@@ -1,0 +1,170 @@
+"""The SQL that people type from habit: the answer of a real PostgreSQL with the same rows, or a message that helps."""
+import json
+import math
+import random
+import re
+from datetime import datetime, timezone
+
+from harness import Server, wait_live
+from test_export import Postgres
+
+COLUMNS = "id INTEGER, name TEXT, qty INTEGER, price {real}, paid BOOLEAN, ts {time}, done {time}, payload {json}"
+
+# Asked of every row.
+VALUES = """
+ts::date | CAST(ts AS DATE) | ts::date + 7 | done::date - ts::date | ts::date - DATE '2026-01-01' | qty::text
+CAST(qty AS VARCHAR(10)) | price::int | qty::numeric / 4 | qty::double precision / 3 | price::numeric(10, 1)
+'2026-03-06'::timestamp | TIMESTAMP '2026-03-06 10:00:00' | (payload->>'score')::int | (payload->>'paid')::boolean
+to_timestamp((payload->>'at')::bigint) | ts + interval '1 hour' | ts - interval '90 minutes' | ts + interval '1 month'
+ts - interval '1 year 2 days' | ts + qty * interval '1 day' | interval '2 weeks' + ts | ts + '36 hours'::interval
+ts + interval '1' day | ts + (qty || ' days')::interval | ts::date + interval '12 hours' | ts + interval '01:30:00'
+date_trunc('minute', ts) | date_trunc('hour', ts) | date_trunc('day', ts) | date_trunc('week', ts)
+date_trunc('month', ts) | date_trunc('quarter', ts) | date_trunc('year', ts) | date_trunc('day', ts, 'Europe/Berlin')
+date_trunc('month', ts) + interval '1 month' - interval '1 day' | ts AT TIME ZONE 'America/New_York'
+(ts AT TIME ZONE 'Asia/Tokyo')::date | extract(hour FROM ts AT TIME ZONE 'Europe/Berlin') | extract(year FROM ts)
+extract(month FROM ts) | extract(day FROM ts) | extract(hour FROM ts) | extract(minute FROM ts) | extract(dow FROM ts)
+extract(second FROM ts) | extract(isodow FROM ts) | extract(doy FROM ts) | extract(week FROM ts)
+extract(isoyear FROM ts) | extract(quarter FROM ts) | extract(epoch FROM ts) | date_part('hour', ts)
+floor(extract(epoch from ts)/300)*300 | extract(epoch FROM done - ts) | extract(day FROM done - ts) | lower(name)
+upper(name) | left(name, 2) | right(name, 3) | lpad(qty::text, 4, '0') | rpad(name, 9, '.') | reverse(name)
+split_part(name, '-', 2) | position('-' IN name) | strpos(name, 'a') | substring(name FROM 2 FOR 3) | char_length(name)
+substring(name FROM '[0-9]+') | trim(both 'a' FROM name) | concat(name, '/', qty) | concat_ws(',', name, NULL, id)
+regexp_replace(name, '[a-e]', '_', 'g') | regexp_replace(name, '(.)-', '\\1+') | greatest(qty, 5) | least(ts, done)
+qty ^ 2 | round(qty * 37, -1) | coalesce(done, '2026-01-01') | CASE WHEN paid THEN qty ELSE 0 END::text
+"""
+# Asked as the WHERE of a list of ids.
+CONDITIONS = """
+ts::date = '2026-03-06' | ts::date >= '2026-03-06 12:00' ::timestamp | ts > current_date - 7 | ts < current_date + 3650
+ts > now() - interval '100 years' | ts < DATE '2026-03-06' - 7 | ts >= to_timestamp(1772698500) | ts < current_timestamp
+ts > '2026-03-20'::timestamptz - interval '10 days' | done - ts > interval '1 day' | done - ts < '12 hours'
+ts BETWEEN '2026-02-01T00:00:00Z' AND '2026-03-01T00:00:00Z' | date_trunc('month', ts) = '2026-03-01'
+extract(dow FROM ts) IN (0, 6) | extract(hour FROM ts) > '12' | name ILIKE 'ada%' | name NOT ILIKE '%B%'
+name ILIKE 'émile%' | name ~ '^[A-Z]' | name ~* '^a' | name !~ '[0-9]' | name !~* 'BO' | regexp_like(name, 'a-')
+starts_with(name, 'bo') | paid = 'true' | paid | NOT paid | payload->>'paid' = 'true' | payload->>'user' = '42'
+payload->>'user' IN ('41', '43') | payload->>'user' <> '42' | (payload->>'score')::int > 9 | qty = '3'
+qty IS DISTINCT FROM 3 | done IS NULL | ts::date BETWEEN '2026-02-01' AND '2026-02-28'
+"""
+# Asked of all rows, and of each group.
+AGGREGATES = """
+percentile_cont(0.5) WITHIN GROUP (ORDER BY price) | percentile_disc(0.9) WITHIN GROUP (ORDER BY qty) | stddev(price)
+percentile_disc(0.25) WITHIN GROUP (ORDER BY qty DESC) | mode() WITHIN GROUP (ORDER BY qty) | stddev_pop(qty)
+variance(price) | var_pop(price) | corr(qty, price) | covar_samp(qty, price) | bool_or(paid) | bool_and(paid)
+string_agg(name, ',' ORDER BY ts DESC) | count(*) FILTER (WHERE name ILIKE 'a%') | avg(qty)::int | max(ts)::date
+count(DISTINCT ts::date) | sum(qty)::numeric / count(*) | max(ts) + interval '1 day' | sum((payload->>'score')::int)
+extract(epoch FROM avg(done - ts))::int | round(avg(price)::numeric, 2)
+"""
+# Ours, and the same question in PostgreSQL's words.
+OWN_WORDS = [
+    ("median(price)", "percentile_cont(0.5) WITHIN GROUP (ORDER BY price)"),
+    ("approx_quantile(qty, 0.9)", "percentile_disc(0.9) WITHIN GROUP (ORDER BY qty)"),
+    ("first(name), last(name)", "(array_agg(name ORDER BY ts))[1], (array_agg(name ORDER BY ts DESC))[1]"),
+    ("arg_max(id, price)", "(array_agg(id ORDER BY price DESC, ts))[1]"),
+    ("max(payload->>'score')", "max((payload->>'score')::int)"),
+    ("countIf(ts >= 1772698500)", "count(*) FILTER (WHERE ts >= to_timestamp(1772698500))"),
+    ("countIf(strftime('%H', ts) > 12)", "count(*) FILTER (WHERE extract(hour FROM ts) > 12)"),
+    ("min(bucket(payload->>'at', '1w'))", "min(date_trunc('week', ts))"),
+    ("min(strftime('%G-%V', ts))", "min(to_char(ts, 'IYYY-IW'))"),
+    ("min(date(ts, '-1 week'))", "min(ts)::date - 7"),
+    ("min(CAST(ts AS STRING)), min(json_object('t', ts)->>'t')", "min(ts), min(ts)"),
+]
+REFUSED = [
+    ("SELECT CAST(qty AS money) FROM o", "money", "INTEGER, REAL"),
+    ("SELECT id FROM o WHERE ts > 2027-01-01", "2027", "quotes"),
+    ("SELECT ts::date, to_char(ts, 'YYYY') FROM o", "to_char", "strftime"),
+    ("SELECT DISTINCT ON (name) id FROM o", "DISTINCT", "arg_max"),
+    ("SELECT id FROM o FETCH FIRST 3 ROWS ONLY", "FETCH", "LIMIT"),
+    ("SELECT strftime('%Q', ts) FROM o", "'%Q'", "%Y"),
+    ("SELECT date(ts, 'start of week') FROM o", "'start", "date_trunc"),
+    ("SELECT ts::date, ts + interval '1 day', nope FROM o", "nope", "no such column"),
+]
+
+
+def orders():
+    chance = random.Random(3)
+    for number in range(40):
+        at = 1767000000 + number * 250_000 + chance.randrange(200_000)
+        done = None if number % 7 == 0 else at + chance.randrange(300_000)
+        ts, end = (t and datetime.fromtimestamp(t, timezone.utc).isoformat() for t in (at, done))
+        yield {"id": number, "name": chance.choice(["Ada-12", "ada-x", "bob-7", "Bea", "Émile-3"]), "ts": ts,
+               "qty": chance.randrange(1, 12), "price": chance.randrange(9000) / 100 + 0.003, "done": end,
+               "paid": number % 3 == 0, "payload": {"score": str(chance.randrange(5, 15)), "paid": number % 2 == 0,
+                                                    "user": 41 + number % 3, "at": at}}
+
+
+def load(server):
+    columns = COLUMNS.format(real="REAL", time="TIMESTAMP", json="JSON")
+    assert server.sql_answer(f"CREATE STREAM o ({columns}, EVENT TIME ts MAX FUTURE 36500d)")[0] < 300
+    body = "\n".join(json.dumps(order) for order in orders())
+    assert server.request("POST", "/v1/streams/o/events", body, {"Content-Type": "application/x-ndjson"})[0] == 200
+
+
+def listed(text):
+    return [item for line in text.strip().splitlines() for item in line.split(" | ")]
+
+
+def same(ours, theirs):
+    if ours is None or theirs == "NULL":
+        return ours is None and theirs == "NULL"
+    if isinstance(ours, (int, float)):
+        return math.isclose(ours, float({"t": "1", "f": "0"}.get(theirs, theirs)), rel_tol=1e-11, abs_tol=1e-9)
+    return ours == re.sub(r"^([-\d]{10}) ([:\d]{8})(\+00)?$", r"\1T\2.000Z", theirs)
+
+
+def test_everyday_questions_have_postgresqls_answers():
+    texts = [f"SELECT {value} FROM o ORDER BY id" for value in listed(VALUES)]
+    texts += [f"SELECT id FROM o WHERE {condition} ORDER BY id" for condition in listed(CONDITIONS)]
+    for aggregate in listed(AGGREGATES):
+        texts += [f"SELECT {aggregate} FROM o", f"SELECT paid, {aggregate} FROM o GROUP BY 1 ORDER BY 1"]
+    texts.append("SELECT d + 1, n FROM (SELECT CAST(ts AS DATE) d, count(*) n FROM o GROUP BY 1) x ORDER BY 1")
+    texts.append("SELECT stddev(qty) OVER (ORDER BY id ROWS 3 PRECEDING) FROM o ORDER BY id")
+    questions = [(text, text) for text in texts] + [(f"SELECT {a} FROM o", f"SELECT {b} FROM o") for a, b in OWN_WORDS]
+    questions.append(("SELECT id FROM o ORDER BY payload->>'score' DESC, id",
+                      "SELECT id FROM o ORDER BY (payload->>'score')::int DESC, id"))
+    assert len(questions) >= 150
+    with Server() as server, Postgres() as postgres:
+        load(server)
+        columns = COLUMNS.format(real="float8", time="timestamptz", json="jsonb")
+        postgres.rows(f"CREATE TABLE o ({columns}); INSERT INTO o SELECT * FROM "
+                      f"json_populate_recordset(NULL::o, '{json.dumps(list(orders()))}')")
+        # The database's own collation knows the letter case of ASCII only.
+        postgres.rows('ALTER TABLE o ALTER name TYPE text COLLATE "und-x-icu"')
+        script = "SET timezone = 'UTC'; " + "".join(f"{text}; SELECT '====';" for _, text in questions)
+        lines = postgres.rows(script, "-P", "null=NULL")
+        wrong = []
+        for (text, _), answer in zip(questions, "\n".join(lines).split("====")[:-1], strict=True):
+            want = [line.split("|") for line in answer.split("\n")[0 if text is texts[0] else 1:-1]]
+            status, _, body = server.sql_answer(text)
+            rows = json.loads(body).get("rows", [])
+            agrees = len(rows) == len(want) and all(all(map(same, a, b)) for a, b in zip(rows, want))
+            if status != 200 or not agrees or "warnings" in json.loads(body):
+                wrong.append(f"{text}: {str(rows or body)[:170]}, not {want[:3]}")
+        assert not wrong, "\n".join(wrong)
+
+
+def test_errors_and_warnings_name_our_spelling():
+    with Server() as server:
+        load(server)
+        for text, place, hint in REFUSED:
+            status, _, body = server.sql_answer(text)
+            fault = json.loads(body)
+            assert status >= 400 and hint in fault["detail"] and fault["position"] == text.index(place), (text, fault)
+        mixed = "SELECT sum(value) FROM json_each('[\"1,200.50\", 300]')"
+        answer = json.loads(server.sql_answer(mixed)[2])
+        assert answer["rows"] == [[300]] and "'1,200.50'" in answer["warnings"][0], answer
+        for output in ("table", "csv"):
+            done = server.cli("sql", "SELECT count(*) FROM o WHERE ts > now() - 3600", "-o", output)
+            assert done.returncode == 0 and "INTERVAL '3600 seconds'" in str(done.stderr), done
+
+
+def test_a_view_gives_the_rows_of_the_same_query():
+    items = "ts::date AS day, extract(dow FROM ts + interval '1 day') AS next, count(*) AS n"
+    items += ", max(payload->>'score') AS best, sum(qty) / 2 AS half"
+    rest = "WHERE name ~* '^a' OR name ILIKE 'é%' GROUP BY {}day, next"
+    with Server() as server:
+        load(server)
+        made = server.sql_answer(f"CREATE MATERIALIZED VIEW v AS SELECT {items} FROM TUMBLE(o, 1d) "
+                                 f"{rest.format('window_start, ')} SEMANTICS 3")
+        assert made[0] < 300, made
+        wait_live(server, "v")
+        want = server.sql(f"SELECT {items} FROM o {rest.format('')} ORDER BY 1")
+        assert len(want) > 5 and server.sql("SELECT * FROM v ORDER BY 1") == want
