@@ -412,8 +412,12 @@ class Translator {
             if (peek().is_word("end")) out.add(take());
             return out;
         }
-        if (next.is_word("interval") && (peek(1).kind == TokenKind::string || peek(1).is("(") || unit_word(peek(2))))
-            return interval();
+        if (next.is_word("interval")) {  // may be a column: SELECT interval, day
+            const bool is_count =
+                peek(1).kind != TokenKind::op && !is_word(peek(1), before_operand) && !is_word(peek(1), other_keywords);
+            if (peek(1).kind == TokenKind::string || peek(1).is("(") || (is_count && unit_word(peek(2))))
+                return interval();
+        }
         if (is_word(next, literal_types) && peek(1).kind == TokenKind::string) {
             ++at_;
             return cast(take(), first, first, false);
