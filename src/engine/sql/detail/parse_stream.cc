@@ -13,7 +13,7 @@
 namespace weir::sql {
 namespace {
 
-constexpr std::array<record::ColumnType, 7> types = {
+constexpr std::array<record::ColumnType, 7> declarable_types = {
     record::ColumnType::text,      record::ColumnType::integer, record::ColumnType::real, record::ColumnType::boolean,
     record::ColumnType::timestamp, record::ColumnType::json,    record::ColumnType::blob};
 
@@ -213,7 +213,7 @@ class StreamParser {
             return cursor_.error(token, place_of(token) + ": expected the type of column " + column + ": " + all);
         }
         std::vector<std::string_view> names;
-        for (const record::ColumnType candidate : types) {
+        for (const record::ColumnType candidate : declarable_types) {
             if (token.is_word(record::type_name(candidate))) {
                 cursor_.advance();
                 return candidate;
