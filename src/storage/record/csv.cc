@@ -2,6 +2,7 @@
 
 #include "base/utf8.h"
 #include "record/detail/csv_layout.h"
+#include "record/detail/csv_number.h"
 #include "record/detail/csv_profile.h"
 #include "record/detail/csv_splitter.h"
 #include "record/detail/csv_values.h"
@@ -28,7 +29,8 @@ struct Member {
     std::size_t field = 0;          // where in the row
     std::vector<std::string> path;  // of names as JSON strings: several where the column reads a member of a member
     CsvValues values;
-    double sum = 0, subtotal = 0;  // of its numbers: all, and those since the last row of totals
+    double sum = 0;           // of its numbers
+    std::int64_t summed = 0;  // how many of them were not 0
 };
 
 // Why a row is no event.
@@ -43,6 +45,14 @@ struct Tally {
         return std::to_string(rows) + (rows == 1 ? " row " : " rows ") + std::string(what) +
                (rows == 1 ? " (line " : " (the first in line ") + std::to_string(first_line) + ")";
     }
+};
+
+// A row that holds the sums of its columns. It is an event after all if another row follows.
+struct HeldTotal {
+    std::int64_t number = 0, line = 0;
+    std::string json;
+    bool is_short = false;
+    std::int64_t blank_rows = 0;  // behind it
 };
 
 double double_of(std::string_view number) {
@@ -98,6 +108,31 @@ std::string listed(const std::vector<std::string>& items) {
     for (std::size_t i = 0; i < std::min(items.size(), listed_max); ++i)
         out += (i == 0 ? "" : ", ") + std::string(cut_utf8(items[i], name_bytes_shown));
     return out + (items.size() > listed_max ? ", ..." : "");
+}
+
+// Whether the numbers in a header count its columns: name,1,2,3 and size,10,20,30, or ,0,1 as pandas writes it.
+bool counts_columns(const std::vector<std::string>& header) {
+    std::vector<double> numbers;
+    for (const std::string& name : header)
+        if (is_plain_number(name)) numbers.push_back(double_of(name));
+    if (numbers.empty() || (is_plain_number(header[0]) && header[0] != "0")) return false;
+    if (numbers.size() == 1) return header[0].empty() && numbers[0] == 0;
+    const double step = numbers.size() == 2 ? 1 : numbers[1] - numbers[0];
+    return step > 0 &&
+           std::ranges::adjacent_find(numbers, [step](double a, double b) { return b - a != step; }) == numbers.end();
+}
+
+// As value_in_header, but for the numbers that may well be names: years, and those that count the columns.
+std::optional<std::string> sure_value_in(std::vector<std::string> header, std::vector<FieldProfile> profiles) {
+    const bool is_counted = counts_columns(header);
+    for (std::size_t i = 0; i < header.size(); ++i) {
+        if (!is_plain_number(header[i])) continue;
+        const bool may_be_year = header[i].size() == 4 && double_of(header[i]) >= 1900 && double_of(header[i]) < 2100;
+        if (!is_counted && !(may_be_year && profiles[i].like_header == 0)) continue;
+        header[i].clear();
+        profiles[i] = {};
+    }
+    return value_in_header(header, profiles);
 }
 
 }  // namespace
@@ -157,6 +192,8 @@ struct CsvReader::State {
     std::int64_t events = 0;
     std::array<Tally, skip_reasons.size()> skipped;
     Tally short_rows;
+    std::optional<HeldTotal> held;
+    bool has_noted_total = false;
 
     State(const CsvOptions& wanted, CsvColumns known, CsvSink& to)
         : options(wanted), columns(std::move(known)), sink(to) {}
@@ -166,7 +203,7 @@ struct CsvReader::State {
     Status end_row(std::string_view ahead, bool is_whole, bool has_line_end);
     Status take_names(std::string_view ahead, bool is_whole);
     void make_up_names(std::size_t fields);
-    Status check_header(const std::vector<FieldProfile>& profiles) const;
+    Status check_header(const std::vector<FieldProfile>& profiles);
     Status name_members(const std::vector<FieldProfile>& profiles);
     bool name_member(std::size_t field, const FieldProfile& profile, std::unordered_set<std::string>& leaves,
                      std::unordered_set<std::string>& objects);
@@ -175,6 +212,8 @@ struct CsvReader::State {
     std::string take_row(bool has_line_end);
     void skip(Skip why) { skipped[static_cast<std::size_t>(why)].add(splitter->line()); }
     bool is_total();
+    void note_kept_total(std::int64_t line);
+    Status release_held();
     bool is_too_long() const;
     void make_event();
     void make_array();
@@ -223,21 +262,31 @@ Status CsvReader::feed(std::string_view text) {
 Status CsvReader::settle() {
     // A header alone tells less than it does with a row behind it, and gives no event.
     State& s = *state_;
+    if (s.splitter) return s.release_held();
     const std::size_t end = s.sample.find_first_of("\r\n");
     const bool has_row = end != std::string::npos && s.sample.find_first_not_of(" \t\r\n", end) != std::string::npos;
     const bool is_enough = has_row || (s.options.has_header == false && end != std::string::npos);
-    return s.splitter || !is_enough ? Status() : s.begin(false);
+    if (is_enough) TRY(s.begin(false));
+    return s.release_held();
 }
 
 Status CsvReader::finish() {
     State& s = *state_;
     if (!s.splitter) TRY(s.begin(true));
-    const bool has_row = TRY(s.splitter->finish());
-    return has_row ? s.end_row({}, true, false) : Status();
+    Result<bool> has_row = s.splitter->finish();
+    if (!has_row) TRY(s.release_held());
+    if (TRY(std::move(has_row))) TRY(s.end_row({}, true, false));
+    if (s.held) s.skipped[static_cast<std::size_t>(Skip::total)].add(s.held->line);
+    s.held.reset();
+    return {};
 }
 
 Status CsvReader::State::begin(bool is_whole) {
     std::string_view text = sample;
+    if (!options.has_header && (text.starts_with("{\"") || text.starts_with("[{")))
+        return Error{Errc::corrupt,
+                     "line 1: this looks like JSON, not like a table; use weir produce --format ndjson, "
+                     "or application/json as Content-Type"};
     const std::string_view told = separator_line(text);
     if (!told.empty()) {
         if (!options.separator) options.separator = told[told.find('=') + 1];
@@ -252,14 +301,32 @@ Status CsvReader::State::begin(bool is_whole) {
 }
 
 Status CsvReader::State::take(std::string_view text, bool is_whole) {
-    while (TRY(splitter->next(text)))
+    for (;;) {
+        Result<bool> has_row = splitter->next(text);
+        if (!has_row) TRY(release_held());
+        if (!TRY(std::move(has_row))) return {};
         TRY(end_row(text, is_whole, true));
+    }
+}
+
+// The table does not end with the row that looked like its totals.
+Status CsvReader::State::release_held() {
+    if (!held) return {};
+    const HeldTotal row = std::move(*held);
+    held.reset();
+    note_kept_total(row.line);
+    if (row.is_short) short_rows.add(row.line);
+    TRY(sink.take({.number = row.number, .line = row.line, .json = row.json, .fault = {}}));
+    for (std::int64_t i = 1; i <= row.blank_rows; ++i)
+        TRY(sink.take({.number = row.number + i, .line = row.line + i, .json = {}, .fault = {}}));
     return {};
 }
 
 // `ahead`: what has arrived after the row; `is_whole`: the table ends with that.
 Status CsvReader::State::end_row(std::string_view ahead, bool is_whole, bool has_line_end) {
     const std::int64_t row = rows++;
+    if (!splitter->is_blank()) TRY(release_held());
+    if (held) ++held->blank_rows;
     const bool is_first = !has_names && row >= layout->header_row && !splitter->is_blank();
     if (is_first) {
         TRY(take_names(ahead, is_whole));
@@ -274,7 +341,7 @@ Status CsvReader::State::end_row(std::string_view ahead, bool is_whole, bool has
     } else if (!is_first || !layout->has_header) {
         fault = take_row(has_line_end);
     }
-    if (!has_names) return {};
+    if (!has_names || held) return {};
     return sink.take({.number = row - layout->header_row, .line = splitter->line(), .json = json, .fault = fault});
 }
 
@@ -296,9 +363,13 @@ std::string CsvReader::State::take_row(bool has_line_end) {
                std::to_string(names.size());
     };
     if (fields > names.size()) return bad(widths());
-    const bool is_header = layout->has_header && repeats_header(*splitter, names);
-    if (is_header || is_total()) {
-        skip(is_header ? Skip::header : Skip::total);
+    if (layout->has_header && repeats_header(*splitter, names)) {
+        skip(Skip::header);
+        return {};
+    }
+    if (is_total()) {
+        make_event();
+        held = HeldTotal{rows - 1 - layout->header_row, splitter->line(), json, fields < named_fields, 0};
         return {};
     }
     if (fields < named_fields) {
@@ -312,11 +383,11 @@ std::string CsvReader::State::take_row(bool has_line_end) {
     return {};
 }
 
-// A company may be called Total, so the row has to hold only numbers, and one of them has to be the sum of its column.
+// A company may be called Total, so the row has to hold only numbers, each the sum of two or more above it.
 bool CsvReader::State::is_total() {
     const std::optional<std::size_t> label = total_label_of(*splitter);
     if (!label) return false;
-    bool has_number = false, has_sum = false;
+    bool has_number = false, has_only_sums = true;
     for (Member& member : members) {
         if (member.field == *label || member.field >= splitter->size()) continue;
         const std::string_view text = splitter->field(member.field).text;
@@ -326,17 +397,18 @@ bool CsvReader::State::is_total() {
         if (!number) return false;
         has_number = true;
         const double value = double_of(*number);
-        for (const double sum : {member.sum, member.subtotal})
-            has_sum = has_sum || (value != 0 && std::abs(value - sum) <= std::abs(value) * 1e-3);
+        const bool is_sum = member.summed >= 2 && std::abs(value - member.sum) <= std::abs(value) * 1e-12;
+        has_only_sums = has_only_sums && is_sum;
     }
-    if (events == 0 || (has_number && !has_sum)) {
-        table.note("line " + std::to_string(splitter->line()) +
-                   " looks like a row of totals, but its numbers are not the sums of their columns; it is kept");
-        return false;
-    }
-    for (Member& member : members)
-        member.subtotal = 0;
-    return true;
+    if (has_number && has_only_sums) return true;
+    note_kept_total(splitter->line());
+    return false;
+}
+
+void CsvReader::State::note_kept_total(std::int64_t line) {
+    if (std::exchange(has_noted_total, true)) return;
+    table.note("line " + std::to_string(line) +
+               " may be a row of totals; it is kept, as is any such row but a last one with the sums of its columns");
 }
 
 // At the header, or at the first row of a table that has none.
@@ -372,7 +444,7 @@ void CsvReader::State::make_up_names(std::size_t fields) {
 }
 
 // A table without a header would lose its first row, and one with other names would be NULL in every column.
-Status CsvReader::State::check_header(const std::vector<FieldProfile>& profiles) const {
+Status CsvReader::State::check_header(const std::vector<FieldProfile>& profiles) {
     if (std::ranges::any_of(names, [&](const std::string& name) { return column_of(name, columns) != nullptr; }))
         return {};
     const std::string where = "line " + std::to_string(splitter->line()) + ": ";
@@ -385,6 +457,10 @@ Status CsvReader::State::check_header(const std::vector<FieldProfile>& profiles)
                                         "); correct the names, or " + without_header};
     const std::optional<std::string> value = options.has_header ? std::nullopt : value_in_header(names, profiles);
     if (!value) return {};
+    if (!sure_value_in(names, profiles)) {
+        table.note(where + "read as the header, although " + listed({*value}) + " may be data; " + without_header);
+        return {};
+    }
     return Error{Errc::corrupt, where + "this looks like data, not like a header (" + listed({*value}) + "); " +
                                     without_header + "; if this is the header, use --header or header=present"};
 }
@@ -497,7 +573,7 @@ bool CsvReader::State::append_value(Member& member) {
     if (!member.values.append(field.text, splitter->line(), table, json)) return false;
     const double value = member.values.is_number() ? double_of(std::string_view(json).substr(begin)) : 0;
     member.sum += value;
-    member.subtotal += value;
+    member.summed += value != 0 ? 1 : 0;
     return true;
 }
 

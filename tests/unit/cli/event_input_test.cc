@@ -5,6 +5,7 @@
 
 #include <catch2/catch_test_macros.hpp>
 
+#include <cstdio>
 #include <thread>
 #include <unistd.h>
 #include <vector>
@@ -248,6 +249,15 @@ TEST_CASE("rows that cannot be sent are left out and counted; how a file is read
     REQUIRE_FALSE(read);
     CHECK(read.error().detail.starts_with(wrong + ": line 2: a quote after a backslash"));
     unlink(wrong.c_str());
+}
+
+TEST_CASE("a file that is named as a table is JSON if it begins as JSON") {
+    for (const std::string text : {"{\"a\":1}\n", "[\n  {\"a\":1}\n]", "a,b\n1,2\n", "[a],b\n1,2\n"}) {
+        const std::string made = file_of(text), path = made + ".csv";
+        REQUIRE(std::rename(made.c_str(), path.c_str()) == 0);
+        CHECK(event_format_of({path}) == (text.ends_with("1,2\n") ? EventFormat::csv : EventFormat::ndjson));
+        unlink(path.c_str());
+    }
 }
 
 TEST_CASE("what a spreadsheet saves as Unicode text is read, packed or not") {

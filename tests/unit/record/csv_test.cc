@@ -252,6 +252,65 @@ TEST_CASE("skipped and short rows are counted") {
           "3: " + two + "5: [\"z\"] [the last row is cut off: 1 field, and the header has 2]\n1 short_rows\n");
 }
 
+TEST_CASE("only a last row with a label and the sums of several rows is one of totals") {
+    for (const char* table : {"op,n\nadd,5\nsum,5\n", "op,n,m\nadd,5,1\nadd,2,1\nSum,,\n", "op,n\na,0\nb,5\nsum,5\n",
+                              "op,id,n\na,1,5\nb,2,7\nsum,3,9\n", "op,n\na,1000\nb,1001\nsum,2002\n"}) {
+        CHECK(counts_of(table).find("skipped_rows") == std::string::npos);
+        CHECK(rows_of(table).find("um\"") != std::string::npos);
+    }
+    const std::string table = "op,n\na,1\nb,2\nsum,3\n\n";
+    const std::string two = "2: {\"op\":\"a\",\"n\":1}\n3: {\"op\":\"b\",\"n\":2}\n";
+    const std::string three = two + "4: {\"op\":\"sum\",\"n\":3}\n";
+    CHECK(counts_of(table) == two + "1 skipped_rows\n");
+    CHECK(rows_of(table + "c,4\n").starts_with(three + "6: {\"op\":\"c\",\"n\":4}\n# line 4 may be a row of totals"));
+    CHECK(rows_of(table + "\"open").starts_with(three + "!line 6"));
+    Rows rows;
+    CsvReader reader({}, {}, rows);
+    REQUIRE(reader.feed(table));
+    REQUIRE(reader.settle());
+    CHECK(rows.text == three);
+}
+
+TEST_CASE("a header that is too short is no title") {
+    CHECK(
+        rows_of("name,b\nx,y,z\nq,r,s\n").starts_with("2: [\"x\",\"y\",\"z\"] [3 fields, and the header has 2]\n3: ["));
+    CHECK(rows_of("name,b\n1,2,3\n4,5,6\n").starts_with("2: [\"1\",\"2\",\"3\"]"));
+    CHECK(rows_of("Sales,March\na,b,c\nx,y,1\n") == "3: {\"a\":\"x\",\"b\":\"y\",\"c\":1}\n");
+}
+
+TEST_CASE("what may be a list or a phone number stays text in a column that nobody declared") {
+    CHECK(rows_of("a,b\n\"1,2\",x\n").starts_with("2: {\"a\":\"1,2\",\"b\":\"x\"}\n# column a is stored as text"));
+    CHECK(rows_of("a\n12\n555 123 456\n").starts_with("2: {\"a\":\"12\"}\n3: {\"a\":\"555 123 456\"}\n# column a"));
+    CHECK(rows_of("a,b\n\"1,2\",x\n", {.decimal_mark = ','}) == "2: {\"a\":1.2,\"b\":\"x\"}\n");
+    CHECK(rows_of("a,b\n\"7,00\",x\n") == "2: {\"a\":7.00,\"b\":\"x\"}\n");
+    Rows rows;
+    CsvReader reader({}, {}, rows);
+    REQUIRE(reader.feed("a,b\n1,2\n"));
+    REQUIRE(reader.settle());
+    REQUIRE(reader.feed("\"1,2\",555 123 456\n"));
+    CHECK(rows.text.ends_with("3: {\"a\":\"1,2\",\"b\":\"555 123 456\"}\n"));
+}
+
+TEST_CASE("whole numbers in a column do not turn its decimals into thousands") {
+    const CsvColumns reals{column_at("temp", ColumnType::real), column_at("lat", ColumnType::real)};
+    for (const CsvColumns& columns : {reals, CsvColumns{}})
+        CHECK(rows_of("temp;lat\n7,5;52.520\n8;52\n", {}, columns)
+                  .starts_with("2: {\"temp\":7.5,\"lat\":52.520}\n3: {\"temp\":8,\"lat\":52}\n"
+                               "# line 2, column lat: 52.520 is ambiguous"));
+}
+
+TEST_CASE("years and numbers that count the columns are names") {
+    CHECK(rows_of("name,1,2,3\nx,1,5,6\n").starts_with("2: {\"name\":\"x\",\"1\":1,\"2\":5,\"3\":6}\n"));
+    CHECK(rows_of(",0,1\n0,7,8\n").starts_with("2: {\"0\":7,\"1\":8}\n"));
+    CHECK(rows_of("country,2020\nx,2000\n").starts_with("2: {\"country\":\"x\",\"2020\":2000}\n# line 1: read as the"));
+    for (const char* table : {"1,2,3\n4,5,6\n", "ann,2020,30\nbob,2021,41\n"})
+        CHECK(rows_of(table).starts_with("!line 1: this looks like data"));
+}
+
+TEST_CASE("JSON is no table") {
+    CHECK(rows_of("{\"a\":1,\"b\":2}\n{\"a\":3,\"b\":4}\n").starts_with("!line 1: this looks like JSON"));
+}
+
 TEST_CASE("a database's NULL is a missing value, except in text") {
     CHECK(rows_of("total,placed_at,note\nNULL,\\N,NULL\n", {}, orders) == "2: {\"note\":\"NULL\"}\n");
 }

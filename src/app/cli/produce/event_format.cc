@@ -5,6 +5,9 @@
 #include "record/json_string.h"
 
 #include <algorithm>
+#include <filesystem>
+#include <fstream>
+#include <system_error>
 #include <utility>
 
 namespace weir::cli {
@@ -14,6 +17,18 @@ constexpr const char* too_long = "as JSON longer than a request may be; not sent
 
 bool is_blank(std::string_view text) {
     return text.find_first_not_of(" \t\r\n") == std::string_view::npos;
+}
+
+// Only a regular file is looked into: what is read from a pipe is gone.
+bool begins_with_json(const std::string& path) {
+    std::error_code failure;
+    if (!std::filesystem::is_regular_file(path, failure)) return false;
+    std::string head(4096, ' ');
+    std::ifstream(path, std::ios::binary).read(head.data(), static_cast<std::streamsize>(head.size()));
+    // Without white space, byte order marks and the zeros of UTF-16.
+    std::erase_if(head,
+                  [](char c) { return static_cast<unsigned char>(c) <= ' ' || static_cast<unsigned char>(c) >= 0xBB; });
+    return head.starts_with("{\"") || head.starts_with("{}") || head.starts_with("[{") || head == "[]";
 }
 
 }  // namespace
@@ -34,7 +49,8 @@ EventFormat event_format_of(const std::vector<std::string>& paths) {
         if (path.ends_with(".gz") || path.ends_with(".zst")) path.resize(path.rfind('.'));
         return path.ends_with(".csv") || path.ends_with(".tsv");
     };
-    return !paths.empty() && std::ranges::all_of(paths, is_table) ? EventFormat::csv : EventFormat::ndjson;
+    const bool are_tables = std::ranges::all_of(paths, is_table) && std::ranges::none_of(paths, begins_with_json);
+    return !paths.empty() && are_tables ? EventFormat::csv : EventFormat::ndjson;
 }
 
 FormatReader::FormatReader(const InputOptions& options, EventLines& out)

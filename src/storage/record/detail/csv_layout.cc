@@ -1,6 +1,7 @@
 #include "record/detail/csv_layout.h"
 
 #include "record/detail/csv_number.h"
+#include "record/detail/decimal.h"
 
 #include <algorithm>
 #include <array>
@@ -75,6 +76,36 @@ bool is_below_titles(const std::vector<SampleRow>& rows, std::size_t at) {
                        [&](const SampleRow& row) { return row.is_blank || width_of(row) < width_of(rows[at]); });
 }
 
+// Whether the row has several names and nothing else, unlike "from,2026-03-01", "Author:,Ann" and a comment.
+bool has_only_names(const SampleRow& row) {
+    const auto is_other = [](const std::string& field) {
+        return !field.empty() && (detail::is_digit(field[0]) || field[0] == '#' || field.back() == ':');
+    };
+    return width_of(row) > 0 && std::ranges::none_of(row.fields, is_other);
+}
+
+// Whether the row has only names, and one of them stands above nothing but numbers.
+bool heads_numbers(const std::vector<SampleRow>& rows, std::size_t at) {
+    for (std::size_t field = 0; has_only_names(rows[at]) && field < rows[at].fields.size(); ++field) {
+        std::size_t values = 0, numbers = 0;
+        for (std::size_t i = at + 1; i < rows.size(); ++i) {
+            if (field >= rows[i].fields.size() || rows[i].fields[field].empty()) continue;
+            ++values;
+            numbers += number_of(rows[i].fields[field], 0, true) ? 1 : 0;
+        }
+        if (values > 0 && numbers == values && !rows[at].fields[field].empty()) return true;
+    }
+    return false;
+}
+
+// `wide` is the first row that is as wide as the table. Names above it are more likely a short header than a title.
+std::size_t header_up_to(const std::vector<SampleRow>& rows, std::size_t wide) {
+    std::size_t header = wide;
+    for (std::size_t i = wide; i > 0 && !rows[i - 1].is_blank; --i)
+        if (has_only_names(rows[i - 1])) header = i - 1;
+    return header == wide || heads_numbers(rows, wide) ? wide : header;
+}
+
 // The row that names the most columns of the stream. Where none does: the first one that is about as wide as the table.
 std::size_t header_of(const std::vector<SampleRow>& rows, const std::vector<std::string>& names) {
     std::size_t best = rows.size(), most = 0;
@@ -98,8 +129,9 @@ std::size_t header_of(const std::vector<SampleRow>& rows, const std::vector<std:
         for (std::size_t i = first; i < std::min(rows.size(), title_rows_max); ++i) {
             const auto& fields = rows[i].fields;
             if (rows[i].is_blank || width_of(rows[i]) * 2 <= width) continue;
-            if (may_have_numbers) return i;
-            if (std::none_of(fields.begin(), fields.end(), is_plain_number) && is_below_titles(rows, i)) return i;
+            if (may_have_numbers) return header_up_to(rows, i);
+            if (std::none_of(fields.begin(), fields.end(), is_plain_number) && is_below_titles(rows, i))
+                return header_up_to(rows, i);
         }
     }
     return first;

@@ -8,6 +8,19 @@
 #include <utility>
 
 namespace weir::record {
+namespace {
+
+// Whether the numbers of a column that nobody declared may be something else: 555 123 456 a phone number, and "1,2"
+// a list where commas separate. 1 234.5 beside the one, and 7,00 or 1.234,5 before the other, show that they are not.
+bool may_be_no_numbers(const FieldProfile& profile, const CsvConventions& table) {
+    if (profile.lookalikes > 0 && profile.integers + profile.lookalikes == profile.numbers) return true;
+    if (profile.commas == 0 || table.separator != ',' || table.given_mark != 0) return false;
+    const std::string& first = profile.first;
+    const bool is_no_list = first.find('.') != std::string::npos || (first.find(",0") < first.size() - 2);
+    return decimal_mark_of(first) != ',' || !is_no_list;
+}
+
+}  // namespace
 
 void CsvConventions::note(std::string sentence) {
     constexpr std::size_t notes_max = 20;
@@ -49,6 +62,11 @@ char CsvValues::shown_mark() const {
 }
 
 void CsvValues::settle(CsvConventions& table) {
+    if (is_number() && !type_ && may_be_no_numbers(profile_, table)) {
+        kind_ = Kind::text;
+        table.note("column " + name_ + " is stored as text, because its values may be lists or phone numbers; " +
+                   "declare the stream to give the column a type");
+    }
     if (!is_number() || profile_.unclear.empty()) return;
     choose_mark(profile_.unclear, profile_.unclear_line, table);
     if (mark_ == 0 && !type_) kind_ = Kind::text;
@@ -62,9 +80,8 @@ void CsvValues::choose_mark(std::string_view unclear, std::int64_t line, CsvConv
     const bool has_both = profile_.points > 0, is_integer = type_ == ColumnType::integer;
     bool is_clear = true;
     if (table.shown_mark == other) {
-        // Whole numbers beside it suggest thousands: a column with three decimals would have 500.000.
         is_clear = is_integer || own == table.separator;
-        mark_ = is_clear || profile_.integers > 0 ? other : own;
+        mark_ = is_clear ? other : own;
     } else {
         is_clear = table.shown_mark == own || (own == '.' && table.separator == ',');
         mark_ = is_clear || own == '.' ? own : '\0';
@@ -83,6 +100,12 @@ std::optional<std::string> CsvValues::number_in(std::string_view text, std::int6
         mark = mark_.value_or('\0');
     }
     if (type_) return column_number_of(text, mark);
+    if (!is_plain_number(text)) {
+        // It may come after the first rows, which made this a column of numbers.
+        FieldProfile with_it = profile_;
+        with_it.add(text, line, table.given_mark);
+        if (may_be_no_numbers(with_it, table)) return std::nullopt;
+    }
     if (auto number = number_of(text, mark, true)) return number;
     if (!has_signed_exponent(text)) return std::nullopt;
     return is_json(text) ? std::string(text) : column_number_of(text, mark);
