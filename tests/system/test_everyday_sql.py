@@ -59,7 +59,7 @@ OWN_WORDS = [
     ("approx_quantile(qty, 0.9)", "percentile_disc(0.9) WITHIN GROUP (ORDER BY qty)"),
     ("first(name), last(name)", "(array_agg(name ORDER BY ts))[1], (array_agg(name ORDER BY ts DESC))[1]"),
     ("arg_max(id, price)", "(array_agg(id ORDER BY price DESC, ts))[1]"),
-    ("max(payload->>'score')", "max((payload->>'score')::int)"),
+    ("max(payload->>'score')::int", "max((payload->>'score')::int)"),
     ("countIf(ts >= 1772698500)", "count(*) FILTER (WHERE ts >= to_timestamp(1772698500))"),
     ("countIf(strftime('%H', ts) > 12)", "count(*) FILTER (WHERE extract(hour FROM ts) > 12)"),
     ("min(bucket(payload->>'at', '1w'))", "min(date_trunc('week', ts))"),
@@ -168,3 +168,50 @@ def test_a_view_gives_the_rows_of_the_same_query():
         wait_live(server, "v")
         want = server.sql(f"SELECT {items} FROM o {rest.format('')} ORDER BY 1")
         assert len(want) > 5 and server.sql("SELECT * FROM v ORDER BY 1") == want
+
+
+def test_everyday_json_values_are_ordered_and_tested_by_what_they_say():
+    values = ["01234", 300, "9", -2.5, "-10", None]
+    flags = ["true", True, "false", False, "true", None]
+    x, paid = "payload->>'x'", "payload->>'paid'"
+    with Server() as server:
+        server.sql("CREATE STREAM s (id INTEGER, payload JSON)")
+        server.sql(f"CREATE MATERIALIZED VIEW v AS SELECT min({x}) AS low, max({x}) AS high, "
+                   f"max({x}) FILTER (WHERE id > 0) AS rest FROM TUMBLE(s, 1d) GROUP BY window_start SEMANTICS 3")
+        body = json.dumps([{"id": i, "payload": {"x": v, "paid": flags[i]}} for i, v in enumerate(values)])
+        assert server.request("POST", "/v1/streams/s/events", body, {"Content-Type": "application/json"})[0] == 200
+        wait_live(server, "v")
+        for text, want in [
+            (f"SELECT min({x}), max({x}), max({x}) FILTER (WHERE id > 0), max({x}) + 1 FROM s",
+             [["-10", "01234", 300, 1235]]),
+            ("SELECT low, high, rest FROM v", [["-10", "01234", 300]]),
+            (f"SELECT id, min({x}) FROM s", [[4, "-10"]]),
+            (f"SELECT greatest({x}, 10), min({x}, 10) FROM s WHERE id IN (0, 3)", [["01234", 10], [10, -2.5]]),
+            (f"SELECT max({x}) OVER (ORDER BY id ROWS 1 PRECEDING) FROM s ORDER BY id",
+             [["01234"], ["01234"], [300], ["9"], [-2.5], ["-10"]]),
+            (f"SELECT max({x}) AS m FROM s GROUP BY id % 3 ORDER BY m", [["9"], [300], ["01234"]]),
+            (f"SELECT id FROM s WHERE {paid}", [[0], [1], [4]]),
+            (f"SELECT id FROM s WHERE NOT {paid}", [[2], [3]]),
+            (f"SELECT countIf({paid}), sum(iif({paid}, 1, 0)) FROM s WHERE ({paid} OR id = 2) AND id > 0", [[2, 2]]),
+            (f"SELECT CASE 300 WHEN {x} THEN id END FROM s WHERE 200 BETWEEN 0 AND {x} AND id > 0", [[1]]),
+        ]:
+            assert json.loads(server.sql_answer(text)[2]).get("rows") == want, (text, server.sql_answer(text))
+
+
+def test_everyday_casts_keep_digits_and_doubtful_values_warn():
+    big = 9007199254740993
+    with Server() as server:
+        text = f"SELECT CAST({big} AS NUMERIC), '{big}'::decimal(20, 0), CAST('7' AS UNSIGNED BIG INT), "
+        text += "'7'::unsigned big int, CAST(7 AS VARYING CHARACTER(9)), CAST(7 AS NCHAR(5)), '1.5'::real"
+        assert json.loads(server.sql_answer(text)[2])["rows"] == [[big, big, 7, 7, "7", "7", 1.5]]
+        answer = json.loads(server.sql_answer("SELECT '1,5'::real")[2])
+        assert answer["rows"] == [[None]] and "'1,5'" in answer["warnings"][0], answer
+        assert "milliseconds" in json.loads(server.sql_answer("SELECT now() - 1")[2])["warnings"][0]
+
+
+def test_an_everyday_cast_with_colons_in_a_view_names_the_held_format():
+    with Server(env={"WEIR_STORAGE_HOLD_FORMAT": "true"}) as server:
+        server.sql("CREATE STREAM s (n TEXT)")
+        status, _, body = server.sql_answer(
+            "CREATE MATERIALIZED VIEW v AS SELECT sum(n::int) AS total FROM TUMBLE(s, 1d) GROUP BY window_start")
+        assert status >= 400 and "format is held" in json.loads(body)["detail"], body

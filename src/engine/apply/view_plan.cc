@@ -244,16 +244,18 @@ Result<ViewPlan> plan_view(const record::Stream& stream, const sql::CreateView& 
         std::string type;
         if (item.aggregate != sql::AggregateKind::count_star)
             aggregate.input = TRY(input_of(item.argument_sql, item.places, type));
-        const bool has_by =
-            item.aggregate == sql::AggregateKind::arg_max || item.aggregate == sql::AggregateKind::arg_min;
+        bool has_by = item.aggregate == sql::AggregateKind::arg_max || item.aggregate == sql::AggregateKind::arg_min;
         std::string by_type;
         if (has_by) aggregate.by = TRY(input_of(item.second_sql, item.second_places, by_type));
         // As in a query, text from JSON that says a number is ordered as that number.
         const bool is_extreme = item.aggregate == sql::AggregateKind::min || item.aggregate == sql::AggregateKind::max;
         if (statement.semantics >= 3 && (has_by || is_extreme) &&
             told_type(has_by ? item.second_sql : item.argument_sql) == sql::some_json) {
-            std::string& ordered = has_by ? aggregate.by.sql : aggregate.input.sql;
-            ordered = "weir_json_order(" + ordered + "\n)";
+            aggregate.by.sql =
+                (has_by ? "weir_json_order(" + aggregate.by.sql : "weir_json_key(" + aggregate.input.sql) + "\n)";
+            if (item.aggregate == sql::AggregateKind::min) aggregate.kind = stream::Aggregate::arg_min;
+            if (item.aggregate == sql::AggregateKind::max) aggregate.kind = stream::Aggregate::arg_max;
+            has_by = true;
         }
         if (aggregate.kind == stream::Aggregate::count_star && !item.filter_sql.empty()) {
             aggregate.kind = stream::Aggregate::count;

@@ -23,12 +23,13 @@ constexpr std::array<std::string_view, 19> before_parenthesis = {
     "and",  "or",   "not",  "in", "where",  "by", "having", "when",  "then",  "else",
     "case", "like", "glob", "is", "select", "as", "on",     "limit", "filter"};
 // Functions of one row that answer the same for the same values. Others may be aggregates, or random().
-constexpr std::array<std::string_view, 56> row_functions = {"weir_timestamp",
+constexpr std::array<std::string_view, 57> row_functions = {"weir_timestamp",
                                                             "weir_try_timestamp",
                                                             "weir_interval",
                                                             "weir_date",
                                                             "weir_number",
                                                             "weir_integer",
+                                                            "weir_decimal",
                                                             "weir_add_months",
                                                             "date_part",
                                                             "concat",

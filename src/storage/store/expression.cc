@@ -188,6 +188,11 @@ Status check_shape(std::string_view sql) {
         if (t.kind == TokenKind::broken) return fail("a quote or comment is not closed");
         if (t.kind != TokenKind::symbol) continue;
         if (t.text == ";") return fail("an expression cannot contain ';'");
+        if (sql.substr(t.position).starts_with("::")) {
+            return fail(
+                "'::' needs a view with SEMANTICS 3, which cannot be created while the storage format is held; "
+                "here, write CAST(x AS INTEGER), CAST(x AS REAL) or CAST(x AS TEXT)");
+        }
         if (t.text == "?" || t.text == ":" || t.text == "@" || t.text == "#" || t.text == "$") {
             return fail("an expression cannot contain parameters");
         }

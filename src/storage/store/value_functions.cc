@@ -2,8 +2,11 @@
 //
 //   weir_number(x)            a number, or the number that all of a text says; else NULL with a warning
 //   weir_integer(x)           that, rounded
+//   weir_decimal(x [, digits]) that as a REAL, but an integer beyond 2^53 stays one
 //   weir_boolean(x)           1 or 0 from a number or from 'true', 'f', 'yes', 'off' and their like
 //   weir_json_order(x)        the number that a text says, else x: what JSON values are sorted by
+//   weir_json_key(x)          a text that sorts as the number that x says, else as x, and that holds x
+//   weir_json_value(key)      that x
 //   weir_json_like(x, y)      y is a number: the number that x says. y is text: the word of y that says the number x,
 //                             where 'true' and 'false' say 1 and 0, else x
 //   COLLATE weir_numbers      two texts that both say numbers are compared as those
@@ -16,7 +19,10 @@
 #include "store/detail/value_order.h"
 
 #include <algorithm>
+#include <bit>
+#include <charconv>
 #include <cmath>
+#include <cstdint>
 #include <string>
 
 namespace weir::store::detail {
@@ -60,6 +66,53 @@ void json_order(sqlite3_context* context, int, sqlite3_value** arguments) {
     const bool is_long = number.type == ValueType::real && text.find_first_of(".eE") == std::string_view::npos;
     if (number.type == ValueType::null || is_long) return sqlite3_result_value(context, arguments[0]);
     set_result(context, number, false);
+}
+
+// A key is 'n', the number's place and the value, or the value alone. A value is a letter for its type and its bytes;
+// those of a number are hexadecimal.
+constexpr std::size_t key_word_size = 16;
+constexpr std::uint64_t key_sign = std::uint64_t{1} << 63;
+
+std::string key_word(std::uint64_t word) {
+    std::string out(key_word_size, '0');
+    for (std::size_t i = key_word_size; i-- > 0; word >>= 4)
+        out[i] = "0123456789abcdef"[word & 15];
+    return out;
+}
+
+void json_key(sqlite3_context* context, int, sqlite3_value** arguments) {
+    const Value value = value_of(arguments[0]);
+    if (value.type == ValueType::null) return;
+    const Value number = value.type == ValueType::text ? said_number(unquoted(value.text)) : value;
+    std::string key;
+    if (number.type == ValueType::integer || number.type == ValueType::real) {
+        const bool is_whole = number.type == ValueType::integer;
+        const double real = is_whole ? static_cast<double>(number.integer) : number.real;
+        const auto bits = std::bit_cast<std::uint64_t>(real == 0 ? 0.0 : real);
+        // What an integer loses as a REAL is at most 512.
+        const long double rest = is_whole ? static_cast<long double>(number.integer) - real : 0;
+        key = "n" + key_word(real < 0 ? ~bits : bits | key_sign) + key_word(static_cast<std::uint64_t>(rest + 512));
+    }
+    if (value.type == ValueType::integer)
+        key += "i" + key_word(static_cast<std::uint64_t>(value.integer));
+    else if (value.type == ValueType::real)
+        key += "r" + key_word(std::bit_cast<std::uint64_t>(value.real));
+    else
+        key.append(value.type == ValueType::text ? "t" : "x").append(value.text);
+    give_string(context, key);
+}
+
+void json_key_value(sqlite3_context* context, int, sqlite3_value** arguments) {
+    std::string_view key = argument_text(arguments[0]);
+    if (key.starts_with('n')) key.remove_prefix(std::min(key.size(), 1 + 2 * key_word_size));
+    if (key.empty()) return;
+    const std::string_view bytes = key.substr(1);
+    if (key[0] == 't') return give_string(context, bytes);
+    if (key[0] == 'x') return set_result(context, {ValueType::blob, 0, 0, bytes}, false);
+    std::uint64_t word = 0;
+    std::from_chars(bytes.data(), bytes.data() + bytes.size(), word, 16);
+    if (key[0] == 'i') sqlite3_result_int64(context, static_cast<std::int64_t>(word));
+    if (key[0] == 'r') sqlite3_result_double(context, std::bit_cast<double>(word));
 }
 
 void json_like_other(sqlite3_context* context, int, sqlite3_value** arguments) {
@@ -108,6 +161,16 @@ void round_to_digits(sqlite3_context* context, int count, sqlite3_value** argume
     sqlite3_result_double(context, real_round(real / step, digits) * step);
 }
 
+void cast_to_decimal(sqlite3_context* context, int count, sqlite3_value** arguments) {
+    constexpr std::int64_t exact_max = std::int64_t{1} << 53;
+    const Value number = number_argument(context, arguments[0]);
+    if (number.type == ValueType::integer && (number.integer > exact_max || number.integer < -exact_max))
+        return set_result(context, number, false);
+    if (count == 2) return round_to_digits(context, count, arguments);
+    set_result(context, number.type == ValueType::integer ? Value::of(static_cast<double>(number.integer)) : number,
+               false);
+}
+
 }  // namespace
 
 Value number_argument(sqlite3_context* context, sqlite3_value* argument) {
@@ -138,7 +201,9 @@ Status register_value_functions(sqlite3* db, Warnings* warnings) {
         {"round", 1, round_to_digits},          {"round", 2, round_to_digits},
         {"weir_boolean", 1, cast_to_boolean},   {"weir_integer", 1, cast_to_integer},
         {"weir_json_like", 2, json_like_other}, {"weir_json_order", 1, json_order},
-        {"weir_number", 1, cast_to_number},
+        {"weir_number", 1, cast_to_number},     {"weir_decimal", 1, cast_to_decimal},
+        {"weir_decimal", 2, cast_to_decimal},   {"weir_json_key", 1, json_key},
+        {"weir_json_value", 1, json_key_value},
     };
     const int code = sqlite3_create_collation(db, "weir_numbers", SQLITE_UTF8, nullptr, collate_numbers);
     if (code != SQLITE_OK) return error_of(db, code, "register collation");

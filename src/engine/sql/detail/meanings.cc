@@ -25,6 +25,11 @@ constexpr auto sqlite_dates =
 constexpr auto extremes = std::to_array<std::string_view>({"min", "max", "greatest", "least"});
 constexpr auto row_pickers = std::to_array<std::string_view>({"first", "last", "arg_max", "arg_min"});
 constexpr auto arithmetic = std::to_array<std::string_view>({"+", "-", "*", "/", "%"});
+constexpr auto before_condition =
+    std::to_array<std::string_view>({"where", "having", "on", "when", "and", "or", "not"});
+constexpr auto behind_condition = std::to_array<std::string_view>(
+    {"and",    "or",    "then",  "else",  "end",    "as",        "from", "where", "group", "having",
+     "window", "order", "limit", "union", "except", "intersect", "join", "left",  "inner", "cross"});
 constexpr auto behind_sort_term = std::to_array<std::string_view>({"asc", "desc", "nulls", "limit", "rows", "range"});
 
 class TypeConverter {
@@ -36,6 +41,8 @@ class TypeConverter {
     Status run() {
         for (std::size_t i = 0; i < operands_.count(); ++i) {
             if (token(i).is_word("order") && token(i + 1).is_word("by")) sort_terms(i);
+            note_comparing_words(i);
+            if (operands_.begins_operand(i)) condition({i, operands_.operand_end(i)});
             if (operands_.begins_operand(i)) computed({i, operands_.operand_end(i)});
             if (token(i).kind == TokenKind::word && token(i + 1).is("(")) TRY(call(i));
         }
@@ -47,7 +54,9 @@ class TypeConverter {
 
     // `opening` ends in '(' or in an operator.
     void wrap(TokenSpan span, std::string opening) {
-        if (span.empty() || !wrapped_.insert({span.first, span.last}).second) return;
+        if (!span.empty() && wrapped_.insert({span.first, span.last}).second) enclose(span, std::move(opening));
+    }
+    void enclose(TokenSpan span, std::string opening) {
         const std::size_t begin = token(span.first).position, end = token(span.last - 1).end();
         edits_.push_back({Edit::Order::opens, begin, begin, std::move(opening), end});
         edits_.push_back({Edit::Order::closes, end, end, ")"});
@@ -93,14 +102,19 @@ class TypeConverter {
         if (arguments.empty()) return {};
         if (name.is_word("cast") && close >= at + 5 && token(close - 2).is_word("as")) {
             if (token(close - 1).is_word("text")) show({at + 2, close - 2});
-            if (token(close - 1).is_word("integer") || token(close - 1).is_word("real"))
-                read_as_number({at + 2, close - 2});
+            if (token(close - 1).is_word("integer") || token(close - 1).is_word("real")) {
+                const TokenSpan value{at + 2, close - 2};
+                if (is_string(operands_.bare(value))) wrap(value, "weir_number(");
+                read_as_number(value);
+            }
         }
         if (name.is_word("weir_timestamp") || name.is_word("weir_try_timestamp")) {
             if (operands_.type_of(arguments[0]) == "TIMESTAMP") replace(at, "");  // scans can prune by it again
             if (name.is_word("weir_timestamp")) TRY(check_time(arguments[0]));
         }
         if (name.is_word("weir_join")) show(arguments[0]);
+        if (name.is_word("iif") && operands_.is_json(arguments[0])) wrap(arguments[0], "weir_boolean(");
+        if (is_word(name, extremes)) extreme(at, arguments);
         if (is_word(name, time_first)) TRY(read_as_time(arguments[0]));
         if ((name.is_word("rfc3339") || name.is_word("epoch_ms")) && operands_.is_json(arguments[0]))
             TRY(read_as_time(arguments[0]));
@@ -110,8 +124,7 @@ class TypeConverter {
             replace(at, "weir_duration_part");
         for (std::size_t i = 0; i < arguments.size(); ++i) {
             if (is_word(name, read_as_text)) show(arguments[i]);
-            if (is_word(name, extremes) || (i > 0 && is_word(name, row_pickers)) ||
-                (i > 2 && name.is_word("weir_join")))
+            if ((i > 0 && is_word(name, row_pickers)) || (i > 2 && name.is_word("weir_join")))
                 sort_by_number(arguments[i]);
             if (i > 0 && (name.is_word("date_part") || name.is_word("date_diff"))) TRY(read_as_time(arguments[i]));
         }
@@ -125,6 +138,44 @@ class TypeConverter {
                 if (is_string(argument) && check_time(argument)) wrap(argument, "weir_timestamp(");
         }
         return {};
+    }
+
+    // It chooses among keys, and the chosen key gives its value back. SQLite's own min() and max() stay, because the
+    // other columns of a group come from the row that they choose.
+    void extreme(std::size_t at, const std::vector<TokenSpan>& arguments) {
+        if (std::ranges::none_of(arguments, [this](TokenSpan a) { return operands_.is_json(a); })) return;
+        for (const TokenSpan argument : arguments)
+            enclose(argument, "weir_json_key(");
+        std::size_t last = scopes_.closing(at + 1);
+        while ((token(last + 1).is_word("filter") && token(last + 2).is("(")) || token(last + 1).is_word("over"))
+            last = token(last + 2).is("(") ? scopes_.closing(last + 2) : last + 2;
+        replace(at, "weir_json_value(" + std::string(token(at).text));
+        edits_.push_back({Edit::Order::closes, token(last).end(), token(last).end(), ")"});
+    }
+
+    // No condition follows the AND of BETWEEN, the NOT of IS NOT, or a WHEN of CASE x.
+    void note_comparing_words(std::size_t at) {
+        if (token(at).is_word("between")) comparing_.insert(operands_.operand_end(at + 1));
+        if (token(at).is_word("is")) comparing_.insert(at + 1);
+        if (!token(at).is_word("case") || token(at + 1).is_word("when")) return;
+        for (std::size_t i = at + 1; i < operands_.case_end(at); ++i) {
+            if (token(i).is("(")) i = scopes_.closing(i);
+            if (token(i).is_word("case")) i = operands_.case_end(i);
+            if (token(i).is_word("when")) comparing_.insert(i);
+        }
+    }
+
+    // A value from JSON that is a condition by itself.
+    void condition(TokenSpan span) {
+        if (span.empty() || (span.first > 0 && comparing_.contains(span.first - 1))) return;
+        const Token& before = token(span.first > 0 ? span.first - 1 : operands_.count());
+        const Token& next = token(span.last);
+        const bool ends = next.kind == TokenKind::end || next.is(")") || next.is(",") || next.is(";") ||
+                          is_word(next, behind_condition);
+        const bool opens = span.first == 0 || before.is("(") || before.is(",") || before.is_word("select");
+        if (((is_word(before, before_condition) && ends) || (opens && (next.is_word("and") || next.is_word("or")))) &&
+            operands_.is_json(span))
+            wrap(span, "weir_boolean(");
     }
 
     // SQLite reads a number as a Julian day, or with 'unixepoch' as seconds.
@@ -183,7 +234,7 @@ class TypeConverter {
                 return;
             ms *= factor;
         }
-        if (ms % 5000 == 0 || ms == 1000 || ms == 1) return;
+        if (ms % 5000 == 0 || ms == 1000) return;
         const std::string number = std::to_string(ms);
         warn("a number added to or subtracted from a time is milliseconds, and so is " + number +
              "; for other units write INTERVAL '" + number + " seconds' or INTERVAL '7 days'");
@@ -207,11 +258,18 @@ class TypeConverter {
         const TokenSpan item = term.last == term.first + 1 ? scopes_.item_named(term.first) : TokenSpan{};
         if (item.empty()) return sort_by_number(term);
         for (std::size_t i = item.first; i < item.last; ++i)
-            if (token(i).kind == TokenKind::parameter || is_word(token(i), extremes) ||
-                is_word(token(i), row_pickers) || token(i + 1).is_word("over"))
-                return;
+            if (token(i).kind == TokenKind::parameter || is_word(token(i), row_pickers)) return;
         if (operands_.is_json(item) && !token(item.last).is_word("over") && !token(item.last).is_word("filter"))
-            replace(term.first, "weir_json_order(" + cursor_.text(item) + ")");
+            replace(term.first, "weir_json_order(" + converted(item) + ")");
+    }
+
+    // The text of a span that run() has passed, with its edits.
+    std::string converted(TokenSpan span) const {
+        const std::size_t begin = token(span.first).position, end = token(span.last - 1).end();
+        std::vector<Edit> inside;
+        for (const Edit& edit : edits_)
+            if (edit.from >= begin && edit.to <= end) inside.push_back(edit);
+        return apply_edits({token(span.first).text.data() - begin, end}, begin, end, inside, nullptr);
     }
 
     const Cursor& cursor_;
@@ -220,6 +278,7 @@ class TypeConverter {
     std::vector<Edit>& edits_;
     std::vector<std::string>& warnings_;
     std::set<std::pair<std::size_t, std::size_t>> wrapped_;
+    std::set<std::size_t> comparing_;  // tokens
 };
 
 }  // namespace

@@ -11,8 +11,8 @@ constexpr std::array<std::string_view, 18> no_operand = {
     "end",  "as",    "in",   "collate", "union",  "except", "intersect", "group",  "order",
     "join", "using", "with", "values",  "window", "over",   "filter",    "isnull", "notnull"};
 // Functions that answer with one of their arguments; of `first_passes` with the first.
-constexpr std::array<std::string_view, 7> any_passes = {"greatest", "least", "weir_json_order", "coalesce", "ifnull",
-                                                        "max",      "min"};
+constexpr std::array<std::string_view, 9> any_passes = {
+    "weir_json_key", "weir_json_value", "greatest", "least", "weir_json_order", "coalesce", "ifnull", "max", "min"};
 constexpr std::array<std::string_view, 15> first_passes = {
     "first", "last",        "arg_max",    "arg_min",   "mode",   "percentile_disc", "nullif",    "lag",
     "lead",  "first_value", "last_value", "nth_value", "likely", "unlikely",        "likelihood"};
@@ -50,6 +50,7 @@ constexpr auto number_functions = std::to_array<std::string_view>({"abs",
                                                                    "date_diff",
                                                                    "weir_duration_part",
                                                                    "weir_integer",
+                                                                   "weir_decimal",
                                                                    "median",
                                                                    "percentile_cont",
                                                                    "approx_quantile",

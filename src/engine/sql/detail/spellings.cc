@@ -72,11 +72,15 @@ constexpr Spelling call_spellings[] = {
 };
 
 constexpr Spelling cast_spellings[] = {
-    {" integer int bigint smallint tinyint int2 int4 int8 int16 int32 int64 uint8 uint16 uint32 uint64 signed ", 1,
-     "CAST($1 AS INTEGER)"},
-    {" real float float4 float8 float32 float64 double numeric decimal ", 1, "CAST($1 AS REAL)"},
-    {" text varchar char character nvarchar string clob uuid ", 1, "CAST($1 AS TEXT)"},
-    {" blob bytea ", 1, "CAST($1 AS BLOB)"},
+    {" integer int bigint smallint tinyint int2 int4 int8 int16 int32 int64 uint8 uint16 uint32 uint64 signed "
+     "unsigned mediumint hugeint ubigint uinteger ",
+     1, "CAST($1 AS INTEGER)"},
+    {" real float float4 float8 float32 float64 double ", 1, "CAST($1 AS REAL)"},
+    {" numeric decimal ", 1, "weir_decimal($1)"},
+    {" text varchar char character nvarchar string clob uuid nchar native varying varchar2 nvarchar2 "
+     "tinytext mediumtext longtext ",
+     1, "CAST($1 AS TEXT)"},
+    {" blob bytea tinyblob mediumblob longblob ", 1, "CAST($1 AS BLOB)"},
     {" boolean bool ", 1, "weir_boolean($1)"},
     {" timestamp timestamptz datetime datetime64 ", 1, "weir_timestamp($1)"},
     {" date ", 1, "weir_date($1)"},

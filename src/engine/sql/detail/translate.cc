@@ -23,6 +23,8 @@ constexpr auto other_keywords =
 constexpr auto behind_items = std::to_array<std::string_view>(
     {"from", "where", "group", "having", "order", "limit", "union", "except", "intersect"});
 constexpr auto literal_types = std::to_array<std::string_view>({"date", "timestamp", "timestamptz"});
+constexpr auto later_type_words =
+    std::to_array<std::string_view>({"precision", "varying", "character", "big", "int", "integer"});
 constexpr auto date_calls = std::to_array<std::string_view>({"date", "time", "datetime", "julianday", "unixepoch"});
 constexpr auto argument_words = std::to_array<std::string_view>({"as", "from", "for", "order", "asc", "desc"});
 constexpr auto trim_sides = std::to_array<std::string_view>({"both", "leading", "trailing"});
@@ -386,7 +388,7 @@ class Translator {
             return formed(form, first, {std::move(operand)});
         const std::string digits(
             token(type + 3).is(",") && token(type + 4).kind == TokenKind::number ? token(type + 4).text : "0");
-        return formed("round($1, " + digits + ")", first, {std::move(operand)});
+        return formed("weir_decimal($1, " + digits + ")", first, {std::move(operand)});
     }
 
     bool is_unquoted_date() const {
@@ -682,7 +684,8 @@ Result<Translated> translate(std::string_view text) {
 std::size_t type_end(const Cursor& cursor, std::size_t at) {
     if (!cursor.token(at).is_name()) return at;
     ++at;
-    if (cursor.token(at).is_word("precision") || cursor.token(at).is_word("varying")) ++at;
+    while (is_word(cursor.token(at), later_type_words))
+        ++at;
     if (cursor.token(at).is("(")) {
         while (cursor.token(at).kind != TokenKind::end && !cursor.token(at++).is(")")) {
         }
