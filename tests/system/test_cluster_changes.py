@@ -100,7 +100,7 @@ def test_cluster_of_five_is_founded_and_compresses_its_links():
             node.kill()
         wait_for(lambda: load.send(second, 1).status == 200, "a write with three of five", PATIENCE)
         wait_for(lambda: second.metric("weir_cluster_members_up") == 3, "the metric", PATIENCE)
-        assert second.metric("weir_cluster_elections_total") >= 1
+        wait_for(lambda: second.metric("weir_cluster_elections_total") >= 1, "the election is counted", PATIENCE)
         assert second.metric(f'weir_cluster_node_up{{node="{leader.name}"}}') == 0
         third.kill()
         wait_for(lambda: "three of the five" in followers[-1].state()["outlook"], "writes stop", PATIENCE)
