@@ -55,7 +55,8 @@ def test_format_of_a_single_node_is_raised_at_its_start_unless_it_is_held() -> N
             assert backup_version(held, data + "/backup3") == 3
             for backup, wanted in ("backup2", 1), ("backup3", 3):
                 target = f"{data}/from_{backup}"
-                assert held.cli("backup", "restore", f"{data}/{backup}", "--data", target + "/d").returncode == 0
+                restore = [harness.WEIR, "backup", "restore", f"{data}/{backup}", "--data", target + "/d"]
+                subprocess.run(restore, env={**os.environ, HOLD: "true"}, check=True, capture_output=True)
                 assert directory_format(target) == wanted
         assert "data format 3" in doctor_says(data)
 
