@@ -245,7 +245,7 @@ test("columns that are called as words of SQL are: the chart of a view, and a wi
   await page.getByText("the newest 9").waitFor();
   await page.goto(`${node.url}/v/index?window=${at(8)}`);
   await page.getByRole("link", { name: "Open in the stream" }).click();
-  await page.getByRole("option", { name: /"order":8/ }).waitFor();
+  await page.getByRole("option", { name: /here2\s*8/ }).waitFor();
   noFaults(page);
   await page.context().close();
 });

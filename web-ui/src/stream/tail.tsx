@@ -64,6 +64,7 @@ interface Row {
   box: HTMLElement;
   cells: HTMLElement[];
   index: number;
+  isStale?: boolean; // to be drawn again; until then a click still means the event at `index`
 }
 
 export function Tail({ stream, from, to, where, total, chosen, layout, heading, tools, children, onHeading, onSearchAll, onOpen }: TailProps) {
@@ -376,7 +377,7 @@ class Engine {
   }
 
   repaint() {
-    for (const r of this.rows) r.index = -1;
+    for (const r of this.rows) r.isStale = true;
     this.dirty = true;
     this.schedule();
   }
@@ -487,12 +488,13 @@ class Engine {
         row.index = -2;
         continue;
       }
-      if (row.index !== index) {
+      if (row.index !== index || row.isStale) {
         fillCells(row.cells, this.columns, e);
         if (row.index < 0) row.box.style.display = "";
         const isChosen = this.chosen === `${e.partition}/${e.offset}` || index === this.current;
         row.box.setAttribute("aria-selected", String(isChosen));
         row.index = index;
+        row.isStale = false;
       }
       row.box.setAttribute("aria-posinset", String(this.total - index));
       row.box.setAttribute("aria-setsize", String(this.total - first));
