@@ -78,7 +78,7 @@ class ViewPages final : public ShortReads {
     Result<QuerySummary> read_page(const PageStatement& page, const QueryRequest& request, ResultSink& sink) {
         TRY(catalog_->begin());
         if (!catalog_->is_view(page.table)) return no_page();
-        if (!are_times(page, *catalog_->find(page.table))) return no_page();
+        if (!can_be_parameters(page, *catalog_->find(page.table))) return no_page();
         const sql::RewrittenQuery& query = TRY(rewritten(page)).get();
         TRY(catalog_->add_tables(query.tables));
         std::vector<store::Value> parameters;
@@ -94,15 +94,17 @@ class ViewPages final : public ShortReads {
         return QuerySummary{catalog_->applied(), is_cut, rows.rows};
     }
 
-    // A literal that a TIMESTAMP is compared with is looked at while the text is rewritten, a parameter for each row:
-    // what is no time would be no mistake where there is no row.
-    static bool are_times(const PageStatement& page, const sql::TableShape& shape) {
+    // A page's literals become parameters. A worker looks at literals while it rewrites the text: it refuses a text
+    // that is not a time, and compares text and JSON with a number by what they say. Those pages are left to it.
+    static bool can_be_parameters(const PageStatement& page, const sql::TableShape& shape) {
         for (std::size_t i = 0; i < page.literals.size(); ++i) {
-            if (page.literals[i].type != store::ValueType::text) continue;
-            for (const auto& [name, type] : shape.columns)
-                if (type.starts_with("TIMESTAMP") && sql::same_word(name, page.compared[i]) &&
-                    !record::parse_time(page.literals[i].text))
+            const bool is_text = page.literals[i].type == store::ValueType::text;
+            for (const auto& [name, type] : shape.columns) {
+                if (!sql::same_word(name, page.compared[i])) continue;
+                if (type.starts_with("TIMESTAMP") && is_text && !record::parse_time(page.literals[i].text))
                     return false;
+                if (type.starts_with("JSON") || (type == "TEXT" && !is_text)) return false;
+            }
         }
         return true;
     }
