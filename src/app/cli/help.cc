@@ -40,7 +40,6 @@ constexpr std::array command_words{
         "config", "check | print | schema | reload",
         "  weir config check --config /etc/weir.toml\n"
         "  weir config print --origin                  show where each value comes from\n"
-        "  weir config print > weir.toml               write a file to start from\n"
         "  weir config reload                          apply new API keys without a restart\n",
         "check and print read the same settings as `weir serve`. Errors are listed with their line; exit code 2.\n"
         "reload, like SIGHUP, applies [auth], [ui], http.hosts and http.origins to a running server.\n"},
@@ -58,10 +57,7 @@ constexpr std::array command_words{
                  "  echo 'SELECT 1' | weir sql -\n",
                  ""},
     CommandWords{
-        "produce", "STREAM [FILE...|-]",
-        "  weir produce access events.ndjson.gz\n"
-        "  weir produce orders export.csv --format csv\n"
-        "  tail -f app.log | weir produce app --format raw\n",
+        "produce", "STREAM [FILE...|-]", "  weir produce orders monday.ndjson.gz tuesday.ndjson.gz\n",
         "Exit code 7: some lines were rejected. Retries can store an event twice if the stream has no DEDUP KEY.\n"},
     CommandWords{
         "tail", "STREAM...",

@@ -80,9 +80,9 @@ TEST_CASE("programs read what a command can do, and its options") {
 TEST_CASE("help of a command with parts tells each option once, and of which part it is") {
     const std::string text = help_text("config print");
     CHECK(text == help_text("config"));
-    CHECK(text.find("--origin             print: show where") != std::string::npos);
-    CHECK(text.find("--config FILE        check, print: configuration file") != std::string::npos);
-    CHECK(text.find("--config FILE", text.find("--config FILE        check") + 10) == std::string::npos);
+    CHECK(text.find("--origin               print: show where") != std::string::npos);
+    CHECK(text.find("--config FILE          check, print: configuration file") != std::string::npos);
+    CHECK(text.find("--config FILE", text.find("--config FILE          check") + 10) == std::string::npos);
 }
 
 TEST_CASE("help goes on below itself where a screen is narrower") {
