@@ -109,6 +109,7 @@ TEST_CASE("every kind fits the table, and a kind or member of format 3 waits for
     CatalogKind kind = *find_catalog_kind("query");
     kind.members.resize(2);
     kind.members.push_back({.name = "chart", .bytes_max = 4});
+    kind.check = [](const ObjectBody& /*body*/) -> Status { return {}; };
     const auto refusal = [&kind](const ObjectBody& body, Format format) {
         const Status checked = check_object(kind, "q", body, format);
         return checked ? "" : checked.error().detail;
