@@ -61,7 +61,7 @@ export function Measure({ s, columns, d, tick }: { s: Standing; columns: Column[
   const chosen = useSignal("");
   chosen.value = y === undefined ? "" : JSON.stringify({ view: s.view.name, y, combine: how || "max", by, isTotal, hasWindows } satisfies Asked);
   const data = useResource((signal) => {
-    tick.value;
+    void tick.value; // loads again when it changes
     const asked = chosen.value;
     return asked ? rows<Record<string, string | f.Num>>(statementOf(JSON.parse(asked) as Asked), { signal }).then((list) => ({ asked, list })) : undefined;
   });
