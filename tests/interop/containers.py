@@ -102,7 +102,7 @@ class Container:
         wait_for(lambda: self.ask("/v1/streams/s/events", event, host)[0] == 200, f"event {number} is stored", 60)
 
     def count_events(self):
-        return json.loads(self.ask("/v1/sql", b'{"sql": "SELECT count(*) FROM s"}')[1])["rows"]
+        return json.loads(self.ask("/v1/sql", b"SELECT count(*) FROM s")[1])["rows"]
 
     def cluster(self):
         return json.loads(self.ask("/v1/cluster")[1])
