@@ -94,12 +94,13 @@ def test_the_portable_program_finds_hosts_and_certificates_on_another_distributi
         pathlib.Path(root, "etc/hosts").write_text(f"127.0.0.1 {neighbours.HOST}\n")
         pathlib.Path(root, "etc/nsswitch.conf").write_text("hosts: myhostname resolve\n")  # modules of another glibc
         port = neighbours.free_port()
-        settings = {"WEIR_TLS_CERT_FILE": "/server.crt", "WEIR_TLS_KEY_FILE": "/server.key"}
+        settings = {"WEIR_TLS_CERT_FILE": "/server.crt", "WEIR_TLS_KEY_FILE": "/server.key",
+                    "WEIR_HTTP_HOSTS": neighbours.HOST}
         serve = [*into, "/weir", "serve", "--data", "/d", "--http", f"127.0.0.1:{port}"]
         with neighbours.running(["env", *(f"{name}={value}" for name, value in settings.items()), *serve], port):
             ask = [*into, "/weir", "sql", "SELECT 42", "-o", "csv", "--server", f"https://{neighbours.HOST}:{port}"]
-            done = subprocess.run(ask, env={}, capture_output=True, text=True)
-            assert done.stdout.split() == ["42", "42"], done
+            wait_for(lambda: subprocess.run(ask, env={}, stdout=subprocess.PIPE).stdout.split() == [b"42", b"42"],
+                     "an answer over HTTPS")
 
 
 def test_the_portable_archive_has_a_unit_for_the_place_that_the_manual_names():
