@@ -184,7 +184,7 @@ void plant_client_commands(Tree& tree, Words& words) {
         ->required();
     value(tree.produce, "FILE", words.files, "", "one or more files, also compressed; default - (stdin)");
     value(tree.produce, "--format", words.input_format, "FORMAT",
-          "ndjson (default; any JSON), csv (also by file name), combined (access log) or raw (lines)");
+          "ndjson (default; any JSON), csv (or by name), combined (access log) or raw (lines)");
     value(tree.produce, "--encoding", words.encoding, "NAME",
           "such as utf-16, windows-1251, gbk or shift_jis; default: detected");
     value(tree.produce, "--separator", words.separator, "CHAR",
