@@ -1,0 +1,252 @@
+#include "stream/timeline.h"
+
+#include "base/wire.h"
+#include "stream/detail/page.h"
+#include "stream/detail/page_cache.h"
+
+#include <utility>
+
+namespace weir::stream {
+
+namespace {
+
+using detail::CachedPage;
+using detail::Page;
+
+constexpr char root_letter = 'k';
+constexpr char page_letter = 'p';
+constexpr char totals_letter = 'n';
+constexpr std::size_t page_bytes_max = 4000;   // fits a page of LMDB's; a page of one item may have more
+constexpr std::size_t stored_item_bytes = 32;  // beside its key and its value
+
+}  // namespace
+
+Timeline::Timeline(Options options, StateReader& state)
+    : prefix_(options.prefix), pages_(std::make_unique<detail::PageCache>(std::move(options), state)) {}
+
+Timeline::~Timeline() = default;
+
+Result<std::unique_ptr<Timeline>> Timeline::open(Options options, StateReader& state) {
+    std::unique_ptr<Timeline> timeline(new Timeline(std::move(options), state));
+    const std::optional<std::string> totals = TRY(state.get(timeline->prefix_ + totals_letter));
+    if (!totals) return timeline;
+    WireReader reader(*totals);
+    timeline->items_ = reader.u64();
+    timeline->bytes_ = reader.u64();
+    timeline->pages_->restore_count(reader.u64());
+    timeline->last_page_ = reader.u64();
+    if (!reader.ok() || !reader.at_end())
+        return Error{Errc::corrupt, "the totals in the state of a flow are malformed"};
+    return timeline;
+}
+
+// ---- Seeking
+
+// To the leaf whose range holds the moment. False: the key has no items.
+Result<bool> Timeline::descend(std::string_view key, Moment moment) {
+    pages_->trim();
+    path_.clear();
+    name_.assign(1, root_letter).append(key);
+    CachedPage* cached = TRY(pages_->find(name_));
+    if (cached == nullptr) return false;
+    while (Page(cached->bytes).level() > 0) {
+        path_.push_back({cached, Page(cached->bytes).child_for(moment)});
+        cached = TRY(child(path_.back()));
+    }
+    path_.push_back({cached, Page(cached->bytes).lower_bound(moment)});
+    return true;
+}
+
+Result<CachedPage*> Timeline::child(const Step& parent) {
+    const Page page(parent.page->bytes);
+    name_.assign(1, page_letter).append(page.value(parent.index));
+    CachedPage* cached = TRY(pages_->find(name_));
+    if (cached == nullptr || Page(cached->bytes).level() + 1 != page.level())
+        return Error{Errc::corrupt, "a page is missing in the state of a flow"};
+    return cached;
+}
+
+// To the first item of the next leaf, or the last item of the one before. False: there is none.
+Result<bool> Timeline::move_to_neighbour(bool forward) {
+    const auto is_at_edge = [forward](const Step& step) {
+        return forward ? step.index + 1 == Page(step.page->bytes).count() : step.index == 0;
+    };
+    std::size_t depth = path_.size() - 1;
+    while (depth > 0 && is_at_edge(path_[depth - 1]))
+        --depth;
+    if (depth == 0) return false;
+    path_[depth - 1].index = forward ? path_[depth - 1].index + 1 : path_[depth - 1].index - 1;
+    for (; depth < path_.size(); ++depth) {
+        CachedPage* cached = TRY(child(path_[depth - 1]));
+        path_[depth] = {cached, forward ? 0 : Page(cached->bytes).count() - 1};
+    }
+    return true;
+}
+
+// To the first item that is not before the moment. False: there is none.
+Result<bool> Timeline::seek(std::string_view key, Moment moment) {
+    if (!TRY(descend(key, moment))) return false;
+    if (path_.back().index < Page(path_.back().page->bytes).count()) return true;
+    return move_to_neighbour(true);
+}
+
+Timeline::Item Timeline::current() const {
+    const Page leaf(path_.back().page->bytes);
+    return {leaf.moment(path_.back().index), leaf.value(path_.back().index)};
+}
+
+bool Timeline::is_at(Moment moment) const {
+    const Page leaf(path_.back().page->bytes);
+    return path_.back().index < leaf.count() && leaf.moment(path_.back().index) == moment;
+}
+
+Result<std::optional<Timeline::Item>> Timeline::at_or_before(std::string_view key, Moment moment) {
+    if (!TRY(descend(key, moment))) return std::optional<Item>();
+    if (is_at(moment)) return std::optional(current());
+    if (path_.back().index > 0) {
+        --path_.back().index;
+        return std::optional(current());
+    }
+    return TRY(move_to_neighbour(false)) ? std::optional(current()) : std::nullopt;
+}
+
+Result<std::optional<Timeline::Item>> Timeline::at_or_after(std::string_view key, Moment moment) {
+    return TRY(seek(key, moment)) ? std::optional(current()) : std::nullopt;
+}
+
+Status Timeline::for_each(std::string_view key, Moment from, const std::function<Result<bool>(const Item&)>& on_item) {
+    // A seek for each leaf: those that were read may leave memory in between.
+    while (TRY(seek(key, from))) {
+        const Page leaf(path_.back().page->bytes);
+        for (; path_.back().index < leaf.count(); ++path_.back().index)
+            if (!TRY(on_item(current()))) return {};
+        if (!TRY(move_to_neighbour(true))) break;
+        from = current().moment;
+    }
+    return {};
+}
+
+// ---- Changing
+
+Result<bool> Timeline::put(std::string_view key, Moment moment, std::string_view value) {
+    if (!TRY(descend(key, moment))) {
+        path_.push_back({&pages_->create(name_), 0});
+        path_.back().page->bytes = Page::without_items(0);
+    }
+    Page leaf(path_.back().page->bytes);
+    const bool is_new = !is_at(moment);
+    if (is_new) {
+        ++items_;
+        bytes_ += stored_item_bytes + key.size() + value.size();
+        leaf.insert(path_.back().index, moment, value);
+    } else {
+        bytes_ = bytes_ - current().value.size() + value.size();
+        leaf.replace(path_.back().index, value);
+    }
+    is_changed_ = true;
+    split_full_pages();
+    return is_new;
+}
+
+// Answers its number, as its parent holds it.
+std::string Timeline::add_page(std::string bytes) {
+    std::string number(bytes_of(beu64(++last_page_)));
+    CachedPage& page = pages_->create(page_letter + number);
+    page.bytes = std::move(bytes);
+    pages_->on_changed(page);
+    return number;
+}
+
+// The path's leaf has changed at its index.
+void Timeline::split_full_pages() {
+    for (;; path_.pop_back()) {
+        CachedPage& cached = *path_.back().page;
+        Page page(cached.bytes);
+        if (cached.bytes.size() <= page_bytes_max || page.count() < 2) return pages_->on_changed(cached);
+        // Items mostly come in order: then the page stays full.
+        const std::uint32_t cut = path_.back().index + 1 == page.count() ? page.count() - 1 : page.count() / 2;
+        const Moment boundary = page.moment(cut);
+        const std::string right = add_page(page.split(cut));
+        cached.bytes.shrink_to_fit();
+        if (path_.size() == 1) {
+            // The root keeps its name, so what is left of it moves down.
+            const auto level = static_cast<std::uint8_t>(page.level() + 1);
+            const std::string left = add_page(std::exchange(cached.bytes, Page::without_items(level)));
+            page.insert(0, first_moment, left);
+            page.insert(1, boundary, right);
+            return pages_->on_changed(cached);
+        }
+        pages_->on_changed(cached);
+        Step& parent = path_[path_.size() - 2];
+        Page(parent.page->bytes).insert(++parent.index, boundary, right);
+    }
+}
+
+Result<bool> Timeline::erase(std::string_view key, Moment moment) {
+    if (!TRY(descend(key, moment)) || !is_at(moment)) return false;
+    --items_;
+    bytes_ -= stored_item_bytes + key.size() + current().value.size();
+    Page(path_.back().page->bytes).erase(path_.back().index);
+    remove_empty_pages();
+    return true;
+}
+
+Status Timeline::erase_all(std::string_view key) {
+    while (TRY(descend(key, first_moment))) {
+        const Page leaf(path_.back().page->bytes);
+        items_ -= leaf.count();
+        for (std::uint32_t i = 0; i < leaf.count(); ++i)
+            bytes_ -= stored_item_bytes + key.size() + leaf.value(i).size();
+        path_.back().page->bytes.clear();
+        remove_empty_pages();
+    }
+    return {};
+}
+
+// The path's leaf has lost items.
+void Timeline::remove_empty_pages() {
+    is_changed_ = true;
+    for (;;) {
+        const bool is_empty = path_.back().page->bytes.empty();
+        pages_->on_changed(*path_.back().page);
+        path_.pop_back();
+        if (!is_empty || path_.empty()) return;
+        Page(path_.back().page->bytes).erase(path_.back().index);
+    }
+}
+
+// ---- Checkpoints
+
+Status Timeline::collect_checkpoint(StateChanges& changes) {
+    TRY(pages_->collect(changes));
+    if (!is_changed_ && !is_in_flight_) return {};
+    std::string totals;
+    WireWriter writer(totals);
+    writer.u64(items_);
+    writer.u64(bytes_);
+    writer.u64(pages_->count());
+    writer.u64(last_page_);
+    TRY(changes.add({prefix_ + totals_letter, std::move(totals)}));
+    is_changed_ = false;
+    is_in_flight_ = true;
+    return {};
+}
+
+void Timeline::checkpoint_done() {
+    pages_->checkpoint_done();
+    is_in_flight_ = false;
+}
+
+Status Timeline::spill(StateDrafts& drafts) {
+    return pages_->spill(drafts);
+}
+
+std::uint64_t Timeline::dirty_bytes() const {
+    return pages_->dirty_bytes();
+}
+
+std::uint64_t Timeline::memory_bytes() const {
+    return pages_->memory_bytes();
+}
+
+}  // namespace weir::stream

@@ -1,0 +1,168 @@
+// A timeline against a map, through spills, checkpoints and restarts.
+#include "stream/timeline.h"
+
+#include "base/prng.h"
+
+#include <catch2/catch_test_macros.hpp>
+
+#include <iterator>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+namespace weir::stream {
+namespace {
+
+using Lines = std::map<std::string, std::map<Moment, std::string>>;
+
+struct TimelineRun {
+    explicit TimelineRun(std::uint64_t cache) : cache_bytes(cache) { open(); }
+
+    void open() {
+        timeline.reset();
+        drafts = std::make_unique<StateDrafts>(*state);
+        timeline = Timeline::open({"t/", cache_bytes}, *drafts).value();
+    }
+    void collect() {
+        StateChanges changes(drafts.get());
+        REQUIRE(timeline->collect_checkpoint(changes));
+        pending = changes.take_rest();
+        sealed = drafts->seal();
+    }
+    void commit() {
+        REQUIRE(state->commit_after(sealed, pending));
+        drafts->forget_sealed();
+        timeline->checkpoint_done();
+    }
+    std::map<Moment, std::string> items_of(const std::string& key) const {
+        std::map<Moment, std::string> items;
+        REQUIRE(timeline->for_each(key, first_moment, [&](const Timeline::Item& item) -> Result<bool> {
+            if (!items.empty() && items.rbegin()->first >= item.moment) return Error{Errc::corrupt, "out of order"};
+            items.emplace(item.moment, item.value);
+            return true;
+        }));
+        return items;
+    }
+    std::size_t records() const {
+        std::size_t count = 0;
+        REQUIRE(state->scan("", [&count](std::string_view, std::string_view) { return ++count > 0; }));
+        return count;
+    }
+
+    std::uint64_t cache_bytes;
+    std::unique_ptr<StateStore> state = make_memory_store();
+    std::unique_ptr<StateDrafts> drafts;
+    std::unique_ptr<Timeline> timeline;
+    std::vector<StateChange> pending;
+    StateSource sealed;
+};
+
+bool is_item(const std::optional<Timeline::Item>& item, const std::pair<const Moment, std::string>* wanted) {
+    if (!item) return wanted == nullptr;
+    return wanted != nullptr && item->moment == wanted->first && item->value == wanted->second;
+}
+
+// One change and two seeks, of the timeline and of the map. False: they differ.
+bool step_both(Prng& prng, Timeline& timeline, Lines& lines) {
+    const std::string key(prng.chance(0.8) ? 0 : 1 + prng.below(20), 'k');
+    const Moment moment{static_cast<std::int64_t>(prng.below(600)) - 300, prng.below(2)};
+    auto& line = lines[key];
+    if (prng.chance(0.7)) {
+        // Few fit a page, so that the tree gets three levels.
+        const std::string value(prng.below(prng.chance(0.5) ? 3000 : 20), static_cast<char>(prng.below(256)));
+        if (timeline.put(key, moment, value).value() != line.insert_or_assign(moment, value).second) return false;
+    } else if (!key.empty() && prng.chance(0.1)) {
+        line.clear();
+        if (!timeline.erase_all(key)) return false;
+    } else if (timeline.erase(key, moment).value() != (line.erase(moment) == 1)) {
+        return false;
+    }
+    const Moment sought{static_cast<std::int64_t>(prng.below(620)) - 310, prng.below(2)};
+    const auto after = line.lower_bound(sought);
+    const auto behind = line.upper_bound(sought);
+    return is_item(timeline.at_or_after(key, sought).value(), after == line.end() ? nullptr : &*after) &&
+           is_item(timeline.at_or_before(key, sought).value(), behind == line.begin() ? nullptr : &*std::prev(behind));
+}
+
+TEST_CASE("timeline: it equals a map, whatever is in memory, in drafts or stored") {
+    for (const std::uint64_t cache_bytes : {std::uint64_t{0}, std::uint64_t{50'000}, std::uint64_t{UINT64_MAX}}) {
+        INFO(cache_bytes);
+        Prng prng(cache_bytes);
+        TimelineRun run(cache_bytes);
+        Lines lines, collected, stored;
+        bool is_in_flight = false;
+        for (int round = 0; round < 100; ++round) {
+            for (int i = 0; i < 60; ++i)
+                REQUIRE(step_both(prng, *run.timeline, lines));
+            if (prng.chance(0.3)) REQUIRE(run.timeline->spill(*run.drafts));
+            if (is_in_flight && prng.chance(0.6)) {
+                run.commit();
+                stored = collected;
+                is_in_flight = false;
+            } else if (!is_in_flight) {
+                run.collect();
+                collected = lines;
+                is_in_flight = true;
+            } else if (prng.chance(0.2)) {
+                run.open();
+                lines = stored;
+                is_in_flight = false;
+            }
+        }
+        std::uint64_t items = 0;
+        for (const auto& [key, line] : lines) {
+            CHECK((run.items_of(key) == line));
+            items += line.size();
+        }
+        CHECK(run.timeline->items() == items);
+
+        if (is_in_flight) run.commit();
+        for (const auto& line : lines)
+            REQUIRE(run.timeline->erase_all(line.first));
+        run.collect();
+        run.commit();
+        CHECK(run.timeline->items() == 0);
+        CHECK(run.timeline->bytes() == 0);
+        CHECK(run.records() == 1);
+    }
+}
+
+TEST_CASE("timeline: one key with more items than memory holds stays within the cache") {
+    constexpr std::uint64_t cache_bytes = 64'000;
+    TimelineRun run(cache_bytes);
+    for (std::int64_t i = 0; i < 10'000; ++i)
+        (void)run.timeline->put("hot", {i, 0}, std::string(100, 'x')).value();
+    run.collect();
+    run.commit();
+    CHECK(run.records() < 320);  // pages that were filled in order are full
+    CHECK(run.items_of("hot").size() == 10'000);
+    CHECK(run.timeline->memory_bytes() < cache_bytes + 5 * 4200);
+}
+
+TEST_CASE("timeline: items that come and go between two checkpoints leave nothing to write") {
+    TimelineRun run(UINT64_MAX);
+    for (std::int64_t i = 0; i < 1000; ++i)
+        (void)run.timeline->put(std::to_string(i % 7), {i, 0}, std::string(50, 'x')).value();
+    for (std::int64_t i = 0; i < 1000; ++i)
+        (void)run.timeline->erase(std::to_string(i % 7), {i, 0}).value();
+    CHECK(run.timeline->memory_bytes() == 0);
+}
+
+TEST_CASE("timeline: a damaged or missing page is corrupt") {
+    TimelineRun run(0);
+    for (std::int64_t i = 0; i < 4; ++i)
+        (void)run.timeline->put("a", {i, 0}, std::string(3000, 'x')).value();
+    (void)run.timeline->put("b", {}, "value").value();
+    run.collect();
+    run.commit();
+    REQUIRE(run.state->commit({{"t/p", std::nullopt, true}, {"t/kb", std::string("\0\2\0\0\0value", 10)}}));
+    run.open();
+    CHECK(run.timeline->at_or_after("a", {}).error().code == Errc::corrupt);
+    CHECK(run.timeline->at_or_after("b", {}).error().code == Errc::corrupt);
+}
+
+}  // namespace
+}  // namespace weir::stream
