@@ -184,7 +184,7 @@ enable_testing()
 # A room comes after the rooms that it uses.
 foreach(dir IN ITEMS
     platform/base platform/obs platform/os platform/tls platform/net
-    storage/record storage/log storage/dedup storage/store
+    storage/record storage/parquet storage/log storage/dedup storage/store
     engine/sql engine/stream engine/apply engine/query
     replication/consensus replication/replica replication/shard replication/cluster
     service/auth service/catalog service/feed service/intake service/statement

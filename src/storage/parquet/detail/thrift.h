@@ -1,0 +1,141 @@
+// Thrift's compact protocol, as far as Parquet's footers and page headers need it. Private to parquet/.
+#pragma once
+
+#include "base/wire.h"
+
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace weir::parquet::detail {
+
+enum class Wire : std::uint8_t { stop = 0, yes = 1, no = 2, i32 = 5, i64 = 6, binary = 8, list = 9, structure = 12 };
+
+inline void put_varint(std::string& out, std::uint64_t number) {
+    for (; number >= 0x80; number >>= 7)
+        out.push_back(static_cast<char>(number | 0x80));
+    out.push_back(static_cast<char>(number));
+}
+inline void put_zigzag(std::string& out, std::int64_t number) {
+    put_varint(out, static_cast<std::uint64_t>(number) << 1 ^ static_cast<std::uint64_t>(number >> 63));
+}
+inline std::uint64_t get_varint(WireReader& in) {
+    std::uint64_t number = 0;
+    for (unsigned shift = 0; shift < 64; shift += 7) {
+        const std::uint8_t byte = in.u8();
+        number |= std::uint64_t{byte & 0x7fU} << shift;
+        if (byte < 0x80) break;
+    }
+    return number;
+}
+inline std::int64_t get_zigzag(WireReader& in) {
+    const std::uint64_t number = get_varint(in);
+    return static_cast<std::int64_t>(number >> 1 ^ (0 - (number & 1)));
+}
+
+// Writes one struct, which the last end() closes. Field ids ascend by at most 15.
+class ThriftWriter {
+  public:
+    explicit ThriftWriter(std::string& out) : out_(out) {}
+
+    void flag(int id, bool value) { field(id, value ? Wire::yes : Wire::no); }
+    void i32(int id, std::int64_t value) {
+        field(id, Wire::i32);
+        put_zigzag(out_, value);
+    }
+    void i64(int id, std::int64_t value) {
+        field(id, Wire::i64);
+        put_zigzag(out_, value);
+    }
+    void binary(int id, std::string_view value) {
+        field(id, Wire::binary);
+        binary_item(value);
+    }
+    void begin(int id) {
+        field(id, Wire::structure);
+        begin_item();
+    }
+    void end() {
+        out_.push_back('\0');
+        last_ids_.pop_back();
+    }
+    void empty(int id) {
+        begin(id);
+        end();
+    }
+    // Its items follow.
+    void list(int id, Wire items, std::size_t count) {
+        field(id, Wire::list);
+        out_.push_back(static_cast<char>((count < 15 ? count : 15) << 4 | static_cast<std::size_t>(items)));
+        if (count >= 15) put_varint(out_, count);
+    }
+    void begin_item() { last_ids_.push_back(0); }
+    void number_item(std::int64_t value) { put_zigzag(out_, value); }
+    void binary_item(std::string_view value) {
+        put_varint(out_, value.size());
+        out_ += value;
+    }
+
+  private:
+    void field(int id, Wire type) {
+        out_.push_back(static_cast<char>((id - last_ids_.back()) << 4 | static_cast<int>(type)));
+        last_ids_.back() = id;
+    }
+
+    std::string& out_;
+    std::vector<int> last_ids_ = {0};  // of the open structs
+};
+
+// Reads what ThriftWriter wrote. Anything else makes `in.ok()` false, or gives wrong numbers.
+class ThriftReader {
+  public:
+    explicit ThriftReader(WireReader& in) : in_(in) {}
+
+    // Calls `take(id)` for each field of a struct. It reads the value, or returns false to have it skipped.
+    template <class Take>
+    void fields(const Take& take) {
+        int id = 0;
+        for (std::uint8_t head = in_.u8(); head != 0; head = in_.u8()) {
+            id = (id + (head >> 4)) & 0xffff;
+            if (!take(id)) skip(static_cast<Wire>(head & 15), 0);
+        }
+    }
+    // Calls `take()` for each item of a list, which must read at least a byte.
+    template <class Take>
+    void items(const Take& take) {
+        for (std::uint64_t left = list_size(in_.u8()); left > 0 && in_.ok(); --left)
+            take();
+    }
+    std::int64_t number() { return get_zigzag(in_); }
+    std::string_view binary() { return in_.take(static_cast<std::size_t>(get_varint(in_))); }
+
+  private:
+    static constexpr int depth_max = 8;
+
+    std::uint64_t list_size(std::uint8_t head) { return head >> 4 == 15 ? get_varint(in_) : std::uint64_t{head} >> 4; }
+
+    void skip(Wire type, int depth) {
+        if (depth < depth_max && type == Wire::structure) {
+            for (std::uint8_t head = in_.u8(); head != 0; head = in_.u8())
+                skip(static_cast<Wire>(head & 15), depth + 1);
+        } else if (depth < depth_max && type == Wire::list) {
+            const std::uint8_t head = in_.u8();
+            const std::uint64_t count = list_size(head);
+            if (count > in_.left()) (void)in_.take(SIZE_MAX);
+            for (std::uint64_t i = 0; i < count && in_.ok(); ++i)
+                skip(static_cast<Wire>(head & 15), depth + 1);
+        } else if (type == Wire::binary) {
+            (void)binary();
+        } else if (type == Wire::i32 || type == Wire::i64) {
+            (void)number();
+        } else if (type != Wire::yes && type != Wire::no) {
+            (void)in_.take(SIZE_MAX);
+        }
+    }
+
+    WireReader& in_;
+};
+
+}  // namespace weir::parquet::detail

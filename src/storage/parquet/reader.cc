@@ -1,0 +1,120 @@
+// The numbers that `id` is compared with are the field ids of parquet.thrift.
+#include "parquet/reader.h"
+
+#include "base/crc32c.h"
+#include "base/wire.h"
+#include "parquet/detail/pages.h"
+#include "parquet/detail/thrift.h"
+
+#include <string_view>
+
+namespace weir::parquet {
+namespace {
+
+using detail::ThriftReader;
+
+constexpr std::size_t trailer_bytes = 8;
+
+Error broken_file(std::string_view what) {
+    return {Errc::corrupt, "a Parquet file has " + std::string(what)};
+}
+
+// The bytes at `offset`, which stay in `buffer`.
+Result<std::string_view> read_checked(const Source& source, std::uint64_t offset, std::uint64_t bytes,
+                                      std::string& buffer) {
+    const std::size_t crc_bytes = source.layout == Layout::checked ? 4 : 0;
+    if (offset < crc_bytes || offset > source.size || bytes > source.size - offset)
+        return broken_file("a part beyond its end");
+    buffer.resize(static_cast<std::size_t>(bytes) + crc_bytes);
+    if (TRY(source.read_at(offset - crc_bytes, buffer)) != buffer.size()) return broken_file("lost its end");
+    const std::string_view part = std::string_view(buffer).substr(crc_bytes);
+    if (crc_bytes > 0 && WireReader(buffer).u32() != crc32c(0, part)) return broken_file("a wrong checksum");
+    return part;
+}
+
+Footer::Column get_column(ThriftReader& in) {
+    Footer::Column column;
+    in.fields([&](int id) {
+        if (id == 1) column.type = static_cast<Physical>(in.number());
+        if (id == 3) column.is_required = in.number() == 0;
+        if (id == 4) column.name = in.binary();
+        return id == 1 || id == 3 || id == 4;
+    });
+    return column;
+}
+
+Footer::StoredChunk get_chunk(ThriftReader& in) {
+    Footer::StoredChunk chunk;
+    const auto statistics = [&](int id) {
+        if (id == 3) chunk.statistics.nulls = in.number();
+        if (id == 5 || id == 6) (id == 5 ? chunk.statistics.max : chunk.statistics.min) = in.binary();
+        return id == 3 || id == 5 || id == 6;
+    };
+    const auto metadata = [&](int id) {
+        if (id == 5) chunk.statistics.values = in.number();
+        if (id == 7) chunk.statistics.stored_bytes = in.number();
+        if (id == 9 || id == 11) chunk.offset = static_cast<std::uint64_t>(in.number());  // the dictionary comes first
+        if (id == 12) in.fields(statistics);
+        return id == 5 || id == 7 || id == 9 || id == 11 || id == 12;
+    };
+    in.fields([&](int id) {
+        if (id == 3) in.fields(metadata);
+        return id == 3;
+    });
+    return chunk;
+}
+
+Footer::RowGroup get_row_group(ThriftReader& in) {
+    Footer::RowGroup group;
+    in.fields([&](int id) {
+        if (id == 1) in.items([&] { group.chunks.push_back(get_chunk(in)); });
+        if (id == 3) group.rows = static_cast<std::size_t>(in.number());
+        return id == 1 || id == 3;
+    });
+    return group;
+}
+
+std::pair<std::string, std::string> get_key_value(ThriftReader& in) {
+    std::pair<std::string, std::string> pair;
+    in.fields([&](int id) {
+        (id == 1 ? pair.first : pair.second) = in.binary();
+        return true;
+    });
+    return pair;
+}
+
+}  // namespace
+
+Result<Footer> read_footer(const Source& source) {
+    std::string buffer(trailer_bytes, '\0');
+    if (source.size < trailer_bytes || TRY(source.read_at(source.size - trailer_bytes, buffer)) != trailer_bytes ||
+        !buffer.ends_with("PAR1"))
+        return broken_file("no footer");
+    const std::uint32_t length = WireReader(buffer).u32();
+    WireReader bytes(TRY(read_checked(source, source.size - trailer_bytes - length, length, buffer)));
+    ThriftReader in(bytes);
+    Footer footer;
+    in.fields([&](int id) {
+        if (id == 2) in.items([&] { footer.columns.push_back(get_column(in)); });
+        if (id == 4) in.items([&] { footer.row_groups.push_back(get_row_group(in)); });
+        if (id == 5) in.items([&] { footer.metadata.push_back(get_key_value(in)); });
+        return id == 2 || id == 4 || id == 5;
+    });
+    if (!bytes.ok() || footer.columns.empty()) return broken_file("an unreadable footer");
+    footer.columns.erase(footer.columns.begin());  // the schema's root
+    for (const Footer::RowGroup& group : footer.row_groups)
+        if (group.rows > group_rows_max || group.chunks.size() != footer.columns.size())
+            return broken_file("an unreadable row group");
+    return footer;
+}
+
+Result<Chunk> read_chunk(const Source& source, const Footer& footer, std::size_t row_group, std::size_t column) {
+    const Footer::RowGroup& group = footer.row_groups[row_group];
+    const Footer::StoredChunk& chunk = group.chunks[column];
+    std::string buffer;
+    const std::string_view pages =
+        TRY(read_checked(source, chunk.offset, static_cast<std::uint64_t>(chunk.statistics.stored_bytes), buffer));
+    return detail::read_pages(pages, footer.columns[column].type, footer.columns[column].is_required, group.rows);
+}
+
+}  // namespace weir::parquet

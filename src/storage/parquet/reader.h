@@ -1,0 +1,48 @@
+// Reads the Parquet files that parquet/writer.h writes, and no others. Any thread.
+#pragma once
+
+#include "base/result.h"
+#include "parquet/chunk.h"
+#include "parquet/format.h"
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <span>
+#include <string>
+#include <utility>
+#include <vector>
+
+namespace weir::parquet {
+
+struct Source {
+    std::uint64_t size = 0;
+    // Reads fewer bytes only at the end of the file.
+    std::function<Result<std::size_t>(std::uint64_t offset, std::span<char> out)> read_at;
+    Layout layout = Layout::portable;
+};
+
+struct Footer {
+    struct Column {
+        std::string name;
+        Physical type = Physical::bytes;
+        bool is_required = false;
+    };
+    struct StoredChunk {
+        std::uint64_t offset = 0;
+        ColumnStatistics statistics;
+    };
+    struct RowGroup {
+        std::size_t rows = 0;
+        std::vector<StoredChunk> chunks;  // one for each column
+    };
+    std::vector<Column> columns;
+    std::vector<RowGroup> row_groups;
+    std::vector<std::pair<std::string, std::string>> metadata;
+};
+
+// Errors of both: corrupt, and those of `read_at`.
+Result<Footer> read_footer(const Source& source);
+Result<Chunk> read_chunk(const Source& source, const Footer& footer, std::size_t row_group, std::size_t column);
+
+}  // namespace weir::parquet

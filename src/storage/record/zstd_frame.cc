@@ -1,0 +1,34 @@
+#include "record/zstd_frame.h"
+
+#include "base/check.h"
+
+#include <memory>
+#include <zstd.h>
+
+namespace weir::record {
+
+void append_zstd_frame(std::string_view in, std::string& out, bool with_checksum) {
+    thread_local const std::unique_ptr<ZSTD_CCtx, std::size_t (*)(ZSTD_CCtx*)> context(ZSTD_createCCtx(),
+                                                                                       ZSTD_freeCCtx);
+    CHECK(context != nullptr);
+    (void)ZSTD_CCtx_setParameter(context.get(), ZSTD_c_compressionLevel, 1);
+    (void)ZSTD_CCtx_setParameter(context.get(), ZSTD_c_checksumFlag, with_checksum ? 1 : 0);
+    const std::size_t before = out.size();
+    out.resize(before + ZSTD_compressBound(in.size()));
+    const std::size_t size =
+        ZSTD_compress2(context.get(), out.data() + before, out.size() - before, in.data(), in.size());
+    CHECK(!ZSTD_isError(size));
+    out.resize(before + size);
+}
+
+Status read_zstd_frame(std::string_view frame, std::span<char> out) {
+    thread_local const std::unique_ptr<ZSTD_DCtx, std::size_t (*)(ZSTD_DCtx*)> context(ZSTD_createDCtx(),
+                                                                                       ZSTD_freeDCtx);
+    CHECK(context != nullptr);
+    const std::size_t size = ZSTD_decompressDCtx(context.get(), out.data(), out.size(), frame.data(), frame.size());
+    if (ZSTD_isError(size)) return Error{Errc::corrupt, std::string("zstd frame: ") + ZSTD_getErrorName(size)};
+    if (size != out.size()) return Error{Errc::corrupt, "a zstd frame is shorter than expected"};
+    return {};
+}
+
+}  // namespace weir::record

@@ -1,0 +1,1 @@
+fuzz_target(parquet SOURCE parquet.cc USES parquet record base)
