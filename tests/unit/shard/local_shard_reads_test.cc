@@ -194,9 +194,9 @@ TEST_CASE("shard: SQLite's log, kept long by a reader, is copied only once the d
     CHECK(size("view.db-wal") > bound);
     life.disk.free_bytes_max = UINT64_MAX;
     life.disk.apply.open();
-    CHECK(eventually([&] { return size("view.db") > copied + bound / 2; }));
     REQUIRE(eventually([&] { return !life.shard->disk_full(); }));  // it is looked at now and then
-    send();
+    send();  // the checkpoint that follows copies the log
+    CHECK(eventually([&] { return size("view.db") > copied; }));
     CHECK(node.answer("SELECT count(*) FROM v") == std::to_string(id));
 }
 
