@@ -1,6 +1,7 @@
 #include "replica/raft_loop.h"
 
 #include "base/check.h"
+#include "base/limits.h"
 #include "obs/log.h"
 
 #include <algorithm>
@@ -15,6 +16,9 @@ constexpr std::size_t kept_max = 500'000;
 constexpr std::size_t kept_for_copy_max = 4 * kept_max;
 constexpr std::uint64_t view_every_ms = 20;
 constexpr std::uint32_t commit_notice_ms = 2;
+// Consensus repeats a probe with every heartbeat. A large one is still on its way then.
+constexpr std::size_t large_send_bytes = limits::mib;
+constexpr std::uint64_t large_send_again_ms = 1'000;
 
 Error not_stored() {
     return {Errc::not_leader, "another node is the leader now; nothing was stored"};
@@ -205,8 +209,14 @@ void RaftLoop::send_due() {
         outgoing_.pop_front();
         const consensus::Membership::Member to = member(message.to);
         if (!outputs_.peers.reaches(to)) continue;  // before its entries are read
+        const auto last = large_sends_.find(to.id);
+        if (last != large_sends_.end() && message.entry_count > 0 && message.first_entry == last->second.first_entry &&
+            now_ms() < last->second.again_ms)
+            continue;
         auto bytes = group_->complete(message);
         if (bytes) {
+            if (bytes.value().size() >= large_send_bytes)
+                large_sends_[to.id] = {message.first_entry, now_ms() + large_send_again_ms};
             outputs_.peers.send(to, std::move(bytes).value());
         } else if (bytes.error().code != Errc::not_leader && bytes.error().code != Errc::not_found) {
             obs::log(obs::Level::error, "log_unreadable_for_peer",

@@ -227,6 +227,11 @@ class RaftLoop {
     std::uint64_t kept_bytes_ = 0;
     std::multimap<std::pair<LogIndex, Term>, Followed> lost_;  // truncated here; the log decides what became of them
     std::deque<Outgoing> outgoing_;
+    struct LargeSend {
+        LogIndex first_entry;
+        std::uint64_t again_ms = 0;  // not before
+    };
+    std::map<consensus::NodeId, LargeSend> large_sends_;  // the last to each peer
     std::deque<std::pair<std::uint64_t, message::Confirm>> confirms_;  // by round
     std::uint64_t hard_states_begun_ = 0, hard_states_done_ = 0;
     using Memberships = std::vector<std::pair<LogIndex, consensus::Membership>>;  // committed, from each index on

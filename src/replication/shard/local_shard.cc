@@ -128,10 +128,11 @@ class Shard final : public LocalShard {
         return visible_.wait_for(index.value, timeout);
     }
     bool receive(consensus::NodeId from, std::string&& message) override;
+    // The caller does not take a turn. If the links' thread did, it could be held there by a leader that sends large
+    // entries again and again, because their acknowledgements wait for that same thread.
     void tell(replica::RaftMessage&& message) override {
         (void)raft_inbox_.post(std::move(message));
-        drive_raft();
-        if (flusher_inbox_.bytes() > 0) flusher_bell_.ring();
+        raft_bell_.ring();
     }
     const replica::RaftLoop& raft() const override { return *raft_; }
     void others_applied(LogIndex index) override {

@@ -30,6 +30,25 @@ TEST_CASE("three loops: an entry is committed once two disks have synced it") {
     CHECK(is_stored(fate));
 }
 
+TEST_CASE("three loops: a large entry is not sent again with every heartbeat, and arrives in the end") {
+    constexpr std::size_t large = 1 << 20;
+    ThreeLoops three(8 * large);
+    Voter& leader = three.elect();
+    Voter& slow = three.after(leader);
+    slow.is_deaf = true;
+    Fate fate;
+    Proposal proposal = leader.proposal(fate);
+    proposal.buffer->owned.emplace_back(large, 'x');
+    proposal.buffer->bytes += large;
+    leader.loop->on_message(message::Propose{std::move(proposal)});
+    three.run(2'900);
+    CHECK(is_stored(fate));
+    CHECK(slow.bytes_sent_to < 4 * large);
+    slow.is_deaf = false;
+    three.run(1'500);
+    CHECK(slow.loop->committed() == leader.loop->committed());
+}
+
 TEST_CASE("three loops: apply gets no entry before this node's own log has it") {
     for (const bool on_leader : {true, false}) {
         ThreeLoops three;

@@ -36,6 +36,8 @@ struct Voter {
     message::Leading leading;  // the last one; next_index follows the proposals
     log::Committed last_committed;
     bool is_cut_off = false, disk_hangs = false, was_told_behind = false;
+    bool is_deaf = false;  // its link is up, but what is sent to it does not arrive
+    std::size_t bytes_sent_to = 0;
 
     Waiter waiter(Fate& fate) const {
         return {[&fate](IngestOutcome&& outcome) { fate = outcome.status; }, {}, leading.leadership_id};
@@ -80,7 +82,9 @@ struct ThreeLoops {
         using Member = PeerLinks::Member;
         const PeerLinks peers{
             [this, &v](const Member& to, std::string&& bytes) {
-                voters.at(to.id - 1).inbox.emplace_back(message::FromPeer{v.id, std::move(bytes)});
+                Voter& peer = voters.at(to.id - 1);
+                peer.bytes_sent_to += bytes.size();
+                if (!peer.is_deaf) peer.inbox.emplace_back(message::FromPeer{v.id, std::move(bytes)});
             },
             [this, &v](const Member& to) { return !v.is_cut_off && !voters.at(to.id - 1).is_cut_off; },
             [this](const Member& to, LogIndex) { voters.at(to.id - 1).was_told_behind = true; }};
