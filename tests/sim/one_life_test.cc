@@ -217,16 +217,13 @@ TEST_CASE(
     CHECK(most > limits::dedup_memory_min / 2);
     CHECK(most <= limits::dedup_memory_min);
     CHECK(most_runs <= dedup::run_memory(limits::dedup_memory_min).bytes_max);  // more than half is for the tables
-    // The filters are those of the newest runs.
+    // The runs of all buckets have filters, however narrow.
     std::map<std::int64_t, bool> filter_in_bucket;
     for (const auto& weak : held) {
         if (const auto run = weak.lock()) filter_in_bucket[run->state().bucket] |= run->has_filter();
     }
     CHECK(filter_in_bucket.size() == buckets + 2);
-    CHECK(filter_in_bucket.at(now_bucket + 1));
-    CHECK(filter_in_bucket.at(now_bucket));
-    CHECK_FALSE(filter_in_bucket.at(now_bucket - static_cast<std::int64_t>(buckets)));
-    CHECK(std::ranges::is_sorted(filter_in_bucket, {}, [](const auto& bucket) { return bucket.second; }));
+    CHECK(std::ranges::all_of(filter_in_bucket, [](const auto& bucket) { return bucket.second; }));
     // What came while it was all full, the first of it too, is known.
     life.next_id = 1;
     for (int i = 0; i < 200; i += 10) {

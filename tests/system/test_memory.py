@@ -344,3 +344,16 @@ def test_memory_a_view_of_wide_rows_beside_everything_else():
         assert sum(seen.count(b"200") for seen in answers[5:9]) > 0 and all(b"200" in seen for seen in answers[9:]), answers
         peak = peak_memory(server.pid())
         assert peak < LIMIT, f"{peak >> 20} MiB"
+
+
+def test_memory_ids_beyond_their_budget_are_still_found_and_the_log_names_the_size_needed():
+    def ids(part):
+        return b"".join(b'{"event_id":"%d-%d"}\n' % (part, i) for i in range(10_000))
+
+    with Server(env={"WEIR_LIMITS_DEDUP_MEMORY": "4MiB"}) as server:
+        server.sql(STREAM_SQL)
+        for part in range(90):
+            assert server.post("t", ids(part))[1]["accepted"] == 10_000
+        wait_for(lambda: "set limits.dedup_memory to" in open(server.log.name).read(), "the warning", 60)
+        assert server.metric("weir_dedup_memory_needed_bytes") > 4 << 20
+        assert [server.post("t", ids(part))[1]["duplicates"] for part in (0, 45, 89)] == [10_000] * 3

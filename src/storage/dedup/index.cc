@@ -243,9 +243,9 @@ void Index::State::fit_filters() {
     states.reserve(runs.size());
     for (const RunSlot& slot : runs)
         states.push_back(slot.run->state());
-    const std::vector<bool> keeps = filters_within(states, memory_budget);
+    const std::vector<std::size_t> widths = filters_within(states, memory_budget);
     for (std::size_t i = 0; i < runs.size(); i++) {
-        if (!keeps[i] && runs[i].run->has_filter()) runs[i].run->drop_filter();
+        runs[i].run->narrow_filter(widths[i]);
         runs[i].filter = runs[i].run->filter();
     }
 }

@@ -81,7 +81,7 @@ class Index {
     // WITHIN changed: from here on buckets count in the new width. What has expired stays so.
     void change_within(std::int64_t from_ms, std::int64_t to_ms);
 
-    // What fences and filters may take together. The newest runs' filters have it: others are dropped, at once and in
+    // What fences and filters may take together. Filters are narrowed to fit (filters_within()), at once and in
     // adopt(), also where a newer run has none yet (load_filters() gives it one at the next checkpoint); fences stay.
     // (open_runs() with the same budget does not even load them.) Default: no bound.
     void set_memory_budget(std::size_t bytes);

@@ -268,26 +268,35 @@ detail::HugeArray<RunEntry> sorted(std::vector<RunEntry>&& entries) {
 
 // ---- an open run ----------------------------------------------------------------------------------------------------
 
+void copy_first_words(std::span<const std::uint64_t> lines, std::size_t line_words, std::uint64_t* to,
+                      std::size_t width) {
+    for (std::size_t at = 0; at < lines.size(); at += line_words)
+        to = std::copy_n(&lines[at], width, to);
+}
+
 class FileRun final : public Run {
   public:
     FileRun(os::Disk& disk, std::string path, const RunState& state)
         : disk_(disk), path_(std::move(path)), state_(state) {}
 
-    Status load(bool with_filter);
+    Status load(std::size_t width);
 
     const RunState& state() const override { return state_; }
     const std::string& path() const override { return path_; }
     bool is_damaged() const override { return is_damaged_.load(std::memory_order_relaxed); }
     std::weak_ptr<const void> use() const override { return use_; }
-    bool has_filter() const override { return has_filter_.load(std::memory_order_acquire); }
+    std::size_t filter_width() const override { return width_.load(std::memory_order_acquire); }
     std::size_t memory_bytes() const override {
-        return fences_bytes(state_.count) + (has_filter() ? filter_bytes(state_.count) : 0);
+        return fences_bytes(state_.count) + filter_bytes(state_.count, filter_width());
     }
     FilterView filter() const override { return view_; }
-    void drop_filter() const override {
-        has_filter_.store(false, std::memory_order_release);
-        view_ = FilterView{};
-        filter_ = detail::HugeArray<std::uint64_t>();
+    void narrow_filter(std::size_t width) const override {
+        if (width >= view_.width) return;
+        detail::HugeArray<std::uint64_t> kept(static_cast<std::size_t>(view_.lines) * width);
+        if (width > 0) copy_first_words({view_.words, filter_.size()}, view_.width, kept.data(), width);
+        filter_ = std::move(kept);
+        view_ = {filter_.data(), view_.lines, width};
+        width_.store(width, std::memory_order_release);
     }
     void prefetch(const record::Fingerprint& id) const override {
         if (view_) view_.prefetch(id);
@@ -335,7 +344,7 @@ class FileRun final : public Run {
     // Belong to the thread that looks up; the flag is for others who ask.
     mutable detail::HugeArray<std::uint64_t> filter_;
     mutable FilterView view_;
-    mutable std::atomic<bool> has_filter_ = false;
+    mutable std::atomic<std::size_t> width_ = 0;
     mutable std::atomic<bool> is_damaged_ = false;
 };
 
@@ -347,10 +356,10 @@ class LostRun final : public Run {
     const std::string& path() const override { return path_; }
     bool is_damaged() const override { return true; }
     std::weak_ptr<const void> use() const override { return {}; }
-    bool has_filter() const override { return false; }
+    std::size_t filter_width() const override { return 0; }
     std::size_t memory_bytes() const override { return 0; }
     FilterView filter() const override { return {}; }
-    void drop_filter() const override {}
+    void narrow_filter(std::size_t) const override {}
     void prefetch(const record::Fingerprint&) const override {}
     bool may_hold(const record::Fingerprint&) const override { return true; }
     Result<std::optional<Place>> find(const record::Fingerprint&) const override { return why_; }
@@ -373,10 +382,10 @@ class RebucketedRun final : public Run {
     const std::string& path() const override { return run_->path(); }
     bool is_damaged() const override { return run_->is_damaged(); }
     std::weak_ptr<const void> use() const override { return run_->use(); }
-    bool has_filter() const override { return run_->has_filter(); }
+    std::size_t filter_width() const override { return run_->filter_width(); }
     std::size_t memory_bytes() const override { return run_->memory_bytes(); }
     FilterView filter() const override { return run_->filter(); }
-    void drop_filter() const override { run_->drop_filter(); }
+    void narrow_filter(std::size_t width) const override { run_->narrow_filter(width); }
     void prefetch(const record::Fingerprint& id) const override { run_->prefetch(id); }
     bool may_hold(const record::Fingerprint& id) const override { return run_->may_hold(id); }
     Result<std::optional<Place>> find(const record::Fingerprint& id) const override { return run_->find(id); }
@@ -393,7 +402,7 @@ class RebucketedRun final : public Run {
     RunState state_;
 };
 
-Status FileRun::load(bool with_filter) {
+Status FileRun::load(std::size_t width) {
     const std::shared_ptr<os::File> file = TRY(this->file());
     if (state_.count >= kept_open_ids_min) file_ = file;
     const std::uint64_t bytes = TRY(file->size());
@@ -419,20 +428,24 @@ Status FileRun::load(bool with_filter) {
     TRY(read_exactly(*file, layout.fences_at, fences));
     if (crc32c(0, {fences.data(), fences.size()}) != footer.fences_crc || !std::ranges::is_sorted(fences_))
         return damaged(path_, "the checksum of its page index is wrong");
-    if (!with_filter) return {};
-    detail::HugeArray<std::uint64_t> words(static_cast<std::size_t>(layout.lines * 8));
-    std::span<char> all(reinterpret_cast<char*>(words.data()), words.size() * 8);
+    if (width == 0) return {};
+    constexpr std::size_t block_lines = block_bytes / 8 / filter_line_words;
+    const auto lines = static_cast<std::size_t>(layout.lines);
+    detail::HugeArray<std::uint64_t> words(lines * width);
+    std::vector<std::uint64_t> block;
     std::uint32_t crc = 0;
-    for (std::size_t at = 0; at < all.size(); at += block_bytes) {
-        std::span<char> block = all.subspan(at, std::min(block_bytes, all.size() - at));
-        TRY(read_exactly(*file, layout.filter_at + at, block));
-        crc = crc32c(crc, {block.data(), block.size()});
+    for (std::size_t line = 0; line < lines; line += block_lines) {
+        block.resize(std::min(block_lines, lines - line) * filter_line_words);
+        const std::span<char> read(reinterpret_cast<char*>(block.data()), block.size() * 8);
+        TRY(read_exactly(*file, layout.filter_at + line * filter_line_words * 8, read));
+        crc = crc32c(crc, {read.data(), read.size()});
+        copy_first_words(block, filter_line_words, &words[line * width], width);
         os::let_others_run();
     }
     if (crc != footer.filter_crc) return damaged(path_, "its filter's checksum is wrong");
     filter_ = std::move(words);
-    view_ = {filter_.data(), layout.lines};
-    has_filter_ = true;
+    view_ = {filter_.data(), layout.lines, width};
+    width_ = width;
     return {};
 }
 
@@ -583,13 +596,27 @@ std::vector<RunState> plan_bucket(std::vector<RunState> runs, bool newest) {
     return runs;
 }
 
+Result<std::shared_ptr<const Run>> open_at(os::Disk& disk, const std::string& path, const RunState& state,
+                                           std::size_t width) {
+    auto run = std::make_shared<FileRun>(disk, path, state);
+    TRY(run->load(width));
+    return std::shared_ptr<const Run>(std::move(run));
+}
+
+Result<std::shared_ptr<const Run>> open_or_lose_at(os::Disk& disk, const std::string& path, const RunState& state,
+                                                   std::size_t width) {
+    auto run = open_at(disk, path, state, width);
+    if (run || !is_damage(run.error())) return run;
+    if (run.error().code == Errc::not_found)
+        return lost_run(path, state, damaged(path, "is missing, but the checkpoint lists it"));
+    return lost_run(path, state, std::move(run).error());
+}
+
 }  // namespace
 
 Result<std::shared_ptr<const Run>> Run::open(os::Disk& disk, const std::string& path, const RunState& state,
                                              bool with_filter) {
-    auto run = std::make_shared<FileRun>(disk, path, state);
-    TRY(run->load(with_filter));
-    return std::shared_ptr<const Run>(std::move(run));
+    return open_at(disk, path, state, with_filter ? filter_line_words : 0);
 }
 
 std::shared_ptr<const Run> lost_run(std::string path, const RunState& state, Error why) {
@@ -598,11 +625,7 @@ std::shared_ptr<const Run> lost_run(std::string path, const RunState& state, Err
 
 Result<std::shared_ptr<const Run>> open_or_lose(os::Disk& disk, const std::string& path, const RunState& state,
                                                 bool with_filter) {
-    auto run = Run::open(disk, path, state, with_filter);
-    if (run || !is_damage(run.error())) return run;
-    if (run.error().code == Errc::not_found)
-        return lost_run(path, state, damaged(path, "is missing, but the checkpoint lists it"));
-    return lost_run(path, state, std::move(run).error());
+    return open_or_lose_at(disk, path, state, with_filter ? filter_line_words : 0);
 }
 
 bool is_damage(const Error& error) {
@@ -672,21 +695,28 @@ std::string run_path(const std::string& dir, std::uint64_t number) {
 std::size_t fences_bytes(std::uint64_t count) {
     return static_cast<std::size_t>(Layout(count).pages * 8);
 }
-std::size_t filter_bytes(std::uint64_t count) {
-    return detail::HugeArray<std::uint64_t>::memory_bytes(static_cast<std::size_t>(Layout(count).lines * 8));
+std::size_t filter_bytes(std::uint64_t count, std::size_t width) {
+    return detail::HugeArray<std::uint64_t>::memory_bytes(static_cast<std::size_t>(Layout(count).lines) * width);
 }
 
-std::vector<bool> filters_within(const std::vector<RunState>& runs, std::size_t memory_bytes) {
+std::vector<std::size_t> filters_within(const std::vector<RunState>& runs, std::size_t memory_bytes) {
     for (const RunState& run : runs)
         memory_bytes -= std::min(memory_bytes, fences_bytes(run.count));
-    std::vector<bool> keeps(runs.size());
+    const auto all_bytes = [&runs](std::size_t width) {
+        return std::accumulate(runs.begin(), runs.end(), std::size_t{0},
+                               [width](std::size_t sum, const RunState& run) { return sum + filter_bytes(run.count, width); });
+    };
+    std::size_t width = filter_line_words;
+    while (width > 1 && all_bytes(width) > memory_bytes)
+        width /= 2;
+    std::vector<std::size_t> widths(runs.size());
     for (const std::size_t i : newest_first(runs)) {
-        const std::size_t bytes = filter_bytes(runs[i].count);
+        const std::size_t bytes = filter_bytes(runs[i].count, width);
         if (bytes > memory_bytes) continue;
         memory_bytes -= bytes;
-        keeps[i] = true;
+        widths[i] = width;
     }
-    return keeps;
+    return widths;
 }
 
 Status load_filters(os::Disk& disk, std::vector<std::shared_ptr<const Run>>& runs, std::size_t kept_bytes,
@@ -695,13 +725,13 @@ Status load_filters(os::Disk& disk, std::vector<std::shared_ptr<const Run>>& run
     states.reserve(runs.size());
     for (const auto& run : runs)
         states.push_back(run->state());
-    const std::vector<bool> keeps = filters_within(states, kept_bytes);
+    const std::vector<std::size_t> widths = filters_within(states, kept_bytes);
     for (const std::size_t i : newest_first(states)) {
-        if (!keeps[i] || runs[i]->has_filter() || runs[i]->is_damaged()) continue;
+        if (runs[i]->filter_width() >= widths[i] || runs[i]->is_damaged()) continue;
         // The run that is open now lives on beside the new one until nobody looks up in it any more.
-        const std::size_t bytes = fences_bytes(states[i].count) + filter_bytes(states[i].count);
+        const std::size_t bytes = fences_bytes(states[i].count) + filter_bytes(states[i].count, widths[i]);
         if (held_bytes + bytes > bytes_max) return {};
-        runs[i] = TRY(open_or_lose(disk, runs[i]->path(), states[i], true));
+        runs[i] = TRY(open_or_lose_at(disk, runs[i]->path(), states[i], widths[i]));
         held_bytes += runs[i]->memory_bytes();
     }
     return {};
@@ -712,17 +742,17 @@ Result<std::vector<std::shared_ptr<const Run>>> open_runs(os::Disk& disk, const 
                                                           const std::vector<std::shared_ptr<const Run>>& present,
                                                           std::size_t memory_bytes) {
     std::vector<std::shared_ptr<const Run>> runs;
-    const std::vector<bool> with_filter = filters_within(states, memory_bytes);
+    const std::vector<std::size_t> widths = filters_within(states, memory_bytes);
     for (std::size_t i = 0; i < states.size(); i++) {
         auto same = std::ranges::find_if(present, [&](const std::shared_ptr<const Run>& run) {
             return run->state().number == states[i].number && run->path() == run_path(dir, states[i].number) &&
-                   (run->has_filter() || !with_filter[i]);
+                   run->filter_width() >= widths[i];
         });
         if (same != present.end()) {
             runs.push_back(*same);
             continue;
         }
-        runs.push_back(TRY(open_or_lose(disk, run_path(dir, states[i].number), states[i], with_filter[i])));
+        runs.push_back(TRY(open_or_lose_at(disk, run_path(dir, states[i].number), states[i], widths[i])));
     }
     return runs;
 }

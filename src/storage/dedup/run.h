@@ -9,8 +9,9 @@
 //
 // The filter's line is a monotone function of hi, so that a writer that gets ids in order writes pages, fences and
 // filter in one pass, in bounded memory. A look-up that the filter lets through reads one page (seldom two). One page
-// or fence costs 8 bytes of memory, the filter 2.5 bytes an id; a run whose filter is not in memory costs a page read a
-// look-up.
+// or fence costs 8 bytes of memory, the filter 2.5 bytes an id. Each word of a line is a test by itself, which a third
+// of other ids pass. So where memory is short, only the first 4, 2 or 1 words of each line are kept, and 1, 11 or 33 %
+// of look-ups read a page. Without a filter all do.
 #pragma once
 
 #include "base/ids.h"
@@ -64,26 +65,30 @@ inline void prefetch_line(const void* at) {
     asm volatile("" : : "r"(at));
 }
 
+constexpr std::size_t filter_line_words = 8;
+
 // A run's filter as it lies in memory; null when it is not there. Valid as long as the Run it came from holds it.
 struct FilterView {
-    const std::uint64_t* words = nullptr;  // lines x 8
+    const std::uint64_t* words = nullptr;  // lines x width
     std::uint64_t lines = 0;
+    std::size_t width = 0;  // the words of each line that are in memory
 
     explicit operator bool() const { return words != nullptr; }
     const std::uint64_t* line(const record::Fingerprint& id) const {
-        return words + 8 * static_cast<std::uint64_t>((static_cast<__uint128_t>(id.hi) * lines) >> 64);
+        return words + width * static_cast<std::uint64_t>((static_cast<__uint128_t>(id.hi) * lines) >> 64);
     }
     void prefetch(const record::Fingerprint& id) const { prefetch_line(line(id)); }
     bool may_hold(const record::Fingerprint& id) const {
         const std::uint64_t* at = line(id);
         const std::uint64_t bits = id.lo >> 1;  // the lowest bit of lo is always set: it tells nothing
-        const auto all_of = [&](int first) {
+        const auto all_of = [&](std::size_t first, std::size_t end) {
             std::uint64_t all = 1;
-            for (int i = first; i < first + 4; i++)
+            for (std::size_t i = first; i < end; i++)
                 all &= at[i] >> (bits >> 6 * i & 63);
             return (all & 1) != 0;
         };
-        return all_of(0) && all_of(4);  // of ids that are not there one in eighty gets to the second half
+        if (width < filter_line_words) return all_of(0, width);
+        return all_of(0, 4) && all_of(4, 8);  // of ids that are not there one in eighty gets to the second half
     }
 };
 
@@ -101,11 +106,12 @@ class Run {
     virtual bool is_damaged() const = 0;
     // Expires when nobody reads the file through this run any more: it must not be unlinked before.
     virtual std::weak_ptr<const void> use() const = 0;
-    virtual bool has_filter() const = 0;
+    virtual std::size_t filter_width() const = 0;  // as in FilterView; for any thread
+    bool has_filter() const { return filter_width() > 0; }
     virtual std::size_t memory_bytes() const = 0;  // fences and filter
     virtual FilterView filter() const = 0;
-    // Gives the filter's memory back. Only the thread that looks up may call it: it ends every FilterView.
-    virtual void drop_filter() const = 0;
+    // Keeps at most `width` words of each line. Only the thread that looks up may call it: it ends every FilterView.
+    virtual void narrow_filter(std::size_t width) const = 0;
     virtual void prefetch(const record::Fingerprint& id) const = 0;
     virtual bool may_hold(const record::Fingerprint& id) const = 0;  // filter only; true when it has none
     // One page read. Thread-safe. Errors: corrupt (file, page), io.
@@ -152,16 +158,17 @@ std::string run_name(std::uint64_t number);  // "run17.dd"
 std::string run_path(const std::string& dir, std::uint64_t number);
 // Memory of a run with `count` ids: fences, and the filter (with what its pages round up to).
 std::size_t fences_bytes(std::uint64_t count);
-std::size_t filter_bytes(std::uint64_t count);
-// Which of `runs` have their filters in `memory_bytes`: newest first, as far as it reaches after all fences.
-std::vector<bool> filters_within(const std::vector<RunState>& runs, std::size_t memory_bytes);
-// Opens anew, with its filter, each of `runs` that has none and belongs to those within `kept_bytes`, newest first, as
-// far as `held_bytes` (all that is in memory now, and grows by what is loaded) stays within `bytes_max`. One that turns
+std::size_t filter_bytes(std::uint64_t count, std::size_t width = filter_line_words);
+// The width of each run's filter in what the fences leave of `memory_bytes`: the largest of 8, 4, 2 and 1 that all can
+// have. Where not even 1 fits, the newest runs get that, and the others 0.
+std::vector<std::size_t> filters_within(const std::vector<RunState>& runs, std::size_t memory_bytes);
+// Opens anew each of `runs` whose filter is narrower than `kept_bytes` allow, newest first, as far as `held_bytes`
+// (all that is in memory now, and grows by what is loaded) stays within `bytes_max`. One that turns
 // out to be damaged becomes a lost_run(). Errors: io.
 Status load_filters(os::Disk& disk, std::vector<std::shared_ptr<const Run>>& runs, std::size_t kept_bytes,
                     std::size_t bytes_max, std::size_t& held_bytes);
-// Opens the runs that a checkpoint lists, in its order: fences of all of them, filters newest first as far as
-// `memory_bytes` reaches. Objects of `present` are taken over where they are as wanted. A file that is missing or
+// Opens the runs that a checkpoint lists, in its order: fences of all of them, filters as
+// `memory_bytes` allow. Objects of `present` are taken over where they are as wanted. A file that is missing or
 // damaged is a lost_run(). Errors: io.
 Result<std::vector<std::shared_ptr<const Run>>> open_runs(os::Disk& disk, const std::string& dir,
                                                           const std::vector<RunState>& states,

@@ -228,7 +228,7 @@ TEST_CASE("after a truncation no id expires before its bucket") {
     CHECK(look_up(index, 3).duplicate);
 }
 
-TEST_CASE("rule: time buckets of sorted runs: beyond the memory filters go, oldest first, and no answer changes",
+TEST_CASE("rule: time buckets of sorted runs: beyond the memory filters narrow, then go, and no answer changes",
           "[rule]") {
     Folder folder;
     Index index(window_ms);
@@ -239,7 +239,7 @@ TEST_CASE("rule: time buckets of sorted runs: beyond the memory filters go, olde
     }
     index.adopt(runs, LogIndex(1));
     const std::size_t tables = index.memory_bytes() - 8 * (fences_bytes(1000) + filter_bytes(1000));
-    for (std::size_t budget : {std::size_t{30'000}, std::size_t{10'000}, 8 * fences_bytes(1000), std::size_t{0}}) {
+    for (std::size_t budget : {std::size_t{30'000}, std::size_t{10'000}, std::size_t{2'000}, std::size_t{0}}) {
         index.set_memory_budget(budget);
         CHECK(index.memory_bytes() - tables <= std::max(budget, 8 * fences_bytes(1000)));
         std::vector<Fingerprint> ids;
@@ -251,8 +251,9 @@ TEST_CASE("rule: time buckets of sorted runs: beyond the memory filters go, olde
             REQUIRE(out[i].duplicate == (i * 3 < 8000));
             if (i * 3 < 8000) REQUIRE(out[i].place.offset() == static_cast<std::int64_t>(i * 3));
         }
-        if (budget == 10'000) {
-            CHECK(runs[7]->has_filter());
+        if (budget == 10'000) CHECK(std::ranges::all_of(runs, [](const auto& run) { return run->filter_width() == 2; }));
+        if (budget == 2'000) {
+            CHECK(runs[7]->filter_width() == 1);
             CHECK(!runs[0]->has_filter());
         }
     }
@@ -264,7 +265,7 @@ TEST_CASE("rule: time buckets of sorted runs: beyond the memory filters go, olde
     CHECK(look_up(index, 95'000).duplicate);
 }
 
-TEST_CASE("rule: time buckets of sorted runs: the newest runs' filters have the memory, also where they have none yet",
+TEST_CASE("rule: time buckets of sorted runs: filters make room for a run that has none yet",
           "[rule]") {
     Folder folder;
     Index index(window_ms);
@@ -279,18 +280,18 @@ TEST_CASE("rule: time buckets of sorted runs: the newest runs' filters have the 
     auto newest = folder.run(entries(0, 1000), 4, false);
     runs.push_back(newest);
     index.adopt(runs, LogIndex(2));
-    CHECK_FALSE(runs[0]->has_filter());
-    CHECK(runs[1]->has_filter());
+    CHECK(runs[0]->filter_width() == 4);
     // The next checkpoint finds the room, and what it loads stays.
-    std::size_t held = 5 * fences + 3 * filter;
+    const std::size_t half = filter_bytes(1000, 4);
+    std::size_t held = 5 * fences + 4 * half;
     ok(load_filters(folder.disk, runs, 5 * fences + 4 * filter, 6 * fences + 4 * filter, held));
-    CHECK(held == 6 * fences + 4 * filter);
+    CHECK(held == 6 * fences + 5 * half);
     CHECK(runs[4] != newest);
     index.adopt(runs, LogIndex(3));
     std::string has;
     for (const auto& run : runs)
-        has += run->has_filter() ? '1' : '0';
-    CHECK(has == "01111");
+        has += std::to_string(run->filter_width());
+    CHECK(has == "44444");
     newest.reset();
     CHECK(look_up(index, 5).duplicate);
 }

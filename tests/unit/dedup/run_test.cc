@@ -126,7 +126,7 @@ TEST_CASE(
     }
     CHECK(bytes.substr(bytes.size() - 128, 8) == "WEIRRUN1");
     CHECK(run->memory_bytes() == 3 * 8 + lines * 64);
-    run->drop_filter();
+    run->narrow_filter(0);
     CHECK(run->memory_bytes() == 3 * 8);
 }
 
@@ -153,7 +153,7 @@ TEST_CASE("the filter can be given back, and the run still answers") {
     CHECK(run->memory_bytes() == fences_bytes(1000) + filter_bytes(1000));
     CHECK(filter_bytes(1000) >= 2500);
     CHECK(filter_bytes(1000) < 2600);
-    run->drop_filter();
+    run->narrow_filter(0);
     CHECK(run->memory_bytes() == fences_bytes(1000));
     CHECK(!run->has_filter());
     CHECK(!run->filter());
@@ -362,30 +362,50 @@ TEST_CASE("tiers keep the number of times that an id is written low") {
     CHECK(written < added * 10);
 }
 
-TEST_CASE("open_runs loads filters newest first within the memory and keeps what is open") {
+TEST_CASE("open_runs loads the widest filters that fit, and keeps what is open") {
     Disk d;
     std::vector<RunState> states;
     for (std::int64_t bucket = 0; bucket < 4; bucket++)
         states.push_back(d.run(0, 1000, bucket)->state());
-    const std::size_t fences = 4 * fences_bytes(1000), one = filter_bytes(1000);
+    const std::size_t fences = 4 * fences_bytes(1000), one = filter_bytes(1000, 1);
     auto filters = [](const std::vector<std::shared_ptr<const Run>>& runs) {
         std::string out;
         for (const auto& run : runs)
-            out += run->has_filter() ? '1' : '0';
+            out += std::to_string(run->filter_width());
         return out;
     };
     CHECK(filters(ok(open_runs(d.disk, "/d", states, {}, 0))) == "0000");
     CHECK(filters(ok(open_runs(d.disk, "/d", states, {}, fences + one - 1))) == "0000");
     CHECK(filters(ok(open_runs(d.disk, "/d", states, {}, fences + one))) == "0001");
     CHECK(filters(ok(open_runs(d.disk, "/d", states, {}, fences + 3 * one))) == "0111");
+    CHECK(filters(ok(open_runs(d.disk, "/d", states, {}, fences + 4 * filter_bytes(1000) - 1))) == "4444");
     auto cold = ok(open_runs(d.disk, "/d", states, {}, 0));
     auto some = ok(open_runs(d.disk, "/d", states, cold, fences + 2 * one));
     CHECK(filters(some) == "0011");
     CHECK(some[0] == cold[0]);
     CHECK(some[3] != cold[3]);
     auto all = ok(open_runs(d.disk, "/d", states, some, SIZE_MAX));
-    CHECK(filters(all) == "1111");
-    CHECK(all[3] == some[3]);
+    CHECK(filters(all) == "8888");
+    CHECK(ok(open_runs(d.disk, "/d", states, all, SIZE_MAX)) == all);
+}
+
+TEST_CASE("a narrow filter holds every id of its run, and still turns away most others") {
+    Disk d;
+    const auto narrowed = d.run(0, 10'000);
+    for (const auto& [width, passing_max] : {std::pair<std::size_t, int>{4, 250}, {2, 1'400}, {1, 3'700}}) {
+        narrowed->narrow_filter(width);
+        const std::size_t memory = fences_bytes(10'000) + filter_bytes(10'000, width);
+        for (const auto& run : {narrowed, ok(open_runs(d.disk, "/d", {narrowed->state()}, {}, memory))[0]}) {
+            CHECK(run->memory_bytes() == memory);
+            int held = 0, passing = 0;
+            for (std::uint64_t n = 0; n < 10'000; n++) {
+                held += run->may_hold(id_of(n)) ? 1 : 0;
+                passing += run->may_hold(id_of(n + 10'000)) ? 1 : 0;
+            }
+            CHECK(held == 10'000);
+            CHECK(passing < passing_max);
+        }
+    }
 }
 
 TEST_CASE("a run whose file is missing or damaged stands among the others, and every look-up in it fails") {
