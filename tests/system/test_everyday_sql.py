@@ -207,6 +207,14 @@ def test_everyday_casts_keep_digits_and_doubtful_values_warn():
         answer = json.loads(server.sql_answer("SELECT '1,5'::real")[2])
         assert answer["rows"] == [[None]] and "'1,5'" in answer["warnings"][0], answer
         assert "milliseconds" in json.loads(server.sql_answer("SELECT now() - 1")[2])["warnings"][0]
+        for text, rows, warning in [
+            ("SELECT abs('ada'), abs('-2'), round(json('{\"x\":\"1,5\"}') ->> 'x')", [[None, 2, None]], "'ada'"),
+            ("SELECT rfc3339(1772698500)", [["1970-01-21T12:24:58.500Z"]], "CAST(x AS TIMESTAMP)"),
+            ("SELECT value AS v FROM json_each('[\"9\"]') UNION SELECT value FROM json_each('[\"10\"]') ORDER BY v",
+             [["10"], ["9"]], "CAST(x AS REAL)"),
+        ]:
+            answer = json.loads(server.sql_answer(text)[2])
+            assert answer["rows"] == rows and warning in " ".join(answer["warnings"]), answer
 
 
 def test_an_everyday_cast_with_colons_in_a_view_names_the_held_format():

@@ -83,6 +83,8 @@ def test_keys_a_sender_can_only_send():
         assert Client(server, "analyst").send("shop_orders")[0] == 403
         done = server.cli("produce", "shop_orders", "--api-key", "shop_till", input=b'{"id":"b"}\n')
         assert done.returncode == 0, done.stderr
+        done = server.cli("produce", "shop_orders", "--api-key", "shop_till", "--format", "csv", input=b"id,n\nc,1\n")
+        assert done.returncode == 0 and b"1 accepted" in done.stdout + done.stderr, done
         assert Client(server, "ops").sql("SELECT name FROM sys.streams WHERE name IN ('absent', 'shop_fresh')") == [
             ["shop_fresh"]]
 

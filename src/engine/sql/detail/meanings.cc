@@ -18,6 +18,8 @@ constexpr auto read_as_text = std::to_array<std::string_view>(
     {"json_object", "json_array", "json_group_array", "json_group_object", "json_quote", "json_set", "json_insert",
      "json_replace", "group_concat", "concat", "concat_ws", "weir_left", "weir_right", "split_part", "starts_with",
      "regexp_like", "regexp_extract", "regexp_replace"});
+constexpr auto read_as_numbers = std::to_array<std::string_view>(
+    {"abs", "round", "ceil", "ceiling", "floor", "trunc", "sign", "sqrt", "pow", "power", "exp", "ln", "log", "mod"});
 constexpr auto time_first =
     std::to_array<std::string_view>({"bucket", "weir_date", "weir_add_months", "weir_local", "weir_utc"});
 constexpr auto sqlite_dates =
@@ -118,12 +120,17 @@ class TypeConverter {
         if (is_word(name, time_first)) TRY(read_as_time(arguments[0]));
         if ((name.is_word("rfc3339") || name.is_word("epoch_ms")) && operands_.is_json(arguments[0]))
             TRY(read_as_time(arguments[0]));
+        if (name.is_word("rfc3339") && token(at + 2).kind == TokenKind::number && token(at + 2).text.size() == 10 &&
+            close == at + 3)
+            warn("rfc3339() takes milliseconds; for seconds write CAST(x AS TIMESTAMP)");
         if (is_word(name, sqlite_dates)) date_argument(name, arguments);
         if (name.is_word("date_part") && arguments.size() == 2 &&
             operands_.measure_of(arguments[1]) == Measure::duration)
             replace(at, "weir_duration_part");
         for (std::size_t i = 0; i < arguments.size(); ++i) {
             if (is_word(name, read_as_text)) show(arguments[i]);
+            if (is_word(name, read_as_numbers)) read_as_number(arguments[i]);
+            if (is_word(name, read_as_numbers) && is_string(arguments[i])) wrap(arguments[i], "weir_number(");
             if ((i > 0 && is_word(name, row_pickers)) || (i > 2 && name.is_word("weir_join")))
                 sort_by_number(arguments[i]);
             if (i > 0 && (name.is_word("date_part") || name.is_word("date_diff"))) TRY(read_as_time(arguments[i]));
@@ -254,8 +261,14 @@ class TypeConverter {
     }
 
     void sort_term(TokenSpan term) {
-        if (scopes_.is_in_compound(term.first)) return;  // its terms must be columns of the result
-        const TokenSpan item = term.last == term.first + 1 ? scopes_.item_named(term.first) : TokenSpan{};
+        TokenSpan item = term.last == term.first + 1 ? scopes_.item_named(term.first) : TokenSpan{};
+        if (scopes_.is_in_compound(term.first)) {  // its terms must be columns of the result
+            for (std::size_t i = 1; item.empty() && i < term.first; ++i)  // the first SELECT gives the names
+                if (token(i).is_name() && same_word(token(i).text, token(term.first).text)) item = scopes_.item_named(i);
+            if (!item.empty() && operands_.is_json(item))
+                warn("ORDER BY after UNION sorts text from JSON as text, so '10' is before '9'; write CAST(x AS REAL)");
+            return;
+        }
         if (item.empty()) return sort_by_number(term);
         for (std::size_t i = item.first; i < item.last; ++i)
             if (token(i).kind == TokenKind::parameter || is_word(token(i), row_pickers)) return;
