@@ -231,7 +231,7 @@ class RaftLoop {
         LogIndex first_entry;
         std::uint64_t again_ms = 0;  // not before
     };
-    std::map<consensus::NodeId, LargeSend> large_sends_;  // the last to each peer
+    std::map<consensus::NodeId, LargeSend> large_sends_;               // the last to each peer
     std::deque<std::pair<std::uint64_t, message::Confirm>> confirms_;  // by round
     std::uint64_t hard_states_begun_ = 0, hard_states_done_ = 0;
     using Memberships = std::vector<std::pair<LogIndex, consensus::Membership>>;  // committed, from each index on

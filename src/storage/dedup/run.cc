@@ -703,8 +703,9 @@ std::vector<std::size_t> filters_within(const std::vector<RunState>& runs, std::
     for (const RunState& run : runs)
         memory_bytes -= std::min(memory_bytes, fences_bytes(run.count));
     const auto all_bytes = [&runs](std::size_t width) {
-        return std::accumulate(runs.begin(), runs.end(), std::size_t{0},
-                               [width](std::size_t sum, const RunState& run) { return sum + filter_bytes(run.count, width); });
+        return std::accumulate(runs.begin(), runs.end(), std::size_t{0}, [width](std::size_t sum, const RunState& run) {
+            return sum + filter_bytes(run.count, width);
+        });
     };
     std::size_t width = filter_line_words;
     while (width > 1 && all_bytes(width) > memory_bytes)

@@ -251,7 +251,8 @@ TEST_CASE("rule: time buckets of sorted runs: beyond the memory filters narrow, 
             REQUIRE(out[i].duplicate == (i * 3 < 8000));
             if (i * 3 < 8000) REQUIRE(out[i].place.offset() == static_cast<std::int64_t>(i * 3));
         }
-        if (budget == 10'000) CHECK(std::ranges::all_of(runs, [](const auto& run) { return run->filter_width() == 2; }));
+        if (budget == 10'000)
+            CHECK(std::ranges::all_of(runs, [](const auto& run) { return run->filter_width() == 2; }));
         if (budget == 2'000) {
             CHECK(runs[7]->filter_width() == 1);
             CHECK(!runs[0]->has_filter());
@@ -265,8 +266,7 @@ TEST_CASE("rule: time buckets of sorted runs: beyond the memory filters narrow, 
     CHECK(look_up(index, 95'000).duplicate);
 }
 
-TEST_CASE("rule: time buckets of sorted runs: filters make room for a run that has none yet",
-          "[rule]") {
+TEST_CASE("rule: time buckets of sorted runs: filters make room for a run that has none yet", "[rule]") {
     Folder folder;
     Index index(window_ms);
     std::vector<std::shared_ptr<const Run>> runs;

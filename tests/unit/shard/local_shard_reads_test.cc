@@ -195,7 +195,7 @@ TEST_CASE("shard: SQLite's log, kept long by a reader, is copied only once the d
     life.disk.free_bytes_max = UINT64_MAX;
     life.disk.apply.open();
     REQUIRE(eventually([&] { return !life.shard->disk_full(); }));  // it is looked at now and then
-    send();  // the checkpoint that follows copies the log
+    send();                                                         // the checkpoint that follows copies the log
     CHECK(eventually([&] { return size("view.db") > copied; }));
     CHECK(node.answer("SELECT count(*) FROM v") == std::to_string(id));
 }

@@ -262,9 +262,10 @@ class TypeConverter {
 
     void sort_term(TokenSpan term) {
         TokenSpan item = term.last == term.first + 1 ? scopes_.item_named(term.first) : TokenSpan{};
-        if (scopes_.is_in_compound(term.first)) {  // its terms must be columns of the result
+        if (scopes_.is_in_compound(term.first)) {                         // its terms must be columns of the result
             for (std::size_t i = 1; item.empty() && i < term.first; ++i)  // the first SELECT gives the names
-                if (token(i).is_name() && same_word(token(i).text, token(term.first).text)) item = scopes_.item_named(i);
+                if (token(i).is_name() && same_word(token(i).text, token(term.first).text))
+                    item = scopes_.item_named(i);
             if (!item.empty() && operands_.is_json(item))
                 warn("ORDER BY after UNION sorts text from JSON as text, so '10' is before '9'; write CAST(x AS REAL)");
             return;
