@@ -171,6 +171,7 @@ apply::Applier::Outputs Node::applier_outputs() {
                 replica::message::Recovered m;
                 m.leadership_id = leadership_id;
                 m.last_append_ms = applier->last_append_ms();
+                m.producers = applier->producers().untracked();
                 for (auto& f : facts) {
                     if (world.off == Guard::ids_above_the_runs) f.recent.clear();
                     see_runs(f.runs);

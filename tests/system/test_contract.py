@@ -471,7 +471,7 @@ def test_contract_an_undeclared_stream_is_created_on_the_first_event_where_the_s
             assert server.post("u", more)[1]["accepted"] == 4
             windows()
         assert server.sql("SELECT count(*) FROM v")[0][0] >= 2
-        for name in ("1a", "x_late", "sys", "a%2Fb", "x" * 250):
+        for name in ("-a", "x_late", "sys", "a%2Fb", "x" * 250):
             assert server.post(name, "{}")[0] == 400, name
         for name in ("x" * 249, "a.b-c", "_"):
             assert server.post(name, "{}")[1].get("accepted") == 1 and server.sql(f'SELECT count(*) FROM "{name}"') == [[1]], name

@@ -250,10 +250,10 @@ Status decode_stored_batch(record::JsonDecoder& decoder, const record::Schema& s
     while (TRY(records.next(record))) {
         padded.assign(record.value);
         padded.append(record::JsonDecoder::padding_bytes, '\0');
-        decoder.decode_stored(
-            schema, {std::string_view(padded).substr(0, record.value.size()), record.timestamp_ms, record.reader},
-            columns);
-        part_bytes += padded.size();
+        record::StoredEvent event = record::stored_event(record);
+        event.bytes = std::string_view(padded).substr(0, record.value.size());
+        decoder.decode_stored(schema, event, columns);
+        part_bytes += padded.size() + record.key.size() + record.headers.size();
         if (part_bytes < part_bytes_max) continue;
         TRY(take(first));
         first += columns.rows;
@@ -864,6 +864,9 @@ Status Applier::begin_checkpoint() {
     }
     catalog_changed_.clear();
     TRY(objects_.collect(changes));
+    TRY(producers_.take_changes([&changes](std::string key, std::optional<std::string> value) {
+        return changes.add({std::move(key), std::move(value)});
+    }));
     for (auto& change : removed_)
         TRY(changes.add(std::move(change)));
     removed_.clear();

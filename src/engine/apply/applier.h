@@ -24,6 +24,7 @@
 #include "dedup/index.h"
 #include "log/committed.h"
 #include "log/entry.h"
+#include "log/producers.h"
 #include "os/disk.h"
 #include "os/free_memory.h"
 #include "record/stream.h"
@@ -183,6 +184,7 @@ class Applier {
     // Of the last entry that came limits::append_gap_ms after the one before it; INT64_MIN: there is none.
     std::int64_t after_gap_ms() const { return after_gap_ms_; }
     const std::vector<log::Leap>& leaps() const { return leaps_; }
+    const log::Producers& producers() const { return producers_; }
     // Rows were made that the next settle() or one after it writes: no reader sees anything new before.
     bool rows_wait() const { return recovered_ && unsettled_ && builds_ == 0; }
     bool recovered() const { return recovered_; }
@@ -225,6 +227,10 @@ class Applier {
     Status define_stream(const log::DefineStream& define, std::int64_t append_ms);
     Status alter_stream(Stream& stream, const log::DefineStream& define);
     void change_within(Stream& stream, std::int64_t from_ms, std::int64_t to_ms);
+    // topics.cc
+    Status recover_producers();
+    Status trim(const log::Trim& trim, std::int64_t append_ms);
+    Status add_partitions(Stream& stream, const record::Stream& next);
     // known_ids.cc
     void expire_ids(Stream& stream);
     void drop_past_runs(Stream& stream);
@@ -322,6 +328,7 @@ class Applier {
     std::set<ObjectId> loose_;                                      // of catalog_: those that have no definition
     Definitions present_;                                           // told as it is, except `index`, `loose`, `objects`
     ObjectStore objects_;
+    log::Producers producers_;
     std::vector<Stream*> touched_;              // since the last row commit
     std::vector<ObjectId> catalog_changed_;     // since the last checkpoint
     std::vector<stream::StateChange> removed_;  // keys to delete at the next checkpoint

@@ -4,7 +4,7 @@
 #include "base/check.h"
 #include "base/limits.h"
 #include "log/entry.h"
-#include "sql/statement.h"
+#include "sql/settle_stream.h"
 #include "store/database.h"
 
 #include <algorithm>
@@ -24,7 +24,7 @@ const CatalogKind* find_catalog_kind(std::string_view name) {
 
 Status check_object(const CatalogKind& kind, std::string_view name, const ObjectBody& body, Format in_force) {
     CHECK(body.size() == kind.members.size());
-    TRY(sql::check_name(name));
+    TRY(sql::check_new_name(name, in_force));
     for (std::size_t i = 0; i < body.size(); i++) {
         const CatalogKind::Member& member = kind.members[i];
         if (member.is_required && body[i].find_first_not_of(" \t\r\n") == std::string::npos)

@@ -8,6 +8,7 @@
 //   "v" id(8, big)     a view: definition, state (ViewRecord)
 //   "c" id(8, big)     a catalog entry (CatalogRecord)
 //   "k" ..., "q" ...   a catalog object (object_store.h)
+//   "p" ...            idempotent Kafka producers (log/producers.h)
 //   "o" id(8, big) ... a view's operator state (stream::Operator)
 #pragma once
 

@@ -187,6 +187,7 @@ Status Applier::alter_stream(Stream& stream, const log::DefineStream& define) {
     }
     TRY(check_definition_bytes(define.statement.size(), old.statement.size()));
     const auto def = stream_of(define, create, old.created_at_ms);
+    TRY(add_partitions(stream, *def));
     stream.past_max_future_ms = std::max(stream.past_max_future_ms, old.schema.max_future_ms);
     const std::int64_t old_within_ms = old.schema.dedup_within_ms;
     definition_bytes_ = definition_bytes_ - old.statement.size() + def->statement.size();
@@ -454,6 +455,7 @@ Status Applier::drop_stream(ObjectId id, bool with_views) {
         TRY(drop_view(stream.views.back()->id));
     TRY(flush_logs());
     removed_.push_back({object_key('s', id), std::nullopt});
+    producers_.forget(id);
     if (writes_rows()) {
         row_changes_.push_back([this, id]() -> Status {
             const auto text = std::to_string(id.packed());

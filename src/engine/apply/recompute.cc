@@ -336,7 +336,8 @@ Status Recompute::look_up_late(const std::vector<stream::LateRow>& late, std::st
             }
             ++late_found_;
             if (!same(find_late_->column(0), Value::of(row.event_time_ms)) ||
-                !same(find_late_->column(1), Value::of(record.value)))
+                !same(find_late_->column(1),
+                      record::is_utf8(record.value) ? Value::of(record.value) : Value::of_blob(record.value)))
                 late_rows_.note(where, "its time or its bytes differ from the event's");
             find_late_->reset();
         }

@@ -86,6 +86,7 @@ Status Applier::recover() {
     TRY(recover_streams());
     TRY(recover_views(engine));
     TRY(recover_catalog());
+    TRY(recover_producers());
     TRY(objects_.recover(state_, present_.format));
     TRY(open_database());
     // Before any file is removed: what looks unlisted may be listed in the part that is missing.

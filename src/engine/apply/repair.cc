@@ -123,13 +123,13 @@ Status read_ids(os::Disk& disk, const RepairJob& job, PartitionNo partition, con
         auto records = TRY(record::RecordIterator::open(batch, limits::batch_bytes_max));
         record::Record record;
         while (TRY(records.next(record))) {
-            if (record.offset < events.from || record.offset >= events.to || !record.has_value) continue;
+            if (record.offset < events.from || record.offset >= events.to) continue;
             record::Fingerprint id;
             if (job.stream->id.is_null()) {  // the answers to requests with a key, which is the record's
                 id = dedup::id_of_bytes(record.key);
             } else {
                 columns.reset(schema);
-                decoder.decode_wanted(schema, {record.value, record.timestamp_ms, record.reader}, wanted, columns);
+                decoder.decode_wanted(schema, record::stored_event(record, partition), wanted, columns);
                 if (record::typed_key(schema, columns, 0, typed))
                     id = record::event_fingerprint(job.fingerprint_key, schema, typed, record.value);
             }

@@ -108,7 +108,8 @@ Status Applier::spill_late() {
         view.put_late->bind(2, number(row.offset));
         view.put_late->bind(3, number(row.window_start_ms));
         view.put_late->bind(4, number(row.event_time_ms));
-        view.put_late->bind(5, Value::of(std::string_view(row.raw)));
+        view.put_late->bind(5,
+                            record::is_utf8(row.raw) ? Value::of(std::string_view(row.raw)) : Value::of_blob(row.raw));
         TRY(view.put_late->step());
     }
     late_.clear();

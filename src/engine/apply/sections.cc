@@ -116,6 +116,15 @@ class Applier::Sections {
         return answer({});
     }
 
+    Status operator()(const log::Produced& produced) {
+        if (find_stream(produced.stream) != nullptr) self_.producers_.note(produced, self_.applied_);
+        return {};
+    }
+
+    Status operator()(const log::NewProducer&) { return answer({}); }
+
+    Status operator()(const log::Trim& trim) { return answer(self_.trim(trim, append_ms_)); }
+
     Status operator()(const log::Tick& tick) {
         if (Stream* stream = find_stream(tick.stream)) {
             add_record(stream, log::JournalKind::tick);

@@ -248,7 +248,7 @@ Result<std::optional<CatalogReader::Table>> CatalogReader::look_up(std::string_v
         table.stream = TRY(stream_of(*object));
         table.shape.name = object->name + std::string(dead_letters_suffix);
         for (const store::SourceColumn& column : dead_letter_columns())
-            table.shape.columns.emplace_back(column.name, column.sql_type);
+            if (!column.hidden) table.shape.columns.emplace_back(column.name, column.sql_type);
         table.object = std::move(*object);
         return std::optional<Table>(std::move(table));
     }

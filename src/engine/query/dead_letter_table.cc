@@ -2,6 +2,7 @@
 
 #include "apply/tables.h"
 #include "base/limits.h"
+#include "query/record_values.h"
 #include "query/scan_range.h"
 #include "record/batch.h"
 #include "record/json.h"
@@ -28,7 +29,9 @@ enum Column : int {
     column_column_name,
     column_message,
     column_raw,
-    column_content_type
+    column_content_type,
+    column_key,
+    column_headers
 };
 
 class DeadLetterScan final : public store::Scan {
@@ -74,9 +77,14 @@ class DeadLetterScan final : public store::Scan {
                 return text(message_);
             case column_raw:
                 if (!record_.has_value || record_.value.size() > raw_bytes_max) return Value::null();
-                return is_text(record_.value) ? Value::of(record_.value) : Value::of_blob(record_.value);
+                return text_or_blob(record_.value);
             case column_content_type:
                 return text(content_type_);
+            case column_key:
+                return record_.has_key ? text_or_blob(record_.key) : Value::null();
+            case column_headers:
+                sent_headers_ = headers_json(record::find_header(record_.headers, "headers"));
+                return Value::of(std::string_view(sent_headers_));
         }
         return Value::null();
     }
@@ -106,6 +114,7 @@ class DeadLetterScan final : public store::Scan {
     std::optional<record::RecordIterator> iterator_;
     record::Record record_;
     std::vector<record::Header> headers_;
+    std::string sent_headers_;
     std::optional<std::string_view> reason_, column_name_, message_, content_type_;
 };
 
@@ -151,7 +160,8 @@ const std::vector<store::SourceColumn>& dead_letter_columns() {
         {"offset", "INTEGER", false},    {"received_at", "TIMESTAMP", false},
         {"reason", "TEXT", false},       {"column_name", "TEXT", false},
         {"message", "TEXT", false},      {"raw", "TEXT", false},
-        {"content_type", "TEXT", false},
+        {"content_type", "TEXT", false}, {"_key", "TEXT", true},
+        {"_headers", "JSON", true},
     };
     return columns;
 }

@@ -87,7 +87,8 @@ class PageReader {
                 bytes += value.size();
                 const Cursor cursor{page_.next.shard, batch.index, batch.ordinal + static_cast<std::uint32_t>(taken),
                                     page_.next.log};
-                page_.events.push_back({cursor, batch.partition, offset, batch.append_time_ms, std::string(value)});
+                page_.events.push_back({cursor, batch.partition, offset, batch.append_time_ms, std::string(value),
+                                        value.data() == nullptr});
             }
             return static_cast<std::uint64_t>(batch.to_offset - batch.from_offset);
         }));
@@ -138,7 +139,8 @@ class PageReader {
             }
             const std::string_view value = TRY(value_at(batch->partition, bound->second, offset));
             bytes += value.size();
-            page.events.push_back({cursor, batch->partition, offset, batch->append_time_ms, std::string(value)});
+            page.events.push_back(
+                {cursor, batch->partition, offset, batch->append_time_ms, std::string(value), value.data() == nullptr});
         }
         page.skipped.events += gone;
         return page;
@@ -186,7 +188,11 @@ class PageReader {
         TRY(walk({page.next.shard, page.events.front().cursor.index, 0},
                  [&](const PlannedBatch& batch) -> Result<std::uint64_t> {
                      if (entries.empty() || entries.back().front().index != batch.index) entries.emplace_back();
-                     entries.back().push_back(batch);
+                     std::vector<PlannedBatch>& entry = entries.back();
+                     if (!entry.empty() && entry.back().partition == batch.partition)
+                         entry.back().to_offset = batch.to_offset;  // a partition's batches are neighbours
+                     else
+                         entry.push_back(batch);
                      return static_cast<std::uint64_t>(batch.to_offset - batch.from_offset);
                  }));
         std::map<std::pair<PartitionNo, std::int64_t>, std::size_t> places;  // in the order in which the log is read
@@ -199,7 +205,9 @@ class PageReader {
         open_.clear();
         std::uint64_t bytes = 0;
         for (const auto& [place, i] : places) {
-            events[i].value = TRY(value_at(place.first, snapshot_.bounds.at(place.first), place.second));
+            const std::string_view value = TRY(value_at(place.first, snapshot_.bounds.at(place.first), place.second));
+            events[i].value = value;
+            events[i].is_null = value.data() == nullptr;
             bytes += events[i].value.size();
             if (bytes > query_.bytes_max) return {};
         }

@@ -189,9 +189,9 @@ Status IdLookUp::read_ids(const Piece& piece) {
         auto records = TRY(record::RecordIterator::open(batch, limits::batch_bytes_max));
         record::Record record;
         while (TRY(records.next(record))) {
-            if (record.offset < piece.from || record.offset >= piece.to || !record.has_value) continue;
+            if (record.offset < piece.from || record.offset >= piece.to) continue;
             columns.reset(schema);
-            decoder.decode_wanted(schema, {record.value, record.timestamp_ms, record.reader}, wanted, columns);
+            decoder.decode_wanted(schema, record::stored_event(record, partition), wanted, columns);
             if (!record::typed_key(schema, columns, 0, typed)) continue;
             unknown_.emplace_back(record::look_up_fingerprint(parts_.fingerprint_key, schema, typed),
                                   Place::of(partition, record.offset));

@@ -5,6 +5,7 @@
 #include "base/limits.h"
 #include "query/append_times.h"
 #include "query/id_look_up.h"
+#include "query/record_values.h"
 #include "query/scan_range.h"
 #include "record/batch.h"
 #include "record/json.h"
@@ -58,41 +59,6 @@ struct Uses {
     std::vector<bool> columns;  // of the schema
     bool records() const { return decode || key || headers || value; }
 };
-
-void append_json_text(std::string& out, std::string_view text) {
-    constexpr std::string_view hex = "0123456789abcdef";
-    out.push_back('"');
-    for (const char c : text) {
-        const auto byte = static_cast<unsigned char>(c);
-        if (c == '"' || c == '\\') {
-            out.push_back('\\');
-            out.push_back(c);
-        } else if (byte < 0x20) {
-            out += "\\u00";
-            out.push_back(hex[byte >> 4]);
-            out.push_back(hex[byte & 15]);
-        } else {
-            out.push_back(c);
-        }
-    }
-    out.push_back('"');
-}
-
-// [["name","value"],...]: a header's name may stand twice, so an object would lose some.
-std::string headers_json(std::string_view raw) {
-    const auto headers = record::read_headers(raw);
-    if (!headers) return "[]";
-    std::string out = "[";
-    for (const record::Header& header : headers.value()) {
-        if (out.size() > 1) out += ",";
-        out += "[";
-        append_json_text(out, header.key);
-        out += ",";
-        append_json_text(out, header.value);
-        out += "]";
-    }
-    return out + "]";
-}
 
 // One pass over the planned pieces. Rows come in blocks of one piece; all columns of a block are decoded at
 // once.
@@ -168,7 +134,7 @@ class StreamScan final : public store::Scan {
         bool null = true;
     };
     Value extra(Extra e) const {
-        return e.null ? Value::null() : Value::of(std::string_view(bytes_).substr(e.begin, e.size));
+        return e.null ? Value::null() : text_or_blob(std::string_view(bytes_).substr(e.begin, e.size));
     }
     Extra keep(std::string_view text) {
         const Extra e{bytes_.size(), text.size(), false};
@@ -267,12 +233,9 @@ class StreamScan final : public store::Scan {
     }
 
     void add(const record::Record& record) {
-        // What a tombstone (null value) decodes to: an event without members, with the padding that simdjson reads.
-        static constexpr std::array<char, 2 + record::JsonDecoder::padding_bytes> no_event = {'{', '}'};
         offsets_.push_back(record.offset);
         if (uses_.decode) {
-            const std::string_view event = record.has_value ? record.value : std::string_view(no_event.data(), 2);
-            decoder_->decode_wanted(parts_->stream->schema, {event, record.timestamp_ms, record.reader}, uses_.columns,
+            decoder_->decode_wanted(parts_->stream->schema, record::stored_event(record, partition_), uses_.columns,
                                     columns_);
             if (parts_->counters) ++parts_->counters->decoded;
         }

@@ -81,6 +81,16 @@ class AlterParser {
             if (alter_.retain_ms->value == 0) return at(*alter_.retain_ms, "RETAIN 0 would keep nothing");
             return cursor_.sees({"MAX"}) && !cursor_.sees({"MAX", "FUTURE"}) ? max_size() : Status{};
         }
+        if (where.is("(")) {
+            if (!alter_.configs.empty()) return cursor_.error(where, "put all topic configs into one SET (...)");
+            alter_.configs = TRY(parse_configs(cursor_));
+            return {};
+        }
+        if (cursor_.accept({"PARTITIONS"})) {
+            const auto position = static_cast<std::int64_t>(cursor_.peek().position);
+            const std::int64_t count = TRY(cursor_.integer("PARTITIONS", 1, limits::partitions_max));
+            return set(alter_.partitions, where, "PARTITIONS", count, position);
+        }
         if (cursor_.accept({"ZONE", "VERSION"})) {
             alter_.zone_table = record::TimeRule::newest_table();
             if (cursor_.accept({"LATEST"})) return {};
@@ -108,7 +118,7 @@ class AlterParser {
                 return at(*alter_.dedup_within_ms, "WITHIN 0 would remember nothing");
             return {};
         }
-        for (const std::string_view fixed : {"PARTITIONS", "EVENT", "ON", "KEY"}) {
+        for (const std::string_view fixed : {"EVENT", "ON", "KEY"}) {
             if (!where.is_word(fixed)) continue;
             return cursor_.unsupported(
                 where, std::string(fixed) +
@@ -182,9 +192,20 @@ std::string keys_of(const record::Schema& schema) {
     return names.empty() ? "none" : names;
 }
 
+// Why a stream cannot have this many partitions from now on; empty: it can.
+std::string partitions_fault(const record::Schema& schema, std::int32_t count) {
+    if (count == schema.partitions) return {};
+    const std::string now = "PARTITIONS " + std::to_string(schema.partitions);
+    if (schema.partition_by >= 0)
+        return now + " BY " + name_of(schema, schema.partition_by) +
+               " cannot be changed, because offsets and the order of events depend on it";
+    if (!schema.dedup_key.empty()) return now + " cannot be changed, because DEDUP KEY decides each event's partition";
+    return count < schema.partitions ? now + " cannot be reduced, because offsets depend on it" : "";
+}
+
 bool same_column(const record::Column& a, const record::Column& b) {
-    return a.name == b.name && a.type == b.type && a.path == b.path && a.not_null == b.not_null &&
-           a.check_sql == b.check_sql && a.default_sql == b.default_sql &&
+    return a.name == b.name && a.type == b.type && a.path == b.path && a.source == b.source && a.header == b.header &&
+           a.not_null == b.not_null && a.check_sql == b.check_sql && a.default_sql == b.default_sql &&
            (a.time_rule == b.time_rule || (a.time_rule && b.time_rule && b.time_rule->continues(*a.time_rule)));
 }
 
@@ -208,6 +229,11 @@ Status settle_time_rule(record::Column& column, const record::TimeRule* before, 
     return {};
 }
 
+Status check_source(const record::Column& column, Format in_force) {
+    if (column.source == record::ColumnSource::value) return {};
+    return require_format(in_force, Format::v3, "FROM " + column.path_text);
+}
+
 Status check_retain(std::int64_t retain_ms, Format in_force) {
     return retain_ms == record::retain_forever_ms ? require_format(in_force, Format::v3, "RETAIN FOREVER") : Status{};
 }
@@ -219,15 +245,30 @@ Status settle_stream(CreateStream& statement, const record::Schema* present, For
         const bool was_there = present != nullptr && c < present->columns.size();
         TRY(settle_time_rule(statement.schema.columns[c], was_there ? present->columns[c].time_rule.get() : nullptr,
                              in_force));
+        TRY(check_source(statement.schema.columns[c], in_force));
     }
+    if (statement.schema.keeps_all()) TRY(require_format(in_force, Format::v3, "ON ERROR KEEP"));
+    if (!statement.schema.topic_configs.empty()) TRY(require_format(in_force, Format::v3, "WITH (...)"));
+    if (statement.or_replace && present != nullptr && statement.schema.partitions > present->partitions)
+        TRY(require_format(in_force, Format::v3, "adding partitions"));
     return check_retain(statement.retain_ms, in_force);
 }
 
 Status settle_stream(AlterStream& statement, Format in_force) {
-    for (AlterStream::NewColumn& added : statement.columns)
+    for (AlterStream::NewColumn& added : statement.columns) {
         TRY(settle_time_rule(added.column, nullptr, in_force));
+        TRY(check_source(added.column, in_force));
+    }
+    if (statement.partitions) TRY(require_format(in_force, Format::v3, "SET PARTITIONS"));
+    if (!statement.configs.empty()) TRY(require_format(in_force, Format::v3, "setting a topic config"));
     if (!statement.zone_table.empty()) TRY(require_format(in_force, Format::v3, "SET ZONE VERSION"));
     return statement.retain_ms ? check_retain(statement.retain_ms->value, in_force) : Status{};
+}
+
+Status check_new_name(std::string_view name, Format in_force) {
+    TRY(check_name(name));
+    if (name[0] < '0' || name[0] > '9') return {};
+    return require_format(in_force, Format::v3, "a name that begins with a digit");
 }
 
 Result<AlterStream> parse_alter_stream(Cursor& cursor) {
@@ -251,8 +292,16 @@ Result<CreateStream> altered(CreateStream stream, const AlterStream& statement) 
         column.time_rule =
             TRY(record::TimeRule::make(rule->format(), rule->zone(), statement.zone_table, rule->first_table()));
     }
+    if (statement.partitions) {
+        const auto count = static_cast<std::int32_t>(statement.partitions->value);
+        if (const std::string why = partitions_fault(schema, count); !why.empty())
+            return at(statement.partitions->position, why + "; create another stream");
+        schema.partitions = count;
+    }
+    configure(stream, statement.configs);
     if (statement.retain_ms) stream.retain_ms = statement.retain_ms->value;
     if (statement.retain_bytes) stream.retain_bytes = statement.retain_bytes->value;
+    TRY(check_topic_clauses(stream));
     for (const auto* of_time : {&statement.delay_ms, &statement.max_future_ms, &statement.idle_after_ms}) {
         if (*of_time && schema.event_time < 0)
             return at((*of_time)->position, "DELAY, MAX FUTURE and IDLE AFTER belong to EVENT TIME, which " +
@@ -311,7 +360,8 @@ Status check_change(const CreateStream& from, const CreateStream& to) {
     if (!old.dedup_key.empty() && now.dedup_within_ms < old.dedup_within_ms)
         return refuse("DEDUP WITHIN must be at least " + record::format_duration(old.dedup_within_ms) +
                       ", because clients that resend events rely on it");
-    if (old.partitions != now.partitions || old.partition_by != now.partition_by)
+    if (const std::string why = partitions_fault(old, now.partitions); !why.empty()) return refuse(why);
+    if (old.partition_by != now.partition_by)
         return refuse("PARTITIONS " + std::to_string(old.partitions) +
                       (old.partition_by < 0 ? "" : " BY " + name_of(old, old.partition_by)) +
                       " cannot be changed, because offsets and the order of events depend on it");

@@ -5,6 +5,7 @@
 #include "sql/tokens.h"
 
 #include <algorithm>
+#include <utility>
 
 namespace weir::sql {
 namespace {
@@ -20,6 +21,7 @@ std::string column_text(const record::Column& column) {
     if (column.not_null) out += " NOT NULL";
     if (!column.check_sql.empty()) out += " CHECK (" + column.check_sql + ")";
     if (!column.default_sql.empty()) out += " DEFAULT (" + column.default_sql + ")";
+    if (column.source != record::ColumnSource::value) return out + " FROM " + column.path_text;
     if (column.path != std::vector<record::PathStep>{default_path_step(column.name)})
         out += " FROM " + quote_string(column.path_text);
     return out;
@@ -101,7 +103,11 @@ std::string canonical(const CreateStream& statement) {
     if (schema.partition_by >= 0) out += " BY " + quoted_if_needed(column_name(schema, schema.partition_by));
     out += " RETAIN " + record::format_duration(statement.retain_ms);
     if (statement.retain_bytes >= 0) out += " MAX " + format_size(statement.retain_bytes);
-    out += schema.on_error == record::OnError::dead_letter ? " ON ERROR DEAD LETTER" : " ON ERROR REJECT";
+    out += " ON ERROR " + std::string(record::on_error_name(schema.on_error));
+    const char* before = " WITH (";
+    for (const auto& [name, value] : schema.topic_configs)
+        out += std::exchange(before, ", ") + quote_string(name) + " = " + quote_string(value);
+    if (!schema.topic_configs.empty()) out += ")";
     if (schema.lenient) out += " LENIENT";
     return out;
 }

@@ -281,7 +281,7 @@ Status check_name(std::string_view name) {
     if (name.size() > limits::name_bytes_max)
         return refuse("it has more than " + std::to_string(limits::name_bytes_max) + " bytes");
     const auto is_letter = [](char c) { return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || c == '_'; };
-    if (!is_letter(name[0])) return refuse("it must begin with a letter or _");
+    if (name[0] == '.' || name[0] == '-') return refuse("it must begin with a letter, a digit or _");
     for (const char c : name) {
         if (!is_letter(c) && !(c >= '0' && c <= '9') && c != '.' && c != '-') {
             return refuse("it can only contain letters, digits, '_', '.' and '-'");
@@ -322,6 +322,8 @@ Status parse_new_name(Cursor& cursor, std::string_view what, std::string& name, 
     if_not_exists = cursor.accept({"IF", "NOT", "EXISTS"});
     if (!if_not_exists && cursor.accept({"IF"})) return cursor.unexpected({"NOT EXISTS"});
     const Token& where = cursor.peek();
+    if (!where.text.empty() && where.text[0] >= '0' && where.text[0] <= '9')
+        return cursor.error(where, place_of(where) + ": a name that begins with a digit needs double quotes");
     name = TRY(cursor.name("a name after " + std::string(what)));
     auto checked = check_name(name);
     if (!checked) {

@@ -6,11 +6,15 @@
 #include "record/schema.h"
 #include "sql/statement.h"
 
+#include <string_view>
+
 namespace weir::sql {
 
 // For statements as they were sent, not for stored ones. `present`: of the stream that has this name, or null.
 // Errors: invalid_argument (a FORMAT that is a mistake), recovering (it needs format 3).
 Status settle_stream(CreateStream& statement, const record::Schema* present, Format in_force);
 Status settle_stream(AlterStream& statement, Format in_force);
+// check_name() for something that is created now. Errors: also recovering.
+Status check_new_name(std::string_view name, Format in_force);
 
 }  // namespace weir::sql

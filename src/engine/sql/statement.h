@@ -145,6 +145,12 @@ struct DropObject {
     Sent sent = {};
 };
 
+// One of Kafka's topic configs (topic.h).
+struct ConfigChange {
+    std::string name;
+    std::optional<std::string> value;  // nullopt: back to the default
+};
+
 // What changes of a stream; the rest stays. Positions are bytes of the statement.
 struct AlterStream {
     struct NewColumn {
@@ -168,6 +174,9 @@ struct AlterStream {
     std::optional<Setting> dedup_within_ms;
     std::string zone_table = {};  // of time zones, for new events; empty: it stays
     Sent sent = {};
+    std::optional<Setting> partitions = std::nullopt;
+    std::vector<ConfigChange> configs = {};
+    std::optional<std::string> subject = {};  // of SET SCHEMA; "": NONE
 };
 
 struct FlushView {
@@ -226,7 +235,7 @@ Result<CreateView> stored_view(std::string_view text);
 Result<CreateStream> altered(CreateStream present, const AlterStream& statement);
 
 // Whether a stream of the one definition may have the other from an entry on: its events are read through both alike,
-// its identity (partitions, keys, event time) stays. Errors: conflict, says which part may not change and why.
+// its identity (keys, event time) stays. Errors: conflict, says which part may not change and why.
 Status check_change(const CreateStream& from, const CreateStream& to);
 // Why the other definition would lose events that the one keeps (a shorter RETAIN, a lower MAX); empty: it does not.
 std::string loss_text(const CreateStream& from, const CreateStream& to);
@@ -237,7 +246,7 @@ std::string show_sql(const Show& statement);
 // Why DROP STREAM does nothing while these views read the stream, and what to do. `views` not empty.
 std::string depends_text(const std::string& stream, std::vector<std::string> views);
 
-// A stream name, view name: [A-Za-z_][A-Za-z0-9_.-]{0,248}. Names of tables that come by themselves (sys, sys.*,
+// A stream name, view name: [A-Za-z0-9_][A-Za-z0-9_.-]{0,248}. Names of tables that come by themselves (sys, sys.*,
 // sqlite_*, *_dead_letters, *_late) are refused too. Errors: invalid_argument, says what is wrong.
 Status check_name(std::string_view name);
 

@@ -212,6 +212,13 @@ std::function<void(replica::IngestOutcome&&)> Relaying::answer_or_retry(const Op
 
 // The leader encodes its own requests as well: admission takes their bytes apart, and the entry may yet be lost.
 bool Relaying::take(replica::IngestRequest&& request) {
+    if (request.batch) {  // a Kafka client finds the leader, and retries, by itself
+        if (shard_->raft().leads() && controller_.write_health()->may_write) return shard_->take(std::move(request));
+        replica::IngestOutcome refused;
+        refused.status = Error{Errc::not_leader, "this node is not the leader; nothing was stored"};
+        request.done(std::move(refused));
+        return true;
+    }
     OpenPtr open = make_open(replica::encode_request(request));
     open->answered = request.done;
     if (!shard_->raft().leads() || !controller_.write_health()->may_write) {

@@ -8,7 +8,10 @@
 #include "replica/request_wire.h"
 
 #include <algorithm>
+#include <array>
+#include <iterator>
 #include <numeric>
+#include <span>
 #include <utility>
 
 namespace weir::replica {
@@ -56,6 +59,10 @@ std::size_t dead_letter_bytes_of(const record::Schema& schema, const record::Dec
 std::size_t entry_bytes_of(const IngestRequest& request) {
     if (request.events == nullptr) return 0;
     const auto& events = *request.events;
+    if (request.batch) {
+        return request.body.size() + request.batch->reader.bytes().size() + events.raw.size() * record_bytes_beside +
+               2 * batch_bytes_beside + dead_letter_bytes_of(request.stream->schema, events, request.content_type);
+    }
     const auto partitions = static_cast<std::size_t>(request.stream->schema.partitions) + 1;
     std::size_t bytes = events.raw.size() * record_bytes_beside +
                         std::min(partitions, events.raw.size() + 1) * batch_bytes_beside +
@@ -93,13 +100,56 @@ StreamAdmission no_answers(ShardId shard) {
     return admission;
 }
 
+// A batch that takes no more records.
+struct ClosedBatch {
+    std::string bytes;
+    std::int64_t base_offset = 0;
+    std::uint32_t count = 0;
+    std::int64_t min_time_ms = 0, max_time_ms = 0;
+};
+
+// Moves the next `count` rows out of `carried`, beginning with its element `at`.
+std::vector<log::CarriedRows> take_rows(std::vector<log::CarriedRows>& carried, std::size_t& at, std::size_t count) {
+    std::vector<log::CarriedRows> taken;
+    for (; count > 0 && carried[at].rows.size() <= count; at++) {
+        count -= carried[at].rows.size();
+        taken.push_back(std::move(carried[at]));
+    }
+    if (count == 0) return taken;
+    std::vector<std::uint32_t>& rows = carried[at].rows;
+    const auto end = rows.begin() + static_cast<std::ptrdiff_t>(count);
+    taken.push_back({carried[at].events, {rows.begin(), end}});
+    rows.erase(rows.begin(), end);
+    return taken;
+}
+
+void note_duplicate(const dedup::Index::Found& first, std::uint32_t index, IngestOutcome& outcome, LogIndex& wait_on) {
+    outcome.duplicates++;
+    wait_on = std::max(wait_on, first.in_flight);
+    if (outcome.duplicate_of.size() < limits::answer_list_max) {
+        outcome.duplicate_of.push_back({index, first.place.partition(), first.place.offset()});
+    } else {
+        outcome.duplicate_of_truncated = true;
+    }
+}
+
+// Format 2 has one batch for each partition of an entry, and it has only the first two readers.
+bool closes_batches(record::ReaderVersion reader) {
+    return reader > record::ReaderVersion::second;
+}
+
+std::int32_t epoch_of(Term term) {
+    return static_cast<std::int32_t>(term.value & 0x7fffffff);
+}
+
 }  // namespace
 
 // A partition's records in the pending entry.
 struct Admission::PartitionTail {
     std::int64_t next_offset = 0;  // of the next record, what is in flight counted
-    record::BatchBuilder builder;
-    std::vector<record::Fingerprint> fingerprints;
+    std::vector<ClosedBatch> closed;
+    record::BatchBuilder builder;                   // the records after those
+    std::vector<record::Fingerprint> fingerprints;  // of both, and so is `carried`
     std::vector<log::CarriedRows> carried;
     bool is_read_again = false;  // by apply: columns of some of it are not carried
 };
@@ -133,6 +183,7 @@ struct Admission::Pending {
     std::vector<Waiter> waiters;
     std::vector<std::string> control_sections;
     std::vector<log::ControlDone> controls;
+    std::vector<log::Produced> produced;
     std::size_t bytes = 0;      // estimate
     std::size_t bytes_max = 0;  // of the entry, at most
     std::size_t carried_bytes = 0;
@@ -212,6 +263,7 @@ void Admission::alter(StreamState& state, StreamAdmission&& altered) {
     const std::int64_t to_ms = altered.stream->schema.dedup_within_ms;
     if (state.index && from_ms != to_ms) state.index->change_within(from_ms, to_ms);
     state.stream = std::move(altered.stream);
+    state.partitions.resize(static_cast<std::size_t>(state.stream->schema.partitions));
     state.bucket_begun = LogIndex(0);
     state.oldest_append_ms = altered.oldest_append_ms;
     state.oldest_bucket = altered.oldest_bucket;
@@ -240,6 +292,7 @@ void Admission::on_message(AdmissionMessage&& any) {
             for (auto& stream : m.streams)
                 self.define(std::move(stream));
             self.clock_.begin(m.last_append_ms, m.after_gap_ms, std::move(m.leaps));
+            self.producers_ = std::move(m.producers);
             self.recovered_ = true;
             // Apply may tell this before the raft loop tells of the commit. Its ids would look as if in flight.
             if (self.leading_) self.committed_ = std::max(self.committed_, LogIndex(self.next_index_.value - 1));
@@ -253,6 +306,7 @@ void Admission::on_message(AdmissionMessage&& any) {
             if (it == self.streams_.end()) return;
             std::erase(self.touched_, it->second.get());
             self.streams_.erase(it);
+            self.producers_.forget(m.id);
         }
         void operator()(message::CommittedUpTo&& m) const { self.committed_ = std::max(self.committed_, m.index); }
         void operator()(message::AppliedUpTo&& m) const { self.unapplied_.reach(m.index); }
@@ -483,13 +537,19 @@ void Admission::admit(IngestRequest&& request) {
                    std::to_string(limits::request_entry_bytes_max) + "; nothing was stored: split the request");
         return;
     }
+    if (request.batch && static_cast<std::size_t>(request.batch->partition) >= state->partitions.size())
+        return refuse(std::move(request), Errc::recovering, "the partition is still being created; nothing was stored");
     if (request.dry_run) return try_out(*state, std::move(request));
     if (request.key && was_answered(request)) return;
     Waiter waiter;
     waiter.leadership_id = leadership_id_;
     waiter.outcome.shard = options_.shard;
     LogIndex wait_on;  // 0: nothing to wait for
-    admit_events(*state, request, waiter.outcome, wait_on);
+    if (request.batch) {
+        admit_batch(*state, request, waiter.outcome, wait_on);
+    } else {
+        admit_events(*state, request, waiter.outcome, wait_on);
+    }
     waiter.done = std::move(request.done);
     if (request.key && waiter.outcome.status) {
         // Its own record makes the entry that it waits for, whatever became of its events.
@@ -501,7 +561,7 @@ void Admission::admit(IngestRequest&& request) {
 
     if (pending_) pending_->bytes_max += entry_bytes;
     const bool stored = waiter.outcome.accepted > 0 ||
-                        (waiter.outcome.rejected > 0 && state->stream->schema.on_error == record::OnError::dead_letter);
+                        (waiter.outcome.rejected > 0 && state->stream->schema.on_error != record::OnError::reject);
     if ((state->duplicate > 0 || state->refused > 0 || state->bad_times > 0) && counts_since_us_ < 0)
         counts_since_us_ = raw_clock_.monotonic_us();
     if (stored || (pending_ && wait_on == next_index_)) {
@@ -580,8 +640,7 @@ void Admission::admit_events(StreamState& state, IngestRequest& request, IngestO
     const std::size_t rows = events->raw.size();
     const std::string_view body = request.body;
     // As validated: by the definition of now or, where an ALTER came meanwhile, by the one before. Both know the
-    // stream's keys and partitions alike, and the sender has not been told of the later one.
-    const auto& schema = request.stream->schema;
+    // stream's keys alike, and the sender has not been told of the later one.
     state.version = std::min(state.version, request.stream->version);
     state.reader = events->reader;
 
@@ -612,40 +671,30 @@ void Admission::admit_events(StreamState& state, IngestRequest& request, IngestO
             CHECK(static_cast<std::size_t>(partition) < state.partitions.size());
             auto& tail = state.partitions[static_cast<std::size_t>(partition)];
             const auto& id = events->fingerprint[row];
-            if (state.index && id.has_key()) {
-                dedup::Index::Found hit = found[row - begin];
-                bool duplicate = hit.duplicate;
-                if (!duplicate) {
-                    // Where it is one after all, the first of it came in this block: the entry is open already.
-                    open_pending();
-                    begin_bucket(state);
-                    duplicate = !state.index->insert_if_new(id, dedup::Place::of(partition, tail.next_offset),
-                                                            next_index_, hit);
-                }
-                if (duplicate) {
-                    outcome.duplicates++;
-                    wait_on = std::max(wait_on, hit.in_flight);
-                    if (outcome.duplicate_of.size() < limits::answer_list_max) {
-                        outcome.duplicate_of.push_back({events->index[row], hit.place.partition(), hit.place.offset()});
-                    } else {
-                        outcome.duplicate_of_truncated = true;
-                    }
-                    continue;
-                }
+            if (state.index &&
+                is_duplicate(state, id, dedup::Place::of(partition, tail.next_offset), found[row - begin])) {
+                note_duplicate(found[row - begin], events->index[row], outcome, wait_on);
+                continue;
             }
             open_pending();
-            std::int64_t time_ms = events->columns.event_time_ms[row];
-            outcome.unreadable_times += time_ms == record::event_time_unreadable ? 1 : 0;
-            outcome.future_times += time_ms == record::event_time_ahead ? 1 : 0;
-            if (record::is_stamped(time_ms)) time_ms = pending_->append_ms;
+            const std::int64_t time_ms = time_of(events->columns.event_time_ms[row], outcome);
             const auto raw = events->raw[row];
             const auto key = events->key[row];
             std::optional<std::string_view> key_text;
             if (key.size > 0) key_text = std::string_view(events->columns.bytes).substr(key.offset, key.size);
             auto& rows_chosen = chosen[static_cast<std::size_t>(partition)];
-            if (rows_chosen.empty() && !rooms.empty()) {
-                const Room& room = rooms[static_cast<std::size_t>(partition)];
-                tail.builder.reserve(room.records, room.bytes);
+            const std::size_t bytes = std::size_t{raw.size} + key.size;
+            close_if_full(state, tail, bytes);
+            if (!rooms.empty()) {
+                Room& room = rooms[static_cast<std::size_t>(partition)];
+                if (rows_chosen.empty() || tail.builder.empty()) {
+                    const std::size_t batch_bytes =
+                        closes_batches(state.reader) ? std::min(room.bytes, record::batch_bytes_target) : room.bytes;
+                    tail.builder.reserve(room.records * batch_bytes / std::max<std::size_t>(room.bytes, 1),
+                                         batch_bytes);
+                }
+                room.records--;
+                room.bytes -= bytes;
             }
             tail.builder.add(time_ms, key_text, body.substr(raw.offset, raw.size), {}, state.follows);
             if (state.partitions.size() > 1) state.follows = static_cast<std::uint8_t>(partition + 1);
@@ -670,55 +719,223 @@ void Admission::admit_events(StreamState& state, IngestRequest& request, IngestO
         state.partitions[p].is_read_again |= !is_carried;
     }
     if (outcome.accepted > 0) {
-        if (!state.touched) {
-            state.touched = true;
-            touched_.push_back(&state);
-        }
         if (is_carried) pending_->carried_bytes += carried_bytes;
         pending_->bytes += body.size() + std::size_t{outcome.accepted} * 40;
     }
+    count_events(state, outcome);
+    if (!looked) {
+        outcome.status = without_ids(state, looked.error(), outcome.accepted > 0);
+        return;
+    }
+    keep_rejected(state, request, *events, outcome);
+}
+
+// `hit` comes from look_up(). An id that is new is taken, at `place`.
+bool Admission::is_duplicate(StreamState& state, const record::Fingerprint& id, dedup::Place place,
+                             dedup::Index::Found& hit) {
+    if (!id.has_key()) return false;
+    if (hit.duplicate) return true;
+    // If it is one after all, the first of it came after the look-up: the entry is open already.
+    open_pending();
+    begin_bucket(state);
+    return !state.index->insert_if_new(id, place, next_index_, hit);
+}
+
+// The timestamp of an event's record.
+std::int64_t Admission::time_of(std::int64_t event_time_ms, IngestOutcome& outcome) const {
+    outcome.unreadable_times += event_time_ms == record::event_time_unreadable ? 1 : 0;
+    outcome.future_times += event_time_ms == record::event_time_ahead ? 1 : 0;
+    return record::is_stamped(event_time_ms) ? pending_->append_ms : event_time_ms;
+}
+
+void Admission::close_batch(const StreamState& state, PartitionTail& tail) const {
+    record::BatchBuilder& builder = tail.builder;
+    if (builder.empty()) return;
+    ClosedBatch& batch = tail.closed.emplace_back();
+    batch.count = static_cast<std::uint32_t>(builder.count());
+    batch.base_offset = tail.next_offset - builder.count();
+    batch.min_time_ms = builder.min_timestamp_ms();
+    batch.max_time_ms = builder.max_timestamp_ms();
+    builder.finish(batch.base_offset, epoch_of(term_), record::Codec::none, state.reader);
+    batch.bytes = builder.take();
+}
+
+void Admission::close_if_full(const StreamState& state, PartitionTail& tail, std::size_t record_bytes) const {
+    const bool is_full = tail.builder.bytes() + record_bytes + record_bytes_beside > record::batch_bytes_target;
+    if (is_full && closes_batches(state.reader)) close_batch(state, tail);
+}
+
+void Admission::touch(StreamState& state) {
+    if (!std::exchange(state.touched, true)) touched_.push_back(&state);
+}
+
+void Admission::count_events(StreamState& state, const IngestOutcome& outcome) {
+    if (outcome.accepted > 0) touch(state);
     counters_.accepted.fetch_add(outcome.accepted, std::memory_order_relaxed);
     counters_.duplicates.fetch_add(outcome.duplicates, std::memory_order_relaxed);
     state.duplicate += outcome.duplicates;
     const std::uint64_t bad_times = std::uint64_t{outcome.unreadable_times} + outcome.future_times;
     counters_.bad_times.fetch_add(bad_times, std::memory_order_relaxed);
     state.bad_times += bad_times;
-    if (!looked) {
-        outcome.status = without_ids(state, looked.error(), outcome.accepted > 0);
-        return;
-    }
+}
 
-    // The rejected of the request are read after this: hand them back.
-    list_rejected(*events, outcome);
+// Lists the rejected events in the outcome, and makes them dead letters if the stream has those.
+void Admission::keep_rejected(StreamState& state, const IngestRequest& request, const record::DecodedEvents& events,
+                              IngestOutcome& outcome) {
+    const record::Schema& schema = request.stream->schema;
+    list_rejected(events, outcome);
     if (outcome.rejected == 0) return;
     if (schema.on_error == record::OnError::reject) {
+        if (request.batch) outcome.rejected = static_cast<std::uint32_t>(request.batch->count);  // all or nothing
         state.refused += outcome.rejected;
         counters_.refused.fetch_add(outcome.rejected, std::memory_order_relaxed);
         return;
     }
     open_pending();
-    const std::size_t dead_bytes = dead_letter_bytes_of(schema, *events, request.content_type);
-    if (dead_bytes >= reserve_bytes_min) state.dead.builder.reserve(events->rejected.size(), dead_bytes);
-    for (const auto& rejection : events->rejected) {
+    const std::size_t dead_bytes = dead_letter_bytes_of(schema, events, request.content_type);
+    if (dead_bytes >= reserve_bytes_min) state.dead.builder.reserve(events.rejected.size(), dead_bytes);
+    for (const auto& rejection : events.rejected) {
         const std::string_view column =
             rejection.column >= 0 ? std::string_view(schema.columns[static_cast<std::size_t>(rejection.column)].name)
                                   : std::string_view();
-        const record::Header headers[] = {
+        record::Record sent;
+        if (request.batch) {
+            sent = request.batch->records[rejection.index];
+        } else {
+            sent.value = std::string_view(request.body).substr(rejection.raw.offset, rejection.raw.size);
+        }
+        const std::array<record::Header, 5> headers = {{
             {"reason", record::reject_name(rejection.reason)},
             {"column", column},
             {"message", rejection.message},
             {"content_type", request.content_type},
-        };
-        state.dead.builder.add(pending_->append_ms, std::nullopt, body.substr(rejection.raw.offset, rejection.raw.size),
-                               headers);
+            {"headers", sent.headers},  // a Kafka record's own, as it has them
+        }};
+        state.dead.builder.add(pending_->append_ms, sent.has_key ? std::optional(sent.key) : std::nullopt, sent.value,
+                               std::span(headers).first(request.batch ? 5 : 4));
         state.dead.next_offset++;
-        pending_->bytes += rejection.raw.size + rejection.message.size() + 128;
+        pending_->bytes += sent.key.size() + sent.value.size() + sent.headers.size() + rejection.message.size() + 128;
     }
     counters_.dead_lettered.fetch_add(outcome.rejected, std::memory_order_relaxed);
-    if (!state.touched) {
-        state.touched = true;
-        touched_.push_back(&state);
+    touch(state);
+}
+
+void Admission::admit_batch(StreamState& state, IngestRequest& request, IngestOutcome& outcome, LogIndex& wait_on) {
+    const ClientBatch& batch = *request.batch;
+    const bool is_idempotent = batch.producer >= 0;
+    log::Produced produced{state.stream->id,     batch.partition,
+                           batch.producer,       batch.epoch,
+                           batch.first_sequence, log::sequence_after(batch.first_sequence, batch.count - 1)};
+    // Before dedup: a retry would consist of duplicates, and must get the first answer.
+    if (is_idempotent && !is_in_sequence(produced, outcome, wait_on)) return;
+    if (request.stream->schema.on_error == record::OnError::reject && !request.events->rejected.empty()) {
+        keep_rejected(state, request, *request.events, outcome);
+        outcome.fault = BatchFault::invalid_record;
+        outcome.status = Error{Errc::invalid_argument, "record " + std::to_string(outcome.errors[0].index) + ": " +
+                                                           outcome.errors[0].message + "; the batch was not stored"};
+        return;
     }
+    outcome.status = store_batch(state, request, outcome, wait_on);
+    if (!is_idempotent || !outcome.status) return;
+    open_pending();
+    produced.base_offset = outcome.base_offset;
+    producers_.note(produced, next_index_);
+    pending_->produced.push_back(produced);
+    pending_->bytes += batch_bytes_beside;
+    wait_on = next_index_;
+}
+
+// False: the batch is answered without being stored.
+bool Admission::is_in_sequence(const log::Produced& produced, IngestOutcome& outcome, LogIndex& wait_on) {
+    using Kind = log::Producers::Verdict::Kind;
+    const log::Producers::Verdict verdict = producers_.check(produced);
+    switch (verdict.kind) {
+        case Kind::next:
+            return true;
+        case Kind::repeated:
+            outcome.base_offset = verdict.first.base_offset;
+            wait_on = verdict.first.index;
+            counters_.answered_again.fetch_add(1, std::memory_order_relaxed);
+            break;
+        case Kind::out_of_order:
+            outcome.fault = BatchFault::out_of_order;
+            outcome.status = Error{Errc::conflict, "expected sequence " + std::to_string(verdict.expected) + ", got " +
+                                                       std::to_string(produced.first_sequence)};
+            break;
+        case Kind::old_epoch:
+            outcome.fault = BatchFault::old_epoch;
+            outcome.status = Error{Errc::conflict, "this producer has already used a newer epoch"};
+            break;
+    }
+    return false;
+}
+
+// All or nothing, so that a retry can take the same sequence numbers.
+Status Admission::store_batch(StreamState& state, IngestRequest& request, IngestOutcome& outcome, LogIndex& wait_on) {
+    const ClientBatch& batch = *request.batch;
+    const std::shared_ptr<const record::DecodedEvents> events = std::move(request.events);
+    const std::size_t rows = events->raw.size();
+    std::vector<dedup::Index::Found> found, block;
+    for (std::size_t begin = 0; state.index && begin < rows; begin += look_up_block) {
+        if (begin > 0) os::let_others_run();
+        const Status looked = look_up(state, *events, begin, std::min(rows - begin, look_up_block), block);
+        if (!looked) return without_ids(state, looked.error(), false);
+        found.insert(found.end(), block.begin(), block.end());
+    }
+    state.version = std::min(state.version, request.stream->version);
+    state.reader = events->reader;
+    PartitionTail& tail = state.partitions[static_cast<std::size_t>(batch.partition)];
+    const std::int64_t base_offset = tail.next_offset;
+    std::vector<std::uint32_t> chosen;
+    bool keeps_times = true, is_stamped = rows > 0;
+    for (std::uint32_t row = 0; row < rows; row++) {
+        const record::Fingerprint& id = events->fingerprint[row];
+        if (state.index) {
+            const auto place = dedup::Place::of(batch.partition, base_offset + std::ssize(chosen));
+            if (is_duplicate(state, id, place, found[row])) {
+                note_duplicate(found[row], events->index[row], outcome, wait_on);
+                continue;
+            }
+            tail.fingerprints.push_back(id);
+            pending_ids_ += id.has_key() ? 1 : 0;
+        }
+        const std::int64_t time_ms = events->columns.event_time_ms[row];
+        keeps_times &= !record::is_stamped(time_ms) && time_ms == batch.records[events->index[row]].timestamp_ms;
+        is_stamped &= record::is_stamped(time_ms);
+        chosen.push_back(row);
+    }
+    const auto count = static_cast<std::uint32_t>(batch.count);
+    outcome.accepted = batch.records.empty() ? count : static_cast<std::uint32_t>(chosen.size());
+    keep_rejected(state, request, *events, outcome);
+    if (outcome.accepted > 0) open_pending();
+    if (outcome.accepted == count && keeps_times) {
+        close_batch(state, tail);
+        record::place_batch(request.body, base_offset, epoch_of(term_));
+        pending_->bytes += request.body.size() + batch_bytes_beside;
+        tail.closed.push_back({std::move(request.body), base_offset, count, batch.min_time_ms, batch.max_time_ms});
+        tail.next_offset += count;
+    } else {
+        for (const std::uint32_t row : chosen) {
+            const record::Record& sent = batch.records[events->index[row]];
+            const std::size_t bytes = sent.key.size() + sent.value.size() + sent.headers.size();
+            close_if_full(state, tail, bytes);
+            tail.builder.add_record(sent, time_of(events->columns.event_time_ms[row], outcome));
+            tail.next_offset++;
+            pending_->bytes += bytes + record_bytes_beside;
+        }
+    }
+    count_events(state, outcome);
+    if (outcome.accepted == 0) return {};
+    if (outcome.accepted == count) outcome.base_offset = base_offset;
+    if (is_stamped) outcome.append_time_ms = pending_->append_ms;
+    outcome.partitions.push_back({batch.partition, base_offset, outcome.accepted});
+    if (rows > 0 && events->has_columns()) {
+        pending_->carried_bytes += events->memory_bytes();
+        tail.carried.push_back({events, std::move(chosen)});
+    } else {
+        tail.is_read_again = true;
+    }
+    return {};
 }
 
 // A request with a key is answered once. True: this one has been told where the answer of the first one is, or that
@@ -759,10 +976,7 @@ void Admission::keep_answer(const RequestKey& key, const IngestOutcome& outcome)
     pending_ids_++;
     pending_->bytes += answer.size() + 64;
     pending_->bytes_max += answer.size() + record_bytes_beside + batch_bytes_beside;
-    if (!answers.touched) {
-        answers.touched = true;
-        touched_.push_back(&answers);
-    }
+    touch(answers);
 }
 
 void Admission::seal_and_propose() {
@@ -778,40 +992,48 @@ void Admission::seal_and_propose() {
         buffer->owned.push_back(std::move(bytes));
         buffer->parts.push_back(std::move(part));
     };
-    auto add_batch = [&](StreamState& state, PartitionNo partition, PartitionTail& tail) {
-        if (tail.builder.empty()) return;
+    auto add_batches = [&](StreamState& state, PartitionNo partition, PartitionTail& tail) {
+        close_batch(state, tail);
         log::BatchSection section;
         section.stream = state.stream->id;
         section.version = std::min(state.version, state.stream->version);
         section.partition = partition;
-        section.count = static_cast<std::uint32_t>(tail.builder.count());
-        section.base_offset = tail.next_offset - tail.builder.count();
-        section.min_time_ms = tail.builder.min_timestamp_ms();
-        section.max_time_ms = tail.builder.max_timestamp_ms();
-        section.fingerprints = std::move(tail.fingerprints);
-        section.batch = tail.builder.finish(section.base_offset, static_cast<std::int32_t>(term_.value & 0x7fffffff),
-                                            record::Codec::none, state.reader);
-        log::EntryBuffer::Part part;
-        part.is_batch = true;
-        part.head = static_cast<std::uint32_t>(buffer->owned.size());
-        buffer->owned.push_back(log::encode_batch_head(section));
-        part.batch = static_cast<std::uint32_t>(buffer->owned.size());
-        buffer->owned.push_back(tail.builder.take());
-        if (!tail.is_read_again) part.carried = std::move(tail.carried);
+        std::size_t next_carried = 0;
+        for (ClosedBatch& batch : tail.closed) {
+            section.count = batch.count;
+            section.base_offset = batch.base_offset;
+            section.min_time_ms = batch.min_time_ms;
+            section.max_time_ms = batch.max_time_ms;
+            if (tail.closed.size() == 1) {
+                section.fingerprints = std::move(tail.fingerprints);
+            } else if (!tail.fingerprints.empty()) {
+                const auto first = tail.fingerprints.begin() + (batch.base_offset - tail.closed[0].base_offset);
+                section.fingerprints.assign(first, first + batch.count);
+            }
+            section.batch = batch.bytes;
+            log::EntryBuffer::Part part;
+            part.is_batch = true;
+            part.head = static_cast<std::uint32_t>(buffer->owned.size());
+            buffer->owned.push_back(log::encode_batch_head(section));
+            part.batch = static_cast<std::uint32_t>(buffer->owned.size());
+            buffer->owned.push_back(std::move(batch.bytes));
+            if (!tail.is_read_again && !tail.carried.empty())
+                part.carried = take_rows(tail.carried, next_carried, batch.count);
+            buffer->parts.push_back(std::move(part));
+        }
         tail.is_read_again = false;
-        buffer->parts.push_back(std::move(part));
-        tail.fingerprints.clear();
+        tail.closed.clear();
+        tail.fingerprints = {};
         tail.carried.clear();
-        tail.builder.reset();
     };
 
     for (auto& section : pending_->control_sections)
         add_section(std::move(section));
     for (auto* state : touched_) {
         for (std::size_t p = 0; p < state->partitions.size(); p++) {
-            add_batch(*state, static_cast<PartitionNo>(p), state->partitions[p]);
+            add_batches(*state, static_cast<PartitionNo>(p), state->partitions[p]);
         }
-        add_batch(*state, dead_letter_partition, state->dead);
+        add_batches(*state, dead_letter_partition, state->dead);
         state->touched = false;
         state->follows = 0;
         state->version = UINT32_MAX;
@@ -821,6 +1043,8 @@ void Admission::seal_and_propose() {
         }
     }
     touched_.clear();
+    for (const log::Produced& produced : pending_->produced)
+        add_section(log::encode_section(produced));
     if (counts_since_us_ >= 0) {
         for (auto& [id, state] : streams_) {
             if (state->duplicate == 0 && state->refused == 0 && state->bad_times == 0) continue;

@@ -16,6 +16,7 @@
 #include "dedup/index.h"
 #include "log/committed.h"
 #include "log/entry.h"
+#include "log/producers.h"
 #include "record/batch.h"
 #include "replica/append_clock.h"
 #include "replica/former_ids.h"
@@ -88,6 +89,7 @@ struct Recovered {   // apply: everything before this leadership is applied
     std::int64_t last_append_ms = INT64_MIN;
     std::int64_t after_gap_ms = INT64_MIN;  // the last append that came 30 days after the one before
     std::vector<log::Leap> leaps;           // of append time, oldest first
+    log::Producers producers = log::Producers();
 };
 struct StreamDefined {
     StreamAdmission stream;
@@ -210,6 +212,17 @@ class Admission {
     Status look_up(StreamState& state, const record::DecodedEvents& events, std::size_t begin, std::size_t count,
                    std::vector<dedup::Index::Found>& found);
     void admit_events(StreamState& state, IngestRequest& request, IngestOutcome& outcome, LogIndex& wait_on);
+    void admit_batch(StreamState& state, IngestRequest& request, IngestOutcome& outcome, LogIndex& wait_on);
+    bool is_in_sequence(const log::Produced& produced, IngestOutcome& outcome, LogIndex& wait_on);
+    Status store_batch(StreamState& state, IngestRequest& request, IngestOutcome& outcome, LogIndex& wait_on);
+    bool is_duplicate(StreamState& state, const record::Fingerprint& id, dedup::Place place, dedup::Index::Found& hit);
+    std::int64_t time_of(std::int64_t event_time_ms, IngestOutcome& outcome) const;
+    void close_batch(const StreamState& state, PartitionTail& tail) const;
+    void close_if_full(const StreamState& state, PartitionTail& tail, std::size_t record_bytes) const;
+    void count_events(StreamState& state, const IngestOutcome& outcome);
+    void keep_rejected(StreamState& state, const IngestRequest& request, const record::DecodedEvents& events,
+                       IngestOutcome& outcome);
+    void touch(StreamState& state);
     bool was_answered(IngestRequest& request);
     void keep_answer(const RequestKey& key, const IngestOutcome& outcome);
     void add_control(message::Control&& control);
@@ -243,6 +256,7 @@ class Admission {
     std::unordered_map<ObjectId, std::unique_ptr<StreamState>> streams_;
     std::unique_ptr<Pending> pending_;
     std::vector<StreamState*> touched_;  // have records in the pending entry
+    log::Producers producers_;           // what is pending and in flight counted
 
     bool leading_ = false, recovered_ = false, stopping_ = false;
     std::atomic<bool>&ready_, &idle_, &disk_full_;  // the board's

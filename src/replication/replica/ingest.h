@@ -4,6 +4,7 @@
 #include "base/ids.h"
 #include "base/limits.h"
 #include "base/result.h"
+#include "record/batch.h"
 #include "record/events_pool.h"
 #include "record/stream.h"
 
@@ -67,6 +68,13 @@ struct RequestKey {
 // What events are told while the disk is full.
 inline constexpr const char* disk_full_detail = "the disk is full; nothing was stored: free space, then send again";
 
+// Why a Kafka client's batch was refused, where the status does not say enough.
+enum class BatchFault : std::uint8_t { none, bad_crc, invalid_record, invalid_timestamp, out_of_order, old_epoch };
+
+// The base offset of a batch that lost records. Clients add each record's position to it, and the sum must not look
+// like an offset.
+constexpr std::int64_t no_base_offset = INT32_MIN;
+
 // How a request ended. `status` in error: nothing was stored (overloaded, disk_full, not_found, recovering,
 // shutting_down) or the fate is unknown (timed_out).
 struct IngestOutcome {
@@ -90,6 +98,28 @@ struct IngestOutcome {
     // events. Nothing is in `partitions`.
     bool dry_run = false;
     std::vector<Verdict> verdicts;
+    // Of a ClientBatch.
+    BatchFault fault = BatchFault::none;
+    std::int64_t base_offset = no_base_offset;
+    std::int64_t append_time_ms = -1;  // if its records have that instead of their own time
+};
+
+// A record batch from a Kafka client. Only the leader takes it, and it is stored as it came unless records are removed
+// or get another time. The request's body is the batch, after record::adopt_batch().
+struct ClientBatch {
+    PartitionNo partition = 0;
+    std::int32_t count = 0;
+    std::int64_t min_time_ms = INT64_MAX, max_time_ms = INT64_MIN;
+    std::int64_t producer = -1;  // -1: it is not idempotent
+    std::int16_t epoch = 0;
+    std::int32_t first_sequence = 0;
+    // By DecodedEvents::index. Empty: the stream takes any record as it is, and the request has no events.
+    std::vector<record::Record> records;
+    record::RecordIterator reader;  // has the bytes that they point into, if the body is compressed
+
+    std::size_t memory_bytes() const {
+        return records.capacity() * sizeof(record::Record) + (reader.inflated() ? reader.bytes().size() : 0);
+    }
 };
 
 // A request that is only tried out: nothing of it is stored or counted.
@@ -112,6 +142,7 @@ struct IngestRequest {
     std::unique_ptr<DryRun> dry_run;            // null: it is meant
     std::optional<Relay> relay = std::nullopt;  // of another node
     std::function<void(IngestOutcome&&)> done;  // exactly once, on a thread of the shard: must only hand over
+    std::unique_ptr<ClientBatch> batch = nullptr;
 };
 
 }  // namespace weir::replica

@@ -134,7 +134,7 @@ Result<IngestRequest> decode_request(std::string_view bytes, const StreamNamed& 
         rejection.message = in.bytes();
         rejection.raw = read_slice(in, body.size(), is_sound);
         is_sound =
-            is_sound && rejection.reason > record::Reject::none && rejection.reason <= record::Reject::check_failed;
+            is_sound && rejection.reason > record::Reject::none && rejection.reason <= record::Reject::schema_violation;
         events->rejected.push_back(std::move(rejection));
     }
     if (in.u8() != 0) request.dry_run = std::make_unique<DryRun>();

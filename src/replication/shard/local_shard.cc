@@ -101,7 +101,8 @@ class Shard final : public LocalShard {
 
     ShardId id() const override { return options_.shard; }
     bool take(replica::IngestRequest&& request) override {
-        const std::size_t bytes = request.body.capacity() + request.events->memory_bytes() + 1;
+        const std::size_t bytes = request.body.capacity() + request.events->memory_bytes() +
+                                  (request.batch ? request.batch->memory_bytes() : 0) + 1;
         if (request_inbox_.post(std::move(request), bytes)) return true;
         turned_away_.fetch_add(1, std::memory_order_relaxed);
         return false;
@@ -387,6 +388,7 @@ apply::Applier::Outputs Shard::applier_outputs(
         recovered.last_append_ms = applier_->last_append_ms();
         recovered.after_gap_ms = applier_->after_gap_ms();
         recovered.leaps = applier_->leaps();
+        recovered.producers = applier_->producers().untracked();
         for (auto& stream : facts)
             recovered.streams.push_back(admission_of(std::move(stream)));
         is_raising_format_ = options_.raises_format && applier_->format() < format_newest;

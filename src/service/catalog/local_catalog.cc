@@ -9,6 +9,7 @@
 #include "os/progress.h"
 #include "os/snapshot.h"
 #include "record/json.h"
+#include "sql/settle_stream.h"
 #include "sql/tokens.h"
 #include "store/expression.h"
 
@@ -49,6 +50,7 @@ Status check_default(const sql::CreateStream& statement, std::size_t c) {
     record::Column& column = alone.columns[0];
     if (column.default_sql.empty()) return {};
     column.path = {record::PathStep{"absent", -1}};  // FROM '$' is in every event
+    column.source = record::ColumnSource::value;
     const auto check = store::compile_checks(alone);
     if (!check || check.value() == nullptr) return {};
     std::string event = "{}";
@@ -415,7 +417,7 @@ Status Local::wait_settled(std::string_view name) const {
 
 Result<Changed> Local::create(const sql::CreateStream& as_written) {
     TRY(may_change());
-    TRY(sql::check_name(as_written.name));
+    TRY(sql::check_new_name(as_written.name, snapshot()->format));
     sql::CreateStream statement = as_written;
     TRY(settle_defaults(statement));
     // Again where another made or dropped it in the same moment: IF NOT EXISTS is about what is there in the end.
@@ -489,7 +491,7 @@ Result<Changed> Local::alter(const sql::AlterStream& as_written) {
 
 Result<Changed> Local::create(const sql::CreateView& as_written) {
     TRY(may_change());
-    TRY(sql::check_name(as_written.name));
+    TRY(sql::check_new_name(as_written.name, snapshot()->format));
     sql::CreateView statement = as_written;
     const Format format = snapshot()->format;
     sql::settle(statement, format >= Format::v3 ? sql::view_semantics : 2);

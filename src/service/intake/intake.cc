@@ -12,6 +12,7 @@
 #include <deque>
 #include <iterator>
 #include <unordered_map>
+#include <unordered_set>
 #include <utility>
 #include <variant>
 
@@ -25,10 +26,12 @@ constexpr std::size_t asleep_bytes_max = 16 * limits::kib;       // enough work 
 constexpr std::int64_t return_every_us = 2'000'000;
 constexpr std::size_t stream_threads = 4;  // creations that can share one disk sync
 constexpr std::size_t streams_waiting_max = 256;
+constexpr std::size_t decoding_batches_max = 4;  // each may grow to 16 MiB before the loop counts it
 
 struct Decoded {
     Step step = Step::ended;
     bool was_large = false;
+    bool was_batch = false;
 };
 struct Report {
     Ticket ticket;
@@ -94,6 +97,9 @@ class Intake::State {
     void decode_on(TaskThread& thread, Decoder& decoder, Ticket ticket, Job& job);
     void make_stream(Ticket ticket, Job& job);
     void hand_over(Ticket ticket, Job& job);
+    bool offer(Ticket ticket, Job& job);
+    void advance_batches();
+    void warn_of_topic(Work& work);
     void start_large();
     Turn begin_large(Ticket ticket, Job& job);
     void wake_shard();
@@ -112,6 +118,11 @@ class Intake::State {
     bool is_collecting_ = false;
     std::deque<Ticket> line_;         // large bodies; also some that have ended
     bool is_decoding_large_ = false;  // how much memory that takes is known only afterwards
+    // Kafka's batches, in order: those that the shard had no room for, those on their thread, those not begun.
+    std::deque<Ticket> decoded_batches_;
+    std::size_t decoding_batches_ = 0;
+    std::deque<Ticket> waiting_batches_;
+    std::unordered_set<ObjectId> warned_topics_;
     std::int64_t next_return_us_ = 0;
     shard::Handle* asleep_ = nullptr;  // has requests that it was not woken for
     std::size_t asleep_bytes_ = 0;
@@ -133,8 +144,34 @@ Ticket Intake::State::submit(std::uint64_t owner, Plan plan, std::string body, L
     job.body = std::move(memory);
     job.large = budget_.lease(Account::large);
     job.since_us = parts_.clock.monotonic_us();
-    follow(ticket, job, loop_decoder_.advance(*job.work));
+    if (job.work->plan.partition) {
+        waiting_batches_.push_back(ticket);
+        advance_batches();
+    } else {
+        follow(ticket, job, loop_decoder_.advance(*job.work));
+    }
     return ticket;
+}
+
+void Intake::State::advance_batches() {
+    for (; !decoded_batches_.empty(); decoded_batches_.pop_front()) {
+        Job* job = find(decoded_batches_.front());
+        if (job != nullptr && !offer(decoded_batches_.front(), *job)) return;
+    }
+    while (!waiting_batches_.empty() && decoded_batches_.empty() && decoding_batches_ < decoding_batches_max) {
+        const Ticket ticket = waiting_batches_.front();
+        waiting_batches_.pop_front();
+        Job* job = find(ticket);
+        if (job == nullptr) continue;
+        // On the loop it would overtake those that the thread has.
+        const Step step = decoding_batches_ > 0 ? Step::wants_thread : loop_decoder_.advance(*job->work);
+        if (step != Step::wants_thread) {
+            follow(ticket, *job, step);
+            continue;
+        }
+        ++decoding_batches_;
+        decode_on(large_thread_, large_decoder_, ticket, *job);
+    }
 }
 
 void Intake::State::follow(Ticket ticket, Job& job, Step step) {
@@ -162,7 +199,8 @@ void Intake::State::follow(Ticket ticket, Job& job, Step step) {
 
 void Intake::State::decode_on(TaskThread& thread, Decoder& decoder, Ticket ticket, Job& job) {
     job.place = Place::thread;
-    thread.post([this, &decoder, ticket, weak = std::weak_ptr(job.work), is_large = job.work->is_large] {
+    const bool is_batch = job.work->plan.partition.has_value();
+    thread.post([this, &decoder, ticket, weak = std::weak_ptr(job.work), is_large = job.work->is_large, is_batch] {
         Step step = Step::ended;
         if (const std::shared_ptr<Work> work = weak.lock()) {
             const bool had_slow_checks = std::exchange(work->has_slow_checks, false);
@@ -171,7 +209,7 @@ void Intake::State::decode_on(TaskThread& thread, Decoder& decoder, Ticket ticke
             if (is_large && !had_slow_checks) os::return_freed_memory();
             if (step == Step::wants_thread) work->is_large = true;
         }
-        reports_->inbox.post({ticket, Decoded{step, is_large}});
+        reports_->inbox.post({ticket, Decoded{step, is_large, is_batch}});
     });
 }
 
@@ -191,6 +229,28 @@ void Intake::State::make_stream(Ticket ticket, Job& job) {
 }
 
 void Intake::State::hand_over(Ticket ticket, Job& job) {
+    if (job.work->plan.partition) {
+        if (!decoded_batches_.empty() || !offer(ticket, job)) decoded_batches_.push_back(ticket);
+        return;
+    }
+    warn_of_topic(*job.work);
+    if (!offer(ticket, job))
+        fail(ticket, job, {Errc::overloaded, "the ingest queue is full; nothing was stored, send it again later"});
+}
+
+// A Kafka consumer may have created the stream that the sender expects to be an undeclared one, with dedup.
+void Intake::State::warn_of_topic(Work& work) {
+    const record::Stream& stream = *work.stream;
+    if (!stream.schema.keeps_all() || !stream.schema.dedup_key.empty()) return;
+    if (warned_topics_.size() >= limits::streams_max) warned_topics_.clear();
+    if (!work.plan.dry_run && !warned_topics_.insert(stream.id).second) return;
+    work.warnings.push_back({"no_dedup", "stream " + stream.name +
+                                             " is a Kafka topic that keeps every record, so an event that is sent "
+                                             "twice is stored twice; to deduplicate, create a stream with DEDUP KEY"});
+}
+
+// False: the shard is full.
+bool Intake::State::offer(Ticket ticket, Job& job) {
     std::optional<replica::IngestRequest>& request = job.work->request;
     CHECK(request.has_value());
     shard::Handle& shard = parts_.catalog.shard_of(*request->stream);
@@ -199,14 +259,13 @@ void Intake::State::hand_over(Ticket ticket, Job& job) {
     };
     const std::size_t bytes = request->body.size();
     if (asleep_ != &shard) wake_shard();
-    if (!shard.take(std::move(*request)))
-        return fail(ticket, job,
-                    {Errc::overloaded, "the ingest queue is full; nothing was stored, send it again later"});
+    if (!shard.take(std::move(*request))) return false;
     job.place = Place::shard;
     job.since_us = parts_.clock.monotonic_us();
     asleep_ = &shard;
     asleep_bytes_ += bytes;
     if (asleep_bytes_ >= asleep_bytes_max) wake_shard();
+    return true;
 }
 
 void Intake::State::wake_shard() {
@@ -216,9 +275,10 @@ void Intake::State::wake_shard() {
 }
 
 bool Intake::State::before_sleep() {
+    advance_batches();
     wake_shard();
     start_large();
-    return !line_.empty() && !is_decoding_large_;
+    return (!line_.empty() && !is_decoding_large_) || !decoded_batches_.empty();
 }
 
 void Intake::State::start_large() {
@@ -276,6 +336,7 @@ void Intake::State::collect(std::vector<Receipt>& out) {
 void Intake::State::take(Report&& report) {
     const Decoded* decoded = std::get_if<Decoded>(&report.what);
     if (decoded != nullptr && decoded->was_large) is_decoding_large_ = false;
+    if (decoded != nullptr && decoded->was_batch) --decoding_batches_;
     Job* job = find(report.ticket);
     if (job == nullptr) return;
     if (decoded != nullptr) return follow(report.ticket, *job, decoded->step);

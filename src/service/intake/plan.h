@@ -38,11 +38,13 @@ struct Plan {
     bool dry_run = false;   // only report what would become of the events
     // Set if the body is only part of one event. Gets the decompressed body, on any thread.
     std::function<MadeEvent(std::string_view body)> make_event;
+    // Set if the body is a Kafka record batch for this partition. Only `stream` counts beside it.
+    std::optional<std::int32_t> partition = std::nullopt;
 };
 
 // Something that the sender should know although the events were stored.
 struct Warning {
-    std::string_view code;  // no_event_id, no_event_time, table, and those of record::CsvCount
+    std::string_view code;  // no_event_id, no_event_time, no_dedup, table, and those of record::CsvCount
     std::string message;
     std::int64_t count = 0;  // of rows; 0: it is about the stream or the table
 };

@@ -35,6 +35,9 @@ enum class SectionType : std::uint8_t {
     raise_format = 17,
     object_put = 18,
     object_drop = 19,
+    produced = 60,
+    new_producer = 61,
+    trim = 62,
 };
 
 // Whether format 2 can say it. Those sections are used whenever they can, so the encoder need not know the format.
@@ -67,6 +70,9 @@ SectionType type_of(const Section& section) {
         SectionType operator()(const ObjectDrop& s) const {
             return fits_format2(s) ? SectionType::drop_query : SectionType::object_drop;
         }
+        SectionType operator()(const Produced&) const { return SectionType::produced; }
+        SectionType operator()(const NewProducer&) const { return SectionType::new_producer; }
+        SectionType operator()(const Trim&) const { return SectionType::trim; }
         SectionType operator()(const Leap&) const { return SectionType::leap; }
         SectionType operator()(const Relayed&) const { return SectionType::relayed; }
         SectionType operator()(const RaiseFormat&) const { return SectionType::raise_format; }
@@ -156,6 +162,21 @@ void write_body(WireWriter& out, const Section& section) {
         void operator()(const ObjectDrop& s) const {
             if (!fits_format2(s)) out.bytes(s.kind);
             out.bytes(s.name);
+        }
+        void operator()(const Produced& s) const {
+            out.u64(s.stream.packed());
+            out.i32(s.partition);
+            out.i64(s.producer);
+            out.u16(static_cast<std::uint16_t>(s.epoch));
+            out.i32(s.first_sequence);
+            out.i32(s.last_sequence);
+            out.i64(s.base_offset);
+        }
+        void operator()(const NewProducer&) const {}
+        void operator()(const Trim& s) const {
+            out.u64(s.stream.packed());
+            out.i32(s.partition);
+            out.i64(s.offset);
         }
         void operator()(const Leap& s) const {
             out.i64(s.to_ms);
@@ -287,6 +308,13 @@ Result<Section> read_body(SectionType type, std::string_view body) {
         }
         case SectionType::object_drop:
             return whole(ObjectDrop{std::string(in.bytes()), std::string(in.bytes())});
+        case SectionType::produced:
+            return whole(Produced{ObjectId::from_packed(in.u64()), in.i32(), in.i64(),
+                                  static_cast<std::int16_t>(in.u16()), in.i32(), in.i32(), in.i64()});
+        case SectionType::new_producer:
+            return whole(NewProducer{});
+        case SectionType::trim:
+            return whole(Trim{ObjectId::from_packed(in.u64()), in.i32(), in.i64()});
         case SectionType::leap: {
             Leap s;
             s.to_ms = in.i64();

@@ -25,6 +25,9 @@
 //   leap:          to i64 | by i64     append time went on there, that much further than time had passed
 //   relayed:       start u64 | number u64 | outcome     a request that another node took is in this entry; without an
 //                  outcome it is the section before this one
+//   produced:      stream u64 | partition i32 | producer i64 | epoch u16 | first, last sequence i32 | base offset i64
+//   new producer:  nothing; the entry's index becomes its id (log/producers.h)
+//   trim:          stream u64 | partition i32 | offset i64     the partition begins there from now on
 //   raise format:  format u32     the entries after this one may use it (base/format.h)
 //
 // All little-endian. A section of an unknown type makes the entry unreadable: replicas must not guess.
@@ -161,6 +164,23 @@ struct Relayed {
     std::string outcome;       // replica's encoding, opaque here
 };
 
+// A batch of an idempotent Kafka producer, also one of which no record was stored. As a batch, it gets no answer.
+struct Produced {
+    ObjectId stream;
+    PartitionNo partition = 0;
+    std::int64_t producer = 0;
+    std::int16_t epoch = 0;
+    std::int32_t first_sequence = 0, last_sequence = 0;
+    std::int64_t base_offset = 0;  // that the producer was told
+};
+struct NewProducer {};
+// Kafka's DeleteRecords.
+struct Trim {
+    ObjectId stream;
+    PartitionNo partition = 0;
+    std::int64_t offset = 0;
+};
+
 struct RaiseFormat {
     Format to = format_newest;
 };
@@ -180,9 +200,9 @@ inline Leaps followed(std::vector<Leap> leaps, std::int64_t append_ms) {
     return std::make_shared<const std::vector<Leap>>(std::move(leaps));
 }
 
-using Section =
-    std::variant<BatchSection, CountsSection, CatalogPut, CatalogDrop, DefineStream, DefineView, DropStream, DropView,
-                 Retain, Tick, Flush, ViewLive, ObjectPut, ObjectDrop, Leap, Relayed, RaiseFormat>;
+using Section = std::variant<BatchSection, CountsSection, CatalogPut, CatalogDrop, DefineStream, DefineView, DropStream,
+                             DropView, Retain, Tick, Flush, ViewLive, ObjectPut, ObjectDrop, Leap, Relayed, Produced,
+                             NewProducer, Trim, RaiseFormat>;
 
 struct Entry {
     std::int64_t append_time_ms = 0;

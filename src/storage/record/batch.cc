@@ -132,8 +132,8 @@ void BatchBuilder::reserve(std::size_t records, std::size_t bytes) {
     out_.reserve(std::max(out_.size(), batch_header_bytes) + records * lead_bytes + bytes + varint_bytes_max);
 }
 
-void BatchBuilder::add(std::int64_t timestamp_ms, std::optional<std::string_view> key, std::string_view value,
-                       std::span<const Header> headers, std::uint8_t follows) {
+void BatchBuilder::begin_record(std::int64_t timestamp_ms, std::optional<std::string_view> key, std::string_view value,
+                                std::size_t headers_bytes, std::uint8_t follows) {
     if (count_ == 0) {
         out_.resize(batch_header_bytes);
         base_ms_ = min_ms_ = max_ms_ = timestamp_ms;
@@ -143,12 +143,9 @@ void BatchBuilder::add(std::int64_t timestamp_ms, std::optional<std::string_view
         static_cast<std::int64_t>(static_cast<std::uint64_t>(timestamp_ms) - static_cast<std::uint64_t>(base_ms_)));
     const std::int64_t key_length = key ? static_cast<std::int64_t>(key->size()) : -1;
     const std::size_t key_bytes = key ? key->size() : 0;
-    std::size_t body = 1 + varint_bytes(delta_ms) + varint_bytes(zigzag(count_)) + varint_bytes(zigzag(key_length)) +
-                       key_bytes + varint_bytes(zigzag(length_or_null(value))) + value.size() +
-                       varint_bytes(zigzag(static_cast<std::int64_t>(headers.size())));
-    for (const Header& h : headers)
-        body += varint_bytes(zigzag(static_cast<std::int64_t>(h.key.size()))) + h.key.size() +
-                varint_bytes(zigzag(length_or_null(h.value))) + h.value.size();
+    const std::size_t body = 1 + varint_bytes(delta_ms) + varint_bytes(zigzag(count_)) +
+                             varint_bytes(zigzag(key_length)) + key_bytes +
+                             varint_bytes(zigzag(length_or_null(value))) + value.size() + headers_bytes;
 
     const std::size_t end = out_.size() + varint_bytes_max + body;
     CHECK(end <= static_cast<std::size_t>(std::numeric_limits<std::int32_t>::max()));  // callers stop at limits
@@ -165,7 +162,21 @@ void BatchBuilder::add(std::int64_t timestamp_ms, std::optional<std::string_view
     at = put_signed(lead, length_or_null(value));
     out_.append(lead, static_cast<std::size_t>(at - lead));
     out_.append(value);
-    at = put_signed(lead, static_cast<std::int64_t>(headers.size()));
+    min_ms_ = std::min(min_ms_, timestamp_ms);
+    max_ms_ = std::max(max_ms_, timestamp_ms);
+    count_++;
+    is_packed_ = false;
+}
+
+void BatchBuilder::add(std::int64_t timestamp_ms, std::optional<std::string_view> key, std::string_view value,
+                       std::span<const Header> headers, std::uint8_t follows) {
+    std::size_t headers_bytes = varint_bytes(zigzag(static_cast<std::int64_t>(headers.size())));
+    for (const Header& h : headers)
+        headers_bytes += varint_bytes(zigzag(static_cast<std::int64_t>(h.key.size()))) + h.key.size() +
+                         varint_bytes(zigzag(length_or_null(h.value))) + h.value.size();
+    begin_record(timestamp_ms, key, value, headers_bytes, follows);
+    char lead[varint_bytes_max];
+    char* at = put_signed(lead, static_cast<std::int64_t>(headers.size()));
     out_.append(lead, static_cast<std::size_t>(at - lead));
     for (const Header& h : headers) {
         at = put_signed(lead, static_cast<std::int64_t>(h.key.size()));
@@ -175,10 +186,12 @@ void BatchBuilder::add(std::int64_t timestamp_ms, std::optional<std::string_view
         out_.append(lead, static_cast<std::size_t>(at - lead));
         out_.append(h.value);
     }
-    min_ms_ = std::min(min_ms_, timestamp_ms);
-    max_ms_ = std::max(max_ms_, timestamp_ms);
-    count_++;
-    is_packed_ = false;
+}
+
+void BatchBuilder::add_record(const Record& record, std::int64_t timestamp_ms) {
+    const auto key = record.has_key ? std::optional(record.key) : std::nullopt;
+    begin_record(timestamp_ms, key, record.value, record.headers.size(), 0);
+    out_.append(record.headers);
 }
 
 std::string_view BatchBuilder::finish(std::int64_t base_offset, std::int32_t leader_epoch, Codec codec,
@@ -245,7 +258,33 @@ Status check_crc(const BatchView& batch) {
     return {};
 }
 
+void adopt_batch(std::string& batch, std::int64_t max_timestamp_ms, ReaderVersion reader) {
+    CHECK(batch.size() >= batch_header_bytes);
+    BatchHeader header;
+    std::memcpy(&header, batch.data(), sizeof header);
+    header.attributes = static_cast<std::int16_t>((header.attributes & 7) | static_cast<int>(reader) << 8);
+    header.max_timestamp_ms = max_timestamp_ms;
+    std::memcpy(batch.data(), &header, sizeof header);
+    header.crc = crc32c(0, std::string_view(batch).substr(crc_begin));
+    std::memcpy(batch.data(), &header, sizeof header);
+}
+
+void place_batch(std::string& batch, std::int64_t base_offset, std::int32_t leader_epoch) {
+    CHECK(batch.size() >= batch_header_bytes);
+    BatchHeader header;
+    std::memcpy(&header, batch.data(), sizeof header);
+    header.base_offset = base_offset;
+    header.leader_epoch = leader_epoch;
+    std::memcpy(batch.data(), &header, sizeof header);
+}
+
 Status validate(const BatchView& batch, std::size_t inflated_bytes_max) {
+    TRY(validate(batch, inflated_bytes_max, [](const Record&) {}));
+    return {};
+}
+
+Result<RecordIterator> validate(const BatchView& batch, std::size_t inflated_bytes_max,
+                                const std::function<void(const Record&)>& on_record) {
     TRY(check_crc(batch));
     const int attributes = batch.header.attributes;
     if ((attributes & (transactional_bit | control_bit | delete_horizon_bit)) != 0)
@@ -261,10 +300,11 @@ Status validate(const BatchView& batch, std::size_t inflated_bytes_max) {
         CHECK(has_record);  // the iterator yields `count` records or an error
         if (record.offset != batch.header.base_offset + i) return corrupt("offset deltas are not dense");
         if (!walk_headers(record.headers, [](const Header&) {})) return corrupt("a record's headers");
+        on_record(record);
     }
     const bool is_longer = TRY(records.next(record));
     CHECK(!is_longer);
-    return {};
+    return records;
 }
 
 Result<std::vector<Header>> read_headers(std::string_view raw) {
@@ -273,11 +313,19 @@ Result<std::vector<Header>> read_headers(std::string_view raw) {
     return headers;
 }
 
+std::string_view find_header(std::string_view raw, std::string_view name) {
+    std::string_view value;
+    (void)walk_headers(raw, [&](const Header& h) {
+        if (h.key == name) value = h.value;
+    });
+    return value;
+}
+
 Result<RecordIterator> RecordIterator::open(const BatchView& batch, std::size_t inflated_bytes_max) {
     RecordIterator it;
     it.base_offset_ = batch.header.base_offset;
     it.base_ms_ = batch.header.base_timestamp_ms;
-    it.left_ = batch.header.count;
+    it.count_ = it.left_ = batch.header.count;
     it.reader_ = batch.reader();
     if (batch.codec() == Codec::none) {
         it.at_ = batch.records();
@@ -291,6 +339,7 @@ Result<RecordIterator> RecordIterator::open(const BatchView& batch, std::size_t 
     }
     if (static_cast<std::size_t>(it.left_) > it.at_.size() / record_bytes_min)
         return corrupt("more records than bytes for them");
+    it.bytes_ = it.at_;
     return it;
 }
 

@@ -14,6 +14,7 @@
 #include "record/reader_version.h"
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <span>
 #include <string>
@@ -40,6 +41,8 @@ struct BatchHeader {
 static_assert(sizeof(BatchHeader) == 61 && alignof(BatchHeader) == 1);
 
 constexpr std::size_t batch_header_bytes = sizeof(BatchHeader);
+// Where batches that we build are closed: Kafka's consumers ask for this much of a partition at a time.
+constexpr std::size_t batch_bytes_target = std::size_t{1} << 20;
 
 enum class Codec : std::uint8_t { none = 0, gzip = 1, snappy = 2, lz4 = 3, zstd = 4 };
 
@@ -47,6 +50,8 @@ struct Header {
     std::string_view key;
     std::string_view value;  // data() == nullptr is Kafka's null value
 };
+
+struct Record;
 
 // Appends records; finish() completes the header. One object is reused for many batches (reset keeps the memory).
 class BatchBuilder {
@@ -63,6 +68,7 @@ class BatchBuilder {
     // copied unchanged. `follows`: see Record. Cost: about 40 ns for a value of 260 bytes.
     void add(std::int64_t timestamp_ms, std::optional<std::string_view> key, std::string_view value,
              std::span<const Header> headers = {}, std::uint8_t follows = 0);
+    void add_record(const Record& record, std::int64_t timestamp_ms);  // its key, value and headers
     // Sets lengths, counts, offsets, epoch and CRC; returns the batch, valid until the next call on this object.
     // `codec` none, lz4 or zstd compresses the records part; the other two are CHECKed. Precondition: !empty().
     // `reader`: by whose rules the events were accepted.
@@ -71,6 +77,10 @@ class BatchBuilder {
     std::string take();  // after finish(): moves the bytes out; the object is as if reset
 
   private:
+    // All of a record but its headers, which have `headers_bytes` and which the caller appends.
+    void begin_record(std::int64_t timestamp_ms, std::optional<std::string_view> key, std::string_view value,
+                      std::size_t headers_bytes, std::uint8_t follows);
+
     std::string out_;     // header, then the records uncompressed
     std::string packed_;  // the last finish() with a codec wrote here
     bool is_packed_ = false;
@@ -91,10 +101,10 @@ struct BatchView {
 Result<BatchView> read_batch(std::string_view bytes);
 // The CRC over a batch from read_batch. Errors: corrupt.
 Status check_crc(const BatchView& batch);
-// Everything Kafka would refuse at produce: CRC, count = last_offset_delta + 1, records well formed and dense, no
-// trailing bytes, no control or transactional bit, decompression within `inflated_bytes_max`. Errors: corrupt,
-// too_large, unsupported. Cost: the CRC (0.05 ns a byte), the inflation and about 10 ns a record.
-Status validate(const BatchView& batch, std::size_t inflated_bytes_max);
+// Makes a client's valid batch one of ours: it names its reader, and its records' real latest time. The CRC follows.
+void adopt_batch(std::string& batch, std::int64_t max_timestamp_ms, ReaderVersion reader);
+// Sets the fields that the CRC does not cover.
+void place_batch(std::string& batch, std::int64_t base_offset, std::int32_t leader_epoch);
 
 struct Record {
     std::int64_t offset = 0;
@@ -113,6 +123,8 @@ struct Record {
 
 // The headers of a record. Errors: corrupt.
 Result<std::vector<Header>> read_headers(std::string_view raw);
+// The value of the last header of this name; data() == nullptr: there is none, or it is null.
+std::string_view find_header(std::string_view raw, std::string_view name);
 
 // Walks a batch's records lazily. Bytes stay where they are (uncompressed) or in this object's buffer (compressed).
 class RecordIterator {
@@ -124,14 +136,27 @@ class RecordIterator {
     // The uncompressed records have at least this many readable bytes behind each value: 0 for uncompressed input whose
     // caller did not promise padding, 64 for what this object inflated.
     bool inflated() const { return inflated_; }
+    std::string_view bytes() const { return bytes_; }  // of all records, uncompressed
+    void rewind() {
+        at_ = bytes_;
+        left_ = count_;
+    }
 
   private:
     std::string buffer_;
-    std::string_view at_;
+    std::string_view bytes_, at_;
     std::int64_t base_offset_ = 0, base_ms_ = 0;
-    std::int32_t left_ = 0;
+    std::int32_t count_ = 0, left_ = 0;
     ReaderVersion reader_ = ReaderVersion::first;
     bool inflated_ = false;
 };
+
+// Everything Kafka would refuse at produce: CRC, count = last_offset_delta + 1, records well formed and dense, no
+// trailing bytes, no control or transactional bit, decompression within `inflated_bytes_max`. Errors: corrupt,
+// too_large, unsupported. Cost: the CRC (0.05 ns a byte), the inflation and about 10 ns a record.
+Status validate(const BatchView& batch, std::size_t inflated_bytes_max);
+// The same, showing each record on the way. Their slices stay valid as long as the batch and the result.
+Result<RecordIterator> validate(const BatchView& batch, std::size_t inflated_bytes_max,
+                                const std::function<void(const Record&)>& on_record);
 
 }  // namespace weir::record

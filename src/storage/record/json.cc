@@ -13,6 +13,7 @@
 #include "record/detail/json_plan.h"
 #include "record/detail/json_scan.h"
 #include "record/detail/json_value.h"
+#include "record/detail/record_parts.h"
 #include "record/identity.h"
 #include "record/time.h"
 #include "record/time_rule.h"
@@ -20,6 +21,7 @@
 #include <simdjson.h>
 
 #include <algorithm>
+#include <array>
 #include <charconv>
 #include <cstring>
 
@@ -236,6 +238,8 @@ std::string_view reject_name(Reject reason) {
             return "not_null";
         case Reject::check_failed:
             return "check_failed";
+        case Reject::schema_violation:
+            return "schema_violation";
     }
     return "none";
 }
@@ -288,6 +292,13 @@ std::optional<JsonFault> json_fault(std::string_view text) {
     if (fault == Fault::none) return std::nullopt;
     return JsonFault{fault == Fault::too_deep ? Reject::too_deep : Reject::malformed_json,
                      detail::fault_message(fault, text, fault_at)};
+}
+
+ReaderVersion reader_of(const Schema& schema) {
+    ReaderVersion reader = reader_version;
+    for (const Column& column : schema.columns)
+        if (column.time_rule != nullptr) reader = std::min(reader, column.time_rule->reader());
+    return reader;
 }
 
 std::string default_fault(ColumnType type, std::string_view literal) {
@@ -360,9 +371,17 @@ struct JsonDecoder::State {
         FingerprintKey hash_key;
         bool cloudevents = false;
         DecodedEvents* out = nullptr;
+        StoredEvent record = {{}, event_time_is_append_time};  // of the present event; over HTTP it has no parts
+
+        // What cannot be read is null or absent, and is no reason to reject the event.
+        bool forgives() const { return schema->lenient || schema->keeps_all(); }
     };
 
     void prepare(const Schema& schema);
+    void begin_call(const Call& next, ReaderVersion newest);
+    void end_call(ColumnCheck* check);
+    void take_record(const Record& record, std::uint32_t index);
+    void walk_stored(const Schema& schema, const StoredEvent& event);
     void decode_lines();
     void decode_json();
     void decode_array(const char* at, const char* end, bool utf8_checked);
@@ -381,12 +400,16 @@ struct JsonDecoder::State {
     // True: this request has more than can be taken, and has been rejected whole.
     bool is_full();
 
-    const Token& token(std::size_t c) const { return scanner.token(plan.column(c).node); }
+    const Token& token(std::size_t c) {
+        if (plan.column(c).source == ColumnSource::value) return scanner.token(plan.column(c).node);
+        return parts.token(call.schema->columns[c], call.record);
+    }
 
     Call call;
     void (*pause)() = nullptr;
     detail::Plan plan;
     detail::Scanner scanner;
+    detail::RecordParts parts;
     bool planned = false;
     ReaderVersion plan_reader = reader_version;  // the latest that the schema's time zones allow
     std::size_t rows_made = 0;                   // the length of the vectors, at least columns.rows
@@ -412,13 +435,8 @@ JsonDecoder::~JsonDecoder() = default;
 
 void JsonDecoder::decode(const Schema& schema, BodyShape shape, std::string_view body, std::int64_t now_ms,
                          const FingerprintKey& hash_key, ColumnCheck* check, DecodedEvents& out, ReaderVersion newest) {
-    CHECK(body.size() <= limits::entry_bytes_max);
     State& s = *state_;
-    s.prepare(schema);
-    s.call = {&schema, body, now_ms, hash_key, shape == BodyShape::cloudevents, &out};
-    out.reset(schema);
-    out.reader = std::min(newest, s.plan_reader);
-    s.rows_made = 0;
+    s.begin_call({&schema, body, now_ms, hash_key, shape == BodyShape::cloudevents, &out}, newest);
     switch (shape) {
         case BodyShape::json:
         case BodyShape::cloudevents:
@@ -428,11 +446,45 @@ void JsonDecoder::decode(const Schema& schema, BodyShape shape, std::string_view
             s.decode_lines();
             break;
     }
-    resize_rows(out, schema, out.columns.rows);
-    if (s.rows_made >= large_rows_min) drop_slack(out);
-    if (check != nullptr && out.columns.rows > 0) s.run_checks(*check);
+    s.end_call(check);
+}
+
+void JsonDecoder::decode_records(const Schema& schema, std::span<const Record> records, std::string_view body,
+                                 std::int64_t now_ms, const FingerprintKey& hash_key, ColumnCheck* check,
+                                 DecodedEvents& out) {
+    State& s = *state_;
+    s.begin_call({&schema, body, now_ms, hash_key, false, &out}, reader_version);
+    for (std::size_t i = 0; i < records.size() && !s.is_full(); ++i)
+        s.take_record(records[i], size32(i));
+    s.end_call(check);
+}
+
+void JsonDecoder::State::begin_call(const Call& next, ReaderVersion newest) {
+    CHECK(next.body.size() <= limits::entry_bytes_max);
+    prepare(*next.schema);
+    call = next;
+    call.out->reset(*call.schema);
+    call.out->reader = call.record.reader = std::min(newest, plan_reader);
+    rows_made = 0;
+}
+
+void JsonDecoder::State::end_call(ColumnCheck* check) {
+    DecodedEvents& out = *call.out;
+    resize_rows(out, *call.schema, out.columns.rows);
+    if (rows_made >= large_rows_min) drop_slack(out);
+    if (check != nullptr && out.columns.rows > 0) run_checks(*check);
     out.lines = size32(out.columns.rows + out.rejected.size());
-    s.call = {};
+    call = {};
+}
+
+void JsonDecoder::State::take_record(const Record& record, std::uint32_t index) {
+    call.record = stored_event(record);
+    call.record.reader = call.out->reader;
+    if (record.has_value)
+        return take_line(record.value.data(), record.value.data() + record.value.size(), index, is_utf8(record.value));
+    static constexpr std::array<char, 2 + padding_bytes> no_members = {'{', '}'};
+    (void)scanner.walk<false>(no_members.data(), no_members.data() + 2);
+    take_event(record.headers.data(), record.headers.data(), index);  // an empty slice at the record's place
 }
 
 void JsonDecoder::refuse(const Schema& schema, std::string_view body, Reject reason, std::string message,
@@ -449,9 +501,7 @@ void JsonDecoder::State::prepare(const Schema& schema) {
     plan.build(schema, {});
     scanner.use(plan);
     planned = true;
-    plan_reader = reader_version;
-    for (const Column& column : schema.columns)
-        if (column.time_rule != nullptr) plan_reader = std::min(plan_reader, column.time_rule->reader());
+    plan_reader = reader_of(schema);
 }
 
 void JsonDecoder::State::decode_lines() {
@@ -503,7 +553,10 @@ void JsonDecoder::State::take_line(const char* begin, const char* end, std::uint
             fault_at = begin + bad;
         }
     }
-    if (fault != Fault::none) return reject_fault(begin, end, index, fault, fault_at);
+    if (fault != Fault::none) {
+        if (!call.schema->keeps_all()) return reject_fault(begin, end, index, fault, fault_at);
+        scanner.forget();
+    }
     take_event(begin, end, index);
 }
 
@@ -564,14 +617,14 @@ void JsonDecoder::State::take_event(const char* begin, const char* end, std::uin
     DecodedEvents& out = *call.out;
     const Schema& schema = *call.schema;
     const Token& root = scanner.token(1);
-    if (root.kind != Kind::object)
+    if (root.kind != Kind::object && !schema.keeps_all())
         return reject(begin, end, index, Reject::not_an_object, -1, detail::not_an_object_message(root));
     if (call.cloudevents) [[unlikely]] {
         if (!envelope) envelope = std::make_unique<detail::CloudEnvelope>();
         if (std::string why = envelope->fault(begin, end); !why.empty())
             return reject(begin, end, index, Reject::bad_cloudevent, -1, std::move(why));
     }
-    if (!schema.lenient) {
+    if (!call.forgives()) {
         for (const int c : schema.dedup_key) {
             const Token& t = token(static_cast<std::size_t>(c));
             if (t.kind == Kind::absent || t.kind == Kind::null)
@@ -621,21 +674,24 @@ bool JsonDecoder::State::take_time(const char* begin, const char* end, std::uint
     const Schema& schema = *call.schema;
     if (schema.event_time < 0) return true;
     const Column& column = schema.columns[static_cast<std::size_t>(schema.event_time)];
-    const Token& t = scanner.token(plan.event_time_node());
-    std::int64_t ms = 0;
-    const Read read = detail::read_time(column.time_rule.get(), t, call.out->reader, scratch, ms);
-    if (read != Read::value) {
-        if (schema.lenient) {
+    std::int64_t ms = call.record.time_ms;
+    if (column.source != ColumnSource::timestamp) {
+        const Token& t = column.source == ColumnSource::value ? scanner.token(plan.event_time_node())
+                                                              : parts.token(column, call.record);
+        const Read read = detail::read_time(column.time_rule.get(), t, call.out->reader, scratch, ms);
+        if (read != Read::value && call.forgives()) {
             if (read != Read::null) time_ms = event_time_unreadable;
             return true;
         }
-        reject(begin, end, index, Reject::bad_event_time, schema.event_time,
-               detail::event_time_message(column, t, read));
-        return false;
+        if (read != Read::value) {
+            reject(begin, end, index, Reject::bad_event_time, schema.event_time,
+                   detail::event_time_message(column, t, read));
+            return false;
+        }
     }
     if (ms > call.now_ms && static_cast<std::uint64_t>(ms) - static_cast<std::uint64_t>(call.now_ms) >
                                 static_cast<std::uint64_t>(std::max<std::int64_t>(schema.max_future_ms, 0))) {
-        if (schema.lenient) {  // mostly a local time without its offset
+        if (call.forgives()) {  // mostly a local time without its offset
             time_ms = event_time_ahead;
             return true;
         }
@@ -658,26 +714,33 @@ bool JsonDecoder::State::take_columns(const char* begin, const char* end, std::u
             put_value(batch.columns[c], false, row, Cell{time_ms, {}});  // has been read already
             continue;
         }
+        if (planned_column.source == ColumnSource::timestamp) {  // for CHECKs; the append time is not known yet
+            put_value(batch.columns[c], false, row, Cell{is_stamped(time_ms) ? call.now_ms : time_ms, {}});
+            continue;
+        }
         if (!put_shared(batch, c, planned_column, row)) {
-            const Token& t = scanner.token(planned_column.node);
             Cell cell;
             Read read = time_ms == event_time_is_append_time ? Read::null : Read::wrong_type;
-            if (!is_event_time)
-                read = detail::read_value(planned_column, t, call.out->reader, batch.bytes, scratch, cell);
+            if (!is_event_time) {
+                read = planned_column.source == ColumnSource::value
+                           ? detail::read_value(planned_column, scanner.token(planned_column.node), call.out->reader,
+                                                batch.bytes, scratch, cell)
+                           : parts.read(schema.columns[c], planned_column, call.record, batch.bytes, cell);
+            }
             if (read == Read::value) {
                 put_value(batch.columns[c], is_sliced(planned_column.type), row, cell);
                 continue;
             }
-            if (read != Read::null && !schema.lenient) {
+            if (read != Read::null && !call.forgives()) {
                 reject(begin, end, index, Reject::wrong_type, static_cast<std::int32_t>(c),
-                       detail::wrong_type_message(schema.columns[c], t));
+                       detail::wrong_type_message(schema.columns[c], token(c)));
                 return false;
             }
             put_absent(batch, schema, c, row, planned_column, takes_default(schema.columns[c], read));
         }
         if (schema.columns[c].not_null && batch.columns[c].present[row] == 0) {
             reject(begin, end, index, Reject::not_null, static_cast<std::int32_t>(c),
-                   detail::not_null_message(schema.columns[c], scanner.token(planned_column.node)));
+                   detail::not_null_message(schema.columns[c], token(c)));
             return false;
         }
     }
@@ -692,7 +755,7 @@ void JsonDecoder::State::take_key(std::size_t row) {
     DecodedEvents& out = *call.out;
     const Schema& schema = *call.schema;
     ColumnBatch& batch = out.columns;
-    // Only an undeclared stream has events without a key.
+    // Only a stream that forgives has events without a key.
     const bool has_key = typed_key(schema, batch, row, key_bytes);
     const std::string_view event = call.body.substr(out.raw[row].offset, out.raw[row].size);
     out.fingerprint[row] = has_key ? event_fingerprint(call.hash_key, schema, key_bytes, event) : Fingerprint{};
@@ -808,6 +871,14 @@ bool JsonDecoder::State::is_full() {
     return true;
 }
 
+void JsonDecoder::State::walk_stored(const Schema& schema, const StoredEvent& event) {
+    if (event.is_null) return stored_scanner.forget();
+    // Nobody has checked the value of a stream that keeps all.
+    if (schema.keeps_all()) return (void)detail::walk_whole(stored_scanner, event.bytes);
+    // A fault ends the walk; what was found before it is read, so that no column depends on which others are wanted.
+    (void)stored_scanner.walk<true>(event.bytes.data(), event.bytes.data() + event.bytes.size());
+}
+
 // `want` empty: all columns, and the event time.
 void JsonDecoder::State::take_stored(const Schema& schema, const StoredEvent& event, const std::vector<bool>& want,
                                      ColumnBatch& out) {
@@ -822,9 +893,7 @@ void JsonDecoder::State::take_stored(const Schema& schema, const StoredEvent& ev
         }
     }
     CHECK(out.columns.size() == schema.columns.size());
-    // A fault ends the walk; what was found before it is read, so that no column depends on which others are wanted.
-    if (stored_plan.places() > 0)
-        (void)stored_scanner.walk<true>(event.bytes.data(), event.bytes.data() + event.bytes.size());
+    if (stored_plan.places() > 0) walk_stored(schema, event);
     const bool is_first = event.reader == ReaderVersion::first;
     const auto read_value = is_first ? detail::first_read_value : detail::read_value;
     const std::size_t row = out.rows++;
@@ -837,12 +906,14 @@ void JsonDecoder::State::take_stored(const Schema& schema, const StoredEvent& ev
             column.slice.emplace_back();
         else
             column.number.push_back(0);
-        if (put_shared(out, c, planned_column, row)) continue;
+        const bool is_of_value = planned_column.source == ColumnSource::value;
+        if ((is_of_value && event.is_null) || put_shared(out, c, planned_column, row)) continue;
         Cell cell;
-        Read read = read_value(planned_column, stored_scanner.token(planned_column.node), event.reader, out.bytes,
-                               scratch, cell);
+        Read read = is_of_value ? read_value(planned_column, stored_scanner.token(planned_column.node), event.reader,
+                                             out.bytes, scratch, cell)
+                                : parts.read(schema.columns[c], planned_column, event, out.bytes, cell);
         // A time that the door found too far ahead counts as none.
-        if (schema.lenient && static_cast<int>(c) == schema.event_time && read == Read::value &&
+        if ((schema.lenient || schema.keeps_all()) && static_cast<int>(c) == schema.event_time && read == Read::value &&
             cell.number != event.time_ms)
             read = Read::wrong_type;
         if (read == Read::value)

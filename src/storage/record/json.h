@@ -18,10 +18,15 @@
 // NULL is tested), not for what cannot be read, unless the column is NOT NULL. It is a literal here: catalogs evaluate
 // the others once and for all (default_fault()); what is none counts as none. DEDUP KEY and EVENT TIME are asked of the
 // event itself, whatever their DEFAULT.
+//
+// A record's key and headers are read as text is, except that BLOB takes their bytes and JSON parses them. A null value
+// is checked as {}, and once it is stored all columns of the value are null. With ON ERROR KEEP any bytes are an event:
+// a value that is not JSON as a whole has no members.
 #pragma once
 
 #include "base/limits.h"
 #include "base/result.h"
+#include "record/batch.h"
 #include "record/columns.h"
 #include "record/fingerprint.h"
 #include "record/reader_version.h"
@@ -30,6 +35,7 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -50,6 +56,7 @@ enum class Reject : std::uint8_t {
     wrong_type,
     not_null,
     check_failed,
+    schema_violation,
 };
 std::string_view reject_name(Reject reason);  // "malformed_json"
 
@@ -124,7 +131,19 @@ struct StoredEvent {
     std::string_view bytes;    // with JsonDecoder::padding_bytes readable bytes behind them
     std::int64_t time_ms = 0;  // the record's timestamp: the event time that was decided at the door
     ReaderVersion reader = reader_version;
+    bool is_null = false;
+    std::string_view key = {};      // data() == nullptr: it has none
+    std::string_view headers = {};  // as Record has them
+    std::int32_t partition = -1;    // with `offset`: where it is stored; by default it arrives now
+    std::int64_t offset = INT64_MAX;
 };
+inline StoredEvent stored_event(const Record& record, std::int32_t partition = -1) {
+    return {record.value, record.timestamp_ms, record.reader, !record.has_value,
+            record.key,   record.headers,      partition,     partition < 0 ? INT64_MAX : record.offset};
+}
+
+// The latest reader version that the schema's time zones allow.
+ReaderVersion reader_of(const Schema& schema);
 
 class JsonDecoder {
   public:
@@ -144,6 +163,11 @@ class JsonDecoder {
     void decode(const Schema& schema, BodyShape shape, std::string_view body, std::int64_t now_ms,
                 const FingerprintKey& hash_key, ColumnCheck* check, DecodedEvents& out,
                 ReaderVersion newest = reader_version);
+
+    // The same for the records of a client's batch, which point into `body`. One value is one event, and `index` is its
+    // position. A record whose timestamp_ms is event_time_is_append_time has no time of its own.
+    void decode_records(const Schema& schema, std::span<const Record> records, std::string_view body,
+                        std::int64_t now_ms, const FingerprintKey& hash_key, ColumnCheck* check, DecodedEvents& out);
 
     // A body that never becomes an event: one rejection of all of it. `message` is cut to its limit.
     static void refuse(const Schema& schema, std::string_view body, Reject reason, std::string message,

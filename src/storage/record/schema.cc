@@ -2,6 +2,7 @@
 
 #include "base/name_map.h"
 
+#include <algorithm>
 #include <atomic>
 
 namespace weir::record {
@@ -23,6 +24,24 @@ std::string_view type_name(ColumnType type) {
             return "BLOB";
     }
     return "TEXT";
+}
+
+std::string_view on_error_name(OnError on_error) {
+    if (on_error == OnError::keep) return "KEEP";
+    return on_error == OnError::reject ? "REJECT" : "DEAD LETTER";
+}
+
+bool Schema::reads_only_value() const {
+    return std::ranges::all_of(columns, [](const Column& c) { return c.source == ColumnSource::value; });
+}
+
+std::string_view Schema::topic_config(std::string_view name) const {
+    const auto found = topic_configs.find(name);
+    return found == topic_configs.end() ? std::string_view() : std::string_view(found->second);
+}
+
+bool Schema::needs_keys() const {
+    return topic_config("cleanup.policy").find("compact") != std::string_view::npos;
 }
 
 std::uint64_t SchemaIdentity::next() noexcept {

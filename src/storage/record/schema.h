@@ -3,6 +3,8 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -23,20 +25,28 @@ struct PathStep {
     bool operator==(const PathStep&) const = default;
 };
 
+class RegisteredSchemas;
 class TimeRule;
+
+// The part of a record that a column reads.
+enum class ColumnSource : std::uint8_t { value, key, header, timestamp };
 
 struct Column {
     std::string name;
     ColumnType type = ColumnType::text;
     std::vector<PathStep> path;  // empty: the whole event ($)
-    std::string path_text;       // as written, "$.properties.status"
+    std::string path_text;       // as written: "$.properties.status", or "HEADER 'trace'"
     bool not_null = false;
     std::string check_sql;                           // expression text of CHECK (...), empty where there is none
     std::string default_sql;                         // expression text of DEFAULT, empty where there is none
     std::shared_ptr<const TimeRule> time_rule = {};  // of FORMAT and ZONE, null where neither stands
+    ColumnSource source = ColumnSource::value;       // the others have no `path`
+    std::string header = {};                         // its name, if that is the source
 };
 
-enum class OnError : std::uint8_t { dead_letter, reject };
+// keep: every record is stored, whatever its value is, and what a column cannot read is null.
+enum class OnError : std::uint8_t { dead_letter, reject, keep };
+std::string_view on_error_name(OnError on_error);  // "DEAD LETTER"
 
 // A number that no other Schema object of this process ever has, copies included: what a decoder caches under it cannot
 // be confused with another schema that took the same address. Means nothing outside of the process.
@@ -71,6 +81,14 @@ struct Schema {
     // dedup for this event", an absent or unreadable event time means the append time.
     bool lenient = false;
     SchemaIdentity identity = {};  // of this object; do not change a schema that a decoder has seen
+    std::map<std::string, std::string, std::less<>> topic_configs = {};  // of WITH (...), see sql/topic.h
+    std::string subject = {};                                            // of SCHEMA; empty: nothing is validated
+    std::shared_ptr<const RegisteredSchemas> registered = {};            // null: its subject has no versions
+
+    bool keeps_all() const { return on_error == OnError::keep; }
+    bool reads_only_value() const;
+    std::string_view topic_config(std::string_view name) const;  // empty: it is not set
+    bool needs_keys() const;                                     // its cleanup.policy has `compact`
 
     // Index or -1. An exact match first, then one that differs only in the case of ASCII letters, as SQL names do.
     int column(std::string_view name) const;

@@ -1,5 +1,7 @@
 #include "intake/intake.h"
 
+#include "record/batch.h"
+#include "sql/topic.h"
 #include "support/fake_catalog.h"
 #include "support/packed.h"
 
@@ -30,6 +32,13 @@ struct Door {
         plan.coding = coding;
         body.reserve(body.size() + record::JsonDecoder::padding_bytes);
         return intake.submit(++owners, std::move(plan), std::move(body), budget.lease(Account::bodies));
+    }
+    void produce(std::string batch, std::int32_t partition = 0) {
+        Plan plan;
+        plan.stream = "topic";
+        plan.partition = partition;
+        batch.reserve(batch.size() + record::JsonDecoder::padding_bytes);
+        intake.submit(++owners, std::move(plan), std::move(batch), budget.lease(Account::bodies));
     }
     void turn() {
         intake.before_sleep();
@@ -139,6 +148,84 @@ TEST_CASE("A cancelled body frees its memory and is not stored") {
     door.submit("clicks", event_of(loop_body_bytes_max));
     CHECK(door.receipt().owner == 2);
     CHECK(node.catalog.shard.bodies.size() == 1);
+}
+
+void make_topic(Node& node, const std::vector<sql::ConfigChange>& configs = {}) {
+    auto topic = std::make_shared<record::Stream>(*test::make_stream("topic", 9));
+    topic->schema = std::get<sql::CreateStream>(sql::parse(sql::create_topic_sql("topic", 1, configs)).value()).schema;
+    node.catalog.set({topic});
+}
+
+std::string batch_with(std::string_view value, record::Codec codec = record::Codec::none, std::int64_t time_ms = 5000,
+                       std::optional<std::string_view> key = "k") {
+    record::BatchBuilder builder;
+    builder.add(time_ms, key, value);
+    return std::string(builder.finish(0, -1, codec));
+}
+
+TEST_CASE("Kafka's batches keep their order, whatever their size, and wait while the shard is full") {
+    Node node;
+    make_topic(node);
+    Door door(node);
+    node.catalog.shard.full = true;
+    for (std::int64_t i = 0; i < 12; ++i) {
+        const std::string value(i % 3 == 1 ? 2 * loop_body_bytes_max : 10, 'x');
+        door.produce(batch_with(value, i % 2 == 0 ? record::Codec::none : record::Codec::zstd, i));
+    }
+    door.turn_until([&] { return door.intake.before_sleep(); });
+    CHECK(door.receipts.empty());
+    node.catalog.shard.full = false;
+    door.turn_until([&] { return door.receipts.size() == 12; });
+    for (std::size_t i = 0; i < 12; ++i) {
+        const record::BatchView batch = record::read_batch(node.catalog.shard.bodies.at(i)).value();
+        CHECK(batch.header.max_timestamp_ms == static_cast<std::int64_t>(i));
+        CHECK(batch.codec() == (i % 2 == 0 ? record::Codec::none : record::Codec::zstd));
+        CHECK(batch.reader() == record::reader_version);
+        CHECK(record::check_crc(batch));
+    }
+    CHECK(node.ledger.bytes(Account::bodies) == 0);
+}
+
+TEST_CASE("A batch that Kafka would refuse is refused, with the same reason") {
+    using replica::BatchFault;
+    Node node;
+    make_topic(node, {{"cleanup.policy", "compact"}, {"max.message.bytes", "2000"}});
+    Door door(node);
+    const auto f = [&door](std::string batch, Errc code, BatchFault fault, std::int32_t partition = 0) {
+        door.produce(std::move(batch), partition);
+        const replica::IngestOutcome outcome = door.receipt().outcome;
+        REQUIRE_FALSE(outcome.status);
+        CHECK(outcome.status.error().code == code);
+        CHECK(outcome.fault == fault);
+    };
+    const std::string good = batch_with("v");
+    const auto changed = [&good](std::size_t at, char byte) { return std::string(good).replace(at, 1, 1, byte); };
+    f(changed(good.size() - 2, 'w'), Errc::invalid_argument, BatchFault::bad_crc);
+    f(changed(offsetof(record::BatchHeader, magic), 1), Errc::invalid_argument, BatchFault::invalid_record);
+    f(changed(offsetof(record::BatchHeader, attributes) + 1, 8), Errc::invalid_argument, BatchFault::invalid_record);
+    f(good + good, Errc::invalid_argument, BatchFault::invalid_record);
+    f("", Errc::invalid_argument, BatchFault::invalid_record);
+    f(batch_with("v", record::Codec::none, 5000, std::nullopt), Errc::invalid_argument, BatchFault::invalid_record);
+    f(batch_with("v", record::Codec::none, node.clock.wall_ms() + 3'600'001), Errc::invalid_argument,
+      BatchFault::invalid_timestamp);
+    f(batch_with(std::string(2000, 'v')), Errc::too_large, BatchFault::none);
+    f(batch_with(std::string(16 * limits::mib, 'v'), record::Codec::zstd), Errc::too_large, BatchFault::none);
+    f(good, Errc::not_found, BatchFault::none, 1);
+    node.catalog.set_format(Format::v2);
+    f(good, Errc::recovering, BatchFault::none);
+    CHECK(node.catalog.shard.bodies.empty());
+}
+
+TEST_CASE("The first sender of events to a topic is told that it has no dedup") {
+    Node node;
+    make_topic(node);
+    Door door(node);
+    door.submit("topic", "not JSON");
+    const Receipt first = door.receipt();
+    CHECK(first.outcome.accepted == 1);
+    CHECK(first.warnings.at(0).code == "no_dedup");
+    door.submit("topic", "{}");
+    CHECK(door.receipt().warnings.empty());
 }
 
 }  // namespace

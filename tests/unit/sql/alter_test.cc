@@ -87,7 +87,7 @@ TEST_CASE("ALTER STREAM refuses what would change the events that are there, and
     refuses_change("SET DEDUP KEY (n) WITHIN 1h", "KEY", "deduplicated by the current key");
     refuses_change("SET DEDUP WITHIN 1h", "1h", "has no DEDUP KEY", "CREATE STREAM s (id TEXT)");
     refuses_change("SET DELAY 1h", "1h", "belong to EVENT TIME", "CREATE STREAM s (id TEXT)");
-    refuses_change("SET PARTITIONS 5", "PARTITIONS", "create another stream");
+    refuses_change("SET PARTITIONS 5", "5", "create another stream");
     refuses_change("DROP COLUMN n", "DROP", "leave the column out of your queries");
     refuses_change("RENAME TO t", "RENAME", "views and clients use the name");
     refuses_change("ALTER COLUMN n TEXT", "ALTER", "reads the same path");

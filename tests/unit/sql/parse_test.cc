@@ -608,7 +608,7 @@ TEST_CASE("names") {
     CHECK(good(std::string(249, 'a')));
     CHECK_FALSE(good(std::string(250, 'a')));
     CHECK_FALSE(good(""));
-    CHECK_FALSE(good("9a"));
+    CHECK(good("9a"));
     CHECK_FALSE(good("-a"));
     CHECK_FALSE(good("a b"));
     CHECK_FALSE(good("a/b"));

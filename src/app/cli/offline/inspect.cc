@@ -115,6 +115,14 @@ struct SectionWords {
     std::string operator()(const log::DropStream& s) const { return "drop stream " + s.id.file_text(); }
     std::string operator()(const log::DropView& s) const { return "drop view " + s.id.file_text(); }
     std::string operator()(const log::Retain& s) const { return "retain " + s.stream.file_text(); }
+    std::string operator()(const log::Produced& s) const {
+        return "producer " + std::to_string(s.producer) + " up to sequence " + std::to_string(s.last_sequence);
+    }
+    std::string operator()(const log::NewProducer&) const { return "new producer"; }
+    std::string operator()(const log::Trim& s) const {
+        return "partition " + std::to_string(s.partition) + " of " + s.stream.file_text() + " starts at " +
+               std::to_string(s.offset);
+    }
     std::string operator()(const log::Tick& s) const { return "tick of " + s.stream.file_text(); }
     std::string operator()(const log::Flush& s) const { return "flush " + s.view.file_text(); }
     std::string operator()(const log::ObjectPut& s) const {

@@ -29,7 +29,9 @@ Result<record::CsvColumns> parse_stream_columns(std::string_view answer) {
         const std::string type = string_of(member(column, "type"));
         const auto* const known = std::find_if(types.begin(), types.end(),
                                                [&](record::ColumnType t) { return record::type_name(t) == type; });
-        auto path = record::parse_path(string_of(member(column, "path")));
+        const std::string from = string_of(member(column, "path"));
+        if (from == "KEY" || from == "TIMESTAMP" || from.starts_with("HEADER ")) continue;  // not in the event
+        auto path = record::parse_path(from);
         if (known == types.end() || !path) return bad;
         columns.push_back({string_of(member(column, "name")), *known, std::move(path).value()});
     }

@@ -9,6 +9,7 @@
 
 #include <algorithm>
 #include <array>
+#include <utility>
 
 namespace weir::sql {
 namespace {
@@ -97,7 +98,7 @@ class StreamParser {
             if (cursor_.accept({"FROM"})) {
                 if (has_path) return cursor_.error(at, "column " + column.name + " has a second FROM");
                 has_path = true;
-                TRY(path(column));
+                TRY(source(column));
             } else if (cursor_.accept({"NOT", "NULL"})) {
                 column.not_null = true;
             } else if (cursor_.accept({"NULL"})) {
@@ -229,11 +230,33 @@ class StreamParser {
         return cursor_.error(token, std::move(detail));
     }
 
+    // What follows FROM.
+    Status source(record::Column& column) {
+        const Token& first = cursor_.peek();
+        if (cursor_.accept({"KEY"})) {
+            column.source = record::ColumnSource::key;
+            column.path_text = "KEY";
+        } else if (cursor_.accept({"HEADER"})) {
+            column.source = record::ColumnSource::header;
+            column.header = TRY(text_behind("HEADER", "'trace_id'"));
+            column.path_text = "HEADER " + quote_string(column.header);
+        } else if (cursor_.accept({"TIMESTAMP"})) {
+            if (column.type != record::ColumnType::timestamp || column.time_rule != nullptr)
+                return cursor_.error(first, "FROM TIMESTAMP needs a TIMESTAMP column without FORMAT or ZONE");
+            column.source = record::ColumnSource::timestamp;
+            column.path_text = "TIMESTAMP";
+        } else {
+            return path(column);
+        }
+        return {};
+    }
+
     Status path(record::Column& column) {
         const Token& token = cursor_.peek();
         if (token.kind != TokenKind::string) {
-            return cursor_.error(
-                token, place_of(token) + ": expected a JSON path in quotes after FROM, such as '$.properties.status'");
+            return cursor_.error(token, place_of(token) +
+                                            ": expected a JSON path in quotes after FROM, such as "
+                                            "'$.properties.status', or KEY, HEADER 'name' or TIMESTAMP");
         }
         column.path_text = token_value(token);
         auto steps = record::parse_path(column.path_text);
@@ -262,13 +285,14 @@ class StreamParser {
         if (cursor_.accept({"ON"})) return done(once(where, has_on_error_, "ON ERROR"), &StreamParser::on_error);
         if (TRY(time_option())) return true;
         if (cursor_.accept({"MAX"})) return done(once(where, has_max_, "MAX"), &StreamParser::max_size);
+        if (cursor_.accept({"WITH"})) return done(once(where, has_with_, "WITH"), &StreamParser::with);
         if (cursor_.accept({"LENIENT"})) {
             schema().lenient = true;
             return true;
         }
         if (where.kind == TokenKind::end || where.is(";")) return false;
         return cursor_.unexpected(
-            {"EVENT", "DEDUP", "PARTITIONS", "RETAIN", "MAX", "ON ERROR", "or the end of the statement"});
+            {"EVENT", "DEDUP", "PARTITIONS", "RETAIN", "MAX", "ON ERROR", "WITH", "or the end of the statement"});
     }
 
     Status once(const Token& where, bool& has, std::string_view name) {
@@ -325,7 +349,7 @@ class StreamParser {
         const Token& token = cursor_.peek();
         if (token.kind != TokenKind::word) return {};
         for (const std::string_view word :
-             {"EVENT", "DEDUP", "PARTITIONS", "RETAIN", "MAX", "ON", "LENIENT", "DELAY", "IDLE"}) {
+             {"EVENT", "DEDUP", "PARTITIONS", "RETAIN", "MAX", "ON", "WITH", "LENIENT", "DELAY", "IDLE"}) {
             if (token.is_word(word)) return {};
         }
         const std::string_view near = nearest_word(token.text, optional);
@@ -379,10 +403,37 @@ class StreamParser {
             schema().on_error = record::OnError::dead_letter;
         } else if (cursor_.accept({"REJECT"})) {
             schema().on_error = record::OnError::reject;
+        } else if (cursor_.accept({"KEEP"})) {
+            schema().on_error = record::OnError::keep;
         } else {
-            return cursor_.unexpected({"DEAD LETTER", "REJECT"});
+            return cursor_.unexpected({"DEAD LETTER", "REJECT", "KEEP"});
         }
         return {};
+    }
+
+    Status with() {
+        with_token_ = cursor_.at();
+        configs_ = TRY(parse_configs(cursor_));
+        return {};
+    }
+
+    // Some configs are other names for clauses.
+    Status resolve_configs() {
+        const CreateStream defaults;
+        const std::int64_t retain_ms = std::exchange(stream_.retain_ms, defaults.retain_ms);
+        const std::int64_t retain_bytes = std::exchange(stream_.retain_bytes, defaults.retain_bytes);
+        configure(stream_, configs_);
+        for (const ConfigChange& config : configs_) {
+            const bool is_twice = (has_retain_ && config.name == "retention.ms") ||
+                                  (has_max_ && config.name == "retention.bytes") ||
+                                  (has_future_ && config.name == "message.timestamp.after.max.ms");
+            if (is_twice && !schema().topic_configs.contains(config.name))
+                return cursor_.error(cursor_.token(with_token_),
+                                     config.name + " is another name for a clause that is also given; remove one");
+        }
+        if (has_retain_) stream_.retain_ms = retain_ms;
+        if (has_max_) stream_.retain_bytes = retain_bytes;
+        return check_topic_clauses(stream_);
     }
 
     Result<int> index_of(const ColumnReference& reference) {
@@ -417,8 +468,14 @@ class StreamParser {
             if (std::ranges::find(schema().dedup_key, index) != schema().dedup_key.end()) {
                 return cursor_.error(cursor_.token(key.token), "DEDUP KEY names " + key.name + " twice");
             }
+            if (schema().columns[static_cast<std::size_t>(index)].source == record::ColumnSource::timestamp) {
+                return cursor_.error(
+                    cursor_.token(key.token),
+                    key.name + " is FROM TIMESTAMP, which the server may set: it cannot be in DEDUP KEY");
+            }
             schema().dedup_key.push_back(index);
         }
+        TRY(resolve_configs());
         if (has_dedup_ && schema().dedup_within_ms > stream_.retain_ms) {
             return cursor_.error(cursor_.token(within_token_),
                                  "DEDUP WITHIN " + record::format_duration(schema().dedup_within_ms) +
@@ -455,7 +512,9 @@ class StreamParser {
          has_on_error_ = false;
     bool has_delay_ = false, has_future_ = false, has_idle_ = false;
     std::size_t time_option_token_ = 0;  // of the last of these three
-    bool has_partition_by_ = false;
+    bool has_partition_by_ = false, has_with_ = false;
+    std::vector<ConfigChange> configs_;
+    std::size_t with_token_ = 0;
     ColumnReference event_time_, partition_by_;
     std::vector<ColumnReference> dedup_key_;
     std::size_t within_token_ = 0;

@@ -15,6 +15,12 @@ Result<AlterStream> parse_alter_stream(Cursor& cursor);
 Result<AlterStream::NewColumn> parse_column(Cursor& cursor);
 // '50GB' behind MAX.
 Result<std::int64_t> parse_size(Cursor& cursor);
+// ('name' = 'value', 'other' = DEFAULT)
+Result<std::vector<ConfigChange>> parse_configs(Cursor& cursor);
+// Stores checked topic configs, or turns them into the clauses that they stand for (topic.h).
+void configure(CreateStream& stream, const std::vector<ConfigChange>& changes);
+// Whether the stream's other clauses go with ON ERROR KEEP and with its topic configs. Errors: invalid_argument.
+Status check_topic_clauses(const CreateStream& stream);
 // In the CHECKs from column `first` on a TIMESTAMP is compared in time. Once all columns are known, for a CHECK may
 // name those behind it. The canonical text has the rewritten ones, which read as they are when they are parsed again.
 // Errors: as rewrite_expression, with the place in the statement.

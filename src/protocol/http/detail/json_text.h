@@ -2,6 +2,8 @@
 // Pure functions; any thread.
 #pragma once
 
+#include "base/base64.h"
+
 #include <cstdint>
 #include <string>
 #include <string_view>
@@ -17,7 +19,6 @@ void append_integer(std::string& out, std::int64_t value);
 // Shortest text that reads back as the same double, with a '.' or an exponent so that it stays a REAL; infinities are
 // 9.0e+999, which reads back as such, and NaN is null.
 void append_json_real(std::string& out, double value);
-void append_base64(std::string& out, std::string_view bytes);
 // A comma, unless the object or list that `out` ends in has just begun.
 void append_comma(std::string& out);
 // Members of the object that `out` ends in, with the comma before them. Names are written as they are.

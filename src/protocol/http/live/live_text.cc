@@ -52,8 +52,18 @@ void append_event(std::string& out, const query::Event& event) {
     append_member(out, "offset", event.offset);
     append_member(out, "append_time", record::format_rfc3339(event.append_time_ms));
     append_name(out, "value");
-    // Valid JSON since it was accepted; an empty one is a tombstone.
-    out += event.value.empty() ? std::string_view("null") : std::string_view(event.value);
+    if (event.is_null) {
+        out += "null";
+    } else if (!record::is_utf8(event.value)) {  // a stream with ON ERROR KEEP takes any bytes
+        out += '"';
+        append_base64(out, event.value);
+        out += R"(","encoding":"base64")";
+    } else if (!record::is_json(event.value)) {
+        append_json_string(out, event.value);
+        append_member(out, "encoding", "text");
+    } else {
+        out += event.value;
+    }
     out += '}';
 }
 

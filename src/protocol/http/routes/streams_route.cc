@@ -124,7 +124,7 @@ void append_settings(std::string& out, const record::Stream& stream) {
         out += ']';
         append_member(out, "dedup_within", record::format_duration(schema.dedup_within_ms));
     }
-    append_member(out, "on_error", schema.on_error == record::OnError::dead_letter ? "DEAD LETTER" : "REJECT");
+    append_member(out, "on_error", record::on_error_name(schema.on_error));
     append_flag(out, "undeclared", schema.lenient);
     append_member(out, "statement", stream.statement);
     out += '}';

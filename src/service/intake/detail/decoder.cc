@@ -101,6 +101,7 @@ Step end_without_events(Work& work, const shard::Handle& shard) {
 Step Decoder::begin(Work& work) {
     work.held_bytes = work.body.capacity();
     if (work.body.size() > bytes_max_) return Step::wants_thread;
+    if (work.plan.partition) return find_topic(work);
     if (work.plan.coding != Coding::identity && !work.body.empty()) {
         // The size that a compressed body states cannot be trusted. So try here, and start again elsewhere if needed.
         const std::size_t bytes_max = std::min(bytes_max_, limits::body_bytes_max);
@@ -197,8 +198,16 @@ Status Decoder::make_lines(Work& work) const {
     return {};
 }
 
+// The append clock follows a jump of the wall clock only after a while, but senders have the new time at once. In a
+// cluster, this node's clock does not count: it may be wrong alone.
+std::int64_t Decoder::now_ms(const shard::Handle& shard) const {
+    const bool is_alone = shard.knows_read_index();
+    return std::max(shard.append_clock_ms(), is_alone ? parts_.clock.wall_ms() : 0);
+}
+
 Step Decoder::decode(Work& work) {
     if (work.body.size() > bytes_max_) return Step::wants_thread;
+    if (work.plan.partition) return decode_batch(work);
     if (work.plan.table) {
         if (bytes_max_ <= loop_body_bytes_max) return Step::wants_thread;
         if (const Status made = make_lines(work); !made) {
@@ -219,13 +228,9 @@ Step Decoder::decode(Work& work) {
     if (work.refused != record::Reject::none) {
         record::JsonDecoder::refuse(stream.schema, work.body, work.refused, work.refused_message, *events);
     } else {
-        // The append clock follows a jump of the wall clock only after a while, but senders have the new time at once.
-        // In a cluster, this node's clock does not count: it may be wrong alone.
-        const bool is_alone = shard.knows_read_index();
-        const std::int64_t now_ms = std::max(shard.append_clock_ms(), is_alone ? parts_.clock.wall_ms() : 0);
         const bool is_format_3 = parts_.catalog.snapshot()->format >= Format::v3;
-        decoder_.decode(stream.schema, work.shape, work.body, now_ms, shard.fingerprint_key(), check.value(), *events,
-                        is_format_3 ? record::reader_version : record::ReaderVersion::second);
+        decoder_.decode(stream.schema, work.shape, work.body, now_ms(shard), shard.fingerprint_key(), check.value(),
+                        *events, is_format_3 ? record::reader_version : record::ReaderVersion::second);
     }
     if (events->unchecked) {
         work.has_slow_checks = true;
@@ -241,6 +246,10 @@ Step Decoder::decode(Work& work) {
             rejection.message = fault->second;
     }
     if (events->lines == 0) return end_without_events(work, shard);
+    if (stream.schema.needs_keys() && std::ranges::any_of(events->key, [](record::Slice key) { return key.size == 0; }))
+        return end_with(work, {Errc::invalid_argument, "stream " + stream.name +
+                                                           " is compacted, so each event needs a key from PARTITIONS "
+                                                           "... BY or DEDUP KEY; nothing was stored"});
     return make_request(work, std::move(events), shard);
 }
 
@@ -268,8 +277,9 @@ Step Decoder::make_request(Work& work, record::EventsPtr events, shard::Handle& 
     request.events = std::move(events);
     const std::size_t events_bytes = request.events->memory_bytes();
     work.decoded_bytes = request.body.capacity() + events_bytes;
-    // The batches will take the place of the columns.
-    if (events_bytes > replica::carried_bytes_max && !request.dry_run) request.events->drop_columns();
+    // The batches will take the place of the columns. Only they have the records' keys and timestamps.
+    const bool is_read_again = events_bytes > replica::carried_bytes_max || !work.stream->schema.reads_only_value();
+    if (is_read_again && !request.dry_run) request.events->drop_columns();
     request.content_type = work.plan.content_type;
     return Step::decoded;
 }

@@ -66,6 +66,11 @@ class Decoder {
     Step find_stream(Work& work);
     Step decode(Work& work);
     Step make_request(Work& work, record::EventsPtr events, shard::Handle& shard) const;
+    std::int64_t now_ms(const shard::Handle& shard) const;
+    // client_batch.cc
+    Step find_topic(Work& work);
+    Step decode_batch(Work& work);
+    Step check_records(Work& work, std::unique_ptr<replica::ClientBatch> batch, bool has_null);
     Status make_lines(Work& work) const;
     std::unique_ptr<replica::RequestKey> key_of(Work& work, shard::Handle& shard) const;
     Result<record::ColumnCheck*> checks_of(const record::StreamPtr& stream);

@@ -149,10 +149,12 @@ void Plan::build(const Schema& schema, const std::vector<bool>& want) {
         sources_.push_back({column.type, column.path, column.default_sql, column.time_rule});
         planned.type = column.type;
         planned.time_rule = column.time_rule;
+        planned.source = column.source;
         if (!want.empty() && !want[c]) continue;
+        if (!column.default_sql.empty()) planned.fallback = literal_default(column.type, column.default_sql);
+        if (column.source != ColumnSource::value) continue;
         if (want.empty() && schema.event_time == static_cast<int>(c)) event_time_node_ = place(column.path);
         planned.node = place(column.path);
-        if (!column.default_sql.empty()) planned.fallback = literal_default(column.type, column.default_sql);
         for (std::size_t earlier = 0; earlier < c && is_sliced(column.type) && planned.same_as < 0; ++earlier) {
             const PlannedColumn& other = columns_[earlier];
             if (other.node == planned.node && other.type == planned.type) planned.same_as = static_cast<int>(earlier);
@@ -210,7 +212,7 @@ bool Plan::fits(const Schema& schema) const {
     if (schema.columns.size() != sources_.size() || schema.event_time != event_time_) return false;
     for (std::size_t c = 0; c < sources_.size(); ++c) {
         const Column& column = schema.columns[c];
-        if (column.type != sources_[c].type || column.path != sources_[c].path ||
+        if (column.type != sources_[c].type || column.path != sources_[c].path || column.source != columns_[c].source ||
             column.default_sql != sources_[c].default_sql || column.time_rule != sources_[c].time_rule)
             return false;
     }

@@ -42,6 +42,7 @@ struct PlannedColumn {
     std::uint32_t node = 0;  // 0: not wanted
     int same_as = -1;        // an earlier column of the same place and type, whose text this one shares
     ColumnType type = ColumnType::text;
+    ColumnSource source = ColumnSource::value;  // the others have no node
     std::shared_ptr<const TimeRule> time_rule;
     DefaultValue fallback;
 };

@@ -89,6 +89,8 @@ class Scanner {
     template <bool stop_early>
     const char* walk(const char* at, const char* end);
 
+    void forget() { ++serial_; }  // the last event: all places are absent
+
     // The value of a place in the last event that was walked.
     const Token& token(std::uint32_t node) const {
         const Token& t = tokens_[node];

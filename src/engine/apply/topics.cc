@@ -1,0 +1,67 @@
+// What Kafka's clients do to a stream beside sending records: their producers, DeleteRecords and CreatePartitions.
+#include "apply/applier.h"
+#include "apply/detail/state.h"
+#include "apply/tables.h"
+
+#include <algorithm>
+#include <string>
+#include <utility>
+
+namespace weir::apply {
+
+Status Applier::recover_producers() {
+    Status restored;
+    TRY(state_.scan(log::producers_key, [&](std::string_view key, std::string_view value) {
+        restored = producers_.restore(key, value);
+        return restored.has_value();
+    }));
+    producers_.track_changes();
+    return restored;
+}
+
+// The offset -1 is the end. Errors: not_found, invalid_argument (not an offset of the partition), building (ask again
+// later).
+Status Applier::trim(const log::Trim& trim, std::int64_t append_ms) {
+    const auto found = streams_.find(trim.stream);
+    if (found == streams_.end() || trim.partition < 0 || trim.partition >= found->second->def->schema.partitions)
+        return Error{Errc::not_found, "the stream was dropped"};
+    Stream& stream = *found->second;
+    log::PartitionLog& partition = stream.partition(trim.partition);
+    const std::int64_t offset = trim.offset == -1 ? partition.end_offset() : trim.offset;
+    if (offset < 0 || offset > partition.end_offset())
+        return Error{Errc::invalid_argument, "the partition ends at offset " + std::to_string(partition.end_offset())};
+    if (offset <= partition.start_offset()) return {};
+    // How far a build is differs between replicas, so each would lose other events.
+    for (const View* view : stream.views)
+        if (view->build) return Error{Errc::building, "view " + view->name + " is being built from these events"};
+    TRY(flush_logs());
+    // As with MAX, their ids are still needed, and can no longer be rebuilt from them.
+    stream.cut_by_max_ms = std::max(stream.cut_by_max_ms, append_ms);
+    unlink_later(partition.advance_start(offset), false);
+    stream.touched_partitions.insert(trim.partition);
+    drop_late_rows(stream, trim.partition, offset);
+    touch(stream);
+    return {};
+}
+
+// Errors: conflict.
+Status Applier::add_partitions(Stream& stream, const record::Stream& next) {
+    const auto count = static_cast<std::size_t>(next.schema.partitions);
+    if (count == stream.partitions.size()) return {};
+    if (!stream.views.empty()) {
+        return Error{Errc::conflict, "view " + stream.views[0]->name + " keeps a watermark for each partition of " +
+                                         next.name + ": drop it, add the partitions, and create it again"};
+    }
+    for (auto p = static_cast<PartitionNo>(stream.partitions.size()); p < next.schema.partitions; p++) {
+        // In a replay, its folder may hold what came after the checkpoint.
+        const std::string dir = partition_dir(options_.dir, next.id, p);
+        stream.partitions.push_back(TRY(log::PartitionLog::open(disk_, dir, {}, partition_options(next))));
+        stream.touched_partitions.insert(p);
+    }
+    stream.arrivals.last_ms.resize(count, INT64_MIN);
+    stream.known.resize(count);
+    stream.checkpoint_ends.resize(count);
+    return {};
+}
+
+}  // namespace weir::apply

@@ -1,0 +1,280 @@
+#include "sql/topic.h"
+
+#include "base/utf8.h"
+#include "sql/detail/parse_stream.h"
+#include "sql/tokens.h"
+
+#include <algorithm>
+#include <array>
+#include <charconv>
+#include <optional>
+#include <utility>
+
+namespace weir::sql {
+namespace {
+
+struct KnownConfig {
+    std::string_view name;
+    ConfigType type = ConfigType::string;
+    std::string_view default_value;
+    std::int64_t least = 0;
+    std::string_view choices = {};  // with commas between them; empty: any
+};
+
+constexpr std::string_view long_max = "9223372036854775807";
+constexpr const char* retention_ms = "retention.ms";
+constexpr const char* retention_bytes = "retention.bytes";
+constexpr const char* future_ms = "message.timestamp.after.max.ms";
+constexpr std::size_t config_bytes_max = 4096;
+constexpr std::int64_t partition_bytes_max = std::int64_t{1} << 50;  // more means no limit
+
+// Those of Kafka 3 and 4.
+constexpr std::array<KnownConfig, 36> known_configs = {{
+    {"cleanup.policy", ConfigType::list, "delete", 0, "compact,delete"},
+    {"compression.gzip.level", ConfigType::integer, "-1", -1},
+    {"compression.lz4.level", ConfigType::integer, "9", 1},
+    {"compression.type", ConfigType::string, "producer", 0, "producer,uncompressed,gzip,snappy,lz4,zstd"},
+    {"compression.zstd.level", ConfigType::integer, "3", -131'072},
+    {"delete.retention.ms", ConfigType::long_integer, "86400000"},
+    {"file.delete.delay.ms", ConfigType::long_integer, "60000"},
+    {"flush.messages", ConfigType::long_integer, long_max, 1},
+    {"flush.ms", ConfigType::long_integer, long_max},
+    {"follower.replication.throttled.replicas", ConfigType::list, ""},
+    {"index.interval.bytes", ConfigType::integer, "4096"},
+    {"leader.replication.throttled.replicas", ConfigType::list, ""},
+    {"local.retention.bytes", ConfigType::long_integer, "-2", -2},
+    {"local.retention.ms", ConfigType::long_integer, "-2", -2},
+    {"max.compaction.lag.ms", ConfigType::long_integer, long_max, 1},
+    {"max.message.bytes", ConfigType::integer, "10000000"},
+    {"message.downconversion.enable", ConfigType::boolean, "true"},
+    {"message.format.version", ConfigType::string, "3.0-IV1"},
+    {future_ms, ConfigType::long_integer, "3600000"},
+    {"message.timestamp.before.max.ms", ConfigType::long_integer, long_max},
+    {"message.timestamp.difference.max.ms", ConfigType::long_integer, long_max},
+    {"message.timestamp.type", ConfigType::string, "CreateTime", 0, "CreateTime,LogAppendTime"},
+    {"min.cleanable.dirty.ratio", ConfigType::real, "0.5"},
+    {"min.compaction.lag.ms", ConfigType::long_integer, "0"},
+    {"min.insync.replicas", ConfigType::integer, "1", 1},
+    {"preallocate", ConfigType::boolean, "false"},
+    {"remote.log.copy.disable", ConfigType::boolean, "false"},
+    {"remote.log.delete.on.disable", ConfigType::boolean, "false"},
+    {"remote.storage.enable", ConfigType::boolean, "false"},
+    {retention_bytes, ConfigType::long_integer, "-1", INT64_MIN},
+    {retention_ms, ConfigType::long_integer, "604800000", -1},
+    {"segment.bytes", ConfigType::integer, "1073741824", 14},
+    {"segment.index.bytes", ConfigType::integer, "10485760", 4},
+    {"segment.jitter.ms", ConfigType::long_integer, "0"},
+    {"segment.ms", ConfigType::long_integer, "604800000", 1},
+    {"unclean.leader.election.enable", ConfigType::boolean, "false"},
+}};
+
+const KnownConfig* find_config(std::string_view name) {
+    const auto* found = std::ranges::find(known_configs, name, &KnownConfig::name);
+    return found == known_configs.end() ? nullptr : found;
+}
+
+std::string_view without_spaces(std::string_view text) {
+    text.remove_prefix(std::min(text.find_first_not_of(' '), text.size()));
+    return text.substr(0, text.find_last_not_of(' ') + 1);
+}
+
+template <class Number>
+std::optional<Number> config_number(std::string_view text) {
+    text = without_spaces(text);
+    Number number = 0;
+    const auto read = std::from_chars(text.data(), text.data() + text.size(), number);
+    if (read.ec != std::errc() || read.ptr != text.data() + text.size()) return std::nullopt;
+    return number;
+}
+
+std::vector<std::string_view> config_items(std::string_view list) {
+    std::vector<std::string_view> items;
+    for (std::size_t at = 0; at <= list.size();) {
+        const std::size_t end = std::min(list.find(',', at), list.size());
+        items.push_back(without_spaces(list.substr(at, end - at)));
+        at = end + 1;
+    }
+    return items;
+}
+
+// What the config needs, if `value` is not that.
+std::string config_fault(const KnownConfig& config, std::string_view value) {
+    if (value.size() > config_bytes_max || std::ranges::any_of(value, [](char c) { return c < ' ' || c > '~'; }))
+        return "at most " + std::to_string(config_bytes_max) + " printable ASCII characters";
+    if (config.type == ConfigType::boolean)
+        return same_word(value, "true") || same_word(value, "false") ? "" : "true or false";
+    if (config.type == ConfigType::real) {
+        const double ratio = config_number<double>(value).value_or(-1);
+        return ratio >= 0 && ratio <= 1 ? "" : "a number from 0 to 1";
+    }
+    if (config.type == ConfigType::integer || config.type == ConfigType::long_integer) {
+        const std::int64_t most = config.type == ConfigType::integer ? INT32_MAX : INT64_MAX;
+        const auto number = config_number<std::int64_t>(value);
+        if (number && *number >= config.least && *number <= most) return {};
+        return "a whole number from " + std::to_string(config.least) + " to " + std::to_string(most);
+    }
+    if (config.choices.empty()) return {};
+    const std::vector<std::string_view> choices = config_items(config.choices);
+    for (const std::string_view item : config.type == ConfigType::list ? config_items(value) : std::vector{value})
+        if (std::ranges::find(choices, item) == choices.end()) return "one of " + std::string(config.choices);
+    return {};
+}
+
+std::int64_t number_of_config(const record::Schema& schema, std::string_view name) {
+    const std::string_view value = schema.topic_config(name);
+    return config_number<std::int64_t>(value.empty() ? find_config(name)->default_value : value).value_or(0);
+}
+
+std::string retention_ms_text(std::int64_t retain_ms) {
+    return std::to_string(retain_ms == record::retain_forever_ms ? -1 : retain_ms);
+}
+
+std::string retention_bytes_text(std::int64_t retain_bytes, const record::Schema& schema) {
+    return std::to_string(retain_bytes < 0 ? -1 : retain_bytes / schema.partitions);
+}
+
+std::string configs_sql(std::span<const ConfigChange> configs) {
+    std::string out;
+    for (const ConfigChange& config : configs)
+        out += (out.empty() ? "(" : ", ") + quote_string(config.name) + " = " +
+               (config.value ? quote_string(*config.value) : "DEFAULT");
+    return out + ")";
+}
+
+}  // namespace
+
+std::string create_topic_sql(std::string_view name, std::int32_t partitions, std::span<const ConfigChange> configs) {
+    return "CREATE STREAM " + quoted_if_needed(name) +
+           " (key TEXT FROM KEY, event_time TIMESTAMP FROM TIMESTAMP, payload JSON FROM '$', EVENT TIME event_time) "
+           "PARTITIONS " +
+           std::to_string(partitions) + " ON ERROR KEEP" + (configs.empty() ? "" : " WITH " + configs_sql(configs));
+}
+
+std::string alter_topic_sql(std::string_view name, std::span<const ConfigChange> changes) {
+    return "ALTER STREAM " + quoted_if_needed(name) + " SET " + configs_sql(changes);
+}
+
+Status check_topic_config(const ConfigChange& change) {
+    const KnownConfig* config = find_config(change.name);
+    if (config == nullptr) {
+        std::vector<std::string_view> names(known_configs.size());
+        std::ranges::transform(known_configs, names.begin(), &KnownConfig::name);
+        const std::string_view near = nearest_word(change.name, names);
+        return Error{Errc::invalid_argument, "there is no topic config " + std::string(cut_utf8(change.name, 60)) +
+                                                 (near.empty() ? "" : "; did you mean " + std::string(near) + "?")};
+    }
+    const std::string needed = change.value ? config_fault(*config, *change.value) : "";
+    if (needed.empty()) return {};
+    return Error{Errc::invalid_argument, "topic config " + change.name + " must be " + needed};
+}
+
+std::vector<TopicConfig> topic_configs(const record::Stream& stream) {
+    const record::Schema& schema = stream.schema;
+    std::vector<TopicConfig> configs;
+    for (const KnownConfig& known : known_configs) {
+        const auto stored = schema.topic_configs.find(known.name);
+        const bool is_stored = stored != schema.topic_configs.end();
+        std::string value(is_stored ? std::string_view(stored->second) : known.default_value);
+        if (known.name == retention_ms && !only_compacts(schema)) value = retention_ms_text(stream.retain_ms);
+        if (known.name == retention_bytes && !only_compacts(schema))
+            value = retention_bytes_text(stream.retain_bytes, schema);
+        if (known.name == future_ms && schema.event_time >= 0) value = std::to_string(schema.max_future_ms);
+        if (known.name == "message.timestamp.type" && schema.event_time < 0) value = "LogAppendTime";
+        const bool is_default = !is_stored && value == known.default_value;
+        configs.push_back({known.name, std::move(value), known.default_value, known.type, is_default});
+    }
+    return configs;
+}
+
+bool only_compacts(const record::Schema& schema) {
+    return schema.needs_keys() && schema.topic_config("cleanup.policy").find("delete") == std::string_view::npos;
+}
+
+std::size_t max_message_bytes(const record::Schema& schema) {
+    return static_cast<std::size_t>(number_of_config(schema, "max.message.bytes"));
+}
+
+bool uses_append_time(const record::Schema& schema) {
+    return schema.topic_config("message.timestamp.type") == "LogAppendTime";
+}
+
+Result<std::vector<ConfigChange>> parse_configs(Cursor& cursor) {
+    TRY(cursor.expect_op("(", "WITH"));
+    std::vector<ConfigChange> changes;
+    do {
+        const Token& name = cursor.peek();
+        if (name.kind != TokenKind::string)
+            return cursor.error(name, place_of(name) + ": expected a topic config in quotes, such as 'cleanup.policy'");
+        ConfigChange change{token_value(name), std::nullopt};
+        cursor.advance();
+        TRY(cursor.expect_op("=", "the name of a topic config"));
+        const Token& value = cursor.peek();
+        if (value.kind == TokenKind::string)
+            change.value = token_value(value);
+        else if (!value.is_word("DEFAULT"))
+            return cursor.error(value, place_of(value) + ": expected a value in quotes, or DEFAULT");
+        cursor.advance();
+        if (const Status good = check_topic_config(change); !good) return cursor.error(name, good.error().detail);
+        if (std::ranges::find(changes, change.name, &ConfigChange::name) != changes.end())
+            return cursor.error(name, change.name + " is given twice");
+        changes.push_back(std::move(change));
+    } while (cursor.accept_op(","));
+    TRY(cursor.expect_op(")", "the topic configs"));
+    return changes;
+}
+
+void configure(CreateStream& stream, const std::vector<ConfigChange>& changes) {
+    record::Schema& schema = stream.schema;
+    const auto is_named = [&changes](std::string_view name) {
+        return std::ranges::find(changes, name, &ConfigChange::name) != changes.end();
+    };
+    const auto take = [&schema](const char* name) {
+        const std::int64_t number = number_of_config(schema, name);
+        schema.topic_configs.erase(name);
+        return number;
+    };
+    const bool was_compacted = only_compacts(schema);
+    for (const ConfigChange& change : changes) {
+        if (change.value)
+            schema.topic_configs[change.name] = *change.value;
+        else
+            schema.topic_configs.erase(change.name);
+    }
+    if (is_named(future_ms) && schema.event_time >= 0)
+        schema.max_future_ms = std::min(take(future_ms), duration_ms_max);
+    if (only_compacts(schema)) {
+        if (!was_compacted && !is_named(retention_ms) && stream.retain_ms != CreateStream().retain_ms)
+            schema.topic_configs[retention_ms] = retention_ms_text(stream.retain_ms);
+        if (!was_compacted && !is_named(retention_bytes) && stream.retain_bytes >= 0)
+            schema.topic_configs[retention_bytes] = retention_bytes_text(stream.retain_bytes, schema);
+        stream.retain_ms = record::retain_forever_ms;
+        stream.retain_bytes = -1;
+        return;
+    }
+    if (was_compacted || is_named(retention_ms)) {
+        const std::int64_t ms = take(retention_ms);
+        stream.retain_ms = ms < 0 || ms > duration_ms_max ? record::retain_forever_ms : std::max<std::int64_t>(ms, 1);
+    }
+    if (was_compacted || is_named(retention_bytes)) {
+        const std::int64_t bytes = take(retention_bytes);
+        stream.retain_bytes =
+            bytes < 0 || bytes > partition_bytes_max ? -1 : std::max<std::int64_t>(bytes, 1) * schema.partitions;
+    }
+}
+
+Status check_topic_clauses(const CreateStream& stream) {
+    const record::Schema& schema = stream.schema;
+    if (only_compacts(schema) && (stream.retain_ms != record::retain_forever_ms || stream.retain_bytes >= 0))
+        return Error{Errc::invalid_argument,
+                     "'cleanup.policy' = 'compact' means RETAIN FOREVER without MAX; use 'compact,delete' to limit it"};
+    if (!schema.keeps_all()) return {};
+    if (schema.lenient) return Error{Errc::invalid_argument, "ON ERROR KEEP cannot be combined with LENIENT"};
+    for (const record::Column& column : schema.columns) {
+        if (column.check_sql.empty() && !column.not_null) continue;
+        return Error{Errc::invalid_argument, "ON ERROR KEEP stores every record, so column " + column.name +
+                                                 " cannot have " + (column.not_null ? "NOT NULL" : "a CHECK")};
+    }
+    return {};
+}
+
+}  // namespace weir::sql

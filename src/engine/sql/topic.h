@@ -1,0 +1,45 @@
+// A stream as Kafka's clients see it: the statements that create and alter a topic, and Kafka's topic configs.
+//
+// Three configs are other names for clauses: retention.ms is RETAIN, retention.bytes is a partition's share of MAX, and
+// message.timestamp.after.max.ms is MAX FUTURE. The others are stored in WITH (...). While cleanup.policy is only
+// `compact`, the stream has RETAIN FOREVER, and the retention configs are stored for the day when that changes.
+#pragma once
+
+#include "base/result.h"
+#include "record/stream.h"
+#include "sql/statement.h"
+
+#include <cstddef>
+#include <cstdint>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace weir::sql {
+
+// The stream keeps every record, and guesses no ids: consumers count on each one.
+std::string create_topic_sql(std::string_view name, std::int32_t partitions, std::span<const ConfigChange> configs);
+std::string alter_topic_sql(std::string_view name, std::span<const ConfigChange> changes);  // `changes` not empty
+
+// Errors: invalid_argument (Kafka has no such config, or it cannot have this value).
+Status check_topic_config(const ConfigChange& change);
+
+// With the numbers of Kafka's DescribeConfigs.
+enum class ConfigType : std::uint8_t { boolean = 1, string = 2, integer = 3, long_integer = 5, real = 6, list = 7 };
+
+struct TopicConfig {
+    std::string_view name;
+    std::string value;
+    std::string_view default_value;
+    ConfigType type = ConfigType::string;
+    bool is_default = true;
+};
+std::vector<TopicConfig> topic_configs(const record::Stream& stream);  // all of them, by name
+
+// Those that have an effect beside the clauses.
+bool only_compacts(const record::Schema& schema);
+std::size_t max_message_bytes(const record::Schema& schema);
+bool uses_append_time(const record::Schema& schema);
+
+}  // namespace weir::sql

@@ -1,0 +1,151 @@
+// From a Kafka client's record batch to the request that a shard takes. A topic that keeps every record with its own
+// time needs no look at the values. Any other stream checks them as it does events that come over HTTP.
+#include "base/format.h"
+#include "intake/detail/decoder.h"
+#include "record/batch.h"
+#include "record/time.h"
+#include "sql/topic.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace weir::intake {
+namespace {
+
+using replica::BatchFault;
+
+constexpr std::size_t inflated_bytes_max = 16 * limits::mib;
+constexpr std::size_t usual_compression = 8;
+constexpr int log_append_time_bit = 0x08;
+
+Step refuse_batch(Work& work, Error error, BatchFault fault = BatchFault::none) {
+    work.outcome.status = std::move(error);
+    work.outcome.fault = fault;
+    return Step::ended;
+}
+
+Step refuse_records(Work& work, std::string why, BatchFault fault = BatchFault::invalid_record) {
+    return refuse_batch(work, {Errc::invalid_argument, std::move(why)}, fault);
+}
+
+Step refuse_size(Work& work, const char* what, std::size_t limit, const char* unit) {
+    return refuse_batch(work, {Errc::too_large, what + (" more than " + std::to_string(limit)) + unit});
+}
+
+// What the header says that Kafka would not accept from a producer; null: nothing.
+const char* header_fault(const record::BatchView& view, std::size_t bytes) {
+    if (view.bytes.size() != bytes) return "a request has exactly one record batch for each partition";
+    if ((view.header.attributes & log_append_time_bit) != 0) return "only a broker may set LogAppendTime";
+    if (view.header.producer_id >= 0 && (view.header.producer_epoch < 0 || view.header.base_sequence < 0))
+        return "a batch with a producer id needs an epoch and a sequence number";
+    return nullptr;
+}
+
+bool has_record_time(const record::Schema& schema) {
+    return schema.event_time >= 0 &&
+           schema.columns[static_cast<std::size_t>(schema.event_time)].source == record::ColumnSource::timestamp;
+}
+
+}  // namespace
+
+Step Decoder::find_topic(Work& work) {
+    shard::Handle& home = parts_.catalog.home();
+    if (!home.ready()) return refuse_batch(work, home.not_ready());
+    const auto snapshot = parts_.catalog.snapshot();
+    if (const Status allowed = require_format(snapshot->format, Format::v3, "producing"); !allowed)
+        return refuse_batch(work, allowed.error());
+    record::StreamPtr stream = snapshot->stream(work.plan.stream);
+    const std::int32_t partition = work.plan.partition.value_or(0);
+    if (stream == nullptr || partition < 0 || partition >= stream->schema.partitions)
+        return refuse_batch(work, {Errc::not_found, "there is no such topic or partition"});
+    return with_stream(work, std::move(stream));
+}
+
+Step Decoder::decode_batch(Work& work) {
+    const record::Schema& schema = work.stream->schema;
+    if (const std::size_t limit = sql::max_message_bytes(schema); work.body.size() > limit)
+        return refuse_size(work, "the batch has", limit, " bytes (max.message.bytes)");
+    const auto read = record::read_batch(work.body);
+    if (!read) return refuse_records(work, read.error().detail);
+    const record::BatchView& view = read.value();
+    if (const char* fault = header_fault(view, work.body.size())) return refuse_records(work, fault);
+    if (static_cast<std::size_t>(view.header.count) > limits::events_per_request_max)
+        return refuse_size(work, "the batch has", limits::events_per_request_max, " records");
+    if (view.codec() != record::Codec::none && work.body.size() > bytes_max_ / usual_compression)
+        return Step::wants_thread;
+
+    auto batch = std::make_unique<replica::ClientBatch>();
+    batch->partition = work.plan.partition.value_or(0);
+    batch->count = view.header.count;
+    batch->producer = std::max<std::int64_t>(view.header.producer_id, -1);
+    batch->epoch = view.header.producer_epoch;
+    batch->first_sequence = view.header.base_sequence;
+    bool has_null = false, has_keyless = false;
+    std::size_t value_bytes = 0;
+    auto valid = record::validate(view, std::min(bytes_max_, inflated_bytes_max), [&](const record::Record& record) {
+        batch->min_time_ms = std::min(batch->min_time_ms, record.timestamp_ms);
+        batch->max_time_ms = std::max(batch->max_time_ms, record.timestamp_ms);
+        has_null |= !record.has_value;
+        has_keyless |= !record.has_key;
+        value_bytes = std::max(value_bytes, record.value.size());
+    });
+    if (!valid && valid.error().code == Errc::too_large) {
+        if (bytes_max_ < inflated_bytes_max) return Step::wants_thread;
+        return refuse_size(work, "the uncompressed records have", inflated_bytes_max, " bytes");
+    }
+    if (!valid)
+        return refuse_records(work, valid.error().detail,
+                              record::check_crc(view) ? BatchFault::invalid_record : BatchFault::bad_crc);
+    if (has_keyless && schema.needs_keys()) return refuse_records(work, "each record of a compacted topic needs a key");
+    if (schema.keeps_all() && value_bytes > limits::event_bytes_max)
+        return refuse_size(work, "a value has", limits::event_bytes_max, " bytes");
+    batch->reader = std::move(valid).value();
+    return check_records(work, std::move(batch), has_null);
+}
+
+Step Decoder::check_records(Work& work, std::unique_ptr<replica::ClientBatch> batch, bool has_null) {
+    const record::Schema& schema = work.stream->schema;
+    shard::Handle& shard = parts_.catalog.shard_of(*work.stream);
+    const std::int64_t now = now_ms(shard);
+    const bool keeps_times = has_record_time(schema) && !sql::uses_append_time(schema);
+    if (schema.keeps_all() && keeps_times && batch->max_time_ms > now + schema.max_future_ms) {
+        return refuse_records(work,
+                              "a timestamp is more than " + record::format_duration(schema.max_future_ms) +
+                                  " ahead of the server's clock (message.timestamp.after.max.ms)",
+                              BatchFault::invalid_timestamp);
+    }
+    record::EventsPtr events = events_.take();
+    if (schema.keeps_all() && keeps_times && schema.dedup_key.empty() && batch->min_time_ms >= 0) {
+        (void)std::exchange(batch->reader, {});  // frees what was inflated
+        events->reset(schema);
+        events->reader = record::reader_of(schema);
+    } else {
+        const auto check = checks_of(work.stream);
+        if (!check) return refuse_batch(work, {Errc::corrupt, "a CHECK does not compile: " + check.error().detail});
+        batch->records.resize(static_cast<std::size_t>(batch->count));
+        batch->reader.rewind();
+        for (record::Record& sent : batch->records) {
+            (void)batch->reader.next(sent);  // it is valid
+            // Kafka's -1 means that the record has no time.
+            if (sent.timestamp_ms < 0 || (has_record_time(schema) && !keeps_times))
+                sent.timestamp_ms = record::event_time_is_append_time;
+        }
+        decoder_.decode_records(schema, batch->records, batch->reader.bytes(), now, shard.fingerprint_key(),
+                                check.value(), *events);
+        if (events->unchecked) return Step::wants_thread;
+        if (events->too_many) return refuse_batch(work, {Errc::too_large, events->rejected[0].message});
+        // Views must see what a replay would read from the stored batch.
+        if (has_null || !schema.reads_only_value() || events->memory_bytes() > replica::carried_bytes_max)
+            events->drop_columns();
+    }
+    record::adopt_batch(work.body, batch->max_time_ms, events->reader);
+    work.held_bytes = work.body.capacity() + batch->memory_bytes();
+    replica::IngestRequest& request = work.request.emplace();
+    request.stream = work.stream;
+    request.body = std::move(work.body);
+    request.events = std::move(events);
+    request.batch = std::move(batch);
+    return Step::decoded;
+}
+
+}  // namespace weir::intake

@@ -1,0 +1,132 @@
+#include "log/producers.h"
+
+#include "base/wire.h"
+
+#include <algorithm>
+#include <cstring>
+
+namespace weir::log {
+namespace {
+
+struct ProducerKeyBytes {
+    beu64 stream;
+    be32 partition;
+    be64 producer;
+};
+static_assert(sizeof(ProducerKeyBytes) == 20);
+
+std::uint64_t index_of_producer(std::int64_t id) {
+    return static_cast<std::uint64_t>(id) & ((std::uint64_t{1} << producer_index_bits) - 1);
+}
+
+}  // namespace
+
+// A producer that we no longer know goes on with its sequence, and refusing that is fatal for some clients. That also
+// happens when its topic was dropped and created again.
+bool Producers::may_be_forgotten(const Produced& batch) const {
+    const std::uint64_t index = index_of_producer(batch.producer);
+    return (evicted_ > 0 && index <= evicted_) ||
+           (dropped_ > 0 && index <= dropped_ && index < batch.stream.index.value);
+}
+
+Producers::Verdict Producers::check(const Produced& batch) const {
+    using Kind = Verdict::Kind;
+    const auto pair = pairs_.find({batch.stream, batch.partition, batch.producer});
+    if (pair == pairs_.end())
+        return {batch.first_sequence == 0 || may_be_forgotten(batch) ? Kind::next : Kind::out_of_order};
+    const Recent& recent = pair->second;
+    if (batch.epoch < recent.epoch) return {Kind::old_epoch};
+    if (batch.epoch > recent.epoch) return {batch.first_sequence == 0 ? Kind::next : Kind::out_of_order};
+    for (std::size_t i = 0; i < recent.count; i++) {
+        const Batch& first = recent.batches[i];
+        if (first.first_sequence == batch.first_sequence && first.last_sequence == batch.last_sequence)
+            return {Kind::repeated, first};
+    }
+    const std::int32_t expected = sequence_after(recent.last().last_sequence, 1);
+    return {batch.first_sequence == expected ? Kind::next : Kind::out_of_order, {}, expected};
+}
+
+void Producers::note(const Produced& batch, LogIndex index) {
+    const Key key{batch.stream, batch.partition, batch.producer};
+    Recent& recent = pairs_[key];
+    if (recent.count > 0) by_use_.erase({recent.last().index, key});
+    if (recent.epoch != batch.epoch) recent = {batch.epoch};
+    if (recent.count == recent.batches.size()) {
+        std::shift_left(recent.batches.begin(), recent.batches.end(), 1);
+        recent.count--;
+    }
+    recent.batches[recent.count++] = {batch.first_sequence, batch.last_sequence, batch.base_offset, index};
+    by_use_.emplace(index, key);
+    if (is_tracked_) changed_.insert(key);
+    if (pairs_.size() > pairs_max_) erase(pairs_.find(by_use_.begin()->second), evicted_);
+}
+
+void Producers::forget(ObjectId stream) {
+    auto pair = pairs_.lower_bound({stream, INT32_MIN, INT64_MIN});
+    while (pair != pairs_.end() && pair->first.stream == stream)
+        pair = erase(pair, dropped_);
+}
+
+Producers::Pairs::iterator Producers::erase(Pairs::iterator pair, std::uint64_t& highest) {
+    highest = std::max(highest, index_of_producer(pair->first.producer));
+    by_use_.erase({pair->second.last().index, pair->first});
+    if (is_tracked_) changed_.insert(pair->first);
+    return pairs_.erase(pair);
+}
+
+Status Producers::take_changes(const OnChange& on_change) {
+    if (changed_.empty()) return {};
+    for (const Key& key : std::exchange(changed_, {})) {
+        std::string name(producers_key);
+        name += bytes_of(beu64(key.stream.packed()));
+        name += bytes_of(be32(key.partition));
+        name += bytes_of(be64(key.producer));
+        std::optional<std::string> value;
+        if (const auto pair = pairs_.find(key); pair != pairs_.end()) {
+            WireWriter out(value.emplace());
+            out.u16(static_cast<std::uint16_t>(pair->second.epoch));
+            for (std::size_t i = 0; i < pair->second.count; i++) {
+                const Batch& batch = pair->second.batches[i];
+                out.i32(batch.first_sequence);
+                out.i32(batch.last_sequence);
+                out.i64(batch.base_offset);
+                out.u64(batch.index.value);
+            }
+        }
+        TRY(on_change(std::move(name), std::move(value)));
+    }
+    std::string gone;
+    WireWriter out(gone);
+    out.u64(evicted_);
+    out.u64(dropped_);
+    return on_change(std::string(producers_key), std::move(gone));
+}
+
+Status Producers::restore(std::string_view key, std::string_view value) {
+    const Error malformed{Errc::corrupt, "a Kafka producer's record in the checkpoint is malformed"};
+    WireReader in(value);
+    if (key == producers_key) {
+        evicted_ = in.u64();
+        dropped_ = in.u64();
+        return in.ok() && in.at_end() ? Status() : malformed;
+    }
+    ProducerKeyBytes bytes;
+    if (key.size() != producers_key.size() + sizeof bytes) return malformed;
+    std::memcpy(&bytes, key.data() + producers_key.size(), sizeof bytes);
+    Recent recent{static_cast<std::int16_t>(in.u16())};
+    while (in.ok() && !in.at_end() && recent.count < recent.batches.size())
+        recent.batches[recent.count++] = {in.i32(), in.i32(), in.i64(), LogIndex(in.u64())};
+    const Key pair{ObjectId::from_packed(bytes.stream), bytes.partition, bytes.producer};
+    if (!in.ok() || !in.at_end() || recent.count == 0 || !pairs_.emplace(pair, recent).second) return malformed;
+    by_use_.emplace(recent.last().index, pair);
+    return {};
+}
+
+Producers Producers::untracked() const {
+    Producers copy = *this;
+    copy.is_tracked_ = false;
+    copy.changed_.clear();
+    return copy;
+}
+
+}  // namespace weir::log
