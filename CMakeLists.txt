@@ -187,7 +187,7 @@ foreach(dir IN ITEMS
     storage/record storage/parquet storage/log storage/dedup storage/store
     engine/sql engine/stream engine/apply engine/query
     replication/consensus replication/replica replication/shard replication/cluster
-    service/auth service/catalog service/feed service/intake service/statement
+    service/auth service/connection service/catalog service/feed service/intake service/statement
     protocol/page protocol/http protocol/tcp
     app/server app/cli)
   add_subdirectory(src/${dir})

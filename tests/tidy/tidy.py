@@ -22,7 +22,7 @@ THIRD_PARTY = {
     r"simdjson\.h": {"record"},
     r"zstd\.h|lz4\w*\.h|zlib\.h|snappy[-\w]*\.h": {"record", "cli"},
     r"xxhash\.h": {"record", "stream"},
-    r"httplib\.h": {"cli"},
+    r"httplib\.h": {"connection", "cli"},
     r"boost/.*": {"http"},
     r"nlohmann/.*": {"apply", "intake", "http", "server", "cli"},
     r"prometheus/.*": {"obs"},

@@ -46,6 +46,7 @@ std::string toml_value(server::SettingType type, const std::string& value) {
         case server::SettingType::choice:
         case server::SettingType::address:
         case server::SettingType::keys:
+        case server::SettingType::connections:
             return in_quotes(value);
     }
     return in_quotes(value);
@@ -113,6 +114,12 @@ Json schema_of(const server::SettingRecord& record) {
                 "proxy_protocol": {"type": "boolean"}},
                 "required": ["address", "stream"]})");
             return schema;
+        case server::SettingType::connections:
+            schema["type"] = "object";
+            schema["additionalProperties"] = Json::parse(R"({"type": "object", "additionalProperties": false,
+                "properties": {"url": {"type": "string"}, "secret_file": {"type": "string"}, "ca_file": {"type": "string"}},
+                "required": ["url"]})");
+            return schema;
         case server::SettingType::choice:
             schema["enum"] = choices_of(record);
             break;
@@ -159,7 +166,8 @@ std::string settings_as_toml(const server::LoadedSettings& loaded, bool origin) 
     for (std::size_t i = 0; i < loaded.effective.size(); ++i) {
         const server::EffectiveSetting& setting = loaded.effective[i];
         const server::SettingType type = server::setting_records()[i].type;
-        std::string line = (type == server::SettingType::keys ? "# " : "") + setting.name + " = ";
+        const bool has_secrets = type == server::SettingType::keys || type == server::SettingType::connections;
+        std::string line = (has_secrets ? "# " : "") + setting.name + " = ";
         // "keys" would follow from keys that stand here as a comment alone: a server would refuse the file.
         const bool follows = setting.name == "auth.mode" && loaded.settings.auth_mode == server::AuthMode::automatic;
         line += toml_value(type, follows ? "auto" : setting.value);

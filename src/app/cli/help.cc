@@ -42,7 +42,7 @@ constexpr std::array command_words{
         "  weir config print --origin                  show where each value comes from\n"
         "  weir config reload                          apply new API keys without a restart\n",
         "check and print read the same settings as `weir serve`. Errors are listed with their line; exit code 2.\n"
-        "reload, like SIGHUP, applies [auth], [ui], http.hosts and http.origins to a running server.\n"},
+        "reload, like SIGHUP, applies [auth], [ui], [connections], http.hosts and http.origins to a running server.\n"},
     CommandWords{
         "key", "create NAME --role ROLE",
         "  weir key create ops --role admin\n"

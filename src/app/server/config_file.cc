@@ -89,6 +89,17 @@ FileEntry entry_of(std::string section, const toml::key& key, const toml::node& 
     return entry;
 }
 
+// [connections.a], [connections.b]: one entry, whose items have the tables' names as their text.
+FileEntry named_tables(const toml::key& key, const toml::table& tables) {
+    FileEntry entry{{}, std::string(key.str()), {FileKind::table, {}, line_of(key)}, {}};
+    for (const auto& [name, table] : tables) {
+        entry.items.push_back(item_of(table));
+        entry.items.back().value.text = name.str();
+    }
+    std::ranges::stable_sort(entry.items, {}, [](const FileItem& item) { return item.value.line; });
+    return entry;
+}
+
 constexpr int key_parts_max = 256;  // as deep as lists and tables may nest
 
 struct Stray {
@@ -179,6 +190,10 @@ Result<ConfigFile> parse_config(std::string_view text, const std::string& path) 
         const toml::table* section = node.as_table();
         if (section == nullptr) {
             file.entries.push_back(entry_of({}, key, node));
+            continue;
+        }
+        if (key == "connections") {
+            file.entries.push_back(named_tables(key, *section));
             continue;
         }
         std::size_t first_line = line_of(key);

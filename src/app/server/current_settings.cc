@@ -1,6 +1,7 @@
 #include "server/current_settings.h"
 
 #include "base/text.h"
+#include "connection/connection.h"
 #include "server/root_key.h"
 #include "tls/context.h"
 
@@ -24,6 +25,7 @@ std::string certificate_of(const Settings& settings) {
 bool is_same(const SettingRecord& record, const Settings& a, const Settings& b) {
     if (record.show(a) != record.show(b)) return false;
     if (record.type == SettingType::keys) return a.auth_keys == b.auth_keys;
+    if (record.type == SettingType::connections) return a.connections->all == b.connections->all;
     if (setting_name(record) == "tls.cert_file") return certificate_of(a) == certificate_of(b);
     return setting_name(record) != "auth.root_key_file" || root_key_of(a) == root_key_of(b);
 }
@@ -67,6 +69,7 @@ Result<http::Reloaded> CurrentSettings::take(const LoadedSettings& read, std::in
     }
     now.auth_mode = read.settings.auth_mode;
     now.auth_keys = read.settings.auth_keys;
+    now.connections = read.settings.connections;
     now.root_key_file = read.settings.root_key_file;
     now_.set(std::move(next));
     return out;

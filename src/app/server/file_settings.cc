@@ -29,6 +29,8 @@ FileKind kind_in_file(SettingType type) {
         case SettingType::keys:
         case SettingType::listeners:
             return FileKind::list;
+        case SettingType::connections:
+            return FileKind::table;
         case SettingType::text:
         case SettingType::size:
         case SettingType::choice:
@@ -131,7 +133,8 @@ FileInput input_of(const ConfigFile& file, const FileEntry& entry, const Setting
     const FileKind kind = entry.value.kind;
     const std::string name = setting_name(record);
     if (kind != kind_in_file(record.type)) {
-        const bool is_long = kind == FileKind::list || kind == FileKind::table || record.type == SettingType::keys;
+        const bool is_long = kind == FileKind::list || kind == FileKind::table || record.type == SettingType::keys ||
+                             record.type == SettingType::connections;
         return {{},
                 {},
                 {mistake(file, entry.value.line,
@@ -152,7 +155,7 @@ FileInput input_of(const ConfigFile& file, const FileEntry& entry, const Setting
             }
             input.keys.push_back(std::move(key).value());
             input.keys.back().number = i + 1;
-        } else if (record.type == SettingType::listeners) {
+        } else if (record.type == SettingType::listeners || record.type == SettingType::connections) {
             input.tables.push_back(item);
         } else if (item.value.kind == FileKind::text) {
             input.items.emplace_back(trimmed(item.value.text));

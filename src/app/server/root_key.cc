@@ -47,7 +47,8 @@ Result<std::string> read_key_file(const std::string& path) {
     std::string key(text);
     if (key.empty() || key.size() > key_bytes_max || !is_plain) {
         os::wipe(key);
-        return wrong(path, "must hold one line: an API key of at most 1024 printable ASCII letters, without spaces");
+        return wrong(path,
+                     "must hold one line: a key or password of at most 1024 printable ASCII letters, without spaces");
     }
     return key;
 }

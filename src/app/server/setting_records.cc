@@ -3,6 +3,7 @@
 #include "base/text.h"
 #include "os/address.h"
 #include "record/json.h"
+#include "server/connection_settings.h"
 #include "server/root_key.h"
 #include "server/settings.h"
 #include "server/tcp_settings.h"
@@ -348,6 +349,10 @@ constexpr std::array records{
     SettingRecord{"auth", "root_key_file", SettingType::text, "", "", "",
                   "file with the API key of one more admin, in plain text", "a file that only its owner can read",
                   apply_path<&Settings::root_key_file>, [](const Settings& s) { return s.root_key_file; }, true},
+    SettingRecord{"", "connections", SettingType::connections, "", "", "",
+                  "other systems that sinks, sources and alerts can name",
+                  "a table [connections.NAME] for each, with url and optionally secret_file and ca_file",
+                  apply_connections, show_connections, true},
     SettingRecord{"limits", "memory", SettingType::size, "", "", "512MiB", "memory budget for caches and queues",
                   "a size such as 512MiB, at least 64MiB", apply_memory,
                   [](const Settings& s) { return size_text(s.memory_bytes); }},
@@ -411,6 +416,8 @@ const char* setting_type_in_file(SettingType type) {
         case SettingType::keys:
         case SettingType::listeners:
             return "a list of tables";
+        case SettingType::connections:
+            return "tables";
         case SettingType::text:
         case SettingType::choice:
         case SettingType::address:

@@ -5,6 +5,7 @@
 #include "os/address.h"
 #include "os/clock.h"
 #include "os/usage.h"
+#include "server/connection_settings.h"
 #include "server/file_settings.h"
 #include "server/root_key.h"
 #include "server/text_file.h"
@@ -187,13 +188,13 @@ class Loader {
         const Status applied = record.apply(input_from_text(record, text), loaded_.settings);
         if (applied) return;
         const std::string name = effective.source.empty() ? effective.name : effective.source;
-        const bool is_secret = record.type == SettingType::keys;
+        const bool is_secret = record.type == SettingType::keys || record.type == SettingType::connections;
         add(name + (is_secret ? "" : " = " + shown(text)) + ": expected " + record.allowed + applied.error().detail);
     }
 
     void apply_file(const SettingRecord& record, const FileEntry& entry, Settings& settings) {
         FileInput found = input_of(file_, entry, record);
-        const bool is_list = entry.value.kind == FileKind::list;
+        const bool is_list = entry.value.kind == FileKind::list || !entry.items.empty();
         if (!found.mistakes.empty() && !is_list) return add(std::move(found.mistakes.front()));
         for (Error& error : found.mistakes)
             add(std::move(error));
@@ -210,7 +211,7 @@ class Loader {
             mistakes_.push_back({static_cast<std::int64_t>(line), place_in(file_, line) + ": " + setting_name(record) +
                                                                       value + ": expected " + record.allowed +
                                                                       applied.error().detail});
-            if (!has_item || record.type == SettingType::listeners) return;  // its error counts the listeners
+            if (!has_item || !found.input.tables.empty()) return;  // an error about a table counts those before it
             const auto at = static_cast<std::ptrdiff_t>(item);
             found.lines.erase(found.lines.begin() + at);
             if (item < found.input.items.size()) found.input.items.erase(found.input.items.begin() + at);
@@ -237,6 +238,8 @@ class Loader {
         settle_tls();
         settle_listener();
         settle_cluster();
+        if (const Status read = read_connection_secrets(settings); !read)
+            add(place_of("connections") + ": " + read.error().detail);
     }
 
     void settle_keys() {

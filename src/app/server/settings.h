@@ -14,11 +14,16 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <memory>
 #include <optional>
 #include <span>
 #include <string>
 #include <string_view>
 #include <vector>
+
+namespace weir::connection {
+struct Connections;
+}
 
 namespace weir::server {
 
@@ -42,6 +47,7 @@ struct Settings {
     std::string root_key_file;                // "" none
     std::string tls_cert_file, tls_key_file;  // "" none; door.tls is loaded from them
     std::vector<tcp::Listener> tcp_listeners;
+    std::shared_ptr<const connection::Connections> connections;  // never null once the settings are loaded
     std::uint64_t memory_bytes = 0;
     std::uint64_t dedup_memory_bytes = 0;  // a quarter of memory_bytes unless told
     std::uint64_t wal_bytes = 0;
@@ -54,7 +60,7 @@ struct Settings {
     bool is_clustered() const { return cluster_nodes.size() > (cluster_nodes.find(node_id) != nullptr ? 1 : 0); }
 };
 
-enum class SettingType : std::uint8_t { text, size, boolean, choice, address, list, keys, listeners };
+enum class SettingType : std::uint8_t { text, size, boolean, choice, address, list, keys, listeners, connections };
 // A value of the type as the file has it: "a string", "a size in quotes, such as \"512MiB\"".
 const char* setting_type_in_file(SettingType type);
 
@@ -69,7 +75,7 @@ struct SettingInput {
     std::string text{};                // all but list and keys
     std::vector<std::string> items{};  // list
     std::vector<KeyInput> keys{};      // keys
-    std::vector<FileItem> tables{};    // listeners in the file; those of a variable are `text`
+    std::vector<FileItem> tables{};    // listeners and connections in the file; those of a variable are `text`
 };
 
 struct SettingRecord {

@@ -12,7 +12,8 @@
 namespace weir::apply {
 
 std::span<const CatalogKind> catalog_kinds() {
-    static const std::vector<CatalogKind> kinds = {saved_query_kind(), dashboard_kind(), dashboard_link_kind()};
+    static const std::vector<CatalogKind> kinds = {saved_query_kind(), dashboard_kind(), dashboard_link_kind(),
+                                                   connector_kind(), connector_state_kind()};
     return kinds;
 }
 

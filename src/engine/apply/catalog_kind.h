@@ -42,6 +42,9 @@ struct CatalogKind {
     std::size_t count_max = 0, bytes_max = 0;
     // What else makes a body invalid; may be null. It runs before the entry is proposed, never in apply.
     Status (*check)(const ObjectBody& body) = nullptr;
+    // Whether `next` may take the place of `present` (null: there is none); may be null. It runs in apply, so it must
+    // depend on nothing else. If it says no, the put ends with `conflict`.
+    bool (*may_follow)(const ObjectBody* present, const ObjectBody& next) = nullptr;
 };
 
 std::span<const CatalogKind> catalog_kinds();

@@ -115,6 +115,11 @@ Result<ObjectStore::RowChange> ObjectStore::put(const log::ObjectPut& section, s
     CatalogObject object{section.body, append_ms, append_ms};
     object.body.resize(kind->members.size());
     std::size_t others = 0, bytes = object_bytes(section.name, object.body);
+    if (kind->may_follow != nullptr) {
+        const auto at = objects_.find({section.kind, section.name});
+        if (!kind->may_follow(at == objects_.end() ? nullptr : &at->second->body, object.body))
+            return Error{Errc::conflict, "the " + kind->noun + " was changed at the same time; send it again"};
+    }
     for (const auto& [name, present] : objects_of(objects_, *kind)) {
         if (name == section.name) {
             object.created_at_ms = present->created_at_ms;

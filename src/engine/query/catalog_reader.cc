@@ -132,6 +132,7 @@ const std::vector<SystemTable>& catalog_object_tables() {
     static const std::vector<SystemTable> tables = [] {
         std::vector<SystemTable> all;
         for (const apply::CatalogKind& kind : apply::catalog_kinds()) {
+            if (kind.plural.empty()) continue;
             SystemTable table{"sys." + kind.plural, {{"name", "TEXT"}}, apply::select_objects(kind)};
             for (const apply::CatalogKind::Member& member : kind.members)
                 table.columns.emplace_back(member.name, member.is_json ? "JSON" : "TEXT");

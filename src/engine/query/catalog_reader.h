@@ -40,6 +40,10 @@ class CatalogReader {
     const sql::TableShape* find(std::string_view name);
     const Status& status() const { return status_; }
     bool is_view(std::string_view name);  // and not its late rows
+    // The definition of the stream that has this name, or of the one that the view of this name reads; null: none.
+    record::StreamPtr stream_named(std::string_view name) {
+        return find(name) == nullptr ? nullptr : tables_.find(name)->second->stream;
+    }
 
     // From here to begin(): scans read nothing and write into `notes` what they would read, "access: ...".
     void explain_into(std::vector<std::string>* notes) { notes_ = notes; }

@@ -1,5 +1,6 @@
 #include "base/limits.h"
 #include "sql/detail/cursor.h"
+#include "sql/detail/parse_connector.h"
 #include "sql/detail/parse_stream.h"
 #include "sql/rewrite.h"
 #include "sql/statement.h"
@@ -41,8 +42,8 @@ constexpr std::array<Refused, 17> refused = {{
     {"SET", "SET: there are no session settings; options are part of each statement"},
 }};
 
-constexpr std::array<std::string_view, 12> created_elsewhere = {
-    "TABLE", "VIEW", "SINK", "ALERT", "INDEX", "TRIGGER", "TOPIC", "USER", "SCHEMA", "TEMP", "VIRTUAL", "UNIQUE"};
+constexpr std::array<std::string_view, 11> created_elsewhere = {
+    "TABLE", "VIEW", "ALERT", "INDEX", "TRIGGER", "TOPIC", "USER", "SCHEMA", "TEMP", "VIRTUAL", "UNIQUE"};
 
 Result<Statement> parse_create(Cursor& cursor) {
     const bool or_replace = cursor.accept({"OR", "REPLACE"});
@@ -70,6 +71,8 @@ Result<Statement> parse_create(Cursor& cursor) {
         TRY(check_length(canonical(view), "with the terms of GROUP BY written out"));
         return Statement(std::move(view));
     }
+    if (where.is_word("SINK") || where.is_word("SOURCE"))
+        return cursor.unsupported(where, "a sink or source cannot be replaced: drop it first");
     for (const std::string_view word : created_elsewhere) {
         if (!where.is_word(word)) continue;
         const std::string hint = where.is_word("VIEW") ? "write CREATE MATERIALIZED VIEW"
@@ -112,7 +115,9 @@ Result<Statement> parse_show(Cursor& cursor) {
     if (cursor.accept({"VIEWS"}) || cursor.accept({"MATERIALIZED", "VIEWS"})) return Statement(Show{Show::What::views});
     if (cursor.accept({"WATERMARKS"})) return Statement(Show{Show::What::watermarks});
     if (cursor.accept({"QUERIES"})) return Statement(Show{Show::What::queries});
-    return cursor.unexpected({"STREAMS", "VIEWS", "WATERMARKS", "QUERIES"});
+    if (cursor.accept({"SINKS"})) return Statement(Show{Show::What::sinks});
+    if (cursor.accept({"SOURCES"})) return Statement(Show{Show::What::sources});
+    return cursor.unexpected({"STREAMS", "VIEWS", "WATERMARKS", "QUERIES", "SINKS", "SOURCES"});
 }
 
 Result<Statement> parse_cancel(Cursor& cursor) {
@@ -154,6 +159,7 @@ Result<Statement> parse_query(Cursor& cursor, std::string_view text) {
 Result<Statement> parse_first(Cursor& cursor, std::string_view text) {
     const Token& first = cursor.peek();
     if (first.kind == TokenKind::end) return cursor.error(first, "the statement is empty");
+    if (begins_connector(cursor)) return Statement(TRY(parse_connector(cursor)));
     if (cursor.accept({"CREATE"})) return parse_create(cursor);
     if (cursor.accept({"ALTER"})) return parse_alter(cursor);
     if (cursor.accept({"DROP"})) return parse_drop(cursor);
@@ -191,6 +197,7 @@ struct IsRead {
     bool operator()(const DropObject&) const { return false; }
     bool operator()(const FlushView&) const { return false; }
     bool operator()(const CancelQuery&) const { return false; }
+    bool operator()(const ChangeConnector&) const { return false; }
 };
 
 }  // namespace
@@ -255,6 +262,10 @@ std::string show_sql(const Show& statement) {
             return "SELECT * FROM sys.views ORDER BY name";
         case Show::What::watermarks:
             return "SELECT * FROM sys.watermarks ORDER BY view, partition";
+        case Show::What::sinks:
+            return "SELECT * FROM sys.sinks ORDER BY name";
+        case Show::What::sources:
+            return "SELECT * FROM sys.sources ORDER BY name";
         case Show::What::queries:
             return "SELECT * FROM sys.query_log ORDER BY state <> 'running', id DESC";
     }

@@ -183,8 +183,23 @@ struct FlushView {
     std::string name;
 };
 
+// CREATE, DROP, PAUSE or RESUME of a sink or a source.
+struct ChangeConnector {
+    enum class Verb : std::uint8_t { create, drop, pause, resume } verb = Verb::create;
+    bool is_source = false;
+    bool is_optional = false;  // IF EXISTS, IF NOT EXISTS
+    std::string name;
+    std::string relation;  // what a sink reads, or the stream that a source fills
+    std::string connection;
+    std::string target;         // within the connection: a table, key, path or topic
+    std::string format;         // in lower case; empty: not said
+    std::int64_t every_ms = 0;  // 0: not said
+    enum class From : std::uint8_t { unsaid, beginning, now, time } from = From::unsaid;
+    std::int64_t from_ms = 0;
+};
+
 struct Show {
-    enum class What : std::uint8_t { streams, views, watermarks, queries } what = What::streams;
+    enum class What : std::uint8_t { streams, views, watermarks, queries, sinks, sources } what = What::streams;
 };
 
 struct CancelQuery {
@@ -195,7 +210,8 @@ struct Select {
     std::string text;  // SELECT, WITH, VALUES; EXPLAIN and EXPLAIN QUERY PLAN before one; EXPLAIN VIEW name
 };
 
-using Statement = std::variant<CreateStream, CreateView, AlterStream, DropObject, FlushView, Show, Select, CancelQuery>;
+using Statement = std::variant<CreateStream, CreateView, AlterStream, DropObject, FlushView, Show, Select, CancelQuery,
+                               ChangeConnector>;
 
 // One statement, a trailing ';' allowed. Errors: invalid_argument with position and what was expected; unsupported for
 // statements that are understood and not built, named.

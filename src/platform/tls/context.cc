@@ -3,6 +3,7 @@
 #include "base/check.h"
 #include "os/hmac.h"
 #include "tls/detail/openssl.h"
+#include "tls/system_bundle.h"
 
 #include <array>
 #include <cerrno>
@@ -34,22 +35,9 @@ Status check_readable(const std::string& path) {
     return {};
 }
 
-// OpenSSL looks only where the system that built it keeps its certificates, but the portable program runs on others.
 void trust_system_certificates(SSL_CTX* openssl) {
-    constexpr std::array bundles = {
-        "/etc/ssl/certs/ca-certificates.crt",                 // Debian, Ubuntu, Arch
-        "/etc/pki/tls/certs/ca-bundle.crt",                   // Fedora, RHEL, Amazon Linux
-        "/etc/pki/ca-trust/extracted/pem/tls-ca-bundle.pem",  // the same, in newer releases
-        "/etc/ssl/ca-bundle.pem",                             // SUSE
-        "/etc/ssl/cert.pem",                                  // Alpine
-    };
     SSL_CTX_set_default_verify_paths(openssl);
-    const bool is_chosen = ::secure_getenv(X509_get_default_cert_file_env()) != nullptr ||
-                           ::secure_getenv(X509_get_default_cert_dir_env()) != nullptr;
-    if (!is_chosen && !check_readable(X509_get_default_cert_file())) {
-        for (const char* bundle : bundles)
-            if (check_readable(bundle) && SSL_CTX_load_verify_file(openssl, bundle) == 1) break;
-    }
+    if (const std::string bundle = system_bundle(); !bundle.empty()) SSL_CTX_load_verify_file(openssl, bundle.c_str());
     ERR_clear_error();
 }
 
@@ -97,6 +85,22 @@ unsigned find_key(SSL* ssl, const char* identity, unsigned char* key, unsigned k
 }
 
 }  // namespace
+
+std::string system_bundle() {
+    constexpr std::array bundles = {
+        "/etc/ssl/certs/ca-certificates.crt",                 // Debian, Ubuntu, Arch
+        "/etc/pki/tls/certs/ca-bundle.crt",                   // Fedora, RHEL, Amazon Linux
+        "/etc/pki/ca-trust/extracted/pem/tls-ca-bundle.pem",  // the same, in newer releases
+        "/etc/ssl/ca-bundle.pem",                             // SUSE
+        "/etc/ssl/cert.pem",                                  // Alpine
+    };
+    const bool is_chosen = ::secure_getenv(X509_get_default_cert_file_env()) != nullptr ||
+                           ::secure_getenv(X509_get_default_cert_dir_env()) != nullptr;
+    if (is_chosen || check_readable(X509_get_default_cert_file())) return {};
+    for (const char* bundle : bundles)
+        if (check_readable(bundle)) return bundle;
+    return {};
+}
 
 Context::Context() : state_(std::make_unique<State>()) {
     state_->openssl.reset(SSL_CTX_new(TLS_method()));

@@ -68,7 +68,7 @@ class HttpServer : public Server {
         parts_,
         stopping_,
         {parts_.catalog, parts_.queries, parts_.own_queries != nullptr ? *parts_.own_queries : parts_.queries,
-         parts_.clock, auth_, stopping_, [this] { return leader_name(context_); }},
+         parts_.clock, auth_, stopping_, [this] { return leader_name(context_); }, options_.change_connector},
         {}};
     std::shared_ptr<Mailbox> mailbox_;
     std::unique_ptr<LiveServer> live_;

@@ -49,6 +49,9 @@ struct ServerOptions {
     // Reads the settings again, on a thread of the pool; empty: there are none. Errors: invalid_argument, with a line a
     // mistake: nothing has changed then; deadline, shutting_down.
     std::function<Result<Reloaded>()> reload = {};
+    // Both run on a thread of the pool; empty: this server has no connectors. The second returns what it found out.
+    std::function<Result<catalog::Changed>(const sql::ChangeConnector&)> change_connector = {};
+    std::function<Result<std::string>(const std::string& name)> test_connection = {};
 };
 
 struct ServerParts {

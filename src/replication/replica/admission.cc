@@ -281,7 +281,7 @@ void Admission::on_message(AdmissionMessage&& any) {
         void operator()(message::Control&& m) const { self.controls_.push_back(std::move(m)); }
         void operator()(message::Leading&& m) const {
             self.leading_ = true;
-            self.next_index_ = m.next_index;
+            self.next_index_ = self.first_index_ = m.next_index;
             self.term_ = m.term;
             self.leadership_id_ = m.leadership_id;
             self.committed_ = std::max(self.committed_, m.committed);
@@ -516,6 +516,9 @@ std::size_t Admission::request_ids_max() const {
 
 void Admission::admit(IngestRequest&& request) {
     if (is_of_another_term(request.relay)) return refuse(std::move(request), Errc::not_leader, another_term);
+    // Another leader may have moved the source's position since.
+    if (request.source && request.source->run < first_index_)
+        return refuse(std::move(request), Errc::not_leader, another_term);
     auto* state = find(request.stream->id);
     if (state == nullptr) {
         refuse(std::move(request), Errc::not_found,
@@ -551,6 +554,10 @@ void Admission::admit(IngestRequest&& request) {
         admit_events(*state, request, waiter.outcome, wait_on);
     }
     waiter.done = std::move(request.done);
+    if (request.source && waiter.outcome.status) {
+        add_control({std::move(request.source->section), [](LogIndex, const Status&) {}});
+        wait_on = next_index_;
+    }
     if (request.key && waiter.outcome.status) {
         // Its own record makes the entry that it waits for, whatever became of its events.
         open_pending();

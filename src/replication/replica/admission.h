@@ -262,7 +262,8 @@ class Admission {
     std::atomic<bool>&ready_, &idle_, &disk_full_;  // the board's
     Term term_;
     std::uint64_t leadership_id_ = 0;
-    LogIndex next_index_;  // of the pending entry
+    LogIndex next_index_;   // of the pending entry
+    LogIndex first_index_;  // of this leadership
     LogIndex committed_;
     Backlog unapplied_;     // bytes that this node has not applied
     Backlog unfollowed_;    // bytes that no other voter has applied

@@ -129,19 +129,27 @@ struct DryRun {
     std::vector<std::uint32_t> first_row;
 };
 
+// How far a source has read (connect/). It goes into the same entry as the events, so that each is stored once. Such a
+// request is given only to this node's own shard, and is never relayed.
+struct SourcePosition {
+    LogIndex run;         // the entry with which the source began. Under a later leadership the request is refused
+    std::string section;  // encoded
+};
+
 // Columns of a request that travel on to apply. It reads larger ones again, in parts: an entry of 500,000 events would
 // hold twice its bytes until the views have it.
 constexpr std::size_t carried_bytes_max = 8 * limits::mib;
 
 struct IngestRequest {
-    record::StreamPtr stream;                   // as validated; an ALTER may come before admission does
-    std::string body;                           // what the slices of `events` point into
-    record::EventsPtr events;                   // columns travel on to the apply thread
-    std::string content_type;                   // kept with dead letters
-    std::unique_ptr<RequestKey> key;            // null: the request has none
-    std::unique_ptr<DryRun> dry_run;            // null: it is meant
-    std::optional<Relay> relay = std::nullopt;  // of another node
-    std::function<void(IngestOutcome&&)> done;  // exactly once, on a thread of the shard: must only hand over
+    record::StreamPtr stream;                          // as validated; an ALTER may come before admission does
+    std::string body;                                  // what the slices of `events` point into
+    record::EventsPtr events;                          // columns travel on to the apply thread
+    std::string content_type;                          // kept with dead letters
+    std::unique_ptr<RequestKey> key;                   // null: the request has none
+    std::unique_ptr<DryRun> dry_run;                   // null: it is meant
+    std::unique_ptr<SourcePosition> source = nullptr;  // null: a client sent it
+    std::optional<Relay> relay = std::nullopt;         // of another node
+    std::function<void(IngestOutcome&&)> done;         // exactly once, on a thread of the shard: must only hand over
     std::unique_ptr<ClientBatch> batch = nullptr;
 };
 

@@ -20,6 +20,8 @@ struct Context {
     auth::Authenticator& auth;
     const std::atomic<bool>& stopping;    // ends every wait
     std::function<std::string()> leader;  // its name; "": there is none now
+    // Runs a statement about a sink or source; empty: this server has none.
+    std::function<Result<catalog::Changed>(const sql::ChangeConnector&)> change_connector = {};
 };
 
 }  // namespace weir::statement

@@ -55,6 +55,7 @@ TEST_CASE("print, whole") {
           "auth.mode = \"auto\"\n"
           "# auth.keys = \"ops:admin\" (name:role; digests are not shown)\n"
           "auth.root_key_file = \"\"\n"
+          "# connections = \"\"\n"
           "limits.memory = \"1GiB\"\n"
           "limits.dedup_memory = \"256MiB\"\n"
           "storage.wal_bytes = \"1GiB\"\n"

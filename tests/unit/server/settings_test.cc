@@ -418,7 +418,7 @@ TEST_CASE("the root key's file gives one more admin") {
     for (const std::string& text : {std::string(), std::string("two words that are long enough"),
                                     std::string("one-line-that-is-long\nand-another"), std::string(1025, 'x')}) {
         write(text, mine);
-        says(" must hold one line: an API key of at most 1024 printable ASCII letters, without spaces");
+        says(" must hold one line: a key or password of at most 1024 printable ASCII letters, without spaces");
     }
     std::filesystem::remove(path);
     says(" cannot be read: No such file or directory");

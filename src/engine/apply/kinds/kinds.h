@@ -10,6 +10,8 @@ namespace weir::apply {
 CatalogKind saved_query_kind();
 CatalogKind dashboard_kind();
 CatalogKind dashboard_link_kind();
+CatalogKind connector_kind();
+CatalogKind connector_state_kind();
 
 // How a saved query or a tile is shown: a JSON object. Errors: invalid_argument.
 Status check_display(const std::string& text);

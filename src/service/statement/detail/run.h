@@ -25,6 +25,9 @@ Outcome perform(const Run& run, const sql::AlterStream& alter);
 Outcome perform(const Run& run, const sql::DropObject& drop);
 Outcome perform(const Run& run, const sql::FlushView& flush);
 
+// connector.cc
+Outcome perform(const Run& run, const sql::ChangeConnector& change);
+
 // The outcome of a statement without rows.
 Outcome changed(const Run& run, const Result<catalog::Changed>& change);
 

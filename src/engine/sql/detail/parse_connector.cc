@@ -1,0 +1,97 @@
+#include "sql/detail/parse_connector.h"
+
+#include "record/time.h"
+#include "sql/detail/parse_stream.h"
+
+namespace weir::sql {
+namespace {
+
+constexpr std::size_t target_bytes_max = 512;
+
+// connection('target'); a webhook needs no target.
+Status parse_endpoint(Cursor& cursor, ChangeConnector& change) {
+    change.connection = TRY(cursor.name("the name of a connection"));
+    if (!cursor.accept_op("(") || cursor.accept_op(")")) return {};
+    const Token& target = cursor.peek();
+    if (target.kind != TokenKind::string)
+        return cursor.error(target, place_of(target) + ": expected a table, key, path or topic in single quotes");
+    change.target = token_value(target);
+    if (change.target.size() > target_bytes_max) return cursor.error(target, "a target has at most 512 bytes");
+    cursor.advance();
+    return cursor.expect_op(")", "the target");
+}
+
+// Behind FROM.
+Status parse_start(Cursor& cursor, ChangeConnector& change) {
+    const Token& start = cursor.peek();
+    if (cursor.accept({"NOW"})) {
+        change.from = ChangeConnector::From::now;
+    } else if (cursor.accept({"BEGINNING"})) {
+        change.from = ChangeConnector::From::beginning;
+    } else {
+        const auto time_ms = start.kind == TokenKind::string ? record::parse_time(token_value(start)) : std::nullopt;
+        if (!time_ms)
+            return cursor.error(start, place_of(start) + ": expected NOW, BEGINNING or a time such as '2026-01-31'");
+        change.from = ChangeConnector::From::time;
+        change.from_ms = *time_ms;
+        cursor.advance();
+    }
+    return {};
+}
+
+Status parse_connector_definition(Cursor& cursor, ChangeConnector& change) {
+    TRY(parse_new_name(cursor, change.is_source ? "SOURCE" : "SINK", change.name, change.is_optional));
+    TRY(cursor.expect({"FROM"}));
+    if (change.is_source) {
+        TRY(parse_endpoint(cursor, change));
+        TRY(cursor.expect({"INTO"}));
+        change.relation = TRY(cursor.name("a stream after INTO"));
+    } else {
+        change.relation = TRY(cursor.name("a stream, view or table after FROM"));
+        TRY(cursor.expect({"INTO"}));
+        TRY(parse_endpoint(cursor, change));
+    }
+    while (true) {
+        const Token& clause = cursor.peek();
+        if (change.format.empty() && cursor.accept({"FORMAT"})) {
+            change.format = lower_ascii(TRY(cursor.name("a format after FORMAT")));
+        } else if (!change.is_source && change.every_ms == 0 && cursor.accept({"EVERY"})) {
+            change.every_ms = TRY(cursor.duration("EVERY"));
+            if (change.every_ms == 0) return cursor.error(clause, "EVERY must be longer than 0");
+        } else if (change.from == ChangeConnector::From::unsaid && cursor.accept({"FROM"})) {
+            TRY(parse_start(cursor, change));
+        } else {
+            return {};
+        }
+    }
+}
+
+}  // namespace
+
+bool begins_connector(const Cursor& cursor) {
+    if (cursor.sees({"PAUSE"}) || cursor.sees({"RESUME"})) return true;
+    return (cursor.sees({"CREATE"}) || cursor.sees({"DROP"})) &&
+           (cursor.peek(1).is_word("SINK") || cursor.peek(1).is_word("SOURCE"));
+}
+
+Result<ChangeConnector> parse_connector(Cursor& cursor) {
+    using Verb = ChangeConnector::Verb;
+    ChangeConnector change;
+    change.verb = cursor.sees({"CREATE"})  ? Verb::create
+                  : cursor.sees({"DROP"})  ? Verb::drop
+                  : cursor.sees({"PAUSE"}) ? Verb::pause
+                                           : Verb::resume;
+    cursor.advance();
+    change.is_source = cursor.accept({"SOURCE"});
+    if (!change.is_source && !cursor.accept({"SINK"})) return cursor.unexpected({"SINK", "SOURCE"});
+    if (change.verb == Verb::create) {
+        TRY(parse_connector_definition(cursor, change));
+        return change;
+    }
+    change.is_optional = change.verb == Verb::drop && cursor.accept({"IF", "EXISTS"});
+    change.name = TRY(cursor.name("a name"));
+    if (change.verb == Verb::resume && cursor.accept({"FROM"})) TRY(parse_start(cursor, change));
+    return change;
+}
+
+}  // namespace weir::sql

@@ -1,0 +1,176 @@
+#include "connection/connection.h"
+
+#include "base/text.h"
+#include "connection/encodings.h"
+
+#include <array>
+#include <initializer_list>
+#include <utility>
+
+namespace weir::connection {
+namespace {
+
+constexpr std::size_t url_bytes_max = 4096;
+
+struct Scheme {
+    std::string_view name;
+    Kind kind;
+    const char* options;  // those that the query may have; null: any, because the client or the receiver reads them
+};
+constexpr std::array<Scheme, 11> schemes{{
+    {"postgresql", Kind::postgresql, nullptr},
+    {"postgres", Kind::postgresql, nullptr},
+    {"mongodb", Kind::mongodb, nullptr},
+    {"mongodb+srv", Kind::mongodb, nullptr},
+    {"redis", Kind::redis, ""},
+    {"rediss", Kind::redis, ""},
+    {"s3", Kind::s3, "endpoint,region"},
+    {"file", Kind::folder, ""},
+    {"http", Kind::webhook, nullptr},
+    {"https", Kind::webhook, nullptr},
+    {"kafka", Kind::kafka, "tls,mechanism"},
+}};
+
+Error bad_url(const std::string& why) {
+    return {Errc::invalid_argument, "url " + why};
+}
+
+// What follows the first `mark` is taken off `text`.
+std::string_view cut_after(std::string_view& text, char mark) {
+    const std::size_t at = std::min(text.find(mark), text.size());
+    const std::string_view rest = text.substr(std::min(at + 1, text.size()));
+    text = text.substr(0, at);
+    return rest;
+}
+
+Result<Url> split_url(std::string_view text) {
+    if (text.size() > url_bytes_max || !std::ranges::all_of(text, [](char c) { return c > ' ' && c <= '~'; }))
+        return bad_url("must be at most 4096 ASCII characters without spaces; write a space as %20");
+    const std::size_t scheme_end = text.find("://");
+    if (scheme_end == std::string_view::npos) return bad_url("must begin with a scheme, such as postgresql://");
+    Url url;
+    url.scheme = text.substr(0, scheme_end);
+    text.remove_prefix(scheme_end + 3);
+    url.query = cut_after(text, '?');
+    const std::size_t path_at = std::min(text.find('/'), text.size());
+    url.path = text.substr(path_at);
+    text = text.substr(0, path_at);
+    if (const std::size_t at = text.rfind('@'); at != std::string_view::npos) {
+        if (text.substr(0, at).find(':') != std::string_view::npos)
+            return bad_url("contains a password: put it into a file, and name that in secret_file");
+        url.user = percent_decoded(text.substr(0, at));
+        text.remove_prefix(at + 1);
+    }
+    url.hosts = text;
+    return url;
+}
+
+Status check_options(const Url& url, const Scheme& scheme) {
+    if (scheme.options == nullptr) return {};
+    const std::string known = std::string(",") + scheme.options + ",";
+    for (std::string_view rest = url.query; !rest.empty();) {
+        std::string_view name = rest;
+        rest = cut_after(name, '&');
+        cut_after(name, '=');
+        if (name.empty() || known.find("," + std::string(name) + ",") == std::string::npos) {
+            return bad_url("has an unknown option; " + url.scheme + ":// has " +
+                           (scheme.options[0] == '\0' ? "none" : scheme.options));
+        }
+    }
+    return {};
+}
+
+Status check_parts(const Url& url, Kind kind) {
+    const auto is_one_of = [&url](std::string_view option, std::initializer_list<std::string_view> values) {
+        return std::ranges::count(values, url.option(option)) > 0;
+    };
+    if (url.hosts.empty() && kind != Kind::folder && kind != Kind::postgresql) return bad_url("has no host");
+    switch (kind) {
+        case Kind::folder:
+            if (url.hosts.empty() && url.path.size() > 1) return {};
+            return bad_url("must name a folder by its whole path: file:///var/export");
+        case Kind::mongodb: {
+            if (url.path.size() < 2) return bad_url("has no database: mongodb://host/shop");
+            // That mechanism asks the machine's metadata service.
+            std::string query = percent_decoded(url.query);
+            for (char& c : query)
+                c = c >= 'a' && c <= 'z' ? static_cast<char>(c - 'a' + 'A') : c;
+            return query.find("MONGODB-AWS") == std::string::npos ? Status() : bad_url("cannot use MONGODB-AWS");
+        }
+        case Kind::redis:
+            if (url.path.find_first_not_of("0123456789", 1) == std::string::npos) return {};
+            return bad_url("can only have the number of a database as its path: redis://host/2");
+        case Kind::s3: {
+            const std::string endpoint = url.option("endpoint");
+            if (endpoint.empty()) return {};
+            const Result<Url> server = split_url(endpoint);
+            if (server && (server.value().scheme == "http" || server.value().scheme == "https") &&
+                !server.value().hosts.empty() && server.value().path.size() <= 1 && server.value().user.empty())
+                return {};
+            return bad_url("needs an endpoint such as https://s3.example:9000, without a path");
+        }
+        case Kind::kafka:
+            if (!is_one_of("tls", {"", "true", "false"})) return bad_url("can have tls=true or tls=false");
+            if (is_one_of("mechanism", {"", "PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512"})) return {};
+            return bad_url("can have the mechanism PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512");
+        case Kind::webhook:
+            return url.user.empty() ? Status() : bad_url("of a webhook has no user; its requests are signed");
+        case Kind::postgresql:
+            return {};
+    }
+    return {};
+}
+
+}  // namespace
+
+const char* kind_name(Kind kind) {
+    constexpr std::array names{"postgresql", "mongodb", "redis", "s3", "folder", "webhook", "kafka"};
+    return names.at(static_cast<std::size_t>(kind));
+}
+
+std::string Url::option(std::string_view name) const {
+    for (std::string_view rest = query; !rest.empty();) {
+        std::string_view key = rest;
+        rest = cut_after(key, '&');
+        const std::string_view value = cut_after(key, '=');
+        if (key == name) return percent_decoded(value);
+    }
+    return {};
+}
+
+std::string Connection::address() const {
+    return parts.scheme + "://" + parts.hosts + (kind == Kind::webhook ? "" : parts.path);
+}
+
+std::string Connection::without_secrets(std::string text) const {
+    constexpr std::string_view mask = "(hidden)";
+    const bool has_token = kind == Kind::webhook && parts.path.size() > 1;
+    for (const std::string& hidden : {secret, parts.query, has_token ? parts.path : std::string()}) {
+        if (hidden.empty()) continue;
+        for (std::size_t at = text.find(hidden); at != std::string::npos; at = text.find(hidden, at + mask.size()))
+            text.replace(at, hidden.size(), mask);
+    }
+    return text;
+}
+
+Result<Connection> make_connection(std::string name, std::string url) {
+    Connection made;
+    made.parts = TRY(split_url(url));
+    const auto scheme = std::ranges::find(schemes, made.parts.scheme, &Scheme::name);
+    if (scheme == schemes.end())
+        return bad_url("must begin with postgresql, mongodb, redis, rediss, s3, file, http, https or kafka, then ://");
+    TRY(check_options(made.parts, *scheme));
+    TRY(check_parts(made.parts, scheme->kind));
+    made.name = std::move(name);
+    made.kind = scheme->kind;
+    made.url = std::move(url);
+    return made;
+}
+
+Error no_connection(std::string_view name) {
+    const std::string shown = printable(name.substr(0, 100));
+    return {Errc::not_found, "there is no connection named " + shown + ": add [connections." + shown +
+                                 "] to the settings of every node, then run `weir config reload`"};
+}
+
+}  // namespace weir::connection

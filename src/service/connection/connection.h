@@ -1,0 +1,62 @@
+// A connection: the address and the secret of another system, under a name. Both exist only in the settings. SQL names
+// a connection, so nobody can point the server at another host through the API.
+#pragma once
+
+#include "base/result.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace weir::connection {
+
+inline constexpr std::size_t connections_max = 100;
+
+enum class Kind : std::uint8_t { postgresql, mongodb, redis, s3, folder, webhook, kafka };
+const char* kind_name(Kind kind);
+
+// scheme://user@hosts/path?query
+struct Url {
+    std::string scheme;
+    std::string user;   // decoded
+    std::string hosts;  // as written: "db.example:5432", "a:9092,b:9092"
+    std::string path;   // as written, with its first slash
+    std::string query;  // as written
+
+    std::string option(std::string_view name) const;  // decoded; "": absent
+    bool operator==(const Url&) const = default;
+};
+
+struct Connection {
+    std::string name;
+    Kind kind = Kind::webhook;
+    std::string url;
+    Url parts;
+    std::string secret_file;
+    std::string secret;   // the content of that file; "": none
+    std::string ca_file;  // certificates to trust; "": the system's
+
+    // What may be shown. It has no query, and of a webhook no path, because tokens stand there.
+    std::string address() const;
+    // For texts of libraries and servers, which may quote what they were given.
+    std::string without_secrets(std::string text) const;
+    bool operator==(const Connection&) const = default;
+};
+
+// Errors: invalid_argument; it does not repeat the URL.
+Result<Connection> make_connection(std::string name, std::string url);
+
+struct Connections {
+    std::vector<Connection> all;
+
+    const Connection* find(std::string_view name) const {  // null: there is none
+        const auto at = std::ranges::find(all, name, &Connection::name);
+        return at == all.end() ? nullptr : &*at;
+    }
+};
+Error no_connection(std::string_view name);  // not_found
+
+}  // namespace weir::connection

@@ -1,0 +1,51 @@
+#include "connection/webhook.h"
+
+#include "base/check.h"
+#include "base/text.h"
+#include "connection/encodings.h"
+#include "os/hmac.h"
+
+#include <optional>
+#include <utility>
+
+namespace weir::connection {
+
+std::string webhook_signature(std::string_view secret, const WebhookMessage& message, std::int64_t timestamp_s) {
+    constexpr std::string_view prefix = "whsec_";
+    const auto decoded = secret.starts_with(prefix) ? from_base64(secret.substr(prefix.size())) : std::nullopt;
+    const os::Digest digest = os::hmac_sha256(decoded.value_or(std::string(secret)),
+                                              message.id + '.' + std::to_string(timestamp_s) + '.' + message.body);
+    return "v1," + to_base64(std::string(digest.begin(), digest.end()));
+}
+
+WebhookSender::WebhookSender(const Connection& connection)
+    : connection_(connection), client_(connection.address(), connection.ca_file) {
+    CHECK(connection.kind == Kind::webhook);
+}
+
+Status WebhookSender::send(WebhookMessage message, std::int64_t now_ms) {
+    const Url& url = connection_.parts;
+    HttpRequest request{"POST", (url.path.empty() ? "/" : url.path) + (url.query.empty() ? "" : "?" + url.query),
+                        message.headers};
+    request.headers["Content-Type"] = "application/json";
+    request.headers["webhook-id"] = message.id;
+    request.headers["webhook-timestamp"] = std::to_string(now_ms / 1000);
+    if (!connection_.secret.empty())
+        request.headers["webhook-signature"] = webhook_signature(connection_.secret, message, now_ms / 1000);
+    request.body = std::move(message.body);
+    const HttpResponse response = TRY(client_.send(std::move(request)));
+    if (response.is_success()) return {};
+    const int status = response.status;
+    std::string detail = connection_.address() + " answered " + std::to_string(status);
+    if (status >= 300 && status < 400)
+        detail += ", and redirects are not followed";
+    else if (!response.body.empty())
+        detail += ": " + printable(connection_.without_secrets(response.body).substr(0, 200));
+    const Errc code = status == 400                    ? Errc::invalid_argument
+                      : status == 413 || status == 422 ? Errc::too_large
+                      : status == 401 || status == 403 ? Errc::unauthorised
+                                                       : Errc::io;
+    return Error{code, std::move(detail)};
+}
+
+}  // namespace weir::connection

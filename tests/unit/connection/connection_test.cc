@@ -1,0 +1,83 @@
+#include "connection/connection.h"
+
+#include "connection/encodings.h"
+#include "connection/webhook.h"
+#include "support/ok.h"
+
+#include <catch2/catch_test_macros.hpp>
+
+#include <string>
+
+namespace weir::connection {
+namespace {
+
+TEST_CASE("a URL gives the kind, and an address that can be shown") {
+    const auto shows = [](const char* url, Kind kind, const char* address) {
+        const Connection made = test::ok(make_connection("c", url));
+        CHECK(made.kind == kind);
+        CHECK(made.address() == address);
+    };
+    shows("postgresql://weir@db.example/shop?sslpassword=x", Kind::postgresql, "postgresql://db.example/shop");
+    shows("postgresql:///shop?host=/run/postgresql", Kind::postgresql, "postgresql:///shop");
+    shows("https://hooks.example/T0/token?key=1", Kind::webhook, "https://hooks.example");
+    shows("s3://KEY@bucket/a/b?endpoint=https://s3.example&region=eu", Kind::s3, "s3://bucket/a/b");
+    shows("file:///var/export", Kind::folder, "file:///var/export");
+    shows("rediss://u@[::1]:6380/2", Kind::redis, "rediss://[::1]:6380/2");
+    shows("kafka://u@a:1,b:2?tls=true&mechanism=PLAIN", Kind::kafka, "kafka://a:1,b:2");
+    const Url url = test::ok(make_connection("c", "s3://a%40b@bucket?region=e%75")).parts;
+    CHECK(url.user == "a@b");
+    CHECK(url.option("region") == "eu");
+    CHECK(url.option("endpoint").empty());
+}
+
+TEST_CASE("a wrong URL is refused without being repeated") {
+    const auto refuses = [](const char* url, const char* why) {
+        const Result<Connection> made = make_connection("c", url);
+        REQUIRE_FALSE(made);
+        CHECK(made.error().detail.find(why) != std::string::npos);
+        CHECK(made.error().detail.find("hunter2") == std::string::npos);
+    };
+    refuses("postgresql://u:hunter2@db/shop", "secret_file");
+    refuses("hunter2", "scheme");
+    refuses("ftp://hunter2", "must begin with postgresql");
+    refuses("https://a.example/hunter2 x", "without spaces");
+    refuses("file://hunter2/x", "whole path");
+    refuses("mongodb://db.example", "no database");
+    refuses("mongodb://db.example/a?authMechanism=mongodb%2Daws", "MONGODB-AWS");
+    refuses("redis://db.example/hunter2", "number of a database");
+    refuses("s3://b?hunter2=1", "endpoint,region");
+    refuses("s3://b?endpoint=s3.example", "endpoint such as");
+    refuses("kafka://a?mechanism=GSSAPI", "PLAIN");
+    refuses("http://", "no host");
+}
+
+TEST_CASE("secrets are taken out of other programs' texts") {
+    Connection hook = test::ok(make_connection("c", "https://hooks.example/T0/token?key=1"));
+    hook.secret = "hid";
+    CHECK(hook.without_secrets("no /T0/token?key=1 for hid, hid") == "no (hidden)?(hidden) for (hidden), (hidden)");
+}
+
+TEST_CASE("encodings go both ways") {
+    CHECK(to_base64("f") == "Zg==");
+    CHECK(to_base64("fooba") == "Zm9vYmE=");
+    CHECK(percent_encoded("a b/+~\xc3\xa4", "/") == "a%20b/%2B~%C3%A4");
+    CHECK(percent_decoded("%zz%41%4") == "%zzA%4");
+    CHECK_FALSE(from_base64("a b"));
+    CHECK_FALSE(from_hex("0g"));
+    std::string bytes;
+    for (int byte = 255; byte >= 0; byte--) {
+        bytes += static_cast<char>(byte);
+        REQUIRE(from_base64(to_base64(bytes)) == bytes);
+        REQUIRE(from_hex(to_hex(bytes)) == bytes);
+        REQUIRE(percent_decoded(percent_encoded(bytes)) == bytes);
+    }
+}
+
+TEST_CASE("a webhook's signature is the one that openssl computes") {
+    const WebhookMessage message{"msg_1", "[1]"};
+    CHECK(webhook_signature("key", message, 1'700'000'000) == "v1,MPgy3oRt/GiPNAsqYH7my3ssBS9+W01jmEssxq4jNcU=");
+    CHECK(webhook_signature("whsec_a2V5", message, 1'700'000'000) == webhook_signature("key", message, 1'700'000'000));
+}
+
+}  // namespace
+}  // namespace weir::connection

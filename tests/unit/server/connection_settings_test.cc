@@ -1,0 +1,59 @@
+#include "server/connection_settings.h"
+
+#include "server/current_settings.h"
+#include "support/ok.h"
+#include "support/temp_dir.h"
+
+#include <catch2/catch_test_macros.hpp>
+
+#include <fstream>
+#include <string>
+#include <sys/stat.h>
+#include <vector>
+
+namespace weir::server {
+namespace {
+
+Result<LoadedSettings> with_connections(const std::string& text) {
+    return load_settings({}, {}, ::weir::test::ok(parse_config(text, "w.toml")));
+}
+
+TEST_CASE("connections come from the file or a variable, and a new secret counts as a change") {
+    const ::weir::test::TempDir dir;
+    const std::string path = dir.path() + "/secret";
+    std::ofstream(path) << "first\n";
+    REQUIRE(::chmod(path.c_str(), 0600) == 0);
+    const std::string text = "[connections.hook]\nurl = 'https://a.example/token'\nsecret_file = '" + path +
+                             "'\n[connections.out]\nurl = 'file:///out'\n";
+    CurrentSettings current(::weir::test::ok(with_connections(text)));
+    CHECK(show_connections(current.now()->settings) == list_text({"hook=https://a.example", "out=file:///out"}));
+    CHECK(current.now()->settings.connections->find("hook")->secret == "first");
+    std::ofstream(path) << "second\n";
+    CHECK(::weir::test::ok(current.take(::weir::test::ok(with_connections(text)), 0)).changed ==
+          std::vector<std::string>{"connections"});
+    CHECK(current.now()->settings.connections->find("hook")->secret == "second");
+
+    const auto from_variable = load_settings({}, {{"WEIR_CONNECTIONS", "{ out = { url = 'file:///out' } }"}});
+    CHECK(show_connections(::weir::test::ok(from_variable).settings) == "out=file:///out");
+}
+
+TEST_CASE("a wrong connection is reported with its line, and without its URL") {
+    const auto says = [](const Result<LoadedSettings>& loaded, const std::string& where, const std::string& why) {
+        REQUIRE_FALSE(loaded);
+        INFO(loaded.error().detail);
+        CHECK(loaded.error().detail.starts_with(where));
+        CHECK(loaded.error().detail.find(why) != std::string::npos);
+        CHECK(loaded.error().detail.find("hunter2") == std::string::npos);
+    };
+    const std::string good = "[connections.a]\nurl = 'file:///a'\n[connections.b]\n";
+    says(with_connections(good + "url = 'redis://u:hunter2@h'"), "w.toml:3:", "b: url contains a password");
+    says(with_connections(good + "password = 'hunter2'"), "w.toml:3:", "unknown key password");
+    says(with_connections(good), "w.toml:3:", "url is missing");
+    says(with_connections(good + "url = 'redis://h'\nsecret_file = '/no/such'"), "w.toml:1:", "cannot be read");
+    says(with_connections("[connections]\na = 'redis://u:hunter2@h'"), "w.toml:2:", "must be a table");
+    says(with_connections("connections = 'redis://u:hunter2@h'"), "w.toml:1:", "expected tables");
+    says(load_settings({}, {{"WEIR_CONNECTIONS", "redis://u:hunter2@h"}}), "WEIR_CONNECTIONS:", "inline table");
+}
+
+}  // namespace
+}  // namespace weir::server
