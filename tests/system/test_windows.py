@@ -5,6 +5,7 @@ import json
 import random
 
 from harness import Server, problem, wait_for, wait_live
+from test_live import Tail
 from three_nodes import Cluster
 
 HOUR, DAY = 3_600_000, 86_400_000
@@ -141,10 +142,76 @@ def test_windows_are_equal_on_three_nodes_over_a_leader_change_and_a_replacement
         follower.sql("DROP VIEW one")
 
 
+def test_windows_of_new_kinds_are_written_when_final_and_removed_by_keep():
+    events = sorted(random_events(5), key=lambda event: event["ts"])
+    watermark = events[-1]["ts"] - HOUR
+    with Server() as server:
+        server.sql(STREAM)
+        names = ("hop", "days", "three_days", "months")
+        for name in names:
+            select = f"SELECT window_start, count(*) AS c FROM {KINDS[name][0]} GROUP BY window_start"
+            server.sql(f"CREATE MATERIALIZED VIEW {name}_final AS {select} EMIT FINAL")
+            server.sql(f"CREATE MATERIALIZED VIEW {name}_kept AS {select} KEEP 2d")
+        send(server, events)
+        for name in names:
+            counts = [(start, end, sum(start <= e["ts"] < end for e in events)) for start, end in KINDS[name][1]]
+            final = [[start, c] for start, end, c in counts if c and end <= watermark]
+            kept = [[start, c] for start, end, c in counts if c and end >= watermark - 2 * DAY]
+            assert final and len(kept) < sum(c > 0 for _, _, c in counts), name
+            rows = f"SELECT epoch_ms(window_start), c FROM {name}_{{}} ORDER BY 1"
+            assert server.sql(rows.format("final")) == final, name
+            wait_for(lambda: server.sql(rows.format("kept")) == kept, f"KEEP removes the old rows of {name}", 60)
+        server.stop()
+        doctor = server.cli("doctor", "--data", server.data + "/d")
+        assert doctor.returncode == 0, doctor.stdout + doctor.stderr
+
+
+def test_windows_of_new_kinds_and_sessions_reach_their_tails():
+    sources = {name: KINDS[name][0] for name in ("hop", "days", "totals")} | {"sessions": "SESSION(s, 2h)"}
+    events = random_events(6, 120)
+    with Server() as server:
+        server.sql(STREAM)
+        for name, source in sources.items():
+            server.sql(f"CREATE MATERIALIZED VIEW {name} AS SELECT k, count(*) AS c, sum(ts) AS t FROM {source} "
+                       "GROUP BY k" + ("" if source == "s" else ", window_start"))
+        tails = {name: (Tail(server, f"/v1/views/{name}/tail"), {}) for name in sources}
+        deleted = set()
+        for i in range(0, len(events), 20):
+            send(server, events[i:i + 20])
+            for name, (tail, rows) in tails.items():
+                wanted = sorted(server.sql(f"SELECT * FROM {name}"))
+                while sorted(list(row.values()) for row in rows.values()) != wanted:
+                    event, data = tail.next()
+                    if event == "" and data["row"] is not None:
+                        rows[data["key"]] = data["row"]
+                    elif event == "" and rows.pop(data["key"], None):
+                        deleted.add(name)
+        assert deleted == {"sessions"}
+        for tail, _ in tails.values():
+            tail.close()
+
+
+def test_windows_are_replaced_from_retained_events_only_when_the_statement_says_so():
+    view = "CREATE OR REPLACE MATERIALIZED VIEW v AS SELECT sum({}) AS x FROM HOP(s, 2d, 1d) GROUP BY window_start"
+    with Server() as server:
+        server.sql(STREAM + " RETAIN 1s")
+        server.sql(view.format("n"))
+        send(server, [{"n": 1, "ts": ms(2024, 3, 27)}])
+        wait_for(lambda: server.sql("SELECT count(*) FROM s") == [[0]], "RETAIN removes the event", 60)
+        server.sql("ALTER STREAM s SET RETAIN 1d")
+        send(server, [{"n": 2, "ts": ms(2024, 3, 27)}])
+        assert "FROM RETAINED" in str(server.sql_answer(view.format("n * 10")))
+        assert server.sql("SELECT x FROM v") == [[3], [3]]
+        server.sql(view.format("n * 10") + " FROM RETAINED")
+        wait_for(lambda: server.sql("SELECT x FROM v") == [[20], [20]], "the new view answers", 60)
+
+
 def test_windows_of_new_kinds_wait_for_format_3():
     with Server(env={"WEIR_STORAGE_HOLD_FORMAT": "true"}) as server:
         server.sql(STREAM)
         for rest in ("count(*) FROM s", "count(*) FROM HOP(s, 2h, 1h) GROUP BY window_start",
+                     "count(*) FROM SESSION(s, 1h) GROUP BY window_start",
+                     "stddev(n) FROM TUMBLE(s, 1h) GROUP BY window_start",
                      "count(*) FROM TUMBLE(s, 1h) GROUP BY window_start FROM RETAINED"):
             assert problem(server.sql_answer("CREATE MATERIALIZED VIEW v AS SELECT " + rest))[0] == 503
         server.sql("CREATE MATERIALIZED VIEW v AS SELECT window_start FROM TUMBLE(s, 1w) GROUP BY window_start")

@@ -13,9 +13,11 @@ export interface ViewInfo {
   filtered: f.Num;
   windowed: f.Num;
   late: f.Num;
-  windows?: string | null; // tumble or hop; null: it has no window
+  windows?: string | null; // tumble, hop or session; null: it has no window
   replacement_progress?: f.Num; // 0 to 1 while CREATE OR REPLACE builds the new definition
 }
+// Windows that all groups share. A session belongs to one group.
+export const hasFixedWindows = (v: ViewInfo) => v.windows !== null && v.windows !== "session";
 export interface Mark {
   partition: number;
   watermark: string | null;

@@ -299,16 +299,18 @@ Status Applier::feed_view(View& view, PartitionNo partition, std::int64_t base_o
 }
 
 // After an index was fed whole, so that a view closes windows at the same place live, in a replay and in a build.
-void Applier::fit_view(View& view) {
-    if (view.stopped()) return;
+Status Applier::fit_view(View& view) {
+    if (view.stopped()) return {};
     const auto had = view.op->fit();
-    if (!had) return stop_view(view, had.error().detail + "; DROP it and CREATE it with fewer groups");
-    if (had.value().empty() || std::exchange(view.is_at_limit, true)) return;
+    if (!had && had.error().code != Errc::too_large) return had.error();
+    if (!had) stop_view(view, had.error().detail + "; DROP it and CREATE it with fewer groups");
+    if (!had || had.value().empty() || std::exchange(view.is_at_limit, true)) return {};
     obs::log(obs::Level::warning, "view_at_limit",
              {{"view", view.name},
               {"has", "more than " + had.value()},
               {"what", "its oldest windows close, and later events for them are late"},
               {"try", "CREATE OR REPLACE it with LATENESS, KEEP or fewer groups"}});
+    return {};
 }
 
 // Late rows are rare: once the view has been fed a batch, their bytes are looked up there.

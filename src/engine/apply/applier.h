@@ -215,7 +215,7 @@ class Applier {
                       std::int64_t append_ms);
     Status feed_view(View& view, PartitionNo partition, std::int64_t base_offset, const record::ColumnBatch& columns,
                      std::span<const std::uint32_t> rows, std::int64_t append_ms);
-    void fit_view(View& view);
+    Status fit_view(View& view);
     Status keep_late(View& view, std::string_view batch);
     Status spill_views();
     Status apply_retain(const log::Retain& retain);

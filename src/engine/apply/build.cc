@@ -86,7 +86,7 @@ Result<bool> Applier::Build::feed(Applier& applier, View& view, Stream& stream, 
             TRY(feed_record(applier, view, stream, *next_));
             next_ = TRY(journal_->next());
         }
-        applier.fit_view(view);
+        TRY(applier.fit_view(view));
         cursor_ = index;
         if (view.stopped()) return true;
         if (applier.clock_.monotonic_us() >= until_us) return false;

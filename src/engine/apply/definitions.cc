@@ -203,7 +203,9 @@ Status Applier::alter_stream(Stream& stream, const log::DefineStream& define) {
         view->touched = view->touched || times_change;
         if (view->plan.aggregation.delay_ms == schema.delay_ms) continue;
         view->plan.aggregation.delay_ms = schema.delay_ms;
-        if (view->op) view->op->set_delay(schema.delay_ms);
+        if (!view->op) continue;
+        view->op->set_delay(schema.delay_ms);
+        TRY(fit_view(*view));
     }
     stream.told_due_ms = INT64_MIN;  // ticks may be due at other times
     touch(stream);
@@ -298,6 +300,7 @@ Status Applier::define_view(const log::DefineView& define, std::int64_t append_m
     view->plan = std::move(planned).value();
     view->plan.aggregation.groups_max = options_.groups_max;
     view->plan.aggregation.shared_cache = view_cache_;
+    view->plan.aggregation.drafts = &drafts_;
     view->touched = true;
     auto op =
         stream::open_aggregation(it->second->def->schema, view->plan.aggregation, drafts_, object_key('o', define.id));
@@ -361,7 +364,9 @@ Status Applier::define_view(const log::DefineView& define, std::int64_t append_m
             if (window != sql::WindowKind::tumble) {
                 TRY(database_->exec("INSERT OR REPLACE INTO _view_windows VALUES (" +
                                     std::to_string(define.id.packed()) +
-                                    (window == sql::WindowKind::hop ? ", 'hop')" : ", NULL)")));
+                                    (window == sql::WindowKind::hop       ? ", 'hop')"
+                                     : window == sql::WindowKind::session ? ", 'session')"
+                                                                          : ", NULL)")));
             }
             const std::string name = stands_by ? replacement_name(define.name) : define.name;
             auto insert =

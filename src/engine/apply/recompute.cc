@@ -19,6 +19,7 @@
 #include <cstdio>
 #include <map>
 #include <memory>
+#include <optional>
 #include <utility>
 #include <variant>
 
@@ -94,7 +95,8 @@ class Recompute {
         TRY(plan());
         if (!found_.why_not.empty()) return std::move(found_);
         state_ = TRY(stream::open_lmdb(input_.spill_dir + "/state", state_map_bytes));
-        op_ = TRY(stream::open_aggregation(schema_, plan_.aggregation, *state_, "o"));
+        plan_.aggregation.drafts = &drafts_.emplace(*state_);
+        op_ = TRY(stream::open_aggregation(schema_, plan_.aggregation, *drafts_, "o"));
         rows_ = TRY(store::Database::open(input_.spill_dir + "/rows.db", {}));
         TRY(make_table("due"));
         TRY(make_table("held"));
@@ -145,6 +147,7 @@ class Recompute {
     record::Schema schema_;
     ViewPlan plan_;
     std::unique_ptr<stream::StateStore> state_;
+    std::optional<stream::StateDrafts> drafts_;
     std::unique_ptr<stream::Operator> op_;
     std::unique_ptr<store::Database> rows_;
     std::unique_ptr<store::Statement> is_held_;
@@ -394,7 +397,8 @@ Status Recompute::spill() {
     }
     stream::StateChanges changes(nullptr);
     TRY(op_->collect_checkpoint(changes));
-    TRY(state_->commit(changes.take_rest()));
+    TRY(state_->commit_after(drafts_->seal(), changes.take_rest()));
+    drafts_->forget_sealed();
     op_->checkpoint_done();
     return {};
 }
@@ -404,7 +408,8 @@ bool Recompute::is_unchecked(std::string_view key) {
         // The latest event time that a removed event can have had: of a window that begins behind it all events are
         // there, and no removed one had a say in what was late for it.
         std::int64_t least_ms = 0;
-        const std::int64_t ahead_ms = std::max(schema_.max_future_ms, input_.stream.past_max_future_ms);
+        const std::int64_t ahead_ms =
+            std::max(schema_.max_future_ms, input_.stream.past_max_future_ms) + plan_.aggregation.session_gap_ms;
         if (__builtin_add_overflow(cut_append_ms_, ahead_ms, &least_ms)) return true;
         const auto start_ms = stream::row_window_start(key);
         if (!start_ms || *start_ms <= least_ms) return true;

@@ -241,6 +241,7 @@ Status Applier::recover_views(const std::string& engine) {
         view->plan = std::move(plan).value();
         view->plan.aggregation.groups_max = options_.groups_max;
         view->plan.aggregation.shared_cache = view_cache_;
+        view->plan.aggregation.drafts = &drafts_;
         if (record.state == "building" || record.built_up_to.value != 0 || record.is_replacement)
             view->build = std::make_shared<Build>(record.built_up_to, stream->second->partitions.size());
         view->changed = is_other_engine;

@@ -23,6 +23,11 @@ Value number(std::uint64_t v) {
     return Value::of(static_cast<std::int64_t>(v));
 }
 
+bool is_fixed_by_key(const stream::AggregationPlan& plan, std::size_t slot) {
+    if (slot >= plan.keys.size()) return false;
+    return plan.session_gap_ms == 0 || plan.keys[slot].kind != stream::GroupTerm::Kind::window_end;
+}
+
 }  // namespace
 
 Status Applier::commit_rows(bool durable) {
@@ -195,7 +200,7 @@ Status Applier::write_view_rows(View& view) {
                 names += ", " + column;
                 values += ", ?" + std::to_string(i + 2);
                 // What a row is grouped by is in _k. Were it set again, SQLite would also write the index by key again.
-                if (view.plan.columns[i].slot < view.plan.aggregation.keys.size()) continue;
+                if (is_fixed_by_key(view.plan.aggregation, view.plan.columns[i].slot)) continue;
                 updates += (updates.empty() ? "" : ", ") + column + " = excluded." + column;
             }
             const std::string on_conflict = updates.empty() ? "NOTHING" : "UPDATE SET " + updates;

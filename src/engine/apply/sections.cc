@@ -29,9 +29,8 @@ class Applier::Sections {
     Status finish() {
         for (auto& [stream, record] : journal_) {
             TRY(stream->journal->append(record));
-            if (record.kind != log::JournalKind::data) continue;
             for (auto* view : stream->views)
-                if (!view->build) self_.fit_view(*view);
+                if (!view->build) TRY(self_.fit_view(*view));
         }
         if (!answers_.empty()) self_.answers_.emplace_back(self_.applied_, std::move(answers_));
         return {};

@@ -45,7 +45,7 @@ CREATE TABLE IF NOT EXISTS _changes(stream INTEGER NOT NULL, number INTEGER NOT 
 // queries. _changes: who changed a stream or one of its views; `number` counts from 1 in each stream, and the last
 // changes_kept rows stay. Like the rows of views they are not in the state store.
 constexpr int changes_kept = 100;
-// _view_windows.kind: 'hop', or NULL without a window. Tumbling views have no row.
+// _view_windows.kind: 'hop', 'session', or NULL without a window. Tumbling views have no row.
 // _objects.kind: 'stream', 'view' or 'replacement' (see replacement_name()); state: 'live', 'building', 'stopped:
 // <why>'. _watermarks.idle: the append time from which on the partition is idle, unless a record comes; 0: it never is.
 // _windows: those that a view has state of.

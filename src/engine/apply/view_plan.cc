@@ -50,6 +50,14 @@ stream::Aggregate aggregate_of(sql::AggregateKind kind) {
             return stream::Aggregate::arg_min;
         case sql::AggregateKind::approx_quantile:
             return stream::Aggregate::approx_quantile;
+        case sql::AggregateKind::var_samp:
+            return stream::Aggregate::var_samp;
+        case sql::AggregateKind::var_pop:
+            return stream::Aggregate::var_pop;
+        case sql::AggregateKind::stddev_samp:
+            return stream::Aggregate::stddev_samp;
+        case sql::AggregateKind::stddev_pop:
+            return stream::Aggregate::stddev_pop;
     }
     return stream::Aggregate::count_star;
 }
@@ -63,6 +71,10 @@ std::string aggregate_type(sql::AggregateKind kind, const std::string& argument)
             return "INTEGER";
         case sql::AggregateKind::avg:
         case sql::AggregateKind::approx_quantile:
+        case sql::AggregateKind::var_samp:
+        case sql::AggregateKind::var_pop:
+        case sql::AggregateKind::stddev_samp:
+        case sql::AggregateKind::stddev_pop:
             return "REAL";
         case sql::AggregateKind::sum:
             return argument == "INTEGER" || argument == "BOOLEAN" ? "INTEGER" : argument == "REAL" ? "REAL" : "";
@@ -168,6 +180,7 @@ Result<stream::Windows> windows_of(const sql::ViewWindow& window) {
     constexpr std::int64_t day_ms = 86'400'000;
     using Unit = record::Calendar::Unit;
     if (window.kind == sql::WindowKind::none) return stream::Windows{.size = stream::Windows::all_time};
+    if (window.kind == sql::WindowKind::session) return stream::Windows{.size = 1};
     const std::int64_t offset_ms = window.offset_ms.value_or(0);
     if (!window.in_months && window.zone.empty()) return stream::Windows{window.size, window.slide, offset_ms};
     const std::int64_t unit = window.in_months ? 1 : day_ms;
@@ -183,6 +196,7 @@ Result<ViewPlan> plan_view(const record::Stream& stream, const sql::CreateView& 
     ViewPlan plan;
     auto& aggregation = plan.aggregation;
     aggregation.windows = TRY(windows_of(statement.window));
+    if (statement.window.kind == sql::WindowKind::session) aggregation.session_gap_ms = statement.window.size;
     aggregation.lateness_ms = statement.lateness_ms.value_or(stream::never_late_ms);
     aggregation.keep_ms = statement.keep_ms;
     aggregation.exact_sums = statement.semantics >= 2;
@@ -289,7 +303,7 @@ Result<ViewPlan> plan_view(const record::Stream& stream, const sql::CreateView& 
     aggregation.emit = statement.emit == sql::EmitMode::final_only ? stream::Emit::final_rows : stream::Emit::changes;
     aggregation.emit_every_ms = statement.emit_every_ms;
     plan.row_per_group = aggregation.emit == stream::Emit::changes && aggregation.emit_every_ms == 0 &&
-                         statement.having_sql.empty() && statement.keep_ms < 0;
+                         statement.having_sql.empty() && statement.keep_ms < 0 && aggregation.session_gap_ms == 0;
     for (std::size_t i = 0; i < statement.items.size(); ++i) {
         const sql::ViewItem& item = statement.items[i];
         if (item.computed.empty()) continue;

@@ -22,7 +22,7 @@ struct ViewColumn {
 struct ViewPlan {
     stream::AggregationPlan aggregation;
     std::vector<ViewColumn> columns;
-    bool row_per_group = true;  // each group has its row at once and for ever: no HAVING, FINAL, EVERY or KEEP
+    bool row_per_group = true;  // each group has its row at once and for ever: no HAVING, FINAL, EVERY, KEEP or SESSION
 };
 
 // `statement` is settled. Errors: invalid_argument (no such column, an expression that does not compile), forbidden

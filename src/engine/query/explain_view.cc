@@ -56,11 +56,22 @@ std::string windows_text(const sql::CreateView& create) {
     const auto length = [&window](std::int64_t n) {
         return window.in_months ? std::to_string(n) + "mo" : record::format_duration(n);
     };
-    return "windows of " + length(window.size) +
+    return (window.kind == sql::WindowKind::session ? "sessions with a gap of " : "windows of ") + length(window.size) +
            (window.kind == sql::WindowKind::hop ? " that start every " + length(window.slide) : "") +
            (window.zone.empty() ? "" : " in " + window.zone) + ", " +
            (create.lateness_ms ? "LATENESS " + record::format_duration(*create.lateness_ms) : "no event is late") +
            (create.keep_ms >= 0 ? ", KEEP " + record::format_duration(create.keep_ms) : "");
+}
+
+// Which sessions are closed, and what the others wait for.
+std::string closing_text(const sql::CreateView& create, const Watermark& least, const record::Schema& schema) {
+    if (!create.lateness_ms) return "without LATENESS, sessions stay open: an event can join one at any time";
+    const std::string who = "partition " + std::to_string(least.partition);
+    if (!least.at_ms) return "no session is closed: " + who + " has no record yet";
+    return "sessions that end before " + record::format_rfc3339(*least.at_ms - *create.lateness_ms) +
+           " are closed; the others wait for later events in " + who +
+           (schema.idle_after_ms > 0 ? ", or for IDLE AFTER " + record::format_duration(schema.idle_after_ms)
+                                     : ", and without IDLE AFTER they wait forever");
 }
 
 }  // namespace
@@ -134,8 +145,15 @@ Result<std::vector<std::string>> CatalogReader::explain_view(std::string_view na
         }));
         return lines;
     }
-    lines.push_back("state: " + counted(windows.groups, "group") + " in " + counted(windows.count, "window") + ", " +
-                    std::to_string(windows.final) + " of them final and kept for late events");
+    const bool has_sessions = create.window.kind == sql::WindowKind::session;
+    if (has_sessions) {
+        TRY(reader_.query_internal("SELECT open_groups FROM main._views WHERE view = " + id, [&](const Row& row) {
+            lines.push_back("state: " + counted(row[0].integer, "open session"));
+        }));
+    } else {
+        lines.push_back("state: " + counted(windows.groups, "group") + " in " + counted(windows.count, "window") +
+                        ", " + std::to_string(windows.final) + " of them final and kept for late events");
+    }
     if (watermarks.empty()) {
         lines.push_back("no event yet: no watermark, no window");
         return lines;
@@ -149,6 +167,7 @@ Result<std::vector<std::string>> CatalogReader::explain_view(std::string_view na
         lines.push_back("  partition " + std::to_string(watermark.partition) + ": watermark " + shown(watermark.at_ms) +
                         ", highest event time " + shown(watermark.highest_ms) + (watermark.idle ? ", idle" : ""));
     }
+    if (has_sessions) lines.push_back(closing_text(create, *least, schema));
     if (!windows.first_start_ms) return lines;
     const std::string window = "the window " + shown(windows.first_start_ms) + " to " + shown(windows.first_end_ms);
     const std::string who = "partition " + std::to_string(least->partition);

@@ -57,6 +57,14 @@ std::string aggregate_text(const ViewItem& item) {
             return "arg_min(" + item.argument_sql + ", " + item.second_sql + ")";
         case AggregateKind::approx_quantile:
             return "approx_quantile(" + item.argument_sql + ", " + item.second_sql + ")";
+        case AggregateKind::var_samp:
+            return "var_samp(" + item.argument_sql + ")";
+        case AggregateKind::var_pop:
+            return "var_pop(" + item.argument_sql + ")";
+        case AggregateKind::stddev_samp:
+            return "stddev_samp(" + item.argument_sql + ")";
+        case AggregateKind::stddev_pop:
+            return "stddev_pop(" + item.argument_sql + ")";
     }
     return {};
 }
@@ -71,7 +79,8 @@ constexpr std::int64_t week_ms = 7LL * 86'400'000;
 constexpr std::int64_t first_monday_ms = 4LL * 86'400'000;  // 1970 began on a Thursday
 
 bool slides_by_weeks(const ViewWindow& window) {
-    return window.kind != WindowKind::none && !window.in_months && window.slide % week_ms == 0;
+    return (window.kind == WindowKind::tumble || window.kind == WindowKind::hop) && !window.in_months &&
+           window.slide % week_ms == 0;
 }
 
 }  // namespace
@@ -152,6 +161,7 @@ std::string source_text(const CreateView& statement) {
     const auto length = [&window](std::int64_t n) {
         return ", " + (window.in_months ? std::to_string(n) + "mo" : record::format_duration(n));
     };
+    if (window.kind == WindowKind::session) return "SESSION(" + stream + length(window.size) + ")";
     std::string out = window.kind == WindowKind::hop
                           ? "HOP(" + stream + length(window.size) + length(window.slide) + ")"
                           : "TUMBLE(" + stream + length(window.size) + ")";
@@ -166,11 +176,13 @@ std::string source_text(const CreateView& statement) {
 std::string_view third_feature(const CreateView& statement) {
     if (statement.window.kind == WindowKind::none) return "a view without a window";
     if (statement.window.kind == WindowKind::hop) return "HOP";
+    if (statement.window.kind == WindowKind::session) return "SESSION";
     if (statement.window.in_months) return "a window of months";
     if (!statement.window.zone.empty()) return "ZONE";
     for (const auto* items : {&statement.items, &statement.inner_aggregates}) {
         for (const ViewItem& item : *items) {
             if (!item.filter_sql.empty()) return "FILTER";
+            if (item.aggregate >= AggregateKind::var_samp) return "a variance or a standard deviation";
             if (!item.computed_sql.empty()) return "a column that is computed from aggregates or GROUP BY terms";
         }
     }

@@ -267,7 +267,7 @@ std::vector<std::string> row_types(const CreateView& view, const record::Schema&
             if (item.aggregate == AggregateKind::count_star || item.aggregate == AggregateKind::count ||
                 item.aggregate == AggregateKind::count_distinct) {
                 type = "INTEGER";
-            } else if (item.aggregate == AggregateKind::avg || item.aggregate == AggregateKind::approx_quantile) {
+            } else if (item.aggregate == AggregateKind::avg || item.aggregate >= AggregateKind::approx_quantile) {
                 type = "REAL";
             } else {
                 type = expression_type(item.argument_sql, stream, view.semantics);

@@ -49,6 +49,10 @@ enum class AggregateKind : std::uint8_t {
     arg_max,
     arg_min,
     approx_quantile,
+    var_samp,
+    var_pop,
+    stddev_samp,
+    stddev_pop,
 };
 
 // A piece of HAVING or of a computed column: text, or what stands for a value of the row.
@@ -90,13 +94,13 @@ struct ViewKey {
     Places places;    // of sql
 };
 
-enum class WindowKind : std::uint8_t { none, tumble, hop };
+enum class WindowKind : std::uint8_t { none, tumble, hop, session };
 
-// FROM stream, FROM TUMBLE(stream, size) or FROM HOP(stream, size, slide), with ZONE and OFFSET.
+// FROM stream, FROM SESSION(stream, gap), FROM TUMBLE(stream, size) or FROM HOP(stream, size, slide).
 struct ViewWindow {
     WindowKind kind = WindowKind::none;
-    bool in_months = false;  // size and slide; else they are milliseconds
-    std::int64_t size = 0;
+    bool in_months = false;                 // size and slide; else they are milliseconds
+    std::int64_t size = 0;                  // of SESSION: the gap
     std::int64_t slide = 0;                 // of TUMBLE: the size
     std::optional<std::int64_t> offset_ms;  // nullopt: not said
     std::string zone, zone_table;           // empty: UTC

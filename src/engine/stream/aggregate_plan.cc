@@ -4,6 +4,7 @@
 #include "stream/detail/aggregate.h"
 #include "stream/detail/aggregate_value.h"
 #include "stream/detail/sketch.h"
+#include "stream/detail/spread.h"
 
 #include <algorithm>
 
@@ -23,6 +24,7 @@ bool is_position(Shape shape) {
 
 std::uint32_t texts_of(Shape shape) {
     if (shape == Shape::argument) return 2;
+    if (shape == Shape::spread) return spread_texts;
     return shape == Shape::extreme_value || shape == Shape::position_value || shape == Shape::sketch ||
                    shape == Shape::exact_real || shape == Shape::exact_value
                ? 1
@@ -57,6 +59,8 @@ std::uint32_t words_of(Shape shape, std::uint32_t partitions) {
             return argument_words;
         case Shape::sketch:
             return sketch_words;
+        case Shape::spread:
+            return spread_words;
     }
     return 0;
 }
@@ -141,6 +145,13 @@ Result<PlannedAggregate> plan_one(const record::Schema& schema, const AggregateT
             planned.quantile = wanted.quantile;
             if (!is_column || record::is_sliced(type)) evaluate(true);
             break;
+        case Aggregate::var_samp:
+        case Aggregate::var_pop:
+        case Aggregate::stddev_samp:
+        case Aggregate::stddev_pop:
+            planned.shape = Shape::spread;
+            if (!is_column || record::is_sliced(type)) evaluate(true);
+            break;
     }
     return planned;
 }
@@ -183,7 +194,9 @@ bool is_sound(const AggregateLayout& layout, Accumulators accumulators) {
         if (is_tagged && own[0] > held_tag_max) return false;
         if (aggregate.shape == Shape::argument && own[position_words] > held_tag_max) return false;
         const bool is_exact = aggregate.shape == Shape::exact_real || aggregate.shape == Shape::exact_value;
-        if (is_exact && !store::is_far_part(accumulators.texts[aggregate.text])) return false;
+        const std::uint32_t far_parts = aggregate.shape == Shape::spread ? spread_texts : is_exact ? 1 : 0;
+        for (std::uint32_t i = 0; i < far_parts; ++i)
+            if (!store::is_far_part(accumulators.texts[aggregate.text + i])) return false;
     }
     return true;
 }

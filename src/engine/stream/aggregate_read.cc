@@ -3,6 +3,7 @@
 #include "stream/detail/aggregate.h"
 #include "stream/detail/aggregate_value.h"
 #include "stream/detail/sketch.h"
+#include "stream/detail/spread.h"
 #include "stream/detail/word_sum.h"
 
 #include <algorithm>
@@ -62,6 +63,14 @@ Value sum_of(const PlannedAggregate& aggregate, const std::uint64_t* words, std:
     if (aggregate.kind == Aggregate::avg) real /= static_cast<double>(n);
     if (aggregate.kind == Aggregate::avg || is_real) return std::isnan(real) ? Value::null() : Value::of(real);
     return whole_sum(whole);
+}
+
+Value spread_of(const PlannedAggregate& aggregate, Accumulators from) {
+    const bool is_sample = aggregate.kind == Aggregate::var_samp || aggregate.kind == Aggregate::stddev_samp;
+    const bool is_variance = aggregate.kind == Aggregate::var_samp || aggregate.kind == Aggregate::var_pop;
+    const auto variance = variance_of(from.words + aggregate.word, from.texts + aggregate.text, is_sample);
+    if (!variance) return Value::null();
+    return Value::of(is_variance ? *variance : std::sqrt(*variance));
 }
 
 void add_reals(const std::uint64_t* from, std::uint32_t partitions, std::uint64_t* to) {
@@ -143,6 +152,9 @@ void merge_one(const AggregateLayout& layout, const PlannedAggregate& aggregate,
         case Shape::sketch:
             if (!aggregate.is_shared) merge_sketches(from, from_texts[aggregate.text], to, to_texts[aggregate.text]);
             return;
+        case Shape::spread:
+            merge_spreads(from, from_texts + aggregate.text, to, to_texts + aggregate.text);
+            return;
     }
 }
 
@@ -186,6 +198,9 @@ void read_aggregates(const AggregateLayout& layout, Accumulators from, std::vect
                 values.push_back(words[0] == 0
                                      ? Value::null()
                                      : Value::of(quantile_of(words, from.texts[aggregate.text], aggregate.quantile)));
+                break;
+            case Shape::spread:
+                values.push_back(spread_of(aggregate, from));
                 break;
         }
     }

@@ -2,6 +2,7 @@
 #include "stream/detail/aggregate.h"
 #include "stream/detail/aggregate_value.h"
 #include "stream/detail/sketch.h"
+#include "stream/detail/spread.h"
 #include "stream/detail/word_sum.h"
 
 #include <bit>
@@ -107,6 +108,20 @@ void update_sketches(const PlannedAggregate& aggregate, const AggregateLayout& l
         add_to_sketch(value.type == ValueType::integer ? static_cast<double>(value.integer) : value.real,
                       rows.accumulators[i] + aggregate.word, buckets);
         if (buckets.size() != size) table.on_text_resize(rows.groups[i], size, buckets.size());
+    }
+}
+
+void update_spreads(const PlannedAggregate& aggregate, const AggregateLayout& layout, const GroupedRows& rows,
+                    GroupTable& table) {
+    for (std::size_t i = 0; i < rows.rows.size(); ++i) {
+        const Value value = input_value(aggregate.input, rows, i);
+        if (value.type == ValueType::null) continue;
+        std::string* texts = &text_of(layout, rows, i, aggregate.text, table);
+        const std::size_t before = texts[0].size() + texts[1].size();
+        add_to_spread(value.type == ValueType::integer ? static_cast<double>(value.integer) : value.real,
+                      rows.accumulators[i] + aggregate.word, texts);
+        const std::size_t after = texts[0].size() + texts[1].size();
+        if (after != before) table.on_text_resize(rows.groups[i], before, after);
     }
 }
 
@@ -241,6 +256,9 @@ void update_aggregates(const AggregateLayout& layout, const GroupedRows& rows, G
                 break;
             case Shape::sketch:
                 if (!aggregate.is_shared) update_sketches(aggregate, layout, rows, table);
+                break;
+            case Shape::spread:
+                update_spreads(aggregate, layout, rows, table);
                 break;
         }
     }

@@ -1,9 +1,9 @@
 #include "stream/aggregation.h"
 
 #include "base/check.h"
-#include "base/limits.h"
 #include "os/thread.h"
 #include "stream/detail/aggregate.h"
+#include "stream/detail/compiled_plan.h"
 #include "stream/detail/distinct.h"
 #include "stream/detail/emission.h"
 #include "stream/detail/group_cache.h"
@@ -11,6 +11,7 @@
 #include "stream/detail/key_plan.h"
 #include "stream/detail/picked_rows.h"
 #include "stream/detail/row_expressions.h"
+#include "stream/detail/sessions.h"
 #include "stream/detail/view_meta.h"
 #include "stream/detail/watermarks.h"
 
@@ -29,22 +30,6 @@ using detail::GroupLayout;
 using detail::no_group;
 using detail::no_word;
 using detail::Window;
-
-// Keys in the state store: the view's prefix, then this, or what GroupCache adds: 'w' and 'g' of groups, 'e' and 'd' of
-// distinct values.
-constexpr char meta_key = 'm';  // detail/view_meta.h
-
-constexpr std::size_t evaluated_bytes_max = 16 * limits::mib;  // what expressions make of the rows of one process()
-
-Status check_plan(const AggregationPlan& plan) {
-    const auto refuse = [](const char* why) { return Error{Errc::invalid_argument, why}; };
-    TRY(plan.windows.check());
-    if (plan.lateness_ms < 0 || plan.delay_ms < 0) return refuse("LATENESS and DELAY cannot be negative");
-    if (plan.partitions < 1 || plan.partitions > limits::partitions_max) return refuse("a bad number of partitions");
-    if (plan.emit_every_ms < 0) return refuse("EVERY cannot be negative");
-    if (plan.emit_every_ms > 0 && plan.emit != Emit::changes) return refuse("EVERY needs EMIT CHANGES");
-    return {};
-}
 
 // Whether the first row of a window must be told apart from its corrections although they came before it. With one
 // partition none can: it is its own least watermark.
@@ -83,34 +68,15 @@ GroupCache::Options groups_options(const AggregationPlan& plan, const GroupLayou
     return options;
 }
 
-// What each text of a row may have (row_text_bytes_max).
-std::size_t share_texts(detail::KeyPlan& keys, detail::AggregateLayout& layout, std::size_t computed) {
-    std::size_t texts = layout.texts + computed;
-    for (const detail::KeyPart& part : keys.parts())
-        texts += part.source == detail::KeyPart::Source::whole || part.source == detail::KeyPart::Source::real ? 0 : 2;
-    const std::size_t share = row_text_bytes_max / std::max<std::size_t>(texts, 1);
-    keys.limit_texts(share);
-    for (detail::PlannedAggregate& aggregate : layout.aggregates)
-        aggregate.input.text_bytes_max = aggregate.by.text_bytes_max = share;
-    return share;
-}
-
-// Expressions of a plan, compiled.
-struct Compiled {
-    std::unique_ptr<store::Expression> where;
-    std::unique_ptr<store::Expression> values;  // keys, then arguments
-    std::unique_ptr<detail::RowExpressions> of_rows;
-};
-
 class Aggregation final : public Operator {
   public:
     Aggregation(const record::Schema& schema, AggregationPlan plan, StateReader& state, std::string prefix,
-                detail::KeyPlan keys, GroupLayout layout, Compiled compiled)
+                detail::CompiledPlan compiled)
         : plan_(std::move(plan)),
           state_(state),
           prefix_(std::move(prefix)),
-          keys_(std::move(keys)),
-          layout_(std::move(layout)),
+          keys_(std::move(compiled.keys)),
+          layout_(plan_layout(plan_, std::move(compiled.aggregates))),
           picked_(plan_, std::move(compiled.where), {layout_.aggregates.has_positions, layout_.has_second}),
           expression_(std::move(compiled.values)),
           groups_(groups_options(plan_, layout_, prefix_), state, state_bytes_),
@@ -236,7 +202,8 @@ class Aggregation final : public Operator {
         if (meta_dirty_ || meta_in_flight_) {
             const detail::ViewMeta meta{counts_,       groups_created_, emission_.state(), picked_.closed_before_ms,
                                         rows_from_ms_, rows_to_ms_};
-            TRY(changes.add({prefix_ + meta_key, encode_meta(shape(), meta, watermarks_, has_epochs())}));
+            TRY(changes.add(
+                {prefix_ + detail::view_meta_letter, encode_meta(shape(), meta, watermarks_, has_epochs())}));
             meta_dirty_ = false;
             meta_in_flight_ = true;
         }
@@ -279,7 +246,7 @@ class Aggregation final : public Operator {
     }
 
     Status load() {
-        const std::optional<std::string> meta = TRY(state_.get(prefix_ + meta_key));
+        const std::optional<std::string> meta = TRY(state_.get(prefix_ + detail::view_meta_letter));
         if (!meta) return {};
         detail::ViewMeta loaded;
         if (!decode_meta(*meta, shape(), has_epochs(), loaded, watermarks_)) {
@@ -517,26 +484,10 @@ Status check_constants(const record::Schema& schema, const AggregationPlan& plan
 
 Result<std::unique_ptr<Operator>> open_aggregation(const record::Schema& schema, AggregationPlan plan,
                                                    StateReader& state, std::string prefix) {
-    TRY(check_plan(plan));
-    std::vector<std::string> expressions;
-    detail::KeyPlan keys = TRY(detail::KeyPlan::make(schema, plan, expressions));
-    GroupLayout layout = plan_layout(plan, TRY(detail::plan_aggregates(schema, plan, expressions)));
-    const std::size_t text_bytes_max = share_texts(keys, layout.aggregates, plan.computed_sql.size());
-    Compiled compiled;
-    if (!expressions.empty())
-        compiled.values = TRY(store::Expression::compile(schema, expressions, store::Use::again,
-                                                         {text_bytes_max, evaluated_bytes_max}, plan.semantics));
-    if (!plan.where_sql.empty()) {
-        const auto compile = [&](const std::string& sql) {
-            return store::Expression::compile(schema, {sql}, store::Use::again, {}, plan.semantics);
-        };
-        TRY(compile(plan.where_sql));  // alone, for the error's position
-        compiled.where = TRY(compile("(" + plan.where_sql + "\n) IS TRUE"));
-    }
-    if (!plan.having_sql.empty() || !plan.computed_sql.empty())
-        compiled.of_rows = TRY(detail::RowExpressions::compile(schema, plan, {text_bytes_max, evaluated_bytes_max}));
-    auto view = std::make_unique<Aggregation>(schema, std::move(plan), state, std::move(prefix), std::move(keys),
-                                              std::move(layout), std::move(compiled));
+    detail::CompiledPlan compiled = TRY(detail::compile_plan(schema, plan));
+    if (plan.session_gap_ms > 0)
+        return detail::open_sessions(schema, std::move(plan), std::move(compiled), state, std::move(prefix));
+    auto view = std::make_unique<Aggregation>(schema, std::move(plan), state, std::move(prefix), std::move(compiled));
     TRY(view->load());
     return std::unique_ptr<Operator>(std::move(view));
 }

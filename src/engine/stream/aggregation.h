@@ -58,6 +58,10 @@ enum class Aggregate : std::uint8_t {
     arg_max,
     arg_min,
     approx_quantile,
+    var_samp,
+    var_pop,
+    stddev_samp,
+    stddev_pop,
 };
 
 enum class Emit : std::uint8_t { changes, final_rows };
@@ -95,6 +99,7 @@ constexpr std::uint64_t removed_groups_max = 100'000;
 
 struct AggregationPlan {
     Windows windows;
+    std::int64_t session_gap_ms = 0;  // above 0: sessions (detail/sessions.h), with windows of 1 ms
     std::int64_t lateness_ms = 0;
     std::int64_t delay_ms = 0;
     std::int32_t partitions = 1;
@@ -116,6 +121,8 @@ struct AggregationPlan {
     // Groups and values in memory; clean ones beyond it are read back from the state store.
     std::uint64_t cache_bytes = limits::views_cache_bytes;
     std::shared_ptr<SharedCache> shared_cache = {};  // of which it takes them; null: they are its own
+    // Where sessions spill when one entry closes more of them than memory holds; what it is opened with, or null.
+    StateDrafts* drafts = nullptr;
 };
 
 // How HAVING and computed columns write the value in a slot of the row (keys, then aggregates), as SQL over what the

@@ -24,50 +24,55 @@ GroupCache::Options cache_options(const AggregationPlan& plan, const GroupLayout
     return options;
 }
 
-// 1 and 1.0 are one value.
+}  // namespace
+
+std::vector<DistinctInput> distinct_inputs(const record::Schema& schema, const AggregateLayout& layout) {
+    std::vector<DistinctInput> inputs;
+    for (std::size_t i = 0; i < layout.aggregates.size(); ++i) {
+        const PlannedAggregate& aggregate = layout.aggregates[i];
+        if (aggregate.shape != Shape::distinct) continue;
+        DistinctInput& input = inputs.emplace_back();
+        input.aggregate = static_cast<std::uint16_t>(i);
+        input.word = aggregate.word;
+        if (aggregate.input.expression < 0) {
+            input.argument = column_part(schema, static_cast<int>(aggregate.input.column));
+        } else {
+            input.argument.source = KeyPart::Source::expression;
+            input.argument.expression = static_cast<std::size_t>(aggregate.input.expression);
+        }
+    }
+    return inputs;
+}
+
 Value one_of_equals(const Value& value) {
     constexpr double limit = 9223372036854775808.0;
     if (value.type != ValueType::real || value.real < -limit || value.real >= limit) return value;
     return std::trunc(value.real) == value.real ? Value::of(static_cast<std::int64_t>(value.real)) : value;
 }
 
-}  // namespace
+bool write_distinct(KeyWriter& writer, const DistinctInput& input, const GroupedRows& rows, std::size_t i) {
+    if (input.argument.source == KeyPart::Source::expression) {
+        const Value& value = rows.evaluated->values[i * rows.evaluated->expressions + input.argument.expression];
+        if (value.type == ValueType::null) return false;
+        writer.add_value(one_of_equals(value));
+        return true;
+    }
+    if (rows.batch->columns[input.argument.column].present[rows.rows[i]] == 0) return false;
+    write_part(writer, input.argument, *rows.batch, rows.rows[i], nullptr, i);
+    return true;
+}
 
 DistinctSets::DistinctSets(const record::Schema& schema, const AggregationPlan& plan, const GroupLayout& layout,
                            std::string prefix, std::uint64_t cache_bytes, StateReader& state,
                            std::uint64_t& state_bytes)
-    : layout_(layout), values_(cache_options(plan, layout, std::move(prefix), cache_bytes), state, state_bytes) {
-    for (const PlannedAggregate& aggregate : layout.aggregates.aggregates) {
-        if (aggregate.shape != Shape::distinct) continue;
-        Set set;
-        set.word = aggregate.word;
-        if (aggregate.input.expression < 0) {
-            set.argument = column_part(schema, static_cast<int>(aggregate.input.column));
-        } else {
-            set.argument.source = KeyPart::Source::expression;
-            set.argument.expression = static_cast<std::size_t>(aggregate.input.expression);
-        }
-        sets_.push_back(set);
-    }
-}
-
-// False: NULL, which is not in any set.
-bool DistinctSets::write_value(const Set& set, const GroupedRows& rows, std::size_t i) {
-    if (set.argument.source == KeyPart::Source::expression) {
-        const Value& value = rows.evaluated->values[i * rows.evaluated->expressions + set.argument.expression];
-        if (value.type == ValueType::null) return false;
-        writer_.add_value(one_of_equals(value));
-        return true;
-    }
-    if (rows.batch->columns[set.argument.column].present[rows.rows[i]] == 0) return false;
-    write_part(writer_, set.argument, *rows.batch, rows.rows[i], nullptr, i);
-    return true;
-}
+    : layout_(layout),
+      sets_(distinct_inputs(schema, layout.aggregates)),
+      values_(cache_options(plan, layout, std::move(prefix), cache_bytes), state, state_bytes) {}
 
 Status DistinctSets::find(const GroupedRows& rows, GroupTable& groups) {
     found_.clear();
     for (std::uint32_t s = 0; s < sets_.size(); ++s) {
-        const Set& set = sets_[s];
+        const DistinctInput& set = sets_[s];
         std::uint32_t last = no_group;
         for (std::size_t i = 0; i < rows.rows.size(); ++i) {
             const std::uint32_t group = rows.groups[i];
@@ -75,7 +80,7 @@ Status DistinctSets::find(const GroupedRows& rows, GroupTable& groups) {
             writer_.begin(start_ms);
             writer_.add_raw64(groups.words(group)[layout_.id_word]);
             writer_.add_raw16(static_cast<std::uint16_t>(s));
-            if (!write_value(set, rows, i)) continue;
+            if (!write_distinct(writer_, set, rows, i)) continue;
             const std::string_view key = writer_.key();
             std::uint32_t value = last;
             bool is_new = false;

@@ -8,28 +8,6 @@
 namespace weir::stream::detail {
 
 using store::Value;
-using store::ValueType;
-
-namespace {
-
-constexpr std::size_t judged_rows_max = 256;  // judged together
-constexpr std::size_t judged_bytes_max = 4u << 20;
-
-}  // namespace
-
-void Emission::OwnedRow::own_texts() {
-    texts.reserve(values.size());  // nothing below moves
-    for (Value& value : values) {
-        if (value.type == ValueType::text || value.type == ValueType::blob) value.text = texts.emplace_back(value.text);
-    }
-}
-
-std::size_t Emission::OwnedRow::bytes() const {
-    std::size_t bytes = key.size();
-    for (const std::string& text : texts)
-        bytes += text.size();
-    return bytes;
-}
 
 Emission::Emission(const AggregationPlan& plan, const GroupLayout& layout, KeyPlan& keys, GroupCache& groups,
                    std::unique_ptr<RowExpressions> expressions)
@@ -231,49 +209,8 @@ void Emission::read_row(const GroupState& state, bool first_only, std::vector<Va
     read_aggregates(layout_.aggregates, {merged_.words.data(), merged_.texts.data()}, row);
 }
 
-// Gives rows on, through HAVING and computed columns where there are any.
-class Emission::Writer {
-  public:
-    Writer(Emission& emission, const OnRow& on_row, const OnGone& on_gone)
-        : emission_(emission), on_row_(on_row), on_gone_(on_gone) {
-        if (emission_.expressions_ != nullptr) emission_.expressions_->clear();  // what an error left
-    }
-
-    Status write(std::string_view key, const std::vector<Value>& row) {
-        if (emission_.expressions_ == nullptr) return on_row_(key, row);
-        RowExpressions& expressions = *emission_.expressions_;
-        expressions.add(row);
-        OwnedRow& pending = pending_.emplace_back(OwnedRow{std::string(key), row, {}});
-        pending.own_texts();
-        bytes_ += pending.bytes();
-        if (expressions.rows() < judged_rows_max && expressions.bytes() + bytes_ < judged_bytes_max) return {};
-        return judge();
-    }
-
-    // Whether the table has a row that fails is not known: it is taken out all the same.
-    Status judge() {
-        if (pending_.empty()) return {};
-        TRY(emission_.expressions_->evaluate([this](std::size_t i, bool passes, std::span<const Value> computed) {
-            OwnedRow& row = pending_[i];
-            if (!passes) return on_gone_(row.key);
-            row.values.insert(row.values.end(), computed.begin(), computed.end());
-            return on_row_(row.key, row.values);
-        }));
-        pending_.clear();
-        bytes_ = 0;
-        return {};
-    }
-
-  private:
-    Emission& emission_;
-    const OnRow& on_row_;
-    const OnGone& on_gone_;
-    std::vector<OwnedRow> pending_;
-    std::size_t bytes_ = 0;
-};
-
 Status Emission::take(const OnRow& on_row, const OnGone& on_gone) {
-    Writer writer(*this, on_row, on_gone);
+    RowWriter writer(expressions_.get(), on_row, on_gone);
     for (const OwnedRow& copy : snapshots_)
         TRY(writer.write(copy.key, copy.values));
     TRY(for_each_due([&](const GroupState& state, bool with_first) -> Status {
@@ -286,7 +223,7 @@ Status Emission::take(const OnRow& on_row, const OnGone& on_gone) {
         read_row(state, false, row_);
         return writer.write(state.key, row_);
     }));
-    TRY(writer.judge());
+    TRY(writer.flush());
     forget_due();
     return {};
 }

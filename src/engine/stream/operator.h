@@ -74,9 +74,10 @@ class Operator {
     // overloaded (of so many rows at once what expressions make of them is too much: feed fewer), corrupt (state
     // store).
     virtual Status process(const PartitionRows& rows, std::vector<LateRow>& late) = 0;
-    // Once an entry of the log was fed whole, and never before: how it is cut into process() must not show. Closes the
-    // oldest windows while the view has more than its plan allows; what comes for them later is late. Answers what it
-    // had too much of, else nothing. Errors: too_large (the newest window alone has it: the view stops).
+    // Once an entry of the log was fed whole or has moved a watermark, and never before: how it is cut into process()
+    // must not show. Closes the sessions that are over, and the oldest windows while the view has more than its plan
+    // allows; what comes for those later is late. Answers what it had too much of, else nothing. Errors: too_large (the
+    // newest window alone has it: the view stops), corrupt, io.
     virtual Result<std::string> fit() = 0;
 
     // KEEP, as of a tick: windows that start before it take no more rows, and the table is to lose theirs once the rows

@@ -30,6 +30,10 @@ std::optional<ColumnType> slot_type(const record::Schema& schema, const Aggregat
             return ColumnType::integer;
         case Aggregate::avg:
         case Aggregate::approx_quantile:
+        case Aggregate::var_samp:
+        case Aggregate::var_pop:
+        case Aggregate::stddev_samp:
+        case Aggregate::stddev_pop:
             return ColumnType::real;
         case Aggregate::sum:
             // Of integers too: one that does not fit 64 bits is REAL.

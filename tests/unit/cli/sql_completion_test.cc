@@ -24,7 +24,8 @@ TEST_CASE("tables where a table is expected") {
     completes("SELECT * FROM acc", {"access", "access_dead_letters"});
     completes("select * from ORD", {"\"orders.eu\"", "orders"});
     completes("SELECT * FROM access JOIN o", {"\"orders.eu\"", "orders"});
-    completes("SELECT count(*) FROM TUMBLE(acc", {"access", "access_dead_letters"});
+    for (const std::string window : {"TUMBLE", "HOP", "SESSION"})
+        completes("SELECT count(*) FROM " + window + "(acc", {"access", "access_dead_letters"});
     completes("DROP STREAM ord", {"\"orders.eu\"", "orders"});
     completes("ALTER STREAM ord", {"\"orders.eu\"", "orders"});
     completes("SELECT * FROM sys.s", {"sys.streams"});

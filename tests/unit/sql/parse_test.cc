@@ -488,6 +488,27 @@ TEST_CASE("CREATE MATERIALIZED VIEW: windows and columns that cannot work") {
     CHECK(view(start + "(x + y) * 2, x + y > count(*) FROM s GROUP BY x + y").items[1].computed[0].key == 0);
 }
 
+TEST_CASE("CREATE MATERIALIZED VIEW: sessions, spreads and quantiles") {
+    const std::string start = "CREATE MATERIALIZED VIEW v AS SELECT ";
+    const std::string sessions = start + "count(*) FROM SESSION(s, 1w) GROUP BY window_start";
+    CreateView made = view(sessions);
+    settle(made, 2);
+    CHECK(made.semantics == 3);
+    CHECK(source_text(stored_view(canonical(made)).value()) == "SESSION(s, 7d)");
+    invalid(sessions + " EMIT FINAL", "EMIT FINAL", "LATENESS 0");
+    invalid(sessions + " EMIT CHANGES EVERY 1s", "EMIT CHANGES", "cannot have EVERY");
+    invalid(sessions + " OFFSET 1h", "OFFSET", "cannot have OFFSET");
+    invalid(start + "count(*) FROM SESSION(s, 1d) ZONE 'UTC'", "ZONE", "cannot have ZONE");
+    invalid(start + "count(*) FROM SESSION(s, 1mo)", "1mo", "in days");
+    invalid(start + "count(*) FROM SESSION(s, 0s)", "0s", "above zero");
+
+    made = view(start + "stddev(a) AS d, var_pop(a) AS p FROM TUMBLE(s, 1h) GROUP BY window_start");
+    CHECK(canonical(made).starts_with(start + "stddev_samp(a) AS d, var_pop(a) AS p FROM"));
+    CHECK_FALSE(third_feature(made).empty());
+    invalid(start + "median(a) FROM s", "median", "approx_quantile(x, 0.5)");
+    invalid(start + "percentile_cont(0.9) WITHIN GROUP (ORDER BY a) FROM s", "percentile", "approx_quantile(x, q)");
+}
+
 TEST_CASE("CREATE MATERIALIZED VIEW: weeks start on Monday from SEMANTICS 3 on") {
     const auto stored = [](const std::string& source, int semantics) {
         CreateView made =
@@ -505,10 +526,10 @@ TEST_CASE("CREATE MATERIALIZED VIEW: weeks start on Monday from SEMANTICS 3 on")
 
 TEST_CASE("CREATE MATERIALIZED VIEW: what is not built is named") {
     const std::string start = "CREATE MATERIALIZED VIEW v AS SELECT ";
-    unbuilt(start + "a FROM SESSION(s, GAP 1h)", "SESSION", "SESSION");
+    unbuilt(start + "a FROM CUMULATE(s, 1h, 1m)", "CUMULATE", "CUMULATE");
     unbuilt(start + "DISTINCT a FROM TUMBLE(s, 1h)", "DISTINCT", "SELECT DISTINCT");
     unbuilt(start + "sum(DISTINCT a) FROM TUMBLE(s, 1h)", "DISTINCT", "sum(DISTINCT");
-    unbuilt(start + "median(a) FROM TUMBLE(s, 1h)", "median", "median()");
+    unbuilt(start + "total(a) FROM TUMBLE(s, 1h)", "total", "total()");
     unbuilt(start + "sum(a) OVER () FROM TUMBLE(s, 1h)", "OVER", "OVER");
     unbuilt(view_of("window_start", "JOIN t USING (a) GROUP BY 1"), "JOIN", "JOIN");
     unbuilt(view_of("window_start", "GROUP BY 1 EMIT CHANGES EVERY 1s THEN FINAL"), "THEN", "THEN FINAL");

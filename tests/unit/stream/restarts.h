@@ -33,6 +33,7 @@ inline Seen run_with_restarts(const AggregationPlan& plan, const Log& log, std::
         const std::size_t end = std::min(at + events_per_entry, log.events.size());
         view.append_ms = append_ms_of(at);
         REQUIRE(view.feed(log.events, at, end));
+        REQUIRE(view.view->fit());
         at = end;
         if (at <= rows_at) {
             view.view->discard_dirty_rows();  // replay below what the table has

@@ -71,6 +71,7 @@ class ViewRun {
     // As after a restart: a new view on what the store has. Rows stay, as SQLite's do.
     void open() {
         drafts = std::make_unique<StateDrafts>(*state_);
+        plan_.drafts = drafts.get();
         auto opened = open_aggregation(events_schema(), plan_, *drafts, "v1/");
         INFO((opened ? "" : opened.error().detail));
         REQUIRE(opened);

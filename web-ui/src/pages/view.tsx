@@ -9,7 +9,7 @@ import { Empty, Nowhere, Shown } from "../ui/states.tsx";
 import { Says, Tile, Time } from "../ui/values.tsx";
 import { Rows } from "../view/rows.tsx";
 import { Windows } from "../view/windows.tsx";
-import { about, type Definition, loadStanding, openCount, readDefinition, reason, serverNow, type Standing, standing } from "../views.ts";
+import { about, type Definition, hasFixedWindows, loadStanding, openCount, readDefinition, reason, serverNow, type Standing, standing } from "../views.ts";
 
 const tabs = { "": "Rows", windows: "Windows", late: "Late rows", definition: "Definition" } as const;
 
@@ -48,7 +48,7 @@ function One({ name, tab }: { name: string; tab: string }) {
             <Why s={s} withholds={definition.data.value?.withholds ?? false} />
             <Numbers s={s} />
             <nav class="tabs" aria-label="Of this view">
-              {Object.entries(tabs).filter(([id]) => s.view.windows !== null || id === "" || id === "definition").map(([id, title]) => (
+              {Object.entries(tabs).filter(([id]) => (id === "windows" ? hasFixedWindows(s.view) : id !== "late" || s.view.windows !== null)).map(([id, title]) => (
                 <Link key={id} to={viewPath(name, id)} aria-current={id === tab ? "page" : undefined}>{id === "late" && Number(s.view.late) > 0 ? `${title} (${f.count(s.view.late)})` : title}</Link>
               ))}
             </nav>
@@ -70,6 +70,7 @@ function One({ name, tab }: { name: string; tab: string }) {
 function Why({ s, withholds }: { s: Standing; withholds: boolean }) {
   const { text, ...why } = reason(s);
   if (s.view.state !== "live") return <Says {...why}>{text}</Says>;
+  if (withholds && s.view.windows === "session") return <Says tone="warn" head="Open sessions have no rows yet.">This view shows a session only when it has closed (EMIT FINAL). The tab Definition says what they wait for.</Says>;
   if (!s.firstOpen) return null;
   return (
     <>
@@ -95,7 +96,7 @@ function Numbers({ s }: { s: Standing }) {
         <>
           <Tile name="Late" value={f.count(v.late)} note={`${f.percent(Number(v.late), Number(v.seen))} of the events seen`} tone={Number(v.late) > 0 ? "warn" : ""} />
           <Tile name="Watermark" value={mark === undefined ? "none yet" : serverNow() >= mark ? about(serverNow() - mark) : "ahead"} note={mark === undefined ? "until the first event" : `behind the clock: ${f.clock(mark, { withMs: false })} ${f.zoneName()}`} />
-          <Tile name="Open windows" value={openCount(s.open)} note="not final yet" />
+          {hasFixedWindows(v) && <Tile name="Open windows" value={openCount(s.open)} note="not final yet" />}
         </>
       )}
     </div>

@@ -8,7 +8,7 @@ import { cliOf, Copy, CopyAs, curlOf } from "../ui/copy.tsx";
 import { Empty, Shown } from "../ui/states.tsx";
 import { useSteady } from "../ui/steady.ts";
 import { Count, Name, Says, Status, Time } from "../ui/values.tsx";
-import { about, countOpen, loadViews, openCount, serverNow, standing, type ViewInfo } from "../views.ts";
+import { about, countOpen, hasFixedWindows, loadViews, openCount, serverNow, standing, type ViewInfo } from "../views.ts";
 
 const marksSql = "SELECT view, min(watermark) AS watermark, count(*) - count(watermark) AS without FROM sys.watermarks GROUP BY view";
 const windowsSql = `SELECT v.name AS view, (${countOpen("v.name")}) AS open FROM sys.views v`;
@@ -113,7 +113,7 @@ function Row({ v }: { v: Looked }) {
           </>
         )}
       </td>
-      <td class="right num" data-name="open windows">{v.windows === null ? "–" : openCount(v.open)}</td>
+      <td class="right num" data-name="open windows">{hasFixedWindows(v) ? openCount(v.open) : "–"}</td>
     </tr>
   );
 }

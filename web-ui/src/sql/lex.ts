@@ -79,7 +79,7 @@ export function dangerOf(statement: string): { about: string; name?: string; str
 const keywords = ("ADD ALL ALTER AND AS ASC BETWEEN BY CANCEL CASCADE CASE CAST CHANGES CHECK COLUMN CREATE CROSS DEAD DEDUP DEFAULT DELAY DESC DISTINCT DROP ELSE EMIT END " +
   "ERROR EVENT EXCEPT EXISTS EXPLAIN FINAL FLUSH FROM FUTURE GROUP HAVING IDLE IF IN INNER INTEGER INTERSECT IS JOIN KEY LATENESS LEFT LETTER LIKE LIMIT " +
   "MATERIALIZED MAX NOT NOW NULL OFFSET ON OR ORDER OVER PARTITION PARTITIONS QUERIES QUERY REAL REJECT REPLACE RETAIN SELECT SET SHOW STREAM STREAMS TEXT THEN TIME TIMESTAMP " +
-  "BOOLEAN JSON BLOB HOP TUMBLE UNION USING VALUES VIEW VIEWS WATERMARKS WHEN WHERE WITH WITHIN").split(" ");
+  "BOOLEAN JSON BLOB HOP SESSION TUMBLE UNION USING VALUES VIEW VIEWS WATERMARKS WHEN WHERE WITH WITHIN").split(" ");
 const known = new Set(keywords);
 export const isKeyword = (word: string) => known.has(word.toUpperCase());
 
@@ -143,7 +143,7 @@ export function complete(text: string, caret: number, catalog: Catalog, asked: b
     if (label.toLowerCase().startsWith(small) && label.toLowerCase() !== small) offers.push({ label, insert, about });
   };
   const previous = here.at(-1);
-  const wantsTable = isWord(previous, "FROM", "JOIN", "FLUSH", "STREAM", "VIEW") || (previous?.text === "(" && isWord(here.at(-2), "TUMBLE", "HOP"));
+  const wantsTable = isWord(previous, "FROM", "JOIN", "FLUSH", "STREAM", "VIEW") || (previous?.text === "(" && isWord(here.at(-2), "TUMBLE", "HOP", "SESSION"));
   if (wantsTable) {
     for (const t of catalog.tables) offer(t.name, t.about, quoted(t.name));
   } else {

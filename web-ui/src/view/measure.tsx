@@ -51,7 +51,7 @@ function Pick({ name, of, now, set }: { name: string; of: [string, string][]; no
 export function Measure({ s, columns, d, tick }: { s: Standing; columns: Column[]; d: Definition; tick: { value: number } }) {
   const measures = columns.filter((c) => /^(INTEGER|REAL|)$/.test(c.type) && d.measures.has(c.name)).map((c) => c.name);
   const keys = columns.filter((c) => !/^window_(start|end)$/.test(c.name) && !d.measures.has(c.name)).map((c) => c.name);
-  const hasWindows = columns.some((c) => c.name === "window_start");
+  const hasWindows = s.view.windows !== "session" && columns.some((c) => c.name === "window_start");
   const y = measures.find((name) => name === query.value.get("y")) ?? measures[0];
   const how = d.measures.get(y ?? "") ?? "";
   // Overlapping windows count an event several times, so they have no total.

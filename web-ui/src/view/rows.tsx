@@ -11,7 +11,7 @@ import { Link, query, setQuery, windowPath } from "../router.tsx";
 import { Icon } from "../ui/icons.tsx";
 import { Empty, Shown } from "../ui/states.tsx";
 import { Status, Time, Wide } from "../ui/values.tsx";
-import type { Definition, Standing } from "../views.ts";
+import { type Definition, hasFixedWindows, type Standing } from "../views.ts";
 import { Measure } from "./measure.tsx";
 import { OneWindow } from "./windows.tsx";
 
@@ -101,7 +101,7 @@ export function Rows({ s, d }: { s: Standing; d: Definition }) {
           <button type="button" class="button small" aria-pressed={paused.value} onClick={toggle}><Icon name={paused.value ? "play" : "pause"} /> {paused.value ? "Resume" : "Pause"}</button>
         </div>
         <Shown of={page} what="The query">
-          {(p) => p.rows.length === 0 ? <Empty title={window ? "This window has no row" : "There is no row yet"} icon="views" /> : <RowTable p={p} d={d} name={name} />}
+          {(p) => p.rows.length === 0 ? <Empty title={window ? "This window has no row" : "There is no row yet"} icon="views" /> : <RowTable p={p} d={d} name={name} linksWindows={hasFixedWindows(s.view)} />}
         </Shown>
         {page.data.value && (at > 1 || page.data.value.more) && (
           <div class="panel-head">
@@ -128,7 +128,7 @@ function Cell({ token, type }: { token: string; type: string }) {
   return <>{type === "INTEGER" ? f.full(text) : text}</>;
 }
 
-function RowTable({ p, d, name }: { p: Page; d: Definition; name: string }) {
+function RowTable({ p, d, name, linksWindows }: { p: Page; d: Definition; name: string; linksWindows: boolean }) {
   const before = useRef<Set<string> | undefined>(undefined);
   const shown = p.rows.map((r) => r.join());
   const fresh = before.current ? shown.map((t) => !before.current!.has(t)) : [];
@@ -145,7 +145,7 @@ function RowTable({ p, d, name }: { p: Page; d: Definition; name: string }) {
               {row.map((v, c) => {
                 const column = p.columns[c]!;
                 const inner = <Cell token={v} type={column.type} />;
-                return <td key={c} class={isNumber(column.type) ? "right" : ""}>{column.name === "window_start" && v !== "null" ? <Link to={windowPath(name, plain(v))}>{inner}</Link> : inner}</td>;
+                return <td key={c} class={isNumber(column.type) ? "right" : ""}>{linksWindows && column.name === "window_start" && v !== "null" ? <Link to={windowPath(name, plain(v))}>{inner}</Link> : inner}</td>;
               })}
             </tr>
           ))}

@@ -12,20 +12,21 @@ namespace {
 constexpr std::size_t named_max = 8;
 
 constexpr auto keywords = std::to_array<std::string_view>(
-    {"ADD",        "ALL",        "ALTER",   "AND",      "AS",        "ASC",     "BETWEEN", "BY",      "CASCADE",
-     "CASE",       "CAST",       "CHANGES", "CHECK",    "COLUMN",    "COUNT",   "CREATE",  "CROSS",   "DEAD",
-     "DEDUP",      "DEFAULT",    "DELAY",   "DESC",     "DISTINCT",  "DROP",    "ELSE",    "EMIT",    "END",
-     "ERROR",      "EVENT",      "EVERY",   "EXCEPT",   "EXISTS",    "EXPLAIN", "FINAL",   "FLUSH",   "FROM",
-     "FUTURE",     "GROUP",      "HAVING",  "IDLE",     "IF",        "IN",      "INNER",   "INTEGER", "INTERSECT",
-     "IS",         "JOIN",       "KEY",     "LATENESS", "LEFT",      "LETTER",  "LIKE",    "LIMIT",   "MATERIALIZED",
-     "MAX",        "NONE",       "NOT",     "NOW",      "NULL",      "OFFSET",  "ON",      "OR",      "ORDER",
-     "PARTITIONS", "REAL",       "REJECT",  "REPLACE",  "RETAIN",    "SELECT",  "SET",     "SHOW",    "STREAM",
-     "STREAMS",    "TEXT",       "THEN",    "TIME",     "TIMESTAMP", "TUMBLE",  "UNION",   "USING",   "VIEW",
-     "VIEWS",      "WATERMARKS", "WHEN",    "WHERE",    "WITH",      "WITHIN"});
+    {"ADD",     "ALL",          "ALTER",      "AND",     "AS",         "ASC",      "BETWEEN", "BY",        "CASCADE",
+     "CASE",    "CAST",         "CHANGES",    "CHECK",   "COLUMN",     "COUNT",    "CREATE",  "CROSS",     "DEAD",
+     "DEDUP",   "DEFAULT",      "DELAY",      "DESC",    "DISTINCT",   "DROP",     "ELSE",    "EMIT",      "END",
+     "ERROR",   "EVENT",        "EVERY",      "EXCEPT",  "EXISTS",     "EXPLAIN",  "FILTER",  "FINAL",     "FLUSH",
+     "FROM",    "FUTURE",       "GROUP",      "HAVING",  "HOP",        "IDLE",     "IF",      "IN",        "INNER",
+     "INTEGER", "INTERSECT",    "IS",         "JOIN",    "KEY",        "LATENESS", "LEFT",    "LETTER",    "LIKE",
+     "LIMIT",   "MATERIALIZED", "MAX",        "NONE",    "NOT",        "NOW",      "NULL",    "OFFSET",    "ON",
+     "OR",      "ORDER",        "PARTITIONS", "REAL",    "REJECT",     "REPLACE",  "RETAIN",  "SELECT",    "SESSION",
+     "SET",     "SHOW",         "STREAM",     "STREAMS", "TEXT",       "THEN",     "TIME",    "TIMESTAMP", "TUMBLE",
+     "UNION",   "USING",        "VIEW",       "VIEWS",   "WATERMARKS", "WHEN",     "WHERE",   "WITH",      "WITHIN",
+     "ZONE"});
 constexpr auto functions = std::to_array<std::string_view>(
     {"abs(",   "ago(",      "approx_quantile(", "arg_max(", "arg_min(", "avg(",    "bucket(", "coalesce(",
      "count(", "epoch_ms(", "first(",           "ifnull(",  "last(",    "length(", "lower(",  "max(",
-     "min(",   "now()",     "rfc3339(",         "round(",   "substr(",  "sum(",    "upper("});
+     "min(",   "now()",     "rfc3339(",         "round(",   "stddev(",  "substr(", "sum(",    "upper("});
 constexpr auto hidden_columns =
     std::to_array<std::string_view>({"_append_time", "_headers", "_key", "_offset", "_partition", "_value"});
 // Behind these stands a table.
@@ -71,7 +72,9 @@ bool wants_table(const std::vector<sql::Token>& before) {
     if (before.empty()) return false;
     const sql::Token& last = before.back();
     if (std::ranges::any_of(before_table, [&](std::string_view word) { return last.is_word(word); })) return true;
-    return last.is("(") && before.size() > 1 && before[before.size() - 2].is_word("TUMBLE");
+    if (!last.is("(") || before.size() < 2) return false;
+    const sql::Token& call = before[before.size() - 2];
+    return call.is_word("TUMBLE") || call.is_word("HOP") || call.is_word("SESSION");
 }
 
 bool begins_like(std::string_view word, std::string_view beginning) {
@@ -158,7 +161,7 @@ SqlCompletion complete_sql(std::string_view text, const SqlCatalog& catalog) {
             }
         }
         if (!word.empty()) {
-            for (const std::string_view keyword : {"IF", "TUMBLE"})
+            for (const std::string_view keyword : {"HOP", "IF", "SESSION", "TUMBLE"})
                 offer(keyword, true);
         }
     } else if (!before.empty() || !word.empty()) {

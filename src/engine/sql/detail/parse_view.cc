@@ -43,6 +43,7 @@ class ViewParser {
         }
         TRY(group_by(select));
         TRY(trailing());
+        TRY(check_sessions());
         TRY(resolve_items());
         TRY(resolve_expressions());
         if (const std::string_view feature = third_feature(view_);
@@ -234,6 +235,7 @@ class ViewParser {
             } else if (cursor_.accept({"EMIT"})) {
                 if (has_emit) return cursor_.error(where, "EMIT is given twice");
                 has_emit = true;
+                emit_ = &where;
                 TRY(emit());
             } else if (cursor_.sees({"OFFSET"})) {
                 TRY(parse_offset(cursor_, view_.window));
@@ -250,6 +252,16 @@ class ViewParser {
             }
         }
         return {};
+    }
+
+    Status check_sessions() const {
+        if (view_.window.kind != WindowKind::session) return {};
+        if (view_.emit_every_ms > 0)
+            return cursor_.error(*emit_, "sessions cannot have EVERY: use EMIT CHANGES or EMIT FINAL");
+        if (view_.emit != EmitMode::final_only || view_.lateness_ms) return {};
+        return cursor_.error(*emit_,
+                             "EMIT FINAL writes a session when no event can join it any more: say how long to wait "
+                             "with LATENESS, such as LATENESS 0");
     }
 
     Status start() {
@@ -353,6 +365,7 @@ class ViewParser {
     std::vector<std::string> key_texts_;  // Cursor::key of each of view_.keys
     TokenSpan having_;
     const Token* semantics_ = nullptr;  // the word, where it is said
+    const Token* emit_ = nullptr;       // the same
 };
 
 }  // namespace

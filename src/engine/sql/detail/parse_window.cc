@@ -83,6 +83,25 @@ Status parse_window_call(Cursor& cursor, CreateView& view) {
     return cursor.expect_op(")", window.kind == WindowKind::hop ? "the window's slide" : "the window's size");
 }
 
+// The cursor stands at SESSION.
+Status parse_session_call(Cursor& cursor, CreateView& view) {
+    cursor.advance();
+    TRY(cursor.expect_op("(", "SESSION"));
+    TRY(parse_stream_name(cursor, view, "SESSION("));
+    TRY(cursor.expect_op(",", "the stream in SESSION"));
+    const Token& token = cursor.peek();
+    const WindowLength gap = TRY(window_length(cursor, "gap", "the stream in SESSION"));
+    if (gap.in_months) return cursor.error(token, "months differ in length: write the gap in days, such as 30d");
+    view.window.kind = WindowKind::session;
+    view.window.size = view.window.slide = gap.value;
+    return cursor.expect_op(")", "the session's gap");
+}
+
+Status refuse_for_sessions(const Cursor& cursor, const ViewWindow& window, const std::string& clause) {
+    if (window.kind != WindowKind::session) return {};
+    return cursor.error(cursor.peek(), "a session starts with its first event, so it cannot have " + clause);
+}
+
 Result<std::string> zone_text(Cursor& cursor, std::string_view expected) {
     const Token& token = cursor.peek();
     if (token.kind != TokenKind::string || token_value(token).empty())
@@ -95,6 +114,7 @@ Result<std::string> zone_text(Cursor& cursor, std::string_view expected) {
 Status parse_zone(Cursor& cursor, ViewWindow& window) {
     const Token& word = cursor.peek();
     if (window.kind == WindowKind::none) return cursor.error(word, "ZONE needs a window, such as TUMBLE(stream, 1d)");
+    TRY(refuse_for_sessions(cursor, window, "ZONE"));
     if (!window.in_months && (window.size % window_day_ms != 0 || window.slide % window_day_ms != 0))
         return cursor.error(word,
                             "ZONE needs windows of whole days, weeks or months (d, w or mo); OFFSET shifts others");
@@ -133,12 +153,12 @@ Status parse_source(Cursor& cursor, CreateView& view) {
         TRY(parse_stream_name(cursor, view, "FROM"));
     } else if (where.is_word("TUMBLE") || where.is_word("HOP")) {
         TRY(parse_window_call(cursor, view));
-    } else if (where.is_word("SESSION") || where.is_word("CUMULATE")) {
-        return cursor.unsupported(where, std::string(where.is_word("SESSION") ? "SESSION" : "CUMULATE") +
-                                             " windows are not built yet: use TUMBLE(stream, size) or HOP(stream, "
-                                             "size, slide)");
+    } else if (where.is_word("SESSION")) {
+        TRY(parse_session_call(cursor, view));
+    } else if (where.is_word("CUMULATE")) {
+        return cursor.unsupported(where, "CUMULATE windows are not built yet: use TUMBLE, HOP or SESSION");
     } else {
-        return cursor.unexpected({"TUMBLE", "HOP"});
+        return cursor.unexpected({"TUMBLE", "HOP", "SESSION"});
     }
     if (cursor.sees({"ZONE"})) TRY(parse_zone(cursor, view.window));
     if (cursor.sees({"OFFSET"})) TRY(parse_offset(cursor, view.window));
@@ -149,6 +169,7 @@ Status parse_offset(Cursor& cursor, ViewWindow& window) {
     const Token& where = cursor.peek();
     if (window.kind == WindowKind::none)
         return cursor.error(where, "OFFSET needs a window, such as TUMBLE(stream, 1h)");
+    TRY(refuse_for_sessions(cursor, window, "OFFSET"));
     if (window.in_months) return cursor.error(where, "windows of months count from January, and cannot have OFFSET");
     if (window.offset_ms) return cursor.error(where, "OFFSET is given twice");
     cursor.advance();

@@ -8,7 +8,7 @@
 namespace weir::sql {
 namespace {
 
-constexpr std::array<std::pair<std::string_view, AggregateKind>, 10> aggregates = {{
+constexpr std::array<std::pair<std::string_view, AggregateKind>, 16> aggregates = {{
     {"count", AggregateKind::count},
     {"sum", AggregateKind::sum},
     {"min", AggregateKind::min},
@@ -19,10 +19,19 @@ constexpr std::array<std::pair<std::string_view, AggregateKind>, 10> aggregates 
     {"arg_max", AggregateKind::arg_max},
     {"arg_min", AggregateKind::arg_min},
     {"approx_quantile", AggregateKind::approx_quantile},
+    {"var_samp", AggregateKind::var_samp},
+    {"var_pop", AggregateKind::var_pop},
+    {"stddev_samp", AggregateKind::stddev_samp},
+    {"stddev_pop", AggregateKind::stddev_pop},
+    {"variance", AggregateKind::var_samp},
+    {"stddev", AggregateKind::stddev_samp},
 }};
 // Aggregates of SQLite and of the dialect's plan that views do not have yet.
-constexpr std::array<std::string_view, 6> other_aggregates = {"total",  "group_concat",     "string_agg",
-                                                              "median", "json_group_array", "json_group_object"};
+constexpr std::array<std::string_view, 5> other_aggregates = {"total", "group_concat", "string_agg", "json_group_array",
+                                                              "json_group_object"};
+// These would have to keep every value.
+constexpr std::array<std::string_view, 6> exact_quantiles = {"median",   "percentile_cont", "percentile_disc",
+                                                             "quantile", "quantile_cont",   "quantile_disc"};
 
 bool is_call(const Cursor& cursor, std::size_t at) {
     return cursor.token(at).kind == TokenKind::word && cursor.token(at + 1).is("(");
@@ -85,7 +94,7 @@ Status read_filter(const Cursor& cursor, AggregateCall& call) {
 }  // namespace
 
 std::string_view aggregate_names() {
-    return "count, sum, min, max, avg, first, last, arg_max, arg_min and approx_quantile";
+    return "count, sum, min, max, avg, first, last, arg_max, arg_min, stddev, variance and approx_quantile";
 }
 
 std::size_t closing_of(const Cursor& cursor, std::size_t open) {
@@ -158,6 +167,12 @@ Status refuse_aggregates(const Cursor& cursor, TokenSpan span) {
     for (std::size_t i = span.first; i + 1 < span.last; ++i) {
         if (!is_call(cursor, i)) continue;
         const Token& token = cursor.token(i);
+        for (const std::string_view name : exact_quantiles) {
+            if (!token.is_word(name)) continue;
+            return cursor.error(token, std::string(name) +
+                                           "() would have to keep every value: in a view, write approx_quantile(x, " +
+                                           (name == "median" ? "0.5" : "q") + "), which is within 1 %");
+        }
         for (const std::string_view name : other_aggregates) {
             if (token.is_word(name)) {
                 return cursor.unsupported(token, std::string(name) +

@@ -20,6 +20,7 @@
 //   arg_max, arg_min                        type + 1 | event time | partition | offset | number | type + 1 of y |
 //                                           number of y, and two texts
 //   approx_quantile                         those of a sketch (sketch.h), one for all quantiles of an x
+//   var_samp, stddev_samp ...              those of spread.h
 #pragma once
 
 #include "base/result.h"
@@ -57,6 +58,7 @@ enum class Shape : std::uint8_t {
     sketch,
     exact_real,
     exact_value,
+    spread,
 };
 
 // What an aggregate reads of a row.

@@ -20,6 +20,18 @@
 
 namespace weir::stream::detail {
 
+struct DistinctInput {
+    std::uint16_t aggregate = 0;  // index into the layout's
+    std::uint32_t word = 0;       // of the group, the size of its set
+    KeyPart argument;
+};
+std::vector<DistinctInput> distinct_inputs(const record::Schema& schema, const AggregateLayout& layout);
+
+// Equal values of SQL give equal bytes: 1 and 1.0 are one value.
+store::Value one_of_equals(const store::Value& value);
+// Appends the argument of row i. False: it is NULL, which is not in any set.
+bool write_distinct(KeyWriter& writer, const DistinctInput& input, const GroupedRows& rows, std::size_t i);
+
 class DistinctSets {
   public:
     DistinctSets(const record::Schema& schema, const AggregationPlan& plan, const GroupLayout& layout,
@@ -37,20 +49,14 @@ class DistinctSets {
     void forget() { values_.forget_created(); }
 
   private:
-    struct Set {
-        std::uint32_t word = 0;  // of the group, its size
-        KeyPart argument;
-    };
     struct Found {
         std::uint32_t row = 0;  // position in the rows
         std::uint32_t set = 0;
         std::uint32_t value = 0;  // index in values_
     };
 
-    bool write_value(const Set& set, const GroupedRows& rows, std::size_t i);
-
     const GroupLayout& layout_;
-    std::vector<Set> sets_;
+    std::vector<DistinctInput> sets_;
     GroupCache values_;
     KeyWriter writer_;
     std::vector<Found> found_;

@@ -18,6 +18,7 @@
 #include "stream/detail/group_layout.h"
 #include "stream/detail/key_plan.h"
 #include "stream/detail/row_expressions.h"
+#include "stream/detail/row_writer.h"
 
 #include <cstdint>
 #include <functional>
@@ -94,15 +95,6 @@ class Emission {
     void restore(const State& state, std::int64_t least_ms);
 
   private:
-    // A row whose values are its own. It moves with its texts: a vector gives its buffer on.
-    struct OwnedRow {
-        std::string key;
-        std::vector<store::Value> values;
-        std::vector<std::string> texts;  // that the values point to
-        void own_texts();
-        std::size_t bytes() const;
-    };
-    class Writer;
     using OnState = std::function<Status(const GroupState& state, bool with_first)>;
 
     bool is_due() const { return due_epoch_ > written_epoch_; }

@@ -19,6 +19,9 @@
 
 namespace weir::stream::detail {
 
+// Its key is the view's prefix and this. GroupCache adds 'w' and 'g' for groups, 'e' and 'd' for distinct values.
+constexpr char view_meta_letter = 'm';
+
 struct ViewMeta {
     ViewCounts counts;
     std::uint64_t groups_created = 0;

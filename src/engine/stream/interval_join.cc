@@ -1,0 +1,395 @@
+// State, by its letter after the prefix. Each side has two timelines, whose moments are (time, partition and offset):
+//
+//   l, r   the join's key    the event (detail/joined_batch.h)
+//   a, b   -                 matched u8 | the join's key. The order in which events are forgotten
+//   m                        counts u64 x 4 | each side's late-before i64 and watermarks (detail/view_meta.h)
+//
+// A key with a NULL is empty. Only a LEFT JOIN keeps such events, on the left, and nothing looks for them.
+#include "stream/interval_join.h"
+
+#include "base/check.h"
+#include "base/wire.h"
+#include "store/expression.h"
+#include "stream/detail/compiled_plan.h"
+#include "stream/detail/distinct.h"
+#include "stream/detail/joined_batch.h"
+#include "stream/detail/picked_rows.h"
+#include "stream/detail/time.h"
+#include "stream/detail/timelines.h"
+#include "stream/detail/view_meta.h"
+#include "stream/detail/watermarks.h"
+
+#include <algorithm>
+#include <numeric>
+#include <optional>
+#include <utility>
+
+namespace weir::stream {
+
+namespace {
+
+using detail::saturating_add;
+
+constexpr int offset_bits = 50;  // of a moment's tie
+static_assert(limits::partitions_max <= 1 << (64 - offset_bits));
+constexpr std::size_t keyed_rows_max = 1024;  // whose keys are evaluated at once
+
+Moment moment_of(std::int64_t time_ms, PartitionNo partition, std::int64_t offset) {
+    return {time_ms, static_cast<std::uint64_t>(partition) << offset_bits | static_cast<std::uint64_t>(offset)};
+}
+PartitionNo partition_of(Moment moment) {
+    return static_cast<PartitionNo>(moment.tie >> offset_bits);
+}
+
+Error malformed_join() {
+    return {Errc::corrupt, "the state of a join does not match the join's definition"};
+}
+
+// What decides about lateness is that of sessions.
+AggregationPlan lateness_plan(std::int64_t lateness_ms) {
+    AggregationPlan plan;
+    plan.windows.size = 1;
+    plan.lateness_ms = lateness_ms;
+    return plan;
+}
+
+struct JoinSide final : JoinWatermarks {
+    // A partner's time minus the event's own is from `from` to `to`.
+    JoinSide(const record::Schema& schema, std::int64_t from, std::int64_t to, std::int64_t lateness)
+        : from_ms(from),
+          to_ms(to),
+          lateness_ms(lateness),
+          marks(schema.partitions, schema.delay_ms),
+          picked(lateness_plan(lateness), nullptr, {true, false}) {}
+
+    void raise_watermark(PartitionNo partition, std::int64_t at_ms) override { marks.raise(partition, at_ms); }
+    void set_delay(std::int64_t delay_ms) override { marks.set_delay(delay_ms); }
+    std::int64_t watermark_ms(PartitionNo partition) const override { return marks.of(partition); }
+    const std::vector<PartitionWatermark>& partitions() const override { return marks.all(); }
+    std::int64_t least_watermark_ms() const override { return marks.least(); }
+    std::int64_t next_close_ms() const override {
+        return other->first_ms == INT64_MAX ? INT64_MAX : saturating_add(other->waits_until_ms(other->first_ms), 1);
+    }
+    // An event is kept until the other side's least watermark is beyond this.
+    std::int64_t waits_until_ms(std::int64_t time_ms) const {
+        return saturating_add(saturating_add(time_ms, to_ms), lateness_ms);
+    }
+
+    std::int64_t from_ms, to_ms, lateness_ms;
+    detail::Watermarks marks;
+    detail::PickedRows picked;
+    std::unique_ptr<store::Expression> keys;  // those that are no columns; null: all are
+    Timeline *events = nullptr, *order = nullptr;
+    std::int64_t first_ms = INT64_MAX;  // of the events that wait
+    JoinSide* other = nullptr;
+};
+
+class TimelineJoin final : public IntervalJoin {
+  public:
+    TimelineJoin(IntervalJoinPlan plan, std::string prefix)
+        : plan_(std::move(plan)),
+          prefix_(std::move(prefix)),
+          sides_{JoinSide(plan_.sides[left_side].schema, plan_.lower_ms, plan_.upper_ms, plan_.lateness_ms),
+                 JoinSide(plan_.sides[right_side].schema, -plan_.upper_ms, -plan_.lower_ms, plan_.lateness_ms)},
+          timelines_({prefix_, plan_.cache_bytes, plan_.shared_cache}, plan_.drafts),
+          batch_(plan_) {}
+
+    Status load(StateReader& state) {
+        for (const std::size_t s : {left_side, right_side}) {
+            JoinSide& side = sides_[s];
+            side.other = &sides_[1 - s];
+            side.events = TRY(timelines_.open(s == left_side ? 'l' : 'r', state));
+            side.order = TRY(timelines_.open(s == left_side ? 'a' : 'b', state));
+            TRY(find_first(side));
+            std::vector<std::string> expressions;
+            for (const Input& key : plan_.sides[s].keys)
+                if (key.column < 0) expressions.push_back(key.sql);
+            if (expressions.empty()) continue;
+            side.keys = TRY(store::Expression::compile(plan_.sides[s].schema, expressions, store::Use::again,
+                                                       {SIZE_MAX, detail::evaluated_bytes_max}, plan_.semantics));
+        }
+        if (!plan_.condition_sql.empty()) {
+            condition_ = TRY(store::Expression::compile(plan_.joined, {"(" + plan_.condition_sql + "\n) IS TRUE"},
+                                                        store::Use::again, {}, plan_.semantics));
+        }
+        const std::optional<std::string> stored = TRY(state.get(prefix_ + detail::view_meta_letter));
+        return stored ? decode_meta(*stored) : Status();
+    }
+
+    Status process(const JoinInput& input, JoinRejects& rejects, const OnJoined& on_joined) override {
+        JoinSide& side = sides_.at(input.side);
+        ViewCounts counted;
+        TRY(side.picked.pick(input.rows, side.marks, side.marks.at(input.rows.partition), counted, rejects.late));
+        counts_.seen += counted.seen;
+        counts_.late += counted.late;
+        const std::span<const std::uint32_t> rows = side.picked.rows;
+        for (std::size_t from = 0, step = keyed_rows_max; from < rows.size();) {
+            const auto some = rows.subspan(from, std::min(step, rows.size() - from));
+            Status evaluated = side.keys ? side.keys->evaluate(*input.rows.columns, some, evaluated_) : Status();
+            if (!evaluated && evaluated.error().code == Errc::overloaded) {
+                step = (some.size() + 1) / 2;
+                continue;
+            }
+            TRY(std::move(evaluated));
+            for (std::size_t i = 0; i < some.size(); ++i, ++from)
+                TRY(add_event(input, from, key_of(input, some[i], i), rejects, on_joined));
+        }
+        return write_pairs(on_joined);
+    }
+
+    Result<std::string> end_entry(const OnJoined& on_joined) override {
+        for (JoinSide& side : sides_) {
+            const std::int64_t least_ms = side.other->marks.least();
+            while (side.order->items() > 0 && side.waits_until_ms(side.first_ms) < least_ms)
+                TRY(forget_first(side, on_joined));
+        }
+        std::string had = excess();
+        while (!excess().empty()) {
+            const bool is_left =
+                sides_[left_side].order->items() > 0 && sides_[left_side].first_ms <= sides_[right_side].first_ms;
+            JoinSide& side = sides_[is_left ? left_side : right_side];
+            std::int64_t& late_before_ms = side.other->picked.closed_before_ms;
+            late_before_ms = std::max(late_before_ms, saturating_add(saturating_add(side.first_ms, side.to_ms), 1));
+            TRY(forget_first(side, on_joined));
+        }
+        TRY(write_all(on_joined));
+        return had;
+    }
+
+    JoinWatermarks& watermarks(std::size_t side) override { return sides_.at(side); }
+
+    Status collect_checkpoint(StateChanges& changes) override {
+        TRY(timelines_.collect_checkpoint(changes));
+        return changes.add({prefix_ + detail::view_meta_letter, encode_meta()});
+    }
+    void checkpoint_done() override { timelines_.checkpoint_done(); }
+    Status spill(StateDrafts& drafts) override { return timelines_.spill(drafts); }
+    std::uint64_t dirty_bytes() const override { return timelines_.dirty_bytes(); }
+
+    JoinCounts counts() const override { return counts_; }
+    std::uint64_t waiting() const override {
+        return sides_[left_side].order->items() + sides_[right_side].order->items();
+    }
+
+  private:
+    // A left event that is matched if its row of the batch passes the condition.
+    struct Candidate {
+        Moment moment;
+        std::size_t key_at = 0, key_size = 0;  // in candidate_keys_
+    };
+    struct Partner {
+        Moment moment;
+        std::size_t end = 0;  // in partner_bytes_
+    };
+
+    // `row` of the batch is row i of `evaluated_`. Valid until the next call.
+    std::string_view key_of(const JoinInput& input, std::uint32_t row, std::size_t i) {
+        const IntervalJoinPlan::Side& side = plan_.sides[input.side];
+        const record::ColumnBatch& batch = *input.rows.columns;
+        std::size_t expression = i * evaluated_.expressions;
+        writer_.begin(0);
+        for (const Input& key : side.keys) {
+            const store::Value value =
+                key.column < 0 ? evaluated_.values[expression++] : column_value(side.schema, batch, key.column, row);
+            if (value.type == store::ValueType::null) return {};
+            const store::Value plain = detail::one_of_equals(value);
+            if (plain.type == store::ValueType::integer) {
+                writer_.add_whole(plain.integer);
+            } else {
+                writer_.add_value(plain);
+            }
+        }
+        return writer_.key().substr(detail::window_bytes);
+    }
+
+    static store::Value column_value(const record::Schema& schema, const record::ColumnBatch& batch, int column,
+                                     std::uint32_t row) {
+        const auto c = static_cast<std::size_t>(column);
+        const record::ColumnType type = schema.columns[c].type;
+        if (batch.columns[c].present[row] == 0) return store::Value::null();
+        if (type == record::ColumnType::real) return store::Value::of(batch.real(c, row));
+        if (type == record::ColumnType::blob) return store::Value::of_blob(batch.text(c, row));
+        return record::is_sliced(type) ? store::Value::of(batch.text(c, row))
+                                       : store::Value::of(batch.columns[c].number[row]);
+    }
+
+    // The side's picked row `at`.
+    Status add_event(const JoinInput& input, std::size_t at, std::string_view key, JoinRejects& rejects,
+                     const OnJoined& on_joined) {
+        JoinSide& side = sides_[input.side];
+        const bool is_left = input.side == left_side;
+        const bool may_be_unmatched = is_left && plan_.is_left_join;
+        if (key.empty() && !may_be_unmatched) return {};
+        const std::int64_t offset = side.picked.offsets[at];
+        const Moment moment = moment_of(side.picked.times_ms[at], input.rows.partition, offset);
+        if (!TRY(find_partners(side, key, moment.time_ms))) {
+            rejects.over_limit.push_back(offset);
+            ++counts_.over_limit;
+            return {};
+        }
+        envelope_.clear();
+        if (is_left && input.write_envelope)
+            input.write_envelope(static_cast<std::size_t>(offset - input.rows.base_offset), envelope_);
+        event_.clear();
+        WireWriter(event_).bytes(envelope_);
+        batch_.encode(input.side, *input.rows.columns, side.picked.rows[at], event_);
+        TRY(side.events->put(key, moment, event_));
+        TRY(list(side, moment, key, false));
+        side.first_ms = std::min(side.first_ms, moment.time_ms);
+
+        std::size_t begin = 0;
+        for (const Partner& partner : partners_) {
+            const std::string_view bytes = std::string_view(partner_bytes_).substr(begin, partner.end - begin);
+            begin = partner.end;
+            const Moment left = is_left ? moment : partner.moment;
+            TRY(batch_.add(partition_of(left), left.time_ms, is_left ? event_ : bytes, is_left ? bytes : event_));
+            if (plan_.is_left_join) {
+                candidates_.push_back({left, candidate_keys_.size(), key.size()});
+                candidate_keys_.append(key);
+            }
+            if (batch_.is_full() || candidate_keys_.size() > limits::mib) TRY(write_pairs(on_joined));
+        }
+        return timelines_.step();
+    }
+
+    // Copies them, so that an event with too many leaves no trace. False: it has.
+    Result<bool> find_partners(const JoinSide& side, std::string_view key, std::int64_t time_ms) {
+        partners_.clear();
+        partner_bytes_.clear();
+        if (partner_bytes_.capacity() > limits::mib) partner_bytes_.shrink_to_fit();
+        if (key.empty()) return true;
+        const std::int64_t last_ms = saturating_add(time_ms, side.to_ms);
+        const Moment from{saturating_add(time_ms, side.from_ms), 0};
+        TRY(side.other->events->for_each(key, from, [this, last_ms](const Timeline::Item& item) -> Result<bool> {
+            if (item.moment.time_ms > last_ms) return false;
+            partner_bytes_.append(item.value);
+            partners_.push_back({item.moment, partner_bytes_.size()});
+            return are_partners_few();
+        }));
+        return are_partners_few();
+    }
+    bool are_partners_few() const {
+        return partners_.size() <= plan_.partners_max && partner_bytes_.size() <= plan_.partner_bytes_max;
+    }
+
+    Status list(JoinSide& side, Moment moment, std::string_view key, bool is_matched) {
+        listed_.assign(1, is_matched ? '\1' : '\0').append(key);
+        TRY(side.order->put({}, moment, listed_));
+        return {};
+    }
+
+    // The rows of the batch that pass the condition.
+    Status write_pairs(const OnJoined& on_joined) {
+        rows_.resize(batch_.columns().rows);
+        std::iota(rows_.begin(), rows_.end(), 0);
+        if (condition_ != nullptr && !rows_.empty()) {
+            TRY(condition_->evaluate(batch_.columns(), rows_, passes_));
+            std::erase_if(rows_, [this](std::uint32_t row) { return passes_.values[row].integer == 0; });
+        }
+        for (std::size_t i = 0; plan_.is_left_join && i < rows_.size(); ++i) {
+            const Candidate& left = candidates_[rows_[i]];
+            const std::string_view key = std::string_view(candidate_keys_).substr(left.key_at, left.key_size);
+            TRY(list(sides_[left_side], left.moment, key, true));
+        }
+        candidates_.clear();
+        candidate_keys_.clear();
+        return write_rows(on_joined);
+    }
+
+    Status write_all(const OnJoined& on_joined) {
+        rows_.resize(batch_.columns().rows);
+        std::iota(rows_.begin(), rows_.end(), 0);
+        return write_rows(on_joined);
+    }
+
+    Status write_rows(const OnJoined& on_joined) {
+        if (!rows_.empty())
+            TRY(on_joined({&batch_.columns(), rows_, std::span(batch_.left()).first(batch_.columns().rows)}));
+        batch_.clear();
+        return {};
+    }
+
+    Status forget_first(JoinSide& side, const OnJoined& on_joined) {
+        const std::optional<Timeline::Item> first = TRY(side.order->at_or_after({}, first_moment));
+        if (!first || first->value.empty()) return malformed_join();
+        const Moment moment = first->moment;
+        const std::string_view key = first->value.substr(1);
+        if (plan_.is_left_join && &side == &sides_[left_side] && first->value[0] == '\0') {
+            const std::optional<Timeline::Item> event = TRY(side.events->at_or_after(key, moment));
+            if (!event || event->moment != moment) return malformed_join();
+            TRY(batch_.add(partition_of(moment), moment.time_ms, event->value, std::nullopt));
+            ++counts_.unmatched;
+        }
+        TRY(side.events->erase(key, moment));
+        TRY(side.order->erase({}, moment));
+        TRY(find_first(side));
+        if (batch_.is_full()) TRY(write_all(on_joined));
+        return timelines_.step();
+    }
+
+    static Status find_first(JoinSide& side) {
+        const std::optional<Timeline::Item> first = TRY(side.order->at_or_after({}, first_moment));
+        side.first_ms = first ? first->moment.time_ms : INT64_MAX;
+        return {};
+    }
+
+    // What the join has too much of; empty: nothing.
+    std::string excess() const {
+        if (waiting() > plan_.waiting_max) return std::to_string(plan_.waiting_max) + " waiting events";
+        std::uint64_t bytes = 0;
+        for (const JoinSide& side : sides_)
+            bytes += side.events->bytes() + side.order->bytes();
+        return bytes > plan_.state_bytes_max ? std::to_string(plan_.state_bytes_max) + " bytes of state" : "";
+    }
+
+    std::string encode_meta() const {
+        std::string out;
+        WireWriter writer(out);
+        for (const std::uint64_t count : {counts_.seen, counts_.late, counts_.over_limit, counts_.unmatched})
+            writer.u64(count);
+        for (const JoinSide& side : sides_)
+            writer.bytes(detail::encode_meta({}, {{}, 0, {}, side.picked.closed_before_ms}, side.marks, false));
+        return out;
+    }
+
+    Status decode_meta(std::string_view bytes) {
+        WireReader reader(bytes);
+        counts_ = {reader.u64(), reader.u64(), reader.u64(), reader.u64()};
+        for (JoinSide& side : sides_) {
+            detail::ViewMeta meta;
+            if (!detail::decode_meta(reader.bytes(), {}, false, meta, side.marks)) return malformed_join();
+            side.picked.closed_before_ms = meta.closed_before_ms;
+        }
+        return {};
+    }
+
+    IntervalJoinPlan plan_;
+    std::string prefix_;
+    std::array<JoinSide, 2> sides_;
+    detail::Timelines timelines_;
+    std::unique_ptr<store::Expression> condition_;
+    JoinCounts counts_;
+
+    // Of one call; members so that their memory is kept.
+    detail::JoinedBatch batch_;
+    std::vector<Candidate> candidates_;  // of a LEFT JOIN: one for each row of the batch
+    std::vector<Partner> partners_;
+    std::vector<std::uint32_t> rows_;
+    std::string candidate_keys_, partner_bytes_, envelope_, event_, listed_;
+    store::Evaluated evaluated_, passes_;
+    detail::KeyWriter writer_;
+};
+
+}  // namespace
+
+Result<std::unique_ptr<IntervalJoin>> IntervalJoin::open(IntervalJoinPlan plan, StateReader& state,
+                                                         std::string prefix) {
+    CHECK(!plan.sides[left_side].keys.empty());
+    CHECK(plan.sides[left_side].keys.size() == plan.sides[right_side].keys.size());
+    CHECK(plan.columns.size() == plan.joined.columns.size());
+    auto join = std::make_unique<TimelineJoin>(std::move(plan), std::move(prefix));
+    TRY(join->load(state));
+    return std::unique_ptr<IntervalJoin>(std::move(join));
+}
+
+}  // namespace weir::stream
