@@ -188,7 +188,7 @@ foreach(dir IN ITEMS
     engine/sql engine/stream engine/apply engine/query
     replication/consensus replication/replica replication/shard replication/cluster
     service/auth service/connection service/catalog service/feed service/intake service/statement
-    protocol/page protocol/http protocol/tcp
+    protocol/page protocol/http protocol/tcp protocol/kafka
     app/server app/cli)
   add_subdirectory(src/${dir})
 endforeach()

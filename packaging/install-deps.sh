@@ -10,7 +10,7 @@ build_packages=(g++ cmake ninja-build ccache pkg-config libuv1-dev liblmdb-dev l
 backports_packages=(libraft-dev)
 run_packages=(curl jq)
 test_packages=(clang-14 lld-14 clang-format-14 clang-tidy-14 libclang-rt-14-dev libhttp-parser-dev python3 strace
-  flake8 mypy shellcheck git openssl python3-psycopg)
+  flake8 mypy shellcheck git openssl kcat python3-confluent-kafka python3-psycopg)
 # Servers that some tests run next to Weirhouse. Debian also starts them as services, so they are only installed on request.
 neighbour_packages=(nginx-light rsyslog rsyslog-openssl bsdutils postgresql)
 test_backports_packages=(catch2)

@@ -9,6 +9,7 @@ await node.sql("CREATE MATERIALIZED VIEW hits AS SELECT window_start, count(*) A
 await node.send("access", [...Array.from({ length: 20 }, (_, i) => ({ id: String(i), status: 200, ts: new Date(Date.now() - 60_000 * (20 - i)).toISOString() })), "broken"]);
 await node.ask("/v1/queries/all", { method: "PUT", body: '{"sql":"SELECT 1"}', headers: { "Content-Type": "application/json" } });
 await node.ask("/v1/dashboards/one", { method: "PUT", body: '{"title":"One","tiles":[{"title":"Hits","sql":"SELECT sum(n) FROM hits"}]}', headers: { "Content-Type": "application/json" } });
+await node.ask("/v1/groups/readers/reset?stream=access&to=beginning", { body: "" });
 
 // Every view, and what of its content is there when all is well.
 const views = [
@@ -23,6 +24,7 @@ const views = [
   ["sql", "/sql?q=SELECT%201", ".grid-table td"],
   ["dashboard", "/dashboards/one", ".big-value"],
   ["pipeline", "/pipeline", ".flow-box"],
+  ["consumers", "/consumers", ".table td"],
   ["queries", "/queries", ".queries li"],
   ["query-log", "/query-log", ".query-log td"],
   ["boards", "/boards?span=5m", ".chart-box"],

@@ -87,6 +87,7 @@ std::string names_for(const CommandInfo& command) {
                                    [&](const OptionInfo& o) { return o.is_positional && o.names.front() == argument; });
     };
     if (takes("STREAM")) return "_weir_names 'SELECT name FROM sys.streams ORDER BY 1'";
+    if (takes("GROUP")) return "_weir_names 'SELECT group_name FROM sys.groups ORDER BY 1'";
     if (command.name.starts_with("node ") && command.name != "node add" && takes("NAME"))
         return "_weir_names 'SELECT name FROM sys.nodes ORDER BY 1'";
     const bool is_query = command.name.starts_with("query ") && takes("NAME");

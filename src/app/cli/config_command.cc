@@ -33,6 +33,7 @@ std::string in_quotes(std::string_view text) {
 std::string toml_value(server::SettingType type, const std::string& value) {
     switch (type) {
         case server::SettingType::boolean:
+        case server::SettingType::integer:
         case server::SettingType::listeners:
             return value;
         case server::SettingType::list: {
@@ -87,6 +88,10 @@ Json schema_of(const server::SettingRecord& record) {
     Json schema = Json::object();
     schema["description"] = std::string(record.help) + " (" + record.allowed + ")";
     switch (record.type) {
+        case server::SettingType::integer:
+            schema["type"] = "integer";
+            schema["default"] = Json::parse(record.default_text);
+            return schema;
         case server::SettingType::boolean:
             schema["type"] = "boolean";
             schema["default"] = std::string_view(record.default_text) == "true";
@@ -98,6 +103,7 @@ Json schema_of(const server::SettingRecord& record) {
         case server::SettingType::keys: {
             Json key = Json::parse(R"({"type": "object", "additionalProperties": false, "properties": {
                 "name": {"type": "string"}, "role": {"enum": []}, "sha256": {"type": "string"},
+                "groups": {"type": "array", "items": {"type": "string"}, "minItems": 1},
                 "streams": {"type": "array", "items": {"type": "string"}, "minItems": 1}},
                 "required": ["name", "role", "sha256"]})");
             for (const auth::Role role : auth::roles)

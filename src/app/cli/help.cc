@@ -93,6 +93,11 @@ constexpr std::array command_words{
                  "  weir dashboard export shop > shop.json\n"
                  "  weir dashboard import shop shop.json\n",
                  "Dashboards are stored on the server. The web UI shows and edits them.\n"},
+    CommandWords{"group", "ls | info GROUP | reset GROUP | rm GROUP",
+                 "  weir group ls\n"
+                 "  weir group info billing\n"
+                 "  weir group reset billing --to 2h --dry-run    read the last two hours again\n",
+                 "Groups belong to consumers on the Kafka port. Exit code 6: the group still has members.\n"},
     CommandWords{"status", "",
                  "  weir status\n"
                  "  weir status -o json | jq .ready\n"
@@ -168,6 +173,8 @@ constexpr auto effects = std::to_array<std::pair<std::string_view, const char*>>
     {"query rm", "destroy"},
     {"dashboard import", "write"},
     {"dashboard rm", "destroy"},
+    {"group reset", "write"},
+    {"group rm", "destroy"},
     {"node add", "write"},
     {"node rm", "destroy"},
     {"node force-reconfigure", "destroy"},

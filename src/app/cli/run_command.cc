@@ -3,6 +3,7 @@
 #include "cli/client/backup_command.h"
 #include "cli/client/client.h"
 #include "cli/client/dashboard_command.h"
+#include "cli/client/group_command.h"
 #include "cli/client/histogram.h"
 #include "cli/client/node_command.h"
 #include "cli/client/query_command.h"
@@ -328,6 +329,10 @@ Result<Exit> run_one_command(const Console& console, const Tree& tree, const Wor
         return run_resend(console, client, {words.stream, words.where, words.edits, words.dry_run}, format);
     if (tree.config_reload->parsed()) return run_config_reload(console, client, format);
     if (tree.backup_create->parsed()) return run_backup_create(console, client, words.backup_dir);
+    if (tree.group_ls->parsed()) return run_group_list(console, client, format);
+    if (tree.group_info->parsed()) return run_group_info(console, client, words.group.name, format);
+    if (tree.group_reset->parsed()) return run_group_reset(console, client, words.group, format);
+    if (tree.group_rm->parsed()) return run_group_remove(console, client, words.group.name);
     if (tree.node_ls->parsed()) return run_node_list(console, client, format);
     if (tree.node_add->parsed()) return run_node_add(console, client, words.node_names, words.node_votes);
     if (tree.node_rm->parsed()) return run_node_remove(console, client, words.node_name);

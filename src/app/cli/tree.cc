@@ -297,6 +297,27 @@ void plant_client_commands(Tree& tree, Words& words) {
         add_client_options(command, words);
 }
 
+void plant_group_commands(Tree& tree, Words& words) {
+    CLI::App* group = tree.app.add_subcommand("group", "list Kafka consumer groups with their lag, and reset them");
+    group->require_subcommand(1);
+    tree.group_ls = group->add_subcommand("ls", "list the groups with their lag");
+    tree.group_info = group->add_subcommand("info", "show a group's offset, lag and member for each partition");
+    tree.group_reset = group->add_subcommand("reset", "move the offsets of a group whose consumers are stopped");
+    tree.group_rm = group->add_subcommand("rm", "delete a group whose consumers are stopped, with its offsets");
+    for (CLI::App* command : {tree.group_info, tree.group_reset, tree.group_rm})
+        value(command, "GROUP", words.group.name, "", "name of the group")->required();
+    CLI::App* reset = tree.group_reset;
+    value(reset, "--to", words.group.to, "WHERE", "beginning, end, an event time, or an age such as 15m");
+    value(reset, "--offset", words.group.offset, "N", "this offset, instead of --to");
+    value(reset, "--stream", words.group.stream, "NAME", "only this stream; default: all that the group has read");
+    value(reset, "--partition", words.group.partition, "N", "only this partition");
+    reset->add_flag("--dry-run", words.group.dry_run, "show the new offsets without storing them");
+    for (CLI::App* command : {tree.group_ls, tree.group_info, reset})
+        value(command, "-o,--output", words.output, "FORMAT", output_text);
+    for (CLI::App* command : {tree.group_ls, tree.group_info, reset, tree.group_rm})
+        add_client_options(command, words);
+}
+
 void plant_node_commands(Tree& tree, Words& words) {
     tree.node = tree.app.add_subcommand("node", "list and manage a cluster's nodes");
     tree.node->require_subcommand(1);
@@ -369,6 +390,7 @@ void plant(Tree& tree, Words& words) {
     app.require_subcommand(0, 1);
     plant_server_commands(tree, words);
     plant_client_commands(tree, words);
+    plant_group_commands(tree, words);
     plant_node_commands(tree, words);
     plant_backup_commands(tree, words);
     tree.doctor = app.add_subcommand("doctor", "check a stopped server's data for corruption");

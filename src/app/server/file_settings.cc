@@ -23,6 +23,8 @@ std::string did_you_mean(const std::string& meant) {
 
 FileKind kind_in_file(SettingType type) {
     switch (type) {
+        case SettingType::integer:
+            return FileKind::integer;
         case SettingType::boolean:
             return FileKind::boolean;
         case SettingType::list:
@@ -43,7 +45,7 @@ FileKind kind_in_file(SettingType type) {
 Result<std::vector<std::string>> streams_of(const ConfigFile& file, const FileField& field) {
     const auto is_text = [](const FileScalar& item) { return item.kind == FileKind::text; };
     if (field.value.kind != FileKind::list || !std::ranges::all_of(field.items, is_text))
-        return mistake(file, field.value.line, "auth.keys.streams: expected a list of strings, such as [\"shop_*\"]");
+        return mistake(file, field.value.line, "auth.keys." + field.key + ": expected a list of strings, such as [\"shop_*\"]");
     std::vector<std::string> patterns;
     patterns.reserve(field.items.size());
     for (const FileScalar& item : field.items)
@@ -58,20 +60,20 @@ Result<KeyInput> key_of(const ConfigFile& file, const FileItem& item) {
                            file_kind_name(item.value.kind));
     KeyInput key;
     for (const FileField& field : item.fields) {
-        if (field.key == "streams") {
-            key.streams = TRY(streams_of(file, field));
+        if (field.key == "streams" || field.key == "groups") {
+            (field.key == "streams" ? key.streams : key.groups) = TRY(streams_of(file, field));
             continue;
         }
         const auto known =
             std::ranges::find(key_fields, field.key, [](const auto& pair) { return std::string_view(pair.first); });
         if (known == key_fields.end()) {
-            std::vector<std::string> names{"streams"};
+            std::vector<std::string> names{"streams", "groups"};
             names.reserve(key_fields.size() + 1);
             for (const auto& [name, member] : key_fields)
                 names.emplace_back(name);
             return mistake(file, field.value.line,
                            "unknown key auth.keys." + printable(field.key) + did_you_mean(nearest(field.key, names)) +
-                               " (an API key has name, role, sha256 and optionally streams)");
+                               " (an API key has name, role, sha256 and optionally streams and groups)");
         }
         if (field.value.kind != FileKind::text)
             return mistake(file, field.value.line,

@@ -179,6 +179,7 @@ Result<std::unique_ptr<Node>> Node::start(const LoadedSettings& loaded, ReadSett
     catalog->attach(node->member_ ? node->member_->port() : *node->shard_);
     node->shard_->start();
     register_stream_metrics(*node->metrics_, *node->shard_, node->clock_);
+    register_group_metrics(*node->metrics_, *node->shard_, node->clock_);
 
     node->short_reads_ = query::ShortReads::make(pool.shard_dir, *node->disk_, clock);
     http::ServerOptions http;
@@ -200,6 +201,9 @@ Result<std::unique_ptr<Node>> Node::start(const LoadedSettings& loaded, ReadSett
         std::clamp<std::uint64_t>(files - std::min(files, log_files + other_files), 16, limits::connections_max);
     http.reload = [n = node.get()] { return n->reloader_->reload(); };
     node->tcp_ = TRY(open_tcp_server(settings, http, {*node->catalog_, *node->metrics_, clock}, node->ledger_));
+    node->kafka_ = TRY(open_kafka_server(
+        settings, http, {*node->catalog_, *node->metrics_, *node->disk_, clock, node->feed_, node->ledger_},
+        *node->shard_, node->member_.get()));
     node->http_ =
         TRY(http::Server::open(http, {*node->catalog_, *node->queries_, *node->metrics_, *node->disk_, clock,
                                       node->tail_queries_.get(), node->history_.get(), node->own_queries_.get(),
@@ -207,6 +211,7 @@ Result<std::unique_ptr<Node>> Node::start(const LoadedSettings& loaded, ReadSett
     node->reloader_ =
         std::make_unique<Reloader>(node->settings_, std::move(read_again), [n = node.get()](http::AccessRules rules) {
             if (n->tcp_) n->tcp_->set_certificate(rules.tls);
+            if (n->kafka_) n->kafka_->change(rules.keys, rules.tls);
             n->http_->change(std::move(rules));
         });
     self->address = with_host_name(node->http_->address());
@@ -217,6 +222,7 @@ Result<std::unique_ptr<Node>> Node::start(const LoadedSettings& loaded, ReadSett
     }
     node->http_->start();
     if (node->tcp_) node->tcp_->start();
+    if (node->kafka_) node->kafka_->start();
     node->sampler_ = std::make_unique<Sampler>(*node->history_, clock);
     return node;
 }
@@ -225,6 +231,7 @@ Node::~Node() {
     sampler_.reset();
     if (member_) member_->controller().step_down();  // first, so that clients of the other nodes wait for no election
     if (tcp_) tcp_->stop(drain_ms);
+    if (kafka_) kafka_->stop(drain_ms);
     if (http_) http_->stop(drain_ms);
     for (query::Pool* pool : {queries_.get(), own_queries_.get(), tail_queries_.get()})
         if (pool != nullptr) pool->stop();

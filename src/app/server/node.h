@@ -12,6 +12,7 @@
 #include "query/pool.h"
 #include "server/cluster_member.h"
 #include "server/current_settings.h"
+#include "server/kafka_server.h"
 #include "server/reloader.h"
 #include "server/sampler.h"
 #include "server/settings.h"
@@ -40,6 +41,7 @@ class Node {
     LoadedSettings settings() const { return *settings_.now(); }
     std::string http_address() const { return http_->address(); }
     const tcp::Server* tcp_server() const { return tcp_.get(); }
+    const kafka::Server* kafka_server() const { return kafka_.get(); }
     void reload() { reloader_->ask(); }  // has the settings read again; the log tells what came of it
 
   private:
@@ -61,6 +63,7 @@ class Node {
     feed::Feed feed_;                                 // its commits, for everything that follows them
     intake::Ledger ledger_;                           // memory that both doors hold
     std::unique_ptr<tcp::Server> tcp_;                // null: there are no listeners
+    std::unique_ptr<kafka::Server> kafka_;  // null: the port is off
     std::unique_ptr<http::Server> http_;              // the door opens last
     std::unique_ptr<Reloader> reloader_;              // changes its rules
     std::unique_ptr<Sampler> sampler_;                // reads metrics of all of them

@@ -11,6 +11,7 @@
 
 #include <algorithm>
 #include <array>
+#include <charconv>
 
 namespace weir::server {
 namespace {
@@ -68,6 +69,38 @@ Status apply_listeners(const SettingInput& input, Settings& settings) {
     auto listeners = input.tables.empty() ? parse_listeners(input.text) : read_listeners(input.tables);
     if (!listeners) return not_allowed("; " + listeners.error().detail, listeners.error().position);
     settings.tcp_listeners = std::move(listeners).value();
+    return {};
+}
+
+Status apply_kafka_listen(const SettingInput& input, Settings& settings) {
+    settings.kafka.address.reset();
+    if (input.text == "off") return {};
+    Result<os::HostPort> address = os::parse_host_port(input.text);
+    if (!address) return not_allowed();
+    settings.kafka.address = std::move(address).value();
+    return {};
+}
+
+Status apply_kafka_advertise(const SettingInput& input, Settings& settings) {
+    settings.kafka.advertise.reset();
+    if (input.text.empty()) return {};
+    const Result<os::HostPort> address = os::parse_host_port(input.text);
+    if (!address || address.value().port == 0 || address.value().host == "0.0.0.0" || address.value().host == "::")
+        return not_allowed();
+    settings.kafka.advertise = address.value();
+    return {};
+}
+
+Status apply_kafka_tls(const SettingInput& input, Settings& settings) {
+    return apply_switch(input, settings.kafka.uses_tls);
+}
+
+Status apply_kafka_partitions(const SettingInput& input, Settings& settings) {
+    const char* end = input.text.data() + input.text.size();
+    std::int32_t count = 0;
+    if (std::from_chars(input.text.data(), end, count).ptr != end || count < 1 || count > limits::partitions_max)
+        return not_allowed();
+    settings.kafka.partitions = count;
     return {};
 }
 
@@ -189,7 +222,9 @@ Status apply_keys(const SettingInput& input, Settings& settings) {
         }
         const Result<sql::StreamScope> scope = key.streams ? sql::StreamScope::of(*key.streams) : sql::StreamScope();
         if (!scope) return wrong("has wrong streams: " + scope.error().detail);
-        keys.push_back({key.name, *digest, *role, scope.value()});
+        const Result<sql::StreamScope> groups = key.groups ? sql::StreamScope::of(*key.groups) : scope;
+        if (!groups) return wrong("has wrong groups: list 1 to 100 names, or prefixes followed by *, such as shop-*");
+        keys.push_back({key.name, *digest, *role, scope.value(), groups.value()});
     }
     settings.auth_keys = std::move(keys);
     return {};
@@ -310,6 +345,19 @@ constexpr std::array records{
                   "ports that take lines of JSON or syslog, each for one stream",
                   R"(listeners such as [{ address = "127.0.0.1:5514", stream = "logs", format = "syslog" }])",
                   apply_listeners, [](const Settings& s) { return listeners_text(s.tcp_listeners); }},
+    SettingRecord{"kafka", "listen", SettingType::address, "--kafka", "HOST:PORT", "off", "address for Kafka clients",
+                  "an address such as 127.0.0.1:9092, or off", apply_kafka_listen,
+                  [](const Settings& s) { return s.kafka.address ? s.kafka.address->text() : "off"; }},
+    SettingRecord{"kafka", "advertise", SettingType::address, "", "", "",
+                  "address that Kafka clients are told to use; default: the one that they reached",
+                  "an address that clients can reach, such as kafka.example.com:9092", apply_kafka_advertise,
+                  [](const Settings& s) { return s.kafka.advertise ? s.kafka.advertise->text() : std::string(); }},
+    SettingRecord{"kafka", "tls", SettingType::boolean, "", "", "false",
+                  "use the certificate of [tls] on the Kafka port", "true or false", apply_kafka_tls,
+                  [](const Settings& s) { return std::string(s.kafka.uses_tls ? "true" : "false"); }},
+    SettingRecord{"kafka", "partitions", SettingType::integer, "", "", "1",
+                  "partitions of a topic whose creator does not say", "a number from 1 to 256", apply_kafka_partitions,
+                  [](const Settings& s) { return std::to_string(s.kafka.partitions); }},
     SettingRecord{"cluster", "nodes", SettingType::list, "--cluster", "NODES", "",
                   "nodes of the cluster, as NAME@HOST:PORT,...",
                   "three nodes such as n1@10.0.0.1:7400,n2@10.0.0.2:7400,n3@10.0.0.3:7400", apply_cluster_nodes,
@@ -409,6 +457,8 @@ const char* setting_type_in_file(SettingType type) {
     switch (type) {
         case SettingType::size:
             return "a size in quotes, with its unit";
+        case SettingType::integer:
+            return "an integer";
         case SettingType::boolean:
             return "a boolean";
         case SettingType::list:

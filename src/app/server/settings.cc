@@ -237,6 +237,7 @@ class Loader {
         settle_keys();
         settle_tls();
         settle_listener();
+        settle_kafka();
         settle_cluster();
         if (const Status read = read_connection_secrets(settings); !read)
             add(place_of("connections") + ": " + read.error().detail);
@@ -297,6 +298,25 @@ class Loader {
                 "everything. Set auth.keys ([auth] keys in the file of --config, or WEIR_AUTH_KEYS), listen on "
                 "127.0.0.1 (behind a proxy that authenticates), or set insecure = true (--insecure, "
                 "WEIR_INSECURE=true) if the network is trusted");
+        }
+    }
+
+    void settle_kafka() {
+        const Settings& settings = loaded_.settings;
+        const kafka::Listener& port = settings.kafka;
+        if (!port.address) return;
+        if (port.uses_tls && settings.tls_cert_file.empty())
+            add(place_of("kafka.tls") + " needs tls.cert_file and tls.key_file");
+        if (os::is_loopback(port.address->host)) return;
+        const std::string where = place_of("kafka.listen") + " = " + port.address->text();
+        if (!settings.door.keys.empty() && !port.uses_tls) {
+            loaded_.warnings.push_back(
+                where + ": API keys are sent to this address unencrypted; unless the network is trusted, set kafka.tls");
+        } else if (settings.door.keys.empty() && !settings.insecure && mistakes_.empty()) {
+            add(where +
+                ": other machines can reach this address and there are no API keys, so anybody could read and delete "
+                "every topic. Set auth.keys, listen on 127.0.0.1, or set insecure = true (--insecure) if the network "
+                "is trusted");
         }
     }
 

@@ -7,6 +7,7 @@
 #include "base/result.h"
 #include "cluster/members.h"
 #include "http/access_rules.h"
+#include "kafka/listener.h"
 #include "server/config_file.h"
 #include "server/setting_values.h"
 #include "tcp/listener.h"
@@ -48,6 +49,7 @@ struct Settings {
     std::string tls_cert_file, tls_key_file;  // "" none; door.tls is loaded from them
     std::vector<tcp::Listener> tcp_listeners;
     std::shared_ptr<const connection::Connections> connections;  // never null once the settings are loaded
+    kafka::Listener kafka;
     std::uint64_t memory_bytes = 0;
     std::uint64_t dedup_memory_bytes = 0;  // a quarter of memory_bytes unless told
     std::uint64_t wal_bytes = 0;
@@ -60,7 +62,7 @@ struct Settings {
     bool is_clustered() const { return cluster_nodes.size() > (cluster_nodes.find(node_id) != nullptr ? 1 : 0); }
 };
 
-enum class SettingType : std::uint8_t { text, size, boolean, choice, address, list, keys, listeners, connections };
+enum class SettingType : std::uint8_t { text, size, integer, boolean, choice, address, list, keys, listeners, connections };
 // A value of the type as the file has it: "a string", "a size in quotes, such as \"512MiB\"".
 const char* setting_type_in_file(SettingType type);
 
@@ -69,6 +71,7 @@ struct KeyInput {
     std::string name{}, role{}, sha256{};
     std::size_t number = 1;                             // its place among them, from 1
     std::optional<std::vector<std::string>> streams{};  // absent: all
+    std::optional<std::vector<std::string>> groups{};  // absent: the same patterns as `streams`
 };
 // A value as it came, by the record's type.
 struct SettingInput {

@@ -13,6 +13,7 @@
 #include "apply/checkpoint.h"
 #include "apply/copy.h"
 #include "apply/definitions.h"
+#include "apply/group_store.h"
 #include "apply/object_store.h"
 #include "apply/parts.h"
 #include "apply/repair.h"
@@ -328,6 +329,7 @@ class Applier {
     std::set<ObjectId> loose_;                                      // of catalog_: those that have no definition
     Definitions present_;                                           // told as it is, except `index`, `loose`, `objects`
     ObjectStore objects_;
+    GroupStore consumer_groups_;
     log::Producers producers_;
     std::vector<Stream*> touched_;              // since the last row commit
     std::vector<ObjectId> catalog_changed_;     // since the last checkpoint

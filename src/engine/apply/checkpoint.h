@@ -9,6 +9,7 @@
 //   "c" id(8, big)     a catalog entry (CatalogRecord)
 //   "k" ..., "q" ...   a catalog object (object_store.h)
 //   "p" ...            idempotent Kafka producers (log/producers.h)
+//   "g" name           a consumer group (group_store.h)
 //   "o" id(8, big) ... a view's operator state (stream::Operator)
 #pragma once
 

@@ -88,6 +88,7 @@ Status Applier::recover() {
     TRY(recover_catalog());
     TRY(recover_producers());
     TRY(objects_.recover(state_, present_.format));
+    TRY(consumer_groups_.recover(state_));
     TRY(open_database());
     // Before any file is removed: what looks unlisted may be listed in the part that is missing.
     TRY(may_start(parts(engine)));
@@ -319,6 +320,7 @@ Status Applier::open_database() {
     }
     database_ = TRY(store::Database::open(path, database));
     TRY(database_->exec(tables_ddl));
+    TRY(database_->exec(group_tables_ddl));
     TRY(database_->exec(resent_ddl));
     auto read = TRY(database_->prepare("PRAGMA user_version"));
     const bool is_told = TRY(read->step()) && read->column(0).integer == tables_version;

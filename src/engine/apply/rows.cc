@@ -300,6 +300,8 @@ Result<std::string> Applier::digest() {
     TRY(add_table("SELECT * FROM _bad_times ORDER BY stream"));
     TRY(add_table("SELECT * FROM _queries ORDER BY name"));
     TRY(add_table("SELECT * FROM _catalog_objects ORDER BY kind, name"));
+    for (const char* table : {"_groups", "_group_members", "_group_owners", "_group_offsets"})
+        TRY(add_table(std::string("SELECT * FROM ") + table + " ORDER BY 1, 2, 3"));
     TRY(add_table("SELECT * FROM _resent ORDER BY stream, id"));
     TRY(add_table("SELECT * FROM _changes ORDER BY stream, number"));
     TRY(add_table("SELECT * FROM _view_windows ORDER BY view"));

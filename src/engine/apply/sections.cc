@@ -86,6 +86,7 @@ class Applier::Sections {
 
     Status operator()(const log::CatalogDrop& drop) {
         self_.drop_catalog(drop.id);
+        write_later(self_.consumer_groups_.forget_stream(drop.id));
         return answer({});
     }
 
@@ -154,6 +155,20 @@ class Applier::Sections {
 
     Status operator()(const log::ObjectDrop& drop) { return change_objects(self_.objects_.drop(drop)); }
 
+    Status operator()(const log::GroupGeneration& generation) {
+        return change_groups(generation.term, [&] { return self_.consumer_groups_.put(generation, append_ms_); });
+    }
+
+    Status operator()(log::GroupCommit commit) {
+        // An earlier entry may have dropped a stream, and its offsets go with it.
+        std::erase_if(commit.offsets, [this](const auto& one) { return !self_.catalog_.contains(one.at.stream); });
+        return change_groups(commit.term, [&] { return self_.consumer_groups_.commit(std::move(commit), append_ms_); });
+    }
+
+    Status operator()(const log::GroupDrop& drop) {
+        return change_groups(drop.term, [&] { return self_.consumer_groups_.drop(drop, append_ms_, self_.leaps_); });
+    }
+
     Status operator()(const log::Leap& leap) {
         log::remember(self_.leaps_, leap);
         if (leap.by_ms > 0 && leap.to_ms <= append_ms_) self_.pass_leap(append_ms_);
@@ -190,11 +205,23 @@ class Applier::Sections {
     Status change_objects(Result<ObjectStore::RowChange> change) {
         if (!change) return change.error().code == Errc::corrupt ? change.error() : answer(change.error());
         self_.definitions_changed_ = true;
-        if (self_.writes_rows()) {
-            self_.row_changes_.emplace_back(
-                [&database = *self_.database_, write = std::move(change).value()] { return write(database); });
-        }
+        write_later(std::move(change).value());
         return answer({});
+    }
+
+    Status change_groups(Term decided_in, const std::function<Result<GroupStore::RowChange>()>& make) {
+        if (decided_in != Term() && decided_in != self_.applied_term_)
+            return answer(Error{Errc::cancelled, "another node coordinates the group now"});
+        Result<GroupStore::RowChange> change = make();
+        if (!change) return answer(change.error());
+        write_later(std::move(change).value());
+        return answer({});
+    }
+
+    void write_later(ObjectStore::RowChange change) {
+        if (!change || !self_.writes_rows()) return;
+        self_.row_changes_.emplace_back(
+            [&database = *self_.database_, write = std::move(change)] { return write(database); });
     }
 
     log::JournalRecord& add_record(Stream* stream, log::JournalKind kind) {

@@ -5,6 +5,7 @@
 #include "query/dead_letter_table.h"
 #include "query/explain.h"
 #include "query/grouped_table.h"
+#include "query/groups.h"
 #include "query/row_source.h"
 #include "record/time.h"
 #include "sql/grouping.h"
@@ -145,7 +146,34 @@ const std::vector<SystemTable>& catalog_object_tables() {
     return tables;
 }
 
+// They show the last completed generation: only the coordinator knows of a rebalance that is under way.
+const std::array<SystemTable, 3>& consumer_group_tables() {
+    static const std::array<SystemTable, 3> tables = {{
+        {"sys.groups",
+         {{"group_name", "TEXT"}, {"state", "TEXT"}, {"generation", "INTEGER"}, {"members", "INTEGER"}},
+         "SELECT name AS group_name, iif(members > 0, 'Stable', 'Empty') AS state, generation AS generation, members "
+         "AS members FROM main._groups"},
+        {"sys.group_members",
+         {{"group_name", "TEXT"}, {"member", "TEXT"}, {"instance_id", "TEXT"}, {"client_id", "TEXT"}, {"host", "TEXT"}},
+         "SELECT name AS group_name, member AS member, nullif(instance_id, '') AS instance_id, client_id AS client_id, "
+         "host AS host FROM main._group_members"},
+        {"sys.group_offsets",
+         {{"group_name", "TEXT"},
+          {"stream", "TEXT"},
+          {"partition", "INTEGER"},
+          {"committed", "INTEGER"},
+          {"end_offset", "INTEGER"},
+          {"lag", "INTEGER"},
+          {"lag_ms", "INTEGER"},
+          {"member", "TEXT"}},
+         ""},  // group_offset_rows()
+    }};
+    return tables;
+}
+
 const SystemTable* system_table(std::string_view name) {
+    for (const SystemTable& table : consumer_group_tables())
+        if (sql::same_word(table.name, name)) return &table;
     for (const SystemTable& table : catalog_object_tables())
         if (sql::same_word(table.name, name)) return &table;
     for (const SystemTable& table : system_tables()) {
@@ -198,6 +226,7 @@ Status CatalogReader::begin(const QueryRequest& request) {
     server_tables_ = request.tables;
     scope_ = request.scope;
     leader_ = request.leader;
+    now_ms_ = request.now_ms;
     tables_.clear();
     stream_rows_.clear();
     if (streams_.size() > kept_definitions_max) streams_.clear();
@@ -401,6 +430,8 @@ Status CatalogReader::add(const Table& table) {
 
 Status CatalogReader::add_system_table(const std::string& name) {
     const SystemTable* system = system_table(name);
+    if (name == "sys.group_offsets")
+        return add_rows(name, system->columns, TRY(group_offset_rows(reader_, disk_, shard_dir_, scope_, now_ms_)));
     std::string select = system->select;
     constexpr std::string_view leader = "?leader";
     if (const std::size_t at = select.find(leader); at != std::string::npos)

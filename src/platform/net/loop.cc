@@ -74,6 +74,12 @@ class UvConnection final : public Connection {
     std::uint64_t id() const override { return id_; }
     std::size_t port() const override { return port_.index; }
     const os::SocketAddress& peer() const override { return peer_; }
+    os::SocketAddress local() const override {
+        os::SocketAddress own;
+        own.size = sizeof own.bytes;
+        ::getsockname(socket(), reinterpret_cast<sockaddr*>(&own.bytes), &own.size);
+        return own;
+    }
     bool is_open() const override { return state_ == State::open; }
     std::size_t unsent_bytes() const override { return writing_.size() + to_write_.size(); }
 
@@ -86,6 +92,11 @@ class UvConnection final : public Connection {
             (void)tls_->write(bytes);  // a session that has failed only has its alert to send
         else
             to_write_ += bytes;
+        flush();
+    }
+    void write_owned(std::string&& bytes) override {
+        if (!is_open() || tls_ || !to_write_.empty()) return write(bytes);
+        to_write_ = std::move(bytes);
         flush();
     }
     void end_output() override {

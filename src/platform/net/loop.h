@@ -34,6 +34,7 @@ class Connection {
     virtual std::size_t port() const = 0;  // counts the calls of serve(), from 0
     // The other end of the socket. From on_open() on, the client that a PROXY header has named.
     virtual const os::SocketAddress& peer() const = 0;
+    virtual os::SocketAddress local() const = 0;  // the address that the client has reached
     virtual bool is_open() const = 0;  // after on_open(), and neither finished nor closed
 
     // These do nothing unless is_open().
@@ -41,6 +42,7 @@ class Connection {
     virtual void set_reading(bool is_on) = 0;
     // Queues without a limit: the protocol bounds it by unsent_bytes(). Dropped if the client has gone.
     virtual void write(std::string_view bytes) = 0;
+    virtual void write_owned(std::string&& bytes) = 0;  // the same, and may save a copy
     virtual void end_output() = 0;  // asks the client to close, and goes on reading
     // Sends what is queued and closes, within 2 s. Input is discarded until then, so that no reset overtakes the
     // output.

@@ -59,11 +59,10 @@ std::string warning_of(const SeenNode& node) {
 }
 
 // A node that listens on all its addresses is shown with the host by which the other nodes reach it.
-std::string http_address_of(const SeenNode& node) {
-    const Result<os::HostPort> http = os::parse_host_port(node.report.http);
-    if (!http || !node.address || (http.value().host != "0.0.0.0" && http.value().host != "::"))
-        return node.report.http;
-    return os::HostPort{node.address->host, http.value().port}.text();
+std::string client_address_of(const SeenNode& node, const std::string& reported) {
+    const Result<os::HostPort> bound = os::parse_host_port(reported);
+    if (!bound || !node.address || (bound.value().host != "0.0.0.0" && bound.value().host != "::")) return reported;
+    return os::HostPort{node.address->host, bound.value().port}.text();
 }
 
 // "two of the three nodes"
@@ -312,7 +311,7 @@ ClusterState ClusterView::state() const {
         const Report& report = one.report;
         const consensus::RosterNode* wanted = find_node(roster, one.name);
         state.nodes.push_back({.name = one.name,
-                               .address = http_address_of(one),
+                               .address = client_address_of(one, report.http),
                                .role = role_of(*this, one),
                                .version = report.version,
                                .applied = report.applied.value,
@@ -326,7 +325,8 @@ ClusterState ClusterView::state() const {
                                .number = wanted == nullptr ? 0 : wanted->number,
                                .change = change_of(*this, one),
                                .clock_offset_ms = one.clock_offset_ms,
-                               .warning = warning_of(one)});
+                               .warning = warning_of(one),
+ .kafka = client_address_of(one, report.kafka)});
     }
     state.format = std::ranges::max(state.nodes, {}, &NodeState::format).format;
     if (state.format < format_newest) state.format_waits_for = format_waits_for();

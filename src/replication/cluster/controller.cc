@@ -103,6 +103,10 @@ void Controller::set_http(std::string address) {
     post([this, http = std::move(address)] { report_.http = http; });
 }
 
+void Controller::set_kafka(std::string address) {
+    post([this, kafka = std::move(address)] { report_.kafka = kafka; });
+}
+
 void Controller::view_built(ObjectId view) {
     post([this, view] { built_views_.insert(view); });
 }

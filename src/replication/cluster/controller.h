@@ -71,6 +71,7 @@ class Controller {
     // `shard` must outlive stop(). `is_new`: this node has just founded a cluster without data.
     void attach(shard::LocalShard& shard, std::string cluster_id, bool is_new);
     void set_http(std::string address);
+    void set_kafka(std::string address);
 
     void wake() { inbox_.interrupt(); }
     void view_built(ObjectId view);

@@ -29,6 +29,7 @@ struct ApiKey {
     os::Digest sha256{};
     Role role = Role::reader;
     sql::StreamScope streams = {};
+    sql::StreamScope groups = {};  // the consumer groups that it may use
     bool operator==(const ApiKey&) const = default;
 };
 

@@ -32,11 +32,12 @@ Status Authenticator::identify(std::string_view secret, std::string_view what, C
         caller.name = key->name;
         caller.role = key->role;
         caller.streams = key->streams;
+        caller.groups = key->groups;
         return {};
     }
     caller.name.clear();
     caller.role = has_keys() ? Role::reader : Role::admin;
-    caller.streams = {};
+    caller.streams = caller.groups = {};
     if (!has_keys()) return {};
     note(Failure::wrong_key, caller, what);
     return Error{Errc::unauthorised, "this server does not know the API key"};
@@ -70,6 +71,12 @@ Status Authenticator::check_stream(const Caller& caller, std::string_view stream
     if (!caller.streams.is_limited() || caller.streams.has(stream)) return {};
     note(Failure::role, caller, what);
     return Error{Errc::not_found, "there is no stream " + std::string(cut_utf8(stream, 300)) + limit_text(caller)};
+}
+
+Status Authenticator::check_group(const Caller& caller, std::string_view group, std::string_view what) {
+    if (caller.groups.has(group)) return {};
+    note(Failure::role, caller, what);
+    return Error{Errc::forbidden, "this key (" + caller.name + ") is limited to the groups " + caller.groups.text(", ")};
 }
 
 const ApiKey* Authenticator::find(std::string_view secret) {

@@ -32,6 +32,7 @@ struct Caller {
     Role role = Role::reader;
     sql::StreamScope streams = {};
     bool only_reads = false;  // a read-only page: it changes nothing, whatever its key may do
+    sql::StreamScope groups = {};
 };
 
 // `what` names the action in errors and in the log.
@@ -55,6 +56,7 @@ class Authenticator {
     Status check_unlimited(const Caller& caller, std::string_view what);  // not limited to some streams
     // Errors: not_found, whether or not the stream exists: a limited key must not learn that.
     Status check_stream(const Caller& caller, std::string_view stream, std::string_view what);
+    Status check_group(const Caller& caller, std::string_view group, std::string_view what);  // errors: forbidden
 
   private:
     const ApiKey* find(std::string_view secret);

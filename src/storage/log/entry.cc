@@ -35,6 +35,9 @@ enum class SectionType : std::uint8_t {
     raise_format = 17,
     object_put = 18,
     object_drop = 19,
+    group_generation = 50,
+    group_commit = 51,
+    group_drop = 52,
     produced = 60,
     new_producer = 61,
     trim = 62,
@@ -73,6 +76,9 @@ SectionType type_of(const Section& section) {
         SectionType operator()(const Produced&) const { return SectionType::produced; }
         SectionType operator()(const NewProducer&) const { return SectionType::new_producer; }
         SectionType operator()(const Trim&) const { return SectionType::trim; }
+        SectionType operator()(const GroupGeneration&) const { return SectionType::group_generation; }
+        SectionType operator()(const GroupCommit&) const { return SectionType::group_commit; }
+        SectionType operator()(const GroupDrop&) const { return SectionType::group_drop; }
         SectionType operator()(const Leap&) const { return SectionType::leap; }
         SectionType operator()(const Relayed&) const { return SectionType::relayed; }
         SectionType operator()(const RaiseFormat&) const { return SectionType::raise_format; }
@@ -178,6 +184,9 @@ void write_body(WireWriter& out, const Section& section) {
             out.i32(s.partition);
             out.i64(s.offset);
         }
+        void operator()(const GroupGeneration& s) const { write_group_section(out, s); }
+        void operator()(const GroupCommit& s) const { write_group_section(out, s); }
+        void operator()(const GroupDrop& s) const { write_group_section(out, s); }
         void operator()(const Leap& s) const {
             out.i64(s.to_ms);
             out.i64(s.by_ms);
@@ -315,6 +324,12 @@ Result<Section> read_body(SectionType type, std::string_view body) {
             return whole(NewProducer{});
         case SectionType::trim:
             return whole(Trim{ObjectId::from_packed(in.u64()), in.i32(), in.i64()});
+        case SectionType::group_generation:
+            return whole(read_group_generation(in));
+        case SectionType::group_commit:
+            return whole(read_group_commit(in));
+        case SectionType::group_drop:
+            return whole(read_group_drop(in));
         case SectionType::leap: {
             Leap s;
             s.to_ms = in.i64();

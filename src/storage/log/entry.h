@@ -28,6 +28,7 @@
 //   produced:      stream u64 | partition i32 | producer i64 | epoch u16 | first, last sequence i32 | base offset i64
 //   new producer:  nothing; the entry's index becomes its id (log/producers.h)
 //   trim:          stream u64 | partition i32 | offset i64     the partition begins there from now on
+//   group generation, group commit, group drop: see log/groups.h
 //   raise format:  format u32     the entries after this one may use it (base/format.h)
 //
 // All little-endian. A section of an unknown type makes the entry unreadable: replicas must not guess.
@@ -37,6 +38,7 @@
 #include "base/format.h"
 #include "base/ids.h"
 #include "base/result.h"
+#include "log/groups.h"
 #include "record/fingerprint.h"
 
 #include <cstdint>
@@ -202,7 +204,7 @@ inline Leaps followed(std::vector<Leap> leaps, std::int64_t append_ms) {
 
 using Section = std::variant<BatchSection, CountsSection, CatalogPut, CatalogDrop, DefineStream, DefineView, DropStream,
                              DropView, Retain, Tick, Flush, ViewLive, ObjectPut, ObjectDrop, Leap, Relayed, Produced,
-                             NewProducer, Trim, RaiseFormat>;
+                             NewProducer, Trim, RaiseFormat, GroupGeneration, GroupCommit, GroupDrop>;
 
 struct Entry {
     std::int64_t append_time_ms = 0;

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "cli/bench/bench.h"
+#include "cli/client/group_command.h"
 #include "cli/demo/demo.h"
 #include "server/settings.h"
 
@@ -59,6 +60,7 @@ struct Words {
     std::string prefix;
     BenchOptions bench;
     DemoOptions demo;
+    GroupReset group;
     std::string data_dir;
     bool no_open = false;
     std::string node_name;
@@ -95,6 +97,10 @@ struct Tree {
     CLI::App* dashboard_import = nullptr;
     CLI::App* dashboard_rm = nullptr;
     CLI::App* dead_letters_resend = nullptr;
+    CLI::App* group_ls = nullptr;
+    CLI::App* group_info = nullptr;
+    CLI::App* group_reset = nullptr;
+    CLI::App* group_rm = nullptr;
     CLI::App* status = nullptr;
     CLI::App* node = nullptr;
     CLI::App* node_ls = nullptr;

@@ -132,6 +132,16 @@ struct SectionWords {
     std::string operator()(const log::ObjectDrop& s) const {
         return "drop " + printable(s.kind) + " " + printable(s.name);
     }
+    std::string operator()(const log::GroupGeneration& s) const {
+        return "group " + printable(s.group) + ": generation " + std::to_string(s.generation) + ", " +
+               people_count_of(std::ssize(s.members), "member");
+    }
+    std::string operator()(const log::GroupCommit& s) const {
+        return "group " + printable(s.group) + ": commit " + people_count_of(std::ssize(s.offsets), "offset");
+    }
+    std::string operator()(const log::GroupDrop& s) const {
+        return (s.partitions.empty() ? "drop group " : "drop offsets of group ") + printable(s.group);
+    }
     std::string operator()(const log::Leap& s) const {
         return "append time jumps to " + record::format_rfc3339(s.to_ms) + ", by " + std::to_string(s.by_ms) + " ms";
     }

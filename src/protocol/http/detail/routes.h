@@ -37,6 +37,10 @@ enum class RouteId : std::uint8_t {
     share_dashboard,
     unshare_dashboard,
     shared_dashboard,
+    groups,
+    group,
+    reset_group,
+    drop_group,
     cluster,
     replace_node,
     add_node,
@@ -98,6 +102,7 @@ Handler handle_objects, handle_object, handle_put_object, handle_drop_object;
 Handler handle_dashboard, handle_drop_dashboard, handle_share_dashboard, handle_unshare_dashboard,
     handle_shared_dashboard;
 Handler handle_cluster, handle_add_node, handle_remove_node, handle_replace_node, handle_lead, handle_backup;
+Handler handle_groups, handle_group, handle_reset_group, handle_drop_group;
 Handler handle_reload;
 Handler handle_metrics, handle_history;
 
@@ -158,6 +163,12 @@ inline constexpr auto routes = std::to_array<Route>({
     // The handler checks the link.
     {RouteId::shared_dashboard, "shared_dashboard", "GET", "/v1/dashboards/{dashboard}/shared", Permission::open,
      Scope::filtered, Place::pool, handle_shared_dashboard},
+    data_route(RouteId::groups, "groups", "/v1/groups", Scope::filtered, handle_groups),
+    data_route(RouteId::group, "group", "/v1/groups/{group}", Scope::filtered, handle_group),
+    {RouteId::reset_group, "reset_group", "POST", "/v1/groups/{group}/reset", Permission::write, Scope::filtered,
+     Place::pool, handle_reset_group, 0, true},
+    {RouteId::drop_group, "drop_group", "DELETE", "/v1/groups/{group}", Permission::write, Scope::filtered, Place::pool,
+     handle_drop_group, 0, true},
     {RouteId::cluster, "cluster", "GET", "/v1/cluster", Permission::read, Scope::filtered, Place::pool, handle_cluster},
     {RouteId::replace_node, "replace_node", "POST", "/v1/cluster/nodes/{node}/replace", Permission::admin,
      Scope::refused, Place::pool, handle_replace_node},
@@ -192,6 +203,8 @@ inline constexpr auto routes = std::to_array<Route>({
     open_route(RouteId::shell, "shell", "/dashboards"),
     open_route(RouteId::shell, "shell", "/dashboards/*"),
     open_route(RouteId::shell, "shell", "/pipeline"),
+    open_route(RouteId::shell, "shell", "/consumers"),
+    open_route(RouteId::shell, "shell", "/consumers/*"),
     open_route(RouteId::shell, "shell", "/queries"),
     open_route(RouteId::shell, "shell", "/query-log"),
     open_route(RouteId::shell, "shell", "/boards"),

@@ -1,0 +1,67 @@
+#include "server/kafka_server.h"
+
+#include "store/reader.h"
+
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+namespace weir::server {
+namespace {
+
+// Up to 1,000 series. The oldest streams come first, so that a series does not come and go with the traffic.
+constexpr const char* group_lag_sql =
+    "SELECT g.name, o.name, sum(e.end_offset - min(max(g.committed, e.start_offset), e.end_offset)) FROM _group_offsets "
+    "g JOIN _objects o ON o.id = g.stream JOIN _ends e ON e.stream = g.stream AND e.partition = g.partition WHERE "
+    "g.committed >= 0 GROUP BY g.stream, g.name ORDER BY g.stream, g.name LIMIT 1000";
+
+Result<std::vector<obs::Metrics::Sample>> read_group_lags(const shard::Handle& shard, Clock& clock) {
+    std::vector<obs::Metrics::Sample> samples;
+    const auto reader = TRY(store::Reader::open(shard.data_dir() + "/view.db", [&] { return clock.monotonic_us(); }));
+    TRY(reader->begin_snapshot());
+    TRY(reader->query_internal(group_lag_sql, [&samples](const std::vector<store::Value>& row) {
+        samples.push_back({{{"group", std::string(row[0].text)}, {"stream", std::string(row[1].text)}},
+                           static_cast<double>(row[2].integer)});
+    }));
+    reader->end_snapshot();
+    return samples;
+}
+
+}  // namespace
+
+Result<std::unique_ptr<kafka::Server>> open_kafka_server(const Settings& settings, http::ServerOptions& http,
+                                                         const kafka::Parts& parts, const shard::LocalShard& shard,
+                                                         ClusterMember* member) {
+    if (!settings.kafka.address) return std::unique_ptr<kafka::Server>();
+    kafka::Options options;
+    options.listener = settings.kafka;
+    options.certificate = http.rules.tls;
+    options.keys = http.rules.keys;
+    options.undeclared_streams = settings.undeclared_streams;
+    options.memory = http.memory;
+    options.connections_max = std::min(kafka::connections_max, http.connections_max / 2);
+    http.connections_max -= options.connections_max;
+    options.node_id = settings.node_id;
+    options.cluster_state = http.cluster_state;
+    options.leadership = [&raft = shard.raft(), member, self = settings.node_id] {
+        std::string leader = member == nullptr ? self : member->controller().leader_name();
+        return kafka::Leadership{raft.term(), leader == self, std::move(leader)};
+    };
+    auto port = TRY(kafka::Server::open(std::move(options), parts));
+    if (member != nullptr) member->controller().set_kafka(settings.kafka.advertise.value_or(port->address()).text());
+    return port;
+}
+
+std::string kafka_banner(const kafka::Server* port) {
+    return port == nullptr ? "" : "  Kafka      " + port->address().text() + '\n';
+}
+
+void register_group_metrics(obs::Metrics& metrics, const shard::Handle& shard, Clock& clock) {
+    metrics.on_scrape("weir_group_lag_events", "Stored events after a consumer group's committed offsets, by stream.",
+                      false, [&shard, &clock] {
+                          auto samples = read_group_lags(shard, clock);
+                          return samples ? std::move(samples).value() : std::vector<obs::Metrics::Sample>();
+                      });
+}
+
+}  // namespace weir::server

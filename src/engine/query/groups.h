@@ -1,0 +1,56 @@
+// Consumer groups as view.db has them (apply/group_store.h), and how far each is behind.
+// All of these run inside of the reader's snapshot. Errors: corrupt, io.
+#pragma once
+
+#include "base/ids.h"
+#include "base/result.h"
+#include "log/groups.h"
+#include "os/disk.h"
+#include "query/tables.h"
+#include "sql/stream_scope.h"
+#include "store/reader.h"
+
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace weir::query {
+
+// The last generation of each group, by name, or only that of the group `name`. Members have no `partitions`.
+// `with_bytes`: they have their metadata and assignments, which can be 32 MiB.
+Result<std::vector<log::GroupGeneration>> read_groups(store::Reader& reader, std::optional<std::string_view> name,
+                                                      bool with_bytes);
+
+// A partition that a group has committed an offset for, or has assigned to a member.
+struct GroupPosition {
+    std::string group, stream;
+    log::GroupPartition at;
+    std::optional<std::int64_t> committed;
+    std::int64_t end_offset = 0;
+    std::optional<std::int64_t> lag;  // records that are still stored, from `committed` on
+    std::string member;               // "": none
+    // Since the first of them arrived. nullopt also if the journal no longer says.
+    std::optional<std::int64_t> lag_ms = std::nullopt;
+};
+
+// By group, stream and partition, without lag_ms.
+Result<std::vector<GroupPosition>> read_positions(store::Reader& reader, std::optional<std::string_view> name,
+                                                  const sql::StreamScope& scope);
+
+struct LagClock {
+    std::int64_t now_ms = 0;
+    std::function<bool()> has_time = {};  // once it is false, the rest stays unknown. Empty: always
+};
+// Reads up to one file of a journal for each partition that lags.
+Status add_lag_times(store::Reader& reader, os::Disk& disk, const std::string& shard_dir, const LagClock& clock,
+                     std::vector<GroupPosition>& positions);
+
+// The rows of sys.group_offsets.
+Result<std::vector<std::vector<OwnedValue>>> group_offset_rows(store::Reader& reader, os::Disk& disk,
+                                                               const std::string& shard_dir,
+                                                               const sql::StreamScope& scope, std::int64_t now_ms);
+
+}  // namespace weir::query

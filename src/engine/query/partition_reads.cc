@@ -1,0 +1,84 @@
+#include "query/partition_reads.h"
+
+#include "apply/tables.h"
+#include "base/limits.h"
+#include "record/batch.h"
+
+#include <algorithm>
+#include <functional>
+
+namespace weir::query {
+namespace {
+
+// Calls `take` with the records from `time_ms` on, by offset, until it returns false.
+Status for_records_since(os::Disk& disk, const StoredPartition& partition, std::int64_t time_ms,
+                         const std::function<bool(const FoundRecord&)>& take) {
+    log::ReadRange range;
+    range.from_offset = partition.bound.start_offset;
+    range.min_time_ms = time_ms;
+    const auto batches = TRY(log::PartitionReader::open(disk, partition.dir, partition.bound, range, true));
+    while (const auto bytes = TRY(batches->next())) {
+        const record::BatchView batch = TRY(record::read_batch(*bytes));
+        if (batch.header.max_timestamp_ms < time_ms) continue;
+        auto records = TRY(record::RecordIterator::open(batch, limits::batch_bytes_max));
+        for (record::Record one; TRY(records.next(one));) {
+            if (one.offset < range.from_offset || one.timestamp_ms < time_ms) continue;
+            if (!take({one.offset, one.timestamp_ms, batch.header.leader_epoch})) return {};
+        }
+    }
+    return {};
+}
+
+}  // namespace
+
+Result<std::vector<StoredPartition>> read_partitions(store::Reader& reader, const std::string& shard_dir,
+                                                     ObjectId stream) {
+    std::vector<StoredPartition> all;
+    TRY(reader.query_internal(
+        "SELECT partition, start_offset, end_offset, last_segment, last_bytes, bytes FROM main._ends WHERE stream = ?1 "
+        "AND partition >= 0 ORDER BY partition",
+        [&](const std::vector<store::Value>& row) {
+            all.push_back({apply::partition_dir(shard_dir, stream, static_cast<PartitionNo>(row[0].integer)),
+                           {row[1].integer, row[2].integer, row[3].integer, static_cast<std::uint64_t>(row[4].integer)},
+                           row[5].integer});
+        },
+        {store::Value::of(static_cast<std::int64_t>(stream.packed()))}));
+    return all;
+}
+
+Result<FoundRecord> first_record_since(os::Disk& disk, const StoredPartition& partition, std::int64_t time_ms) {
+    FoundRecord first;
+    TRY(for_records_since(disk, partition, time_ms, [&first](const FoundRecord& one) {
+        first = one;
+        return false;
+    }));
+    return first;
+}
+
+// Time mostly rises, so the index skips nearly everything that is older than the last record.
+Result<FoundRecord> latest_record(os::Disk& disk, const StoredPartition& partition) {
+    FoundRecord latest;
+    const auto take = [&latest](const FoundRecord& one) {
+        if (latest.offset < 0 || one.timestamp_ms > latest.timestamp_ms) latest = one;
+        return true;
+    };
+    const FoundRecord last = TRY(batch_at(disk, partition, partition.bound.end_offset - 1));
+    const bool is_whole = last.offset >= partition.bound.start_offset;  // else its latest record may be deleted
+    TRY(for_records_since(disk, partition, is_whole ? last.timestamp_ms : INT64_MIN, take));
+    return latest;
+}
+
+Result<FoundRecord> batch_at(os::Disk& disk, const StoredPartition& partition, std::int64_t offset) {
+    if (offset < partition.bound.start_offset || offset >= partition.bound.end_offset) return FoundRecord{};
+    log::ReadRange range;
+    range.from_offset = offset;
+    range.to_offset = offset + 1;
+    range.block_bytes = 64 * limits::kib;
+    const auto batches = TRY(log::PartitionReader::open(disk, partition.dir, partition.bound, range, true));
+    const auto bytes = TRY(batches->next());
+    if (!bytes) return FoundRecord{};
+    const record::BatchHeader header = TRY(record::read_batch(*bytes)).header;
+    return FoundRecord{header.base_offset, header.max_timestamp_ms, header.leader_epoch};
+}
+
+}  // namespace weir::query

@@ -1,0 +1,253 @@
+// /v1/groups: the consumer groups of the Kafka port with their lag; resetting and dropping one. Any node answers from
+// its own tables, so a rebalance shows once it is complete.
+#include "http/detail/call.h"
+#include "http/detail/json_text.h"
+#include "http/detail/read_wait.h"
+#include "query/groups.h"
+#include "query/partition_reads.h"
+
+#include <algorithm>
+#include <chrono>
+#include <future>
+#include <map>
+#include <memory>
+#include <optional>
+#include <set>
+#include <span>
+#include <string>
+#include <utility>
+#include <vector>
+
+namespace weir::http {
+namespace {
+
+constexpr std::int64_t lag_times_us_max = 2'000'000;
+constexpr std::chrono::seconds group_change_wait{30};
+
+using GroupPositions = std::span<const query::GroupPosition>;
+
+struct GroupsRead {
+    std::unique_ptr<store::Reader> reader;  // in its snapshot
+    std::vector<log::GroupGeneration> groups;
+    std::vector<query::GroupPosition> positions;
+};
+
+// `name` nullopt: all that the caller may see.
+Result<GroupsRead> read_visible_groups(const RouteContext& context, const Call& call, std::optional<std::string_view> name) {
+    TRY(check_ready(context));
+    if (name) TRY(context.statements.auth.check_group(call.caller, *name, call.route->name));
+    shard::Handle& shard = context.parts.catalog.home();
+    [[maybe_unused]] const bool seen = wait_visible(context, shard, call.committed, own_writes_wait_ms);
+    GroupsRead read;
+    read.reader = TRY(open_tables(context, shard));
+    TRY(read.reader->begin_snapshot());
+    read.groups = TRY(query::read_groups(*read.reader, name, false));
+    read.positions = TRY(query::read_positions(*read.reader, name, call.caller.streams));
+    std::erase_if(read.groups, [&call](const auto& group) { return !call.caller.groups.has(group.group); });
+    std::erase_if(read.positions, [&call](const auto& position) { return !call.caller.groups.has(position.group); });
+    return read;
+}
+
+void append_known(std::string& out, std::string_view name, std::optional<std::int64_t> number) {
+    append_name(out, name);
+    out += number ? std::to_string(*number) : "null";
+}
+
+void append_text_or_null(std::string& out, std::string_view name, std::string_view text) {
+    text.empty() ? append_known(out, name, std::nullopt) : append_member(out, name, text);
+}
+
+void append_group_summary(std::string& out, const log::GroupGeneration& group, GroupPositions positions) {
+    append_member(out, "name", group.group);
+    append_member(out, "state", group.members.empty() ? "Empty" : "Stable");
+    append_member(out, "generation", group.generation);
+    append_member(out, "members", std::ssize(group.members));
+    append_text_or_null(out, "protocol_type", group.protocol_type);
+    append_text_or_null(out, "protocol", group.protocol);
+    std::set<std::string_view> streams;
+    std::optional<std::int64_t> lag, lag_ms;
+    bool knows_times = true;
+    for (const query::GroupPosition& position : positions) {
+        streams.insert(position.stream);
+        if (position.lag) lag = lag.value_or(0) + *position.lag;
+        lag_ms = std::max(lag_ms, position.lag_ms);
+        knows_times = knows_times && position.lag.has_value() == position.lag_ms.has_value();
+    }
+    append_name(out, "streams");
+    out += '[';
+    for (const std::string_view stream : streams) {
+        append_comma(out);
+        append_json_string(out, stream);
+    }
+    out += ']';
+    append_known(out, "lag", lag);
+    append_known(out, "lag_ms", knows_times ? lag_ms : std::nullopt);
+}
+
+void append_group_details(std::string& out, const log::GroupGeneration& group, GroupPositions positions) {
+    out += ",\"consumers\":[";
+    for (const log::GroupMember& member : group.members) {
+        append_comma(out);
+        out += '{';
+        append_member(out, "member", member.id);
+        append_text_or_null(out, "instance_id", member.instance_id);
+        append_member(out, "client_id", member.client_id);
+        append_member(out, "host", member.host);
+        out += '}';
+    }
+    out += "],\"offsets\":[";
+    for (const query::GroupPosition& position : positions) {
+        append_comma(out);
+        out += '{';
+        append_member(out, "stream", position.stream);
+        append_member(out, "partition", position.at.partition);
+        append_known(out, "committed", position.committed);
+        append_member(out, "end_offset", position.end_offset);
+        append_known(out, "lag", position.lag);
+        append_known(out, "lag_ms", position.lag_ms);
+        append_text_or_null(out, "member", position.member);
+        out += '}';
+    }
+    out += ']';
+}
+
+Result<std::string> groups_json(const RouteContext& context, const Call& call, std::optional<std::string_view> name) {
+    GroupsRead read = TRY(read_visible_groups(context, call, name));
+    if (name && read.groups.empty()) return Error{Errc::not_found, "there is no group named " + call.parameter.substr(0, 300)};
+    Clock& clock = context.parts.clock;
+    const auto has_time = [&clock, until_us = clock.monotonic_us() + lag_times_us_max] { return clock.monotonic_us() < until_us; };
+    TRY(query::add_lag_times(*read.reader, context.parts.disk, context.parts.catalog.home().data_dir(),
+                             {clock.wall_ms(), has_time}, read.positions));
+    std::string out = name ? "" : "{\"groups\":[";
+    for (const log::GroupGeneration& group : read.groups) {
+        const GroupPositions own(std::ranges::lower_bound(read.positions, group.group, {}, &query::GroupPosition::group),
+                                 std::ranges::upper_bound(read.positions, group.group, {}, &query::GroupPosition::group));
+        if (!name) append_comma(out);
+        out += '{';
+        append_group_summary(out, group, own);
+        if (name) append_group_details(out, group, own);
+        out += '}';
+    }
+    return out + (name ? "\n" : "]}\n");
+}
+
+// Apply refuses it if the group has members.
+Status change_group(const RouteContext& context, const log::Section& section) {
+    TRY(require_format(context.parts.catalog.snapshot()->format, Format::v3, "a consumer group"));
+    const auto told = std::make_shared<std::promise<Status>>();
+    auto outcome = told->get_future();
+    const auto applied = [told](LogIndex, Status status) { told->set_value(std::move(status)); };
+    if (!context.parts.catalog.home().propose({log::encode_section(section), applied}))
+        return Error{Errc::shutting_down, "the server is stopping"};
+    if (outcome.wait_for(group_change_wait) == std::future_status::ready) return outcome.get();
+    return Error{Errc::timed_out, "the change has not been applied within 30 s; look at the group before you continue"};
+}
+
+struct ResetWanted {
+    std::optional<std::string_view> stream;
+    std::optional<std::int64_t> partition, offset, time_ms;  // one of the last two
+    bool is_dry_run = false;
+};
+
+Result<ResetWanted> parse_reset(const Parameters& parameters, std::int64_t now_ms) {
+    const auto wrong = [](const char* what) { return Error{Errc::invalid_argument, what}; };
+    const auto to = parameter(parameters, "to"), offset = parameter(parameters, "offset");
+    const auto partition = parameter(parameters, "partition");
+    const std::string_view dry_run = parameter(parameters, "dry_run").value_or("false");
+    ResetWanted wanted{parameter(parameters, "stream"), parse_unsigned(partition.value_or(""), limits::partitions_max),
+                       parse_unsigned(offset.value_or(""), INT64_MAX), std::nullopt, dry_run == "true"};
+    if (to.has_value() == offset.has_value()) return wrong("say where to with either `to` or `offset`");
+    if (to == "beginning" || to == "end") wanted.offset = to == "end" ? INT64_MAX : 0;
+    else if (to) wanted.time_ms = parse_time(*to, now_ms);
+    if (!wanted.offset && !wanted.time_ms)
+        return wrong(to ? "`to` must be beginning, end, a time, or an age such as 15m" : "`offset` must be a whole number");
+    if (partition && !wanted.partition) return wrong("`partition` must be the number of a partition");
+    if (!wanted.is_dry_run && dry_run != "false") return wrong("`dry_run` must be true or false");
+    return wanted;
+}
+
+Result<std::string> reset_group(const RouteContext& context, const Call& call, const Parameters& parameters) {
+    const ResetWanted wanted = TRY(parse_reset(parameters, context.parts.clock.wall_ms()));
+    TRY(log::check_group_name(call.parameter));
+    const GroupsRead read = TRY(read_visible_groups(context, call, call.parameter));
+    std::map<std::string_view, ObjectId> streams;
+    std::map<log::GroupPartition, std::optional<std::int64_t>> before;
+    for (const query::GroupPosition& position : read.positions) {
+        before[position.at] = position.committed;
+        streams[position.stream] = position.at.stream;
+    }
+    if (wanted.stream) {
+        const auto visible = catalog::within(context.parts.catalog.snapshot(), call.caller.streams);
+        const record::StreamPtr stream = visible->stream(*wanted.stream);
+        if (!stream) return catalog::no_stream(*visible, *wanted.stream);
+        streams = {{*wanted.stream, stream->id}};
+    }
+    if (streams.empty()) return Error{Errc::not_found, "group " + call.parameter + " has no offsets: name a stream to give it some"};
+    log::GroupCommit commit{call.parameter};
+    std::string out = "{\"offsets\":[";
+    for (const auto& [name, id] : streams) {
+        log::GroupPartition at{id, -1};
+        for (const auto& stored : TRY(query::read_partitions(*read.reader, context.parts.catalog.home().data_dir(), id))) {
+            at.partition++;
+            if (wanted.partition && at.partition != wanted.partition) continue;
+            std::int64_t offset = wanted.offset.value_or(-1);
+            if (wanted.time_ms) offset = TRY(query::first_record_since(context.parts.disk, stored, *wanted.time_ms)).offset;
+            offset = std::clamp(offset < 0 ? INT64_MAX : offset, stored.bound.start_offset, stored.bound.end_offset);
+            commit.offsets.push_back({at, offset});
+            append_comma(out);
+            out += '{';
+            append_member(out, "stream", name);
+            append_member(out, "partition", at.partition);
+            append_known(out, "before", before[at]);
+            append_member(out, "committed", offset);
+            append_member(out, "lag", stored.bound.end_offset - offset);
+            out += '}';
+        }
+    }
+    read.reader->end_snapshot();
+    if (commit.offsets.empty()) return Error{Errc::not_found, "there is no such partition"};
+    if (!wanted.is_dry_run) {
+        TRY(check_disk_space(context));
+        TRY(change_group(context, commit));
+    }
+    return out + "]}\n";
+}
+
+Result<std::string> drop_group(const RouteContext& context, const Call& call) {
+    TRY(check_ready(context));
+    TRY(context.statements.auth.check_group(call.caller, call.parameter, call.route->name));
+    TRY(log::check_group_name(call.parameter));
+    TRY(change_group(context, log::GroupDrop{call.parameter}));
+    std::string out = "{";
+    append_member(out, "name", call.parameter);
+    return out + "}\n";
+}
+
+Answer group_answer(Result<std::string> body) {
+    if (!body) return refused(body.error());
+    Answer answer;
+    answer.body = std::move(body).value();
+    return answer;
+}
+
+}  // namespace
+
+Answer handle_groups(const RouteContext& context, const Call& call, const Parameters& parameters, Reply&) {
+    if (auto problem = check_known(parameters, {})) return answer_of(*problem);
+    return group_answer(groups_json(context, call, std::nullopt));
+}
+
+Answer handle_group(const RouteContext& context, const Call& call, const Parameters&, Reply&) {
+    return group_answer(groups_json(context, call, call.parameter));
+}
+
+Answer handle_reset_group(const RouteContext& context, const Call& call, const Parameters& parameters, Reply&) {
+    if (auto problem = check_known(parameters, {"to", "offset", "stream", "partition", "dry_run"})) return answer_of(*problem);
+    return group_answer(reset_group(context, call, parameters));
+}
+
+Answer handle_drop_group(const RouteContext& context, const Call& call, const Parameters&, Reply&) {
+    return group_answer(drop_group(context, call));
+}
+
+}  // namespace weir::http

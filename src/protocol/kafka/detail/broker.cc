@@ -1,0 +1,178 @@
+#include "kafka/detail/broker.h"
+
+#include "os/digest.h"
+
+#include <algorithm>
+#include <chrono>
+#include <cstring>
+#include <memory>
+#include <utility>
+
+namespace weir::kafka {
+namespace {
+
+constexpr std::chrono::milliseconds catch_up_max{3'000};  // an election may come first
+constexpr std::int64_t in_sync_lag_ms_max = 10'000;
+
+// As Kafka prints its ids: base64url without padding.
+std::string uuid_text(const Uuid& id) {
+    constexpr std::string_view digits = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
+    std::string text;
+    unsigned bits = 0, count = 0;
+    for (const char byte : id) {
+        bits = bits << 8 | static_cast<unsigned char>(byte);
+        for (count += 8; count >= 6; count -= 6)
+            text += digits[bits >> (count - 6) & 63];
+    }
+    return text + digits[bits << (6 - count) & 63];
+}
+
+}  // namespace
+
+Broker::Broker(Options given, const Parts& node_parts, net::Loop& loop)
+    : options(std::move(given)),
+      parts(node_parts),
+      net(loop),
+      auth(options.keys, parts.metrics, parts.clock),
+      budget(options.memory, parts.ledger, parts.catalog, parts.clock),
+      fetches(*this),
+      groups(*this, parts.metrics),
+      readers_("weir-fetch", fetch_threads),
+      changers_("weir-topics", 2),
+      waiter_("weir-catch-up", 1) {
+    for (std::size_t i = 0; i < fetch_threads; ++i)
+        tables_.emplace_back(parts.disk, parts.clock, home().data_dir());
+    // The key of the fingerprints is the one value that stays with the data for good. It must remain secret.
+    const os::Digest digest = os::Sha256().of("kafka cluster " + std::to_string(home().fingerprint_key().seed));
+    std::memcpy(cluster_uuid_.data(), digest.data(), cluster_uuid_.size());
+    cluster_id_ = uuid_text(cluster_uuid_);
+}
+
+Leadership Broker::leadership() const {
+    Leadership now = options.leadership();
+    now.is_here = now.is_here && home().ready();
+    return now;
+}
+
+Code Broker::check_leader(const Leadership& now, std::int32_t epoch) {
+    if (epoch >= 0 && epoch < now.epoch()) return Code::fenced_leader_epoch;
+    if (epoch > now.epoch()) return Code::unknown_leader_epoch;
+    return now.is_here ? Code::none : Code::not_leader_or_follower;
+}
+
+Brokers Broker::brokers(const Client& client) const {
+    const Leadership now = options.leadership();
+    const cluster::ClusterState state = options.cluster_state();
+    Brokers all;
+    all.epoch = now.epoch();
+    for (const cluster::NodeState& node : state.nodes) {
+        const auto id = static_cast<std::int32_t>(node.number);
+        const bool is_self = node.name == options.node_id, leads = node.name == now.leader;
+        const bool is_up = is_self || leads || (node.role != "away" && node.role != "copying");
+        const Result<os::HostPort> address =
+            is_self ? options.listener.advertise.value_or(client.reached) : os::parse_host_port(node.kafka);
+        // The first replica is the preferred leader, and tools warn if another one leads.
+        all.replicas.insert(leads ? all.replicas.begin() : all.replicas.end(), id);
+        if (!is_up) all.offline.push_back(id);
+        if (leads || (is_up && node.is_voter && node.lag_ms <= in_sync_lag_ms_max)) all.in_sync.push_back(id);
+        if (!is_up || !address) continue;
+        all.reachable.push_back({id, address.value()});
+        if (leads) all.leader = all.reachable.back();
+    }
+    return all;
+}
+
+std::int32_t Broker::node_number() const {
+    const cluster::ClusterState state = options.cluster_state();
+    const auto self = std::ranges::find(state.nodes, options.node_id, &cluster::NodeState::name);
+    return self == state.nodes.end() ? -1 : static_cast<std::int32_t>(self->number);
+}
+
+// After a restore, a new stream can get the id of one that was lost. The time tells them apart.
+Uuid Broker::topic_id(const record::Stream& stream) const {
+    const std::string own =
+        std::string(bytes_of(be64(stream.created_at_ms))).append(bytes_of(beu64(stream.id.packed())));
+    Uuid id = cluster_uuid_;
+    for (std::size_t i = 0; i < id.size(); ++i)
+        id[i] = static_cast<char>(id[i] ^ own[i]);
+    return id;
+}
+
+std::map<Uuid, record::StreamPtr> Broker::topics_by_id() const {
+    std::map<Uuid, record::StreamPtr> all;
+    const auto present = parts.catalog.snapshot();
+    for (const auto& stream : present->streams)
+        all.emplace(topic_id(*stream.value), stream.value);
+    return all;
+}
+
+void Broker::catch_up(std::function<void(Freshness)> then) {
+    if (!home().ready()) return then(Freshness::unknown);
+    if (home().knows_read_index() && home().visible() >= home().committed()) return then(Freshness::current);
+    next_catch_up_.push_back(std::move(then));
+    begin_catch_up();
+}
+
+// One wait serves all requests that came before it began.
+void Broker::begin_catch_up() {
+    if (is_catching_up_ || next_catch_up_.empty()) return;
+    is_catching_up_ = true;
+    waiter_.post([this, waiting = std::exchange(next_catch_up_, {})](std::size_t) mutable {
+        const Result<bool> has_all = home().catch_up(catch_up_max);
+        const Freshness freshness = !has_all          ? Freshness::unknown
+                                    : has_all.value() ? Freshness::current
+                                                      : Freshness::behind;
+        post([this, freshness, served = std::move(waiting)] {
+            is_catching_up_ = false;
+            begin_catch_up();
+            for (const auto& then : served)
+                then(freshness);
+        });
+    });
+}
+
+void Broker::propose(const log::Section& section, std::function<void(LogIndex, const Status&)> done) {
+    const auto applied = [this, told = std::move(done)](LogIndex index, const Status& status) {
+        post([told, index, status] { told(index, status); });
+    };
+    if (!home().propose({log::encode_section(section), applied}))
+        applied({}, Error{Errc::shutting_down, "the server is stopping"});
+}
+
+void Broker::read(std::function<void(Tables&)> task) {
+    readers_.post([this, work = std::move(task)](std::size_t worker) {
+        work(tables_[worker]);
+        tables_[worker].end_snapshot();
+    });
+}
+
+void Broker::change(std::function<void()> task) {
+    changers_.post([work = std::move(task)](std::size_t) { work(); });
+}
+
+void Broker::start() {
+    fetches.start();
+}
+
+void Broker::on_tick() {
+    fetches.on_tick();
+    groups.on_tick();
+}
+
+std::optional<std::uint64_t> Broker::before_sleep() {
+    return fetches.before_sleep();
+}
+
+void Broker::on_drain() {
+    is_stopping_ = true;
+    on_tick();
+}
+
+void Broker::join_threads() {
+    fetches.stop();
+    for (Workers* workers : {&readers_, &changers_, &waiter_})
+        workers->stop();
+    tables_.clear();
+}
+
+}  // namespace weir::kafka

@@ -1,0 +1,104 @@
+// What requests work with: the node's parts, the threads beside the loop, waiting fetches and groups.
+//
+//   weir-fetch     read view.db and segments
+//   weir-topics    wait for the catalog
+//   weir-catch-up  waits until this node shows what is committed
+//
+// Owner: the loop, except where noted.
+#pragma once
+
+#include "auth/authenticator.h"
+#include "kafka/detail/call.h"
+#include "kafka/detail/fetches.h"
+#include "kafka/detail/groups.h"
+#include "kafka/detail/tables.h"
+#include "kafka/detail/workers.h"
+#include "kafka/server.h"
+#include "log/entry.h"
+#include "net/loop.h"
+#include "shard/handle.h"
+
+#include <atomic>
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+namespace weir::kafka {
+
+inline constexpr std::size_t fetch_threads = 2;
+
+enum class Freshness : std::uint8_t {
+    current,  // this node shows everything that was acknowledged before the request
+    behind,   // it did not get there in time
+    unknown,  // there is no majority, or the node is still starting
+};
+
+struct BrokerNode {
+    std::int32_t id = 0;  // the node's permanent number
+    os::HostPort address;
+};
+
+// The cluster as clients see it.
+struct Brokers {
+    std::vector<BrokerNode> reachable;  // with a Kafka port
+    std::vector<std::int32_t> replicas, in_sync, offline;
+    BrokerNode leader{-1, {}};  // -1: there is none, or it has no Kafka port
+    std::int32_t epoch = 0;
+};
+
+class Broker {
+  public:
+    Broker(Options given, const Parts& node_parts, net::Loop& loop);
+
+    const Options options;
+    const Parts parts;
+    net::Loop& net;
+    auth::Authenticator auth;
+    intake::Budget budget;
+    Fetches fetches;
+    Groups groups;
+
+    // Any thread.
+    shard::Handle& home() const { return parts.catalog.home(); }
+    void post(std::function<void()> task) const { net.post(std::move(task)); }
+    bool is_stopping() const { return is_stopping_; }
+    Leadership leadership() const;  // not here until the node has started
+    // Whether this node serves partitions to a client that knows `epoch` (-1: none).
+    static Code check_leader(const Leadership& now, std::int32_t epoch);
+    Brokers brokers(const Client& client) const;
+    std::int32_t node_number() const;
+    // Both are the same on every node, and after a restore.
+    const std::string& cluster_id() const { return cluster_id_; }
+    Uuid topic_id(const record::Stream& stream) const;
+    std::map<Uuid, record::StreamPtr> topics_by_id() const;
+
+    // `then` and `done` run on the loop; `then` perhaps at once.
+    void catch_up(std::function<void(Freshness)> then);
+    void propose(const log::Section& section, std::function<void(LogIndex, const Status&)> done);
+    void read(std::function<void(Tables&)> task);
+    void change(std::function<void()> task);
+
+    // For the connections.
+    void start();
+    void on_tick();
+    std::optional<std::uint64_t> before_sleep();
+    void on_drain();
+    void join_threads();
+
+  private:
+    void begin_catch_up();
+
+    Uuid cluster_uuid_{};
+    std::string cluster_id_;
+    std::atomic<bool> is_stopping_{false};
+    std::vector<std::function<void(Freshness)>> next_catch_up_;  // came after the running one began
+    bool is_catching_up_ = false;
+    std::deque<Tables> tables_;  // one for each of readers_
+    Workers readers_, changers_, waiter_;
+};
+
+}  // namespace weir::kafka

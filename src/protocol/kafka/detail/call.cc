@@ -1,0 +1,74 @@
+#include "kafka/detail/call.h"
+
+#include "base/check.h"
+#include "kafka/detail/broker.h"
+#include "log/groups.h"
+
+#include <algorithm>
+
+namespace weir::kafka {
+
+void Call::drop_body() {
+    header.client_id = {};
+    std::string().swap(body);
+    memory.resize(0);
+}
+
+Code Call::check(Need need) const {
+    const auth::Caller& caller = client->caller;
+    const auto has = [&](auth::Role role) { return broker.auth.check_role(caller, role, header.api->name); };
+    const Status allowed = need == Need::any     ? Status()
+                           : need == Need::send  ? broker.auth.check_sends(caller, header.api->name)
+                           : need == Need::read  ? has(auth::Role::reader)
+                           : need == Need::write ? has(auth::Role::writer)
+                                                 : has(auth::Role::admin);
+    return allowed ? Code::none : Code::cluster_authorization_failed;
+}
+
+Code Call::check_topic(std::string_view name, Need need) const {
+    const bool may = check(need) == Code::none && broker.auth.check_stream(client->caller, name, header.api->name);
+    return may ? Code::none : Code::topic_authorization_failed;
+}
+
+FoundTopic Call::find_topic(std::string_view name, Need need) const {
+    if (const Code code = check_topic(name, need); code != Code::none) return {code};
+    if (record::StreamPtr stream = broker.parts.catalog.snapshot()->stream(name)) return {Code::none, std::move(stream)};
+    return {broker.home().ready() ? Code::unknown_topic_or_partition : Code::leader_not_available};
+}
+
+Code Call::check_group(std::string_view name) const {
+    if (check(Need::read) != Code::none || !broker.auth.check_group(client->caller, name, header.api->name))
+        return Code::group_authorization_failed;
+    return log::check_group_name(name) ? Code::none : Code::invalid_group_id;
+}
+
+Writer Call::response() const {
+    Writer out(header.is_offered() ? header.version : std::int16_t{0}, header.is_flexible());
+    out.i32(0);  // the size, once it is known
+    out.i32(header.correlation_id);
+    // A client reads this response before it knows which versions it may use.
+    if (header.api->key != Key::api_versions) out.tags();
+    return out;
+}
+
+void Call::answer(Writer&& out, Response::Then then) {
+    out.tags();
+    if (!out.ok()) return hang_up(std::string("the response to ") + header.api->name + " would be too large");
+    std::string bytes = out.take();
+    const be32 size(static_cast<std::int32_t>(bytes.size() - sizeof(be32)));
+    std::ranges::copy(bytes_of(size), bytes.begin());
+    CHECK(deliver_ != nullptr);
+    std::exchange(deliver_, nullptr)({std::move(bytes), then});
+}
+
+void Call::answer_nothing() {
+    CHECK(deliver_ != nullptr);
+    std::exchange(deliver_, nullptr)({});
+}
+
+void Call::hang_up(std::string why) {
+    CHECK(deliver_ != nullptr);
+    std::exchange(deliver_, nullptr)({{}, Response::Then::close, std::move(why)});
+}
+
+}  // namespace weir::kafka

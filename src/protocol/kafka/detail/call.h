@@ -1,0 +1,101 @@
+// One request, from its last byte until its response has been handed to the connection.
+//
+// Owner: the loop, or the one thread that the request's action has passed the call to.
+#pragma once
+
+#include "auth/authenticator.h"
+#include "intake/ledger.h"
+#include "kafka/requests.h"
+#include "os/address.h"
+#include "record/stream.h"
+
+#include <atomic>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <utility>
+
+namespace weir::kafka {
+
+class Broker;
+
+// What a request wants of its caller's role.
+enum class Need : std::uint8_t {
+    any,    // Metadata: producers need it as well as consumers
+    send,   // a sender, a writer or an admin
+    read,   // a reader or more
+    write,  // a writer or more
+    admin,
+};
+
+// Who is at the other end of a connection. Immutable: authentication makes a new one.
+struct Client {
+    auth::Caller caller;
+    std::string host;      // its address, without the port
+    os::HostPort reached;  // our end of the connection
+};
+
+// The steps of SASL. Owner: the loop.
+struct Login {
+    enum class Step : std::uint8_t {
+        none,
+        request,    // SaslAuthenticate comes next
+        bare_token  // after SaslHandshake 0: the next frame is the token, without a header
+    };
+    Step next = Step::none;
+    bool is_done = false;
+    std::shared_ptr<const Client> client;
+};
+
+struct FoundTopic {
+    Code code = Code::none;
+    record::StreamPtr stream = nullptr;  // null unless the code is none
+    Code code_at(PartitionNo partition) const {
+        const bool is_absent = stream != nullptr && (partition < 0 || partition >= stream->schema.partitions);
+        return is_absent ? Code::unknown_topic_or_partition : code;
+    }
+};
+
+struct Response {
+    enum class Then : std::uint8_t { go_on, close };
+    std::string bytes;  // with their size in front; empty: nothing is sent
+    Then then = Then::go_on;
+    std::string why = {};  // of a close, for the log
+};
+
+class Call {
+  public:
+    Call(Broker& owner, std::shared_ptr<Login> of_connection, std::function<void(Response)> deliver)
+        : broker(owner), login(std::move(of_connection)), client(login->client), deliver_(std::move(deliver)) {}
+
+    Broker& broker;
+    const std::shared_ptr<Login> login;
+    const std::shared_ptr<const Client> client;
+    RequestHeader header;
+    std::string body;      // the whole frame, which the request's views point into. 64 more bytes are readable
+    intake::Lease memory;  // of `body`
+    // For throttle_time_ms. The connection begins no other request for as long after the response.
+    std::int32_t throttle_ms = 0;
+    std::atomic<bool> is_abandoned{false};  // the client has closed its side, or the server stops
+
+    void drop_body();  // before a long wait, once no view is needed
+
+    // These count and log a refusal. Outside of a key's scope the code is the same whether the topic exists or not.
+    Code check(Need need) const;  // cluster_authorization_failed
+    Code check_topic(std::string_view name, Need need) const;
+    FoundTopic find_topic(std::string_view name, Need need) const;
+    Code check_group(std::string_view name) const;  // also invalid_group_id
+
+    Writer response() const;  // with its header
+    // Exactly one of these three ends the call. Any thread.
+    void answer(Writer&& out, Response::Then then = Response::Then::go_on);  // adds the last tags
+    void answer_nothing();
+    void hang_up(std::string why);  // after the responses to earlier requests
+
+  private:
+    std::function<void(Response)> deliver_;
+};
+
+}  // namespace weir::kafka

@@ -1,0 +1,89 @@
+// Fetch requests, from their arrival until their response. One that has found too little waits for a commit that
+// changes one of its streams, and holds no records meanwhile.
+//
+//   queued --> reading --> answered
+//     ^           |
+//     `-- waiting-'        also while this node catches up, for an offset beyond the end
+//
+// Owner: the loop. A fetch that is reading belongs to its thread.
+#pragma once
+
+#include "feed/feed.h"
+#include "kafka/detail/call.h"
+#include "kafka/detail/tables.h"
+#include "kafka/wire.h"
+
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+namespace weir::kafka {
+
+inline constexpr std::size_t fetch_bytes_max = 8 * limits::mib;  // or one batch
+
+struct Fetch {
+    struct Partition {
+        PartitionNo number = 0;
+        std::int32_t epoch = -1;
+        std::int64_t offset = 0;
+        std::int32_t bytes_max = 0;
+        Code code = Code::none;
+        std::int64_t start_offset = -1, end_offset = -1;
+        std::string records = {};
+    };
+    enum class Found : std::uint8_t { enough, too_little, beyond_end };
+
+    CallPtr call;
+    std::int32_t wait_ms = 0, bytes_min = 0, bytes_max = 0;
+    std::vector<Topic<Partition>> topics;
+    std::vector<ObjectId> streams;  // of each topic; null if it was refused
+    Code beyond_end = Code::none;   // what an offset beyond the end gets; none: this node has to catch up first
+
+    // In requests/fetch.cc. Without `budget_bytes` only the ends are read.
+    Found read(Tables& tables, std::size_t budget_bytes);
+    void drop_records();
+    void answer();
+};
+
+class Fetches {
+  public:
+    explicit Fetches(Broker& broker) : broker_(broker) {}
+
+    void start();
+    void stop();
+    void add(std::shared_ptr<Fetch> fetch);
+    void on_tick();
+    std::optional<std::uint64_t> before_sleep();
+
+  private:
+    using Due = std::pair<std::int64_t, std::uint64_t>;  // monotonic deadline, number
+    struct Open {
+        std::shared_ptr<Fetch> fetch;
+        bool is_waiting = false;
+        bool is_outdated = false;  // one of its streams has changed since the read began
+        bool is_starved = false;   // there was no memory for records
+        intake::Lease memory = {};
+    };
+
+    void begin_reads();
+    void on_read(Due due, bool is_answered, Fetch::Found found);
+    void on_changes(const std::vector<ObjectId>& streams);
+    void wake(Due due, Open& open);
+
+    Broker& broker_;
+    feed::SubscriberId subscriber_{};
+    bool is_watching_ = false;
+    std::map<Due, Open> open_;
+    std::deque<Due> queued_;
+    std::size_t reading_ = 0;
+    std::uint64_t last_number_ = 0;
+    std::pair<Term, bool> leadership_;  // at the last tick
+};
+
+}  // namespace weir::kafka

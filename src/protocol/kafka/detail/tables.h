@@ -1,0 +1,43 @@
+// One thread's view of what is stored: a snapshot of view.db, which lasts for one task, and the files that it names.
+#pragma once
+
+#include "base/clock.h"
+#include "base/ids.h"
+#include "base/result.h"
+#include "kafka/codes.h"
+#include "os/disk.h"
+#include "query/partition_reads.h"
+#include "store/reader.h"
+
+#include <memory>
+#include <string>
+#include <utility>
+#include <vector>
+
+namespace weir::kafka {
+
+class Tables {
+  public:
+    Tables(os::Disk& files, Clock& clock, std::string shard_dir)
+        : disk(files), clock_(clock), shard_dir_(std::move(shard_dir)) {}
+
+    os::Disk& disk;
+
+    Result<store::Reader*> snapshot();  // begins at the first call. Errors: corrupt, io
+    // Valid until the next call. Errors: also not_found.
+    Result<const query::StoredPartition*> partition(ObjectId stream, PartitionNo number);
+    void end_snapshot();
+    // What a client is told of an error of a read. Damage goes to the log as well, at most every 10 s.
+    Code report(const Error& error);
+
+  private:
+    Clock& clock_;
+    const std::string shard_dir_;
+    std::unique_ptr<store::Reader> reader_;
+    bool has_snapshot_ = false;
+    ObjectId stream_;  // that was asked for last
+    std::vector<query::StoredPartition> partitions_;
+    std::int64_t next_report_us_ = 0;
+};
+
+}  // namespace weir::kafka

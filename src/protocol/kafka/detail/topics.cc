@@ -1,0 +1,88 @@
+#include "kafka/detail/topics.h"
+
+#include "kafka/detail/broker.h"
+#include "sql/settle_stream.h"
+#include "sql/statement.h"
+
+#include <utility>
+#include <variant>
+
+namespace weir::kafka {
+namespace {
+
+Refusal check_topic_configs(std::span<const sql::ConfigChange> configs) {
+    for (const sql::ConfigChange& config : configs)
+        if (const Status good = sql::check_topic_config(config); !good) return {Code::invalid_config, good.error().detail};
+    return {};
+}
+
+// A statement that clients can see in the stream's list of changes, with the key that caused it.
+template <class Statement>
+Result<Statement> topic_statement(const Call& call, const std::string& text) {
+    if (call.broker.is_stopping()) return Error{Errc::shutting_down, "the server is stopping"};
+    auto statement = std::get<Statement>(TRY(sql::parse(text)));
+    statement.sent = {call.client->caller.name, text};
+    return statement;
+}
+
+Status create_stream_of(const Call& call, const NewTopic& topic) {
+    catalog::Catalog& names = call.broker.parts.catalog;
+    auto create =
+        TRY(topic_statement<sql::CreateStream>(call, sql::create_topic_sql(topic.name, topic.partitions, topic.configs)));
+    TRY(sql::settle_stream(create, nullptr, names.snapshot()->format));
+    if (names.home().disk_full()) return Error{Errc::disk_full, "the disk is full: free space, then try again"};
+    if (!topic.only_checks) TRY(names.create(create));
+    return {};
+}
+
+Status alter_stream_of(const Call& call, const std::string& text, bool only_checks) {
+    catalog::Catalog& names = call.broker.parts.catalog;
+    auto alter = TRY(topic_statement<sql::AlterStream>(call, text));
+    TRY(sql::settle_stream(alter, names.snapshot()->format));
+    if (!only_checks) TRY(names.alter(alter));
+    return {};
+}
+
+Refusal config_refusal(const Status& status) {
+    if (status) return {};
+    if (status.error().code == Errc::invalid_argument) return {Code::invalid_config, status.error().detail};
+    return refusal_of(status.error());
+}
+
+}  // namespace
+
+Refusal refusal_of(const Error& error) {
+    return {error.code == Errc::too_large ? Code::policy_violation : code_of(error.code), error.detail};
+}
+
+Refusal refusal_of(Code code) {
+    if (code == Code::topic_authorization_failed) return {code, "the API key's role or streams do not allow this"};
+    return {code, code == Code::unknown_topic_or_partition ? "there is no such topic" : ""};
+}
+
+Refusal create_topic(const Call& call, const NewTopic& topic) {
+    const auto check_taken = [&]() -> Refusal {
+        const auto present = call.broker.parts.catalog.snapshot();
+        const std::string name(topic.name);
+        if (present->stream(name)) return {Code::topic_already_exists, "topic " + name + " already exists"};
+        if (present->streams.find(name) == nullptr && present->views.find(name) == nullptr) return {};
+        return {Code::invalid_topic, "the name " + name + " is taken by a view, or by a name that differs only in case"};
+    };
+    if (const Status good = sql::check_name(topic.name); !good) return {Code::invalid_topic, good.error().detail};
+    if (Refusal taken = check_taken(); taken.code != Code::none) return taken;
+    if (topic.partitions < 1 || topic.partitions > limits::partitions_max)
+        return {Code::invalid_partitions, "a topic has 1 to " + std::to_string(limits::partitions_max) + " partitions"};
+    if (Refusal wrong = check_topic_configs(topic.configs); wrong.code != Code::none) return wrong;
+    Refusal refusal = config_refusal(create_stream_of(call, topic));
+    if (refusal.code != Code::topic_already_exists) return refusal;
+    const Refusal taken = check_taken();  // somebody was quicker
+    return taken.code == Code::none ? refusal : taken;
+}
+
+Refusal alter_topic(const Call& call, std::string_view name, std::span<const sql::ConfigChange> changes, bool only_checks) {
+    if (changes.empty()) return {};
+    if (Refusal wrong = check_topic_configs(changes); wrong.code != Code::none) return wrong;
+    return config_refusal(alter_stream_of(call, sql::alter_topic_sql(name, changes), only_checks));
+}
+
+}  // namespace weir::kafka

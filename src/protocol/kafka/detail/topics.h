@@ -1,0 +1,31 @@
+// Creating, changing and dropping the streams behind topics. These block: call them through Broker::change().
+#pragma once
+
+#include "kafka/detail/call.h"
+#include "sql/topic.h"
+
+#include <cstdint>
+#include <span>
+#include <string>
+#include <string_view>
+
+namespace weir::kafka {
+
+struct Refusal {
+    Code code = Code::none;
+    std::string message = {};
+};
+Refusal refusal_of(const Error& error);
+Refusal refusal_of(Code code);  // of Call::find_topic()
+
+// The caller's role and scope are checked before.
+struct NewTopic {
+    std::string_view name;
+    std::int32_t partitions = 1;
+    std::span<const sql::ConfigChange> configs = {};
+    bool only_checks = false;
+};
+Refusal create_topic(const Call& call, const NewTopic& topic);
+Refusal alter_topic(const Call& call, std::string_view name, std::span<const sql::ConfigChange> changes, bool only_checks);
+
+}  // namespace weir::kafka

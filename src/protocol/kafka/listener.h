@@ -1,0 +1,18 @@
+// The Kafka port, as it is configured. Plain values.
+#pragma once
+
+#include "os/address.h"
+
+#include <cstdint>
+#include <optional>
+
+namespace weir::kafka {
+
+struct Listener {
+    std::optional<os::HostPort> address;    // an IP address or localhost; port 0: any. nullopt: the port is off
+    std::optional<os::HostPort> advertise;  // nullopt: the address that a client has reached
+    bool uses_tls = false;
+    std::int32_t partitions = 1;  // of a topic whose creator does not say
+};
+
+}  // namespace weir::kafka

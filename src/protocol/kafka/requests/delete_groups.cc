@@ -1,0 +1,54 @@
+#include "kafka/detail/broker.h"
+#include "kafka/requests/readers.h"
+
+#include <map>
+#include <memory>
+#include <utility>
+
+namespace weir::kafka {
+namespace {
+
+struct GroupDeletions {
+    CallPtr call;
+    std::map<std::string_view, Code> codes;
+    std::size_t open = 1;  // entries, and the loop that proposes them
+
+    void end_one() {
+        if (--open > 0) return;
+        Writer out = call->response();
+        out.i32(call->throttle_ms);
+        out.structs(codes, [&out](const auto& one) {
+            out.string(one.first);
+            out.code(one.second);
+        });
+        call->answer(std::move(out));
+    }
+};
+
+}  // namespace
+
+Action read_delete_groups(Reader& in) {
+    return [names = in.strings()](const CallPtr& call) {
+        const auto all = std::make_shared<GroupDeletions>(GroupDeletions{call, {}});
+        for (const std::string_view name : names)
+            all->codes[name] = call->check_group(name);
+        call->broker.groups.coordinate([all](Code refused, Coordinator* coordinator) {
+            for (auto& [name, code] : all->codes) {
+                if (code == Code::none) code = refused;
+                if (code != Code::none) continue;
+                const auto now = coordinator->describe(std::string(name), false);
+                if (now && now->state != GroupState::empty) code = Code::non_empty_group;
+                if (all->open > log::groups_max) code = Code::invalid_request;
+                if (code != Code::none) continue;
+                all->open++;
+                all->call->broker.groups.drop({std::string(name)}, [all, result = &code](Code stored) {
+                    *result = stored;
+                    all->end_one();
+                });
+            }
+            all->end_one();
+        });
+    };
+}
+
+}  // namespace weir::kafka

@@ -1,0 +1,54 @@
+#include "kafka/detail/broker.h"
+#include "kafka/detail/topics.h"
+#include "kafka/requests/readers.h"
+
+#include <utility>
+
+namespace weir::kafka {
+namespace {
+
+struct Deleting {
+    std::string_view name;  // empty: by its id
+    Uuid id{};
+};
+
+// A stream that views read stays: no Kafka client knows of them, so none can have meant to drop them.
+Refusal delete_topic(const Call& call, std::string_view name) {
+    if (const Code code = call.check_topic(name, Need::admin); code != Code::none) return refusal_of(code);
+    if (call.broker.is_stopping()) return {Code::request_timed_out, "the server is stopping"};
+    sql::DropObject drop;
+    drop.name = name;
+    drop.sent.key = call.client->caller.name;
+    const auto dropped = call.broker.parts.catalog.drop(drop);
+    if (dropped) return {};
+    return dropped.error().code == Errc::not_found ? refusal_of(Code::unknown_topic_or_partition) : refusal_of(dropped.error());
+}
+
+}  // namespace
+
+Action read_delete_topics(Reader& in) {
+    std::vector<Deleting> asked = in.since(6) ? in.structs([&in] { return Deleting{in.string(), in.uuid()}; })
+                                              : in.array([&in] { return Deleting{in.string()}; });
+    return [topics = std::move(asked)](const CallPtr& call) {
+        call->broker.change([call, topics] {
+            const auto by_id = call->broker.topics_by_id();
+            Writer out = call->response();
+            out.i32(call->throttle_ms);
+            out.structs(topics, [&](Deleting topic) {
+                const bool is_by_id = topic.name.empty() && out.since(6);
+                const auto known = by_id.find(topic.id);
+                if (is_by_id && known != by_id.end() && call->client->caller.streams.has(known->second->name))
+                    topic.name = known->second->name;
+                const Refusal refusal =
+                    is_by_id && topic.name.empty() ? Refusal{Code::unknown_topic_id} : delete_topic(*call, topic.name);
+                is_by_id ? out.string_or_null(topic.name) : out.string(topic.name);
+                if (out.since(6)) out.uuid(topic.id);
+                out.code(refusal.code);
+                if (out.since(5)) out.string_or_null(refusal.message);
+            });
+            call->answer(std::move(out));
+        });
+    };
+}
+
+}  // namespace weir::kafka

@@ -1,0 +1,169 @@
+// Fetch sends batches as they are stored. It is never incremental: the session id is always 0.
+#include "kafka/detail/broker.h"
+#include "kafka/requests/readers.h"
+#include "log/partition.h"
+#include "record/batch.h"
+
+#include <algorithm>
+#include <memory>
+#include <utility>
+
+namespace weir::kafka {
+namespace {
+
+constexpr std::int16_t first_fetch_with_zstd = 10;
+
+// Earlier versions stored a whole HTTP request as one batch, which can be more than a client takes.
+Result<std::string> slice_of(const record::BatchView& batch, std::int64_t from_offset, std::size_t bytes) {
+    auto records = TRY(record::RecordIterator::open(batch, limits::batch_bytes_max));
+    record::BatchBuilder slice;
+    for (record::Record one; (slice.empty() || slice.bytes() < bytes) && TRY(records.next(one));) {
+        if (one.offset < from_offset) continue;
+        slice.add(one.timestamp_ms, one.has_key ? std::optional(one.key) : std::nullopt,
+                  one.has_value ? one.value : std::string_view(), TRY(record::read_headers(one.headers)));
+    }
+    if (slice.empty()) return Error{Errc::corrupt, "a batch has fewer records than its header says"};
+    slice.finish(std::max<std::int64_t>(from_offset, batch.header.base_offset), batch.header.leader_epoch);
+    return slice.take();
+}
+
+struct BatchLimit {
+    std::size_t bytes = 0;
+    bool takes_one = false;  // however large it is, so that a consumer always advances (KIP-74)
+    bool takes_zstd = false;
+};
+
+Status read_batches(os::Disk& disk, const query::StoredPartition& stored, const BatchLimit& limit,
+                    Fetch::Partition& into) {
+    log::ReadRange range;
+    range.from_offset = into.offset;
+    range.block_bytes = 256 * limits::kib;  // stays in the CPU's cache until it is copied
+    const auto batches = TRY(log::PartitionReader::open(disk, stored.dir, stored.bound, range, true));
+    while (into.records.empty() || into.records.size() < limit.bytes) {
+        const auto bytes = TRY(batches->next());
+        if (!bytes) break;
+        if (into.records.size() + bytes->size() > limit.bytes && !(limit.takes_one && into.records.empty())) break;
+        const record::BatchView batch = TRY(record::read_batch(*bytes));
+        if (bytes->size() > fetch_bytes_max && batch.header.count > 1) {
+            into.records = TRY(slice_of(batch, into.offset, std::max(limit.bytes, limits::mib)));
+            break;
+        }
+        if (batch.codec() == record::Codec::zstd && !limit.takes_zstd) {
+            if (into.records.empty()) into.code = Code::unsupported_compression_type;
+            break;
+        }
+        if (into.records.size() > range.block_bytes) into.records.reserve(limit.bytes);
+        into.records += *bytes;
+    }
+    return {};
+}
+
+}  // namespace
+
+Fetch::Found Fetch::read(Tables& tables, std::size_t budget_bytes) {
+    const std::size_t limit = std::min<std::size_t>(budget_bytes, static_cast<std::size_t>(std::max(bytes_max, 0)));
+    std::size_t bytes = 0;
+    bool has_error = false, is_cut = false;
+    for (std::size_t i = 0; i < topics.size(); ++i) {
+        for (Partition& partition : topics[i].partitions) {
+            has_error = has_error || partition.code != Code::none;
+            if (partition.code != Code::none) continue;
+            const auto stored = tables.partition(streams[i], partition.number);
+            Status status = stored ? Status() : stored.error();
+            if (stored) {
+                partition.start_offset = stored.value()->bound.start_offset;
+                partition.end_offset = stored.value()->bound.end_offset;
+            }
+            if (stored && partition.offset > partition.end_offset) {
+                if (beyond_end == Code::none) return Found::beyond_end;
+                partition.code = beyond_end;
+            } else if (stored && partition.offset < partition.start_offset) {
+                partition.code = Code::offset_out_of_range;
+            } else if (stored && partition.offset < partition.end_offset && budget_bytes > 0) {
+                const std::size_t own_limit = std::min<std::size_t>(
+                    limit - std::min(limit, bytes), static_cast<std::size_t>(std::max(partition.bytes_max, 0)));
+                const BatchLimit batch_limit{own_limit, bytes == 0, call->header.version >= first_fetch_with_zstd};
+                if (own_limit > 0 || bytes == 0) status = read_batches(tables.disk, *stored.value(), batch_limit, partition);
+                bytes += partition.records.size();
+                is_cut = is_cut || 2 * partition.records.size() >= own_limit;
+            }
+            // The batches before a damaged one are still sent.
+            if (!status && partition.records.empty()) partition.code = tables.report(status.error());
+            has_error = has_error || partition.code != Code::none;
+        }
+    }
+    // Waiting cannot fill a response much further that is near its limits.
+    const bool is_enough = has_error || bytes_min <= 0 || is_cut || bytes >= static_cast<std::size_t>(bytes_min);
+    return is_enough ? Found::enough : Found::too_little;
+}
+
+void Fetch::drop_records() {
+    for (Topic<Partition>& topic : topics)
+        for (Partition& partition : topic.partitions)
+            std::string().swap(partition.records);
+}
+
+void Fetch::answer() {
+    Writer out = call->response();
+    std::size_t bytes = 64;
+    for (const Topic<Partition>& topic : topics) {
+        bytes += 16 + topic.name.size();
+        for (const Partition& partition : topic.partitions)
+            bytes += 48 + partition.records.size();
+    }
+    out.reserve(bytes);
+    out.i32(call->throttle_ms);
+    if (out.since(7)) {
+        out.code(Code::none);
+        out.i32(0);  // session
+    }
+    out.topics(topics, [&out](const Partition& partition) {
+        out.i32(partition.number);
+        out.code(partition.code);
+        out.i64(partition.end_offset);  // the high watermark
+        out.i64(partition.end_offset);  // the last stable offset
+        if (out.since(5)) out.i64(partition.start_offset);
+        out.count(0);                    // aborted transactions
+        if (out.since(11)) out.i32(-1);  // preferred replica
+        out.bytes(partition.records);
+    });
+    call->answer(std::move(out));
+}
+
+Action read_fetch(Reader& in) {
+    const auto fetch = std::make_shared<Fetch>();
+    in.i32();  // replica
+    fetch->wait_ms = in.i32();
+    fetch->bytes_min = in.i32();
+    fetch->bytes_max = in.i32();
+    in.i8();  // isolation: without transactions both levels see the same
+    if (in.since(7)) in.i32();  // session
+    const bool is_incremental = in.since(7) && in.i32() > 0;
+    fetch->topics = in.topics([&in] {
+        Fetch::Partition partition{in.i32(), in.since(9) ? in.i32() : -1, in.i64()};
+        if (in.since(12)) in.i32();  // last fetched epoch, and
+        if (in.since(5)) in.i64();   // log start offset: of replicas
+        partition.bytes_max = in.i32();
+        return partition;
+    });
+    return [fetch, is_incremental](const CallPtr& call) {
+        if (is_incremental) {
+            Writer out = call->response();
+            out.i32(call->throttle_ms);
+            out.code(Code::fetch_session_id_not_found);
+            out.i32(0);
+            out.count(0);
+            return call->answer(std::move(out));
+        }
+        fetch->call = call;
+        for (Topic<Fetch::Partition>& topic : fetch->topics) {
+            const FoundTopic found = call->find_topic(topic.name, Need::read);
+            fetch->streams.push_back(found.stream ? found.stream->id : ObjectId());
+            for (Fetch::Partition& partition : topic.partitions)
+                partition.code = found.code_at(partition.number);
+        }
+        call->broker.fetches.add(fetch);
+    };
+}
+
+}  // namespace weir::kafka

@@ -1,0 +1,157 @@
+// Metadata and DescribeCluster. Any node answers them, once it shows what is committed.
+#include "kafka/detail/broker.h"
+#include "kafka/detail/topics.h"
+#include "kafka/requests/readers.h"
+#include "sql/statement.h"
+
+#include <algorithm>
+#include <memory>
+#include <numeric>
+#include <set>
+#include <utility>
+
+namespace weir::kafka {
+namespace {
+
+struct TopicAsked {
+    Uuid id{};
+    std::optional<std::string_view> name;  // nullopt: by its id
+    FoundTopic found = {};
+};
+
+struct MetadataAsked {
+    bool wants_all = false, may_create = false;
+    std::vector<TopicAsked> topics;
+};
+
+void write_broker_nodes(Writer& out, const Brokers& brokers, bool has_rack) {
+    out.structs(brokers.reachable, [&](const BrokerNode& node) {
+        out.i32(node.id);
+        out.string(node.address.host);
+        out.i32(node.address.port);
+        if (has_rack) out.string_or_null("");
+    });
+}
+
+void write_topic_metadata(Writer& out, const Broker& broker, const Brokers& brokers, const TopicAsked& topic) {
+    const record::StreamPtr& stream = topic.found.stream;
+    out.code(topic.found.code);
+    const std::string_view name = stream ? std::string_view(stream->name) : topic.name.value_or("");
+    topic.name || !out.since(12) ? out.string(name) : out.string_or_null(name);
+    if (out.since(10)) out.uuid(stream ? broker.topic_id(*stream) : topic.id);
+    if (out.since(1)) out.boolean(false);  // internal
+    std::vector<std::int32_t> partitions(stream ? static_cast<std::size_t>(stream->schema.partitions) : 0);
+    std::iota(partitions.begin(), partitions.end(), 0);
+    out.structs(partitions, [&](std::int32_t partition) {
+        out.code(brokers.leader.id < 0 ? Code::leader_not_available : Code::none);
+        out.i32(partition);
+        out.i32(brokers.leader.id);
+        if (out.since(7)) out.i32(brokers.epoch);
+        out.i32s(brokers.replicas);
+        out.i32s(brokers.in_sync);
+        if (out.since(5)) out.i32s(brokers.offline);
+    });
+    if (out.since(8)) out.i32(operations_unknown);
+}
+
+void answer_metadata(Call& call, const MetadataAsked& asked, Freshness freshness) {
+    Brokers brokers = call.broker.brokers(*call.client);
+    if (freshness == Freshness::unknown) brokers.leader.id = -1;
+    Writer out = call.response();
+    if (out.since(3)) out.i32(call.throttle_ms);
+    write_broker_nodes(out, brokers, out.since(1));
+    if (out.since(2)) out.string(call.broker.cluster_id());
+    if (out.since(1)) out.i32(brokers.leader.id);  // the controller
+    out.structs(asked.topics, [&](const TopicAsked& topic) { write_topic_metadata(out, call.broker, brokers, topic); });
+    if (out.since(8) && !out.since(11)) out.i32(operations_unknown);
+    call.answer(std::move(out));
+}
+
+void find_topics(const Call& call, MetadataAsked& asked, Freshness freshness) {
+    const sql::StreamScope& scope = call.client->caller.streams;
+    std::set<std::pair<Uuid, std::optional<std::string_view>>> seen;
+    std::erase_if(asked.topics, [&seen](const TopicAsked& topic) { return !seen.emplace(topic.id, topic.name).second; });
+    const bool has_ids = std::ranges::any_of(asked.topics, [](const TopicAsked& topic) { return !topic.name; });
+    const auto by_id = has_ids ? call.broker.topics_by_id() : std::map<Uuid, record::StreamPtr>();
+    for (TopicAsked& topic : asked.topics) {
+        const auto known = by_id.find(topic.id);
+        if (topic.name)
+            topic.found = call.find_topic(*topic.name, Need::any);
+        else if (known != by_id.end() && scope.has(known->second->name))
+            topic.found.stream = known->second;
+        else
+            topic.found.code = Code::unknown_topic_id;
+        if (topic.found.code != Code::unknown_topic_or_partition) continue;
+        if (freshness != Freshness::current) topic.found.code = Code::leader_not_available;
+        if (!sql::check_name(topic.name.value_or(""))) topic.found.code = Code::invalid_topic;
+    }
+    if (!asked.wants_all) return;
+    const auto present = call.broker.parts.catalog.snapshot();
+    for (const auto& stream : present->streams)
+        if (scope.has(stream.name)) asked.topics.push_back({{}, std::nullopt, {Code::none, stream.value}});
+}
+
+bool is_unknown_topic(const TopicAsked& topic) {
+    return topic.found.code == Code::unknown_topic_or_partition;
+}
+
+void create_unknown_topics(const Call& call, MetadataAsked& asked) {
+    for (TopicAsked& topic : asked.topics) {
+        if (!is_unknown_topic(topic) || call.is_abandoned) continue;
+        const std::string_view name = topic.name.value_or("");
+        const Code code = create_topic(call, {name, call.broker.options.listener.partitions}).code;
+        topic.found = call.find_topic(name, Need::any);
+        const bool is_final = code == Code::invalid_topic || code == Code::policy_violation;
+        if (!topic.found.stream) topic.found.code = is_final ? code : Code::leader_not_available;
+    }
+}
+
+}  // namespace
+
+Action read_metadata(Reader& in) {
+    const auto asked = std::make_shared<MetadataAsked>();
+    asked->wants_all = in.is_null();
+    asked->topics = in.structs([&in] {
+        TopicAsked topic{in.since(10) ? in.uuid() : Uuid{}, in.nullable_string()};
+        if (topic.id != Uuid{} && topic.name == "") topic.name.reset();
+        return topic;
+    });
+    if (!in.since(1)) asked->wants_all = asked->topics.empty();
+    asked->may_create = !in.since(4) || in.boolean();
+    return [asked](const CallPtr& call) {
+        call->broker.catch_up([call, asked](Freshness freshness) {
+            // The response has no field for "ask again", and an empty list would mean that all topics are gone.
+            if (!call->broker.home().ready()) return call->hang_up({});
+            find_topics(*call, *asked, freshness);
+            // As over HTTP, whoever may send events creates their stream.
+            const bool creates = asked->may_create && call->broker.options.undeclared_streams &&
+                                 call->client->caller.role != auth::Role::reader;
+            if (!creates || std::ranges::none_of(asked->topics, is_unknown_topic))
+                return answer_metadata(*call, *asked, freshness);
+            call->broker.change([call, asked, freshness] {
+                create_unknown_topics(*call, *asked);
+                answer_metadata(*call, *asked, freshness);
+            });
+        });
+    };
+}
+
+Action read_describe_cluster(Reader& in) {
+    in.boolean();  // whether to list operations
+    constexpr std::int8_t broker_endpoints = 1;
+    return [endpoints = in.since(1) ? in.i8() : broker_endpoints](const CallPtr& call) {
+        const Brokers brokers = call->broker.brokers(*call->client);
+        Writer out = call->response();
+        out.i32(call->throttle_ms);
+        out.code(endpoints == broker_endpoints ? Code::none : Code::unsupported_endpoint_type);
+        out.string_or_null("");
+        if (out.since(1)) out.i8(endpoints);
+        out.string(call->broker.cluster_id());
+        out.i32(brokers.leader.id);
+        write_broker_nodes(out, brokers, true);
+        out.i32(operations_unknown);
+        call->answer(std::move(out));
+    };
+}
+
+}  // namespace weir::kafka

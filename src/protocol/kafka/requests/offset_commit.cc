@@ -1,0 +1,66 @@
+#include "kafka/detail/broker.h"
+#include "kafka/requests/readers.h"
+
+#include <memory>
+#include <utility>
+
+namespace weir::kafka {
+namespace {
+
+constexpr std::size_t offset_metadata_bytes_max = 4 * limits::kib;
+
+struct Committing {
+    PartitionNo partition = 0;
+    std::int64_t offset = 0;
+    std::int32_t leader_epoch = -1;
+    std::string_view metadata;
+    Code code = Code::none;
+};
+using Committings = std::vector<Topic<Committing>>;
+
+// `code`: for the partitions that have none of their own.
+void answer_commit(Call& call, const Committings& topics, Code code) {
+    Writer out = call.response();
+    if (out.since(3)) out.i32(call.throttle_ms);
+    out.topics(topics, [&](const Committing& one) {
+        out.i32(one.partition);
+        out.code(one.code == Code::none ? code : one.code);
+    });
+    call.answer(std::move(out));
+}
+
+std::vector<log::GroupOffset> offsets_to_store(const Call& call, Committings& topics) {
+    std::vector<log::GroupOffset> offsets;
+    for (Topic<Committing>& topic : topics) {
+        const FoundTopic found = call.find_topic(topic.name, Need::read);
+        for (Committing& one : topic.partitions) {
+            one.code = found.code_at(one.partition);
+            if (one.code == Code::none && one.metadata.size() > offset_metadata_bytes_max)
+                one.code = Code::offset_metadata_too_large;
+            if (one.code == Code::none)
+                offsets.push_back({{found.stream->id, one.partition}, one.offset, one.leader_epoch, std::string(one.metadata)});
+        }
+    }
+    return offsets;
+}
+
+}  // namespace
+
+Action read_offset_commit(Reader& in) {
+    const MemberClaim claim = read_claim(in, 7);
+    if (!in.since(5)) in.i64();  // how long to keep them, which clients no longer choose (KIP-211)
+    const auto topics = std::make_shared<Committings>(
+        in.topics([&in] { return Committing{in.i32(), in.i64(), in.since(6) ? in.i32() : -1, in.string()}; }));
+    return [claim, topics](const CallPtr& call) {
+        call->broker.groups.coordinate(*call, claim.group, [=](Code code, Coordinator* coordinator) {
+            if (coordinator != nullptr) code = coordinator->check_commit(claim);
+            if (code == Code::none && call->body.size() > log::group_offsets_bytes_max) code = Code::invalid_commit_offset_size;
+            if (code != Code::none) return answer_commit(*call, *topics, code);
+            log::GroupCommit section{claim.group, {}, offsets_to_store(*call, *topics)};
+            if (section.offsets.empty()) return answer_commit(*call, *topics, code);
+            call->broker.groups.commit(std::move(section), [call, topics](Code stored) { answer_commit(*call, *topics, stored); });
+        });
+    };
+}
+
+}  // namespace weir::kafka

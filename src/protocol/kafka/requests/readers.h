@@ -1,0 +1,17 @@
+// The functions that the table of requests names. Each is in the file of its request.
+#pragma once
+
+#include "kafka/requests.h"
+
+namespace weir::kafka {
+
+ReadRequest read_api_versions, read_sasl_handshake, read_sasl_authenticate;
+ReadRequest read_metadata, read_describe_cluster, read_find_coordinator;
+ReadRequest read_fetch, read_list_offsets, read_offset_for_leader_epoch;
+ReadRequest read_create_topics, read_delete_topics, read_describe_log_dirs, read_list_partition_reassignments;
+ReadRequest read_describe_configs, read_alter_configs, read_incremental_alter_configs;
+ReadRequest read_join_group, read_sync_group, read_heartbeat, read_leave_group;
+ReadRequest read_offset_commit, read_offset_fetch, read_offset_delete;
+ReadRequest read_list_groups, read_describe_groups, read_delete_groups;
+
+}  // namespace weir::kafka

@@ -1,0 +1,93 @@
+// The sections of an entry that keep Kafka's consumer groups. They need format 3, and belong to shard 0.
+//
+//   generation:  group | term u64 | generation i32 | protocol type | protocol | leader | count u32, {member}
+//   member:      id | instance id | client id | host | session timeout i32 | rebalance timeout i32 | metadata |
+//                assignment | count u32, {stream u64 | partition i32}
+//   commit:      group | term u64 | count u32, {stream u64 | partition i32 | offset i64 | leader epoch i32 | metadata}
+//   drop:        group | term u64 | if expired u8 | count u32, {stream u64 | partition i32}
+//
+// `term` is that of the coordinator that decided. In an entry of another term the section does nothing, because a new
+// coordinator may have read the group already. Term 0 is an operator on any node, who may only change an empty group.
+#pragma once
+
+#include "base/ids.h"
+#include "base/limits.h"
+#include "base/result.h"
+#include "base/wire.h"
+
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace weir::log {
+
+// Beyond these, a section is refused.
+inline constexpr std::size_t groups_max = 10'000;
+inline constexpr std::size_t group_members_bytes_max = 32 * limits::mib;  // of all groups
+inline constexpr std::size_t group_offsets_max = 200'000;
+inline constexpr std::size_t group_offsets_bytes_max = 16 * limits::mib;  // of their metadata
+
+// How long a group without members stays after its last generation or commit.
+inline constexpr std::int64_t group_kept_ms = 30LL * 86'400'000;
+inline constexpr std::int64_t group_without_offsets_kept_ms = 600'000;
+
+// 1 to 255 bytes of UTF-8 without control characters. Errors: invalid_argument.
+Status check_group_name(std::string_view name);
+
+struct GroupPartition {
+    ObjectId stream;
+    PartitionNo partition = 0;
+    auto operator<=>(const GroupPartition&) const = default;
+};
+
+struct GroupMember {
+    std::string id;
+    std::string instance_id = {};  // of a static member
+    std::string client_id = {}, host = {};
+    std::int32_t session_timeout_ms = 0, rebalance_timeout_ms = 0;
+    std::string metadata = {}, assignment = {};   // the clients' own bytes
+    std::vector<GroupPartition> partitions = {};  // what the assignment says, if it is a consumer's
+    std::size_t bytes() const;                    // as the limit counts it
+};
+
+// A completed rebalance. Without members, the group has become empty.
+struct GroupGeneration {
+    std::string group;
+    Term term = {};
+    std::int32_t generation = 0;
+    std::string protocol_type = {}, protocol = {}, leader = {};
+    std::vector<GroupMember> members = {};
+};
+
+struct GroupOffset {
+    GroupPartition at;
+    std::int64_t offset = 0;
+    std::int32_t leader_epoch = -1;
+    std::string metadata = {};
+};
+
+// Creates the group if there is none.
+struct GroupCommit {
+    std::string group;
+    Term term = {};
+    std::vector<GroupOffset> offsets = {};
+};
+
+struct GroupDrop {
+    std::string group;
+    Term term = {};
+    bool if_expired = false;
+    std::vector<GroupPartition> partitions = {};  // only their offsets go. Empty: the group, if it has no members
+};
+
+// For entry.cc. After a read, `in` tells whether the bytes were whole.
+void write_group_section(WireWriter& out, const GroupGeneration& section);
+void write_group_section(WireWriter& out, const GroupCommit& section);
+void write_group_section(WireWriter& out, const GroupDrop& section);
+GroupGeneration read_group_generation(WireReader& in);
+GroupCommit read_group_commit(WireReader& in);
+GroupDrop read_group_drop(WireReader& in);
+
+}  // namespace weir::log

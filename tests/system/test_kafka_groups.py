@@ -1,0 +1,149 @@
+"""Consumer groups: real consumers, their lag, restarts, failovers and the data format."""
+import importlib
+import json
+from typing import Any
+
+import kafka_port as kafka
+from harness import Server, Skip, wait_for
+from kafka_port import PATIENCE, KafkaServer, Wire, kafka_address, kcat, one_partition, pack
+from three_nodes import Cluster
+
+
+def send_numbers(server: Server, numbers: range, partitions: int = 1) -> None:
+    server.sql(f"CREATE STREAM IF NOT EXISTS s (n INTEGER) PARTITIONS {partitions} BY n")
+    assert server.post("s", "\n".join(json.dumps({"n": n}) for n in numbers))[0] == 200
+
+
+def group_command(server: Server, *words: str) -> Any:
+    done = server.cli("group", *words, "-o", "json")
+    assert done.returncode == 0, done
+    return json.loads(done.stdout)
+
+
+def test_kafka_two_consumers_share_partitions_and_read_each_event_once() -> None:
+    try:
+        confluent = importlib.import_module("confluent_kafka")
+    except ImportError:
+        raise Skip("confluent_kafka is not installed (Debian package python3-confluent-kafka)") from None
+    with KafkaServer() as server:
+        send_numbers(server, range(1), partitions=4)
+        settings = {"bootstrap.servers": server.kafka, "group.id": "g", "auto.offset.reset": "earliest",
+                    "heartbeat.interval.ms": 100, "fetch.wait.max.ms": 50}
+        consumers = [confluent.Consumer(settings) for _ in range(2)]
+        seen: list[int] = []
+
+        def poll() -> list[int]:
+            for consumer in consumers:
+                for message in consumer.consume(1000, 0.01):
+                    seen.append(json.loads(message.value())["n"])
+                    consumer.commit(message, asynchronous=True)
+            return [len(consumer.assignment()) for consumer in consumers]
+        for consumer in consumers:
+            consumer.subscribe(["s"])
+        wait_for(lambda: poll() == [2, 2], "two partitions each", PATIENCE)
+        assert server.sql("SELECT state, members FROM sys.groups") == [["Stable", 2]]
+        assert server.sql("SELECT count(DISTINCT member), count(*) FROM sys.group_offsets") == [[2, 4]]
+        send_numbers(server, range(1, 100))
+        wait_for(lambda: poll() and len(set(seen)) == 100, "all events", PATIENCE)
+        assert sorted(n for n in seen if n > 0) == list(range(1, 100))  # the first one may be read amid a rebalance
+        consumers.pop().close()
+        wait_for(lambda: poll() == [4], "one consumer with all partitions", PATIENCE)
+        consumers.pop().close()
+        wait_for(lambda: server.sql("SELECT state FROM sys.groups") == [["Empty"]], "an empty group", PATIENCE)
+        assert server.sql("SELECT sum(committed), sum(lag), max(lag_ms) FROM sys.group_offsets") == [[100, 0, 0]]
+
+
+def test_kafka_lag_is_shown_and_a_stopped_group_is_reset() -> None:
+    with KafkaServer() as server:
+        send_numbers(server, range(10))
+        wire = Wire(server.kafka)
+        member = wire.join_alone("a/b c", "s")
+        assert wire.commit("a/b c", "s", 4, member) == 0
+        row = server.sql("SELECT * FROM sys.group_offsets")[0]
+        assert row[:6] == ["a/b c", "s", 0, 4, 10, 6] and 0 <= row[6] < 600_000 and row[7] == member[1]
+        assert server.sql("SELECT client_id, host FROM sys.group_members") == [["wire", "127.0.0.1"]]
+        assert server.metric('weir_group_lag_events{group="a/b c",stream="s"}') == 6
+        assert [(one["name"], one["members"], one["lag"]) for one in group_command(server, "ls")] == [("a/b c", 1, 6)]
+        assert group_command(server, "info", "a/b c")[0]["committed"] == 4
+
+        forget = pack("SA", "a/b c", one_partition("s", pack("i", 0)))
+        assert wire.ask(kafka.OFFSET_DELETE, 0, forget, "hi[S[ih]]")[2] == [["s", [[0, 86]]]]
+        assert wire.ask(kafka.DELETE_GROUPS, 0, pack("A", [pack("S", "a/b c")]), "i[Sh]")[1] == [["a/b c", 68]]
+        for words in (["reset", "a/b c", "--to", "end"], ["rm", "a/b c"]):
+            refused = server.cli("group", *words)
+            assert refused.returncode == 6 and b"stop its consumers" in refused.stderr, refused
+        assert wire.ask(kafka.LEAVE_GROUP, 0, pack("SS", "a/b c", member[1]), "h") == [0]
+        wait_for(lambda: group_command(server, "ls")[0]["state"] == "Empty", "an empty group")
+
+        for words, want in ((["--to", "end"], 10), (["--to", "1h"], 0), (["--offset", "99"], 10), (["--offset", "8"], 8)):
+            assert group_command(server, "reset", "a/b c", *words)[0]["committed"] == want
+        assert group_command(server, "reset", "a/b c", "--to", "beginning", "--dry-run")[0]["lag"] == 10
+        assert [server.cli("group", "reset", "a/b c", *words).returncode for words in ([], ["--to", "soon"])] == [2, 2]
+        assert kcat(server.kafka, "-G", "a/b c", "-e", "-q", "s") == b'{"n": 8}\n{"n": 9}\n'
+        wait_for(lambda: server.cli("group", "rm", "a/b c").returncode == 0, "the group's end")
+        assert wire.groups() == [] and server.cli("group", "info", "a/b c").returncode == 5
+
+
+def test_kafka_a_group_survives_a_crash_and_its_offsets_go_with_their_stream() -> None:
+    with KafkaServer() as server:
+        send_numbers(server, range(10))
+        wire = Wire(server.kafka)
+        member = wire.join_alone("g", "s")
+        assert [wire.commit("g", "s", 1), wire.commit("g", "s", 1, (9, member[1])), wire.commit("", "s", 1)] == [25, 22, 24]
+        assert [wire.commit("g", "none", 1, member), wire.commit("g", "s", 1, member, "x" * 4097)] == [3, 12]
+        for offset, end in ((3, server.stop), (4, server.kill)):
+            assert wire.commit("g", "s", offset, member, "note") == 0
+            end()
+            server.start()
+            wire = Wire(server.kafka)
+            assert wire.heartbeat("g", member) == 0 and wire.committed("g") == {"s": (offset, "note")}
+        server.sql("DROP STREAM s")
+        send_numbers(server, range(10))
+        assert wire.committed("g") == {} and server.sql("SELECT * FROM sys.group_offsets") == []
+
+
+def test_kafka_groups_and_topics_wait_for_the_data_format() -> None:
+    with KafkaServer(env={"WEIR_STORAGE_HOLD_FORMAT": "true"}) as server:
+        send_numbers(server, range(3))
+        wire = Wire(server.kafka)
+        assert wire.offset_at("s", -1) == (0, 3) and wire.fetch("s", 0) == (0, 3, [range(3)])
+        _, code, message, *_ = wire.ask(kafka.FIND_COORDINATOR, 1, pack("Sb", "g", 0), "ihSiSi")
+        assert code == 15 and "format 3" in message
+        assert [wire.commit("g", "s", 1), wire.create("t")] == [15, 5]
+        assert server.request("POST", "/v1/groups/g/reset?stream=s&to=end")[0] == 503
+
+
+def test_kafka_a_failover_causes_no_rebalance() -> None:
+    with Cluster(env={"WEIR_KAFKA_LISTEN": "127.0.0.1:0"}) as cluster:
+        cluster.start()
+        leader, second, third = cluster.roles()
+        ports = {node: kafka_address(node.output()) for node in cluster.nodes}
+        follower = Wire(ports[second])
+        assert follower.create("s") == 0
+        assert third.post("s", '{"n": 1}')[0] == 200
+        wait_for(lambda: sorted(follower.metadata()["brokers"].values()) == sorted(ports.values()), "brokers", PATIENCE)
+        cluster.make_leader(leader)
+        wait_for(lambda: Wire(ports[leader]).commit("g", "s", 0) == 0, "a coordinator", PATIENCE)
+        before = follower.metadata("s")
+        assert before["brokers"][before["controller"]] == ports[leader]
+        assert [follower.fetch("s", 0)[0], follower.commit("g", "s", 1), follower.groups()] == [6, 16, []]
+        wire = Wire(ports[leader])
+        member = wire.join_alone("g", "s")
+        assert wire.commit("g", "s", 1, member) == 0
+
+        leader.kill()
+        found: list[Wire] = []
+
+        def continues() -> bool:
+            found[:] = [Wire(ports[cluster.leader()])]
+            code = found[0].heartbeat("g", member)
+            assert code in (0, 14, 16)
+            return bool(code == 0)
+        wait_for(continues, "a new coordinator", PATIENCE)
+        assert found[0].committed("g") == {"s": (1, "")} and found[0].fetch("s", 0) == (0, 1, [range(1)])
+        after = follower.metadata("s")
+        assert after["cluster"] == before["cluster"] and after["partitions"]["s"][0][3] > before["partitions"]["s"][0][3]
+        for node in second, third:
+            assert node.sql("SELECT generation, members FROM sys.groups") == [[member[0], 1]]
+        third.kill()
+        wait_for(lambda: follower.metadata("s")["partitions"]["s"][0][:3] == [5, 0, -1], "no leader", PATIENCE)

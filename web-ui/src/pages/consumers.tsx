@@ -1,0 +1,172 @@
+// The consumer groups of the Kafka port: how far each is behind, who reads which partition, and a way to move offsets.
+import { useSignal } from "@preact/signals";
+import { ask, get, quote, useResource } from "../api.ts";
+import * as f from "../format.ts";
+import type { PageProps } from "../pages.ts";
+import { go, Link, streamPath } from "../router.tsx";
+import { say } from "../say.ts";
+import { Choice } from "../ui/choice.tsx";
+import { cliOf, CopyAs, curlOf, shell } from "../ui/copy.tsx";
+import { Danger } from "../ui/danger.tsx";
+import { Empty, Shown } from "../ui/states.tsx";
+import { Count, Status, Tile, Wide } from "../ui/values.tsx";
+
+interface Lag {
+  lag: number | null;
+  lag_ms: number | null;
+}
+interface Group extends Lag {
+  name: string;
+  generation: number;
+  members: number;
+  protocol: string | null;
+  streams: string[];
+}
+interface Details extends Group {
+  consumers: { member: string; instance_id: string | null; client_id: string; host: string }[];
+  offsets: (Lag & { stream: string; partition: number; committed: number | null; end_offset: number; member: string | null })[];
+}
+
+const everyMs = 3_000;
+const apiPath = (name: string) => `/v1/groups/${encodeURIComponent(name)}`;
+const age = ({ lag_ms }: Lag) => (lag_ms === null ? "–" : lag_ms === 0 ? "0 s" : f.seconds(lag_ms / 1000));
+const starts = [["beginning", "Beginning"], ["1d", "A day ago"], ["1h", "An hour ago"], ["end", "End"]] as const;
+
+export default function Consumers({ rest }: PageProps) {
+  return rest[0] === undefined ? <Groups /> : <OneGroup key={rest[0]} name={rest[0]} />;
+}
+
+function State({ of }: { of: Group }) {
+  if (of.members > 0) return <Status tone="ok">reading</Status>;
+  return of.lag ? <Status tone="warn">stopped, behind</Status> : <Status tone="off">stopped</Status>;
+}
+
+function Groups() {
+  const list = useResource((signal) => get<{ groups: Group[] }>("/v1/groups", { signal }), everyMs);
+  return (
+    <>
+      <div class="page-head">
+        <h1>Consumers</h1>
+        <span class="spring" />
+        <CopyAs forms={() => ({ curl: curlOf("/v1/groups"), cli: cliOf("group ls"), sql: "SELECT * FROM sys.groups" })} />
+      </div>
+      <Shown of={list} what="The list of groups">
+        {({ groups }) => groups.length > 0 ? <GroupTable groups={groups} /> : (
+          <Empty title="No consumer group yet" icon="consumers">
+            <p>Any Kafka client can read the streams. Start the server with <code>--kafka 127.0.0.1:9092</code>, then try:</p>
+            <pre>kcat -b 127.0.0.1:9092 -G my-group STREAM</pre>
+            <Link to="/manual/kafka" class="button primary">Read about the Kafka port</Link>
+          </Empty>
+        )}
+      </Shown>
+    </>
+  );
+}
+
+function GroupTable({ groups }: { groups: Group[] }) {
+  return (
+    <section class="panel">
+      <Wide name="Consumer groups">
+        <table class="table">
+          <thead>
+            <tr><th>Group</th><th>State</th><th class="right">Members</th><th class="right">Lag (events)</th><th class="right">Lag (time)</th><th>Streams</th></tr>
+          </thead>
+          <tbody>
+            {groups.map((g) => (
+              <tr key={g.name}>
+                <td><Link to={`/consumers/${encodeURIComponent(g.name)}`}>{g.name}</Link></td>
+                <td><State of={g} /></td>
+                <td class="right num">{g.members}</td>
+                <td class="right"><Count of={g.lag} /></td>
+                <td class="right num">{age(g)}</td>
+                <td>{g.streams.slice(0, 5).join(", ")}{g.streams.length > 5 && <span class="dim"> and {g.streams.length - 5} more</span>}</td>
+              </tr>
+            ))}
+          </tbody>
+        </table>
+      </Wide>
+    </section>
+  );
+}
+
+function OneGroup({ name }: { name: string }) {
+  const group = useResource((signal) => get<Details>(apiPath(name), { signal }), everyMs);
+  const dialog = useSignal<"" | "reset" | "delete">("");
+  const to = useSignal<(typeof starts)[number][0]>("beginning");
+  const close = () => (dialog.value = "");
+  const reset = async () => {
+    await ask(`${apiPath(name)}/reset?to=${to.value}`, { method: "POST" });
+    say(`Moved the offsets of ${name}`);
+    group.reload();
+  };
+  const remove = async () => {
+    await ask(apiPath(name), { method: "DELETE" });
+    say(`Deleted ${name}`);
+    go("/consumers");
+  };
+  const sql = `SELECT * FROM sys.group_offsets WHERE group_name = ${quote(name)}`;
+  return (
+    <>
+      <div class="page-head">
+        <h1><Link to="/consumers">Consumers</Link> / {name}</h1>
+        <span class="spring" />
+        <button type="button" class="button" onClick={() => (dialog.value = "reset")}>Reset offsets</button>
+        <button type="button" class="button" onClick={() => (dialog.value = "delete")}>Delete</button>
+        <CopyAs forms={() => ({ curl: curlOf(apiPath(name)), cli: cliOf(`group info ${shell(name)}`), sql })} />
+      </div>
+      <Shown of={group} what="The group">{(g) => <GroupDetails group={g} />}</Shown>
+      {dialog.value === "reset" && (
+        <Danger title="Reset offsets" text={`weir group reset ${shell(name)} --to ${to.value}`} verb="Reset" close={close} run={reset}>
+          <Choice name="Continue from" of={starts} now={to.value} set={(v) => (to.value = v)} />
+          <p>Stop the group's consumers first. When they start again, they read from there.</p>
+        </Danger>
+      )}
+      {dialog.value === "delete" && (
+        <Danger title="Delete the group" text={`weir group rm ${shell(name)}`} name={name} verb="Delete" close={close} run={remove}>
+          <p>Its offsets are lost. Stop its consumers first.</p>
+        </Danger>
+      )}
+    </>
+  );
+}
+
+function GroupDetails({ group }: { group: Details }) {
+  const members = new Map(group.consumers.map((c) => [c.member, `${c.instance_id ?? c.client_id} (${c.host})`]));
+  return (
+    <>
+      <div class="tiles">
+        <Tile name="Lag (events)" value={f.count(group.lag)} note="stored after the committed offsets" />
+        <Tile name="Lag (time)" value={age(group)} note="since the oldest of those arrived" />
+        <Tile name="Members" value={String(group.members)} note={`generation ${group.generation}${group.protocol ? `, ${group.protocol}` : ""}`} />
+      </div>
+      <section class="panel">
+        <div class="panel-head"><h2>Partitions</h2><State of={group} /></div>
+        {group.offsets.length === 0 ? <p class="dim pad">The group has no offsets and no partitions.</p> : (
+          <Wide name="Partitions">
+            <table class="table">
+              <thead>
+                <tr>
+                  <th>Stream</th><th class="right">Partition</th><th class="right">Committed</th><th class="right">End</th>
+                  <th class="right">Lag (events)</th><th class="right">Lag (time)</th><th>Member</th>
+                </tr>
+              </thead>
+              <tbody>
+                {group.offsets.map((o) => (
+                  <tr key={`${o.stream}/${o.partition}`}>
+                    <td><Link to={streamPath(o.stream)}>{o.stream}</Link></td>
+                    <td class="right num">{o.partition}</td>
+                    <td class="right num">{o.committed ?? "–"}</td>
+                    <td class="right num">{o.end_offset}</td>
+                    <td class="right"><Count of={o.lag} /></td>
+                    <td class="right num">{age(o)}</td>
+                    <td title={o.member ?? undefined}>{members.get(o.member ?? "") ?? "–"}</td>
+                  </tr>
+                ))}
+              </tbody>
+            </table>
+          </Wide>
+        )}
+      </section>
+    </>
+  );
+}

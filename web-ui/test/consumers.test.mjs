@@ -1,0 +1,30 @@
+import assert from "node:assert/strict";
+import test from "node:test";
+import { looks, Node, noFaults, tab } from "./harness.mjs";
+
+test("a group's lag is shown; its offsets are reset, and it is deleted", async () => {
+  const node = await Node.start();
+  const page = await tab(`${node.url}/consumers`);
+  await page.getByRole("heading", { name: "No consumer group yet" }).waitFor();
+  await node.sql("CREATE STREAM orders (n INTEGER) PARTITIONS 1");
+  await node.ask("/v1/streams/orders/events", { body: '[{"n":1},{"n":2},{"n":3}]' });
+  const name = "<b>billing</b> 1/2";
+  await node.ask(`/v1/groups/${encodeURIComponent(name)}/reset?stream=orders&offset=1`, { body: "" });
+  await page.getByText("stopped, behind").waitFor();
+  await looks(page, "consumers");
+  await page.getByRole("link", { name }).click();
+  const row = page.getByRole("region", { name: "Partitions" }).locator("tbody tr");
+  assert.match(await row.innerText(), /^orders\s+0\s+1\s+3\s+2\s/);
+  await looks(page, "consumers-group");
+  await page.getByRole("button", { name: "Reset offsets" }).click();
+  await page.getByRole("dialog").getByText("End", { exact: true }).click();
+  await page.getByRole("button", { name: "Reset", exact: true }).click();
+  await page.getByText("stopped", { exact: true }).waitFor();
+  assert.match(await row.innerText(), /^orders\s+0\s+3\s+3\s+0\s/);
+  await page.getByRole("button", { name: "Delete" }).click();
+  await page.getByRole("dialog").getByRole("textbox").fill(name);
+  await page.getByRole("dialog").getByRole("button", { name: "Delete" }).click();
+  await page.getByRole("heading", { name: "No consumer group yet" }).waitFor();
+  noFaults(page);
+  await page.context().close();
+});
