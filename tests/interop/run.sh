@@ -3,7 +3,7 @@
 #
 #   tests/interop/run.sh [path/to/weir]      default build/release/weir
 #
-# A client is a folder with a prepare.sh (exit 77: skipped, its last line says why) and a test.sh URL, both run in a copy.
+# A client is a folder with a prepare.sh (exit 77: skipped, its last line says why) and a test.sh URL KAFKA, both run in a copy.
 # containers.py and upgrade.py beside this file start their own servers, and are run by themselves.
 set -uo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")"
@@ -18,7 +18,7 @@ finish() {
 }
 trap finish EXIT
 
-"$weir" serve --data "$work/data" --http 127.0.0.1:0 2>"$work/log" >/dev/null &
+"$weir" serve --data "$work/data" --http 127.0.0.1:0 --kafka 127.0.0.1:0 2>"$work/log" >/dev/null &
 server=$!
 url=
 for _ in $(seq 600); do
@@ -28,6 +28,7 @@ for _ in $(seq 600); do
   read -rt 0.1 <> <(:) || true
 done
 [ -n "$url" ] || { cat "$work/log"; echo "0 passed, 1 failed, 0 skipped"; exit 1; }
+kafka=$(sed -nE 's/^  Kafka +//p' "$work/log")
 
 passed=0 failed=0 skipped=0
 for client in */; do
@@ -38,7 +39,7 @@ for client in */; do
   if [ "$code" = 77 ]; then
     skipped=$((skipped + 1))
     echo "SKIPPED $client: $(tail -n 1 "$work/$client.log")"
-  elif [ "$code" = 0 ] && (cd "$work/$client" && bash test.sh "$url") >>"$work/$client.log" 2>&1; then
+  elif [ "$code" = 0 ] && (cd "$work/$client" && bash test.sh "$url" "$kafka") >>"$work/$client.log" 2>&1; then
     passed=$((passed + 1))
     echo "ok      $client: $(tail -n 1 "$work/$client.log")"
   else

@@ -50,7 +50,8 @@ class Page:
     def __init__(self, path, folder, server):
         self.path, self.folder = path, folder
         self.address = f"127.0.0.1:{server.port}"
-        ports = dict(zip(("8081", "8082", "8083", "8084", "7401", "7402", "7403", "7404"), free_ports(8)))
+        usual = ("8081", "8082", "8083", "8084", "7401", "7402", "7403", "7404", "9091", "9092", "9093")
+        ports = dict(zip(usual, free_ports(len(usual))))
         ports["8080"] = server.port
         self.addresses = {written: f"127.0.0.1:{port}" for written, port in ports.items()}
         self.running = []
@@ -61,7 +62,7 @@ class Page:
                         PATH=os.path.dirname(harness.WEIR) + os.pathsep + os.environ["PATH"])
 
     def run(self, line, how, text):
-        text = re.sub(r"127\.0\.0\.1:(8080|808[1-4]|740[1-4])", lambda found: self.addresses[found.group(1)], text)
+        text = re.sub(r"127\.0\.0\.1:(8080|808[1-4]|740[1-4]|909[1-3])", lambda found: self.addresses[found.group(1)], text)
         where = f"{os.path.relpath(self.path, ROOT)}:{line}"
         if how == "sh keeps running":
             return self.start(where, text)

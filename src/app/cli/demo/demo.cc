@@ -21,7 +21,7 @@
 namespace weir::cli {
 namespace {
 
-constexpr std::uint16_t usual_port = 8080;
+constexpr std::uint16_t usual_port = 8080, usual_kafka_port = 9092;
 constexpr std::int64_t tick_ms = 100;
 constexpr std::int64_t retry_ms = 200;
 constexpr std::int64_t next_node_after_ms = 5'000;  // of silence: a node may be suspended instead of killed
@@ -51,14 +51,14 @@ constexpr std::array<Question, 6> questions{{
     {"events_by_outcome", "events by outcome: stored, duplicate, dead letter or refused", "SELECT * FROM sys.counters"},
 }};
 
-bool usual_port_is_free() {
+bool port_is_free(std::uint16_t port) {
     const int fd = ::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
     if (fd < 0) return false;
     const int on = 1;
     ::setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on);
     sockaddr_in address{};
     address.sin_family = AF_INET;
-    address.sin_port = htons(usual_port);
+    address.sin_port = htons(port);
     address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
     sockaddr generic{};
     static_assert(sizeof generic == sizeof address);
@@ -177,8 +177,11 @@ void Demo::print_banner(const std::string& url, std::size_t leader) const {
         options_.data_dir.empty() ? fresh + " (removed at the end)" : options_.data_dir + " (kept)";
     console_.say("weir " WEIR_VERSION "  demo  " + people_count(options_.events_per_s) + " events/s  seed " +
                  std::to_string(options_.seed) + "  data " + data + "\n");
+    std::string brokers;
+    for (std::size_t i = 0; i < nodes_.size(); ++i)
+        brokers += (i == 0 ? "" : ",") + nodes_[i].kafka_address();
     console_.say("  Page       " + first_screen(url) + "\n  HTTP       " + url +
-                 "/v1/streams/requests/events\n  Streams    requests, orders\n" +
+                 "/v1/streams/requests/events\n  Kafka      " + brokers + "\n  Streams    requests, orders\n" +
                  "  Views      requests_1m, paths_10m, revenue_1m\n\n  Try, in another terminal:");
     for (const Question& question : questions)
         console_.say("    weir sql" + server + " \"" + question.sql + "\"");
@@ -372,8 +375,10 @@ Exit run_demo(const Console& console, const DemoOptions& options) {
     start.http_listen = options.http_listen;
     start.program = options.program;
     start.clock = console.clock;
+    start.kafka_listen = "127.0.0.1:0";
     if (start.http_listen.empty()) {
-        start.http_listen = "127.0.0.1:" + std::to_string(usual_port_is_free() ? usual_port : 0);
+        start.http_listen = "127.0.0.1:" + std::to_string(port_is_free(usual_port) ? usual_port : 0);
+        if (port_is_free(usual_kafka_port)) start.kafka_listen = "127.0.0.1:" + std::to_string(usual_kafka_port);
     }
     Result<OwnNodes> nodes = OwnNodes::start(start, options.nodes);
     if (!nodes) {

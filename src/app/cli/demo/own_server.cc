@@ -100,7 +100,7 @@ std::vector<std::string> environment_of_own_server() {
     std::vector<std::string> variables;
     for (const auto& [name, value] : server::process_environment()) {
         const bool is_foreign = name == "WEIR_CONFIG" || name.starts_with("WEIR_AUTH_") ||
-                                name.starts_with("WEIR_TLS_") || name.starts_with("WEIR_CLUSTER_");
+                                name.starts_with("WEIR_TLS_") || name.starts_with("WEIR_KAFKA_") || name.starts_with("WEIR_CLUSTER_");
         if (!is_foreign) variables.push_back(name + "=" + value);
     }
     return variables;
@@ -166,6 +166,7 @@ OwnServer::OwnServer(OwnServer&& other) noexcept
       dir_(std::exchange(other.dir_, {})),
       pid_(std::exchange(other.pid_, -1)),
       address_(std::move(other.address_)),
+      kafka_address_(std::move(other.kafka_address_)),
       give_up_us_(other.give_up_us_),
       is_stopping_(other.is_stopping_) {}
 
@@ -202,6 +203,7 @@ Status OwnServer::restart() {
 Status OwnServer::begin_again() {
     stop();
     options_.http_listen = address_.authority();
+    if (!kafka_address_.empty()) options_.kafka_listen = kafka_address_;
     return launch();
 }
 
@@ -238,6 +240,7 @@ Status OwnServer::launch() {
     if (log < 0) return Error{Errc::io, log_path + ": " + std::strerror(errno), errno};
     const std::string data = options_.data_dir.empty() ? dir_ + "/data" : options_.data_dir;
     std::vector<std::string> words{"weir", "serve", "--data", data, "--http", options_.http_listen};
+    if (!options_.kafka_listen.empty()) words.insert(words.end(), {"--kafka", options_.kafka_listen});
     words.insert(words.end(), options_.arguments.begin(), options_.arguments.end());
     std::vector<std::string> variables = environment_of_own_server();
     const int parent = getpid();
@@ -254,8 +257,13 @@ Status OwnServer::launch() {
 }
 
 Result<bool> OwnServer::is_ready() {
-    const std::string address = ready_address(read_whole(dir_ + "/server.log", 1 << 20));
+    const std::string log = read_whole(dir_ + "/server.log", 1 << 20);
+    const std::string address = ready_address(log);
     if (!address.empty()) {
+        if (const std::size_t line = log.find("\n  Kafka "); line != std::string::npos) {
+            const std::size_t end = log.find('\n', line + 1), begin = log.rfind(' ', end) + 1;
+            kafka_address_ = log.substr(begin, end - begin);
+        }
         address_ = TRY(parse_server(address));
         return true;
     }

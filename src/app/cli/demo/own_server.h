@@ -31,6 +31,7 @@ class OwnServer {
         std::string parent_dir = ".";  // where the fresh folder is made: the disk that is measured
         std::string data_dir;          // kept at the end; "" in the fresh folder
         std::string http_listen = "127.0.0.1:0";
+        std::string kafka_listen;  // "": off
         std::vector<std::string> arguments;  // of `weir serve`, beside --data and --http
         std::int64_t ready_within_ms = 30'000;
         Clock* clock = nullptr;  // borrowed, not null
@@ -55,6 +56,7 @@ class OwnServer {
 
     const ServerAddress& address() const { return address_; }
     int pid() const { return pid_; }
+    const std::string& kafka_address() const { return kafka_address_; }  // "": the port is off
     std::string log_tail() const;
     const std::string& folder() const { return dir_; }  // the fresh one
     bool has_ended();                                   // by itself, or killed by somebody; reaps it
@@ -68,6 +70,7 @@ class OwnServer {
     std::string dir_;
     int pid_ = -1;
     ServerAddress address_;
+    std::string kafka_address_;
     std::int64_t give_up_us_ = 0;  // of the wait for "ready"
     bool is_stopping_ = false;
 };
