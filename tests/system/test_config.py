@@ -77,7 +77,7 @@ def test_config_a_mistake_stops_the_start_and_is_told_with_its_line():
         for text, want in (
                 ('[http]\nlistn = "127.0.0.1:1"\n', ":2: unknown key http.listn; did you mean http.listen?"),
                 ('[htp]\nlisten = "127.0.0.1:1"\n', ":2: unknown key htp.listen; did you mean http.listen?"),
-                ('[kafka]\nlisten = "127.0.0.1:9092"\n', ":2: unknown key kafka.listen; this version has the sections"),
+                ('[mqtt]\nlisten = "127.0.0.1:1883"\n', ":2: unknown key mqtt.listen; this version has the sections"),
                 ("[limits]\n\nmemory = 512\n", ":3: limits.memory = 512: expected a size in quotes, with its unit"),
                 ('[limits]\nmemory = "512 mb"\n', ':2: limits.memory = "512 mb": expected a size such as 512MiB, at least 64MiB'),
                 ('[limits]\nmemory = "1MiB"\n', ":2: limits.memory = \"1MiB\": expected a size such as 512MiB, at least 64MiB"),

@@ -1,8 +1,11 @@
 """Consumer groups: real consumers, their lag, restarts, failovers and the data format."""
 import importlib
 import json
+import os
+import subprocess
 from typing import Any
 
+import harness
 import kafka_port as kafka
 from harness import Server, Skip, wait_for
 from kafka_port import PATIENCE, KafkaServer, Wire, kafka_address, kcat, one_partition, pack
@@ -20,11 +23,21 @@ def group_command(server: Server, *words: str) -> Any:
     return json.loads(done.stdout)
 
 
+def run_with_debian_python(test: str) -> None:
+    """Another Python does not see Debian's packages."""
+    python = "/usr/bin/python3"
+    if not os.path.exists(python) or subprocess.run([python, "-c", "import confluent_kafka"]).returncode != 0:
+        raise Skip("confluent_kafka is not installed (Debian package python3-confluent-kafka)")
+    done = subprocess.run([python, os.path.join(os.path.dirname(__file__), "run.py"), harness.WEIR, test],
+                          capture_output=True, text=True)
+    assert done.returncode == 0, done.stdout + done.stderr
+
+
 def test_kafka_two_consumers_share_partitions_and_read_each_event_once() -> None:
     try:
         confluent = importlib.import_module("confluent_kafka")
     except ImportError:
-        raise Skip("confluent_kafka is not installed (Debian package python3-confluent-kafka)") from None
+        return run_with_debian_python("two_consumers_share_partitions")
     with KafkaServer() as server:
         send_numbers(server, range(1), partitions=4)
         settings = {"bootstrap.servers": server.kafka, "group.id": "g", "auto.offset.reset": "earliest",
@@ -75,8 +88,8 @@ def test_kafka_lag_is_shown_and_a_stopped_group_is_reset() -> None:
         assert wire.ask(kafka.LEAVE_GROUP, 0, pack("SS", "a/b c", member[1]), "h") == [0]
         wait_for(lambda: group_command(server, "ls")[0]["state"] == "Empty", "an empty group")
 
-        for words, want in ((["--to", "end"], 10), (["--to", "1h"], 0), (["--offset", "99"], 10), (["--offset", "8"], 8)):
-            assert group_command(server, "reset", "a/b c", *words)[0]["committed"] == want
+        for where, want in ("--to=end", 10), ("--to=1h", 0), ("--offset=99", 10), ("--offset=8", 8):
+            assert group_command(server, "reset", "a/b c", where)[0]["committed"] == want
         assert group_command(server, "reset", "a/b c", "--to", "beginning", "--dry-run")[0]["lag"] == 10
         assert [server.cli("group", "reset", "a/b c", *words).returncode for words in ([], ["--to", "soon"])] == [2, 2]
         assert kcat(server.kafka, "-G", "a/b c", "-e", "-q", "s") == b'{"n": 8}\n{"n": 9}\n'
@@ -89,7 +102,8 @@ def test_kafka_a_group_survives_a_crash_and_its_offsets_go_with_their_stream() -
         send_numbers(server, range(10))
         wire = Wire(server.kafka)
         member = wire.join_alone("g", "s")
-        assert [wire.commit("g", "s", 1), wire.commit("g", "s", 1, (9, member[1])), wire.commit("", "s", 1)] == [25, 22, 24]
+        assert [wire.commit("g", "s", 1), wire.commit("g", "s", 1, (9, member[1]))] == [25, 22]
+        assert wire.commit("", "s", 1) == 24
         assert [wire.commit("g", "none", 1, member), wire.commit("g", "s", 1, member, "x" * 4097)] == [3, 12]
         for offset, end in ((3, server.stop), (4, server.kill)):
             assert wire.commit("g", "s", offset, member, "note") == 0
@@ -142,7 +156,8 @@ def test_kafka_a_failover_causes_no_rebalance() -> None:
         wait_for(continues, "a new coordinator", PATIENCE)
         assert found[0].committed("g") == {"s": (1, "")} and found[0].fetch("s", 0) == (0, 1, [range(1)])
         after = follower.metadata("s")
-        assert after["cluster"] == before["cluster"] and after["partitions"]["s"][0][3] > before["partitions"]["s"][0][3]
+        assert after["cluster"] == before["cluster"]
+        assert after["partitions"]["s"][0][3] > before["partitions"]["s"][0][3]
         for node in second, third:
             assert node.sql("SELECT generation, members FROM sys.groups") == [[member[0], 1]]
         third.kill()

@@ -58,7 +58,8 @@ class Codec:
             return self.length("i", len(value or [])) + b"".join(self.write(kind[2:], one) for one in value or [])
         if kind in NUMBERS:
             number = {"true": 1, "false": 0, "none": 0}.get(str(value).lower())
-            return struct.pack(">" + NUMBERS[kind], b"" if kind == "uuid" else int(str(value), 0) if number is None else number)
+            number = int(str(value), 0) if number is None else number
+            return struct.pack(">" + NUMBERS[kind], b"" if kind == "uuid" else number)
         data = value.encode() if isinstance(value, str) else value or b""
         return self.length("h" if kind == "string" else "i", -1 if is_given and value is None else len(data)) + data
 
@@ -90,7 +91,8 @@ def ask(request: Any, response: Any, version: int) -> io.BytesIO:
     if name == "JoinGroup":
         values = {**VALUES, "GroupId": f"join-{version}"}
     codec = Codec(version, holds(request["flexibleVersions"], version), values)
-    frame = struct.pack(">hhih", request["apiKey"], version, 7, 0) + bytes(codec.is_flexible) + codec.write_struct(request)
+    frame = struct.pack(">hhih", request["apiKey"], version, 7, 0) + bytes(codec.is_flexible)
+    frame += codec.write_struct(request)
     host, port = sys.argv[1].split(":")
     with socket.create_connection((host, int(port)), timeout=60) as link, link.makefile("rb") as answers:
         link.sendall(struct.pack(">i", len(frame)) + frame)

@@ -173,18 +173,18 @@ TEST_CASE("an unknown key is an error with its line, and what was perhaps meant"
     says("unsecure = true", "w.toml:1: unknown key unsecure; did you mean insecure?");
     says("zzzzzzzzzzzzzzz = 1", "w.toml:1: unknown key zzzzzzzzzzzzzzz");
     // A door that is not built has no key.
-    says("[kafka]\nlisten = \"127.0.0.1:9092\"",
-         "w.toml:2: unknown key kafka.listen; this version has the sections node, http, tls, tcp, cluster, auth, "
+    says("[mqtt]\nlisten = \"127.0.0.1:1883\"",
+         "w.toml:2: unknown key mqtt.listen; this version has the sections node, http, tls, tcp, kafka, cluster, auth, "
          "limits, "
          "storage, "
          "streams, ui");
-    says("[kafka]\n",
-         "w.toml:1: unknown section [kafka]; there are node, http, tls, tcp, cluster, auth, limits, storage, streams, "
+    says("[mqtt]\n",
+         "w.toml:1: unknown section [mqtt]; there are node, http, tls, tcp, kafka, cluster, auth, limits, storage, streams, "
          "ui");
     says("[nodes]\n", "w.toml:1: unknown section [nodes]; did you mean [node]?");
     says("[[streams]]\nname = \"orders\"", "w.toml:1: streams is a section: write [streams], once");
     says("[\"a\\u001b\"]\nb = 1",
-         "w.toml:2: unknown key a\\x1b.b; this version has the sections node, http, tls, tcp, cluster, auth, limits, "
+         "w.toml:2: unknown key a\\x1b.b; this version has the sections node, http, tls, tcp, kafka, cluster, auth, limits, "
          "storage, "
          "streams, ui");
     says("[http]\nlisten.port = 1",
@@ -368,7 +368,7 @@ TEST_CASE("a key that is wrong is told by its line and name, never by its digest
          "w.toml:4: auth.keys: " + words + "; the key b is the same key as a");
     says("{nam=\"a\", role=\"admin\", sha256=\"$A\"}",
          "w.toml:3: unknown key auth.keys.nam; did you mean name? (an API key has name, role, sha256 and optionally "
-         "streams)");
+         "streams and groups)");
     says("{name=\"a\", role=7, sha256=\"$A\"}", "w.toml:3: auth.keys.role: expected a string, not an integer");
     says("\"$A\"", "w.toml:3: auth.keys: expected { name = \"...\", role = \"...\", sha256 = \"...\" }, not a string");
     CHECK(mistakes({}, {}, std::string("auth.keys = \"") + digest_a + '"') ==

@@ -13,7 +13,7 @@ namespace {
 
 constexpr std::size_t overlapping_max = 16;
 constexpr std::size_t unsent_bytes_max = 64 * limits::kib;
-constexpr std::size_t first_frame_bytes = 2 * limits::mib;  // reserved at once. Beyond it, only for what has arrived
+constexpr std::size_t first_frame_bytes = 2 * limits::mib;  // reserved at once; the rest when these have arrived
 constexpr std::int64_t warn_every_us = 10'000'000;
 
 constexpr int ticks_a_second = 10;
