@@ -2,7 +2,6 @@
 // mistake must not depend on bytes after it.
 #include "kafka/detail/groups.h"
 #include "kafka/requests.h"
-
 #include "require.h"
 
 #include <cstddef>

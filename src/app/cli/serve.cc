@@ -162,7 +162,8 @@ class Process {
 
     // Until a signal asks for the end (null), or the node cannot go on.
     Result<std::shared_ptr<const server::Interruption>> watch(server::Node& node) {
-        print_banner(node.settings().settings, node.http_address(), server::kafka_banner(node.kafka_server()) + server::tcp_banner(node.tcp_server()));
+        print_banner(node.settings().settings, node.http_address(),
+                     server::kafka_banner(node.kafka_server()) + server::tcp_banner(node.tcp_server()));
         // Nodes of a cluster wait for each other, so the start of one must not.
         manager_.tell(is_clustered() ? "READY=1\nSTATUS=joining the cluster" : "STATUS=recovering: reading the log");
         const int idle_ms = is_clustered() ? interruption_look_every_ms : watch_every_ms_ > 0 ? watch_every_ms_ : -1;

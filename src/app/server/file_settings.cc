@@ -45,7 +45,8 @@ FileKind kind_in_file(SettingType type) {
 Result<std::vector<std::string>> streams_of(const ConfigFile& file, const FileField& field) {
     const auto is_text = [](const FileScalar& item) { return item.kind == FileKind::text; };
     if (field.value.kind != FileKind::list || !std::ranges::all_of(field.items, is_text))
-        return mistake(file, field.value.line, "auth.keys." + field.key + ": expected a list of strings, such as [\"shop_*\"]");
+        return mistake(file, field.value.line,
+                       "auth.keys." + field.key + ": expected a list of strings, such as [\"shop_*\"]");
     std::vector<std::string> patterns;
     patterns.reserve(field.items.size());
     for (const FileScalar& item : field.items)

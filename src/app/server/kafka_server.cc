@@ -11,7 +11,8 @@ namespace {
 
 // Up to 1,000 series. The oldest streams come first, so that a series does not come and go with the traffic.
 constexpr const char* group_lag_sql =
-    "SELECT g.name, o.name, sum(e.end_offset - min(max(g.committed, e.start_offset), e.end_offset)) FROM _group_offsets "
+    "SELECT g.name, o.name, sum(e.end_offset - min(max(g.committed, e.start_offset), e.end_offset)) FROM "
+    "_group_offsets "
     "g JOIN _objects o ON o.id = g.stream JOIN _ends e ON e.stream = g.stream AND e.partition = g.partition WHERE "
     "g.committed >= 0 GROUP BY g.stream, g.name ORDER BY g.stream, g.name LIMIT 1000";
 

@@ -63,7 +63,7 @@ class Node {
     feed::Feed feed_;                                 // its commits, for everything that follows them
     intake::Ledger ledger_;                           // memory that both doors hold
     std::unique_ptr<tcp::Server> tcp_;                // null: there are no listeners
-    std::unique_ptr<kafka::Server> kafka_;  // null: the port is off
+    std::unique_ptr<kafka::Server> kafka_;            // null: the port is off
     std::unique_ptr<http::Server> http_;              // the door opens last
     std::unique_ptr<Reloader> reloader_;              // changes its rules
     std::unique_ptr<Sampler> sampler_;                // reads metrics of all of them

@@ -311,7 +311,8 @@ class Loader {
         const std::string where = place_of("kafka.listen") + " = " + port.address->text();
         if (!settings.door.keys.empty() && !port.uses_tls) {
             loaded_.warnings.push_back(
-                where + ": API keys are sent to this address unencrypted; unless the network is trusted, set kafka.tls");
+                where +
+                ": API keys are sent to this address unencrypted; unless the network is trusted, set kafka.tls");
         } else if (settings.door.keys.empty() && !settings.insecure && mistakes_.empty()) {
             add(where +
                 ": other machines can reach this address and there are no API keys, so anybody could read and delete "

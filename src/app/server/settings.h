@@ -62,7 +62,18 @@ struct Settings {
     bool is_clustered() const { return cluster_nodes.size() > (cluster_nodes.find(node_id) != nullptr ? 1 : 0); }
 };
 
-enum class SettingType : std::uint8_t { text, size, integer, boolean, choice, address, list, keys, listeners, connections };
+enum class SettingType : std::uint8_t {
+    text,
+    size,
+    integer,
+    boolean,
+    choice,
+    address,
+    list,
+    keys,
+    listeners,
+    connections
+};
 // A value of the type as the file has it: "a string", "a size in quotes, such as \"512MiB\"".
 const char* setting_type_in_file(SettingType type);
 
@@ -71,7 +82,7 @@ struct KeyInput {
     std::string name{}, role{}, sha256{};
     std::size_t number = 1;                             // its place among them, from 1
     std::optional<std::vector<std::string>> streams{};  // absent: all
-    std::optional<std::vector<std::string>> groups{};  // absent: the same patterns as `streams`
+    std::optional<std::vector<std::string>> groups{};   // absent: the same patterns as `streams`
 };
 // A value as it came, by the record's type.
 struct SettingInput {

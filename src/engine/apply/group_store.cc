@@ -32,7 +32,8 @@ Status run_with(store::Statement& statement, std::initializer_list<store::Value>
     return {};
 }
 
-Status delete_group_rows(store::Database& database, const std::string& name, std::initializer_list<const char*> tables) {
+Status delete_group_rows(store::Database& database, const std::string& name,
+                         std::initializer_list<const char*> tables) {
     for (const char* table : tables) {
         const auto remove = TRY(database.prepare(std::string("DELETE FROM ") + table + " WHERE name = ?1"));
         TRY(run_with(*remove, {group_text(name)}));
@@ -47,15 +48,17 @@ Status write_generation(store::Database& database, const log::GroupGeneration& n
         TRY(database.prepare("INSERT OR REPLACE INTO _group_members VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?)"));
     const auto put_owner = TRY(database.prepare("INSERT OR REPLACE INTO _group_owners VALUES (?, ?, ?, ?)"));
     const store::Value name = group_text(now.group);
-    TRY(run_with(*put_group, {name, group_number(now.generation), group_text(now.protocol_type), group_text(now.protocol),
-                              group_text(now.leader), group_number(std::ssize(now.members)), group_number(append_ms)}));
+    TRY(run_with(*put_group,
+                 {name, group_number(now.generation), group_text(now.protocol_type), group_text(now.protocol),
+                  group_text(now.leader), group_number(std::ssize(now.members)), group_number(append_ms)}));
     for (const log::GroupMember& member : now.members) {
         TRY(run_with(*put_member, {name, group_text(member.id), group_text(member.instance_id),
                                    group_text(member.client_id), group_text(member.host),
                                    group_number(member.session_timeout_ms), group_number(member.rebalance_timeout_ms),
                                    store::Value::of_blob(member.metadata), store::Value::of_blob(member.assignment)}));
         for (const log::GroupPartition& at : member.partitions)
-            TRY(run_with(*put_owner, {name, group_stream(at.stream), group_number(at.partition), group_text(member.id)}));
+            TRY(run_with(*put_owner,
+                         {name, group_stream(at.stream), group_number(at.partition), group_text(member.id)}));
     }
     return {};
 }
@@ -73,7 +76,8 @@ Status write_commit(store::Database& database, const log::GroupCommit& commit, b
 
 Status write_drop(store::Database& database, const log::GroupDrop& drop) {
     if (drop.partitions.empty()) return delete_group_rows(database, drop.group, {"_groups", "_group_offsets"});
-    const auto remove = TRY(database.prepare("DELETE FROM _group_offsets WHERE name = ? AND stream = ? AND partition = ?"));
+    const auto remove =
+        TRY(database.prepare("DELETE FROM _group_offsets WHERE name = ? AND stream = ? AND partition = ?"));
     for (const log::GroupPartition& at : drop.partitions)
         TRY(run_with(*remove, {group_text(drop.group), group_stream(at.stream), group_number(at.partition)}));
     return {};
@@ -162,7 +166,8 @@ Result<GroupStore::RowChange> GroupStore::put(const log::GroupGeneration& sectio
     group.members_bytes = bytes;
     members_bytes_ = others + bytes;
     changed_.insert(section.group);
-    return RowChange([section, append_ms](store::Database& tables) { return write_generation(tables, section, append_ms); });
+    return RowChange(
+        [section, append_ms](store::Database& tables) { return write_generation(tables, section, append_ms); });
 }
 
 Result<GroupStore::RowChange> GroupStore::commit(log::GroupCommit section, std::int64_t append_ms) {

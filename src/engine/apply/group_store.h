@@ -60,7 +60,7 @@ class GroupStore {
     Result<RowChange> put(const log::GroupGeneration& section, std::int64_t append_ms);
     Result<RowChange> commit(log::GroupCommit section, std::int64_t append_ms);
     Result<RowChange> drop(const log::GroupDrop& section, std::int64_t append_ms, const std::vector<log::Leap>& leaps);
-    RowChange forget_stream(ObjectId stream);  // empty: no group had offsets in it
+    RowChange forget_stream(ObjectId stream);       // empty: no group had offsets in it
     Status collect(stream::StateChanges& changes);  // for a checkpoint: what changed since the last one
 
   private:

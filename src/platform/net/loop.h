@@ -35,7 +35,7 @@ class Connection {
     // The other end of the socket. From on_open() on, the client that a PROXY header has named.
     virtual const os::SocketAddress& peer() const = 0;
     virtual os::SocketAddress local() const = 0;  // the address that the client has reached
-    virtual bool is_open() const = 0;  // after on_open(), and neither finished nor closed
+    virtual bool is_open() const = 0;             // after on_open(), and neither finished nor closed
 
     // These do nothing unless is_open().
     // Reading is off at first. While it is off, TCP slows the client down; what TLS has decrypted still arrives.
@@ -43,7 +43,7 @@ class Connection {
     // Queues without a limit: the protocol bounds it by unsent_bytes(). Dropped if the client has gone.
     virtual void write(std::string_view bytes) = 0;
     virtual void write_owned(std::string&& bytes) = 0;  // the same, and may save a copy
-    virtual void end_output() = 0;  // asks the client to close, and goes on reading
+    virtual void end_output() = 0;                      // asks the client to close, and goes on reading
     // Sends what is queued and closes, within 2 s. Input is discarded until then, so that no reset overtakes the
     // output.
     virtual void finish() = 0;

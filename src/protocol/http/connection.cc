@@ -252,7 +252,8 @@ void Loop::on_head(Connection& c) {
         }
         return refuse(c, p, reason_of(p.status));
     }
-    if (!match.parameter.empty() && match.route->pattern.find("{node}") == std::string_view::npos && noun_of(*match.route) != "group") {
+    if (!match.parameter.empty() && match.route->pattern.find("{node}") == std::string_view::npos &&
+        noun_of(*match.route) != "group") {
         if (const Status good = sql::check_name(match.parameter); !good) {
             const bool read = match.route->place != Place::ingest && match.route->method != "PUT";
             Error error = good.error();

@@ -326,7 +326,7 @@ ClusterState ClusterView::state() const {
                                .change = change_of(*this, one),
                                .clock_offset_ms = one.clock_offset_ms,
                                .warning = warning_of(one),
- .kafka = client_address_of(one, report.kafka)});
+                               .kafka = client_address_of(one, report.kafka)});
     }
     state.format = std::ranges::max(state.nodes, {}, &NodeState::format).format;
     if (state.format < format_newest) state.format_waits_for = format_waits_for();

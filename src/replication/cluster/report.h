@@ -41,7 +41,7 @@ struct Report {
     Format format = Format::v2;      // in force, as of `applied`
     Format format_max = Format::v2;  // the newest that its program reads
     bool holds_format = false;       // storage.hold_format
-    std::string kafka = {};  // the address for Kafka clients; "": its port is off
+    std::string kafka = {};          // the address for Kafka clients; "": its port is off
 
     std::string encode() const;
     static Result<Report> decode(std::string_view bytes);  // errors: corrupt

@@ -29,7 +29,7 @@ struct NodeState {
     std::string change = {};            // joining, leaving; "": it has the role that it should have
     std::int64_t clock_offset_ms = 0;   // its wall clock minus the cluster's
     std::string warning = {};           // something that does not affect its work yet
-    std::string kafka = {};  // the address for Kafka clients; "": its port is off
+    std::string kafka = {};             // the address for Kafka clients; "": its port is off
 };
 
 struct Election {

@@ -76,7 +76,8 @@ Status Authenticator::check_stream(const Caller& caller, std::string_view stream
 Status Authenticator::check_group(const Caller& caller, std::string_view group, std::string_view what) {
     if (caller.groups.has(group)) return {};
     note(Failure::role, caller, what);
-    return Error{Errc::forbidden, "this key (" + caller.name + ") is limited to the groups " + caller.groups.text(", ")};
+    return Error{Errc::forbidden,
+                 "this key (" + caller.name + ") is limited to the groups " + caller.groups.text(", ")};
 }
 
 const ApiKey* Authenticator::find(std::string_view secret) {

@@ -1,5 +1,6 @@
-#include "kafka/requests.h"
 #include "kafka/wire.h"
+
+#include "kafka/requests.h"
 
 #include <catch2/catch_test_macros.hpp>
 

@@ -179,12 +179,14 @@ TEST_CASE("an unknown key is an error with its line, and what was perhaps meant"
          "storage, "
          "streams, ui");
     says("[mqtt]\n",
-         "w.toml:1: unknown section [mqtt]; there are node, http, tls, tcp, kafka, cluster, auth, limits, storage, streams, "
+         "w.toml:1: unknown section [mqtt]; there are node, http, tls, tcp, kafka, cluster, auth, limits, storage, "
+         "streams, "
          "ui");
     says("[nodes]\n", "w.toml:1: unknown section [nodes]; did you mean [node]?");
     says("[[streams]]\nname = \"orders\"", "w.toml:1: streams is a section: write [streams], once");
     says("[\"a\\u001b\"]\nb = 1",
-         "w.toml:2: unknown key a\\x1b.b; this version has the sections node, http, tls, tcp, kafka, cluster, auth, limits, "
+         "w.toml:2: unknown key a\\x1b.b; this version has the sections node, http, tls, tcp, kafka, cluster, auth, "
+         "limits, "
          "storage, "
          "streams, ui");
     says("[http]\nlisten.port = 1",

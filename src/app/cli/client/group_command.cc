@@ -53,7 +53,9 @@ Exit run_group_info(const Console& console, Client& client, const std::string& n
 
 Exit run_group_reset(const Console& console, Client& client, const GroupReset& reset, OutputFormat format) {
     std::string path = group_path(reset.name) + "/reset?dry_run=" + (reset.dry_run ? "true" : "false");
-    for (const auto& [name, value] : {std::pair{"to", &reset.to}, {"offset", &reset.offset}, {"stream", &reset.stream},
+    for (const auto& [name, value] : {std::pair{"to", &reset.to},
+                                      {"offset", &reset.offset},
+                                      {"stream", &reset.stream},
                                       {"partition", &reset.partition}})
         if (!value->empty()) path += std::string("&") + name + '=' + url_escape(*value);
     const Exit exit = print_group_rows(console, client, client.post(path, "application/json", ""), "offsets",

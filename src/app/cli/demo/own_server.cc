@@ -100,7 +100,8 @@ std::vector<std::string> environment_of_own_server() {
     std::vector<std::string> variables;
     for (const auto& [name, value] : server::process_environment()) {
         const bool is_foreign = name == "WEIR_CONFIG" || name.starts_with("WEIR_AUTH_") ||
-                                name.starts_with("WEIR_TLS_") || name.starts_with("WEIR_KAFKA_") || name.starts_with("WEIR_CLUSTER_");
+                                name.starts_with("WEIR_TLS_") || name.starts_with("WEIR_KAFKA_") ||
+                                name.starts_with("WEIR_CLUSTER_");
         if (!is_foreign) variables.push_back(name + "=" + value);
     }
     return variables;

@@ -33,7 +33,8 @@ struct GroupsRead {
 };
 
 // `name` nullopt: all that the caller may see.
-Result<GroupsRead> read_visible_groups(const RouteContext& context, const Call& call, std::optional<std::string_view> name) {
+Result<GroupsRead> read_visible_groups(const RouteContext& context, const Call& call,
+                                       std::optional<std::string_view> name) {
     TRY(check_ready(context));
     if (name) TRY(context.statements.auth.check_group(call.caller, *name, call.route->name));
     shard::Handle& shard = context.parts.catalog.home();
@@ -113,15 +114,19 @@ void append_group_details(std::string& out, const log::GroupGeneration& group, G
 
 Result<std::string> groups_json(const RouteContext& context, const Call& call, std::optional<std::string_view> name) {
     GroupsRead read = TRY(read_visible_groups(context, call, name));
-    if (name && read.groups.empty()) return Error{Errc::not_found, "there is no group named " + call.parameter.substr(0, 300)};
+    if (name && read.groups.empty())
+        return Error{Errc::not_found, "there is no group named " + call.parameter.substr(0, 300)};
     Clock& clock = context.parts.clock;
-    const auto has_time = [&clock, until_us = clock.monotonic_us() + lag_times_us_max] { return clock.monotonic_us() < until_us; };
+    const auto has_time = [&clock, until_us = clock.monotonic_us() + lag_times_us_max] {
+        return clock.monotonic_us() < until_us;
+    };
     TRY(query::add_lag_times(*read.reader, context.parts.disk, context.parts.catalog.home().data_dir(),
                              {clock.wall_ms(), has_time}, read.positions));
     std::string out = name ? "" : "{\"groups\":[";
     for (const log::GroupGeneration& group : read.groups) {
-        const GroupPositions own(std::ranges::lower_bound(read.positions, group.group, {}, &query::GroupPosition::group),
-                                 std::ranges::upper_bound(read.positions, group.group, {}, &query::GroupPosition::group));
+        const GroupPositions own(
+            std::ranges::lower_bound(read.positions, group.group, {}, &query::GroupPosition::group),
+            std::ranges::upper_bound(read.positions, group.group, {}, &query::GroupPosition::group));
         if (!name) append_comma(out);
         out += '{';
         append_group_summary(out, group, own);
@@ -157,10 +162,13 @@ Result<ResetWanted> parse_reset(const Parameters& parameters, std::int64_t now_m
     ResetWanted wanted{parameter(parameters, "stream"), parse_unsigned(partition.value_or(""), limits::partitions_max),
                        parse_unsigned(offset.value_or(""), INT64_MAX), std::nullopt, dry_run == "true"};
     if (to.has_value() == offset.has_value()) return wrong("say where to with either `to` or `offset`");
-    if (to == "beginning" || to == "end") wanted.offset = to == "end" ? INT64_MAX : 0;
-    else if (to) wanted.time_ms = parse_time(*to, now_ms);
+    if (to == "beginning" || to == "end")
+        wanted.offset = to == "end" ? INT64_MAX : 0;
+    else if (to)
+        wanted.time_ms = parse_time(*to, now_ms);
     if (!wanted.offset && !wanted.time_ms)
-        return wrong(to ? "`to` must be beginning, end, a time, or an age such as 15m" : "`offset` must be a whole number");
+        return wrong(to ? "`to` must be beginning, end, a time, or an age such as 15m"
+                        : "`offset` must be a whole number");
     if (partition && !wanted.partition) return wrong("`partition` must be the number of a partition");
     if (!wanted.is_dry_run && dry_run != "false") return wrong("`dry_run` must be true or false");
     return wanted;
@@ -182,16 +190,19 @@ Result<std::string> reset_group(const RouteContext& context, const Call& call, c
         if (!stream) return catalog::no_stream(*visible, *wanted.stream);
         streams = {{*wanted.stream, stream->id}};
     }
-    if (streams.empty()) return Error{Errc::not_found, "group " + call.parameter + " has no offsets: name a stream to give it some"};
+    if (streams.empty())
+        return Error{Errc::not_found, "group " + call.parameter + " has no offsets: name a stream to give it some"};
     log::GroupCommit commit{call.parameter};
     std::string out = "{\"offsets\":[";
     for (const auto& [name, id] : streams) {
         log::GroupPartition at{id, -1};
-        for (const auto& stored : TRY(query::read_partitions(*read.reader, context.parts.catalog.home().data_dir(), id))) {
+        for (const auto& stored :
+             TRY(query::read_partitions(*read.reader, context.parts.catalog.home().data_dir(), id))) {
             at.partition++;
             if (wanted.partition && at.partition != wanted.partition) continue;
             std::int64_t offset = wanted.offset.value_or(-1);
-            if (wanted.time_ms) offset = TRY(query::first_record_since(context.parts.disk, stored, *wanted.time_ms)).offset;
+            if (wanted.time_ms)
+                offset = TRY(query::first_record_since(context.parts.disk, stored, *wanted.time_ms)).offset;
             offset = std::clamp(offset < 0 ? INT64_MAX : offset, stored.bound.start_offset, stored.bound.end_offset);
             commit.offsets.push_back({at, offset});
             append_comma(out);
@@ -242,7 +253,8 @@ Answer handle_group(const RouteContext& context, const Call& call, const Paramet
 }
 
 Answer handle_reset_group(const RouteContext& context, const Call& call, const Parameters& parameters, Reply&) {
-    if (auto problem = check_known(parameters, {"to", "offset", "stream", "partition", "dry_run"})) return answer_of(*problem);
+    if (auto problem = check_known(parameters, {"to", "offset", "stream", "partition", "dry_run"}))
+        return answer_of(*problem);
     return group_answer(reset_group(context, call, parameters));
 }
 

@@ -32,7 +32,8 @@ Code Call::check_topic(std::string_view name, Need need) const {
 
 FoundTopic Call::find_topic(std::string_view name, Need need) const {
     if (const Code code = check_topic(name, need); code != Code::none) return {code};
-    if (record::StreamPtr stream = broker.parts.catalog.snapshot()->stream(name)) return {Code::none, std::move(stream)};
+    if (record::StreamPtr stream = broker.parts.catalog.snapshot()->stream(name))
+        return {Code::none, std::move(stream)};
     return {broker.home().ready() ? Code::unknown_topic_or_partition : Code::leader_not_available};
 }
 

@@ -253,7 +253,8 @@ void Connections::begin(Peer& peer) {
     }
     const auto deliver = [this, id = peer.connection.id(),
                           number = peer.first_running + peer.running.size()](Response response) {
-        net_->post([this, id, number, made = std::move(response)]() mutable { on_response(id, number, std::move(made)); });
+        net_->post(
+            [this, id, number, made = std::move(response)]() mutable { on_response(id, number, std::move(made)); });
     };
     const auto call = std::make_shared<Call>(*broker_, peer.login, deliver);
     call->body = std::move(frame);

@@ -45,9 +45,9 @@ Coordinator::Coordinator(std::vector<log::GroupGeneration> stored, Store store, 
     : store_(std::move(store)), clock_(clock), prng_(seed) {
     for (log::GroupGeneration& last : stored) {
         Group& group = groups_[last.group];
-        group = {last.group,    last.members.empty() ? GroupState::empty : GroupState::stable,
+        group = {last.group,      last.members.empty() ? GroupState::empty : GroupState::stable,
                  last.generation, last.protocol_type,
-                 last.protocol, last.leader};
+                 last.protocol,   last.leader};
         group.is_stored = true;
         for (log::GroupMember& one : last.members) {
             Member& member = group.members[one.id];
@@ -92,7 +92,8 @@ void Coordinator::join(Join request, std::function<void(const Joined&)> done) {
 
 Code Coordinator::check_join(const Group& group, const Join& request, const Member* known) const {
     const std::int32_t session_ms = request.member.session_timeout_ms;
-    if (session_ms < session_timeout_ms_min || session_ms > session_timeout_ms_max) return Code::invalid_session_timeout;
+    if (session_ms < session_timeout_ms_min || session_ms > session_timeout_ms_max)
+        return Code::invalid_session_timeout;
     const std::size_t bytes = request.member.bytes() + protocols_bytes(request.protocols);
     if (bytes > member_bytes_max) return Code::message_too_large;
     const bool is_new = known == nullptr && request.member.id.empty();
@@ -243,7 +244,8 @@ void Coordinator::sync(Sync request, std::function<void(const Synced&)> done) {
     std::size_t more = 0, less = 0;
     for (const auto& [id, one] : group->members) {
         const std::size_t bytes = request.assignments[id].size();
-        if (bytes > member_bytes_max) return on_assignments_stored(group->name, group->generation, Code::message_too_large);
+        if (bytes > member_bytes_max)
+            return on_assignments_stored(group->name, group->generation, Code::message_too_large);
         more += bytes;
         less += one.stored.assignment.size();
     }
@@ -281,7 +283,8 @@ Code Coordinator::find(const MemberClaim& claim, Group*& group, Member*& member)
     if (present == groups_.end()) return Code::unknown_member_id;
     group = &present->second;
     const auto at = group->members.find(claim.id);
-    if (at == group->members.end() || (!claim.instance_id.empty() && at->second.stored.instance_id != claim.instance_id))
+    if (at == group->members.end() ||
+        (!claim.instance_id.empty() && at->second.stored.instance_id != claim.instance_id))
         return with_instance(*group, claim.instance_id) == nullptr ? Code::unknown_member_id : Code::fenced_instance_id;
     member = &at->second;
     if (claim.generation != group->generation) return Code::illegal_generation;
@@ -345,7 +348,8 @@ void Coordinator::on_tick() {
 void Coordinator::expire(Group& group, std::int64_t now_us) {
     const bool is_due = now_us >= group.deadline_us;
     const bool sync_is_over = is_due && group.state != GroupState::preparing;
-    const std::size_t uninvited = std::erase_if(group.invited, [now_us](const auto& one) { return one.second <= now_us; });
+    const std::size_t uninvited =
+        std::erase_if(group.invited, [now_us](const auto& one) { return one.second <= now_us; });
     // A member that waits for us cannot send heartbeats.
     const std::size_t removed = std::erase_if(group.members, [=](const auto& one) {
         const Member& member = one.second;

@@ -60,7 +60,7 @@ struct Joined {
 
 struct Sync {
     MemberClaim member;
-    std::string protocol_type = {}, protocol = {};       // "": not said
+    std::string protocol_type = {}, protocol = {};        // "": not said
     std::map<std::string, std::string> assignments = {};  // from the leader, by member
 };
 

@@ -26,11 +26,13 @@ std::vector<log::GroupPartition> partitions_of(const catalog::CatalogSnapshot& p
 Result<std::vector<std::string>> read_expired(Tables& tables, std::int64_t now_ms) {
     std::vector<std::string> names;
     store::Reader* reader = TRY(tables.snapshot());
-    TRY(reader->query_internal(
-        "SELECT name FROM main._groups g WHERE members = 0 AND coalesce((SELECT max(max(committed_at), g.changed_at) < ?1 "
-        "FROM main._group_offsets o WHERE o.name = g.name), changed_at < ?2)",
-        [&names](const std::vector<store::Value>& row) { names.emplace_back(row[0].text); },
-        {store::Value::of(now_ms - log::group_kept_ms), store::Value::of(now_ms - log::group_without_offsets_kept_ms)}));
+    TRY(
+        reader->query_internal("SELECT name FROM main._groups g WHERE members = 0 AND coalesce((SELECT "
+                               "max(max(committed_at), g.changed_at) < ?1 "
+                               "FROM main._group_offsets o WHERE o.name = g.name), changed_at < ?2)",
+                               [&names](const std::vector<store::Value>& row) { names.emplace_back(row[0].text); },
+                               {store::Value::of(now_ms - log::group_kept_ms),
+                                store::Value::of(now_ms - log::group_without_offsets_kept_ms)}));
     return names;
 }
 
@@ -58,13 +60,14 @@ MemberClaim read_claim(Reader& in, int instance_since) {
 Groups::Groups(Broker& broker, obs::Metrics& metrics)
     : broker_(broker),
       generations_(metrics.counter("weir_group_rebalances_total",
-                                   "Generations of consumer groups that this node has written as their coordinator.")) {}
+                                   "Generations of consumer groups that this node has written as their coordinator.")) {
+}
 
 Code Groups::follow_leadership() {
     const Leadership now = broker_.leadership();
-    const Code code = !now.is_here || broker_.is_stopping()                    ? Code::not_coordinator
+    const Code code = !now.is_here || broker_.is_stopping()                   ? Code::not_coordinator
                       : broker_.parts.catalog.snapshot()->format < Format::v3 ? Code::coordinator_not_available
-                                                                               : Code::none;
+                                                                              : Code::none;
     if (coordinator_ && (code != Code::none || now.term != term_)) std::exchange(coordinator_, nullptr)->resign();
     if (code == Code::none && !coordinator_ && !is_loading_) load();
     return code;
@@ -134,7 +137,8 @@ void Groups::store(log::GroupGeneration generation, std::function<void(Code)> do
     generation.term = term_;
     const auto present = broker_.parts.catalog.snapshot();
     for (log::GroupMember& member : generation.members)
-        if (generation.protocol_type == consumer_protocol_type) member.partitions = partitions_of(*present, member.assignment);
+        if (generation.protocol_type == consumer_protocol_type)
+            member.partitions = partitions_of(*present, member.assignment);
     propose(generation, Code::group_max_size_reached,
             [asker = std::weak_ptr(coordinator_), told = std::move(done)](Code code) {
                 if (!asker.expired()) told(code);
@@ -150,7 +154,8 @@ void Groups::drop(log::GroupDrop section, std::function<void(Code)> done) {
     section.term = term_;
     const std::string forgotten = section.partitions.empty() ? section.group : "";
     propose(section, Code::invalid_request, [this, forgotten, told = std::move(done)](Code code) {
-        if (coordinator_ && (code == Code::none || code == Code::group_id_not_found)) coordinator_->forget_if_empty(forgotten);
+        if (coordinator_ && (code == Code::none || code == Code::group_id_not_found))
+            coordinator_->forget_if_empty(forgotten);
         told(code);
     });
 }
@@ -165,17 +170,18 @@ void Groups::on_tick() {
 }
 
 void Groups::drop_expired() {
-    broker_.read([this, asker = std::weak_ptr(coordinator_), now_ms = broker_.home().append_clock_ms()](Tables& tables) {
-        auto expired = read_expired(tables, now_ms);
-        if (!expired) return static_cast<void>(tables.report(expired.error()));
-        broker_.post([this, asker, names = std::move(expired).value()] {
-            if (asker.expired()) return;
-            for (const std::string& name : names) {
-                const auto now = coordinator_->describe(name, false);
-                if (!now || now->state == GroupState::empty) drop({name, {}, true}, [](Code) {});
-            }
+    broker_.read(
+        [this, asker = std::weak_ptr(coordinator_), now_ms = broker_.home().append_clock_ms()](Tables& tables) {
+            auto expired = read_expired(tables, now_ms);
+            if (!expired) return static_cast<void>(tables.report(expired.error()));
+            broker_.post([this, asker, names = std::move(expired).value()] {
+                if (asker.expired()) return;
+                for (const std::string& name : names) {
+                    const auto now = coordinator_->describe(name, false);
+                    if (!now || now->state == GroupState::empty) drop({name, {}, true}, [](Code) {});
+                }
+            });
         });
-    });
 }
 
 }  // namespace weir::kafka

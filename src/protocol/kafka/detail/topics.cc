@@ -12,7 +12,8 @@ namespace {
 
 Refusal check_topic_configs(std::span<const sql::ConfigChange> configs) {
     for (const sql::ConfigChange& config : configs)
-        if (const Status good = sql::check_topic_config(config); !good) return {Code::invalid_config, good.error().detail};
+        if (const Status good = sql::check_topic_config(config); !good)
+            return {Code::invalid_config, good.error().detail};
     return {};
 }
 
@@ -27,8 +28,8 @@ Result<Statement> topic_statement(const Call& call, const std::string& text) {
 
 Status create_stream_of(const Call& call, const NewTopic& topic) {
     catalog::Catalog& names = call.broker.parts.catalog;
-    auto create =
-        TRY(topic_statement<sql::CreateStream>(call, sql::create_topic_sql(topic.name, topic.partitions, topic.configs)));
+    auto create = TRY(
+        topic_statement<sql::CreateStream>(call, sql::create_topic_sql(topic.name, topic.partitions, topic.configs)));
     TRY(sql::settle_stream(create, nullptr, names.snapshot()->format));
     if (names.home().disk_full()) return Error{Errc::disk_full, "the disk is full: free space, then try again"};
     if (!topic.only_checks) TRY(names.create(create));
@@ -66,7 +67,8 @@ Refusal create_topic(const Call& call, const NewTopic& topic) {
         const std::string name(topic.name);
         if (present->stream(name)) return {Code::topic_already_exists, "topic " + name + " already exists"};
         if (present->streams.find(name) == nullptr && present->views.find(name) == nullptr) return {};
-        return {Code::invalid_topic, "the name " + name + " is taken by a view, or by a name that differs only in case"};
+        return {Code::invalid_topic,
+                "the name " + name + " is taken by a view, or by a name that differs only in case"};
     };
     if (const Status good = sql::check_name(topic.name); !good) return {Code::invalid_topic, good.error().detail};
     if (Refusal taken = check_taken(); taken.code != Code::none) return taken;
@@ -79,7 +81,8 @@ Refusal create_topic(const Call& call, const NewTopic& topic) {
     return taken.code == Code::none ? refusal : taken;
 }
 
-Refusal alter_topic(const Call& call, std::string_view name, std::span<const sql::ConfigChange> changes, bool only_checks) {
+Refusal alter_topic(const Call& call, std::string_view name, std::span<const sql::ConfigChange> changes,
+                    bool only_checks) {
     if (changes.empty()) return {};
     if (Refusal wrong = check_topic_configs(changes); wrong.code != Code::none) return wrong;
     return config_refusal(alter_stream_of(call, sql::alter_topic_sql(name, changes), only_checks));

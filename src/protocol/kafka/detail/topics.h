@@ -26,6 +26,7 @@ struct NewTopic {
     bool only_checks = false;
 };
 Refusal create_topic(const Call& call, const NewTopic& topic);
-Refusal alter_topic(const Call& call, std::string_view name, std::span<const sql::ConfigChange> changes, bool only_checks);
+Refusal alter_topic(const Call& call, std::string_view name, std::span<const sql::ConfigChange> changes,
+                    bool only_checks);
 
 }  // namespace weir::kafka

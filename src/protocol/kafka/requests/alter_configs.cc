@@ -67,7 +67,8 @@ Refusal settle_operations(Altering& asked, const std::vector<sql::TopicConfig>& 
 
 Refusal alter_resource(const Call& call, Altering& asked, bool only_checks) {
     if (asked.type != topic_resource)
-        return {Code::invalid_request, "only topics can be altered; the server's settings are in its configuration file"};
+        return {Code::invalid_request,
+                "only topics can be altered; the server's settings are in its configuration file"};
     const FoundTopic found = call.find_topic(asked.name, Need::admin);
     if (!found.stream) return refusal_of(found.code);
     const std::vector<sql::TopicConfig> present = sql::topic_configs(*found.stream);

@@ -24,8 +24,10 @@ Refusal create_asked_topic(const Call& call, Creating& topic, bool only_checks) 
         return {Code::invalid_request, "give either replica assignments, or partitions and a replication factor"};
     if (topic.replication == 0 || topic.replication < -1)
         return {Code::invalid_replication_factor, "the replication factor must be -1 or at least 1"};
-    if (topic.assignments > 0) topic.partitions = static_cast<std::int32_t>(topic.assignments);
-    else if (topic.partitions == -1) topic.partitions = call.broker.options.listener.partitions;
+    if (topic.assignments > 0)
+        topic.partitions = static_cast<std::int32_t>(topic.assignments);
+    else if (topic.partitions == -1)
+        topic.partitions = call.broker.options.listener.partitions;
     return create_topic(call, {topic.name, topic.partitions, topic.configs, only_checks});
 }
 
@@ -39,13 +41,14 @@ void write_created(Writer& out, const Call& call, const Creating& topic, const R
     if (!out.since(5)) return;
     out.i32(is_made ? topic.partitions : -1);
     out.i16(static_cast<std::int16_t>(is_made ? std::ssize(call.broker.brokers(*call.client).replicas) : -1));
-    out.structs(stream ? sql::topic_configs(*stream) : std::vector<sql::TopicConfig>(), [&out](const sql::TopicConfig& config) {
-        out.string(config.name);
-        out.string(config.value);
-        out.boolean(false);  // read-only
-        out.i8(config.is_default ? default_config : dynamic_topic_config);
-        out.boolean(false);  // sensitive
-    });
+    out.structs(stream ? sql::topic_configs(*stream) : std::vector<sql::TopicConfig>(),
+                [&out](const sql::TopicConfig& config) {
+                    out.string(config.name);
+                    out.string(config.value);
+                    out.boolean(false);  // read-only
+                    out.i8(config.is_default ? default_config : dynamic_topic_config);
+                    out.boolean(false);  // sensitive
+                });
 }
 
 }  // namespace

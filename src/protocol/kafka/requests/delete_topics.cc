@@ -21,13 +21,16 @@ Refusal delete_topic(const Call& call, std::string_view name) {
     drop.sent.key = call.client->caller.name;
     const auto dropped = call.broker.parts.catalog.drop(drop);
     if (dropped) return {};
-    return dropped.error().code == Errc::not_found ? refusal_of(Code::unknown_topic_or_partition) : refusal_of(dropped.error());
+    return dropped.error().code == Errc::not_found ? refusal_of(Code::unknown_topic_or_partition)
+                                                   : refusal_of(dropped.error());
 }
 
 }  // namespace
 
 Action read_delete_topics(Reader& in) {
-    std::vector<Deleting> asked = in.since(6) ? in.structs([&in] { return Deleting{in.string(), in.uuid()}; })
+    std::vector<Deleting> asked = in.since(6) ? in.structs([&in] {
+        return Deleting{in.string(), in.uuid()};
+    })
                                               : in.array([&in] { return Deleting{in.string()}; });
     return [topics = std::move(asked)](const CallPtr& call) {
         call->broker.change([call, topics] {

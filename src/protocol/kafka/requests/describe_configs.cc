@@ -48,7 +48,9 @@ Refusal find_configs(const Call& call, const Describing& asked, std::vector<sql:
 }
 
 void write_config(Writer& out, const sql::TopicConfig& config, bool is_topic, bool with_synonyms) {
-    const std::int8_t source = !is_topic ? static_broker_config : config.is_default ? default_config : dynamic_topic_config;
+    const std::int8_t source = !is_topic           ? static_broker_config
+                               : config.is_default ? default_config
+                                                   : dynamic_topic_config;
     out.string(config.name);
     out.string(config.value);
     out.boolean(!is_topic);  // read-only

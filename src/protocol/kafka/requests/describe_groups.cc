@@ -17,8 +17,9 @@ using WithGroups = std::function<void(Code code, Coordinator* coordinator, const
 Result<StoredGroups> read_stored_groups(Tables& tables) {
     StoredGroups all;
     store::Reader* reader = TRY(tables.snapshot());
-    TRY(reader->query_internal("SELECT name, protocol_type FROM main._groups",
-                               [&all](const std::vector<store::Value>& row) { all.emplace(row[0].text, row[1].text); }));
+    TRY(reader->query_internal(
+        "SELECT name, protocol_type FROM main._groups",
+        [&all](const std::vector<store::Value>& row) { all.emplace(row[0].text, row[1].text); }));
     return all;
 }
 
@@ -84,8 +85,11 @@ Action read_list_groups(Reader& in) {
             std::map<std::string, GroupDescription> listed;
             const auto add = [&](const std::string& name) {
                 const auto now = describe_group(*coordinator, stored, name, false);
-                const auto is_it = [&](std::string_view state) { return sql::same_word(state, state_name(now->state)); };
-                if (now && call->client->caller.groups.has(name) && (states.empty() || std::ranges::any_of(states, is_it)))
+                const auto is_it = [&](std::string_view state) {
+                    return sql::same_word(state, state_name(now->state));
+                };
+                if (now && call->client->caller.groups.has(name) &&
+                    (states.empty() || std::ranges::any_of(states, is_it)))
                     listed.emplace(name, *now);
             };
             if (coordinator != nullptr && call->check(Need::read) == Code::none) {

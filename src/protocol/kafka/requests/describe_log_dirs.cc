@@ -8,10 +8,12 @@
 namespace weir::kafka {
 namespace {
 
-void write_log_dir(Writer& out, const Call& call, Tables& tables, std::vector<Topic<std::int32_t>> topics, bool wants_all) {
+void write_log_dir(Writer& out, const Call& call, Tables& tables, std::vector<Topic<std::int32_t>> topics,
+                   bool wants_all) {
     const auto visible = catalog::within(call.broker.parts.catalog.snapshot(), call.client->caller.streams);
     for (auto at = visible->streams.begin(); wants_all && at != visible->streams.end(); ++at) {
-        topics.push_back({at->value->name, std::vector<std::int32_t>(static_cast<std::size_t>(at->value->schema.partitions))});
+        topics.push_back(
+            {at->value->name, std::vector<std::int32_t>(static_cast<std::size_t>(at->value->schema.partitions))});
         std::iota(topics.back().partitions.begin(), topics.back().partitions.end(), 0);
     }
     std::erase_if(topics, [&](const Topic<std::int32_t>& topic) { return visible->stream(topic.name) == nullptr; });

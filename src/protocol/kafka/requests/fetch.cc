@@ -83,7 +83,8 @@ Fetch::Found Fetch::read(Tables& tables, std::size_t budget_bytes) {
                 const std::size_t own_limit = std::min<std::size_t>(
                     limit - std::min(limit, bytes), static_cast<std::size_t>(std::max(partition.bytes_max, 0)));
                 const BatchLimit batch_limit{own_limit, bytes == 0, call->header.version >= first_fetch_with_zstd};
-                if (own_limit > 0 || bytes == 0) status = read_batches(tables.disk, *stored.value(), batch_limit, partition);
+                if (own_limit > 0 || bytes == 0)
+                    status = read_batches(tables.disk, *stored.value(), batch_limit, partition);
                 bytes += partition.records.size();
                 is_cut = is_cut || 2 * partition.records.size() >= own_limit;
             }
@@ -136,7 +137,7 @@ Action read_fetch(Reader& in) {
     fetch->wait_ms = in.i32();
     fetch->bytes_min = in.i32();
     fetch->bytes_max = in.i32();
-    in.i8();  // isolation: without transactions both levels see the same
+    in.i8();                    // isolation: without transactions both levels see the same
     if (in.since(7)) in.i32();  // session
     const bool is_incremental = in.since(7) && in.i32() > 0;
     fetch->topics = in.topics([&in] {

@@ -24,7 +24,8 @@ Action read_leave_group(Reader& in) {
         call->broker.groups.coordinate(*call, group, [=](Code code, Coordinator* coordinator) {
             const auto leave = [&](const Leaving& member) {
                 if (coordinator == nullptr) return code;
-                return coordinator->leave({std::string(group), -1, std::string(member.id), std::string(member.instance_id)});
+                return coordinator->leave(
+                    {std::string(group), -1, std::string(member.id), std::string(member.instance_id)});
             };
             Writer out = call->response();
             if (out.since(1)) out.i32(call->throttle_ms);

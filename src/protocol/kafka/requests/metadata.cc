@@ -70,7 +70,8 @@ void answer_metadata(Call& call, const MetadataAsked& asked, Freshness freshness
 void find_topics(const Call& call, MetadataAsked& asked, Freshness freshness) {
     const sql::StreamScope& scope = call.client->caller.streams;
     std::set<std::pair<Uuid, std::optional<std::string_view>>> seen;
-    std::erase_if(asked.topics, [&seen](const TopicAsked& topic) { return !seen.emplace(topic.id, topic.name).second; });
+    std::erase_if(asked.topics,
+                  [&seen](const TopicAsked& topic) { return !seen.emplace(topic.id, topic.name).second; });
     const bool has_ids = std::ranges::any_of(asked.topics, [](const TopicAsked& topic) { return !topic.name; });
     const auto by_id = has_ids ? call.broker.topics_by_id() : std::map<Uuid, record::StreamPtr>();
     for (TopicAsked& topic : asked.topics) {

@@ -38,7 +38,8 @@ std::vector<log::GroupOffset> offsets_to_store(const Call& call, Committings& to
             if (one.code == Code::none && one.metadata.size() > offset_metadata_bytes_max)
                 one.code = Code::offset_metadata_too_large;
             if (one.code == Code::none)
-                offsets.push_back({{found.stream->id, one.partition}, one.offset, one.leader_epoch, std::string(one.metadata)});
+                offsets.push_back(
+                    {{found.stream->id, one.partition}, one.offset, one.leader_epoch, std::string(one.metadata)});
         }
     }
     return offsets;
@@ -49,16 +50,19 @@ std::vector<log::GroupOffset> offsets_to_store(const Call& call, Committings& to
 Action read_offset_commit(Reader& in) {
     const MemberClaim claim = read_claim(in, 7);
     if (!in.since(5)) in.i64();  // how long to keep them, which clients no longer choose (KIP-211)
-    const auto topics = std::make_shared<Committings>(
-        in.topics([&in] { return Committing{in.i32(), in.i64(), in.since(6) ? in.i32() : -1, in.string()}; }));
+    const auto topics = std::make_shared<Committings>(in.topics([&in] {
+        return Committing{in.i32(), in.i64(), in.since(6) ? in.i32() : -1, in.string()};
+    }));
     return [claim, topics](const CallPtr& call) {
         call->broker.groups.coordinate(*call, claim.group, [=](Code code, Coordinator* coordinator) {
             if (coordinator != nullptr) code = coordinator->check_commit(claim);
-            if (code == Code::none && call->body.size() > log::group_offsets_bytes_max) code = Code::invalid_commit_offset_size;
+            if (code == Code::none && call->body.size() > log::group_offsets_bytes_max)
+                code = Code::invalid_commit_offset_size;
             if (code != Code::none) return answer_commit(*call, *topics, code);
             log::GroupCommit section{claim.group, {}, offsets_to_store(*call, *topics)};
             if (section.offsets.empty()) return answer_commit(*call, *topics, code);
-            call->broker.groups.commit(std::move(section), [call, topics](Code stored) { answer_commit(*call, *topics, stored); });
+            call->broker.groups.commit(std::move(section),
+                                       [call, topics](Code stored) { answer_commit(*call, *topics, stored); });
         });
     };
 }

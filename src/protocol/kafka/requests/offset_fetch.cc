@@ -26,7 +26,8 @@ Result<CommittedByTopic> read_committed(const Call& call, Tables& tables, std::s
     CommittedByTopic all;
     store::Reader* reader = TRY(tables.snapshot());
     TRY(reader->query_internal(
-        "SELECT o.name, partition, committed, leader_epoch, metadata FROM main._group_offsets g JOIN main._objects o ON "
+        "SELECT o.name, partition, committed, leader_epoch, metadata FROM main._group_offsets g JOIN main._objects o "
+        "ON "
         "o.id = g.stream WHERE g.name = ?1",
         [&](const std::vector<store::Value>& row) {
             if (!call.client->caller.streams.has(row[0].text)) return;
@@ -80,7 +81,9 @@ Action read_offset_fetch(Reader& in) {
         const auto answer = [call, groups](Code code) {
             call->broker.read([call, groups, code](Tables& tables) {
                 Writer out = call->response();
-                const auto write = [&](const OffsetsAsked& asked) { write_group_offsets(out, *call, tables, asked, code); };
+                const auto write = [&](const OffsetsAsked& asked) {
+                    write_group_offsets(out, *call, tables, asked, code);
+                };
                 if (out.since(3)) out.i32(call->throttle_ms);
                 out.since(8) ? out.structs(*groups, write) : write(groups->front());
                 call->answer(std::move(out));

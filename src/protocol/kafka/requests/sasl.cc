@@ -21,7 +21,8 @@ Status log_in(auth::Authenticator& authenticator, Login& login, std::string_view
     }
     const std::string_view acts_as = token.substr(0, first), user = token.substr(first + 1, second - first - 1);
     // The same text in both cases, so that it tells nobody that a password is some other user's key.
-    const Error wrong{Errc::unauthorised, "wrong user or password: the user is an API key's name, the password the key"};
+    const Error wrong{Errc::unauthorised,
+                      "wrong user or password: the user is an API key's name, the password the key"};
     if (!authenticator.identify(token.substr(second + 1), what, client.caller)) return wrong;
     if (authenticator.has_keys() && (user != client.caller.name || (!acts_as.empty() && acts_as != user))) {
         authenticator.note(auth::Failure::wrong_key, client.caller, what);
