@@ -26,7 +26,7 @@ find_package(Threads REQUIRED)
 find_package(PkgConfig REQUIRED)
 
 # One interface target a third-party library; a room names the ones it owns in LIBS.
-foreach(lib IN ITEMS libuv sqlite3 re2 lmdb simdjson libzstd liblz4 zlib snappy libxxhash cpp-httplib raft libcrypto libssl libedit)
+foreach(lib IN ITEMS libuv sqlite3 re2 lmdb simdjson libzstd liblz4 zlib snappy libxxhash cpp-httplib raft libcrypto libssl libedit hiredis)
   string(TOUPPER ${lib} up)
   string(REPLACE "-" "_" up ${up})
   pkg_check_modules(${up} REQUIRED IMPORTED_TARGET ${lib})
@@ -49,6 +49,10 @@ target_link_libraries(ext_json INTERFACE nlohmann_json::nlohmann_json)
 pkg_check_modules(TOMLPLUSPLUS REQUIRED tomlplusplus)
 add_library(ext_tomlplusplus INTERFACE)
 target_compile_definitions(ext_tomlplusplus INTERFACE TOML_HEADER_ONLY=1 TOML_EXCEPTIONS=0)
+# Only their headers: a connector's process loads the one that it needs (target/detail/client_library.h).
+pkg_check_modules(CLIENTS REQUIRED libpq libmongoc-1.0 rdkafka)
+add_library(ext_clients INTERFACE)
+target_include_directories(ext_clients SYSTEM INTERFACE ${CLIENTS_INCLUDE_DIRS})
 find_package(CLI11 REQUIRED)
 add_library(ext_cli11 INTERFACE)
 target_link_libraries(ext_cli11 INTERFACE CLI11::CLI11)
@@ -187,7 +191,7 @@ foreach(dir IN ITEMS
     storage/record storage/parquet storage/log storage/dedup storage/store
     engine/sql engine/stream engine/apply engine/query
     replication/consensus replication/replica replication/shard replication/cluster
-    service/auth service/connection service/catalog service/feed service/intake service/statement
+    service/auth service/connection service/catalog service/feed service/intake service/statement service/target service/connect
     protocol/page protocol/http protocol/tcp protocol/kafka
     app/server app/cli)
   add_subdirectory(src/${dir})

@@ -42,6 +42,13 @@ link_archives(LIBCRYPTO -lcrypto)
 link_archives(LIBSSL -lssl -lcrypto)
 link_archives(LIBEDIT -l:libedit.a -l:libtinfo.a -l:libbsd.a -l:libmd.a)
 link_archives(PROMETHEUS archive_prometheus)
+link_archives(HIREDIS -l:libhiredis.a)
+
+# packaging/client-libraries.sh has compiled these.
+set(clients libpq.a libpgcommon_shlib.a libpgport_shlib.a libmongoc-static-1.0.a libbson-static-1.0.a librdkafka.a)
+list(TRANSFORM clients PREPEND ${sources}/clients/)
+target_link_libraries(ext_clients INTERFACE ${clients} -lssl -lcrypto -l:libzstd.a -l:liblz4.a -l:libz.a m)
+target_compile_definitions(ext_clients INTERFACE WEIR_LINKS_CLIENTS)
 
 # Called once the target `weir` is there.
 function(link_portable_programs)

@@ -60,14 +60,24 @@ apt_source() {
   local options=(-qq -o Dir::Etc::sourcelist=/dev/null -o "Dir::Etc::sourceparts=$work/apt/parts" -o "Dir::State::lists=$work/apt/lists"
     -o APT::Sandbox::User=root)
   quietly apt-get "${options[@]}" update
-  (cd "$work/apt" && quietly apt-get "${options[@]}" source "$@")
+  local source versions version
+  for source in "$@"; do
+    # A mirror may lack the source of a security update. libpq's interface is the same within a major version.
+    versions=("${source#*=}")
+    [[ $source != postgresql-* ]] || mapfile -tO 1 versions < <(apt-cache "${options[@]}" madison "${source%=*}" | awk '{print $3}')
+    for version in "${versions[@]}"; do
+      (cd "$work/apt" && quietly apt-get "${options[@]}" source "${source%=*}=$version") && continue 2
+    done
+    return 1
+  done
 }
 
-# Debian has no static archives of these three. Their sources must be of the version whose headers are installed.
-declare -A headers=([cpp-httplib]=libcpp-httplib-dev [prometheus-cpp]=prometheus-cpp-dev [simdjson]=libsimdjson-dev)
+# Debian has no static archives of these, or none that can be linked. Their sources must be of the version whose headers are installed.
+declare -A headers=([cpp-httplib]=libcpp-httplib-dev [prometheus-cpp]=prometheus-cpp-dev [simdjson]=libsimdjson-dev
+  [postgresql]=libpq-dev [mongo-c-driver]=libmongoc-dev [librdkafka]=librdkafka-dev)
 wanted=()
 for name in "${!headers[@]}"; do
-  wanted+=("$name=$(dpkg-query -W -f '${source:Version}' "${headers[$name]}")")
+  wanted+=("$(dpkg-query -W -f '${source:Package}=${source:Version}' "${headers[$name]}")")
 done
 if [ "$(cat "$libraries/versions" 2>/dev/null)" != "${wanted[*]}" ]; then
   echo "== sources of ${wanted[*]}" >&2
@@ -76,6 +86,7 @@ if [ "$(cat "$libraries/versions" 2>/dev/null)" != "${wanted[*]}" ]; then
   mkdir -p "$libraries"
   for name in "${!headers[@]}"; do mv "$work/apt/$name"-*/ "$libraries/$name"; done
   (cd "$libraries/cpp-httplib" && quietly python3 ./split.py)
+  CCACHE_BASEDIR=$PWD CCACHE_NOHASHDIR=1 quietly packaging/client-libraries.sh "$libraries"
   echo "${wanted[*]}" >"$libraries/versions"
 fi
 
@@ -95,7 +106,8 @@ third_party() {
   for package in libc6-dev "libstdc++-$(g++ -dumpversion)-dev" libssl-dev libuv1-dev libsqlite3-dev liblmdb-dev libsimdjson-dev \
     libzstd-dev liblz4-dev zlib1g-dev libsnappy-dev libxxhash-dev libcpp-httplib-dev libbrotli-dev libraft-dev \
     libre2-dev libedit-dev libbsd-dev libmd-dev libncurses-dev prometheus-cpp-dev \
-    libspdlog-dev libfmt-dev nlohmann-json3-dev libtomlplusplus-dev libcli11-dev libboost-dev; do
+    libspdlog-dev libfmt-dev nlohmann-json3-dev libtomlplusplus-dev libcli11-dev libboost-dev \
+    libpq-dev libmongoc-dev libhiredis-dev librdkafka-dev; do
     file=/usr/share/doc/$package/copyright
     [ -f "$file" ] || { echo "error: $file is missing; the packages must contain it. Reinstall $package with its documentation" >&2; return 1; }
     printf '\n======== %s\n\n' "$(dpkg-query -W -f '${source:Package} ${source:Version}' "$package")"

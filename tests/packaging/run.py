@@ -3,6 +3,7 @@
 
 Needs root; the tests that boot a machine also need debootstrap and systemd-nspawn. run.sh beside this file gets them.
 """
+import concurrent.futures
 import contextlib
 import functools
 import glob
@@ -22,6 +23,8 @@ sys.path.insert(0, os.path.join(ROOT, "tests", "system"))
 import harness  # noqa: E402
 import neighbours  # noqa: E402
 import run as runner  # noqa: E402
+import targets  # noqa: E402
+import three_nodes  # noqa: E402
 from harness import Skip, wait_for  # noqa: E402
 from test_manual import MANUAL, README, blocks, pages  # noqa: E402
 
@@ -101,6 +104,21 @@ def test_the_portable_program_finds_hosts_and_certificates_on_another_distributi
             ask = [*into, "/weir", "sql", "SELECT 42", "-o", "csv", "--server", f"https://{neighbours.HOST}:{port}"]
             wait_for(lambda: subprocess.run(ask, env={}, stdout=subprocess.PIPE).stdout.split() == [b"42", b"42"],
                      "an answer over HTTPS")
+
+
+def test_both_programs_contain_every_client_library():
+    with tempfile.TemporaryDirectory() as folder, three_nodes.reserve_port() as closed:
+        output("tar", "-xzf", package("*.tar.gz"), "-C", folder, "--strip-components=1", "--wildcards", "*/weir")
+        output("dpkg-deb", "-x", package("*.deb"), folder)
+        address = f"127.0.0.1:{closed.getsockname()[1]}"
+        urls = {"PostgreSQL": f"postgresql://u@{address}/a", "MongoDB": f"mongodb://{address}/a",
+                "Redis": f"redis://{address}", "Kafka": f"kafka://u@{address}?tls=true&mechanism=SCRAM-SHA-512"}
+        env = targets.settings(folder, **{name: (url, "a-password") for name, url in urls.items()})
+        for harness.WEIR in folder + "/weir", folder + "/usr/bin/weir":
+            assert b"install the package" not in pathlib.Path(harness.WEIR).read_bytes()
+            with harness.Server(env=env) as server, concurrent.futures.ThreadPoolExecutor(len(urls)) as pool:
+                for name, done in zip(urls, pool.map(functools.partial(server.cli, "connection", "test"), urls)):
+                    assert re.search(f"work: {name}: .*refused", done.stderr.decode()), done
 
 
 def test_the_portable_archive_has_a_unit_for_the_place_that_the_manual_names():

@@ -30,6 +30,7 @@ export const pages: Page[] = [
   { id: "dashboards", title: "Dashboards", path: "/dashboards/", rail: "dashboard", key: "a", about: "charts side by side, for the team and the wall", manual: "dashboards" },
   { id: "pipeline", title: "Pipeline", path: "/pipeline", rail: "pipeline", key: "p", about: "what feeds what, with rates and lag", manual: "monitoring" },
   { id: "consumers", title: "Consumers", path: "/consumers/", rail: "consumers", key: "u", about: "Kafka consumer groups and their lag", manual: "kafka#consumer-groups" },
+  { id: "connectors", title: "Connectors", path: "/connectors", rail: "send", key: "n", about: "sinks and sources, with their lag and errors", manual: "connectors" },
   { id: "queries", title: "Saved queries", path: "/queries", rail: "saved", key: "b", about: "queries that were kept", manual: "sql#saved-queries" },
   { id: "query-log", title: "Query log", path: "/query-log", rail: "clock", key: "l", about: "running and recent queries; cancel a slow one", manual: "sql#slow-queries" },
   { id: "boards", title: "Metrics", path: "/boards", rail: "metrics", key: "m", about: "the server's own metrics", manual: "monitoring" },

@@ -25,6 +25,7 @@ const views = [
   ["dashboard", "/dashboards/one", ".big-value"],
   ["pipeline", "/pipeline", ".flow-box"],
   ["consumers", "/consumers", ".table td"],
+  ["connectors", "/connectors", ".state h2"],
   ["queries", "/queries", ".queries li"],
   ["query-log", "/query-log", ".query-log td"],
   ["boards", "/boards?span=5m", ".chart-box"],

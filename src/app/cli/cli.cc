@@ -1,6 +1,7 @@
 #include "cli/cli.h"
 
 #include "cli/client/client.h"
+#include "cli/client/connection_command.h"
 #include "cli/completion.h"
 #include "cli/config_command.h"
 #include "cli/detail/run_command.h"
@@ -160,6 +161,7 @@ int run_words(const Console& console, const std::vector<std::string>& words, con
     } catch (const CLI::ParseError& failure) {
         return code_of(usage_error(console, explain(failure, tree), path_of(tree)));
     }
+    if (tree.connector_worker->parsed()) return run_connector_worker();
     if (tree.worker->parsed()) return sql_worker(said.worker_fd, said.worker_dir);
     if (tree.completion->parsed() || tree.man->parsed() || tree.config_schema->parsed())
         return do_page(console, tree, said);

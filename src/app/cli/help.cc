@@ -98,6 +98,12 @@ constexpr std::array command_words{
                  "  weir group info billing\n"
                  "  weir group reset billing --to 2h --dry-run    read the last two hours again\n",
                  "Groups belong to consumers on the Kafka port. Exit code 6: the group still has members.\n"},
+    CommandWords{
+        "connection", "ls | test NAME",
+        "  weir connection ls\n"
+        "  weir connection test shop_db\n",
+        "Connections are [connections.NAME] in the server's settings; sinks and sources name them. test needs an\n"
+        "admin key, and says what is wrong: name, network, TLS, password or rights. Exit code 6: it does not work.\n"},
     CommandWords{"status", "",
                  "  weir status\n"
                  "  weir status -o json | jq .ready\n"
@@ -175,6 +181,7 @@ constexpr auto effects = std::to_array<std::pair<std::string_view, const char*>>
     {"dashboard rm", "destroy"},
     {"group reset", "write"},
     {"group rm", "destroy"},
+    {"connection test", "write"},
     {"node add", "write"},
     {"node rm", "destroy"},
     {"node force-reconfigure", "destroy"},

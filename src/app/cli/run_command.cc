@@ -2,6 +2,7 @@
 
 #include "cli/client/backup_command.h"
 #include "cli/client/client.h"
+#include "cli/client/connection_command.h"
 #include "cli/client/dashboard_command.h"
 #include "cli/client/group_command.h"
 #include "cli/client/histogram.h"
@@ -327,6 +328,8 @@ Result<Exit> run_one_command(const Console& console, const Tree& tree, const Wor
     Client client(server);
     if (tree.dead_letters_resend->parsed())
         return run_resend(console, client, {words.stream, words.where, words.edits, words.dry_run}, format);
+    if (tree.connection_ls->parsed()) return run_connection_list(console, client, format);
+    if (tree.connection_test->parsed()) return run_connection_test(console, client, words.connection);
     if (tree.config_reload->parsed()) return run_config_reload(console, client, format);
     if (tree.backup_create->parsed()) return run_backup_create(console, client, words.backup_dir);
     if (tree.group_ls->parsed()) return run_group_list(console, client, format);

@@ -290,6 +290,15 @@ void plant_client_commands(Tree& tree, Words& words) {
     for (CLI::App* command : {tree.dashboard_ls, tree.dashboard_export, tree.dashboard_import, tree.dashboard_rm})
         add_client_options(command, words);
 
+    CLI::App* connection =
+        app.add_subcommand("connection", "list and test connections to other systems")->require_subcommand(1);
+    tree.connection_ls = connection->add_subcommand("ls", "list the connections of the server's settings");
+    value(tree.connection_ls, "-o,--output", words.output, "FORMAT", output_text);
+    tree.connection_test = connection->add_subcommand("test", "have the server try a connection");
+    value(tree.connection_test, "NAME", words.connection, "", "name of the connection")->required();
+    for (CLI::App* command : {tree.connection_ls, tree.connection_test})
+        add_client_options(command, words);
+
     tree.status = app.add_subcommand("status", "show a server's health, cluster, streams, views and ingest rate");
     value(tree.status, "-o,--output", words.output, "FORMAT", output_text);
     for (CLI::App* command : {tree.sql, tree.produce, tree.tail, tree.stream_ls, tree.stream_info,
@@ -404,6 +413,7 @@ void plant(Tree& tree, Words& words) {
     tree.version = app.add_subcommand("version", "print the version");
     tree.help = app.add_subcommand("help", "show help for a command");
     value(tree.help, "TOPIC", words.topics, "", "a command, or exit-codes");
+    tree.connector_worker = app.add_subcommand("connector-worker", "")->group("");
     tree.worker = app.add_subcommand("sql-worker", "")->group("");
     value(tree.worker, "--fd", words.worker_fd, "N", "")->required();
     value(tree.worker, "--dir", words.worker_dir, "DIR", "")->required();

@@ -1,6 +1,7 @@
 #include "server/node.h"
 
 #include "base/limits.h"
+#include "connect/connectors.h"
 #include "http/starting_server.h"
 #include "obs/log.h"
 #include "os/address.h"
@@ -136,6 +137,11 @@ Result<std::unique_ptr<Node>> Node::start(const LoadedSettings& loaded, ReadSett
     pool.server_tables = {config_table([&now = node->settings_] { return now.now()->effective; }), nodes_table(state),
                           metrics_table(*node->metrics_), history_table(*node->history_, clock, last_hour),
                           history_table(*node->history_, clock, last_day)};
+    const auto connections = [&now = node->settings_] { return now.now()->settings.connections; };
+    const connect::Parts connector_parts{*node->catalog_, node->feed_, *node->metrics_, *node->disk_,
+                                         clock,           connections, settings.node_id};
+    for (query::ServerTable& table : connect::connector_tables(connector_parts))
+        pool.server_tables.push_back(std::move(table));
     node->queries_ = query::Pool::make(pool);
     pool.workers_max = 1;
     node->own_queries_ = query::Pool::make(pool);
@@ -200,6 +206,11 @@ Result<std::unique_ptr<Node>> Node::start(const LoadedSettings& loaded, ReadSett
     http.connections_max =
         std::clamp<std::uint64_t>(files - std::min(files, log_files + other_files), 16, limits::connections_max);
     http.reload = [n = node.get()] { return n->reloader_->reload(); };
+    node->connectors_ = std::make_shared<connect::Connectors>(connector_parts, *node->shard_);
+    http.change_connector = [&all = *node->connectors_](const sql::ChangeConnector& change) {
+        return all.change(change);
+    };
+    http.test_connection = [&all = *node->connectors_](const std::string& name) { return all.test(name); };
     node->tcp_ = TRY(open_tcp_server(settings, http, {*node->catalog_, *node->metrics_, clock}, node->ledger_));
     node->kafka_ = TRY(open_kafka_server(
         settings, http, {*node->catalog_, *node->metrics_, *node->disk_, clock, node->feed_, node->ledger_},
@@ -229,6 +240,7 @@ Result<std::unique_ptr<Node>> Node::start(const LoadedSettings& loaded, ReadSett
 
 Node::~Node() {
     sampler_.reset();
+    if (connectors_) connectors_->stop();
     if (member_) member_->controller().step_down();  // first, so that clients of the other nodes wait for no election
     if (tcp_) tcp_->stop(drain_ms);
     if (kafka_) kafka_->stop(drain_ms);

@@ -24,6 +24,10 @@
 #include <memory>
 #include <string>
 
+namespace weir::connect {
+class Connectors;
+}
+
 namespace weir::server {
 
 class Node {
@@ -54,19 +58,20 @@ class Node {
     std::unique_ptr<obs::Metrics> metrics_;
     std::unique_ptr<obs::History> history_;
     std::unique_ptr<catalog::LocalCatalog> catalog_;
-    std::unique_ptr<query::Pool> queries_;            // worker processes, made when the first query comes
-    std::unique_ptr<query::Pool> own_queries_;        // one for lists and SHOW
-    std::unique_ptr<query::Pool> tail_queries_;       // one more, for the expressions of filtered tails
-    std::unique_ptr<query::ShortReads> short_reads_;  // pages of views, for the door's loop
-    std::unique_ptr<ClusterMember> member_;           // links to the other nodes; null: this node is alone
-    std::unique_ptr<shard::LocalShard> shard_;        // log, consensus, apply: everything durable
-    feed::Feed feed_;                                 // its commits, for everything that follows them
-    intake::Ledger ledger_;                           // memory that both doors hold
-    std::unique_ptr<tcp::Server> tcp_;                // null: there are no listeners
-    std::unique_ptr<kafka::Server> kafka_;            // null: the port is off
-    std::unique_ptr<http::Server> http_;              // the door opens last
-    std::unique_ptr<Reloader> reloader_;              // changes its rules
-    std::unique_ptr<Sampler> sampler_;                // reads metrics of all of them
+    std::unique_ptr<query::Pool> queries_;             // worker processes, made when the first query comes
+    std::unique_ptr<query::Pool> own_queries_;         // one for lists and SHOW
+    std::unique_ptr<query::Pool> tail_queries_;        // one more, for the expressions of filtered tails
+    std::unique_ptr<query::ShortReads> short_reads_;   // pages of views, for the door's loop
+    std::unique_ptr<ClusterMember> member_;            // links to the other nodes; null: this node is alone
+    std::unique_ptr<shard::LocalShard> shard_;         // log, consensus, apply: everything durable
+    feed::Feed feed_;                                  // its commits, for everything that follows them
+    intake::Ledger ledger_;                            // memory that both doors hold
+    std::shared_ptr<connect::Connectors> connectors_;  // sinks and sources, while this node leads
+    std::unique_ptr<tcp::Server> tcp_;                 // null: there are no listeners
+    std::unique_ptr<kafka::Server> kafka_;             // null: the port is off
+    std::unique_ptr<http::Server> http_;               // the door opens last
+    std::unique_ptr<Reloader> reloader_;               // changes its rules
+    std::unique_ptr<Sampler> sampler_;                 // reads metrics of all of them
 };
 
 }  // namespace weir::server

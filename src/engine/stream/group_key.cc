@@ -2,6 +2,7 @@
 
 #include "base/check.h"
 #include "stream/aggregation.h"
+#include "stream/row_key.h"
 
 #include <algorithm>
 
@@ -158,6 +159,10 @@ namespace weir::stream {
 std::optional<std::int64_t> row_window_start(std::string_view encoded_key) {
     if (encoded_key.size() < detail::window_bytes) return std::nullopt;
     return detail::key_window_start(encoded_key);
+}
+
+bool row_key_values(std::string_view key, std::vector<store::Value>& values, std::vector<std::string>& scratch) {
+    return detail::decode_key(key, values, scratch);
 }
 
 std::string row_key_from(std::int64_t window_start_ms) {

@@ -145,6 +145,7 @@ TEST_CASE("every route x every role: 401, 403 or an answer") {
                                               {RouteId::shell, "all"},
                                               {RouteId::asset, "all"},
                                               {RouteId::reload, "a"},
+                                              {RouteId::test_connection, "a"},
                                               {RouteId::add_node, "a"},
                                               {RouteId::remove_node, "a"},
                                               {RouteId::replace_node, "a"},

@@ -41,6 +41,7 @@ struct Words {
     std::vector<std::string> streams;
     std::string query;
     std::string dashboard;
+    std::string connection;
     std::string description;
     std::string key_name;
     std::string key_role;
@@ -101,6 +102,8 @@ struct Tree {
     CLI::App* group_info = nullptr;
     CLI::App* group_reset = nullptr;
     CLI::App* group_rm = nullptr;
+    CLI::App* connection_ls = nullptr;
+    CLI::App* connection_test = nullptr;
     CLI::App* status = nullptr;
     CLI::App* node = nullptr;
     CLI::App* node_ls = nullptr;
@@ -130,7 +133,8 @@ struct Tree {
     CLI::App* man = nullptr;
     CLI::App* version = nullptr;
     CLI::App* help = nullptr;
-    CLI::App* worker = nullptr;  // the server's own: no help tells of it
+    CLI::App* worker = nullptr;            // the server's own: no help tells of it
+    CLI::App* connector_worker = nullptr;  // the same
 };
 
 // Fills the tree; parsing it writes into `words`, which outlives it. A command's description is its one line, an

@@ -48,6 +48,7 @@ enum class RouteId : std::uint8_t {
     lead,
     backup,
     reload,
+    test_connection,
     metrics,
     tail,
     view_tail,
@@ -103,7 +104,7 @@ Handler handle_dashboard, handle_drop_dashboard, handle_share_dashboard, handle_
     handle_shared_dashboard;
 Handler handle_cluster, handle_add_node, handle_remove_node, handle_replace_node, handle_lead, handle_backup;
 Handler handle_groups, handle_group, handle_reset_group, handle_drop_group;
-Handler handle_reload;
+Handler handle_reload, handle_test_connection;
 Handler handle_metrics, handle_history;
 
 struct Route {
@@ -182,6 +183,8 @@ inline constexpr auto routes = std::to_array<Route>({
      limits::kib},
     {RouteId::reload, "reload", "POST", "/v1/config/reload", Permission::admin, Scope::refused, Place::pool,
      handle_reload},
+    {RouteId::test_connection, "test_connection", "POST", "/v1/connections/{name}/test", Permission::admin,
+     Scope::refused, Place::pool, handle_test_connection},
     {RouteId::metrics, "metrics", "GET", "/metrics", Permission::read, Scope::refused, Place::pool, handle_metrics},
     {RouteId::history, "history", "GET", "/v1/metrics/history", Permission::read, Scope::refused, Place::pool,
      handle_history},
@@ -206,6 +209,7 @@ inline constexpr auto routes = std::to_array<Route>({
     open_route(RouteId::shell, "shell", "/consumers"),
     open_route(RouteId::shell, "shell", "/consumers/*"),
     open_route(RouteId::shell, "shell", "/queries"),
+    open_route(RouteId::shell, "shell", "/connectors"),
     open_route(RouteId::shell, "shell", "/query-log"),
     open_route(RouteId::shell, "shell", "/boards"),
     open_route(RouteId::shell, "shell", "/cluster"),

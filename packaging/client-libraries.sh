@@ -1,0 +1,40 @@
+#!/usr/bin/env bash
+# Compiles the connectors' client libraries for the packages. Debian's archives of them need Kerberos, LDAP and Cyrus
+# SASL, which cannot be linked statically.
+#
+#   packaging/client-libraries.sh FOLDER [JOBS]
+#
+# FOLDER has the sources in postgresql/, mongo-c-driver/ and librdkafka/. The archives go to FOLDER/clients/.
+set -euo pipefail
+cd "$1"
+jobs=${2:-$(nproc)}
+mkdir -p clients
+flags="-w -fPIE -fstack-protector-strong"
+
+(
+  cd postgresql
+  ./configure CC="ccache gcc" CFLAGS="$flags -O1" --with-ssl=openssl --without-readline --without-zlib --sysconfdir=/etc/postgresql-common
+  make -C src/backend generated-headers
+  make -j"$jobs" -C src/port libpgport_shlib.a
+  make -j"$jobs" -C src/common libpgcommon_shlib.a
+  make -j"$jobs" -C src/interfaces/libpq -o submake-libpgport libpq.a
+  cp src/interfaces/libpq/libpq.a src/common/libpgcommon_shlib.a src/port/libpgport_shlib.a ../clients/
+)
+
+# These two are not optimised: that halves the time to compile them, and a connector mostly waits for its server.
+build_with_cmake() {
+  local name=$1 target=$2
+  shift 2
+  cmake -S "$name" -B "$name/out" -G Ninja -DCMAKE_BUILD_TYPE=None -DCMAKE_C_FLAGS="$flags -O0" -DCMAKE_C_COMPILER_LAUNCHER=ccache "$@"
+  cmake --build "$name/out" -j "$jobs" --target "$target"
+}
+build_with_cmake mongo-c-driver mongoc_static -DBUILD_VERSION="$(pkg-config --modversion libmongoc-1.0)" \
+  -DENABLE_{STATIC,BSON,SRV}=ON -DENABLE_SSL=OPENSSL -DENABLE_ZLIB=SYSTEM \
+  -DENABLE_{SASL,ICU,SNAPPY,ZSTD,CLIENT_SIDE_ENCRYPTION,MONGODB_AWS_AUTH,SHM_COUNTERS,AUTOMATIC_INIT_AND_CLEANUP,TESTS,EXAMPLES,UNINSTALL}=OFF
+cp mongo-c-driver/out/src/libmongoc/libmongoc-static-1.0.a mongo-c-driver/out/src/libbson/libbson-static-1.0.a clients/
+
+# WITH_SASL means Cyrus SASL; PLAIN and SCRAM are librdkafka's own code. Its copy of xxhash must not clash with ours.
+flags+=" -DXXH_NAMESPACE=rdkafka_"
+build_with_cmake librdkafka rdkafka -DRDKAFKA_BUILD_STATIC=ON -DWITH_{SSL,SASL_SCRAM,ZLIB,ZSTD}=ON -DENABLE_LZ4_EXT=ON \
+  -DRDKAFKA_BUILD_{EXAMPLES,TESTS}=OFF -DWITH_{CURL,PLUGINS,SASL}=OFF
+cp librdkafka/out/src/librdkafka.a clients/

@@ -1,0 +1,5 @@
+room(connect LEVEL 9
+  SOURCES connectors.cc worker.cc detail/channel.cc detail/model.cc detail/runner.cc detail/statements.cc detail/status.cc
+          worker/job.cc worker/sink.cc worker/stream_reader.cc worker/view_reader.cc worker/file_source.cc worker/kafka_source.cc
+  USES base record obs os log dedup store sql stream replica apply query shard catalog feed intake connection target
+  LIBS json)

@@ -1,0 +1,134 @@
+#include "connect/connectors.h"
+
+#include "connect/detail/runner.h"
+#include "connect/detail/statements.h"
+#include "connect/detail/status.h"
+#include "os/thread.h"
+
+#include <algorithm>
+#include <atomic>
+#include <chrono>
+#include <map>
+#include <optional>
+#include <thread>
+#include <utility>
+
+namespace weir::connect {
+namespace {
+
+constexpr std::chrono::milliseconds supervise_every{200};
+constexpr std::int64_t test_us_max = 45'000'000;
+
+}  // namespace
+
+class Connectors::Supervisor {
+  public:
+    Supervisor(Parts all, shard::Handle& own_shard)
+        : parts(std::move(all)), shard_(own_shard), thread_(os::start_thread("weir-connectors", [this] { run(); })) {}
+
+    void stop() {
+        is_closing = true;
+        bell.ring();
+        if (thread_.joinable()) thread_.join();
+    }
+
+    const Parts parts;
+    std::atomic<bool> is_closing{false};
+    os::Bell bell;
+
+  private:
+    void run() {
+        for (; !is_closing; bell.wait_for(supervise_every)) {
+            const bool leads = shard_.ready();  // first, so that the snapshot has everything
+            const auto objects = leads ? parts.catalog.snapshot()->objects : nullptr;
+            if (objects != objects_) definitions_ = leads ? definitions_in(*objects) : std::vector<Definition>();
+            objects_ = objects;
+            reconcile();
+            if (leads && *drops_pending_ == 0) drop_orphans();
+        }
+        for (const auto& [id, runner] : runners_)
+            runner->ask_to_stop();
+        runners_.clear();
+    }
+
+    void reconcile() {
+        const auto connections = parts.connections();
+        const auto connection_of = [&connections](const Definition& definition) {
+            const connection::Connection* const found = connections->find(definition.said.connection);
+            return found == nullptr ? std::nullopt : std::optional(*found);
+        };
+        std::erase_if(runners_, [](const auto& item) { return item.second->has_ended(); });
+        for (const auto& [id, runner] : runners_) {
+            const auto now = std::ranges::find(definitions_, id, &Definition::id);
+            if (now == definitions_.end() || now->revision != runner->definition().revision ||
+                connection_of(*now) != runner->connection())
+                runner->ask_to_stop();
+        }
+        for (const Definition& definition : definitions_) {
+            if (definition.is_paused || runners_.contains(definition.id)) continue;
+            runners_[definition.id] =
+                std::make_unique<Runner>(parts, shard_, is_closing, definition, connection_of(definition));
+        }
+    }
+
+    // The state of connectors that were dropped.
+    void drop_orphans() {
+        for (const auto& [name, object] : apply::objects_of(*objects_, *apply::find_catalog_kind(state_kind))) {
+            const std::string& id = object->body[1];
+            if (runners_.contains(id) || std::ranges::count(definitions_, id, &Definition::id) > 0) continue;
+            const auto applied = [pending = drops_pending_](LogIndex, const Status&) { --*pending; };
+            ++*drops_pending_;
+            if (!shard_.propose({log::encode_section(log::ObjectDrop{state_kind, std::string(name)}), applied}))
+                --*drops_pending_;
+        }
+    }
+
+    shard::Handle& shard_;
+    // Owner: the thread weir-connectors.
+    std::shared_ptr<const apply::ObjectMap> objects_;  // null: this node does not lead
+    std::vector<Definition> definitions_;
+    std::map<std::string, std::unique_ptr<Runner>> runners_;  // by id
+    const std::shared_ptr<std::atomic<int>> drops_pending_ = std::make_shared<std::atomic<int>>(0);
+    std::jthread thread_;
+};
+
+Connectors::Connectors(Parts parts, shard::Handle& own_shard)
+    : supervisor_(std::make_unique<Supervisor>(std::move(parts), own_shard)) {
+    register_connector_metrics(supervisor_->parts);
+}
+
+Connectors::~Connectors() {
+    stop();
+}
+
+void Connectors::stop() {
+    supervisor_->stop();
+}
+
+Result<catalog::Changed> Connectors::change(const sql::ChangeConnector& statement) {
+    Result<catalog::Changed> changed = change_connector(supervisor_->parts, statement);
+    supervisor_->bell.ring();
+    return changed;
+}
+
+Result<std::string> Connectors::test(const std::string& connection) {
+    const Parts& parts = supervisor_->parts;
+    const auto connections = parts.connections();
+    const connection::Connection* const found = connections->find(connection);
+    if (found == nullptr) return connection::no_connection(connection);
+    const os::Child child = TRY(start_worker());
+    const std::int64_t until_us = parts.clock.monotonic_us() + test_us_max;
+    const Channel channel(child.socket(),
+                          [&] { return supervisor_->is_closing || parts.clock.monotonic_us() > until_us; });
+    const auto attempt = [&]() -> Result<std::string> {
+        TRY(channel.send({Message::Kind::test, {found->url, found->secret, found->ca_file}}));
+        return outcome_of(TRY(channel.receive()), *found);
+    };
+    Result<std::string> outcome = attempt();
+    if (outcome) return outcome;
+    return Error{Errc::conflict,
+                 "connection " + connection + " does not work: " +
+                     (outcome.error().code == Errc::cancelled ? "no answer within 45 s" : outcome.error().detail)};
+}
+
+}  // namespace weir::connect

@@ -1,0 +1,62 @@
+// Sinks and sources of one node. Their definitions and progress are catalog objects, so every node can show and change
+// them. They run on the leader, each in a child process, because client libraries block and sometimes crash.
+//
+//   weir-connectors     starts and stops runners, as definitions, settings and leadership change
+//   weir-connector      one for each: claims a run in the log, starts the process, serves it, retries (detail/runner.h)
+//   the process         reads the shard's files and talks to the other system (worker.h)
+//
+// Thread-safe.
+#pragma once
+
+#include "base/clock.h"
+#include "base/result.h"
+#include "catalog/catalog.h"
+#include "connection/connection.h"
+#include "feed/feed.h"
+#include "obs/metrics.h"
+#include "os/disk.h"
+#include "query/tables.h"
+#include "shard/handle.h"
+#include "sql/statement.h"
+
+#include <functional>
+#include <memory>
+#include <string>
+#include <vector>
+
+namespace weir::connect {
+
+// All of them outlive the connectors.
+struct Parts {
+    catalog::Catalog& catalog;
+    feed::Feed& feed;
+    obs::Metrics& metrics;
+    os::Disk& disk;
+    Clock& clock;
+    std::function<std::shared_ptr<const connection::Connections>()> connections;  // as the settings have them now
+    std::string node;                                                             // this one's name
+};
+
+// sys.sinks, sys.sources, sys.sink_errors, sys.source_errors and sys.connections.
+std::vector<query::ServerTable> connector_tables(const Parts& parts);
+
+class Connectors {
+  public:
+    // `own_shard` must not forward to another node: connectors run while it is ready(), that is, while it leads.
+    Connectors(Parts parts, shard::Handle& own_shard);
+    ~Connectors();
+    void stop();  // ends the processes and threads
+
+    // Blocks until the change is applied. Errors: invalid_argument, not_found, already_exists, conflict, and those of
+    // Catalog::put_object().
+    Result<catalog::Changed> change(const sql::ChangeConnector& statement);
+    // Tries a connection from this node; blocks for up to 45 s. Returns what answered.
+    // Errors: not_found (no such connection), conflict (it does not work, and why).
+    Result<std::string> test(const std::string& connection);
+
+  private:
+    class Supervisor;
+    std::unique_ptr<Supervisor> supervisor_;
+};
+
+}  // namespace weir::connect

@@ -1,0 +1,77 @@
+#include "connect/detail/channel.h"
+
+#include "base/limits.h"
+#include "base/wire.h"
+
+#include <cerrno>
+#include <charconv>
+#include <poll.h>
+#include <sys/socket.h>
+
+namespace weir::connect {
+namespace {
+
+constexpr std::size_t message_bytes_max = 128 * limits::mib;
+
+Error channel_closed() {
+    return {Errc::io, "the connector's process ended unexpectedly"};
+}
+
+}  // namespace
+
+std::int64_t Message::number(std::size_t at) const {
+    const std::string digits = text(at);
+    std::int64_t value = 0;
+    std::from_chars(digits.data(), digits.data() + digits.size(), value);
+    return value;
+}
+
+Status Channel::wait_for(short event) const {
+    pollfd watched{socket_, event, 0};
+    do {
+        if (gives_up_()) return Error{Errc::cancelled, "the connector was stopped"};
+    } while (::poll(&watched, 1, 200) <= 0);
+    return {};
+}
+
+Status Channel::send(const Message& message) const {
+    std::string bytes(sizeof(le32), '\0');
+    WireWriter out(bytes);
+    out.u8(static_cast<std::uint8_t>(message.kind));
+    for (const std::string& text : message.texts)
+        out.bytes(text);
+    bytes.replace(0, sizeof(le32), bytes_of(le32(static_cast<std::uint32_t>(bytes.size() - sizeof(le32)))));
+    for (std::string_view rest = bytes; !rest.empty();) {
+        TRY(wait_for(POLLOUT));
+        const ssize_t sent = ::send(socket_, rest.data(), rest.size(), MSG_NOSIGNAL | MSG_DONTWAIT);
+        if (sent < 0 && errno != EAGAIN && errno != EINTR) return channel_closed();
+        if (sent > 0) rest.remove_prefix(static_cast<std::size_t>(sent));
+    }
+    return {};
+}
+
+Result<std::string> Channel::read(std::size_t size) const {
+    std::string bytes(size, '\0');
+    for (std::size_t at = 0; at < size;) {
+        TRY(wait_for(POLLIN));
+        const ssize_t got = ::recv(socket_, bytes.data() + at, size - at, MSG_DONTWAIT);
+        if (got == 0 || (got < 0 && errno != EAGAIN && errno != EINTR)) return channel_closed();
+        if (got > 0) at += static_cast<std::size_t>(got);
+    }
+    return bytes;
+}
+
+Result<Message> Channel::receive() const {
+    const std::string head = TRY(read(sizeof(le32)));
+    const std::size_t size = WireReader(head).u32();
+    if (size > message_bytes_max) return channel_closed();
+    const std::string bytes = TRY(read(size));
+    WireReader in(bytes);
+    Message message{static_cast<Message::Kind>(in.u8())};
+    while (!in.at_end())
+        message.texts.emplace_back(in.bytes());
+    if (!in.ok()) return channel_closed();
+    return message;
+}
+
+}  // namespace weir::connect

@@ -1,0 +1,49 @@
+// Messages between a server and a connector's process. After the first one, the process asks and the server answers.
+//
+//   message: length u32 | kind u8 | {length u32, text}...
+//
+//   kind    from      texts                                           answer
+//   test    server    url, secret, ca_file                            -
+//   run     server    the same, definition, shard's folder, run       -
+//   load    process   part                                            its text
+//   save    process   part, text                                      (once it is in the log)
+//   store   process   progress, events as NDJSON                      how many were rejected
+//   wait    process   milliseconds at most                            keys of changed rows; or kind `gap`
+//   end     process   Errc as a number ("": success), text            -
+#pragma once
+
+#include "base/result.h"
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <string>
+#include <utility>
+#include <vector>
+
+namespace weir::connect {
+
+struct Message {
+    enum class Kind : std::uint8_t { test, run, load, save, store, wait, end, answer, gap } kind = Kind::answer;
+    std::vector<std::string> texts = {};
+
+    std::string text(std::size_t at) const { return at < texts.size() ? texts[at] : ""; }
+    std::int64_t number(std::size_t at) const;  // 0 if it is none
+};
+
+// Calls block, and ask `gives_up` a few times a second. Errors: cancelled (it said so), io (the other end is gone).
+class Channel {
+  public:
+    Channel(int socket, std::function<bool()> gives_up) : socket_(socket), gives_up_(std::move(gives_up)) {}
+    Status send(const Message& message) const;
+    Result<Message> receive() const;
+
+  private:
+    Status wait_for(short event) const;
+    Result<std::string> read(std::size_t size) const;
+
+    int socket_;
+    std::function<bool()> gives_up_;
+};
+
+}  // namespace weir::connect

@@ -1,0 +1,158 @@
+#include "connect/detail/model.h"
+
+#include "connection/encodings.h"
+#include "record/time.h"
+#include "sql/tokens.h"
+
+#include <nlohmann/json.hpp>
+
+#include <charconv>
+
+namespace weir::connect {
+namespace {
+
+using Json = nlohmann::json;
+
+// Each struct lists its members once, for both directions.
+template <class D, class Visit>
+void members_of_definition(D& d, const Visit& visit) {
+    visit("name", d.said.name), visit("is_source", d.said.is_source), visit("relation", d.said.relation);
+    visit("connection", d.said.connection), visit("target", d.said.target), visit("format", d.said.format);
+    visit("every_ms", d.said.every_ms), visit("from", d.said.from), visit("from_ms", d.said.from_ms);
+    visit("id", d.id), visit("revision", d.revision), visit("is_paused", d.is_paused), visit("is_keyed", d.is_keyed);
+    visit("columns", d.columns), visit("epoch", d.epoch), visit("relation_id", d.relation_id), visit("log", d.log);
+    visit("index", d.index);
+}
+
+template <class P, class Visit>
+void members_of_progress(P& p, const Visit& visit) {
+    visit("state", p.state), visit("error", p.error), visit("node", p.node), visit("revision", p.revision);
+    visit("epoch", p.epoch), visit("until", p.until), visit("lag", p.lag), visit("offsets", p.offsets);
+}
+
+template <class R, class Visit>
+void members_of_refusal(R& r, const Visit& visit) {
+    visit("time_ms", r.time_ms), visit("partition", r.partition), visit("offset", r.offset), visit("key", r.key);
+    visit("error", r.error);
+}
+
+struct PutMember {
+    Json& object;
+    template <class T>
+    void operator()(const char* name, const T& value) const {
+        object[name] = value;
+    }
+};
+
+// A member that is missing keeps its default.
+struct GetMember {
+    const Json& object;
+    template <class T>
+    void operator()(const char* name, T& value) const {
+        try {
+            if (object.contains(name)) object.at(name).get_to(value);
+        } catch (const Json::exception&) {
+            value = T();
+        }
+    }
+};
+
+std::string json_text(const Json& json) {
+    return json.dump(-1, ' ', false, Json::error_handler_t::replace);
+}
+
+}  // namespace
+
+Revised find_object(const apply::ObjectMap& objects, const char* kind, const std::string& name) {
+    const auto at = objects.find({kind, name});
+    if (at == objects.end()) return {};
+    const apply::ObjectBody& body = at->second->body;
+    Revised found{0, body[1], body[2]};
+    std::from_chars(body[0].data(), body[0].data() + body[0].size(), found.revision);
+    return found;
+}
+
+std::string state_name(const std::string& id, std::string_view part) {
+    return 'c' + id + '.' + std::string(part);
+}
+
+std::string Definition::statement() const {
+    using From = sql::ChangeConnector::From;
+    const std::string here = sql::quoted_if_needed(said.relation);
+    const std::string there = sql::quoted_if_needed(said.connection) +
+                              (said.target.empty() ? "" : '(' + sql::quote_string(said.target) + ')');
+    std::string text = (said.is_source ? "CREATE SOURCE " : "CREATE SINK ") + sql::quoted_if_needed(said.name) +
+                       " FROM " + (said.is_source ? there + " INTO " + here : here + " INTO " + there);
+    if (!said.format.empty()) text += " FORMAT " + said.format;
+    if (said.every_ms > 0) text += " EVERY " + record::format_duration(said.every_ms);
+    if (said.from == From::now) text += " FROM NOW";
+    if (said.from == From::time) text += " FROM '" + record::format_rfc3339(said.from_ms) + '\'';
+    return text;
+}
+
+target::FileFormat Definition::file_format() const {
+    using enum target::FileFormat;
+    return said.format == "iceberg" ? iceberg : said.format == "ndjson" ? ndjson : parquet;
+}
+
+std::string encode_definition(const Definition& definition) {
+    Json json;
+    members_of_definition(definition, PutMember{json});
+    return json_text(json);
+}
+
+Definition decode_definition(std::string_view text) {
+    Definition definition;
+    members_of_definition(definition, GetMember{Json::parse(text, nullptr, false)});
+    return definition;
+}
+
+std::vector<Definition> definitions_in(const apply::ObjectMap& objects) {
+    std::vector<Definition> all;
+    for (const auto& [name, object] : apply::objects_of(objects, *apply::find_catalog_kind(definition_kind)))
+        all.push_back(decode_definition(object->body[2]));
+    return all;
+}
+
+std::string encode_progress(const Progress& progress) {
+    Json json;
+    members_of_progress(progress, PutMember{json});
+    json["position"] = progress.position.text();
+    if (progress.start) json["start"] = progress.start->text();
+    json["file"] = connection::percent_encoded(progress.file, "/");  // a file's name need not be UTF-8
+    json["version"] = connection::percent_encoded(progress.version);
+    return json_text(json);
+}
+
+Progress decode_progress(std::string_view text) {
+    const Json json = Json::parse(text, nullptr, false);
+    const auto member = [&json](const char* name) {
+        std::string value;
+        GetMember{json}(name, value);
+        return value;
+    };
+    Progress progress;
+    members_of_progress(progress, GetMember{json});
+    progress.position = target::Position::parse(member("position")).value_or(target::Position());
+    progress.start = target::Position::parse(member("start"));
+    progress.file = connection::percent_decoded(member("file"));
+    progress.version = connection::percent_decoded(member("version"));
+    return progress;
+}
+
+std::string encode_refusals(const std::vector<Refusal>& refusals) {
+    Json list = Json::array();
+    for (const Refusal& refusal : refusals)
+        members_of_refusal(refusal, PutMember{list.emplace_back()});
+    return json_text(list);
+}
+
+std::vector<Refusal> decode_refusals(std::string_view text) {
+    std::vector<Refusal> refusals;
+    const Json list = Json::parse(text, nullptr, false);
+    for (std::size_t i = 0; list.is_array() && i < list.size(); i++)
+        members_of_refusal(refusals.emplace_back(), GetMember{list[i]});
+    return refusals;
+}
+
+}  // namespace weir::connect

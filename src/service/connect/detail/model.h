@@ -1,0 +1,86 @@
+// What the log keeps of a sink or source, as JSON in catalog objects (apply/kinds/connector.cc):
+//
+//   kind connector         NAME            its Definition; statements write it
+//   kind connector_state   cID.progress    its Progress; only its runs write these
+//                          cID.errors      the last refusals
+//                          cID.files.N     the files that a source has read (worker/file_source.cc)
+#pragma once
+
+#include "apply/catalog_kind.h"
+#include "sql/statement.h"
+#include "target/target.h"
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace weir::connect {
+
+inline constexpr const char* definition_kind = "connector";
+inline constexpr const char* state_kind = "connector_state";
+inline constexpr const char* progress_part = "progress";
+inline constexpr const char* errors_part = "errors";
+inline constexpr std::size_t refusals_kept = 100;
+
+// The members of both kinds.
+struct Revised {
+    std::int64_t revision = 0;  // 0: there is no such object
+    std::string id = {};        // of the connector; random
+    std::string text = {};
+
+    apply::ObjectBody body() const { return {std::to_string(revision), id, text}; }
+};
+Revised find_object(const apply::ObjectMap& objects, const char* kind, const std::string& name);
+std::string state_name(const std::string& id, std::string_view part);
+
+struct Definition {
+    sql::ChangeConnector said;  // its CREATE, with the FROM of the last RESUME that had one
+    std::string id;
+    std::int64_t revision = 0;
+    bool is_paused = false;
+    bool is_keyed = false;             // it reads a view or table
+    std::vector<std::string> columns;  // of the relation, at CREATE
+    // As of the last FROM. It begins an epoch, in which earlier positions do not count.
+    std::string epoch;
+    std::uint64_t relation_id = 0;  // packed
+    std::uint32_t log = 0;          // its number
+    std::uint64_t index = 0;        // the last entry that was committed then
+
+    std::string noun() const { return said.is_source ? "source" : "sink"; }
+    std::string statement() const;
+    target::FileFormat file_format() const;
+};
+std::string encode_definition(const Definition& definition);
+Definition decode_definition(std::string_view text);
+std::vector<Definition> definitions_in(const apply::ObjectMap& objects);  // by name
+
+struct Progress {
+    std::string state = "running";  // or retrying, stopped
+    std::string error;
+    std::string node;
+    std::int64_t revision = 0;  // of the definition that it ran under
+    std::string epoch;
+    std::optional<target::Position> start;  // of a sink's epoch
+    target::Position position;              // where a target stores the position itself, this may be a second older
+    std::int64_t until = 0;                 // above position.passed: the end of the range that is being sent
+    std::int64_t lag = 0;                   // of views and sources
+    std::string file, version;              // that a source is reading; position.passed counts its events
+    std::vector<std::int64_t> offsets;      // of a Kafka source, by partition
+    bool operator==(const Progress&) const = default;
+};
+std::string encode_progress(const Progress& progress);
+Progress decode_progress(std::string_view text);
+
+struct Refusal {
+    std::int64_t time_ms = 0;
+    std::int32_t partition = -1;  // -1: it is no event of a stream or topic
+    std::int64_t offset = 0;
+    std::string key, error;
+};
+std::string encode_refusals(const std::vector<Refusal>& refusals);
+std::vector<Refusal> decode_refusals(std::string_view text);
+
+}  // namespace weir::connect

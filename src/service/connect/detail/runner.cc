@@ -1,0 +1,248 @@
+#include "connect/detail/runner.h"
+
+#include "base/limits.h"
+#include "base/text.h"
+#include "intake/lines.h"
+#include "obs/log.h"
+#include "os/inbox.h"
+#include "os/thread.h"
+
+#include <algorithm>
+#include <chrono>
+#include <future>
+#include <iterator>
+#include <utility>
+
+namespace weir::connect {
+namespace {
+
+using std::chrono::milliseconds;
+
+constexpr std::int64_t pause_ms_min = 250, pause_ms_max = 30'000;
+constexpr milliseconds look_at_stop{100};
+constexpr std::size_t changed_keys_bytes_max = 16 * limits::mib;  // beyond: all rows are written again
+constexpr std::size_t error_bytes_max = 1000;
+constexpr int worker_niceness = 5;  // ingest goes first
+
+Error runner_stopped() {
+    return {Errc::cancelled, "the connector was stopped"};
+}
+
+// The run ends, and nothing is wrong with the connector.
+bool is_interruption(Errc code) {
+    return code == Errc::cancelled || code == Errc::not_leader || code == Errc::shutting_down ||
+           code == Errc::recovering;
+}
+
+template <class T>
+Result<T> await_unless(std::future<T> future, const std::atomic<bool>& gives_up) {
+    while (future.wait_for(look_at_stop) != std::future_status::ready)
+        if (gives_up) return runner_stopped();
+    return future.get();
+}
+
+}  // namespace
+
+// What the apply thread tells a sink of its relation.
+struct Runner::News {
+    std::atomic<bool> is_watched{false}, has_events{false}, has_gap{false};
+    os::Inbox<std::vector<std::string>> keys{changed_keys_bytes_max};
+};
+
+Result<os::Child> start_worker() {
+    return os::Child::spawn(
+        {.program = "/proc/self/exe", .arguments = {"weir", "connector-worker"}, .nice = worker_niceness});
+}
+
+Result<std::string> outcome_of(const Message& end, const connection::Connection& connection) {
+    std::string text = printable(connection.without_secrets(end.text(1)).substr(0, error_bytes_max));
+    if (end.text(0).empty()) return text;
+    return Error{static_cast<Errc>(end.number(0)), std::move(text)};
+}
+
+Runner::Runner(const Parts& parts, shard::Handle& shard, const std::atomic<bool>& is_closing, Definition definition,
+               std::optional<connection::Connection> connection)
+    : parts_(parts),
+      shard_(shard),
+      is_closing_(is_closing),
+      definition_(std::move(definition)),
+      connection_(std::move(connection)),
+      subscriber_(parts.feed.new_subscriber()),
+      thread_(os::start_thread("weir-connector", [this] {
+          keep_running();
+          has_ended_ = true;
+      })) {}
+
+void Runner::ask_to_stop() {
+    is_stopping_ = true;
+    bell_->ring();
+}
+
+void Runner::keep_running() {
+    while (!is_stopping_) {
+        state_.clear();
+        const Progress last = decode_progress(part(progress_part).text);
+        const bool is_stopped = last.state == "stopped" && last.revision == definition_.revision;
+        std::int64_t wait_ms = is_stopped ? pause_ms_max : pause_ms_min;
+        if (!is_stopped && claim()) {
+            const Error failure = run_once();
+            if (!is_interruption(failure.code) && !is_stopping_) {
+                record_failure(failure);
+                wait_ms = pause_ms_ = std::clamp(pause_ms_ * 2, pause_ms_min, pause_ms_max);
+            }
+        }
+        const std::int64_t until_us = parts_.clock.monotonic_us() + wait_ms * 1000;
+        for (std::int64_t left_us = 1; left_us > 0 && !is_stopping_; left_us = until_us - parts_.clock.monotonic_us())
+            bell_->wait_for(std::chrono::microseconds(left_us));
+    }
+}
+
+Status Runner::claim() {
+    Progress progress = decode_progress(part(progress_part).text);
+    if (progress.epoch != definition_.epoch) progress = {};
+    if (progress.state == "stopped") {
+        progress.state = "running";
+        progress.error.clear();
+    }
+    progress.epoch = definition_.epoch;
+    progress.revision = definition_.revision;
+    progress.node = parts_.node;
+    run_ = TRY(save(progress_part, encode_progress(progress)));
+    return {};
+}
+
+void Runner::record_failure(const Error& failure) {
+    Progress progress = decode_progress(part(progress_part).text);
+    const std::string state = failure.code == Errc::unsupported ? "stopped" : "retrying";
+    if (progress.state == state && progress.error == failure.detail) return;
+    obs::log(obs::Level::warning, definition_.noun() + '_' + state,
+             {{"name", definition_.said.name}, {"why", failure.detail}});
+    progress.state = state;
+    progress.error = failure.detail;
+    (void)save(progress_part, encode_progress(progress));  // or the next run fails in the same way, and says it
+}
+
+Error Runner::run_once() {
+    if (!connection_) return connection::no_connection(definition_.said.connection);
+    const auto news = std::make_shared<News>();
+    if (definition_.said.is_source) return serve(*news, {});
+    if (definition_.log != current_log(shard_.logs()))
+        return {Errc::unsupported,
+                "the data was restored, so the target may have rows that no longer exist. Say where to go on: RESUME "
+                "SINK " +
+                    definition_.said.name + " FROM NOW, FROM BEGINNING or FROM 'time'"};
+    // A view is followed by its name, through CREATE OR REPLACE.
+    const apply::ViewPtr view = parts_.catalog.snapshot()->view(definition_.said.relation);
+    const ObjectId id = view ? view->id : ObjectId::from_packed(definition_.relation_id);
+    log::Watch watch;
+    if (definition_.is_keyed) watch.views = {id};
+    watch.told = [news, id, bell = bell_](log::Changes&& changes) {
+        const std::size_t bytes = changes.bytes();
+        for (log::Changes::Rows& rows : changes.views)
+            if (rows.too_many || !news->keys.post(std::move(rows.keys), bytes)) news->has_gap = true;
+        const bool is_news = !changes.views.empty() || std::ranges::count(changes.streams, id) > 0;
+        if (is_news) news->has_events = true;
+        if (!news->is_watched.exchange(true) || is_news) bell->ring();
+    };
+    parts_.feed.watch(subscriber_, parts_.catalog.home(), std::move(watch));
+    while (!news->is_watched && !is_stopping_)
+        bell_->wait_for(look_at_stop);
+    Error failure = serve(*news, id);
+    parts_.feed.watch(subscriber_, parts_.catalog.home(), {});
+    return failure;
+}
+
+// `watched`: the relation that `news` are of.
+Error Runner::serve(News& news, ObjectId watched) {
+    auto child = start_worker();
+    if (!child) return child.error();
+    const Channel channel(child.value().socket(), [&] {
+        const apply::ViewPtr view = parts_.catalog.snapshot()->view(definition_.said.relation);
+        return is_stopping_ || (definition_.is_keyed && view && view->id != watched);
+    });
+    Message reply{Message::Kind::run,
+                  {connection_->url, connection_->secret, connection_->ca_file, encode_definition(definition_),
+                   shard_.data_dir(), std::to_string(run_.value)}};
+    while (true) {
+        TRY(channel.send(reply));
+        Message question = TRY(channel.receive());
+        if (question.kind == Message::Kind::end) return {Errc::io, TRY(outcome_of(question, *connection_))};
+        reply = TRY(answer(question, news));
+    }
+}
+
+Result<Message> Runner::answer(Message& question, News& news) {
+    Message reply;
+    question.texts.resize(2);
+    if (question.kind == Message::Kind::load) {
+        reply.texts = {part(question.texts[0]).text};
+    } else if (question.kind == Message::Kind::save) {
+        if (question.texts[0] == progress_part && decode_progress(question.texts[1]).state == "running") pause_ms_ = 0;
+        TRY(save(question.texts[0], std::move(question.texts[1])));
+    } else if (question.kind == Message::Kind::store) {
+        return store(std::move(question.texts[0]), std::move(question.texts[1]));
+    } else {
+        if (!news.has_events) bell_->wait_for(milliseconds(question.number(0)));
+        news.has_events = false;
+        if (news.has_gap.exchange(false)) reply.kind = Message::Kind::gap;
+        std::vector<std::vector<std::string>> lists;
+        news.keys.drain(lists);
+        for (std::vector<std::string>& keys : lists)
+            std::ranges::move(keys, std::back_inserter(reply.texts));
+    }
+    return reply;
+}
+
+Revised& Runner::part(const std::string& name) {
+    const auto [at, is_new] = state_.try_emplace(name);
+    if (is_new)
+        at->second = find_object(*parts_.catalog.snapshot()->objects, state_kind, state_name(definition_.id, name));
+    return at->second;
+}
+
+// If the entry fails, the run ends, and the next one reads the parts again.
+std::string Runner::next_section(const std::string& name, std::string text) {
+    Revised& object = part(name);
+    object = {object.revision + 1, definition_.id, std::move(text)};
+    return log::encode_section(log::ObjectPut{state_kind, state_name(definition_.id, name), object.body()});
+}
+
+Result<LogIndex> Runner::save(const std::string& name, std::string text) {
+    const auto promise = std::make_shared<std::promise<Result<LogIndex>>>();
+    const auto applied = [promise](LogIndex index, const Status& status) {
+        promise->set_value(status ? Result<LogIndex>(index) : status.error());
+    };
+    const bool is_taken = shard_.propose({next_section(name, std::move(text)), applied});
+    Result<LogIndex> saved = is_taken ? TRY(await_unless(promise->get_future(), is_stopping_)) : runner_stopped();
+    if (!saved) return runner_stopped();  // the log's trouble cannot be recorded in the log
+    return saved;
+}
+
+Result<Message> Runner::store(std::string progress, std::string events) {
+    const record::StreamPtr stream = parts_.catalog.snapshot()->stream(definition_.said.relation);
+    if (stream == nullptr || stream->id.packed() != definition_.relation_id)
+        return Error{Errc::unsupported, "stream " + definition_.said.relation + " was dropped; drop this source"};
+    auto request = TRY(intake::decode_lines({parts_.catalog, parts_.metrics, parts_.clock}, stream, std::move(events)));
+    if (!request) {
+        TRY(save(progress_part, std::move(progress)));
+        return Message();
+    }
+    const Revised before = part(progress_part);
+    request->source = std::make_unique<replica::SourcePosition>(
+        replica::SourcePosition{run_, next_section(progress_part, std::move(progress))});
+    const auto promise = std::make_shared<std::promise<replica::IngestOutcome>>();
+    request->done = [promise](replica::IngestOutcome&& outcome) { promise->set_value(std::move(outcome)); };
+    while (!shard_.submit(std::move(*request))) {  // NOLINT(bugprone-use-after-move): untouched where it is not taken
+        if (is_stopping_) return runner_stopped();
+        bell_->wait_for(look_at_stop);
+    }
+    const replica::IngestOutcome outcome = TRY(await_unless(promise->get_future(), is_closing_));
+    if (!outcome.status) {
+        part(progress_part) = before;  // the failure must not be recorded with a position that was not reached
+        return outcome.status.error();
+    }
+    pause_ms_ = 0;
+    return Message{Message::Kind::answer, {std::to_string(outcome.rejected)}};
+}
+
+}  // namespace weir::connect

@@ -1,0 +1,71 @@
+// Keeps one sink or source running, on a thread of its own, as a sequence of runs:
+//
+//   claim (an entry; its index is the run's number) -> start the process -> serve it -> record its error -> wait
+//
+// Each save must follow the revision before it, and a claim takes one. So a run that was replaced cannot save, and
+// ends when it tries. All entries are proposed to this node's own shard, which takes them only while it leads.
+#pragma once
+
+#include "connect/connectors.h"
+#include "connect/detail/channel.h"
+#include "connect/detail/model.h"
+#include "os/bell.h"
+#include "os/process.h"
+
+#include <atomic>
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <thread>
+
+namespace weir::connect {
+
+// The calling thread must outlive the process.
+Result<os::Child> start_worker();
+// What an `end` message says, without secrets.
+Result<std::string> outcome_of(const Message& end, const connection::Connection& connection);
+
+class Runner {
+  public:
+    // `connection` nullopt: the settings lack it. `is_closing`: the server stops. All references outlive the runner.
+    Runner(const Parts& parts, shard::Handle& shard, const std::atomic<bool>& is_closing, Definition definition,
+           std::optional<connection::Connection> connection);
+
+    // These are for the supervisor's thread. The connector must not get another runner before this one has ended: a
+    // source's last batch may still be on its way into the log.
+    void ask_to_stop();
+    bool has_ended() const { return has_ended_; }
+    const Definition& definition() const { return definition_; }
+    const std::optional<connection::Connection>& connection() const { return connection_; }
+
+  private:
+    struct News;
+    void keep_running();
+    Status claim();
+    Error run_once();
+    Error serve(News& news, ObjectId watched);
+    Result<Message> answer(Message& question, News& news);
+    Revised& part(const std::string& name);
+    std::string next_section(const std::string& name, std::string text);
+    Result<LogIndex> save(const std::string& name, std::string text);
+    Result<Message> store(std::string progress, std::string events);
+    void record_failure(const Error& failure);
+
+    const Parts& parts_;
+    shard::Handle& shard_;
+    const std::atomic<bool>& is_closing_;
+    const Definition definition_;
+    const std::optional<connection::Connection> connection_;
+    const feed::SubscriberId subscriber_;
+    const std::shared_ptr<os::Bell> bell_ = std::make_shared<os::Bell>();
+    std::atomic<bool> is_stopping_{false}, has_ended_{false};
+    // Owner: the runner's thread.
+    LogIndex run_;
+    std::map<std::string, Revised> state_;  // by part, as this run has read or written them
+    std::int64_t pause_ms_ = 0;
+    std::jthread thread_;
+};
+
+}  // namespace weir::connect

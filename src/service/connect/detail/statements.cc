@@ -1,0 +1,154 @@
+#include "connect/detail/statements.h"
+
+#include "base/wire.h"
+#include "connect/detail/model.h"
+#include "connection/encodings.h"
+#include "os/clock.h"
+#include "record/json.h"
+#include "target/file_store.h"
+
+#include <algorithm>
+#include <chrono>
+#include <initializer_list>
+#include <utility>
+
+namespace weir::connect {
+namespace {
+
+using connection::Kind;
+using Change = sql::ChangeConnector;
+
+constexpr std::chrono::seconds leader_patience{5};
+constexpr std::int64_t every_ms_default = 60'000;
+
+Error invalid_connector(std::string why) {
+    return {Errc::invalid_argument, std::move(why)};
+}
+
+std::string random_id() {
+    return connection::to_hex(bytes_of(le64(os::random_u64())));
+}
+
+bool has_files(Kind kind) {
+    return kind == Kind::s3 || kind == Kind::folder;
+}
+
+Status check_endpoint(const Change& said, Kind kind) {
+    const std::string of_kind = "the connection " + said.connection + " (" + connection::kind_name(kind) + ")";
+    const auto is_format = [&said](std::initializer_list<std::string_view> formats) {
+        return said.format.empty() || std::ranges::count(formats, said.format) > 0;
+    };
+    if (said.is_source && !has_files(kind) && kind != Kind::kafka)
+        return invalid_connector(of_kind + " cannot be a source: sources read files or Kafka");
+    if (kind == Kind::webhook && !said.target.empty())
+        return invalid_connector("a webhook has no target, because its whole URL is in the settings: write INTO " +
+                                 said.connection);
+    if (kind != Kind::webhook &&
+        (said.target.empty() || said.target.find('\0') != std::string::npos || !record::is_utf8(said.target)))
+        return invalid_connector(of_kind + " needs a target, such as " + said.connection + "('orders')");
+    if (!has_files(kind))
+        return said.format.empty() && said.every_ms == 0 ? Status()
+                                                         : invalid_connector("FORMAT and EVERY are only for files");
+    if (said.is_source && !is_format({"ndjson", "csv", "combined", "raw"}))
+        return invalid_connector("a source reads the formats NDJSON, CSV, COMBINED and RAW");
+    if (!said.is_source && !is_format({"parquet", "ndjson", "iceberg"}))
+        return invalid_connector("a sink writes the formats PARQUET, NDJSON and ICEBERG");
+    if (said.is_source && said.from != Change::From::unsaid)
+        return invalid_connector("a source of files has no FROM: it reads every file that it has not read before");
+    return target::check_path(said.target);
+}
+
+// Begins an epoch, with the relation as it is now.
+Status bind_relation(const Parts& parts, Kind kind, Definition& definition) {
+    Change& said = definition.said;
+    shard::Handle& home = parts.catalog.home();
+    definition.index = TRY(home.read_index(leader_patience)).value;
+    definition.log = current_log(home.logs());
+    definition.epoch = random_id();
+    std::vector<std::string> columns;
+    const auto present = parts.catalog.snapshot();
+    if (const auto* stream = present->streams.find(said.relation)) {
+        said.relation = stream->name;
+        definition.relation_id = stream->value->id.packed();
+        definition.is_keyed = false;
+        for (const record::Column& column : stream->value->schema.columns)
+            columns.push_back(column.name);
+    } else if (const auto* view = present->views.find(said.relation); view != nullptr && !said.is_source) {
+        const sql::CreateView create = TRY(sql::stored_view(view->value->statement));
+        if (has_files(kind)) TRY(check_final(create));
+        said.relation = view->name;
+        definition.relation_id = view->value->id.packed();
+        definition.is_keyed = true;
+        for (const sql::ViewItem& item : create.items)
+            columns.push_back(item.name);
+    } else {
+        return catalog::no_stream(*present, said.relation);
+    }
+    if (definition.columns.empty()) definition.columns = std::move(columns);
+    return {};
+}
+
+Result<Kind> kind_of_endpoint(const Parts& parts, const Change& said) {
+    const auto connections = parts.connections();
+    const connection::Connection* const found = connections->find(said.connection);
+    if (found == nullptr) return connection::no_connection(said.connection);
+    TRY(check_endpoint(said, found->kind));
+    return found->kind;
+}
+
+Result<Definition> new_definition(const Parts& parts, const Change& said) {
+    const Kind kind = TRY(kind_of_endpoint(parts, said));
+    Definition definition;
+    definition.said = said;
+    definition.id = random_id();
+    if (has_files(kind) && !said.is_source && said.every_ms == 0) definition.said.every_ms = every_ms_default;
+    TRY(bind_relation(parts, kind, definition));
+    if (said.is_source || kind == Kind::webhook) return definition;
+    for (const Definition& other : definitions_in(*parts.catalog.snapshot()->objects)) {
+        if (!other.said.is_source && other.said.connection == said.connection && other.said.target == said.target &&
+            (other.is_keyed || definition.is_keyed))
+            return Error{Errc::conflict,
+                         "sink " + other.said.name +
+                             " writes to that target already, and a sink of a view or table needs one of its own"};
+    }
+    return definition;
+}
+
+}  // namespace
+
+Status check_final(const sql::CreateView& view) {
+    const bool has_order = view.window.kind == sql::WindowKind::tumble || view.window.kind == sql::WindowKind::hop;
+    if (has_order && view.emit == sql::EmitMode::final_only && view.lateness_ms == 0) return {};
+    return invalid_connector("rows in files cannot change, so " + view.name +
+                             " must be a view over TUMBLE or HOP with EMIT FINAL, and without LATENESS");
+}
+
+Result<catalog::Changed> change_connector(const Parts& parts, const Change& statement) {
+    const apply::CatalogKind& kind = *apply::find_catalog_kind(definition_kind);
+    TRY(parts.catalog.home().catch_up(leader_patience));
+    const Revised present = find_object(*parts.catalog.snapshot()->objects, definition_kind, statement.name);
+    Definition definition = decode_definition(present.text);
+    const bool exists = present.revision > 0 && definition.said.is_source == statement.is_source;
+    if (statement.verb == Change::Verb::create) {
+        if (exists && statement.is_optional) return catalog::Changed{};
+        if (present.revision > 0)
+            return Error{Errc::already_exists, definition.noun() + ' ' + statement.name + " already exists"};
+        definition = TRY(new_definition(parts, statement));
+    } else if (!exists) {
+        if (statement.is_optional) return catalog::Changed{};
+        return Error{Errc::not_found, std::string("there is no ") + (statement.is_source ? "source" : "sink") +
+                                          " named " + statement.name};
+    } else if (statement.verb == Change::Verb::drop) {
+        return parts.catalog.drop_object(kind, statement.name);
+    } else if (statement.from != Change::From::unsaid) {
+        definition.said.from = statement.from;
+        definition.said.from_ms = statement.from_ms;
+        TRY(bind_relation(parts, TRY(kind_of_endpoint(parts, definition.said)), definition));
+    }
+    definition.is_paused = statement.verb == Change::Verb::pause;
+    definition.revision = present.revision + 1;
+    return parts.catalog.put_object(kind, statement.name,
+                                    Revised{definition.revision, definition.id, encode_definition(definition)}.body());
+}
+
+}  // namespace weir::connect

@@ -1,0 +1,203 @@
+#include "connect/detail/status.h"
+
+#include "connect/detail/model.h"
+#include "query/events.h"
+#include "store/reader.h"
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+
+namespace weir::connect {
+namespace {
+
+using TableRows = std::vector<std::vector<query::OwnedValue>>;
+
+struct ConnectorStatus {
+    Definition definition;
+    Progress progress;
+    std::optional<std::int64_t> lag = {}, lag_ms = {};
+    std::optional<double> retain_used = {};
+};
+
+// Of a sink that reads a stream.
+Status measure_lag(const Parts& parts, const record::Stream& stream, ConnectorStatus& status) {
+    const std::string shard_dir = parts.catalog.home().data_dir();
+    const auto reader = TRY(store::Reader::open(shard_dir + "/view.db", [] { return std::int64_t{0}; }));
+    std::int64_t events = 0, kept = 0, bytes = 0;
+    TRY(reader->begin_snapshot());
+    TRY(
+        reader->query_internal("SELECT sum(end_offset), sum(end_offset - start_offset), sum(bytes) FROM main._ends "
+                               "WHERE stream = ?1 AND partition >= 0",
+                               [&](const std::vector<store::Value>& row) {
+                                   events = row[0].integer;
+                                   kept = row[1].integer;
+                                   bytes = row[2].integer;
+                               },
+                               {store::Value::of(static_cast<std::int64_t>(stream.id.packed()))}));
+    reader->end_snapshot();
+    const std::int64_t lag = std::max<std::int64_t>(events - status.progress.position.passed, 0);
+    std::int64_t lag_ms = 0;
+    if (lag > 0) {
+        query::EventQuery next;
+        next.shard_dir = shard_dir;
+        next.stream = stream.id;
+        next.from = query::EventQuery::From::cursor;
+        next.cursor = TRY(query::Cursor::parse(status.progress.position.cursor));
+        next.limit = 1;
+        const query::EventPlan plan = TRY(TRY(query::EventReader::open(parts.disk, shard_dir))->plan(next));
+        if (!plan.batches.empty())
+            lag_ms = std::max<std::int64_t>(parts.catalog.home().append_clock_ms() - plan.batches[0].append_time_ms, 0);
+    }
+    const auto share = [](std::int64_t part, std::int64_t whole) {
+        return whole <= 0 ? 0 : static_cast<double>(part) / static_cast<double>(whole);
+    };
+    status.lag = lag;
+    status.lag_ms = lag_ms;
+    const double used = std::max(share(lag_ms, stream.retain_ms), share(lag, kept) * share(bytes, stream.retain_bytes));
+    status.retain_used = lag > kept ? 1 : std::min(used, 1.0);
+    return {};
+}
+
+std::vector<ConnectorStatus> statuses(const Parts& parts, bool of_sources, bool with_lag) {
+    const auto present = parts.catalog.snapshot();
+    std::vector<ConnectorStatus> all;
+    for (Definition& definition : definitions_in(*present->objects)) {
+        if (definition.said.is_source != of_sources) continue;
+        Progress progress =
+            decode_progress(find_object(*present->objects, state_kind, state_name(definition.id, progress_part)).text);
+        if (progress.epoch != definition.epoch) progress = {};
+        if (definition.is_paused || (progress.state == "stopped" && progress.revision != definition.revision)) {
+            progress.state = definition.is_paused ? "paused" : "running";
+            progress.error = progress.node = "";
+        }
+        const record::StreamPtr stream = present->stream(definition.said.relation);
+        const bool reads_stream = stream && stream->id.packed() == definition.relation_id && progress.start;
+        ConnectorStatus status{std::move(definition), std::move(progress)};
+        if (of_sources || status.definition.is_keyed)
+            status.lag = status.progress.lag;
+        else if (with_lag && reads_stream)
+            (void)measure_lag(parts, *stream, status);  // or it stays unknown
+        all.push_back(std::move(status));
+    }
+    return all;
+}
+
+query::OwnedValue text_or_null(const std::string& text) {
+    return {text.empty() ? store::ValueType::null : store::ValueType::text, 0, 0, text};
+}
+
+query::OwnedValue number_or_null(std::optional<std::int64_t> number) {
+    return {number ? store::ValueType::integer : store::ValueType::null, number.value_or(0), 0, {}};
+}
+
+query::ServerTable status_table(const Parts& parts, bool of_sources) {
+    query::TableColumns columns{
+        {"name", "TEXT"}, {"relation", "TEXT"},   {"connection", "TEXT"}, {"target", "TEXT"}, {"state", "TEXT"},
+        {"node", "TEXT"}, {"written", "INTEGER"}, {"refused", "INTEGER"}, {"lag", "INTEGER"}, {"lag_ms", "INTEGER"}};
+    if (!of_sources) columns.emplace_back("retain_used", "REAL");
+    columns.insert(columns.end(), {{"error", "TEXT"}, {"statement", "TEXT"}});
+    const auto rows_now = [parts, of_sources] {
+        TableRows rows;
+        for (const ConnectorStatus& one : statuses(parts, of_sources, true)) {
+            const sql::ChangeConnector& said = one.definition.said;
+            const Progress& progress = one.progress;
+            auto& row = rows.emplace_back();
+            for (const std::string& text :
+                 {said.name, said.relation, said.connection, said.target, progress.state, progress.node})
+                row.push_back(text_or_null(text));
+            row.insert(row.end(), {number_or_null(progress.position.written), number_or_null(progress.position.refused),
+                                   number_or_null(one.lag), number_or_null(one.lag_ms)});
+            if (!of_sources)
+                row.push_back({one.retain_used ? store::ValueType::real : store::ValueType::null,
+                               0,
+                               one.retain_used.value_or(0),
+                               {}});
+            row.insert(row.end(), {text_or_null(progress.error), text_or_null(one.definition.statement())});
+        }
+        return rows;
+    };
+    return {of_sources ? "sys.sources" : "sys.sinks", std::move(columns), rows_now};
+}
+
+query::ServerTable refusals_table(const Parts& parts, bool of_sources) {
+    const auto rows_now = [parts, of_sources] {
+        const auto objects = parts.catalog.snapshot()->objects;
+        TableRows rows;
+        for (const Definition& definition : definitions_in(*objects)) {
+            if (definition.said.is_source != of_sources) continue;
+            for (const Refusal& one :
+                 decode_refusals(find_object(*objects, state_kind, state_name(definition.id, errors_part)).text)) {
+                const auto of_event = [&one](std::int64_t number) {
+                    return one.partition < 0 ? query::OwnedValue() : number_or_null(number);
+                };
+                rows.push_back({text_or_null(definition.said.name), number_or_null(one.time_ms),
+                                of_event(one.partition), of_event(one.offset), text_or_null(one.key),
+                                text_or_null(one.error)});
+            }
+        }
+        return rows;
+    };
+    return {of_sources ? "sys.source_errors" : "sys.sink_errors",
+            {{of_sources ? "source" : "sink", "TEXT"},
+             {"time", "TIMESTAMP"},
+             {"partition", "INTEGER"},
+             {"offset", "INTEGER"},
+             {"key", "TEXT"},
+             {"error", "TEXT"}},
+            rows_now};
+}
+
+}  // namespace
+
+std::vector<query::ServerTable> connector_tables(const Parts& parts) {
+    const auto connections_now = [read = parts.connections] {
+        const auto connections = read();
+        TableRows rows;
+        for (const connection::Connection& one : connections->all)
+            rows.push_back(
+                {text_or_null(one.name), text_or_null(connection::kind_name(one.kind)), text_or_null(one.address())});
+        return rows;
+    };
+    return {status_table(parts, false),
+            status_table(parts, true),
+            refusals_table(parts, false),
+            refusals_table(parts, true),
+            {"sys.connections", {{"name", "TEXT"}, {"kind", "TEXT"}, {"address", "TEXT"}}, connections_now}};
+}
+
+void register_connector_metrics(const Parts& parts) {
+    using Read = std::optional<double> (*)(const ConnectorStatus&);
+    using Sampled = std::optional<double>;
+    const auto add = [&parts](bool of_sources, const std::string& name, const char* help, Read read) {
+        const std::string noun = of_sources ? "source" : "sink";
+        const bool is_counter = name.ends_with("_total");
+        parts.metrics.on_scrape("weir_" + noun + '_' + name, help, is_counter,
+                                [=, with_lag = !is_counter && name != "up"] {
+                                    std::vector<obs::Metrics::Sample> samples;
+                                    for (const ConnectorStatus& one : statuses(parts, of_sources, with_lag))
+                                        if (const Sampled value = read(one))
+                                            samples.push_back({{{noun, one.definition.said.name}}, *value});
+                                    return samples;
+                                });
+    };
+    for (const bool of_sources : {false, true}) {
+        add(of_sources, "up", "1 while the connector is running or paused; 0 while it is retrying or stopped.",
+            [](const ConnectorStatus& s) {
+                return Sampled(s.progress.state == "running" || s.progress.state == "paused");
+            });
+        add(of_sources, "written_total", "Rows that the connector has written.",
+            [](const ConnectorStatus& s) { return Sampled(s.progress.position.written); });
+        add(of_sources, "refused_total", "Rows that were refused, and that the connector has skipped.",
+            [](const ConnectorStatus& s) { return Sampled(s.progress.position.refused); });
+        add(of_sources, "lag", "Events, changed rows or files that are waiting.",
+            [](const ConnectorStatus& s) { return Sampled(s.lag); });
+    }
+    add(false, "lag_seconds", "Age of the oldest event that is waiting.",
+        [](const ConnectorStatus& s) { return s.lag_ms ? Sampled(static_cast<double>(*s.lag_ms) / 1000) : Sampled(); });
+    add(false, "retain_used_ratio",
+        "Share of the stream's RETAIN or MAX that the backlog has used; at 1, events are lost.",
+        [](const ConnectorStatus& s) { return s.retain_used; });
+}
+
+}  // namespace weir::connect

@@ -1,0 +1,38 @@
+#include "connect/worker.h"
+
+#include "connect/worker/job.h"
+#include "os/process.h"
+
+#include <csignal>
+#include <utility>
+
+namespace weir::connect {
+namespace {
+
+Result<std::string> work(const Channel& channel, ReadFile read_file) {
+    TRY(os::die_with_parent());
+    const Message order = TRY(channel.receive());
+    connection::Connection connection = TRY(connection::make_connection("", order.text(0)));
+    connection.secret = order.text(1);
+    connection.ca_file = order.text(2);
+    if (order.kind == Message::Kind::test) return target::test_connection(connection);
+    Job job(channel, std::move(connection), order);
+    TRY(job.begin());
+    if (!job.definition.said.is_source) return run_sink(job);
+    return job.connection.kind == connection::Kind::kafka ? run_kafka_source(job) : run_file_source(job, read_file);
+}
+
+}  // namespace
+
+int worker_main(int socket, ReadFile read_file) {
+    // A terminal sends these to the server too, which then decides.
+    for (const int number : {SIGINT, SIGHUP})
+        std::signal(number, SIG_IGN);
+    const Channel channel(socket, [] { return false; });
+    const Result<std::string> outcome = work(channel, read_file);
+    Message end{Message::Kind::end, {"", outcome ? outcome.value() : outcome.error().detail}};
+    if (!outcome) end.texts[0] = std::to_string(static_cast<int>(outcome.error().code));
+    return channel.send(end) ? 0 : 1;
+}
+
+}  // namespace weir::connect

@@ -1,0 +1,32 @@
+// The process of one run of a sink or source, or of one test of a connection.
+#pragma once
+
+#include "base/result.h"
+#include "record/csv.h"
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <string>
+#include <string_view>
+
+namespace weir::connect {
+
+// A file that a source reads.
+struct FileInput {
+    int descriptor = -1;  // the reader closes it
+    std::string name;
+    std::string format;  // "": by its name
+    record::CsvColumns columns;
+    // Gets the next `count` events as NDJSON. The same file must give the same events in the same order.
+    std::function<Status(std::string_view lines, std::int64_t count)> on_events;
+    std::function<void(std::int64_t count, const std::string& why)> on_left_out;
+};
+// The formats are those of `weir produce`, so the command line brings the reader.
+// Errors: corrupt (the rest of the file cannot be read), io, and those of on_events.
+using ReadFile = Status (*)(const FileInput& input);
+
+// The process's whole life: talks to the server on `socket`. Returns the exit code.
+int worker_main(int socket, ReadFile read_file);
+
+}  // namespace weir::connect

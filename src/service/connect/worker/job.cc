@@ -1,0 +1,109 @@
+#include "connect/worker/job.h"
+
+#include "base/text.h"
+#include "os/real_disk.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace weir::connect {
+namespace {
+
+constexpr std::int64_t report_every_us = 1'000'000;
+constexpr std::size_t refusal_text_bytes_max = 300;
+
+}  // namespace
+
+Job::Job(const Channel& channel, connection::Connection to, const Message& order)
+    : connection(std::move(to)),
+      definition(decode_definition(order.text(3))),
+      shard_dir(order.text(4)),
+      run(static_cast<std::uint64_t>(order.number(5))),
+      disk(os::make_real_disk()),
+      channel_(channel) {}
+
+Status Job::begin() {
+    tables = TRY(store::Reader::open(shard_dir + "/view.db", [] { return std::int64_t{0}; }));
+    catalog_ = std::make_unique<query::CatalogReader>(*tables, *disk, shard_dir, record::FingerprintKey());
+    saved_ = progress = decode_progress(TRY(load(progress_part)));
+    refusals_ = decode_refusals(TRY(load(errors_part)));
+    return {};
+}
+
+Result<Message> Job::ask(const Message& question) const {
+    TRY(channel_.send(question));
+    return channel_.receive();
+}
+
+Result<std::string> Job::load(const std::string& part) const {
+    return TRY(ask({Message::Kind::load, {part}})).text(0);
+}
+
+Status Job::save(const std::string& part, std::string text) const {
+    TRY(ask({Message::Kind::save, {part, std::move(text)}}));
+    return {};
+}
+
+Status Job::save_progress() {
+    if (!has_new_refusals_ && progress == saved_) return {};
+    if (std::exchange(has_new_refusals_, false)) TRY(save(errors_part, encode_refusals(refusals_)));
+    if (progress != saved_) TRY(save(progress_part, encode_progress(progress)));
+    saved_ = progress;
+    next_report_us_ = clock.monotonic_us() + report_every_us;
+    return {};
+}
+
+Status Job::report() {
+    return clock.monotonic_us() >= next_report_us_ || progress.state != saved_.state ? save_progress() : Status();
+}
+
+Status Job::store(std::string events, std::int64_t count) {
+    mark_healthy();
+    progress.position.written += count;
+    const std::int64_t rejected =
+        TRY(ask({Message::Kind::store, {encode_progress(progress), std::move(events)}})).number(0);
+    saved_ = progress;
+    progress.position.written -= rejected;
+    progress.position.refused += rejected;
+    return {};
+}
+
+Result<Message> Job::wait(std::int64_t timeout_ms) const {
+    return ask({Message::Kind::wait, {std::to_string(timeout_ms)}});
+}
+
+void Job::mark_healthy() {
+    progress.state = "running";
+    progress.error.clear();
+}
+
+Status Job::refuse(Refusal refusal) {
+    refusal.time_ms = clock.wall_ms();
+    refusal.key = printable(refusal.key.substr(0, refusal_text_bytes_max));
+    refusal.error = printable(connection.without_secrets(refusal.error).substr(0, refusal_text_bytes_max));
+    std::erase_if(refusals_, [&refusal](const Refusal& old) {  // a batch may be sent again
+        return old.partition == refusal.partition && old.offset == refusal.offset && old.key == refusal.key &&
+               old.error == refusal.error;
+    });
+    if (refusals_.size() == refusals_kept) refusals_.erase(refusals_.begin());
+    refusals_.push_back(std::move(refusal));
+    has_new_refusals_ = true;
+    // Before the position moves past it, unless there are so many that the log would suffer.
+    if (clock.monotonic_us() < next_refusals_us_) return {};
+    next_refusals_us_ = clock.monotonic_us() + report_every_us / 10;
+    has_new_refusals_ = false;
+    return save(errors_part, encode_refusals(refusals_));
+}
+
+Result<record::StreamPtr> Job::stream() {
+    TRY(catalog_->begin());
+    record::StreamPtr found = catalog_->stream_named(definition.said.relation);
+    TRY(Status(catalog_->status()));
+    if (found != nullptr && found->id.packed() == definition.relation_id) return found;
+    return Error{Errc::unsupported, "stream " + definition.said.relation + " was dropped. " +
+                                        (definition.said.is_source ? "Drop this source"
+                                                                   : "To read a new one of that name: RESUME SINK " +
+                                                                         definition.said.name + " FROM BEGINNING")};
+}
+
+}  // namespace weir::connect

@@ -1,0 +1,76 @@
+// One run, as its process sees it: what to do, the shard's files, and the server that writes to the log for it.
+//
+// A run ends only with an error. `unsupported` stops the connector, `recovering` begins the next run at once, and any
+// other begins it after a pause. Owner: the process's main thread.
+#pragma once
+
+#include "connect/detail/channel.h"
+#include "connect/detail/model.h"
+#include "connect/worker.h"
+#include "connection/connection.h"
+#include "os/clock.h"
+#include "os/disk.h"
+#include "query/catalog_reader.h"
+#include "record/stream.h"
+#include "store/reader.h"
+
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <vector>
+
+namespace weir::connect {
+
+class Job {
+  public:
+    Job(const Channel& channel, connection::Connection to, const Message& order);
+    Status begin();
+
+    Result<std::string> load(const std::string& part) const;
+    Status save(const std::string& part, std::string text) const;
+    Status save_progress();  // and the refusals, where they have changed
+    Status report();         // the same, at most once a second
+    // Stores `count` events, and `progress` in the same entry.
+    Status store(std::string events, std::int64_t count);
+    // Until the sink's relation changes, at most so long. Returns the keys of changed rows, or a gap.
+    Result<Message> wait(std::int64_t timeout_ms) const;
+
+    void mark_healthy();  // the other system has answered well
+    Status refuse(Refusal refusal);
+
+    // Calls `read` inside one snapshot of the shard's tables.
+    template <class Read>
+    auto in_snapshot(const Read& read) -> decltype(read()) {
+        TRY(tables->begin_snapshot());
+        auto result = read();
+        tables->end_snapshot();
+        return result;
+    }
+    // Inside a snapshot: the stream as it is defined there. Errors: unsupported (it was dropped).
+    Result<record::StreamPtr> stream();
+
+    const connection::Connection connection;
+    const Definition definition;
+    const std::string shard_dir;
+    const std::uint64_t run;
+    const std::unique_ptr<os::Disk> disk;
+    std::unique_ptr<store::Reader> tables;
+    os::RealClock clock;
+    Progress progress;
+
+  private:
+    Result<Message> ask(const Message& question) const;
+
+    const Channel& channel_;
+    std::unique_ptr<query::CatalogReader> catalog_;
+    Progress saved_;
+    std::vector<Refusal> refusals_;
+    bool has_new_refusals_ = false;
+    std::int64_t next_report_us_ = 0, next_refusals_us_ = 0;
+};
+
+Error run_sink(Job& job);
+Error run_file_source(Job& job, ReadFile read_file);
+Error run_kafka_source(Job& job);
+
+}  // namespace weir::connect

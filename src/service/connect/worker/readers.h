@@ -1,0 +1,63 @@
+// What a sink reads: the events of a stream in the order of the log, or the rows of a view in the order of their keys.
+#pragma once
+
+#include "connect/worker/job.h"
+#include "target/target.h"
+
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace weir::connect {
+
+// Rows, and the memory that they point into.
+struct Rows {
+    std::vector<target::Row> rows;
+    std::vector<store::Value> cells;
+    std::size_t bytes = 0;
+    bool is_last = false;         // there are no more for now
+    std::int64_t arrived_ms = 0;  // of the first one
+    std::string index;            // of the log, at which rows of a view were read
+
+    std::string_view keep(std::string_view text);  // a copy that lasts until clear()
+    void point_rows_at_cells();
+    void clear();
+
+  private:
+    std::deque<std::string> blocks_;
+};
+
+class RowReader {
+  public:
+    virtual ~RowReader() = default;
+    virtual const target::Relation& relation() const = 0;
+    virtual Result<target::Position> start() = 0;  // where the definition's FROM is now
+    virtual Status seek(const target::Position& position) = 0;
+    // Goes on where the last call ended. Takes fewer than `rows_max` only at the end, or once it has `bytes_max`.
+    // Errors: unsupported (rows were missed, or the relation is gone), recovering (its columns have changed), io.
+    virtual Status read(std::size_t rows_max, std::size_t bytes_max, Rows& out) = 0;
+    virtual std::string cursor_after(std::size_t row) const = 0;  // of the last read
+};
+
+class ViewReader : public RowReader {
+  public:
+    // The rows of these keys as they are now; a missing one as a deletion. Takes keys off `keys` until `out` is full.
+    // Leaves out the rows before the sink's start, and those that KEEP has removed.
+    virtual Status read_changed(std::vector<std::string>& keys, std::size_t rows_max, std::size_t bytes_max,
+                                Rows& out) = 0;
+    // Rows of earlier windows stay in the target although the view lacks them.
+    virtual Result<std::int64_t> kept_before_ms() = 0;
+};
+
+// `job` outlives them.
+Result<std::unique_ptr<RowReader>> open_stream_reader(Job& job, const target::Traits& traits);
+Result<std::unique_ptr<ViewReader>> open_view_reader(Job& job, const target::Traits& traits);
+
+// A column of the sink's relation. `sql_type` as SQL writes it; any other is text.
+target::Column column_of(const Job& job, const std::string& name, std::string_view sql_type);
+
+}  // namespace weir::connect

@@ -1,0 +1,258 @@
+// Reads a stream for a sink. The journal gives the order, the segments the records.
+#include "apply/tables.h"
+#include "base/limits.h"
+#include "base/text.h"
+#include "connect/worker/readers.h"
+#include "connection/encodings.h"
+#include "log/partition.h"
+#include "query/events.h"
+#include "query/log_snapshot.h"
+#include "record/batch.h"
+#include "record/json.h"
+#include "record/json_string.h"
+#include "record/json_syntax.h"
+
+#include <algorithm>
+#include <map>
+#include <optional>
+#include <utility>
+
+namespace weir::connect {
+namespace {
+
+using query::Cursor;
+using query::EventQuery;
+
+// One partition, read forwards.
+struct OpenPartition {
+    Result<record::Record> at(std::int64_t offset) {
+        for (record::Record record;;) {
+            while (records && TRY(records->next(record)))
+                if (record.offset == offset) return record;
+            const auto bytes = TRY(reader->next());
+            if (!bytes) return Error{Errc::io, "the log has no record at offset " + std::to_string(offset)};
+            records = TRY(record::RecordIterator::open(TRY(record::read_batch(*bytes)), limits::batch_bytes_max));
+        }
+    }
+
+    std::unique_ptr<log::PartitionReader> reader;
+    std::optional<record::RecordIterator> records;
+};
+
+class StreamReader final : public RowReader {
+  public:
+    StreamReader(Job& job, const target::Traits& traits) : job_(job), reads_columns_(traits.reads_columns) {}
+
+    Status open() {
+        stream_ = TRY(job_.in_snapshot([this] { return job_.stream(); }));
+        events_ = TRY(query::EventReader::open(*job_.disk, job_.shard_dir));
+        const record::Schema& schema = stream_->schema;
+        for (const record::Column& column : schema.columns)
+            relation_.columns.push_back(column_of(job_, column.name, record::type_name(column.type)));
+        if (schema.event_time >= 0) relation_.time_column = static_cast<std::size_t>(schema.event_time);
+        next_.shard_dir = job_.shard_dir;
+        next_.stream = stream_->id;
+        next_.from = EventQuery::From::cursor;
+        return {};
+    }
+
+    const target::Relation& relation() const override { return relation_; }
+
+    Result<target::Position> start() override {
+        using From = sql::ChangeConnector::From;
+        const Definition& definition = job_.definition;
+        EventQuery first = next_;
+        first.cursor = {stream_->id.shard, LogIndex(definition.index + 1), 0, definition.log};
+        first.limit = 1;
+        first.append_time_ms = definition.said.from == From::time ? definition.said.from_ms : INT64_MIN;
+        if (definition.said.from != From::now)
+            first.from =
+                definition.said.from == From::time ? EventQuery::From::append_time : EventQuery::From::beginning;
+        query::EventPlan plan = TRY(events_->plan(first));
+        // A walk may end before it reaches the time.
+        while (plan.batches.empty() && !plan.page.at_end) {
+            first.from = EventQuery::From::cursor;
+            first.cursor = plan.page.next;
+            first.at = plan.page.at;
+            first.limit = UINT32_MAX;
+            plan = TRY(events_->plan(first));
+            std::erase_if(plan.batches, [&](const query::PlannedBatch& batch) {
+                return batch.append_time_ms < first.append_time_ms;
+            });
+        }
+        Cursor cursor = plan.page.next;
+        if (!plan.batches.empty()) cursor = {cursor.shard, plan.batches[0].index, plan.batches[0].ordinal, cursor.log};
+        return target::Position{cursor.text(), TRY(count_before(cursor))};
+    }
+
+    Status seek(const target::Position& position) override {
+        next_.cursor = TRY(Cursor::parse(position.cursor));
+        next_.at = {};
+        passed_ = position.passed;
+        return {};
+    }
+
+    Status read(std::size_t rows_max, std::size_t bytes_max, Rows& out) override {
+        out.clear();
+        cursors_.clear();
+        columns_.reset(stream_->schema);
+        while (!out.is_last && out.rows.size() < rows_max && out.bytes < bytes_max) {
+            next_.limit = static_cast<std::uint32_t>(rows_max - out.rows.size());
+            const auto plan = events_->plan(next_);
+            const query::LogSnapshot log = TRY(snapshot());  // first, because it knows why a stream is gone
+            if (!plan) return plan.error();
+            if (plan.value().page.skipped.any()) TRY(check_missed());
+            TRY(read_planned(plan.value(), log, bytes_max, out));
+        }
+        if (reads_columns_) add_cells(out);
+        return {};
+    }
+
+    std::string cursor_after(std::size_t row) const override { return cursors_.at(row).text(); }
+
+  private:
+    Result<query::LogSnapshot> snapshot() {
+        return job_.in_snapshot([this]() -> Result<query::LogSnapshot> {
+            if (TRY(job_.stream())->version != stream_->version)
+                return Error{Errc::recovering, "the stream was altered"};
+            return query::read_log_snapshot(*job_.tables, stream_->id);
+        });
+    }
+
+    // All events before the first one that is still there from `cursor` on. Offsets have no holes.
+    Result<std::int64_t> count_before(const Cursor& cursor) {
+        const query::LogSnapshot before = TRY(snapshot());
+        std::map<PartitionNo, std::int64_t> next_offsets;
+        EventQuery walk = next_;
+        walk.cursor = cursor;
+        walk.at = {};
+        walk.limit = UINT32_MAX;
+        for (bool is_at_end = false; !is_at_end && next_offsets.size() < before.bounds.size();) {
+            const query::EventPlan plan = TRY(events_->plan(walk));
+            for (const query::PlannedBatch& batch : plan.batches)
+                next_offsets.try_emplace(batch.partition, batch.from_offset);
+            walk.cursor = plan.page.next;
+            walk.at = plan.page.at;
+            is_at_end = plan.page.at_end;
+        }
+        std::int64_t count = 0;
+        for (const auto& [partition, bound] : before.bounds)
+            count += next_offsets.try_emplace(partition, bound.end_offset).first->second;
+        return count;
+    }
+
+    Status check_missed() {
+        const std::int64_t missed = TRY(count_before(next_.cursor)) - passed_;
+        if (missed <= 0) return {};
+        return Error{
+            Errc::unsupported,
+            people_count_of(missed, "event") +
+                " expired before the sink could write them. To go on with what the stream still has: RESUME SINK " +
+                job_.definition.said.name + " FROM BEGINNING"};
+    }
+
+    Status read_planned(const query::EventPlan& plan, const query::LogSnapshot& log, std::size_t bytes_max, Rows& out) {
+        std::map<PartitionNo, std::int64_t> ends;
+        for (const query::PlannedBatch& batch : plan.batches)
+            ends[batch.partition] = batch.to_offset;
+        std::map<PartitionNo, OpenPartition> open;
+        for (const query::PlannedBatch& batch : plan.batches) {
+            OpenPartition& partition = open[batch.partition];
+            if (!partition.reader) {
+                const log::ReadRange range{.from_offset = batch.from_offset,
+                                           .to_offset = ends[batch.partition],
+                                           .block_bytes = 256 * limits::kib};
+                partition.reader = TRY(log::PartitionReader::open(
+                    *job_.disk, apply::partition_dir(job_.shard_dir, stream_->id, batch.partition),
+                    log.bounds.at(batch.partition), range, true));
+            }
+            if (out.rows.empty()) out.arrived_ms = batch.append_time_ms;
+            next_.at = batch.at;
+            next_.cursor.index = batch.index;
+            next_.cursor.ordinal = batch.ordinal;
+            for (std::int64_t offset = batch.from_offset; offset < batch.to_offset; offset++) {
+                if (out.bytes >= bytes_max) return {};
+                add_row(TRY(partition.at(offset)), batch.partition, out);
+                next_.cursor.ordinal++;
+                cursors_.push_back(next_.cursor);
+                passed_++;
+            }
+        }
+        next_.cursor = plan.page.next;
+        next_.at = plan.page.at;
+        out.is_last = plan.page.at_end;
+        return {};
+    }
+
+    void add_row(const record::Record& event, PartitionNo partition, Rows& out) {
+        target::Row& row = out.rows.emplace_back();
+        row.partition = partition;
+        row.offset = event.offset;
+        row.time_ms = event.timestamp_ms;
+        if (event.has_key) row.key = out.keep(event.key);
+        out.bytes += event.value.size() + event.key.size() + event.headers.size();
+        if (reads_columns_)
+            return decoder_.decode_stored(stream_->schema, record::stored_event(event, partition), columns_);
+        if (event.has_value) row.value = out.keep(event.value);
+        row.headers = out.keep(event.headers);
+        row.json = row.value ? as_json(row, *row.value, out) : "null";
+    }
+
+    // A Kafka client may have sent any bytes.
+    std::string_view as_json([[maybe_unused]] const target::Row& row, std::string_view value, Rows& out) {
+        const record::Schema& schema = stream_->schema;
+        text_.clear();
+        if ((schema.keeps_all() || schema.registered) && !(record::is_utf8(value) && record::is_json(value))) {
+            if (!record::is_utf8(value)) return out.keep(R"({"base64":")" + connection::to_base64(value) + "\"}");
+            text_.clear();
+            record::append_json_string(value, text_);
+            return out.keep(text_);
+        }
+        if (value.find('\n') == std::string_view::npos && value.find('\r') == std::string_view::npos) return value;
+        text_ = value;
+        std::ranges::replace_if(
+            text_, [](char c) { return c == '\n' || c == '\r'; }, ' ');
+        return out.keep(text_);
+    }
+
+    void add_cells(Rows& out) const {
+        const std::vector<record::Column>& columns = stream_->schema.columns;
+        out.cells.resize(out.rows.size() * columns.size());
+        for (std::size_t c = 0; c < columns.size(); c++) {
+            const record::ColumnData& column = columns_.columns[c];
+            const record::ColumnType type = columns[c].type;
+            for (std::size_t row = 0; row < out.rows.size(); row++) {
+                if (column.present[row] == 0) continue;
+                out.cells[row * columns.size() + c] =
+                    type == record::ColumnType::blob   ? store::Value::of_blob(columns_.text(c, row))
+                    : record::is_sliced(type)          ? store::Value::of(columns_.text(c, row))
+                    : type == record::ColumnType::real ? store::Value::of(columns_.real(c, row))
+                                                       : store::Value::of(column.number[row]);
+            }
+        }
+        out.point_rows_at_cells();
+    }
+
+    Job& job_;
+    const bool reads_columns_;
+    record::StreamPtr stream_;
+    target::Relation relation_;
+    std::unique_ptr<query::EventReader> events_;
+    EventQuery next_;
+    std::int64_t passed_ = 0;  // events before next_
+    record::JsonDecoder decoder_;
+    // Of the last read.
+    record::ColumnBatch columns_;
+    std::vector<Cursor> cursors_;
+    std::string text_;
+};
+
+}  // namespace
+
+Result<std::unique_ptr<RowReader>> open_stream_reader(Job& job, const target::Traits& traits) {
+    auto reader = std::make_unique<StreamReader>(job, traits);
+    TRY(reader->open());
+    return std::unique_ptr<RowReader>(std::move(reader));
+}
+
+}  // namespace weir::connect

@@ -1,0 +1,276 @@
+// Reads a view for a sink. A row's key is the start of its window and its group. Terms of GROUP BY that the view does
+// not select become columns too, because the target needs the whole key.
+#include "apply/tables.h"
+#include "connect/detail/statements.h"
+#include "connect/worker/readers.h"
+#include "connection/encodings.h"
+#include "query/events.h"
+#include "query/view_rows.h"
+#include "record/json_string.h"
+#include "store/database.h"
+#include "stream/aggregation.h"
+#include "stream/row_key.h"
+#include "target/values.h"
+
+#include <algorithm>
+#include <functional>
+#include <numeric>
+#include <optional>
+#include <set>
+#include <utility>
+
+namespace weir::connect {
+namespace {
+
+using store::Value;
+using Values = std::vector<Value>;
+
+constexpr std::size_t sampled_rows = 1000;
+
+// Keys above this one are those of the windows from `start_ms` on.
+std::string key_before(std::int64_t start_ms) {
+    return stream::row_key_from(start_ms - 1) + '\xff';
+}
+
+class ShardViewReader final : public ViewReader {
+  public:
+    ShardViewReader(Job& job, const target::Traits& traits) : job_(job), is_keyed_(!traits.collects_files) {}
+
+    Status open() {
+        rows_ = TRY(query::ViewRows::open(*job_.disk, job_.shard_dir));
+        shape_ = TRY(rows_->shape(job_.definition.said.relation));
+        relation_.kind = is_keyed_ ? target::Relation::Kind::keyed : target::Relation::Kind::windows;
+        for (const query::QueryColumn& column : shape_.columns)
+            relation_.columns.push_back(column_of(job_, column.name, column.type));
+        TRY(find_key());
+        return sample_types();
+    }
+
+    const target::Relation& relation() const override { return relation_; }
+
+    Result<target::Position> start() override {
+        using From = sql::ChangeConnector::From;
+        const sql::ChangeConnector& said = job_.definition.said;
+        std::optional<std::int64_t> first_ms;
+        if (relation_.time_column && said.from == From::time) first_ms = said.from_ms;
+        if (relation_.time_column && said.from == From::now) {  // the windows that are not final yet
+            first_ms =
+                TRY(window_of("SELECT min(window_start) FROM main._windows WHERE view = ?1 AND window_end > "
+                              "(SELECT min(coalesce(watermark, -1e30)) FROM main._watermarks WHERE view = ?1)"));
+            const auto last_ms = TRY(window_of("SELECT max(_k) FROM " + table()));
+            if (!first_ms && last_ms) first_ms = *last_ms + 1;
+        }
+        return target::Position{first_ms ? connection::to_hex(key_before(*first_ms)) : ""};
+    }
+
+    Status seek(const target::Position& position) override {
+        after_ = connection::from_hex(position.cursor).value_or("");
+        if (is_keyed_) first_ = after_;
+        if (is_keyed_ || !has_keep_ || position.passed == 0) return {};
+        // KEEP removes whole windows, oldest first. If it has taken the last row that was written, it may have taken
+        // more.
+        const auto oldest_ms = TRY(window_of("SELECT min(_k) FROM " + table()));
+        if (!oldest_ms || *oldest_ms <= stream::row_window_start(after_)) return {};
+        return Error{Errc::unsupported,
+                     "KEEP may have removed windows before the sink could write them. To go on with what the view "
+                     "still has: RESUME SINK " +
+                         job_.definition.said.name + " FROM BEGINNING"};
+    }
+
+    Status read(std::size_t rows_max, std::size_t bytes_max, Rows& out) override {
+        begin_rows(out);
+        out.is_last = true;
+        const LogIndex index =
+            TRY(rows_->page(shape_, after_.empty(), after_, [&](std::string_view key, const Values* values) {
+                out.is_last = out.rows.size() < rows_max && out.bytes < bytes_max;
+                if (out.is_last) add_row(key, values, out);
+                return out.is_last;
+            }));
+        if (!keys_.empty()) after_ = keys_.back();
+        return end_rows(index, out);
+    }
+
+    std::string cursor_after(std::size_t row) const override { return connection::to_hex(keys_.at(row)); }
+
+    Status read_changed(std::vector<std::string>& keys, std::size_t rows_max, std::size_t bytes_max,
+                        Rows& out) override {
+        begin_rows(out);
+        std::erase_if(keys, [this](const std::string& key) { return key <= first_; });
+        const std::size_t rest = keys.size() - std::min(keys.size(), rows_max);
+        const std::vector<std::string_view> asked(keys.begin() + static_cast<std::ptrdiff_t>(rest), keys.end());
+        const LogIndex index = TRY(rows_->rows(shape_, asked, [&](std::string_view key, const Values* values) {
+            add_row(key, values, out);
+            return out.bytes < bytes_max;
+        }));
+        const std::set<std::string_view> taken(keys_.begin(), keys_.end());
+        keys.erase(std::remove_if(keys.begin() + static_cast<std::ptrdiff_t>(rest), keys.end(),
+                                  [&taken](const std::string& key) { return taken.contains(key); }),
+                   keys.end());
+        TRY(end_rows(index, out));
+        if (!has_keep_ || std::ranges::none_of(out.rows, &target::Row::is_deleted)) return {};
+        const std::int64_t before_ms = TRY(kept_before_ms());
+        std::erase_if(out.rows,
+                      [before_ms](const target::Row& row) { return row.is_deleted && row.time_ms < before_ms; });
+        return {};
+    }
+
+    // What is older than every row and every open window was removed by KEEP.
+    Result<std::int64_t> kept_before_ms() override {
+        const std::int64_t first_ms = first_.empty() ? INT64_MIN : stream::row_window_start(first_).value_or(0) + 1;
+        if (!has_keep_) return first_ms;
+        const auto of_rows = TRY(window_of("SELECT min(_k) FROM " + table()));
+        const auto of_state = TRY(window_of("SELECT min(window_start) FROM main._windows WHERE view = ?1"));
+        return std::max(first_ms, std::min(of_rows.value_or(INT64_MAX), of_state.value_or(INT64_MAX)));
+    }
+
+  private:
+    std::string table() const { return "main." + store::quote_name(apply::view_table(shape_.id)); }
+
+    // `text` may use the view's id as ?1.
+    Status select(const std::string& text, const std::function<void(const Values&)>& on_row) {
+        Values parameters;
+        if (text.find("?1") != std::string::npos)
+            parameters.push_back(Value::of(static_cast<std::int64_t>(shape_.id.packed())));
+        return job_.in_snapshot([&] { return job_.tables->query_internal(text, on_row, parameters); });
+    }
+
+    // Of a query whose one value is a time or a key.
+    Result<std::optional<std::int64_t>> window_of(const std::string& text) {
+        std::optional<std::int64_t> start_ms;
+        TRY(select(text, [&start_ms](const Values& row) {
+            start_ms =
+                row[0].type == store::ValueType::integer ? row[0].integer : stream::row_window_start(row[0].text);
+        }));
+        return start_ms;
+    }
+
+    Status find_key() {
+        std::string statement;
+        TRY(select("SELECT statement FROM main._objects WHERE id = ?1",
+                   [&statement](const Values& row) { statement = row[0].text; }));
+        const sql::CreateView view = TRY(sql::stored_view(statement));
+        if (const Status fits = is_keyed_ ? Status() : check_final(view); !fits)
+            return Error{Errc::unsupported, fits.error().detail};
+        has_keep_ = view.keep_ms >= 0;
+        const auto add_key = [&](std::ptrdiff_t term, const std::string& name, const char* type) {
+            const auto item = std::ranges::find_if(view.items, [term](const sql::ViewItem& one) {
+                return !one.is_aggregate && one.computed_sql.empty() && one.key == term;
+            });
+            relation_.key.push_back(item == view.items.end() ? relation_.columns.size()
+                                                             : static_cast<std::size_t>(item - view.items.begin()));
+            if (item == view.items.end()) relation_.columns.push_back(column_of(job_, name, type));
+        };
+        if (view.window.kind != sql::WindowKind::none) {
+            add_key(
+                std::ranges::find(view.keys, sql::ViewKey::Kind::window_start, &sql::ViewKey::kind) - view.keys.begin(),
+                "window_start", "TIMESTAMP");
+            relation_.time_column = relation_.key[0];
+        }
+        for (const sql::ViewKey& term : view.keys)
+            if (term.kind == sql::ViewKey::Kind::expression) add_key(&term - view.keys.data(), term.name, "");
+        return {};
+    }
+
+    // A column without a declared type is text, unless its first values are all numbers. The target's table is made
+    // from that, so a new sink waits for the first row.
+    Status sample_types() {
+        std::vector<std::size_t> untyped;
+        for (std::size_t c = 0; c < relation_.columns.size(); c++)
+            if (c < shape_.columns.size() ? shape_.columns[c].type.empty() : c != relation_.time_column)
+                untyped.push_back(c);
+        if (untyped.empty()) return {};
+        Rows sample;
+        TRY(read(sampled_rows, 1 << 20, sample));
+        if (sample.rows.empty() && job_.progress.position.written == 0) {
+            if (!job_.progress.start) job_.progress.start = job_.progress.position = TRY(start());
+            TRY(job_.save_progress());
+            while (sample.rows.empty()) {
+                TRY(job_.wait(1000));
+                TRY(read(sampled_rows, 1 << 20, sample));
+            }
+        }
+        for (const std::size_t c : untyped) {
+            const auto has = [&](store::ValueType type) {
+                return std::ranges::any_of(sample.rows,
+                                           [&](const target::Row& row) { return row.values[c].type == type; });
+            };
+            using enum store::ValueType;
+            if ((has(integer) || has(real)) && !has(text) && !has(blob))
+                relation_.columns[c].type = target::Type::number;
+        }
+        return {};
+    }
+
+    void begin_rows(Rows& out) {
+        out.clear();
+        out.arrived_ms = job_.clock.wall_ms();
+        keys_.clear();
+    }
+
+    Status end_rows(LogIndex index, Rows& out) const {
+        out.point_rows_at_cells();
+        out.index = query::Cursor{shape_.id.shard, index, 0, job_.definition.log}.index_text();
+        return has_bad_key_ ? Error{Errc::corrupt, "a key of the view cannot be read"} : Status();
+    }
+
+    void add_row(std::string_view key, const Values* values, Rows& out) {
+        const std::size_t first = out.cells.size();
+        out.cells.resize(first + relation_.columns.size());
+        Value* const cells = out.cells.data() + first;
+        if (values != nullptr) std::ranges::copy(*values, cells);
+        target::Row& row = out.rows.emplace_back();
+        has_bad_key_ |= !stream::row_key_values(key, group_, group_texts_);
+        if (relation_.time_column) {
+            row.time_ms = stream::row_window_start(key).value_or(0);
+            group_.insert(group_.begin(), Value::of(row.time_ms));
+        }
+        has_bad_key_ |= group_.size() != relation_.key.size();
+        for (std::size_t part = 0; part < relation_.key.size() && !has_bad_key_; part++)
+            cells[relation_.key[part]] = group_[part];
+        for (std::size_t c = 0; c < relation_.columns.size(); c++)
+            cells[c].text = out.keep(cells[c].text);
+        if (all_columns_.empty()) {
+            all_columns_.resize(relation_.columns.size());
+            std::iota(all_columns_.begin(), all_columns_.end(), 0);
+        }
+        row.is_deleted = values == nullptr;
+        row.key = out.keep(object_of(relation_.key, cells));
+        if (!row.is_deleted) row.json = out.keep(object_of(all_columns_, cells));
+        out.bytes += row.key->size() + row.json.size();
+        keys_.push_back(out.keep(key));
+    }
+
+    const std::string& object_of(const std::vector<std::size_t>& columns, const Value* cells) {
+        json_ = "{";
+        for (const std::size_t c : columns) {
+            if (json_.size() > 1) json_ += ',';
+            record::append_json_string(relation_.columns[c].name, json_);
+            target::append_json(json_ += ':', relation_.columns[c].type, cells[c]);
+        }
+        return json_ += '}';
+    }
+
+    Job& job_;
+    const bool is_keyed_;
+    std::unique_ptr<query::ViewRows> rows_;
+    query::ViewShape shape_;
+    target::Relation relation_;
+    std::vector<std::size_t> all_columns_;
+    bool has_keep_ = false, has_bad_key_ = false;
+    std::string first_;                   // the sink has only the keys above this one
+    std::string after_;                   // read() goes on above this one; "": from the beginning
+    std::vector<std::string_view> keys_;  // of the last read, in its Rows
+    Values group_;
+    std::vector<std::string> group_texts_;
+    std::string json_;
+};
+
+}  // namespace
+
+Result<std::unique_ptr<ViewReader>> open_view_reader(Job& job, const target::Traits& traits) {
+    auto reader = std::make_unique<ShardViewReader>(job, traits);
+    TRY(reader->open());
+    return std::unique_ptr<ViewReader>(std::move(reader));
+}
+
+}  // namespace weir::connect

@@ -1,0 +1,42 @@
+// A librdkafka producer or consumer for a connection.
+#pragma once
+
+#include "base/result.h"
+#include "connection/connection.h"
+
+#include <cstdint>
+#include <librdkafka/rdkafka.h>
+#include <string>
+
+namespace weir::target {
+
+inline constexpr int kafka_timeout_ms = 10'000;
+
+class KafkaClient {
+  public:
+    KafkaClient() = default;
+    KafkaClient(const KafkaClient&) = delete;
+    KafkaClient& operator=(const KafkaClient&) = delete;
+    ~KafkaClient();
+
+    // `topic` "": none. Errors: io.
+    Status open(const connection::Connection& to, rd_kafka_type_t type, const std::string& topic);
+    rd_kafka_t* handle() const { return handle_; }
+    rd_kafka_topic_t* topic() const { return topic_; }
+
+    // Asks a broker. Without a topic: the number of brokers. Errors: io.
+    Result<std::int32_t> count_partitions();
+    // With the last thing that went wrong in the background, which says more than a timeout does.
+    Error failure(rd_kafka_resp_err_t code);
+    // The first failed delivery since the last call.
+    rd_kafka_resp_err_t take_undelivered();
+
+  private:
+    rd_kafka_t* handle_ = nullptr;
+    rd_kafka_topic_t* topic_ = nullptr;
+    // Set by callbacks, which run within rd_kafka_poll().
+    std::string trouble_;
+    rd_kafka_resp_err_t undelivered_ = RD_KAFKA_RESP_ERR_NO_ERROR;
+};
+
+}  // namespace weir::target

@@ -1,0 +1,218 @@
+// An S3 bucket as a file store, with requests signed by AWS Signature Version 4. The keys come from the settings or
+// from AWS_* variables; no metadata service is asked.
+#include "base/limits.h"
+#include "connection/encodings.h"
+#include "connection/http_client.h"
+#include "os/clock.h"
+#include "os/digest.h"
+#include "os/hmac.h"
+#include "record/time.h"
+#include "target/file_store.h"
+#include "target/files/descriptor.h"
+
+#include <algorithm>
+#include <array>
+#include <charconv>
+#include <cstdlib>
+#include <cstring>
+#include <fcntl.h>
+#include <sys/statvfs.h>
+#include <utility>
+
+namespace weir::target {
+namespace {
+
+using connection::percent_encoded;
+
+constexpr std::size_t s3_read_bytes_max = 64 * limits::mib;  // of a listing's page, or a file that is read into memory
+constexpr std::uint64_t scratch_reserve_bytes = 1ull << 30;  // a download leaves this much of the disk to the log
+
+std::string first_of(const std::string& said, const char* variable, const char* otherwise = "") {
+    const char* const value = std::getenv(variable);
+    return !said.empty() ? said : value != nullptr && value[0] != '\0' ? value : otherwise;
+}
+
+// The text of the first such element, with its entities as they are. S3's responses need no more of XML.
+std::string_view xml_text(std::string_view xml, const std::string& name) {
+    const std::size_t open = xml.find('<' + name + '>');
+    if (open == std::string_view::npos) return {};
+    xml.remove_prefix(open + name.size() + 2);
+    return xml.substr(0, xml.find("</" + name + '>'));
+}
+
+std::string xml_value(std::string_view xml, const std::string& name) {
+    constexpr auto entities = std::to_array<std::pair<std::string_view, char>>({{"&amp;", '&'},
+                                                                                {"&lt;", '<'},
+                                                                                {"&gt;", '>'},
+                                                                                {"&quot;", '"'},
+                                                                                {"&#34;", '"'},
+                                                                                {"&apos;", '\''},
+                                                                                {"&#39;", '\''}});
+    std::string out;
+    for (std::string_view text = xml_text(xml, name); !text.empty();) {
+        const auto entity =
+            std::ranges::find_if(entities, [text](const auto& one) { return text.starts_with(one.first); });
+        out += entity == entities.end() ? text.front() : entity->second;
+        text.remove_prefix(entity == entities.end() ? 1 : entity->first.size());
+    }
+    return out;
+}
+
+std::string s3_origin(const connection::Url& url, const std::string& region) {
+    std::string endpoint = url.option("endpoint");
+    if (endpoint.ends_with('/')) endpoint.pop_back();
+    if (!endpoint.empty()) return endpoint;
+    const bool fits_certificate = url.hosts.find('.') == std::string::npos;
+    return "https://" + (fits_certificate ? url.hosts + '.' : "") + "s3." + region + ".amazonaws.com";
+}
+
+class S3Store final : public FileStore {
+  public:
+    explicit S3Store(const connection::Connection& connection)
+        : bucket_(connection.parts.hosts),
+          prefix_(connection::percent_decoded(connection.parts.path)),
+          key_id_(first_of(connection.parts.user, "AWS_ACCESS_KEY_ID")),
+          secret_(first_of(connection.secret, "AWS_SECRET_ACCESS_KEY")),
+          token_(connection.secret.empty() ? first_of("", "AWS_SESSION_TOKEN") : ""),
+          region_(first_of(connection.parts.option("region"), "AWS_REGION", "us-east-1")),
+          origin_(s3_origin(connection.parts, region_)),
+          client_(origin_, connection.ca_file) {
+        if (!prefix_.ends_with('/')) prefix_ += '/';
+        prefix_.erase(0, 1);
+        const bool is_in_host = connection.parts.option("endpoint").empty() && bucket_.find('.') == std::string::npos;
+        bucket_path_ = is_in_host ? "" : '/' + percent_encoded(bucket_);
+    }
+
+    Status put(const std::string& path, std::string bytes, Put mode) override {
+        connection::HttpRequest request{
+            "PUT", target_of(path), {{"content-type", "application/octet-stream"}}, std::move(bytes)};
+        if (mode == Put::if_absent) request.headers["if-none-match"] = "*";
+        return send(std::move(request), path);
+    }
+
+    Result<std::string> get(const std::string& path) override { return fetch(target_of(path), path); }
+
+    Status remove(const std::string& path) override {
+        Status removed = send({"DELETE", target_of(path)}, path);
+        return !removed && removed.error().code == Errc::not_found ? Status() : removed;
+    }
+
+    Status list(const std::string& prefix, const std::function<Status(const StoredFile&)>& on_file) override {
+        std::string token;
+        do {  // the parameters stand in the order that the signature needs
+            const std::string query = (token.empty() ? "" : "continuation-token=" + percent_encoded(token) + '&') +
+                                      "list-type=2&prefix=" + percent_encoded(prefix_ + prefix);
+            const std::string page = TRY(fetch(bucket_path_ + "/?" + query, prefix));
+            if (xml_text(page, "IsTruncated").empty()) return Error{Errc::io, origin_ + " does not answer as S3 does"};
+            for (std::size_t at = page.find("<Contents>"); at != std::string::npos;
+                 at = page.find("<Contents>", at + 1)) {
+                const std::string_view item = xml_text(std::string_view(page).substr(at), "Contents");
+                const std::string key = xml_value(item, "Key"), size = xml_value(item, "Size");
+                if (!key.starts_with(prefix_) || key.ends_with('/')) continue;
+                StoredFile file{key.substr(prefix_.size()), xml_value(item, "ETag")};
+                std::from_chars(size.data(), size.data() + size.size(), file.bytes);
+                TRY(on_file(file));
+            }
+            token = xml_text(page, "IsTruncated") == "true" ? xml_value(page, "NextContinuationToken") : "";
+        } while (!token.empty());
+        return {};
+    }
+
+    Result<int> open(const StoredFile& file, const std::string& scratch_dir) override {
+        struct statvfs disk {};
+        if (::statvfs(scratch_dir.c_str(), &disk) == 0 &&
+            disk.f_bavail * disk.f_frsize < static_cast<std::uint64_t>(file.bytes) + scratch_reserve_bytes)
+            return Error{Errc::io, "the data directory's disk has no room to download " + file.path};
+        std::string name = scratch_dir + "/download-XXXXXX";
+        Descriptor copy(::mkostemp(name.data(), O_CLOEXEC));
+        const auto failure = [&] {
+            return Error{Errc::io, "cannot write to " + scratch_dir + ": " + std::strerror(errno)};
+        };
+        if (copy.get() < 0) return failure();
+        ::unlink(name.c_str());
+        connection::HttpRequest request{"GET", target_of(file.path), {{"if-match", file.version}}};
+        request.on_body = [&](std::string_view bytes) { return copy.write(bytes) ? Status() : failure(); };
+        TRY(send(std::move(request), file.path));
+        ::lseek(copy.get(), 0, SEEK_SET);
+        return copy.release();
+    }
+
+    std::string uri(const std::string& path) const override { return "s3://" + bucket_ + '/' + prefix_ + path; }
+
+  private:
+    std::string target_of(const std::string& path) const {
+        return bucket_path_ + '/' + percent_encoded(prefix_ + path, "/");
+    }
+
+    Result<std::string> fetch(const std::string& target, const std::string& path) {
+        std::string body;
+        connection::HttpRequest request{"GET", target};
+        request.on_body = [&](std::string_view bytes) {
+            body += bytes;
+            return body.size() <= s3_read_bytes_max ? Status() : Error{Errc::io, uri(path) + " is too large"};
+        };
+        TRY(send(std::move(request), path));
+        return body;
+    }
+
+    Status send(connection::HttpRequest request, const std::string& path) {
+        if (key_id_.empty() || secret_.empty())
+            return Error{
+                Errc::io,
+                "S3 needs keys: s3://KEY_ID@bucket and secret_file, or AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY"};
+        sign(request);
+        const std::string method = request.method;
+        const connection::HttpResponse response = TRY(client_.send(std::move(request)));
+        if (response.is_success()) return {};
+        const std::string code = xml_value(response.body, "Code");
+        Error failure{Errc::io, "S3: " + method + ' ' + uri(path) + ": " + std::to_string(response.status) + ' ' +
+                                    code + ": " + xml_value(response.body, "Message")};
+        if (response.status == 404 && code != "NoSuchBucket") failure.code = Errc::not_found;
+        if (response.status == 412) failure.code = method == "PUT" ? Errc::already_exists : Errc::not_found;
+        return failure;
+    }
+
+    void sign(connection::HttpRequest& request) {
+        std::string time = record::format_rfc3339(os::RealClock().wall_ms()).substr(0, 19) + 'Z';
+        std::erase_if(time, [](char c) { return c == '-' || c == ':'; });
+        const std::string day = time.substr(0, 8), scope = day + '/' + region_ + "/s3/aws4_request";
+        const std::string body_hash = os::hex_of(sha256_.of(request.body));
+        request.headers.insert({{"host", origin_.substr(origin_.find("://") + 3)},
+                                {"x-amz-content-sha256", body_hash},
+                                {"x-amz-date", time}});
+        if (!token_.empty()) request.headers["x-amz-security-token"] = token_;
+        std::string lines, names;
+        for (const auto& [name, value] : request.headers) {
+            lines += name + ':' + value + '\n';
+            names += (names.empty() ? "" : ";") + name;
+        }
+        std::string target = request.target;
+        if (target.find('?') == std::string::npos) target += '?';
+        target[target.find('?')] = '\n';
+        const std::string canonical = request.method + '\n' + target + '\n' + lines + '\n' + names + '\n' + body_hash;
+        const std::string signed_text =
+            "AWS4-HMAC-SHA256\n" + time + '\n' + scope + '\n' + os::hex_of(sha256_.of(canonical));
+        std::string key = "AWS4" + secret_;
+        for (const std::string& part : {day, region_, std::string("s3"), std::string("aws4_request"), signed_text}) {
+            const os::Digest digest = os::hmac_sha256(key, part);
+            key.assign(digest.begin(), digest.end());
+        }
+        request.headers["authorization"] = "AWS4-HMAC-SHA256 Credential=" + key_id_ + '/' + scope +
+                                           ", SignedHeaders=" + names + ", Signature=" + connection::to_hex(key);
+    }
+
+    const std::string bucket_;
+    std::string prefix_;       // "", or ends with a slash
+    std::string bucket_path_;  // "": the bucket is part of the host name
+    const std::string key_id_, secret_, token_, region_, origin_;
+    connection::HttpClient client_;
+    os::Sha256 sha256_;
+};
+
+}  // namespace
+
+std::unique_ptr<FileStore> s3_store(const connection::Connection& connection) {
+    return std::make_unique<S3Store>(connection);
+}
+
+}  // namespace weir::target

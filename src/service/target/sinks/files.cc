@@ -1,0 +1,53 @@
+// Parquet or NDJSON files in folders by day: TARGET/day=2026-01-31/ID.parquet. The id names a range of rows that was
+// logged first, so a retry, or a run that wakes up late, only writes the same files again.
+#include "os/clock.h"
+#include "target/file_store.h"
+#include "target/files/data_file.h"
+#include "target/sinks/sinks.h"
+
+#include <utility>
+
+namespace weir::target {
+namespace {
+
+class FilesTarget final : public Target {
+  public:
+    explicit FilesTarget(const Sink& sink)
+        : sink_(sink), store_(file_store(sink.connection)), files_(sink, fields_of(sink.relation, sink.format)) {}
+
+    Result<std::optional<Position>> begin() override { return std::optional<Position>(); }
+    Status write(const Batch& batch) override { return files_.add(batch.rows); }
+    bool is_full() const override { return files_.is_full(); }
+
+    Status commit(const std::string& id, const Position& /*after*/) override {
+        const std::string name = id + (sink_.format == FileFormat::ndjson ? ".ndjson" : ".parquet");
+        for (DataFile& file : files_.take())
+            TRY(store_->put(sink_.target + '/' + file.folder() + '/' + name, std::move(file.bytes)));
+        return {};
+    }
+
+  private:
+    const Sink& sink_;
+    const std::unique_ptr<FileStore> store_;
+    DataFiles files_;
+};
+
+}  // namespace
+
+std::unique_ptr<Target> files_target(const Sink& sink) {
+    return std::make_unique<FilesTarget>(sink);
+}
+
+Result<std::string> test_files(const connection::Connection& connection) {
+    const auto store = file_store(connection);
+    const std::string name = ".weir-test-" + std::to_string(os::random_u64());
+    TRY(store->list(name, [](const StoredFile&) { return Status(); }));
+    if (const Status written = store->put(name, "test"); !written)
+        return "files can be listed, but not written, so only sources work (" + written.error().detail + ')';
+    const bool overwrites = store->put(name, "test", FileStore::Put::if_absent).has_value();
+    TRY(store->remove(name));
+    return std::string("files can be listed, written and removed") +
+           (overwrites ? "; Iceberg is not safe here, because the server ignores If-None-Match" : "");
+}
+
+}  // namespace weir::target

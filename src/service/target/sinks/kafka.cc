@@ -1,0 +1,142 @@
+// Kafka. The position is saved after the brokers have confirmed a batch, so a crash can repeat records.
+//
+// A record of a view has the header weir-pass: the sink, the pass and the row's window. A sweep reads the topic back,
+// and writes a tombstone for each key whose last record is of an earlier pass.
+#include "base/text.h"
+#include "record/batch.h"
+#include "target/detail/client_library.h"
+#include "target/detail/kafka_client.h"
+#include "target/sinks/sinks.h"
+#include "target/topic_reader.h"
+
+#include <algorithm>
+#include <array>
+#include <charconv>
+#include <functional>
+#include <set>
+#include <vector>
+
+namespace weir::target {
+namespace {
+
+constexpr std::size_t kafka_record_bytes_max = 990'000;  // brokers take 1 MB unless they are told otherwise
+constexpr const char* kafka_pass_header = "weir-pass";
+
+class KafkaTarget final : public Target {
+  public:
+    explicit KafkaTarget(const Sink& sink) : sink_(sink) {}
+
+    Result<std::optional<Position>> begin() override {
+        TRY(producer_.open(sink_.connection, RD_KAFKA_PRODUCER, sink_.target));
+        TRY(producer_.count_partitions());  // creates the topic, if the brokers do that
+        return std::optional<Position>();
+    }
+
+    Status write(const Batch& batch) override {
+        const bool is_keyed = sink_.relation.kind == Relation::Kind::keyed;
+        const auto value_of = [is_keyed](const Row& row) {
+            return !is_keyed ? row.value : row.is_deleted ? std::nullopt : std::optional(row.json);
+        };
+        for (const Row& row : batch.rows) {  // before any is sent, or splitting the batch would repeat the others
+            if (row.key.value_or("").size() + value_of(row).value_or("").size() + row.headers.size() >
+                kafka_record_bytes_max)
+                return Error{Errc::too_large, "Kafka takes at most 1 MB in a record"};
+        }
+        for (const Row& row : batch.rows) {
+            if (is_keyed) {
+                const std::string note = sink_.id + ' ' + batch.pass + ' ' + std::to_string(row.time_ms);
+                TRY(produce(row.key, value_of(row), 0, {{kafka_pass_header, note}}));
+            } else {
+                TRY(produce(row.key, row.value, row.time_ms, TRY(record::read_headers(row.headers))));
+            }
+        }
+        return flush();
+    }
+
+    Status sweep(const std::string& pass, std::int64_t kept_before_ms) override {
+        const auto reader = TRY(TopicReader::open(sink_.connection, sink_.target));
+        std::set<std::int32_t> unread;
+        for (std::int32_t partition = TRY(reader->count_partitions()); partition-- > 0;) {
+            TRY(reader->start(partition, RD_KAFKA_OFFSET_BEGINNING));
+            unread.insert(partition);
+        }
+        std::set<std::string, std::less<>> stale;
+        while (!unread.empty()) {
+            const std::optional<TopicRecord> found = TRY(reader->next(3 * kafka_timeout_ms));
+            if (!found) return Error{Errc::io, "Kafka: the topic cannot be read back"};
+            if (found->is_end) unread.erase(found->partition);
+            if (!found->key) continue;
+            const std::string_view note = reader->header(kafka_pass_header);
+            std::int64_t window_ms = 0;
+            std::from_chars(note.data() + (note.rfind(' ') + 1), note.data() + note.size(), window_ms);
+            if (found->value && note.starts_with(sink_.id) && !note.starts_with(sink_.id + ' ' + pass + ' ') &&
+                window_ms >= kept_before_ms)
+                stale.emplace(*found->key);
+            else
+                stale.erase(std::string(*found->key));
+        }
+        std::size_t count = 0;
+        for (const std::string& key : stale) {
+            TRY(produce(key, std::nullopt, 0, {}));
+            if (++count % 10'000 == 0) TRY(flush());
+        }
+        return flush();
+    }
+
+  private:
+    using Bytes = std::optional<std::string_view>;
+
+    // `time_ms` 0: now.
+    Status produce(Bytes key, Bytes value, std::int64_t time_ms, const std::vector<record::Header>& headers) {
+        fields_.clear();
+        const auto add = [this](rd_kafka_vtype_t type) -> rd_kafka_vu_t& {
+            fields_.emplace_back().vtype = type;
+            return fields_.back();
+        };
+        add(RD_KAFKA_VTYPE_RKT).u.rkt = producer_.topic();
+        add(RD_KAFKA_VTYPE_MSGFLAGS).u.i = RD_KAFKA_MSG_F_COPY;
+        add(RD_KAFKA_VTYPE_TIMESTAMP).u.i64 = std::max<std::int64_t>(time_ms, 0);
+        if (key) add(RD_KAFKA_VTYPE_KEY).u.mem = {const_cast<char*>(key->data()), key->size()};
+        if (value) add(RD_KAFKA_VTYPE_VALUE).u.mem = {const_cast<char*>(value->data()), value->size()};
+        names_.resize(headers.size());
+        for (std::size_t i = 0; i < headers.size(); i++) {
+            const std::string_view bytes = headers[i].value;
+            names_[i] = headers[i].key;
+            add(RD_KAFKA_VTYPE_HEADER).u.header = {names_[i].c_str(), bytes.data(), static_cast<ssize_t>(bytes.size())};
+        }
+        rd_kafka_error_t* const error = CLIENT(rd_kafka_produceva)(producer_.handle(), fields_.data(), fields_.size());
+        if (error == nullptr) return {};
+        const rd_kafka_resp_err_t code = CLIENT(rd_kafka_error_code)(error);
+        CLIENT(rd_kafka_error_destroy)(error);
+        return producer_.failure(code);
+    }
+
+    Status flush() {
+        CLIENT(rd_kafka_flush)(producer_.handle(), -1);  // each record is delivered, or times out
+        const rd_kafka_resp_err_t code = producer_.take_undelivered();
+        if (code == RD_KAFKA_RESP_ERR_NO_ERROR) return {};
+        constexpr std::array of_rows{RD_KAFKA_RESP_ERR_MSG_SIZE_TOO_LARGE, RD_KAFKA_RESP_ERR_RECORD_LIST_TOO_LARGE,
+                                     RD_KAFKA_RESP_ERR_INVALID_RECORD, RD_KAFKA_RESP_ERR_INVALID_TIMESTAMP};
+        return Error{std::ranges::count(of_rows, code) > 0 ? Errc::invalid_argument : Errc::io,
+                     producer_.failure(code).detail};
+    }
+
+    const Sink& sink_;
+    KafkaClient producer_;
+    std::vector<rd_kafka_vu_t> fields_;
+    std::vector<std::string> names_;  // of headers, with the NUL that librdkafka wants
+};
+
+}  // namespace
+
+std::unique_ptr<Target> kafka_target(const Sink& sink) {
+    return std::make_unique<KafkaTarget>(sink);
+}
+
+Result<std::string> test_kafka(const connection::Connection& connection) {
+    KafkaClient client;
+    TRY(client.open(connection, RD_KAFKA_CONSUMER, ""));
+    return "Kafka with " + people_count_of(TRY(client.count_partitions()), "broker");
+}
+
+}  // namespace weir::target

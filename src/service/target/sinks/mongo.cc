@@ -1,0 +1,330 @@
+// MongoDB, without transactions. An event's _id names its place in the log, so writing it again changes nothing.
+//
+// A document of a view carries its version in `_weir`, and no write replaces that of a later run. A deleted document
+// has no version, so for the first minutes of a run a deletion leaves a mark: an older run may still have a write on
+// its way. The marks are then removed, together with whatever older runs have written since.
+#include "os/clock.h"
+#include "record/json_syntax.h"
+#include "target/detail/bson.h"
+#include "target/detail/client_library.h"
+#include "target/sinks/sinks.h"
+#include "tls/system_bundle.h"
+
+#include <nlohmann/json.hpp>
+
+#include <algorithm>
+#include <array>
+#include <mongoc/mongoc.h>
+#include <utility>
+
+namespace weir::target {
+namespace {
+
+constexpr std::int64_t mongo_write_us_max = 60'000'000;  // from checking the run to sending
+constexpr std::int64_t mongo_marks_us = 5 * mongo_write_us_max;
+constexpr std::size_t mongo_command_bytes_max = 16'000'000;
+
+class Mongo {
+  public:
+    Mongo() = default;
+    Mongo(const Mongo&) = delete;
+    Mongo& operator=(const Mongo&) = delete;
+    ~Mongo() {
+        if (client_ != nullptr) CLIENT(mongoc_client_destroy)(client_);
+        if (uri_ != nullptr) CLIENT(mongoc_uri_destroy)(uri_);
+    }
+
+    Status connect(const connection::Connection& to) {
+        TRY(load_client("libmongoc-1.0.so.0", "libmongoc-1.0-0"));
+        CLIENT(mongoc_init)();
+        CLIENT(mongoc_log_set_handler)(nullptr, nullptr);
+        bson_error_t error{};
+        uri_ = CLIENT(mongoc_uri_new_with_error)(to.url.c_str(), &error);
+        if (uri_ == nullptr) return failure(error.message);
+        if (!to.secret.empty()) CLIENT(mongoc_uri_set_password)(uri_, to.secret.c_str());
+        const bool uses_tls = !to.ca_file.empty() || CLIENT(mongoc_uri_get_tls)(uri_);
+        if (const std::string trusted = to.ca_file.empty() ? tls::system_bundle() : to.ca_file;
+            uses_tls && !trusted.empty())
+            CLIENT(mongoc_uri_set_option_as_utf8)(uri_, MONGOC_URI_TLSCAFILE, trusted.c_str());
+        CLIENT(mongoc_uri_set_option_as_int32)(uri_, MONGOC_URI_SOCKETTIMEOUTMS, 60'000);
+        client_ = CLIENT(mongoc_client_new_from_uri_with_error)(uri_, &error);
+        return client_ == nullptr ? failure(error.message) : Status();
+    }
+
+    Result<nlohmann::json> run(Bson& command) {
+        const std::string& bytes = command.finish();
+        if (bytes.size() > mongo_command_bytes_max) return Error{Errc::too_large, "MongoDB takes at most 16 MB"};
+        bson_t document, reply;
+        bson_error_t error{};
+        CLIENT(bson_init_static)(&document, reinterpret_cast<const std::uint8_t*>(bytes.data()), bytes.size());
+        const char* const database = CLIENT(mongoc_uri_get_database)(uri_);
+        const bool is_done =
+            CLIENT(mongoc_client_command_simple)(client_, database, &document, nullptr, &reply, &error);
+        char* const text = CLIENT(bson_as_relaxed_extended_json)(&reply, nullptr);
+        nlohmann::json result = nlohmann::json::parse(text == nullptr ? "" : text, nullptr, false);
+        CLIENT(bson_free)(text);
+        CLIENT(bson_destroy)(&reply);
+        if (!is_done) return failure(error.message);
+        if (!result.is_object()) return failure("the reply cannot be read");
+        if (result.contains("writeConcernError")) return failure("a majority has not confirmed the write");
+        return result;
+    }
+
+    static Error failure(const std::string& why) { return {Errc::io, "MongoDB: " + why}; }
+
+  private:
+    mongoc_uri_t* uri_ = nullptr;
+    mongoc_client_t* client_ = nullptr;
+};
+
+// Names that this target uses itself.
+std::string mongo_field(const std::string& name) {
+    return name == "_id" || name == "_time" || name == "_weir" ? "_own" + name : name;
+}
+
+// Adds JSON to a document, for nlohmann::json::sax_parse().
+class JsonToBson {
+  public:
+    // As the member `name`; or, if it is an object and `merges`, as the members that it has.
+    static Status add(Bson& out, std::string name, std::string_view json, bool merges) {
+        JsonToBson reader(out, std::move(name), merges);
+        if (nlohmann::json::sax_parse(json, &reader)) return {};
+        return Error{Errc::invalid_argument, "BSON cannot hold this JSON: a name has a NUL, or a number is too large"};
+    }
+
+    bool null() { return added(out_.null(name_)); }
+    bool boolean(bool value) { return added(out_.boolean(name_, value)); }
+    bool number_integer(std::int64_t value) { return added(out_.integer(name_, value)); }
+    bool number_unsigned(std::uint64_t value) {  // beyond 63 bits, text keeps the digits
+        return value > INT64_MAX ? added(out_.text(name_, std::to_string(value)))
+                                 : number_integer(static_cast<std::int64_t>(value));
+    }
+    bool number_float(double value, const std::string& /*text*/) { return added(out_.real(name_, value)); }
+    bool string(const std::string& value) { return added(out_.text(name_, value)); }
+    static bool binary(const nlohmann::json::binary_t& /*value*/) { return false; }
+    bool start_object(std::size_t /*size*/) { return (depth_++ == 0 && merges_) || added(out_.object(name_)); }
+    bool end_object() { return (--depth_ == 0 && merges_) || added(out_.end()); }
+    bool start_array(std::size_t /*size*/) { return ++depth_ > 0 && added(out_.array(name_)); }
+    bool end_array() { return depth_-- > 0 && added(out_.end()); }
+    bool key(const std::string& name) {
+        name_ = depth_ == 1 && merges_ ? mongo_field(name) : name;
+        return name.find('\0') == std::string::npos;
+    }
+    static bool parse_error(std::size_t /*at*/, const std::string& /*token*/,
+                            const nlohmann::json::exception& /*why*/) {
+        return false;
+    }
+
+  private:
+    JsonToBson(Bson& out, std::string name, bool merges) : out_(out), name_(std::move(name)), merges_(merges) {}
+    static bool added(const Bson& /*out*/) { return true; }
+
+    Bson& out_;
+    std::string name_;
+    const bool merges_;
+    int depth_ = 0;
+};
+
+void add_scalar(Bson& out, std::string_view name, Type type, const store::Value& value) {
+    if (value.type == store::ValueType::null)
+        out.null(name);
+    else if (value.type == store::ValueType::real)
+        out.real(name, value.real);
+    else if (value.type == store::ValueType::text)
+        out.text(name, value.text);
+    else if (value.type == store::ValueType::blob)
+        out.binary(name, value.text);
+    else if (type == Type::timestamp)
+        out.date(name, value.integer);
+    else if (type == Type::boolean)
+        out.boolean(name, value.integer != 0);
+    else
+        out.integer(name, value.integer);
+}
+
+class MongoTarget final : public Target {
+  public:
+    explicit MongoTarget(const Sink& sink) : sink_(sink), run_(static_cast<std::int64_t>(sink.run)) {}
+
+    Result<std::optional<Position>> begin() override {
+        TRY(server_.connect(sink_.connection));
+        Bson claim = command("findAndModify", "weir_sinks");
+        claim.boolean("upsert", true).object("query").text("_id", sink_.id);
+        add_not_newer(claim).end();
+        claim.object("update").object("$set").text("sink", sink_.name);
+        claim.integer("_weir.log", sink_.log).integer("_weir.run", run_);
+        const nlohmann::json reply = TRY(server_.run(claim));
+        const auto before = reply.find("value");
+        if (before == reply.end() || !before->is_object()) return std::optional<Position>();
+        if (sink_.relation.kind == Relation::Kind::keyed) marks_until_us_ = clock_.monotonic_us() + mongo_marks_us;
+        const auto position = before->find("position");
+        const bool is_ours = before->value("epoch", nlohmann::json()) == sink_.epoch && position != before->end();
+        position_ = is_ours && position->is_string() ? position->get<std::string>() : "";
+        return stored_position(position_);
+    }
+
+    Status write(const Batch& batch) override {
+        if (!batch.rows.empty())
+            TRY(sink_.relation.kind == Relation::Kind::keyed ? replace(batch) : insert(batch.rows));
+        position_ = batch.after.text();
+        return save_position();
+    }
+
+    Status sweep(const std::string& pass, std::int64_t kept_before_ms) override {
+        kept_before_ms_ = kept_before_ms;
+        Bson change = command(has_marks() ? "update" : "delete", sink_.target);
+        change.array(has_marks() ? "updates" : "deletes").object("").object("q");
+        change.object("_weir.pass").text("$ne", pass).end();
+        change.object("_weir.window").integer("$gte", kept_before_ms).end();
+        add_not_newer(change).end();
+        if (!has_marks()) return send(change.integer("limit", 0));
+        change.boolean("multi", true).array("u").object("").object("$replaceWith").text("_id", "$_id");
+        add_version(change, pass, 0, true);
+        return send(change);
+    }
+
+    Status maintain() override {
+        if (!has_marks() || clock_.monotonic_us() < marks_until_us_) return {};
+        marks_until_us_ = 0;
+        Bson remove = command("delete", sink_.target);
+        remove.array("deletes").object("").integer("limit", 0).object("q").boolean("_weir.deleted", true);
+        add_not_newer(remove).end().end();
+        remove.object("").integer("limit", 0).object("q").object("_weir.run").integer("$ne", run_).end();
+        remove.object("_weir.window").integer("$gte", kept_before_ms_).end();
+        return send(add_not_newer(remove));
+    }
+
+  private:
+    bool has_marks() const { return marks_until_us_ != 0; }
+
+    static Bson command(const char* name, const std::string& collection) {
+        Bson out;
+        out.text(name, collection).object("writeConcern").text("w", "majority").integer("wtimeout", 30'000).end();
+        return out;
+    }
+
+    // A condition: no later run has written the document.
+    Bson& add_not_newer(Bson& query) const {
+        query.array("$or").object("").object("_weir.log").integer("$ne", sink_.log).end().end();
+        return query.object("").object("_weir.run").integer("$lte", run_).end().end().end();
+    }
+
+    void add_version(Bson& document, const std::string& pass, std::int64_t window_ms, bool is_deleted) const {
+        document.object("_weir").integer("log", sink_.log).integer("run", run_).text("pass", pass);
+        if (is_deleted)
+            document.boolean("deleted", true).end();
+        else
+            document.integer("window", window_ms).end();
+    }
+
+    // Also checks that this is still the newest run.
+    Status save_position() {
+        const std::int64_t asked_us = clock_.monotonic_us();
+        Bson update = command("update", "weir_sinks");
+        update.array("updates").object("").object("q").text("_id", sink_.id).integer("_weir.log", sink_.log);
+        update.integer("_weir.run", run_).end();
+        update.object("u").object("$set").text("epoch", sink_.epoch).text("position", position_);
+        if (TRY(server_.run(update)).value("n", nlohmann::json()) != 1) return superseded();
+        checked_us_ = asked_us;
+        return {};
+    }
+
+    Status send(Bson& change) {
+        while (clock_.monotonic_us() - checked_us_ > mongo_write_us_max)
+            TRY(save_position());
+        const nlohmann::json reply = TRY(server_.run(change));
+        for (const nlohmann::json& error : reply.value("writeErrors", nlohmann::json::array())) {
+            // Duplicate key, failed validation, and values or names that MongoDB does not store.
+            constexpr std::array of_rows{11000, 121, 2,   15,    22,    52,    53,    55,
+                                         56,    57,  171, 10334, 16755, 17280, 17419, 17420};
+            const nlohmann::json code = error.value("code", nlohmann::json()),
+                                 text = error.value("errmsg", nlohmann::json());
+            const std::string message = text.is_string() ? text.get<std::string>() : "a write failed";
+            if (code == 11000 && message.find(" index: _id_ ") != std::string::npos) {
+                if (sink_.relation.kind == Relation::Kind::keyed) return superseded();
+                continue;  // an earlier run has written it
+            }
+            const bool is_of_rows = std::ranges::any_of(of_rows, [&code](int known) { return code == known; });
+            return Error{is_of_rows ? Errc::invalid_argument : Errc::io, "MongoDB: " + message};
+        }
+        return {};
+    }
+
+    Status insert(std::span<const Row> rows) {
+        Bson change = command("insert", sink_.target);
+        change.boolean("ordered", false).array("documents");
+        for (const Row& row : rows) {
+            change.object("").text(
+                "_id", sink_.origin + '-' + std::to_string(row.partition) + '-' + std::to_string(row.offset));
+            change.date("_time", row.time_ms);
+            TRY(JsonToBson::add(change, "value", row.json, true));
+            change.end();
+        }
+        return send(change);
+    }
+
+    void add_query(Bson& out, const Row& row) const {
+        const Relation& relation = sink_.relation;
+        out.object("").object("q");
+        if (relation.key.size() == 1)
+            add_scalar(out, "_id", relation.columns[relation.key[0]].type, row.values[relation.key[0]]);
+        else
+            out.text("_id", row.key.value_or(""));
+        add_not_newer(out).end();
+    }
+
+    Status replace(const Batch& batch) {
+        const std::vector<Column>& columns = sink_.relation.columns;
+        Bson update = command("update", sink_.target), remove = command("delete", sink_.target);
+        update.array("updates");
+        remove.array("deletes");
+        std::size_t removed = 0;
+        for (const Row& row : batch.rows) {
+            if (row.is_deleted && !has_marks()) {
+                add_query(remove, row);
+                remove.integer("limit", 1).end();
+                removed++;
+                continue;
+            }
+            add_query(update, row);
+            update.boolean("upsert", true).object("u");
+            add_version(update, batch.pass, row.time_ms, row.is_deleted);
+            for (std::size_t c = 0; c < columns.size() && !row.is_deleted; c++) {
+                if (columns[c].type == Type::json && record::is_json(row.values[c].text))
+                    TRY(JsonToBson::add(update, mongo_field(columns[c].name), row.values[c].text, false));
+                else
+                    add_scalar(update, mongo_field(columns[c].name), columns[c].type, row.values[c]);
+            }
+            update.end().end();
+        }
+        if (removed > 0) TRY(send(remove));
+        return removed < batch.rows.size() ? send(update) : Status();
+    }
+
+    const Sink& sink_;
+    const std::int64_t run_;
+    os::RealClock clock_;
+    Mongo server_;
+    std::string position_;
+    std::int64_t checked_us_ = INT64_MIN / 2;
+    std::int64_t marks_until_us_ = 0;  // 0: no older run can write
+    std::int64_t kept_before_ms_ = INT64_MAX;
+};
+
+}  // namespace
+
+std::unique_ptr<Target> mongo_target(const Sink& sink) {
+    return std::make_unique<MongoTarget>(sink);
+}
+
+Result<std::string> test_mongo(const connection::Connection& connection) {
+    Mongo server;
+    TRY(server.connect(connection));
+    Bson update, version;  // the update finds nothing, but needs the right to write
+    update.text("update", "weir_sinks").array("updates").object("").object("q").text("_id", "").end().object("u");
+    TRY(server.run(update));
+    const nlohmann::json number = TRY(server.run(version.integer("buildInfo", 1))).value("version", nlohmann::json());
+    return "MongoDB " + (number.is_string() ? number.get<std::string>() : "");
+}
+
+}  // namespace weir::target

@@ -1,0 +1,37 @@
+// The targets, and what they share.
+#pragma once
+
+#include "target/target.h"
+
+#include <memory>
+#include <string>
+
+namespace weir::target {
+
+std::unique_ptr<Target> postgres_target(const Sink& sink);
+std::unique_ptr<Target> redis_target(const Sink& sink);
+std::unique_ptr<Target> mongo_target(const Sink& sink);
+std::unique_ptr<Target> kafka_target(const Sink& sink);
+std::unique_ptr<Target> webhook_target(const Sink& sink);
+std::unique_ptr<Target> files_target(const Sink& sink);
+std::unique_ptr<Target> iceberg_target(const Sink& sink);
+
+Result<std::string> test_postgres(const connection::Connection& connection);
+Result<std::string> test_redis(const connection::Connection& connection);
+Result<std::string> test_mongo(const connection::Connection& connection);
+Result<std::string> test_kafka(const connection::Connection& connection);
+Result<std::string> test_webhook(const connection::Connection& connection);
+Result<std::string> test_files(const connection::Connection& connection);
+
+inline Error superseded() {
+    return {Errc::conflict, "the position in the target has changed: another run has taken over, or it was reset"};
+}
+
+// Of a position that a target has stored. "": it has none.
+inline Result<std::optional<Position>> stored_position(const std::string& text) {
+    std::optional<Position> position = Position::parse(text);
+    if (position || text.empty()) return position;
+    return Error{Errc::unsupported, "the position in the target is damaged; use RESUME SINK ... FROM"};
+}
+
+}  // namespace weir::target

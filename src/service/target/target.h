@@ -1,0 +1,125 @@
+// What a sink writes to. The runner (connect/) owns positions, batches, retries and refused rows, so a target only
+// translates: one file of sinks/ each. A target lives for one run; after any error but a refusal, a new run begins.
+//
+// Errors mean the same in all calls:
+//   invalid_argument, too_large   write() only: some of these rows can never be written. The runner splits the batch
+//   unsupported                   somebody has to act; the sink stops
+//   any other                     try again later
+//
+// Calls block. Owner: the one thread of a connector's process.
+#pragma once
+
+#include "base/result.h"
+#include "connection/connection.h"
+#include "store/value.h"
+
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace weir::target {
+
+// `number`: a column without a declared type that holds integers or reals.
+enum class Type : std::uint8_t { text, integer, real, number, boolean, timestamp, json, blob };
+
+struct Column {
+    std::string name;
+    Type type = Type::text;
+    bool is_new = false;  // it was added after the sink was created
+};
+
+struct Relation {
+    enum class Kind : std::uint8_t {
+        events,   // of a stream
+        windows,  // final rows of a view, which are only added
+        keyed,    // rows of a view or table, which replace each other
+    } kind = Kind::events;
+    std::vector<Column> columns;
+    std::vector<std::size_t> key;            // the columns that identify a row of a view or table
+    std::optional<std::size_t> time_column;  // the event time, or window_start
+};
+
+struct Row {
+    const store::Value* values = nullptr;  // one for each column; of events only with Traits::reads_columns
+    std::string_view json;                 // the event, or the row as an object; on one line
+    std::optional<std::string_view> key;   // the record's key, or the key columns as a JSON object
+    std::int64_t time_ms = 0;              // event time or start of the window
+    bool is_deleted = false;               // then only the key columns have values
+    // Of events:
+    std::int32_t partition = 0;
+    std::int64_t offset = 0;
+    std::optional<std::string_view> value;  // as it is stored
+    std::string_view headers;               // for record::read_headers()
+};
+
+struct Position {
+    std::string cursor;       // opaque; "": nothing was read yet
+    std::int64_t passed = 0;  // events of the stream before the cursor, whoever wrote them
+    std::int64_t written = 0, refused = 0;
+
+    std::string text() const;
+    static std::optional<Position> parse(std::string_view text);
+    bool operator==(const Position&) const = default;
+};
+
+struct Batch {
+    std::span<const Row> rows;
+    std::string id;  // the same rows of a stream get the same id again
+    Position after;
+    // Of keyed rows. A pass writes all rows of the relation (`is_snapshot`), ends with sweep(), and goes on with
+    // changes.
+    std::string pass = {};
+    bool is_snapshot = false;
+    std::string index = {};  // of the log, at which the rows were read
+};
+
+enum class FileFormat : std::uint8_t { parquet, ndjson, iceberg };
+
+struct Sink {
+    connection::Connection connection;
+    std::string target;  // a table, collection, key, folder or topic
+    FileFormat format = FileFormat::parquet;
+    Relation relation;
+    std::string name;
+    std::string id;      // random, for as long as the sink exists
+    std::string epoch;   // random; a position of another epoch is void (RESUME ... FROM)
+    std::string origin;  // the relation's id and the log's number
+    std::uint32_t log = 0;
+    std::uint64_t run = 0;  // rises within a log
+};
+
+struct Traits {
+    bool stores_position = false;  // begin() returns it. Otherwise the log has it
+    bool repeats_ranges = false;   // a batch's range is logged first, and a retry has the same rows
+    bool collects_files = false;   // write() only collects, until commit()
+    bool reads_columns = false;
+    std::size_t rows_max = 10'000, bytes_max = 4 << 20;  // of a batch
+};
+Traits traits_of(connection::Kind kind, FileFormat format);
+
+class Target {
+  public:
+    virtual ~Target() = default;
+    // Connects, shuts out older runs, and creates what is missing. Returns the position that it has of this epoch.
+    virtual Result<std::optional<Position>> begin() = 0;
+    // A batch without rows only moves the position.
+    virtual Status write(const Batch& batch) = 0;
+    // Deletes the rows that `pass` has not written, unless their window starts before `kept_before_ms`.
+    virtual Status sweep(const std::string& /*pass*/, std::int64_t /*kept_before_ms*/) { return {}; }
+    virtual bool is_full() const { return false; }  // commit() is due
+    virtual Status commit(const std::string& /*id*/, const Position& /*after*/) { return {}; }
+    virtual Status maintain() { return {}; }  // called about once a second
+};
+
+// `sink` outlives the target.
+std::unique_ptr<Target> make_target(const Sink& sink);
+
+// Connects and checks the rights that a sink needs, as far as that leaves nothing behind. Returns what answered.
+Result<std::string> test_connection(const connection::Connection& connection);
+
+}  // namespace weir::target

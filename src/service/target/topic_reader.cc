@@ -1,0 +1,107 @@
+#include "target/topic_reader.h"
+
+#include "target/detail/client_library.h"
+#include "target/detail/kafka_client.h"
+
+#include <utility>
+#include <vector>
+
+namespace weir::target {
+
+struct TopicReader::State {
+    Status check(rd_kafka_resp_err_t code) {
+        return code == RD_KAFKA_RESP_ERR_NO_ERROR ? Status() : client.failure(code);
+    }
+    void drop_message() {
+        if (message != nullptr) CLIENT(rd_kafka_message_destroy)(std::exchange(message, nullptr));
+    }
+
+    std::string topic;
+    KafkaClient client;
+    rd_kafka_queue_t* queue = nullptr;
+    rd_kafka_message_t* message = nullptr;
+    std::vector<std::int32_t> started;
+};
+
+TopicReader::TopicReader() : state_(std::make_unique<State>()) {}
+
+TopicReader::~TopicReader() {
+    state_->drop_message();
+    for (const std::int32_t partition : state_->started)
+        CLIENT(rd_kafka_consume_stop)(state_->client.topic(), partition);
+    if (state_->queue != nullptr) CLIENT(rd_kafka_queue_destroy)(state_->queue);
+}
+
+Result<std::unique_ptr<TopicReader>> TopicReader::open(const connection::Connection& connection,
+                                                       const std::string& topic) {
+    std::unique_ptr<TopicReader> reader(new TopicReader());
+    State& state = *reader->state_;
+    state.topic = topic;
+    TRY(state.client.open(connection, RD_KAFKA_CONSUMER, topic));
+    state.queue = CLIENT(rd_kafka_queue_new)(state.client.handle());
+    return reader;
+}
+
+Result<std::int32_t> TopicReader::count_partitions() {
+    return state_->client.count_partitions();
+}
+
+Result<TopicReader::Offsets> TopicReader::offsets(std::int32_t partition) {
+    Offsets found;
+    TRY(state_->check(CLIENT(rd_kafka_query_watermark_offsets)(state_->client.handle(), state_->topic.c_str(),
+                                                               partition, &found.first, &found.end, kafka_timeout_ms)));
+    return found;
+}
+
+Result<std::int64_t> TopicReader::offset_at(std::int32_t partition, std::int64_t time_ms) {
+    const std::int64_t end = TRY(offsets(partition)).end;
+    rd_kafka_topic_partition_list_t* const list = CLIENT(rd_kafka_topic_partition_list_new)(1);
+    CLIENT(rd_kafka_topic_partition_list_add)
+    (list, state_->topic.c_str(), partition)->offset = time_ms < 0 ? 0 : time_ms;
+    const rd_kafka_resp_err_t code =
+        CLIENT(rd_kafka_offsets_for_times)(state_->client.handle(), list, kafka_timeout_ms);
+    const rd_kafka_topic_partition_t found = list->elems[0];
+    CLIENT(rd_kafka_topic_partition_list_destroy)(list);
+    TRY(state_->check(code));
+    TRY(state_->check(found.err));
+    return found.offset < 0 ? end : found.offset;
+}
+
+Status TopicReader::start(std::int32_t partition, std::int64_t offset) {
+    if (CLIENT(rd_kafka_consume_start_queue)(state_->client.topic(), partition, offset, state_->queue) != 0)
+        return state_->client.failure(CLIENT(rd_kafka_last_error)());
+    state_->started.push_back(partition);
+    return {};
+}
+
+Result<std::optional<TopicRecord>> TopicReader::next(int timeout_ms) {
+    state_->drop_message();
+    if (timeout_ms > 0) CLIENT(rd_kafka_poll)(state_->client.handle(), 0);  // or its reports would pile up
+    const rd_kafka_message_t* const message = state_->message =
+        CLIENT(rd_kafka_consume_queue)(state_->queue, timeout_ms);
+    if (message == nullptr) return std::optional<TopicRecord>();
+    TopicRecord record{message->partition, message->offset, message->err == RD_KAFKA_RESP_ERR__PARTITION_EOF};
+    if (record.is_end) return std::optional(record);
+    TRY(state_->check(message->err));
+    if (message->key != nullptr) record.key.emplace(static_cast<const char*>(message->key), message->key_len);
+    if (message->payload != nullptr) record.value.emplace(static_cast<const char*>(message->payload), message->len);
+    return std::optional(record);
+}
+
+std::string_view TopicReader::header(const char* name) const {
+    rd_kafka_headers_t* headers = nullptr;
+    const void* value = nullptr;
+    std::size_t size = 0;
+    if (CLIENT(rd_kafka_message_headers)(state_->message, &headers) != RD_KAFKA_RESP_ERR_NO_ERROR ||
+        CLIENT(rd_kafka_header_get_last)(headers, name, &value, &size) != RD_KAFKA_RESP_ERR_NO_ERROR)
+        return {};
+    return {static_cast<const char*>(value), size};
+}
+
+std::int64_t TopicReader::known_end(std::int32_t partition) const {
+    std::int64_t first = -1, end = -1;
+    CLIENT(rd_kafka_get_watermark_offsets)(state_->client.handle(), state_->topic.c_str(), partition, &first, &end);
+    return end;
+}
+
+}  // namespace weir::target

@@ -1,0 +1,49 @@
+// Reads the committed records of a Kafka topic, from given offsets. It joins no group and commits nothing.
+//
+// Calls block. Errors: io, unless a call says more. Owner: one thread.
+#pragma once
+
+#include "base/result.h"
+#include "connection/connection.h"
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+
+namespace weir::target {
+
+struct TopicRecord {
+    std::int32_t partition = 0;
+    std::int64_t offset = 0;
+    bool is_end = false;  // no record: the partition ends at `offset` for now
+    std::optional<std::string_view> key = {}, value = {};
+};
+
+class TopicReader {
+  public:
+    static Result<std::unique_ptr<TopicReader>> open(const connection::Connection& connection,
+                                                     const std::string& topic);
+    ~TopicReader();
+
+    Result<std::int32_t> count_partitions();
+    struct Offsets {
+        std::int64_t first = 0, end = 0;
+    };
+    Result<Offsets> offsets(std::int32_t partition);
+    Result<std::int64_t> offset_at(std::int32_t partition, std::int64_t time_ms);  // the first at or after it
+
+    Status start(std::int32_t partition, std::int64_t offset);
+    // Valid until the next call. nullopt: none came in time.
+    Result<std::optional<TopicRecord>> next(int timeout_ms);
+    std::string_view header(const char* name) const;       // of that record; empty: it has none
+    std::int64_t known_end(std::int32_t partition) const;  // as of the last fetch; negative: not known
+
+  private:
+    struct State;
+    TopicReader();
+    std::unique_ptr<State> state_;
+};
+
+}  // namespace weir::target

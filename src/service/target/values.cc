@@ -1,0 +1,59 @@
+#include "target/values.h"
+
+#include "connection/encodings.h"
+#include "record/json_string.h"
+#include "record/json_syntax.h"
+#include "record/time.h"
+
+#include <array>
+#include <charconv>
+#include <cmath>
+#include <string_view>
+
+namespace weir::target {
+
+void append_number(std::string& out, std::int64_t number) {
+    std::array<char, 24> digits{};
+    out.append(digits.data(), std::to_chars(digits.data(), digits.data() + digits.size(), number).ptr);
+}
+
+void append_plain(std::string& out, Type type, const store::Value& value) {
+    if (value.type == store::ValueType::real) {
+        std::array<char, 32> digits{};
+        const std::size_t begin = out.size();
+        out.append(digits.data(), std::to_chars(digits.data(), digits.data() + digits.size(), value.real).ptr);
+        if (out.find_first_of(".en", begin) == std::string::npos) out += ".0";  // 1.0 and 1 are different keys
+    } else if (value.type != store::ValueType::integer) {
+        out += value.text;
+    } else if (type == Type::timestamp) {
+        out += record::format_rfc3339(value.integer);
+    } else if (type == Type::boolean) {
+        out += value.integer != 0 ? "true" : "false";
+    } else {
+        append_number(out, value.integer);
+    }
+}
+
+void append_json(std::string& out, Type type, const store::Value& value) {
+    switch (value.type) {
+        case store::ValueType::null:
+            out += "null";
+            return;
+        case store::ValueType::integer:
+            if (type == Type::timestamp) return record::append_json_string(record::format_rfc3339(value.integer), out);
+            return append_plain(out, type, value);
+        case store::ValueType::real:
+            if (std::isfinite(value.real)) return append_plain(out, type, value);
+            out += std::isnan(value.real) ? "null" : value.real < 0 ? "-9.0e+999" : "9.0e+999";
+            return;
+        case store::ValueType::blob:
+            return record::append_json_string(connection::to_base64(value.text), out);
+        case store::ValueType::text:
+            if (type != Type::json || !record::is_json(value.text)) return record::append_json_string(value.text, out);
+            for (const char c : value.text)
+                out += c == '\n' || c == '\r' ? ' ' : c;
+            return;
+    }
+}
+
+}  // namespace weir::target

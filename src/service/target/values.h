@@ -1,0 +1,19 @@
+// Values of rows as text. Pure functions.
+#pragma once
+
+#include "store/value.h"
+#include "target/target.h"
+
+#include <cstdint>
+#include <string>
+
+namespace weir::target {
+
+void append_number(std::string& out, std::int64_t number);
+// A TIMESTAMP as RFC 3339, a BOOLEAN as true or false, other numbers with all their digits, text and blobs as they
+// are. NULL appends nothing.
+void append_plain(std::string& out, Type type, const store::Value& value);
+// As the HTTP API shows it: blobs in base64, JSON as it is, on one line.
+void append_json(std::string& out, Type type, const store::Value& value);
+
+}  // namespace weir::target

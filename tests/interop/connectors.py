@@ -1,0 +1,249 @@
+#!/usr/bin/env python3
+"""Sinks and sources against MongoDB, S3 and Apache Kafka, read back by other people's clients.
+
+usage: connectors.py path/to/weir [name-part ...]
+
+It needs `mongod` and SeaweedFS's `weed` in PATH (conda-forge: mongodb, seaweedfs), and from PyPI pymongo, boto3,
+confluent-kafka and pyiceberg[pyarrow]. KAFKA_LIBS is a folder with the jars of Apache Kafka 4, and SPARK_LIBS one with
+those of spark-sql and iceberg-spark-runtime. What is missing is skipped. All servers are started here, on loopback.
+"""
+import contextlib
+import glob
+import gzip
+import importlib
+import io
+import json
+import os
+import subprocess
+import sys
+import tempfile
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "system"))
+import harness  # noqa: E402
+import run as runner  # noqa: E402
+from harness import Server, Skip, free_ports  # noqa: E402
+from neighbours import program  # noqa: E402
+from targets import (REFUSED, STREAM, Folder, Program, Redis, Target, becomes, events, settings,  # noqa: E402
+                     survives_faults)
+
+
+def module(name):
+    try:
+        return importlib.import_module(name)
+    except ImportError:
+        raise Skip(f"the Python module {name} is not installed") from None
+
+
+def java(variable):
+    if variable not in os.environ:
+        raise Skip(f"{variable} is not set")
+    return [program("java", "default-jdk-headless"), "-XX:TieredStopAtLevel=1", "-cp", os.environ[variable] + "/*"]
+
+
+class Mongo(Program):
+    def __init__(self):
+        self.path, client = program("mongod", "none; conda-forge has mongodb"), module("pymongo").MongoClient
+        super().__init__()
+        self.url = f"mongodb://127.0.0.1:{self.port}/shop"
+        self.start()
+        self.database = client(self.url).shop
+        self.database.create_collection("events", validator={"n": {"$ne": REFUSED}})
+
+    def command(self):
+        return [self.path, "--dbpath", self.folder, "--port", str(self.port), "--bind_ip", "127.0.0.1",
+                "--nounixsocket"]
+
+    def events(self):
+        return list(self.database.events.find())
+
+    numbers = Redis.numbers
+    notes = Redis.notes
+
+    def counts(self):
+        return {row["_id"]: row["events"] for row in self.database.counts.find({"_weir.deleted": None})}
+
+
+class S3(Program):
+    """Its own sink writes Parquet files."""
+    refuses = has_views = False
+    clauses = " EVERY 100ms"
+    key, secret = "weir", "a-secret-for-this-test"
+
+    def __init__(self):
+        self.path, boto3 = program("weed", "none; conda-forge has seaweedfs"), module("boto3")
+        super().__init__()
+        self.endpoint = f"http://127.0.0.1:{self.port}"
+        self.url = (f"s3://{self.key}@lake/weir?endpoint={self.endpoint}", self.secret)
+        with open(self.folder + "/s3.json", "w") as file:
+            json.dump({"identities": [{"name": "weir", "actions": ["Admin", "Read", "Write", "List"],
+                                       "credentials": [{"accessKey": self.key, "secretKey": self.secret}]}]}, file)
+        names = [f"{part}.port{grpc}" for part in ("master", "volume", "filer") for grpc in ("", ".grpc")]
+        self.ports = [f"-{name}={port}" for name, port in zip([*names, "s3.port.grpc"], free_ports(7))]
+        self.start()
+        self.client = boto3.client("s3", endpoint_url=self.endpoint, aws_access_key_id=self.key,
+                                   aws_secret_access_key=self.secret, region_name="us-east-1")
+        becomes(lambda: bool(self.client.create_bucket(Bucket="lake")), True, "the bucket")
+
+    def command(self):
+        return [self.path, "server", "-s3", f"-s3.port={self.port}", "-s3.config=s3.json", "-dir=.", "-ip=127.0.0.1",
+                "-master.telemetry=false", "-master.volumeSizeLimitMB=256", "-volume.max=40", "-s3.port.iceberg=0",
+                *self.ports]
+
+    def events(self):
+        files = self.client.list_objects_v2(Bucket="lake", Prefix="weir/events/")["Contents"]
+        bodies = (self.client.get_object(Bucket="lake", Key=file["Key"])["Body"].read() for file in files)
+        return [row for body in bodies for row in module("pyarrow.parquet").read_table(io.BytesIO(body)).to_pylist()]
+
+    numbers = Redis.numbers
+
+    def notes(self):
+        return [event["note"] for event in self.events() if event.get("note")]
+
+
+class IcebergOnS3(Target):
+    refuses = has_views = False
+
+    def __init__(self, s3):
+        self.s3, self.url, self.tables = s3, s3.url, module("pyiceberg.table")
+
+    def stop(self):
+        pass  # with the server
+
+    start = stop
+
+    def into(self, name):
+        return "('table') FORMAT ICEBERG EVERY 100ms"
+
+    def events(self):
+        access = {"s3.endpoint": self.s3.endpoint, "s3.access-key-id": self.s3.key, "s3.region": "us-east-1",
+                  "s3.secret-access-key": self.s3.secret}
+        return self.tables.StaticTable.from_metadata("s3://lake/weir/table", access).scan().to_arrow().to_pylist()
+
+    numbers = Redis.numbers
+    notes = S3.notes
+
+
+class Kafka(Program):
+    refuses = False
+
+    def __init__(self):
+        self.java, self.clients = java("KAFKA_LIBS"), module("confluent_kafka")
+        super().__init__()
+        self.address, controller = f"127.0.0.1:{self.port}", f"127.0.0.1:{free_ports(1)[0]}"
+        self.url = "kafka://" + self.address
+        with open(self.folder + "/properties", "w") as file:
+            file.write(f"process.roles=broker,controller\nnode.id=1\ncontroller.quorum.voters=1@{controller}\n"
+                       f"listeners=PLAINTEXT://{self.address},CONTROLLER://{controller}\nlog.retention.ms=-1\n"
+                       f"controller.listener.names=CONTROLLER\nlog.dirs={self.folder}/log\nnum.partitions=2\n"
+                       "offsets.topic.replication.factor=1\noffsets.topic.num.partitions=1\n")
+        subprocess.run([*self.java, "kafka.tools.StorageTool", "format", "-t", "A" * 21 + "g", "-c", "properties"],
+                       cwd=self.folder, check=True, capture_output=True)
+        self.start()
+
+    def command(self):
+        return [*self.java, "kafka.Kafka", "properties"]
+
+    def latest(self, topic):
+        """The last value of each key. Delivery is at least once."""
+        options = {"bootstrap.servers": self.address, "group.id": "g", "enable.partition.eof": True, "log_level": 0,
+                   "enable.auto.commit": False}
+        with contextlib.closing(self.clients.Consumer(options)) as consumer:
+            consumer.assign([self.clients.TopicPartition(topic, p, self.clients.OFFSET_BEGINNING) for p in (0, 1)])
+            values, ends = {}, 0
+            while ends < 2:
+                record = consumer.poll(10)
+                ends += record.error() is not None
+                values[record.key()] = None if record.error() else record.value()
+        return [json.loads(value) for value in values.values() if value]
+
+    def events(self):
+        return self.latest("events")
+
+    numbers = Redis.numbers
+    notes = Redis.notes
+
+    def counts(self):
+        return {row["g"]: row["events"] for row in self.latest("counts")}
+
+
+def test_mongodb_survives_faults():
+    with Mongo() as mongo:
+        survives_faults({"mongo": mongo}, down_seconds=5)
+
+
+def test_s3_survives_faults_and_its_files_are_read_once():
+    with S3() as s3:
+        survives_faults({"parquet": s3, "iceberg": IcebergOnS3(s3)}, down_seconds=5)
+        with Server(env=settings(s3.folder, lake=s3.url, wrong=(s3.url[0], "another-secret"))) as server:
+            assert b"written and removed\n" in server.cli("connection", "test", "lake").stdout
+            assert b"SignatureDoesNotMatch" in server.cli("connection", "test", "wrong").stderr
+            for n, name in enumerate(["a b+c&d", "ü%41", "x=1,'y'"]):
+                s3.client.put_object(Bucket="lake", Key=f"weir/in/{name}.gz", Body=gzip.compress(events([n]).encode()))
+            server.sql(STREAM)
+            server.sql("CREATE SOURCE drops FROM lake('in/*.gz') INTO s")
+            becomes(lambda: server.sql("SELECT n FROM s ORDER BY n"), [[0], [1], [2]], "the files")
+
+
+def test_kafka_survives_faults_and_its_topic_is_read_once():
+    with Kafka() as kafka:
+        survives_faults({"kafka": kafka}, down_seconds=5)
+        producer = kafka.clients.Producer({"bootstrap.servers": kafka.address, "compression.codec": "zstd"})
+        with Server(env=settings(None, kafka=kafka.url)) as server:
+            server.sql("CREATE STREAM s (n INTEGER)")
+            server.sql("CREATE SOURCE topic FROM kafka('in') INTO s")
+            for begin in range(0, 60_000, 20_000):
+                for n in range(begin, begin + 20_000):
+                    producer.produce("in", json.dumps({"n": n}, indent=1))
+                producer.flush()
+                becomes(lambda: server.sql("SELECT events FROM sys.streams")[0][0] > begin, True, "some events")
+                server.kill()
+                server.start()
+            becomes(lambda: server.sql("SELECT count(*), count(DISTINCT n) FROM s"), [[60_000, 60_000]], "the topic")
+
+
+SPARK_PROGRAM = """
+public class Count {
+    public static void main(String[] words) {
+        var spark = org.apache.spark.sql.SparkSession.builder().master("local[1]").config("spark.ui.enabled", "false")
+            .config("spark.driver.host", "127.0.0.1").config("spark.sql.shuffle.partitions", "1").getOrCreate();
+        spark.read().format("iceberg").load(words[0]).createOrReplaceTempView("t");
+        System.out.println(spark.sql("SELECT count(DISTINCT n), sum(n), count(note) FROM t").first());
+        System.out.println(spark.sql("SELECT count(id) FROM t WHERE ts < TIMESTAMP '2023-11-16 00:00:00Z'").first());
+        spark.stop();
+    }
+}
+"""
+
+
+def test_pyiceberg_and_spark_read_a_table_after_1000_commits():
+    tables, commits = module("pyiceberg.table"), int(os.environ.get("COMMITS", 1000))
+    with Folder() as files, Server(env=settings(None, out=files.url)) as server:
+        server.sql(STREAM)
+        server.sql("CREATE SINK lake FROM s INTO out('t') FORMAT ICEBERG EVERY 1ms")
+        for n in range(commits):
+            if n == commits - 1:
+                server.sql("ALTER STREAM s ADD COLUMN note TEXT")
+            server.post("s", events([n], **({"note": "x"} if n == commits - 1 else {})))
+            harness.wait_for(lambda: glob.glob(f"{files.path}/t/metadata/snap-{n + 1}-*"), "a commit")
+        becomes(lambda: server.sql("SELECT written FROM sys.sinks"), [[commits]], "the last commit")
+        table = tables.StaticTable.from_metadata(files.url + "/t")
+        assert sorted(table.scan().to_arrow()["n"].to_pylist()) == list(range(commits))
+        early = min(commits, 155)
+        assert len(table.scan(row_filter="ts < '2023-11-16T00:00:00+00:00'").plan_files()) == early
+        assert len(table.snapshots()) <= 50 and len(table.current_snapshot().manifests(table.io)) <= 16
+        with tempfile.TemporaryDirectory() as folder:
+            with open(folder + "/Count.java", "w") as file:
+                file.write(SPARK_PROGRAM)
+            opens = [f"--add-opens=java.base/{name}=ALL-UNNAMED" for name in ("java.lang", "java.nio", "sun.nio.ch")]
+            done = subprocess.run([*java("SPARK_LIBS"), *opens, "Count.java", files.url + "/t"], cwd=folder, text=True,
+                                  capture_output=True, env=dict(os.environ, SPARK_LOCAL_IP="127.0.0.1"))
+            want = [f"[{commits},{sum(range(commits))},1]", f"[{early}]"]
+            assert done.stdout.split()[-2:] == want, done.stdout[-1000:] + done.stderr[-3000:]
+
+
+if __name__ == "__main__":
+    if len(sys.argv) < 2:
+        sys.exit(__doc__)
+    harness.WEIR = os.path.abspath(sys.argv[1])
+    os.environ["AWS_EC2_METADATA_DISABLED"] = "true"  # the S3 clients ask only the server that the test starts
+    sys.exit(runner.run_all([item for item in globals().items() if item[0].startswith("test_")], sys.argv[2:]))

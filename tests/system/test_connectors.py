@@ -1,0 +1,210 @@
+"""Sinks and sources, against real servers. tests/interop/connectors.py has MongoDB, S3, Iceberg and Apache Kafka."""
+import glob
+import gzip
+import json
+import os
+import signal
+import tempfile
+import threading
+
+from harness import Server, problem, wait_for
+from neighbours import certificate
+from targets import (STREAM, Folder, PostgresTarget, Receiver, Redis, becomes, events, settings, survives_faults,
+                     workers_of)
+from three_nodes import PATIENCE, Cluster
+
+
+def state_of(server, name, columns="state, error", table="sinks"):
+    return server.sql(f"SELECT {columns} FROM sys.{table} WHERE name = '{name}'")[0]
+
+
+def stops(server, name, table="sinks"):
+    becomes(lambda: state_of(server, name, table=table)[0], "stopped", name)
+    return state_of(server, name, table=table)[1]
+
+
+def put_file(path, content):
+    """It looks as if it had not changed for a while."""
+    with open(path + ".new", "wb") as file:
+        file.write(content)
+    os.utime(path + ".new", (1e9, 1e9))
+    os.rename(path + ".new", path)
+
+
+def test_connectors_sinks_survive_faults():
+    """rule: a sink writes each event once: while targets fail, the leader is killed and an old one wakes up"""
+    with PostgresTarget() as postgres, Redis() as redis, Receiver() as hook, Folder() as files:
+        survives_faults({"postgres": postgres, "redis": redis, "hook": hook, "files": files})
+
+
+def test_connectors_postgres_gets_types_names_and_kept_rows():
+    with PostgresTarget() as postgres, Server(env=settings(None, pg=postgres.url)) as server:
+        server.sql('CREATE STREAM s (ts TIMESTAMP, n INTEGER, r REAL, ok BOOLEAN, "a""b%" TEXT, j JSON, b BLOB, '
+                   "EVENT TIME ts) PARTITIONS 1")
+        server.sql("CREATE MATERIALIZED VIEW v AS SELECT window_start, count(*) AS events, count(*) / 2.0 AS half "
+                   "FROM TUMBLE(s, 1h) GROUP BY window_start, ok LATENESS 0 KEEP 1h")
+        server.post("s", '{"ts":"2020-01-01T00:00:00.123Z","n":9223372036854775807,"r":0.1,"ok":true,"a\\"b%":"\\\\N",'
+                         '"j":{"x":[1]},"b":"AP8="}\n{"ts":"2020-01-01T00:10:00Z"}')
+        server.sql("CREATE SINK rows FROM s INTO pg('x\"; --')")
+        server.sql("CREATE SINK hours FROM v INTO pg('public.hours')")
+        server.sql("CREATE SINK fresh FROM s INTO pg('fresh') FROM NOW")
+        becomes(lambda: postgres.rows("SELECT extract(epoch FROM ts), n, r, ok, \"a\"\"b%\", j, b, _offset "
+                                      'FROM "x""; --" ORDER BY ts'),
+                ['1577836800.123000|9223372036854775807|0.1|t|\\N|{"x": [1]}|\\x00ff|0',
+                 "1577837400.000000|||||||1"], "rows")
+        hours = "SELECT extract(day FROM window_start), ok, events, half * 2 FROM hours ORDER BY 1, 2"
+        becomes(lambda: len(postgres.rows(hours)), 2, "a group that is NULL")
+
+        for day in 2, 3:  # KEEP removes rows while the sink runs, and then while it is paused
+            server.post("s", f'{{"ts":"2020-01-0{day}T00:00:00Z"}}')
+            becomes(lambda: server.sql("SELECT count(*) FROM v"), [[1]], "KEEP")
+            server.sql("RESUME SINK hours" if day == 3 else "SELECT 1")
+            becomes(lambda: len(postgres.rows(hours)), day + 1, "rows that KEEP removed")
+            server.sql("PAUSE SINK hours")
+        assert [line.split("|")[0] for line in postgres.rows(hours)] == ["1", "1", "2", "3"]
+        assert state_of(server, "hours") == ["paused", None]
+        becomes(lambda: postgres.rows("SELECT _offset FROM fresh ORDER BY 1"), ["2", "3"], "FROM NOW")
+
+        server.post("s", '{"ts":"2020-01-03T00:00:00Z","a\\"b%":"\\u0000"}')
+        becomes(lambda: server.sql("SELECT offset FROM sys.sink_errors WHERE sink = 'rows'"), [[4]], "a NUL")
+        server.sql("DROP STREAM s CASCADE")
+        assert "was dropped" in stops(server, "rows")
+        for name in "rows", "hours", "fresh":
+            server.sql(f"DROP SINK {name}")
+        wait_for(lambda: not workers_of(server.pid()), "the processes end")
+
+
+def test_connectors_a_webhook_repeats_its_batch_and_a_restore_stops_it():
+    class Slow(Receiver):
+        gate = threading.Event()
+
+        def status_of(self, headers, body):
+            status = super().status_of(headers, body)
+            self.gate.wait(PATIENCE)
+            return status
+
+    with Slow() as hook, Server(env=settings(hook.folder, hook=hook.url, wrong=(hook.url[0], "other"))) as server:
+        server.sql(STREAM)
+        server.post("s", events(range(5)))
+        server.sql("CREATE SINK a FROM s INTO hook")
+        wait_for(lambda: hook.messages, "the first attempt", PATIENCE)
+        server.post("s", events(range(5, 10)))
+        os.kill(workers_of(server.pid())[0], signal.SIGKILL)
+        hook.gate.set()
+        becomes(hook.numbers, list(range(10)), "events")
+        assert hook.messages[0][1] == hook.messages[1][1]
+
+        server.sql("CREATE SINK b FROM s INTO wrong")
+        becomes(lambda: state_of(server, "b", "state, refused, lag"), ["retrying", 0, 10], "a wrong signature")
+        assert server.metric('weir_sink_up{sink="b"}') == 0 and server.metric('weir_sink_lag{sink="b"}') == 10
+        server.sql("DROP SINK b")
+        shown = str([server.sql(f"SELECT * FROM sys.{table}") for table in ("config", "connections", "sinks")])
+        assert "a-token" not in shown + open(server.log.name).read() and hook.url[1] not in shown
+
+        with tempfile.TemporaryDirectory() as folder:
+            assert server.cli("backup", "create", folder + "/b").returncode == 0
+            assert server.cli("backup", "restore", folder + "/b", "--data", folder + "/d").returncode == 0
+            server.sql("DROP SINK a")
+            with Server(data=folder, env=server.env) as restored:
+                assert "restored" in stops(restored, "a")
+                restored.sql("RESUME SINK a FROM NOW")
+                restored.post("s", events([10]))
+                becomes(hook.numbers, list(range(11)), "events after the restore")
+
+
+def test_connectors_files_get_final_windows_and_a_sink_notices_what_it_missed():
+    with Folder() as files, Server(env=settings(None, out=files.url)) as server:
+        server.sql("CREATE STREAM s (n INTEGER, ts TIMESTAMP, EVENT TIME ts) PARTITIONS 1")
+        server.sql("CREATE MATERIALIZED VIEW v AS SELECT window_start, count(*) AS n FROM TUMBLE(s, 1d) "
+                   "GROUP BY window_start EMIT FINAL")
+        server.sql("CREATE SINK days FROM v INTO out('events') FORMAT NDJSON EVERY 10ms")
+        server.sql("CREATE SINK lake FROM s INTO out('lake') FORMAT ICEBERG EVERY 10ms")
+        server.post("s", events(range(200)))
+        becomes(files.numbers, [11, 144], "final windows")
+        becomes(lambda: state_of(server, "lake", "written"), [200], "Iceberg")
+        server.kill()
+        server.start()
+        server.post("s", events(range(200, 300)))
+        becomes(files.numbers, [11, 144, 144], "final windows after a crash")
+        becomes(lambda: state_of(server, "lake", "written"), [300], "Iceberg after a crash")
+        version = open(files.path + "/lake/metadata/version-hint.text").read()
+        table = json.load(open(f"{files.path}/lake/metadata/v{version}.metadata.json"))
+        assert table["snapshots"][-1]["summary"]["total-records"] == "300"
+        assert len(glob.glob(files.path + "/lake/data/day=*")) == 4
+
+        server.sql("PAUSE SINK lake")
+        wait_for(lambda: len(workers_of(server.pid())) == 1, "the sink pauses")
+        server.post("s", events(range(300, 307)))
+        server.sql("ALTER STREAM s SET RETAIN 1s")
+        becomes(lambda: (server.sql("ALTER STREAM s SET RETAIN 2s"), server.sql("ALTER STREAM s SET RETAIN 1s"),
+                         server.sql("SELECT count(*) FROM s"))[2], [[0]], "RETAIN")
+        assert state_of(server, "lake", "lag, retain_used") == [7, 1]
+        server.sql("RESUME SINK lake")
+        assert stops(server, "lake").startswith("7 events expired")
+        server.sql("ALTER STREAM s SET RETAIN 1d")
+        server.sql("RESUME SINK lake FROM BEGINNING")
+        server.post("s", events([400]))
+        becomes(lambda: state_of(server, "lake", "state, written"), ["running", 1], "after RESUME")
+
+
+def test_connectors_a_source_reads_each_file_once():
+    """rule: a source's position is in the entry of its events: a killed leader or process repeats none"""
+    with Folder() as files, Cluster(env=settings(None, drop=files.url)) as cluster:
+        cluster.start()
+        leader, follower, _ = cluster.roles()
+        os.makedirs(files.path + "/in/deep")
+        table = b"n;t\r\n" + b"".join(b"%d;x\r\n" % n for n in range(60_000))
+        put_file(files.path + "/in/a.csv.gz", gzip.compress(table))
+        follower.sql("CREATE STREAM s (n INTEGER, t TEXT)")
+        follower.sql("CREATE SOURCE drops FROM drop('in/**/*.gz') INTO s")
+
+        def stored():
+            return follower.sql("SELECT events FROM sys.streams")[0][0]
+        wait_for(stored, "the first events", PATIENCE)
+        leader.kill()
+        put_file(files.path + "/in/deep/b.ndjson.gz", gzip.compress(b'{"n":-1}\n{"n":"x"}\n'))
+        put_file(files.path + "/in/broken.gz", gzip.compress(b'{"n":-2}\n')[:-4])
+        put_file(files.path + "/in/other.txt", b'{"n":-3}\n')
+        becomes(lambda: follower.sql("SELECT key FROM sys.source_errors"), [["in/broken.gz"]], "a damaged file")
+        becomes(lambda: state_of(follower, "drops", "refused, lag", "sources"), [1, 0], "all files")
+        put_file(files.path + "/in/deep/b.ndjson.gz", gzip.compress(b'{"n":-4}\n' * 100))
+        for pid in workers_of(cluster.leader().process.pid):
+            os.kill(pid, signal.SIGKILL)
+        becomes(lambda: follower.sql("SELECT key FROM sys.source_errors WHERE error LIKE '%changed%'"),
+                [["in/deep/b.ndjson.gz"]], "a changed file")
+        assert follower.sql("SELECT count(*), count(DISTINCT n) FROM s WHERE n <> -2") == [[60_001, 60_001]]
+
+
+def test_connectors_statements_and_tests_say_what_is_wrong():
+    with tempfile.TemporaryDirectory() as folder, Receiver() as hook:
+        cert, key = certificate(folder)
+        with Redis("--port", "0", "--tls-cert-file", cert, "--tls-key-file", key, "--tls-auth-clients", "no",
+                   "--requirepass", "right-password") as redis:
+            url = redis.url.replace("redis:", "rediss:")
+            env = settings(folder, out="file://" + folder, hook=hook.url, good=(url, "right-password"),
+                           password=(url, "wrong-password"), missing=f"file://{folder}/missing", untrusted=url)
+            env = {name: text.replace(f'{url}", ', f'{url}", ca_file = "{cert}", ') for name, text in env.items()}
+            with Server(env=env) as server:
+                for name, code, words in [("out", 0, "written"), ("hook", 0, "accepted"), ("good", 0, "Redis"),
+                                          ("password", 6, "WRONGPASS"), ("untrusted", 6, "TLS"),
+                                          ("missing", 6, "No such file"), ("other", 5, "[connections.other]")]:
+                    done = server.cli("connection", "test", name)
+                    assert done.returncode == code and words in (done.stdout + done.stderr).decode(), done
+                assert b"rediss://127.0.0.1" in server.cli("connection", "ls").stdout
+
+                server.sql(STREAM)
+                server.sql("CREATE MATERIALIZED VIEW v AS SELECT g, count(*) FROM s GROUP BY g")
+                server.sql("CREATE SINK a FROM v INTO good('a')")
+                server.sql("CREATE SINK IF NOT EXISTS a FROM s INTO hook")
+                server.sql("DROP SOURCE IF EXISTS a")
+                for statement, code in [("CREATE SINK a FROM s INTO hook", "already_exists"),
+                                        ("CREATE SINK b FROM s INTO good('a')", "conflict"),
+                                        ("CREATE SINK b FROM s INTO other('a')", "not_found"),
+                                        ("CREATE SINK b FROM none INTO hook", "not_found"),
+                                        ("CREATE SINK b FROM s INTO hook('/other')", "sql_error"),
+                                        ("CREATE SINK b FROM s INTO out('../a')", "sql_error"),
+                                        ("CREATE SINK b FROM s INTO out('a') FORMAT CSV", "sql_error"),
+                                        ("CREATE SINK b FROM v INTO out('a')", "sql_error"),
+                                        ("CREATE SOURCE b FROM good('a') INTO s", "sql_error"),
+                                        ("PAUSE SOURCE a", "not_found")]:
+                    assert problem(server.sql_answer(statement))[1] == code, statement

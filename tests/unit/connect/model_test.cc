@@ -1,0 +1,63 @@
+#include "connect/detail/model.h"
+
+#include "connect/detail/channel.h"
+#include "support/ok.h"
+
+#include <catch2/catch_test_macros.hpp>
+
+#include <array>
+#include <sys/socket.h>
+#include <unistd.h>
+#include <variant>
+
+namespace weir::connect {
+namespace {
+
+TEST_CASE("a definition is read back, and shown as a statement that says the same") {
+    for (const std::string text :
+         {"CREATE SINK \"a-b\" FROM orders INTO lake('it''s') FORMAT iceberg EVERY 1m FROM '2026-01-31T00:00:00.000Z'",
+          "CREATE SINK a FROM orders INTO hook FROM NOW", "CREATE SOURCE a FROM lake('*.csv') INTO orders"}) {
+        Definition definition;
+        definition.said = std::get<sql::ChangeConnector>(test::ok(sql::parse(text)));
+        CHECK(decode_definition(encode_definition(definition)).statement() == text);
+    }
+}
+
+TEST_CASE("progress keeps any file name, and tolerates what it does not know") {
+    Progress progress;
+    progress.file = "in/\xff%41.csv";
+    progress.start = progress.position = {"0:1:2", INT64_MAX, 2, 3};
+    progress.offsets = {1, 2};
+    CHECK(decode_progress(encode_progress(progress)) == progress);
+    for (const char* text : {"", "[]", R"({"later": 1, "until": "x"})"})
+        CHECK(decode_progress(text) == Progress());
+}
+
+TEST_CASE("a connector's object changes only from the revision before") {
+    const auto follows = apply::find_catalog_kind(state_kind)->may_follow;
+    const apply::ObjectBody present = Revised{9, "id"}.body();
+    CHECK(follows(nullptr, Revised{1, "id"}.body()));
+    CHECK(follows(&present, Revised{10, "id"}.body()));
+    CHECK_FALSE(follows(nullptr, Revised{10, "id"}.body()));
+    CHECK_FALSE(follows(&present, Revised{9, "id"}.body()));
+    CHECK_FALSE(follows(&present, Revised{10, "other"}.body()));
+}
+
+TEST_CASE("a channel carries messages, and ends when it is told to or the other end is gone") {
+    std::array<int, 2> ends{};
+    REQUIRE(::socketpair(AF_UNIX, SOCK_STREAM, 0, ends.data()) == 0);
+    bool gives_up = false;
+    const Channel near(ends[0], [&gives_up] { return gives_up; }), far(ends[1], [] { return false; });
+    const Message sent{Message::Kind::save, {"", std::string("a\0b", 3), "-7"}};
+    test::ok(far.send(sent));
+    const Message received = test::ok(near.receive());
+    CHECK((received.kind == sent.kind && received.texts == sent.texts && received.number(2) == -7));
+    ::close(ends[1]);
+    CHECK(near.receive().error().code == Errc::io);
+    gives_up = true;
+    CHECK(near.receive().error().code == Errc::cancelled);
+    ::close(ends[0]);
+}
+
+}  // namespace
+}  // namespace weir::connect

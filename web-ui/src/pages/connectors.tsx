@@ -1,0 +1,183 @@
+// Sinks, sources and their connections: state, lag, what was refused, and pausing.
+import { useSignal } from "@preact/signals";
+import { ident, Problem, rows, sql, text, useResource } from "../api.ts";
+import * as f from "../format.ts";
+import { parse } from "../json.ts";
+import { Link } from "../router.tsx";
+import { say } from "../say.ts";
+import { cliOf, CopyAs, curlOf } from "../ui/copy.tsx";
+import { Danger } from "../ui/danger.tsx";
+import { Empty, Shown } from "../ui/states.tsx";
+import { Count, Status, Time, type Tone, Wide } from "../ui/values.tsx";
+
+interface Connector {
+  kind: "SINK" | "SOURCE";
+  name: string;
+  relation: string;
+  connection: string;
+  target: string | null;
+  state: string;
+  node: string | null;
+  written: number;
+  refused: number;
+  lag: number | null;
+  lag_ms: number | null;
+  error: string | null;
+  statement: string;
+}
+interface Refusal { name: string; time: string; partition: number | null; offset: number | null; key: string | null; error: string }
+interface Connection { name: string; kind: string; address: string }
+
+const members = "name, relation, connection, target, state, node, written, refused, lag, lag_ms, error, statement";
+const statement = `SELECT 'SINK' AS kind, ${members} FROM sys.sinks UNION ALL SELECT 'SOURCE', ${members} FROM sys.sources ORDER BY name`;
+const refusals = "SELECT sink AS name, time, partition, offset, key, error FROM sys.sink_errors UNION ALL SELECT * FROM sys.source_errors ORDER BY time DESC LIMIT 50";
+const tones: Record<string, Tone> = { running: "ok", retrying: "warn", paused: "off" };
+const why = (e: unknown) => (e instanceof Problem ? e.detail : String(e));
+
+export default function Connectors() {
+  const all = useResource(async (signal) => ({
+    connectors: await rows<Connector>(statement, { signal }),
+    refused: await rows<Refusal>(refusals, { signal }),
+    connections: await rows<Connection>("SELECT * FROM sys.connections ORDER BY name", { signal }),
+  }), 2_000);
+  return (
+    <>
+      <div class="page-head">
+        <h1>Connectors</h1>
+        <span class="spring" />
+        <CopyAs forms={() => ({ curl: curlOf("/v1/sql", { sql: "SHOW SINKS" }), cli: cliOf("sql 'SHOW SINKS'"), sql: "SHOW SINKS" })} />
+      </div>
+      <Shown of={all} what="The list of connectors">
+        {({ connectors, refused, connections }) => (
+          <>
+            {connectors.length > 0 ? <List connectors={connectors} reload={all.reload} /> : (
+              <Empty title="No sinks or sources yet" icon="send">
+                <p>A sink writes a stream or view to PostgreSQL, MongoDB, Redis, Kafka, S3, a folder or a webhook. A source reads files or a Kafka topic.</p>
+                <Link to="/manual/connectors" class="button primary">Read how to add one</Link>
+              </Empty>
+            )}
+            {refused.length > 0 && <Refused refused={refused} />}
+            {connections.length > 0 && (
+              <section class="panel">
+                <div class="panel-head"><h2>Connections</h2><span class="dim">from this node's settings</span></div>
+                <Wide name="Connections">
+                  <table class="table connectors">
+                    <thead><tr><th>Name</th><th>Kind</th><th>Address</th><th>Test</th></tr></thead>
+                    <tbody>{connections.map((c) => <ConnectionRow key={c.name} of={c} />)}</tbody>
+                  </table>
+                </Wide>
+              </section>
+            )}
+          </>
+        )}
+      </Shown>
+    </>
+  );
+}
+
+function List({ connectors, reload }: { connectors: Connector[]; reload: () => void }) {
+  const refusal = useSignal("");
+  const dropping = useSignal<Connector | undefined>(undefined);
+  const change = (verb: string, c: Connector) => `${verb} ${c.kind} ${ident(c.name)}`;
+  const run = async (verb: string, c: Connector) => {
+    await sql(change(verb, c));
+    say(`${change(verb, c)}: done`);
+    reload();
+  };
+  const toggle = (verb: string, c: Connector) => {
+    refusal.value = "";
+    run(verb.toUpperCase(), c).catch((e: unknown) => (refusal.value = `Nothing was changed: ${why(e)}`));
+  };
+  const dropped = dropping.value;
+  return (
+    <section class="panel">
+      <div class="panel-head"><h2>Sinks and sources</h2></div>
+      {refusal.value && <p class="pad" role="alert">{refusal.value}</p>}
+      <Wide name="Sinks and sources">
+        <table class="table connectors">
+          <thead>
+            <tr><th>Name</th><th>State</th><th>From, to</th><th class="right">Written</th><th class="right">Refused</th><th class="right">Lag</th><th>Node</th><th>Actions</th></tr>
+          </thead>
+          <tbody>
+            {connectors.map((c) => {
+              const there = c.target === null ? c.connection : `${c.connection}: ${c.target}`;
+              const verb = c.state === "paused" || c.state === "stopped" ? "Resume" : "Pause";
+              return (
+                <tr key={c.name}>
+                  <td>{c.name} <span class="dim">{c.kind.toLowerCase()}</span></td>
+                  <td><Status tone={tones[c.state] ?? "err"}>{c.state}</Status></td>
+                  <td class="connectors-text">
+                    <span title={c.statement}>{c.kind === "SINK" ? `${c.relation} → ${there}` : `${there} → ${c.relation}`}</span>
+                    {c.error && <div class="dim">{c.error}</div>}
+                  </td>
+                  <td class="right"><Count of={c.written} /></td>
+                  <td class="right"><Count of={c.refused} /></td>
+                  <td class="right"><Count of={c.lag} />{!!c.lag_ms && <span class="dim"> {f.seconds(c.lag_ms / 1000)}</span>}</td>
+                  <td>{c.node}</td>
+                  <td>
+                    <button type="button" class="button small" aria-label={`${verb} ${c.name}`} onClick={() => toggle(verb, c)}>{verb}</button>{" "}
+                    <button type="button" class="button small" aria-label={`Drop ${c.name}`} onClick={() => (dropping.value = c)}>Drop</button>
+                  </td>
+                </tr>
+              );
+            })}
+          </tbody>
+        </table>
+      </Wide>
+      {dropped && (
+        <Danger title={`Drop ${dropped.name}`} text={change("DROP", dropped)} name={dropped.name} verb="Drop" close={() => (dropping.value = undefined)} run={() => run("DROP", dropped)}>
+          <p>What it has written stays. Its position is lost, so a new one would start from the beginning.</p>
+        </Danger>
+      )}
+    </section>
+  );
+}
+
+function Refused({ refused }: { refused: Refusal[] }) {
+  return (
+    <section class="panel">
+      <div class="panel-head"><h2>Refused</h2><span class="dim">the last 50 rows and files that were skipped</span></div>
+      <Wide name="Refused">
+        <table class="table connectors">
+          <thead><tr><th>Time ({f.zoneName()})</th><th>Connector</th><th>Event</th><th>Key or file</th><th>Why</th></tr></thead>
+          <tbody>
+            {refused.map((r, at) => (
+              <tr key={at}>
+                <td><Time at={r.time} short /></td>
+                <td>{r.name}</td>
+                <td class="num">{r.partition !== null && `${r.partition}:${r.offset}`}</td>
+                <td>{r.key}</td>
+                <td class="connectors-text">{r.error}</td>
+              </tr>
+            ))}
+          </tbody>
+        </table>
+      </Wide>
+    </section>
+  );
+}
+
+function ConnectionRow({ of }: { of: Connection }) {
+  const result = useSignal<{ tone: Tone; words: string } | undefined>(undefined);
+  const test = async () => {
+    result.value = { tone: "off", words: "Testing" };
+    try {
+      const answer = await text(`/v1/connections/${encodeURIComponent(of.name)}/test`, { method: "POST", body: "", type: "application/json" });
+      result.value = { tone: "ok", words: `Works: ${(parse(answer) as unknown as { found: string }).found}` };
+    } catch (e) {
+      result.value = { tone: "err", words: why(e) };
+    }
+    say(result.value.words);
+  };
+  return (
+    <tr>
+      <td>{of.name}</td>
+      <td>{of.kind}</td>
+      <td><code>{of.address}</code></td>
+      <td class="connectors-text">
+        <button type="button" class="button small" aria-label={`Test ${of.name}`} onClick={() => void test()}>Test</button>{" "}
+        {result.value && <Status tone={result.value.tone}>{result.value.words}</Status>}
+      </td>
+    </tr>
+  );
+}

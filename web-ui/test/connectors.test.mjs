@@ -1,0 +1,32 @@
+import fs from "node:fs";
+import os from "node:os";
+import path from "node:path";
+import test from "node:test";
+import { looks, Node, noFaults, tab } from "./harness.mjs";
+
+test("a sink shows its progress and its error; it is paused and dropped, and its connection is tested", async (t) => {
+  const folder = fs.mkdtempSync(path.join(os.tmpdir(), "weir-sink-"));
+  t.after(() => fs.rmSync(folder, { recursive: true }));
+  const node = await Node.start({ env: { WEIR_CONNECTIONS: `{ out = { url = "file://${folder}/disk" } }` } });
+  const page = await tab(`${node.url}/connectors`);
+  await page.getByRole("heading", { name: "No sinks or sources yet" }).waitFor();
+  await node.ask("/v1/streams/orders/events", { body: '[{"a":1},{"a":2}]' });
+  await node.sql("CREATE SINK history FROM orders INTO out('<b>orders') EVERY 10ms");
+  const row = page.getByRole("region", { name: "Sinks and sources" }).locator("tbody tr");
+  await row.getByText("cannot open the folder").waitFor();
+  await row.getByText("orders → out: <b>orders").waitFor();
+  await looks(page, "connectors");
+  await page.getByRole("button", { name: "Pause history" }).click();
+  await row.getByText("paused").waitFor();
+  fs.mkdirSync(path.join(folder, "disk"));
+  await page.getByRole("button", { name: "Test out" }).click();
+  await page.getByRole("region", { name: "Connections" }).getByText("Works: files can be listed").waitFor();
+  await page.getByRole("button", { name: "Resume history" }).click();
+  await row.getByText("running").waitFor();
+  await page.getByRole("button", { name: "Drop history" }).click();
+  await page.getByLabel("Type history to confirm").fill("history");
+  await page.getByRole("button", { name: "Drop", exact: true }).click();
+  await page.getByRole("heading", { name: "No sinks or sources yet" }).waitFor();
+  noFaults(page);
+  await page.context().close();
+});
