@@ -2,6 +2,7 @@
 // written again. The first byte picks the record.
 #include "apply/checkpoint.h"
 
+#include "apply/group_store.h"
 #include "apply/object_store.h"
 
 #include <cstdint>
@@ -38,6 +39,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
         const auto object = apply::decode_object(key, bytes);
         require(object ? object.value().first.second == "name" : object.error().code == Errc::corrupt);
     }
+    check(apply::GroupRecord::decode(bytes), Errc::corrupt);
     switch (data[0] % 7) {
         case 0:
             check(apply::AppliedRecord::decode(bytes), Errc::corrupt);

@@ -21,6 +21,8 @@ def kafka_address(log: str) -> str:
 
 
 class KafkaServer(Server):
+    PORT = Server.PORT.replace("http:", "https?:")
+
     def __init__(self, extra: Iterable[str] = (), **options: Any) -> None:
         super().__init__(extra=["--kafka", "127.0.0.1:0", *extra], **options)
 

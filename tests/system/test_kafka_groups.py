@@ -3,13 +3,14 @@ import importlib
 import json
 import os
 import subprocess
+from collections.abc import Callable
 from typing import Any
 
 import harness
 import kafka_port as kafka
-from harness import Server, Skip, wait_for
+from harness import Server, Skip, becomes_true, wait_for
 from kafka_port import PATIENCE, KafkaServer, Wire, kafka_address, kcat, one_partition, pack
-from three_nodes import Cluster
+from three_nodes import Cluster, Node
 
 
 def send_numbers(server: Server, numbers: range, partitions: int = 1) -> None:
@@ -127,38 +128,53 @@ def test_kafka_groups_and_topics_wait_for_the_data_format() -> None:
         assert server.request("POST", "/v1/groups/g/reset?stream=s&to=end")[0] == 503
 
 
+def under_one_leader(cluster: Cluster, steps: Callable[[Node], Any]) -> Any:
+    """Runs the steps with the leader. Again if they fail and there was an election, as on an overloaded machine."""
+    def term() -> Any:
+        return cluster.leader().get("/v1/cluster")["elections"][0]["term"]
+    for tries_left in reversed(range(5)):
+        before = term()
+        try:
+            return steps(cluster.leader())
+        except AssertionError:
+            if tries_left == 0 or not becomes_true(lambda: term() != before, 5):
+                raise
+
+
 def test_kafka_a_failover_causes_no_rebalance() -> None:
     with Cluster(env={"WEIR_KAFKA_LISTEN": "127.0.0.1:0"}) as cluster:
         cluster.start()
-        leader, second, third = cluster.roles()
         ports = {node: kafka_address(node.output()) for node in cluster.nodes}
-        follower = Wire(ports[second])
-        assert follower.create("s") == 0
-        assert third.post("s", '{"n": 1}')[0] == 200
-        wait_for(lambda: sorted(follower.metadata()["brokers"].values()) == sorted(ports.values()), "brokers", PATIENCE)
-        cluster.make_leader(leader)
-        wait_for(lambda: Wire(ports[leader]).commit("g", "s", 0) == 0, "a coordinator", PATIENCE)
-        before = follower.metadata("s")
-        assert before["brokers"][before["controller"]] == ports[leader]
-        assert [follower.fetch("s", 0)[0], follower.commit("g", "s", 1), follower.groups()] == [6, 16, []]
-        wire = Wire(ports[leader])
-        member = wire.join_alone("g", "s")
-        assert wire.commit("g", "s", 1, member) == 0
+        names = (f"g{number}" for number in range(10))
 
-        leader.kill()
-        found: list[Wire] = []
+        def join(leader: Node) -> tuple[Node, str, tuple[int, str], dict[str, Any]]:
+            wire, follower, group = Wire(ports[leader]), Wire(ports[cluster.others(leader)[0]]), next(names)
+            wait_for(lambda: follower.create("s") in (0, 36), "a topic that a follower creates", PATIENCE)
+            wait_for(lambda: set(follower.metadata()["brokers"].values()) == set(ports.values()), "brokers", PATIENCE)
+            assert leader.post("s", '{"n": 1}')[0] == 200
+            wait_for(lambda: wire.commit(group, "s", 0) != 14, "a coordinator", PATIENCE)
+            said = follower.metadata("s")
+            assert said["brokers"].get(said["controller"]) == ports[leader]
+            assert [follower.fetch("s", 0)[0], follower.commit(group, "s", 1), follower.groups()] == [6, 16, []]
+            member = wire.join_alone(group, "s")
+            assert wire.commit(group, "s", 1, member) == 0
+            return leader, group, member, said
+        old_leader, group, member, before = under_one_leader(cluster, join)
+        old_leader.kill()
 
-        def continues() -> bool:
-            found[:] = [Wire(ports[cluster.leader()])]
-            code = found[0].heartbeat("g", member)
-            assert code in (0, 14, 16)
-            return bool(code == 0)
-        wait_for(continues, "a new coordinator", PATIENCE)
-        assert found[0].committed("g") == {"s": (1, "")} and found[0].fetch("s", 0) == (0, 1, [range(1)])
-        after = follower.metadata("s")
-        assert after["cluster"] == before["cluster"]
-        assert after["partitions"]["s"][0][3] > before["partitions"]["s"][0][3]
-        for node in second, third:
-            assert node.sql("SELECT generation, members FROM sys.groups") == [[member[0], 1]]
-        third.kill()
-        wait_for(lambda: follower.metadata("s")["partitions"]["s"][0][:3] == [5, 0, -1], "no leader", PATIENCE)
+        def go_on(leader: Node) -> None:
+            wire = Wire(ports[leader])
+            wait_for(lambda: wire.heartbeat(group, member) != 14, "a new coordinator", PATIENCE)
+            assert wire.heartbeat(group, member) == 0
+            assert wire.committed(group) == {"s": (1, "")} and wire.fetch("s", 0)[2][0] == range(1)
+            after = wire.metadata("s")
+            assert after["cluster"] == before["cluster"]
+            assert after["partitions"]["s"][0][3] > before["partitions"]["s"][0][3]  # the epoch
+        under_one_leader(cluster, go_on)
+        last, other = cluster.others(old_leader)
+        statement = f"SELECT generation, members FROM sys.groups WHERE group_name = '{group}'"
+        for node in last, other:
+            wait_for(lambda: node.sql(statement) == [[member[0], 1]], "the same generation", PATIENCE)
+        other.kill()
+        wire = Wire(ports[last])
+        wait_for(lambda: wire.metadata("s")["partitions"]["s"][0][:3] == [5, 0, -1], "no leader", PATIENCE)

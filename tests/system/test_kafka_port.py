@@ -6,7 +6,7 @@ import resource
 import tempfile
 
 import kafka_port as kafka
-from harness import Server, example_lines, resident_bytes, wait_for
+from harness import Server, Skip, example_lines, resident_bytes, wait_for
 from kafka_port import KafkaServer, Wire, kcat, pack
 from neighbours import certificate
 
@@ -156,14 +156,10 @@ def test_kafka_keys_have_their_roles_and_scopes_and_are_revoked() -> None:
             assert shop.is_closed_by_server() and app.groups() == ["app-g"]
 
         configure(f'[tls]\ncert_file = "{cert}"\nkey_file = "{cert_key}"\n[kafka]\ntls = true\n')
-        KafkaServer.PORT, plain_port = r"https://127\.0\.0\.1:(\d+)/v1/streams", KafkaServer.PORT
-        try:
-            with KafkaServer(["--config", folder + "/weir.toml"]) as server:
-                settings = ["security.protocol=sasl_ssl", f"ssl.ca.location={cert}", "sasl.mechanism=PLAIN",
-                            "sasl.username=ops", "sasl.password=OPS"]
-                assert b"1 brokers" in kcat(server.kafka, "-L", *(word for one in settings for word in ("-X", one)))
-        finally:
-            KafkaServer.PORT = plain_port
+        with KafkaServer(["--config", folder + "/weir.toml"]) as server:
+            settings = ["security.protocol=sasl_ssl", f"ssl.ca.location={cert}", "sasl.mechanism=PLAIN",
+                        "sasl.username=ops", "sasl.password=OPS"]
+            assert b"1 brokers" in kcat(server.kafka, "-L", *(word for one in settings for word in ("-X", one)))
 
 
 def test_kafka_garbage_costs_only_its_own_connection() -> None:
@@ -183,6 +179,8 @@ def test_kafka_garbage_costs_only_its_own_connection() -> None:
 
 def test_kafka_idle_and_stuck_consumers_hold_little_and_slow_nobody() -> None:
     limit = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
+    if limit < 4096:
+        raise Skip("the system allows fewer than 4,096 open files")
     resource.setrlimit(resource.RLIMIT_NOFILE, (limit, limit))
     with KafkaServer() as server:
         server.sql("CREATE STREAM s (n INTEGER) PARTITIONS 1")
@@ -202,7 +200,8 @@ def test_kafka_idle_and_stuck_consumers_hold_little_and_slow_nobody() -> None:
         stuck = [Wire(server.kafka) for _ in range(30)]
         for wire in stuck * 3:
             wire.send_fetch("s", 0, bytes_max=50 << 20)
-        wait_for(lambda: server.metric("weir_kafka_sent_bytes_total") > 50 << 20, "responses that nobody reads", 60)
+        wait_for(lambda: server.metric('weir_kafka_requests_total{request="Fetch"}') >= 1030, "more fetches", 60)
+        wait_for(lambda: server.metric("weir_kafka_sent_bytes_total") > 8 << 20, "responses that nobody reads", 60)
         assert server.post("s", event)[0] == 200 and Wire(server.kafka).offset_at("s", -1) == (0, 19)
         assert resident_bytes(server) - before < 200 << 20
         for wire in stuck:

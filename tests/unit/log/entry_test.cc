@@ -119,6 +119,20 @@ TEST_CASE("a catalog object has the sections of format 2 where those can hold it
     CHECK(std::get<ObjectDrop>(entry.sections.at(1)).kind == "k");
 }
 
+TEST_CASE("the sections of consumer groups are read back whole") {
+    using namespace std::string_literals;
+    const GroupPartition at{{ShardId(0), LogIndex(5)}, 2};
+    CHECK(encode_section(GroupDrop{"g", Term(3), true, {at}}) ==
+          "\64\0\0\0\36\0\0\0\1\0\0\0g\3\0\0\0\0\0\0\0\1\1\0\0\0\5\0\0\0\0\0\0\0\2\0\0\0"s);
+    const GroupMember member{"id", "instance", "client", "host", 1, 2, "metadata", "assignment", {at}};
+    for (const Section& section :
+         {Section(GroupGeneration{"g", Term(3), 4, "consumer", "range", "id", {member}}),
+          Section(GroupCommit{"g", Term(3), {{at, 6, 7, "note"}}}), Section(GroupDrop{"g", Term(3), true, {at}})}) {
+        const std::string bytes = entry_of({section});
+        CHECK(encode_section(decode_entry(bytes).value().sections.at(0)) == encode_section(section));
+    }
+}
+
 TEST_CASE("an entry in pieces reads like its bytes") {
     const auto section = batch_section("");
     const auto batch = a_batch(40);

@@ -108,7 +108,7 @@ function OneGroup({ name }: { name: string }) {
   return (
     <>
       <div class="page-head">
-        <h1><Link to="/consumers">Consumers</Link> / {name}</h1>
+        <h1>{name}</h1>
         <span class="spring" />
         <button type="button" class="button" onClick={() => (dialog.value = "reset")}>Reset offsets</button>
         <button type="button" class="button" onClick={() => (dialog.value = "delete")}>Delete</button>

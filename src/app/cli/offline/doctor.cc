@@ -1,6 +1,7 @@
 #include "cli/offline/doctor.h"
 
 #include "apply/checkpoint.h"
+#include "apply/group_store.h"
 #include "apply/look.h"
 #include "apply/object_store.h"
 #include "apply/parts.h"
@@ -187,6 +188,7 @@ Result<std::string> Doctor::check_checkpoint() {
     }));
     TRY(std::move(wrong));
     TRY(apply::read_objects(*state));
+    TRY(apply::GroupStore().recover(*state));
     state_ = std::move(state);
     parts_.checkpoint = records_.applied.index;
     parts_.engine = records_.applied.engine;

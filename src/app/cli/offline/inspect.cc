@@ -258,10 +258,11 @@ Status dump_state(stream::StateStore& state, Output& out) {
     std::map<std::pair<std::string, std::string>, Sum> sums;  // as many as there are objects
     TRY(state.scan("", [&](std::string_view key, std::string_view value) {
         const std::map<char, const char*> kinds{{'s', "stream"},         {'v', "view"},        {'c', "catalog"},
-                                                {'o', "operator state"}, {'q', "saved query"}, {'k', "catalog object"}};
+                                                {'o', "operator state"}, {'q', "saved query"}, {'k', "catalog object"},
+                                                {'g', "consumer group"}};
         const auto kind = kinds.find(key.empty() ? '\0' : key[0]);
         std::string id = "0";
-        if (kind != kinds.end() && kind->first != 'q' && kind->first != 'k' && key.size() >= 9) {
+        if (kind != kinds.end() && kind->first != 'q' && kind->first != 'k' && kind->first != 'g' && key.size() >= 9) {
             beu64 packed;
             std::memcpy(&packed, key.data() + 1, sizeof packed);
             id = ObjectId::from_packed(packed).file_text();

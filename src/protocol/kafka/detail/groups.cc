@@ -83,7 +83,7 @@ void Groups::load() {
                 return query::read_groups(*reader, std::nullopt, true);
             };
             auto groups = read();
-            if (!groups && groups.error().code != Errc::recovering) tables.report(groups.error());
+            if (!groups) tables.report(groups.error());
             broker_.post([this, term, stored = std::move(groups)]() mutable { on_loaded(term, std::move(stored)); });
         });
     });

@@ -3,17 +3,27 @@
 #include "obs/log.h"
 
 namespace weir::kafka {
+namespace {
+
+constexpr std::int64_t snapshot_us_max = 10'000'000;
+constexpr std::int64_t report_every_us = 10'000'000;
+
+}  // namespace
 
 Result<store::Reader*> Tables::snapshot() {
     if (!reader_) reader_ = TRY(store::Reader::open(shard_dir_ + "/view.db", [this] { return clock_.monotonic_us(); }));
-    if (!has_snapshot_) TRY(reader_->begin_snapshot());
-    has_snapshot_ = true;
+    if (!has_snapshot_) {
+        TRY(reader_->begin_snapshot());
+        has_snapshot_ = true;
+        deadline_us_ = clock_.monotonic_us() + snapshot_us_max;
+    }
+    if (clock_.monotonic_us() > deadline_us_) return Error{Errc::deadline, "a request reads for more than 10 s"};
     return reader_.get();
 }
 
 Result<const query::StoredPartition*> Tables::partition(ObjectId stream, PartitionNo number) {
+    store::Reader* reader = TRY(snapshot());
     if (stream != stream_) {
-        store::Reader* reader = TRY(snapshot());
         partitions_ = TRY(query::read_partitions(*reader, shard_dir_, stream));
         stream_ = stream;
     }
@@ -27,8 +37,8 @@ void Tables::end_snapshot() {
 }
 
 Code Tables::report(const Error& error) {
-    if (error.code != Errc::not_found && clock_.monotonic_us() >= next_report_us_) {
-        next_report_us_ = clock_.monotonic_us() + 10'000'000;
+    if (code_of(error.code) == Code::kafka_storage_error && clock_.monotonic_us() >= next_report_us_) {
+        next_report_us_ = clock_.monotonic_us() + report_every_us;
         obs::log(obs::Level::error, "kafka_read_failed", {{"error", error.detail}, {"try", "weir doctor"}});
     }
     return code_of(error.code);

@@ -23,7 +23,8 @@ class Tables {
 
     os::Disk& disk;
 
-    Result<store::Reader*> snapshot();  // begins at the first call. Errors: corrupt, io
+    // Begins at the first call. Errors: corrupt, io; deadline, so that no request keeps a thread from the others.
+    Result<store::Reader*> snapshot();
     // Valid until the next call. Errors: also not_found.
     Result<const query::StoredPartition*> partition(ObjectId stream, PartitionNo number);
     void end_snapshot();
@@ -35,6 +36,7 @@ class Tables {
     const std::string shard_dir_;
     std::unique_ptr<store::Reader> reader_;
     bool has_snapshot_ = false;
+    std::int64_t deadline_us_ = 0;
     ObjectId stream_;  // that was asked for last
     std::vector<query::StoredPartition> partitions_;
     std::int64_t next_report_us_ = 0;

@@ -2,6 +2,7 @@
 #include "kafka/detail/broker.h"
 #include "kafka/requests/readers.h"
 
+#include <map>
 #include <numeric>
 #include <utility>
 
@@ -19,13 +20,15 @@ void write_log_dir(Writer& out, const Call& call, Tables& tables, std::vector<To
     std::erase_if(topics, [&](const Topic<std::int32_t>& topic) { return visible->stream(topic.name) == nullptr; });
     out.code(Code::none);
     out.string("weir-data");  // a limited key must not learn the real path
-    out.structs(topics, [&](Topic<std::int32_t>& topic) {
+    out.structs(topics, [&](const Topic<std::int32_t>& topic) {
         const ObjectId stream = visible->stream(topic.name)->id;
-        std::erase_if(topic.partitions, [&](std::int32_t partition) { return !tables.partition(stream, partition); });
+        std::map<std::int32_t, std::int64_t> sizes;
+        for (const std::int32_t partition : topic.partitions)
+            if (const auto stored = tables.partition(stream, partition)) sizes[partition] = stored.value()->bytes;
         out.string(topic.name);
-        out.structs(topic.partitions, [&](std::int32_t partition) {
-            out.i32(partition);
-            out.i64(tables.partition(stream, partition).value()->bytes);
+        out.structs(sizes, [&out](const auto& size) {
+            out.i32(size.first);
+            out.i64(size.second);
             out.i64(0);          // lag
             out.boolean(false);  // it is not being moved here
         });

@@ -43,8 +43,12 @@ void write_group_offsets(Writer& out, const Call& call, Tables& tables, const Of
     CommittedByTopic stored;
     if (code == Code::none) {
         auto read = read_committed(call, tables, asked.group);
-        if (read) stored = std::move(read).value();
-        if (!read && tables.report(read.error()) != Code::none) code = Code::coordinator_not_available;
+        if (read) {
+            stored = std::move(read).value();
+        } else {
+            tables.report(read.error());
+            code = Code::coordinator_not_available;
+        }
     }
     std::vector<Topic<std::int32_t>> topics = asked.topics;
     for (auto at = stored.begin(); asked.wants_all && at != stored.end(); ++at) {
