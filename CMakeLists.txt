@@ -191,7 +191,7 @@ foreach(dir IN ITEMS
     storage/record storage/parquet storage/log storage/dedup storage/store
     engine/sql engine/stream engine/apply engine/query
     replication/consensus replication/replica replication/shard replication/cluster
-    service/auth service/connection service/catalog service/feed service/intake service/statement service/target service/connect
+    service/dialect service/auth service/connection service/catalog service/feed service/intake service/statement service/target service/connect
     protocol/page protocol/http protocol/tcp protocol/kafka
     app/server app/cli)
   add_subdirectory(src/${dir})

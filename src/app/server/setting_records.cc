@@ -177,6 +177,14 @@ Status apply_origins(const SettingInput& input, Settings& settings) {
     return {};
 }
 
+Status apply_elasticsearch_version(const SettingInput& input, Settings& settings) {
+    const std::string& version = input.text;
+    if (version.find_first_not_of("0123456789.") != version.npos || std::ranges::count(version, '.') != 2)
+        return not_allowed();
+    settings.door.elasticsearch_version = version;
+    return {};
+}
+
 Status apply_base_path(const SettingInput& input, Settings& settings) {
     const std::string& path = input.text;
     if (!path.empty() && (!http::is_plain_path(path) || path.ends_with('/'))) return not_allowed();
@@ -335,6 +343,9 @@ constexpr std::array records{
     SettingRecord{"http", "base_path", SettingType::text, "", "", "", "path prefix that a proxy forwards unchanged",
                   "a path such as /weir, of the characters A-Z a-z 0-9 - _ . ~ /, without a trailing slash",
                   apply_base_path, [](const Settings& s) { return s.door.base_path; }, true},
+    SettingRecord{"http", "elasticsearch_version", SettingType::text, "", "", "8.19.0",
+                  "version that /es reports to Elasticsearch senders", "a version such as 9.1.0",
+                  apply_elasticsearch_version, [](const Settings& s) { return s.door.elasticsearch_version; }, true},
     SettingRecord{"tls", "cert_file", SettingType::text, "", "", "",
                   "certificate chain of the server; switches HTTP to HTTPS", "a PEM file",
                   apply_path<&Settings::tls_cert_file>, [](const Settings& s) { return s.tls_cert_file; }, true},

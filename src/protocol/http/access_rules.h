@@ -16,13 +16,14 @@ namespace weir::http {
 
 // Who may come in, and what the page says of whose server it is.
 struct AccessRules {
-    std::vector<std::string> hosts;    // further names that Host may carry
-    std::vector<std::string> origins;  // further origins that browsers may come from
-    std::string base_path;             // that a proxy leaves in front of every path, "/weir"; "" none
-    std::vector<auth::ApiKey> keys;    // none: everybody may do everything
-    std::string label;                 // whose server this is, as its page tells; "" nothing
-    std::string colour;                // of the label's band; "" none
-    bool page_reads_only = false;      // what this server's page sends changes nothing
+    std::vector<std::string> hosts;                // further names that Host may carry
+    std::vector<std::string> origins;              // further origins that browsers may come from
+    std::string base_path;                         // that a proxy leaves in front of every path, "/weir"; "" none
+    std::string elasticsearch_version = "8.19.0";  // what GET /es reports
+    std::vector<auth::ApiKey> keys;                // none: everybody may do everything
+    std::string label;                             // whose server this is, as its page tells; "" nothing
+    std::string colour;                            // of the label's band; "" none
+    bool page_reads_only = false;                  // what this server's page sends changes nothing
     // The certificate for new connections; null: plain HTTP. It is null either always or never.
     std::shared_ptr<const tls::Context> tls;
 };

@@ -1,22 +1,41 @@
 #include "http/detail/bearer.h"
 
+#include "base/base64.h"
 #include "http/detail/media_type.h"
+#include "record/json.h"
 
 #include <string>
 
 namespace weir::http {
 namespace {
 
-constexpr std::string_view bearer = "bearer";
 constexpr const char* challenge = "Bearer realm=\"weir\"";
 
-// What follows "Bearer"; nullopt: another scheme, or nothing follows.
-std::optional<std::string_view> bearer_of(std::string_view field) {
-    if (!starts_with_text(field, bearer)) return std::nullopt;
-    field.remove_prefix(bearer.size());
+// What follows the scheme's name; nullopt: another scheme, or nothing follows.
+std::optional<std::string_view> credentials_of(std::string_view field, std::string_view scheme) {
+    if (!starts_with_text(field, scheme)) return std::nullopt;
+    field.remove_prefix(scheme.size());
     const std::string_view key = trimmed(field);
     if (key.empty() || key.data() == field.data()) return std::nullopt;
     return key;
+}
+
+// Of base64("name:password"): the password, or the name if there is none. `decoded` holds the result.
+std::optional<std::string_view> password_of(std::string_view credentials, std::string& decoded) {
+    decoded = bytes_of_base64(credentials).value_or("");
+    const std::string_view pair = decoded;
+    const std::size_t colon = pair.find(':');
+    if (colon == pair.npos || !record::is_utf8(pair)) return std::nullopt;
+    return colon + 1 == pair.size() ? pair.substr(0, colon) : pair.substr(colon + 1);
+}
+
+std::optional<std::string_view> secret_of(std::string_view field, std::string& decoded) {
+    if (const auto key = credentials_of(field, "Bearer")) return key;
+    if (const auto key = credentials_of(field, "Token")) return key;
+    if (const auto pair = credentials_of(field, "Basic")) return password_of(*pair, decoded);
+    // Beats and Logstash encode "id:key". Elasticsearch's clients send what they are given.
+    if (const auto key = credentials_of(field, "ApiKey")) return password_of(*key, decoded).value_or(*key);
+    return std::nullopt;
 }
 
 Problem unauthorised(const std::string& detail, const char* challenge_end) {
@@ -32,10 +51,11 @@ std::optional<Problem> identify(auth::Authenticator& keys, const RequestHead& he
         return unauthorised(
             "this server wants an API key: send Authorization: Bearer KEY (weir: --api-key-file or WEIR_API_KEY)", "");
     }
-    const auto secret = bearer_of(head.authorization);
+    std::string decoded;
+    const auto secret = secret_of(head.authorization, decoded);
     if (!secret || head.authorizations > 1) {
         keys.note(auth::Failure::malformed, caller, route);
-        return unauthorised("the field Authorization must be there once and say: Bearer KEY",
+        return unauthorised("the field Authorization must be there once and say: Bearer KEY (or Token, ApiKey, Basic)",
                             ", error=\"invalid_request\"");
     }
     const Status known = keys.identify(*secret, route, caller);

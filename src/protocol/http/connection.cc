@@ -27,6 +27,7 @@ constexpr std::string_view home_text =
     "This is weir. It stores the events that you send, removes duplicates, and answers SQL.\n"
     "\n"
     "  POST /v1/streams/{stream}/events      events: a JSON object, an array, NDJSON, or CloudEvents\n"
+    "  POST /v1/logs, /es/_bulk, /write ...  events from OpenTelemetry, Elasticsearch and Influx senders\n"
     "  GET  /v1/streams/{stream}/events      events in log order\n"
     "  GET  /v1/streams/{stream}/event       the bytes of one: ?partition=0&offset=41\n"
     "  GET  /v1/streams/{stream}/tail        events as they arrive: server-sent events\n"
@@ -85,6 +86,10 @@ std::string noun_of(const Route& route) {
 Problem too_large(std::size_t bytes_max) {
     if (bytes_max == 0) return problem_of({Errc::too_large, "this route takes no body"});
     return problem_of({Errc::too_large, "the body is larger than " + std::to_string(bytes_max) + " bytes; split it"});
+}
+
+Answer refusal_for(const Connection& c, const Problem& problem) {
+    return c.foreign ? c.foreign->refusal(problem) : answer_of(problem);
 }
 
 }  // namespace
@@ -210,6 +215,7 @@ void Loop::on_head(Connection& c) {
     c.parser->drop_prefix(rules_->base_path);
     const std::string_view path = head.target.substr(0, head.target.find('?'));
     Match match = match_route(head.method, path);
+    c.foreign = ForeignRequest::of(match.route, head);
     const bool is_lost = match.route == nullptr && match.allow.empty() && is_page_address(head, path);
     const bool is_page =
         is_lost || (match.route != nullptr && (match.route->id == RouteId::home || match.route->id == RouteId::shell));
@@ -264,7 +270,11 @@ void Loop::on_head(Connection& c) {
             return refuse(c, problem_of(error), Refusal::bad_request);
         }
     }
-    if (match.route->place == Place::ingest) {
+    if (c.foreign) {
+        c.plan = {};
+        if (auto problem = c.foreign->begin(head, {auth_, c.caller, *rules_}, c.plan))
+            return refuse(c, *problem, reason_of(problem->status));
+    } else if (match.route->place == Place::ingest) {
         c.plan = {};
         if (auto problem = plan_ingest(head, std::move(match.parameter), c.plan))
             return refuse(c, *problem, reason_of(problem->status));
@@ -315,7 +325,7 @@ void Loop::refuse(Connection& c, const Problem& problem, Refusal reason) {
     if (!c.parser->complete() && !small) return fail(c, problem, reason);
     metrics_.refused(reason);
     c.parser->discard_body();
-    c.refusal = answer_of(problem);
+    c.refusal = refusal_for(c, problem);
     c.state = ConnectionState::discarding;
     // With no body to come, drive() sees complete() and goes on.
 }
@@ -329,7 +339,7 @@ void Loop::fail(Connection& c, const Problem& problem, Refusal reason) {
         c.head_only = c.http10 = false;
     }
     c.keep_alive = false;
-    answer(c, answer_of(problem));
+    answer(c, refusal_for(c, problem));
 }
 
 void Loop::on_complete(Connection& c) {
@@ -342,8 +352,7 @@ void Loop::on_complete(Connection& c) {
     c.mark_us = parts_.clock.monotonic_us();
     switch (c.route->place) {
         case Place::ingest:
-            c.ticket = intake_.submit(c.id.value, std::move(c.plan), c.parser->take_body(), c.body.take());
-            return;
+            return submit_events(c);
         case Place::probe:
             return probe(c);
         case Place::pool:
@@ -389,7 +398,7 @@ void Loop::start_call(Connection& c) {
     call.http10 = c.http10;
     call.arrived_us = parts_.clock.monotonic_us();
     call.committed = parts_.catalog.home().committed();
-    if (c.route->id == RouteId::sql) {
+    if (c.route->handler == handle_sql) {
         if (const auto known = short_sql_.answer(call)) {
             c.call.reset();
             return answer(c, *known);
@@ -428,6 +437,10 @@ void Loop::drop_line(const Connection& c) {
 
 void Loop::answer(Connection& c, Answer reply) {
     if (c.state == ConnectionState::closed) return;
+    if (reply.status == 503 && c.foreign && retries_only_after_close(c.parser->head())) {
+        metrics_.answered(RouteId::elastic, 503, static_cast<double>(parts_.clock.monotonic_us() - c.began_us) / 1e6);
+        return close(c);
+    }
     // Senders that pipeline keep their order by this: behind events that were turned away for now, or whose fate is
     // unknown, nothing more of the connection is looked at. What is already here is dropped by finish().
     if (c.route != nullptr && c.route->place == Place::ingest && (reply.status == 503 || reply.status == 504)) {
@@ -451,6 +464,7 @@ void Loop::finish(Connection& c) {
     c.flow.reset();
     c.is_live = false;
     c.call.reset();
+    c.foreign.reset();
     c.head_bytes = 0;
     if (!c.keep_alive || draining_) {
         // Unread input would turn the close into a reset, which can overtake the answer.
@@ -463,6 +477,12 @@ void Loop::finish(Connection& c) {
     c.mark_bytes = 0;
 }
 
+void Loop::submit_events(Connection& c) {
+    std::string body = c.parser->take_body();
+    if (c.foreign && !c.plan.translate) return answer(c, c.foreign->handshake(body));
+    c.ticket = intake_.submit(c.id.value, std::move(c.plan), std::move(body), c.body.take());
+}
+
 void Loop::on_receipts() {
     intake_.collect(receipts_);
     for (const intake::Receipt& receipt : receipts_)
@@ -472,8 +492,12 @@ void Loop::on_receipts() {
 
 void Loop::on_receipt(Connection& c, const intake::Receipt& receipt) {
     CHECK(c.state == ConnectionState::busy);
+    if (auto next = c.foreign ? c.foreign->next_plan(receipt) : std::nullopt) {
+        c.ticket = intake_.submit(c.id.value, std::move(*next), {}, budget_.lease(intake::Account::bodies));
+        return;
+    }
     if (receipt.outcome.answered_at < 0) {
-        answer(c, ingest_answer(receipt));
+        answer(c, c.foreign ? c.foreign->answer(receipt) : ingest_answer(receipt));
         return resume(c);
     }
     c.body_print = receipt.body_print;

@@ -1,5 +1,6 @@
 #include "http/detail/ingest_plan.h"
 
+#include "dialect/envelope.h"
 #include "http/detail/call.h"
 
 #include <algorithm>
@@ -79,10 +80,7 @@ Result<std::string> key_of(const RequestHead& head) {
 
 // Other parameters are let pass: senders put marks of their own there. But what looks like a wish for a dry run and is
 // none must not store anything.
-Result<bool> wants_dry_run(std::string_view target) {
-    const std::size_t question = target.find('?');
-    if (question == std::string_view::npos) return false;
-    const auto parameters = TRY(parse_query(target.substr(question + 1, target.find('#') - question - 1)));
+Result<bool> wants_dry_run(const Parameters& parameters) {
     std::optional<bool> wanted;
     for (const auto& [name, value] : parameters) {
         std::string letters;
@@ -95,6 +93,18 @@ Result<bool> wants_dry_run(std::string_view target) {
         wanted = yes;
     }
     return wanted.value_or(false);
+}
+
+std::optional<Problem> plan_envelopes(std::string_view each, intake::Plan& plan) {
+    auto path = record::parse_sql_path(each);
+    if (!path || path->size() > limits::path_steps_max)
+        return problem_of({Errc::invalid_argument, "each must be the path of an array, such as each=$.metrics"});
+    if (plan.table || plan.shape == record::BodyShape::cloudevents)
+        return problem_of({Errc::invalid_argument, "each is for JSON and NDJSON, not for tables or CloudEvents"});
+    plan.translate = [steps = std::move(*path)](std::string_view body, std::size_t bytes_max) {
+        return dialect::read_envelopes(body, steps, bytes_max);
+    };
+    return std::nullopt;
 }
 
 intake::MadeEvent event_of_binary_mode(std::string_view front, std::string_view content_type, std::string_view body) {
@@ -135,22 +145,9 @@ Problem unsupported_coding(std::string_view coding) {
     return p;
 }
 
-std::optional<Problem> plan_ingest(const RequestHead& head, std::string stream, intake::Plan& plan) {
-    plan.stream = std::move(stream);
-    plan.content_type = head.content_type.substr(0, content_type_bytes_max);
-    const auto dry_run = wants_dry_run(head.target);
-    if (!dry_run) return problem_of(dry_run.error());
-    plan.dry_run = dry_run.value();
-    if (head.idempotency_key.data() != nullptr) {
-        auto key = key_of(head);
-        if (!key) return problem_of(key.error());
-        plan.key = std::move(key).value();
-    }
-    const auto coding = coding_of(head.content_encoding);
-    if (!coding) return unsupported_coding(head.content_encoding);
-    plan.coding = *coding;
-    if (head.content_type_twice) return unsupported_media("Content-Type appears twice");
+namespace {
 
+std::optional<Problem> plan_type(const RequestHead& head, intake::Plan& plan) {
     const MediaType type = media_type_of(head.content_type);
     const bool structured = starts_with_text(type.name, "application/cloudevents");
     if (!structured && means_cloud_event(head.cloud_fields)) {
@@ -190,6 +187,30 @@ std::optional<Problem> plan_ingest(const RequestHead& head, std::string stream, 
     if (!is_utf8_charset(type.charset))
         return unsupported_media("JSON must be UTF-8, but the charset is " + type.charset.substr(0, 50));
     return std::nullopt;
+}
+
+}  // namespace
+
+std::optional<Problem> plan_ingest(const RequestHead& head, std::string stream, intake::Plan& plan) {
+    plan.stream = std::move(stream);
+    plan.content_type = head.content_type.substr(0, content_type_bytes_max);
+    const auto parameters = parameters_of(head.target);
+    if (!parameters) return problem_of(parameters.error());
+    const auto dry_run = wants_dry_run(parameters.value());
+    if (!dry_run) return problem_of(dry_run.error());
+    plan.dry_run = dry_run.value();
+    if (head.idempotency_key.data() != nullptr) {
+        auto key = key_of(head);
+        if (!key) return problem_of(key.error());
+        plan.key = std::move(key).value();
+    }
+    const auto coding = coding_of(head.content_encoding);
+    if (!coding) return unsupported_coding(head.content_encoding);
+    plan.coding = *coding;
+    if (head.content_type_twice) return unsupported_media("Content-Type appears twice");
+    if (auto problem = plan_type(head, plan)) return problem;
+    const auto each = parameter(parameters.value(), "each");
+    return each ? plan_envelopes(*each, plan) : std::nullopt;
 }
 
 }  // namespace weir::http

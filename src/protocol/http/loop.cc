@@ -525,6 +525,14 @@ bool Loop::authenticate(Connection& c) {
             head.authorizations = 1;
         }
     }
+    if (c.route != nullptr && c.route->id == RouteId::influx && head.authorizations == 0) {
+        const auto query = parameters_of(head.target);  // version 1 has ?u=NAME&p=PASSWORD
+        if (const auto key = query ? parameter(query.value(), "p") : std::nullopt) {
+            offered = "Bearer " + std::string(*key);
+            head.authorization = offered;
+            head.authorizations = 1;
+        }
+    }
     auto problem = check_bearer(auth_, head, needs, route, c.caller);
     // What a browser sends that is not of an origin the operator named; behind a proxy that one may be this page's own.
     const bool is_page = is_browser(head) && (c.origin.empty() || same_text(head.sec_fetch_site, "same-origin"));

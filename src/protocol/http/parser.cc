@@ -223,6 +223,9 @@ void RequestParser::State::read_head() {
             case bhttp::field::sec_websocket_protocol:
                 append_list(head.ws_protocols, value);
                 break;
+            case bhttp::field::user_agent:
+                head.has_user_agent = true;
+                break;
             case bhttp::field::origin:
                 head.origin = value;
                 break;
@@ -280,6 +283,8 @@ void RequestParser::State::read_extension(std::string_view name, std::string_vie
     } else if (is("idempotency-key")) {
         head.idempotency_key_twice = head.idempotency_key.data() != nullptr;
         head.idempotency_key = value;
+    } else if (is("weir-stream")) {
+        head.stream = value;
     } else if (is("webhook-request-origin")) {
         head.webhook_request_origin = value;
     } else if (is("x-forwarded-prefix")) {

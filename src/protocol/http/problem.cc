@@ -121,6 +121,8 @@ std::string_view status_phrase(int status) {
             return "Continue";
         case 200:
             return "OK";
+        case 201:
+            return "Created";
         case 204:
             return "No Content";
         case 304:

@@ -26,7 +26,8 @@ bool fits(std::string_view pattern, std::string_view path, std::string_view& raw
     return raw.find('/') == std::string_view::npos;
 }
 
-// "%41+b" -> "A+b". False: a '%' without two hex digits, or a NUL comes out.
+}  // namespace
+
 bool percent_decode(std::string_view text, std::string& out) {
     out.clear();
     for (std::size_t i = 0; i < text.size(); ++i) {
@@ -42,8 +43,6 @@ bool percent_decode(std::string_view text, std::string& out) {
     }
     return true;
 }
-
-}  // namespace
 
 Match match_route(std::string_view method, std::string_view path) {
     Match m;
@@ -84,6 +83,12 @@ Result<Parameters> parse_query(std::string_view text) {
         out.emplace_back(std::move(name), std::move(value));
     }
     return out;
+}
+
+Result<Parameters> parameters_of(std::string_view target) {
+    const std::size_t question = target.find('?');
+    if (question == std::string_view::npos) return Parameters();
+    return parse_query(target.substr(question + 1, target.find('#') - question - 1));
 }
 
 }  // namespace weir::http

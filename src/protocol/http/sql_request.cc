@@ -107,6 +107,11 @@ Result<SqlRequest> read_sql_request(std::string_view content_type, std::string_v
         type.pop_back();
     std::transform(type.begin(), type.end(), type.begin(),
                    [](char c) { return c >= 'A' && c <= 'Z' ? static_cast<char>(c + 32) : c; });
+    const auto in_url = body.empty() ? parameter(url, "query") : std::nullopt;
+    if (in_url) {
+        body = *in_url;
+        type.clear();
+    }
     const bool is_json = is_json_type(type);
     constexpr std::array<std::string_view, 5> plain{"", "text/plain", "application/x-www-form-urlencoded",
                                                     "application/sql", "application/octet-stream"};
@@ -126,6 +131,7 @@ Result<SqlRequest> read_sql_request(std::string_view content_type, std::string_v
                                             "; this route takes the statement as text/plain, or application/json"};
     }
     for (const auto& [name, value] : url) {
+        if (name == "query" && in_url) continue;
         if (name == "format") {
             const auto format = result_format(value);
             if (!format) return bad("unknown format; known are ndjson, csv, excel, JSON, JSONEachRow, CSVWithNames");

@@ -2,6 +2,7 @@
 
 #include "http/detail/parser.h"
 #include "http/detail/problem.h"
+#include "http/foreign/request.h"
 #include "net/loop.h"
 #include "os/thread.h"
 
@@ -54,12 +55,12 @@ class StartingProtocol final : public StartingServer, private net::Protocol {
         thread_.join();
     }
 
-    Answer answer_to(RequestParser& parser) const {
-        parser.drop_prefix(base_path_);
-        const std::string_view target = parser.head().target;
-        if (target.substr(0, target.find('?')) == "/livez")
-            return {.content_type = "text/plain; charset=utf-8", .body = "ok\n"};
-        return refused({Errc::recovering, reason_});
+    Answer answer_to(const RequestHead& head) const {
+        const std::string_view path = head.target.substr(0, head.target.find('?'));
+        if (path == "/livez") return {.content_type = "text/plain; charset=utf-8", .body = "ok\n"};
+        const Problem problem = problem_of({Errc::recovering, reason_});
+        const auto foreign = ForeignRequest::of(match_route(head.method, path).route, head);
+        return foreign ? foreign->refusal(problem) : answer_of(problem);
     }
 
     void on_open(net::Connection& connection) override {
@@ -74,8 +75,10 @@ class StartingProtocol final : public StartingServer, private net::Protocol {
         visit.pending.erase(0, put.consumed);
         if (put.step == ParseStep::need_more) return;
         const bool is_valid = put.step != ParseStep::failed;
+        if (is_valid) visit.parser.drop_prefix(base_path_);
+        if (is_valid && retries_only_after_close(visit.parser.head())) return connection.finish();
         const std::string date = http_date(clock_.wall_ms());
-        connection.write(whole_answer(is_valid ? answer_to(visit.parser) : answer_of(visit.parser.failure()),
+        connection.write(whole_answer(is_valid ? answer_to(visit.parser.head()) : answer_of(visit.parser.failure()),
                                       {.keep_alive = false, .date = date, .headers = interface_lines},
                                       is_valid && visit.parser.head().method == "HEAD"));
         connection.finish();

@@ -296,7 +296,7 @@ void Intake::State::start_large() {
 Intake::State::Turn Intake::State::begin_large(Ticket ticket, Job& job) {
     Work& work = *job.work;
     // The size of a compressed body or of a table as JSON is not known yet. Few grow more than 16 times.
-    const bool is_plain = work.plan.coding == Coding::identity && !work.plan.table;
+    const bool is_plain = work.plan.coding == Coding::identity && !work.plan.table && !work.plan.translate;
     const std::size_t size = work.body.size();
     const std::size_t bytes = is_plain ? size : limits::body_bytes_max;
     const std::size_t needed = is_plain ? 2 * size : std::min(16 * size, limits::body_bytes_max);
@@ -371,6 +371,7 @@ void Intake::State::end(Ticket ticket, Job& job, replica::IngestOutcome outcome)
         receipt.plan = std::move(work.plan);
         receipt.warnings = std::move(work.warnings);
         if (work.is_table && receipt.plan.dry_run) receipt.table_stream = work.stream;
+        if (work.translated) receipt.rejected = std::move(work.rejected);
         receipt.body_print = work.body_print;
         if (job.place == Place::shard) receipt.shard = &parts_.catalog.shard_of(*work.stream);
     }

@@ -53,9 +53,10 @@ struct Receipt {
     // These may be empty if the deadline has passed.
     Plan plan;
     std::vector<Warning> warnings;
-    record::StreamPtr table_stream;  // of a dry run of a table: its sender may ask which columns there are
-    record::Fingerprint body_print;  // if the plan has a key
-    shard::Handle* shard = nullptr;  // null: the events reached none
+    std::vector<std::uint32_t> rejected;  // of a translated body: the index of every rejected event, in order
+    record::StreamPtr table_stream;       // of a dry run of a table: its sender may ask which columns there are
+    record::Fingerprint body_print;       // if the plan has a key
+    shard::Handle* shard = nullptr;       // null: the events reached none
 };
 
 struct Options {

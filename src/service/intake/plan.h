@@ -5,7 +5,9 @@
 #include "record/csv.h"
 #include "record/json.h"
 #include "record/text_encoding.h"
+#include "record/translated.h"
 
+#include <cstddef>
 #include <cstdint>
 #include <functional>
 #include <optional>
@@ -40,6 +42,10 @@ struct Plan {
     std::function<MadeEvent(std::string_view body)> make_event;
     // Set if the body is a Kafka record batch for this partition. Only `stream` counts beside it.
     std::optional<std::int32_t> partition = std::nullopt;
+    // Set if the body is in another format. Gets the decompressed body, on any thread. After too_large it may be called
+    // again, with a higher limit.
+    std::function<Result<record::Translated>(std::string_view body, std::size_t bytes_max)> translate{};
+    bool has_documents = false;  // Elasticsearch's: a new stream reads _id and @timestamp
 };
 
 // Something that the sender should know although the events were stored.

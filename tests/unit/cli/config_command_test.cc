@@ -42,6 +42,7 @@ TEST_CASE("print, whole") {
           "http.hosts = [\"a\", \"b\"]\n"
           "http.origins = []\n"
           "http.base_path = \"\"\n"
+          "http.elasticsearch_version = \"8.19.0\"\n"
           "tls.cert_file = \"\"\n"
           "tls.key_file = \"\"\n"
           "tcp.listeners = []\n"

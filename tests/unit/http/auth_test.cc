@@ -67,7 +67,12 @@ TEST_CASE("what a request presents, and what comes of it") {
     f(1, "Bearer read-me", Permission::write, 403,
       "Bearer realm=\"weir\", error=\"insufficient_scope\", scope=\"writer\"", "r");
     f(2, "Bearer read-me", Permission::read, 401, malformed, "");
-    f(1, "Basic cmVhZC1tZTo=", Permission::read, 401, malformed, "");
+    f(1, "Token read-me", Permission::read, 200, "", "r");
+    f(1, "Basic cmVhZC1tZTo=", Permission::read, 200, "", "r");  // read-me:
+    f(1, "Basic eDpyZWFkLW1l", Permission::read, 200, "", "r");  // x:read-me
+    f(1, "ApiKey eDpyZWFkLW1l", Permission::read, 200, "", "r");
+    f(1, "ApiKey read-me", Permission::read, 200, "", "r");
+    f(1, "Basic read-me", Permission::read, 401, malformed, "");
     f(1, "Bearer", Permission::read, 401, malformed, "");
     f(1, "Bearerread-me", Permission::read, 401, malformed, "");
     f(1, "read-me", Permission::read, 401, malformed, "");
@@ -122,6 +127,11 @@ TEST_CASE("every route x every role: 401, 403 or an answer") {
     // From whom on each route answers. A route that is not listed here fails the test.
     const std::map<RouteId, std::string> from{{RouteId::resend, "w"},
                                               {RouteId::ingest, "w"},
+                                              {RouteId::otlp, "w"},
+                                              {RouteId::elastic, "w"},
+                                              {RouteId::influx, "w"},
+                                              {RouteId::influx_ping, "all"},
+                                              {RouteId::get_sql, "r"},
                                               {RouteId::sql, "r"},
                                               {RouteId::streams, "r"},
                                               {RouteId::stream, "r"},
@@ -167,6 +177,7 @@ TEST_CASE("every route x every role: 401, 403 or an answer") {
         std::string target(route.pattern);
         if (const std::size_t open = target.find('{'); open != std::string::npos)
             target.replace(open, target.find('}') + 1 - open, "clicks");
+        if (target.ends_with("/write")) target += "?precision=none";  // nothing is stored
         const auto ask = [&](const std::string& fields, std::string_view method) {
             std::string all = fields + "Content-Type: text/plain\r\n";
             if (route.id == RouteId::ingest) all = fields + "Content-Type: application/json\r\n";
@@ -188,7 +199,8 @@ TEST_CASE("every route x every role: 401, 403 or an answer") {
             CHECK((want == 200 ? r.status != 401 && r.status != 403 : r.status == want));
             CHECK(r.field("WWW-Authenticate").empty() == (want == 200));
             CHECK((secret.empty() || (r.head + r.body).find(secret) == std::string::npos));
-            if (want == 200) continue;
+            const bool is_foreign = route.place == Place::ingest && route.id != RouteId::ingest;
+            if (want == 200 || is_foreign) continue;
             CHECK(r.field("Content-Type") == "application/problem+json");
             if (route.place == Place::live) continue;  // its body was not read
             CHECK(has(r.body, want == 401 ? "\"code\":\"unauthorised\"" : "\"code\":\"forbidden\""));
@@ -209,9 +221,10 @@ TEST_CASE("a sender and a limited admin get only the routes that are listed for 
     Authenticator auth({key("s", Role::sender, "sender"), limited}, metrics, clock);
     const std::set<RouteId> of_a_stream{RouteId::ingest, RouteId::resend,    RouteId::stream, RouteId::events,
                                         RouteId::event,  RouteId::histogram, RouteId::tail};
-    const std::set<RouteId> filtered{RouteId::sql,        RouteId::streams,  RouteId::views, RouteId::view_tail,
-                                     RouteId::socket,     RouteId::queries,  RouteId::query, RouteId::cluster,
-                                     RouteId::dashboards, RouteId::dashboard};
+    const std::set<RouteId> filtered{RouteId::sql,        RouteId::streams,   RouteId::views,   RouteId::view_tail,
+                                     RouteId::socket,     RouteId::queries,   RouteId::query,   RouteId::cluster,
+                                     RouteId::dashboards, RouteId::dashboard, RouteId::get_sql, RouteId::otlp,
+                                     RouteId::elastic,    RouteId::influx};
     for (const Route& route : routes) {
         if (route.needs == Permission::open) continue;
         const auto status = [&](const std::string& secret, const char* name) {
@@ -230,7 +243,7 @@ TEST_CASE("a sender and a limited admin get only the routes that are listed for 
             return problem ? problem->status : 200;
         };
         INFO(route.method << " " << route.pattern);
-        CHECK(status("sender", "other") == (route.id == RouteId::ingest ? 200 : 403));
+        CHECK(status("sender", "other") == (route.place == Place::ingest ? 200 : 403));
         const int elsewhere = filtered.contains(route.id) ? 200 : 403;
         CHECK(status("limited", "shop%5Fa") == (of_a_stream.contains(route.id) ? 200 : elsewhere));
         CHECK(status("limited", "shop") == (of_a_stream.contains(route.id) ? 404 : elsewhere));

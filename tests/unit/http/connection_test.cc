@@ -28,7 +28,7 @@ TEST_CASE("Statuses that need no shard") {
     f(request("POST", "/nothing", "", "body"), 404, "not_found");
     CHECK(f(request("PUT", "/v1/streams/clicks/events", "", "{}"), 405, "method_not_allowed").field("Allow") ==
           "POST, GET, HEAD");
-    CHECK(f(request("DELETE", "/v1/sql"), 405, "method_not_allowed").field("Allow") == "POST");
+    CHECK(f(request("DELETE", "/v1/sql"), 405, "method_not_allowed").field("Allow") == "POST, GET, HEAD");
     CHECK(f(request("TRACE", "/"), 405, "method_not_allowed").field("Allow") == "GET, HEAD");
     f("CONNECT localhost:80 HTTP/1.1\r\nHost: localhost\r\n\r\n", 404, "not_found");
     f("OPTIONS * HTTP/1.1\r\nHost: localhost\r\n\r\n", 404, "not_found");

@@ -5,6 +5,7 @@
 #include <limits>
 
 using namespace weir::http;
+using weir::append_base64;
 
 TEST_CASE("append_json_string escapes and repairs") {
     auto f = [](std::string_view text, std::string_view want) {

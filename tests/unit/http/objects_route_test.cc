@@ -8,7 +8,7 @@ using namespace weir::http::test;
 
 namespace {
 
-const std::string json = "Content-Type: application/json\r\n";
+const std::string json_type_field = "Content-Type: application/json\r\n";
 
 }  // namespace
 
@@ -33,7 +33,7 @@ TEST_CASE("Saved queries, all and one") {
     CHECK(door.ask(request("GET", "/v1/queries/A.b")).status == 404);
     CHECK(has(door.ask(request("GET", "/v1/queries/it's")).body, "there is no saved query it's"));
     CHECK(door.ask(request("GET", "/v1/queries?x=1")).status == 400);
-    const Response wrong = door.ask(request("POST", "/v1/queries/a", json, "{}"));
+    const Response wrong = door.ask(request("POST", "/v1/queries/a", json_type_field, "{}"));
     CHECK(wrong.status == 405);
     CHECK(wrong.field("Allow") == "GET, HEAD, PUT, DELETE");
     door.catalog.shard.is_ready = false;
@@ -50,7 +50,8 @@ TEST_CASE("What a request to save or drop a query may say") {
         CHECK(has(r.body, part));
     };
     const auto put = [&](std::string_view body) {
-        return request("PUT", "/v1/queries/q", json + "Content-Length: " + std::to_string(body.size()) + "\r\n", "")
+        return request("PUT", "/v1/queries/q",
+                       json_type_field + "Content-Length: " + std::to_string(body.size()) + "\r\n", "")
             .append(body);
     };
     f(put(R"({"sql":"SELECT 1","description":"\u00e4"})"), 200, "{\"name\":\"q\",\"applied_index\":\"0:25\"}");
@@ -78,7 +79,8 @@ TEST_CASE("What a request to save or drop a query may say") {
     f(put(R"({"sql":"SELEKT 1"})"), 400, "SELEKT");
     CHECK(door.catalog.saved.size() == 2);
     f(put(R"({"sql":"SHOW STREAMS; EXPLAIN SELECT 1;"})"), 200, "0:25");
-    f(request("PUT", "/v1/queries/2bad", json + "Content-Length: 2\r\n", "") + "{}", 400, "invalid_argument");
+    f(request("PUT", "/v1/queries/2bad", json_type_field + "Content-Length: 2\r\n", "") + "{}", 400,
+      "invalid_argument");
     f(request("DELETE", "/v1/queries/q"), 200, "{\"name\":\"q\",\"applied_index\":\"0:26\"}");
     f(request("DELETE", "/v1/queries/absent"), 404, "not_found");
     f(request("DELETE", "/v1/queries/2bad"), 404, "there is no saved query 2bad");

@@ -46,7 +46,8 @@ TEST_CASE("match_route") {
     f("GET", "/s", -1, "", "");
     f("GET", "/streamsx", -1, "", "");
     f("PUT", "/v1/streams/clicks/events", -1, "", "POST, GET, HEAD");
-    f("GET", "/v1/sql", -1, "", "POST");
+    f("GET", "/v1/sql", id(RouteId::get_sql), "", "");
+    f("PUT", "/v1/sql", -1, "", "POST, GET, HEAD");
     f("POST", "/livez", -1, "", "GET, HEAD");
     f("TRACE", "/", -1, "", "GET, HEAD");
     f("GET", "/v1/streams/", -1, "", "");

@@ -131,6 +131,8 @@ TEST_CASE("every setting can be said in the file and by its variable, and shows 
              {"http.hosts = [\"a.b\", \"c\"]", "WEIR_HTTP_HOSTS", "a.b,c,", "http.hosts", "a.b, c"},
              {"http.origins = [\"https://a:8\"]", "WEIR_HTTP_ORIGINS", "https://a:8", "http.origins", "https://a:8"},
              {"http.base_path = \"/a/b\"", "WEIR_HTTP_BASE_PATH", "/a/b", "http.base_path", "/a/b"},
+             {"http.elasticsearch_version = \"9.1.0\"", "WEIR_HTTP_ELASTICSEARCH_VERSION", "9.1.0",
+              "http.elasticsearch_version", "9.1.0"},
              {"auth.mode = \"none\"", "WEIR_AUTH_MODE", "none", "auth.mode", "none"},
              {"auth.root_key_file = \"\"", "WEIR_AUTH_ROOT_KEY_FILE", "", "auth.root_key_file", ""},
              {"limits.memory = \"1.5 GiB\"", "WEIR_LIMITS_MEMORY", "1536MiB", "limits.memory", "1536MiB"},

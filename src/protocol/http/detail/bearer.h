@@ -1,4 +1,5 @@
-// API keys over HTTP: `Authorization: Bearer KEY` (RFC 6750), and what a route's row asks of the key.
+// API keys over HTTP: `Authorization: Bearer KEY` (RFC 6750), and what a route's row asks of the key. For senders
+// that cannot write Bearer, the schemes Token, ApiKey and Basic carry the same key.
 #pragma once
 
 #include "auth/authenticator.h"

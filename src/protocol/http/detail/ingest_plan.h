@@ -13,8 +13,8 @@
 
 namespace weir::http {
 
-// `head.target`'s query may say dry_run=true. Errors (415, 400) that the head alone shows; nullopt: the plan is good.
-// Aliases of NDJSON and what counts as "no type": see the table in ingest_plan.cc.
+// `head.target`'s query may say dry_run=true and each=PATH. Errors (415, 400) that the head alone shows; nullopt: the
+// plan is good. Aliases of NDJSON and what counts as "no type": see the table in ingest_plan.cc.
 std::optional<Problem> plan_ingest(const RequestHead& head, std::string stream, intake::Plan& plan);
 
 // The answer to a sender that asks, before it sends, whether it may (HTTP 1.1 Web Hooks for Event Delivery, 4): any

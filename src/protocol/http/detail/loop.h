@@ -23,6 +23,7 @@
 #include "http/detail/server_metrics.h"
 #include "http/detail/short_sql.h"
 #include "http/detail/workers.h"
+#include "http/foreign/request.h"
 #include "http/live/live_server.h"
 #include "http/live/web_socket.h"
 #include "http/server.h"
@@ -93,12 +94,13 @@ struct Connection {
     bool head_only = false;
     int status = 0;
     std::int64_t began_us = 0;
-    Answer refusal;              // discarding: what to say when the body is through
-    intake::Plan plan;           // of events, until their body is complete
-    intake::Ticket ticket;       // from then on
-    std::unique_ptr<Call> call;  // until it is handed to the pool
-    std::shared_ptr<Flow> flow;  // while a worker answers
-    intake::Lease body;          // Account::bodies
+    Answer refusal;                           // discarding: what to say when the body is through
+    std::unique_ptr<ForeignRequest> foreign;  // null: the request is of our own API
+    intake::Plan plan;                        // of events, until their body is complete
+    intake::Ticket ticket;                    // from then on
+    std::unique_ptr<Call> call;               // until it is handed to the pool
+    std::shared_ptr<Flow> flow;               // while a worker answers
+    intake::Lease body;                       // Account::bodies
     bool is_live = false;        // a tail or a WebSocket: the live thread answers, for as long as the client stays
     std::string live_parameter;  // of the path, until then
     std::unique_ptr<WebSocket> socket;
@@ -176,6 +178,7 @@ class Loop {
     void turn_call_away(Connection& c);             // too many wait
     void drop_reply(Connection& c, bool is_whole);  // too much waits for clients
     void drop_line(const Connection& c);            // what would be made in vain, as its answer was
+    void submit_events(Connection& c);
     void on_receipts();
     void on_receipt(Connection& c, const intake::Receipt& receipt);
     void replay(Connection& c, const ReadAnswer& kept);

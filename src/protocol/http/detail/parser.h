@@ -31,6 +31,7 @@ struct RequestHead {
     std::string_view expect;
     std::string_view idempotency_key;
     std::string_view webhook_request_origin;
+    std::string_view stream;                                                  // Weir-Stream
     std::vector<std::pair<std::string_view, std::string_view>> cloud_fields;  // ce-NAME: NAME and the value
     std::string_view authorization;                                           // the last, where there are several
     std::string_view origin;
@@ -43,6 +44,7 @@ struct RequestHead {
     std::string_view sec_fetch_site;
     std::string_view sec_fetch_mode;
     std::optional<std::uint64_t> content_length;
+    bool has_user_agent = false;
     bool chunked = false;
     bool http10 = false;
     bool keep_alive = true;

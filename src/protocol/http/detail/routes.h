@@ -18,7 +18,12 @@ namespace weir::http {
 
 enum class RouteId : std::uint8_t {
     ingest,
+    otlp,
+    elastic,
+    influx,
+    influx_ping,
     sql,
+    get_sql,
     streams,
     stream,
     events,
@@ -132,11 +137,18 @@ constexpr Route open_route(RouteId id, std::string_view name, std::string_view p
     return {id, name, "GET", pattern, Permission::open, Scope::filtered, Place::probe};
 }
 
+// The request names its streams in its own way, so foreign/ checks the key's scope.
+constexpr Route foreign_route(RouteId id, std::string_view name, std::string_view method, std::string_view pattern) {
+    return {
+        id, name, method, pattern, Permission::write, Scope::filtered, Place::ingest, nullptr, limits::body_bytes_max};
+}
+
 inline constexpr auto routes = std::to_array<Route>({
     {RouteId::ingest, "ingest", "POST", "/v1/streams/{stream}/events", Permission::write, Scope::stream, Place::ingest,
      nullptr, limits::body_bytes_max},
     {RouteId::sql, "sql", "POST", "/v1/sql", Permission::read, Scope::filtered, Place::pool, handle_sql,
      sql_body_bytes_max},
+    {RouteId::get_sql, "get_sql", "GET", "/v1/sql", Permission::read, Scope::filtered, Place::pool, handle_sql},
     data_route(RouteId::streams, "streams", "/v1/streams", Scope::filtered, handle_streams),
     data_route(RouteId::stream, "stream", "/v1/streams/{stream}", Scope::stream, handle_stream),
     data_route(RouteId::events, "events", "/v1/streams/{stream}/events", Scope::stream, handle_events),
@@ -185,6 +197,20 @@ inline constexpr auto routes = std::to_array<Route>({
      handle_reload},
     {RouteId::test_connection, "test_connection", "POST", "/v1/connections/{name}/test", Permission::admin,
      Scope::refused, Place::pool, handle_test_connection},
+    foreign_route(RouteId::otlp, "otlp", "POST", "/v1/logs"),
+    foreign_route(RouteId::otlp, "otlp", "POST", "/v1/traces"),
+    foreign_route(RouteId::otlp, "otlp", "POST", "/v1/metrics"),
+    foreign_route(RouteId::elastic, "elastic", "GET", "/es"),
+    foreign_route(RouteId::elastic, "elastic", "GET", "/es/*"),
+    foreign_route(RouteId::elastic, "elastic", "POST", "/es/*"),
+    foreign_route(RouteId::elastic, "elastic", "PUT", "/es/*"),
+    foreign_route(RouteId::elastic, "elastic", "DELETE", "/es/*"),
+    foreign_route(RouteId::influx, "influx", "POST", "/api/v2/write"),
+    foreign_route(RouteId::influx, "influx", "POST", "/write"),
+    foreign_route(RouteId::influx, "influx", "POST", "/query"),
+    foreign_route(RouteId::influx, "influx", "GET", "/query"),
+    {RouteId::influx_ping, "influx_ping", "GET", "/ping", Permission::open, Scope::filtered, Place::ingest},
+    {RouteId::influx_ping, "influx_ping", "GET", "/health", Permission::open, Scope::filtered, Place::ingest},
     {RouteId::metrics, "metrics", "GET", "/metrics", Permission::read, Scope::refused, Place::pool, handle_metrics},
     {RouteId::history, "history", "GET", "/v1/metrics/history", Permission::read, Scope::refused, Place::pool,
      handle_history},
@@ -235,10 +261,13 @@ struct Match {
 Match match_route(std::string_view method, std::string_view path);
 
 int hex_value(char c);  // of one digit, -1: it is none
+// "%41+b" -> "A+b". False: a '%' without two hex digits, or a NUL comes out.
+bool percent_decode(std::string_view text, std::string& out);
 
 std::optional<std::string_view> parameter(const Parameters& all, std::string_view name);
 // "a=1&b=%20x": '+' is a space, the first '=' of a pair divides it. Errors: invalid_argument (a '%' without two hex
 // digits, or a NUL comes out).
 Result<Parameters> parse_query(std::string_view text);
+Result<Parameters> parameters_of(std::string_view target);  // the same, for a whole target
 
 }  // namespace weir::http

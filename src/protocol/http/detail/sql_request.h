@@ -1,4 +1,4 @@
-// What POST /v1/sql was asked: the statement and how to run it.
+// What /v1/sql was asked: the statement and how to run it.
 #pragma once
 
 #include "base/limits.h"
@@ -24,8 +24,9 @@ struct SqlRequest {
     ResultFormat format = ResultFormat::rows;
 };
 
-// From the body (the statement, or JSON) and the URL (format, and the rest for plain statements). Errors:
-// invalid_argument (unknown members and parameters too), too_large (the statement), unsupported (the content type).
+// From the body (the statement, or JSON) and the URL (format, and the rest for plain statements; query if there is no
+// body). Errors: invalid_argument (unknown members and parameters too), too_large (the statement), unsupported (the
+// content type).
 Result<SqlRequest> read_sql_request(std::string_view content_type, std::string_view body, const Parameters& url);
 
 }  // namespace weir::http

@@ -24,37 +24,10 @@ bool any_element(std::string_view list, Fits fits) {
     }
 }
 
-int sextet(char c) {
-    if (c >= 'A' && c <= 'Z') return c - 'A';
-    if (c >= 'a' && c <= 'z') return c - 'a' + 26;
-    if (c >= '0' && c <= '9') return c - '0' + 52;
-    if (c == '-' || c == '+') return 62;
-    if (c == '_' || c == '/') return 63;
-    return -1;
-}
-
-// Base64 in either alphabet, without padding.
-std::optional<std::string> decode(std::string_view text) {
-    std::string out;
-    unsigned bits = 0;
-    int have = 0;
-    for (const char c : text) {
-        const int value = sextet(c);
-        if (value < 0) return std::nullopt;
-        bits = bits << 6 | static_cast<unsigned>(value);
-        have += 6;
-        if (have < 8) continue;
-        have -= 8;
-        out.push_back(static_cast<char>(bits >> have & 0xffu));
-    }
-    if (have >= 6 || (bits & ((1u << have) - 1)) != 0) return std::nullopt;
-    return out;
-}
-
 // 16 bytes in base64.
 bool is_nonce(std::string_view key) {
     if (key.size() != 24 || !key.ends_with("==")) return false;
-    const auto bytes = decode(key.substr(0, 22));
+    const auto bytes = bytes_of_base64(key.substr(0, 22));
     return bytes && bytes->size() == 16;
 }
 
@@ -100,7 +73,7 @@ std::optional<std::string> key_of_protocols(std::string_view protocols) {
     std::optional<std::string> key;
     any_element(protocols, [&](std::string_view offered) {
         if (!offered.starts_with(key_prefix)) return false;
-        key = decode(offered.substr(key_prefix.size()));
+        key = bytes_of_base64(offered.substr(key_prefix.size()));
         return true;
     });
     return key;

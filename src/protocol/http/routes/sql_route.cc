@@ -1,4 +1,4 @@
-// POST /v1/sql: a statement (statement/execute.h), and its rows as they come.
+// GET and POST /v1/sql: a statement (statement/execute.h), and its rows as they come.
 #include "http/detail/bearer.h"
 #include "http/detail/call.h"
 #include "http/detail/read_wait.h"
@@ -141,6 +141,14 @@ Answer handle_sql(const RouteContext& context, const Call& call, const Parameter
         return answer_of(problem);
     }
     SqlRequest& asked = read.value();
+    if (call.route->id == RouteId::get_sql) {
+        if (!parameter(parameters, "query"))
+            return answer_of(bad_parameter("the parameter query is missing: GET /v1/sql?query=SELECT+1"));
+        if (const auto parsed = sql::parse(asked.statement); parsed && !sql::is_read(parsed.value()))
+            return answer_of(bad_parameter("GET only runs queries; send this statement with POST"));
+        // Rows are streamed, and a response to HEAD must have none.
+        if (call.method == "HEAD") return {.content_type = content_type_of(asked.format)};
+    }
     AnswerSink sink(context, asked.format, reply);
     const statement::Request request{.text = std::move(asked.statement),
                                      .parameters = std::move(asked.parameters),

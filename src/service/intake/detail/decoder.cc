@@ -83,6 +83,17 @@ Result<FirstEvent> look_at_first_rows(const Table& table, std::string_view body,
     return look_at_first_event(record::BodyShape::ndjson, std::move(lines).text(), stream);
 }
 
+void add_unreadable(Work& work, record::DecodedEvents& events) {
+    if (!work.translated) return;
+    std::vector<record::Rejection>& all = events.rejected;
+    const std::vector<record::Rejection>& unreadable = work.translated->unreadable;
+    const auto middle = all.insert(all.end(), unreadable.begin(), unreadable.end());
+    std::ranges::inplace_merge(all, middle, {}, &record::Rejection::index);
+    events.lines += static_cast<std::uint32_t>(unreadable.size());
+    for (const record::Rejection& rejection : all)
+        work.rejected.push_back(rejection.index);
+}
+
 // For bodies that never reach the shard although nothing is wrong with them.
 void begin_outcome(Work& work, const shard::Handle& shard) {
     work.outcome.dry_run = work.plan.dry_run;
@@ -118,6 +129,7 @@ Step Decoder::begin(Work& work) {
     }
     if (!work.plan.shape && !work.body.empty() && !looks_like_json(work.body))
         return end_with(work, {Errc::unsupported, "the body has no type, and does not begin with { or ["});
+    if (work.plan.translate) return translate(work);
     work.shape = work.plan.shape.value_or(record::BodyShape::json);
     if (work.plan.make_event) {
         MadeEvent made = work.plan.make_event(work.body);
@@ -126,6 +138,23 @@ Step Decoder::begin(Work& work) {
         if (work.refused == record::Reject::none) work.body = std::move(made.event);
         work.held_bytes = work.body.capacity();
     }
+    return find_stream(work);
+}
+
+Step Decoder::translate(Work& work) {
+    const std::size_t bytes_max = std::min(bytes_max_, limits::body_bytes_max);
+    Result<record::Translated> made = work.plan.translate(work.body, bytes_max);
+    if (!made) {
+        if (made.error().code == Errc::too_large && bytes_max < limits::body_bytes_max) return Step::wants_thread;
+        return end_with(work, std::move(made).error());
+    }
+    work.plan.translate = nullptr;
+    record::Translated& translated = work.translated.emplace(std::move(made).value());
+    work.body = std::exchange(translated.text, {});
+    work.held_bytes = work.body.capacity() + translated.waiting_bytes;
+    work.shape = record::BodyShape::ndjson;
+    if (work.body.empty()) return end_without_events(work, parts_.catalog.home());
+    if (!translated.stream.empty()) work.plan.stream = translated.stream;
     return find_stream(work);
 }
 
@@ -143,7 +172,7 @@ Step Decoder::find_stream(Work& work) {
         return end_with(work, {Errc::not_found, "there is no stream " + name +
                                                     "; CREATE STREAM it first, because streams.undeclared is deny"});
     }
-    if (is_empty_body(work.shape, work.body)) return end_without_events(work, home);
+    if (!work.translated && is_empty_body(work.shape, work.body)) return end_without_events(work, home);
     if (work.plan.table) {
         if (bytes_max_ <= loop_body_bytes_max) return Step::wants_thread;
         auto first = look_at_first_rows(*work.plan.table, work.body, name);
@@ -152,7 +181,8 @@ Step Decoder::find_stream(Work& work) {
     } else if (work.shape == record::BodyShape::cloudevents) {
         work.first.kind = catalog::Undeclared::cloudevents;
     } else {
-        work.first = look_at_first_event(work.shape, work.body, name);
+        work.first = look_at_first_event(work.shape, work.json(), name);
+        if (work.plan.has_documents) prefer_document_members(work.json(), work.first);
     }
     if (!work.plan.dry_run && !is_view) return Step::wants_stream;
     if (!names_known) return end_with(work, home.not_ready());
@@ -229,7 +259,7 @@ Step Decoder::decode(Work& work) {
         record::JsonDecoder::refuse(stream.schema, work.body, work.refused, work.refused_message, *events);
     } else {
         const bool is_format_3 = parts_.catalog.snapshot()->format >= Format::v3;
-        decoder_.decode(stream.schema, work.shape, work.body, now_ms(shard), shard.fingerprint_key(), check.value(),
+        decoder_.decode(stream.schema, work.shape, work.json(), now_ms(shard), shard.fingerprint_key(), check.value(),
                         *events, is_format_3 ? record::reader_version : record::ReaderVersion::second);
     }
     if (events->unchecked) {
@@ -245,6 +275,7 @@ Step Decoder::decode(Work& work) {
         if (const auto fault = work.table_faults.find(rejection.index); fault != work.table_faults.end())
             rejection.message = fault->second;
     }
+    add_unreadable(work, *events);
     if (events->lines == 0) return end_without_events(work, shard);
     if (stream.schema.needs_keys() && std::ranges::any_of(events->key, [](record::Slice key) { return key.size == 0; }))
         return end_with(work, {Errc::invalid_argument, "stream " + stream.name +

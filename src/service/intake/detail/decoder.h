@@ -31,6 +31,8 @@ struct Work {
     std::vector<Warning> warnings;
     bool is_table = false;                             // Plan::table goes once the body is NDJSON
     std::map<std::int64_t, std::string> table_faults;  // why rows are no events, by number; the first ones
+    std::optional<record::Translated> translated;      // its text has become the body
+    std::vector<std::uint32_t> rejected;               // Receipt::rejected
     record::StreamPtr stream;                          // once it is found or created
     bool is_unmade = false;  // `stream` is only what the first event of a dry run would create
     record::Fingerprint body_print;
@@ -38,6 +40,11 @@ struct Work {
     bool is_large = false;         // it needs weir-large
     std::optional<replica::IngestRequest> request;
     replica::IngestOutcome outcome;
+
+    // The body, without the originals of records that could not be translated.
+    std::string_view json() const {
+        return std::string_view(body).substr(0, translated ? translated->lines_bytes : body.size());
+    }
 };
 
 enum class Step : std::uint8_t {
@@ -63,6 +70,7 @@ class Decoder {
         std::unique_ptr<record::ColumnCheck> check;
     };
     Step begin(Work& work);
+    Step translate(Work& work);
     Step find_stream(Work& work);
     Step decode(Work& work);
     Step make_request(Work& work, record::EventsPtr events, shard::Handle& shard) const;

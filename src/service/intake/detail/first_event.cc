@@ -103,10 +103,16 @@ void choose_time(const Json& members, FirstEvent& first) {
     first.lacks_time = !has_timestamp;  // one that cannot be read has its own warning
 }
 
-void read_time_from(const std::string& member, record::Schema& schema) {
-    record::Column& column = schema.columns.at(static_cast<std::size_t>(schema.event_time));
+void read_column_from(const std::string& member, int index, record::Schema& schema) {
+    if (member.empty()) return;
+    record::Column& column = schema.columns.at(static_cast<std::size_t>(index));
     column.path = {{member, -1}};
     column.path_text = member.find_first_of("@ -") == std::string::npos ? "$." + member : "$.\"" + member + "\"";
+}
+
+void use_members(const FirstEvent& first, record::Schema& schema) {
+    read_column_from(first.time, schema.event_time, schema);
+    read_column_from(first.id, schema.dedup_key.back(), schema);
 }
 
 }  // namespace
@@ -131,11 +137,21 @@ FirstEvent look_at_first_event(record::BodyShape shape, std::string_view body, s
     return first;
 }
 
+void prefer_document_members(std::string_view body, FirstEvent& first) {
+    first.id = "_id";
+    body = body.substr(0, first_events_bytes_max);
+    if (body.find("\"@timestamp\"") != body.npos)
+        first.time = "@timestamp";
+    else if (first.lacks_time)  // rsyslog has its own name
+        first.time = body.find("\"timereported\"") != body.npos ? "timereported" : "@timestamp";
+}
+
 Result<record::StreamPtr> ensure_stream(catalog::Catalog& catalog, std::string_view name, const FirstEvent& first) {
-    if (!first.time.empty() && catalog.snapshot()->view(name) == nullptr && !catalog.home().disk_full()) {
+    const bool has_own_members = !first.time.empty() || !first.id.empty();
+    if (has_own_members && catalog.snapshot()->view(name) == nullptr && !catalog.home().disk_full()) {
         sql::CreateStream statement = catalog::undeclared_stream(name, first.kind);
         statement.if_not_exists = true;
-        read_time_from(first.time, statement.schema);
+        use_members(first, statement.schema);
         TRY(catalog.create(statement));
     }
     return catalog.ensure_stream(name, first.kind);
@@ -144,7 +160,7 @@ Result<record::StreamPtr> ensure_stream(catalog::Catalog& catalog, std::string_v
 Result<record::StreamPtr> stream_to_be(const catalog::CatalogSnapshot& present, std::string_view name,
                                        const FirstEvent& first) {
     auto stream = std::make_shared<record::Stream>(*TRY(catalog::stream_to_be(present, name, first.kind)));
-    if (!first.time.empty()) read_time_from(first.time, stream->schema);
+    use_members(first, stream->schema);
     return record::StreamPtr(std::move(stream));
 }
 

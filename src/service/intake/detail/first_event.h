@@ -17,6 +17,7 @@ struct FirstEvent {
     std::string maybe_id{};  // without an id: a member that may be one; empty: there is none
     std::string time{};      // the member that has the event time; empty: timestamp
     bool lacks_time = false;
+    std::string id{};  // the member that has the id; empty: as `kind` says
 };
 
 // So much of a body is searched for an id that occurs twice.
@@ -26,7 +27,10 @@ inline constexpr std::size_t first_events_bytes_max = 256 * limits::kib;
 // what is wrong.
 FirstEvent look_at_first_event(record::BodyShape shape, std::string_view body, std::string_view stream);
 
-// As Catalog::ensure_stream() and catalog::stream_to_be(), with the member that has the time.
+// For Elasticsearch's documents: the id is in _id, and the time in @timestamp unless they have only another one.
+void prefer_document_members(std::string_view body, FirstEvent& first);
+
+// As Catalog::ensure_stream() and catalog::stream_to_be(), with the members that have the time and the id.
 Result<record::StreamPtr> ensure_stream(catalog::Catalog& catalog, std::string_view name, const FirstEvent& first);
 Result<record::StreamPtr> stream_to_be(const catalog::CatalogSnapshot& present, std::string_view name,
                                        const FirstEvent& first);

@@ -1,0 +1,227 @@
+// Elasticsearch's write API under /es: _bulk, single documents, and what senders ask before them.
+//
+// One body can name several streams. They go through the intake one after the other. If one of them fails for now, the
+// whole request gets a 503, because some senders do not retry single items.
+#include "dialect/bulk.h"
+#include "http/detail/json_text.h"
+#include "http/foreign/request.h"
+
+#include <algorithm>
+#include <array>
+#include <utility>
+#include <vector>
+
+namespace weir::http {
+namespace {
+
+// The official clients refuse every response without it.
+constexpr const char* elastic_lines = "X-Elastic-Product: Elasticsearch\r\n";
+
+// What senders set up. All of it is said to exist, so that they do not upload it, and uploads are ignored.
+constexpr std::array<std::string_view, 9> elastic_setup{
+    "_index_template", "_component_template", "_template", "_ilm", "_ingest", "_data_stream", "_alias", "_aliases",
+    "_nodes"};
+
+// One stream of a request.
+struct BulkStream {
+    std::string name;
+    Status status;
+    std::vector<std::uint32_t> rejected{};
+    std::vector<replica::IngestError> errors{};  // the first of them
+};
+
+// Owner: the intake from submit() to a receipt, and the loop otherwise. After a temporary failure, the intake may still
+// be using it.
+struct BulkProgress {
+    dialect::Bulk bulk;
+    std::vector<BulkStream> streams;  // one a part; empty until the body is read
+    std::size_t current = 0;
+
+    // Moves on to a stream that may be used. False: none is left.
+    bool find_usable() {
+        while (current < streams.size() && !streams[current].status)
+            ++current;
+        return current < streams.size();
+    }
+    Result<record::Translated> take_current(std::size_t bytes_max) {
+        if (!find_usable()) return record::Translated();
+        if (bulk.parts[current].text.size() > bytes_max) return Error{Errc::too_large, "too large for this thread"};
+        record::Translated part = std::exchange(bulk.parts[current], {});
+        part.waiting_bytes = bulk.items.capacity() * sizeof(dialect::BulkItem);
+        for (const record::Translated& other : bulk.parts)
+            part.waiting_bytes += other.text.capacity();
+        return part;
+    }
+};
+
+// Whether only this stream's items have failed, and sending them again cannot help.
+bool is_fault_of_stream(const Error& error) {
+    return error.code == Errc::not_found || error.code == Errc::conflict || error.code == Errc::invalid_argument ||
+           error.code == Errc::already_exists;
+}
+
+void append_elastic_error(std::string& out, int status, std::string_view reason) {
+    const std::string_view type = status == 401 || status == 403 ? "security_exception"
+                                  : status == 404                ? "index_not_found_exception"
+                                  : status == 503                ? "unavailable_shards_exception"
+                                                                 : "illegal_argument_exception";
+    append_name(out, "error");
+    out += "{\"root_cause\":[{";
+    for (const std::string_view end : {"}]", "}"}) {
+        append_member(out, "type", type);
+        append_member(out, "reason", reason);
+        out += end;
+    }
+    append_member(out, "status", status);
+}
+
+class ElasticRequest final : public ForeignRequest {
+  public:
+    Answer handshake(std::string_view) const override { return {.headers = elastic_lines, .body = handshake_}; }
+
+    std::optional<intake::Plan> next_plan(const intake::Receipt& receipt) override {
+        const Status& status = receipt.outcome.status;
+        if ((!status && !is_fault_of_stream(status.error())) || !progress_->find_usable()) return std::nullopt;
+        BulkStream& stream = progress_->streams[progress_->current++];
+        stream = {stream.name, status, receipt.rejected, receipt.outcome.errors};
+        if (!progress_->find_usable()) return std::nullopt;
+        intake::Plan plan = receipt.plan;
+        plan.translate = [progress = progress_](std::string_view, std::size_t bytes_max) {
+            return progress->take_current(bytes_max);
+        };
+        return plan;
+    }
+
+    Answer answer(const intake::Receipt& last) const override {
+        const Status& status = last.outcome.status;
+        if (!status && (!is_fault_of_stream(status.error()) || progress_->streams.empty()))
+            return refusal(problem_of(status.error()));
+        return is_bulk_ ? bulk_answer() : document_answer(last.outcome);
+    }
+
+  private:
+    std::optional<Problem> make_plan(const RequestHead& head, const SenderAccess& access, intake::Plan& plan) override {
+        std::vector<std::string> path;
+        std::string_view rest = head.target.substr(0, head.target.find('?')).substr(std::string_view("/es").size());
+        while (!rest.empty()) {
+            const std::string_view segment = rest.substr(0, rest.find('/'));
+            rest.remove_prefix(std::min(segment.size() + 1, rest.size()));
+            if (!segment.empty() && !percent_decode(segment, path.emplace_back()))
+                return Problem{.detail = "a '%' in the path must be followed by two hex digits other than 00"};
+        }
+        const bool reads = head.method == "GET" || head.method == "HEAD";
+        const bool writes = head.method == "POST" || head.method == "PUT";
+        const bool has_index = !path.empty() && !path[0].starts_with('_');
+        is_bulk_ =
+            (path.size() == 1 && path[0] == "_bulk") ||
+            (has_index && path.back() == "_bulk" && (path.size() == 2 || (path.size() == 3 && path[1] != "_doc")));
+        // Before version 7, any name of a type stood for _doc. rsyslog still sends one.
+        const bool is_document = has_index && (path.size() == 2 || path.size() == 3) &&
+                                 (path[1] == "_doc" || path[1] == "_create" || !path[1].starts_with('_'));
+        if (writes && (is_bulk_ || is_document)) {
+            if (!is_bulk_ && path.size() == 3) id_ = path[2];
+            plan_documents(has_index ? path[0] : "", access, plan);
+            return std::nullopt;
+        }
+        if (reads) handshake_ = description_of(path, access.rules.elasticsearch_version);
+        const bool is_setup = !path.empty() && (std::ranges::count(elastic_setup, path[0]) > 0 ||
+                                                (has_index && path.size() == 1) || path.back() == "_refresh");
+        if (is_setup && (reads || writes)) handshake_ = reads ? "{}" : R"({"acknowledged":true})";
+        if (!handshake_.empty()) return std::nullopt;
+        return Problem{.detail = "Weirhouse only adds documents under /es; to read them, send SQL to /v1/sql"};
+    }
+
+    // Empty: nothing is known at this path.
+    static std::string description_of(const std::vector<std::string>& path, const std::string& version) {
+        const std::string license = R"("license":{"uid":"weirhouse","type":"oss","mode":"oss","status":"active"})";
+        if (path.empty())
+            return R"({"name":"weirhouse","cluster_name":"weirhouse","cluster_uuid":"weirhouse","version":{"number":")" +
+                   version + R"(","build_flavor":"default"},"tagline":"You Know, for Search"})";
+        if (path[0] == "_license") return '{' + license + '}';
+        if (path[0] == "_xpack") return '{' + license + R"(,"features":{}})";
+        if (path.size() == 2 && path[1] == "health") return R"({"cluster_name":"weirhouse","status":"green"})";
+        return {};
+    }
+
+    void plan_documents(const std::string& index, const SenderAccess& access, intake::Plan& plan) {
+        plan.has_documents = true;
+        plan.translate = [progress = progress_, index, id = id_, is_bulk = is_bulk_, &keys = access.keys,
+                          caller = access.caller](std::string_view body,
+                                                  std::size_t bytes_max) -> Result<record::Translated> {
+            progress->bulk = TRY(is_bulk ? dialect::read_bulk(body, index, bytes_max)
+                                         : dialect::read_document(body, index, id, bytes_max));
+            for (const record::Translated& part : progress->bulk.parts)
+                progress->streams.push_back({part.stream, check_destination(keys, caller, part.stream)});
+            return progress->take_current(bytes_max);
+        };
+    }
+
+    Answer document_answer(const replica::IngestOutcome& outcome) const {
+        const BulkStream& stream = progress_->streams.at(0);
+        if (!stream.status) return refusal(problem_of(stream.status.error()));
+        if (outcome.rejected > 0) return refusal({.detail = rejected_text(outcome)});
+        Answer out{.status = outcome.accepted > 0 ? 201 : 200, .headers = elastic_lines, .body = "{"};
+        append_member(out.body, "_index", stream.name);
+        append_member(out.body, "_id", id_);
+        append_member(out.body, "result", outcome.accepted > 0 ? "created" : "noop");
+        out.body += '}';
+        return out;
+    }
+
+    Answer bulk_answer() const {
+        const bool has_errors = std::ranges::any_of(
+            progress_->streams, [](const BulkStream& stream) { return !stream.status || !stream.rejected.empty(); });
+        // Fluent Bit searches for exactly this text.
+        Answer out{
+            .headers = elastic_lines,
+            .body = has_errors ? R"({"took":0,"errors":true,"items":[)" : R"({"took":0,"errors":false,"items":[)"};
+        std::string& body = out.body;
+        std::size_t errors = 0;
+        for (const dialect::BulkItem& item : progress_->bulk.items) {
+            const BulkStream& stream = progress_->streams[item.part];
+            append_comma(body);
+            body.append("{\"").append(item.action).append("\":{");
+            if (stream.status && !std::ranges::binary_search(stream.rejected, item.line)) {
+                body += "\"status\":201}}";
+                continue;
+            }
+            // Never 409, which senders take for a duplicate.
+            const int status = !stream.status && stream.status.error().code == Errc::not_found ? 404 : 400;
+            if (++errors <= limits::answer_list_max) {
+                append_elastic_error(body, status, reason_for(stream, item.line));
+            } else {
+                body += R"("error":{"type":"rejected","reason":"too many to list"})";
+                append_member(body, "status", status);
+            }
+            body += "}}";
+        }
+        body += "]}";
+        return out;
+    }
+
+    static std::string_view reason_for(const BulkStream& stream, std::uint32_t line) {
+        if (!stream.status) return stream.status.error().detail;
+        const auto error = std::ranges::find(stream.errors, line, &replica::IngestError::index);
+        return error != stream.errors.end() ? std::string_view(error->message) : "rejected";
+    }
+
+    void describe(const Problem& problem, Answer& out) const override {
+        out.headers += elastic_lines;
+        out.body = "{";
+        append_elastic_error(out.body, problem.status, problem.detail);
+        out.body += '}';
+    }
+
+    std::string handshake_;
+    bool is_bulk_ = false;
+    std::string id_;  // of a single document
+    const std::shared_ptr<BulkProgress> progress_ = std::make_shared<BulkProgress>();
+};
+
+}  // namespace
+
+std::unique_ptr<ForeignRequest> elastic_request() {
+    return std::make_unique<ElasticRequest>();
+}
+
+}  // namespace weir::http

@@ -1,0 +1,59 @@
+#include "http/foreign/request.h"
+
+#include "http/detail/ingest_plan.h"
+#include "http/detail/media_type.h"
+#include "sql/statement.h"
+
+#include <algorithm>
+
+namespace weir::http {
+
+std::unique_ptr<ForeignRequest> ForeignRequest::of(const Route* route, const RequestHead& head) {
+    const RouteId id = route != nullptr ? route->id : RouteId::none;
+    if (id == RouteId::otlp) return otlp_request(head);
+    if (id == RouteId::elastic) return elastic_request();
+    if (id == RouteId::influx || id == RouteId::influx_ping) return influx_request();
+    return nullptr;
+}
+
+std::optional<Problem> ForeignRequest::begin(const RequestHead& head, const SenderAccess& access, intake::Plan& plan) {
+    const auto coding = coding_of(head.content_encoding);
+    if (!coding) return unsupported_coding(head.content_encoding);
+    plan.coding = *coding;
+    plan.content_type = head.content_type.substr(0, 200);
+    plan.shape = record::BodyShape::ndjson;
+    return make_plan(head, access, plan);
+}
+
+Answer ForeignRequest::refusal(Problem problem) const {
+    if (problem.status == 408 || problem.status >= 500) {
+        problem.status = 503;
+        problem.retry_after_s = std::max(problem.retry_after_s, 1);
+    }
+    Answer out = answer_of(problem);
+    out.content_type = "application/json";
+    out.body.clear();
+    describe(problem, out);
+    return out;
+}
+
+bool retries_only_after_close(const RequestHead& head) {
+    return head.target.starts_with("/es/") && !head.has_user_agent &&
+           head.content_type == "application/json; charset=utf-8";
+}
+
+Status check_destination(auth::Authenticator& keys, const auth::Caller& caller, std::string_view stream) {
+    TRY(sql::check_name(stream));
+    return keys.check_stream(caller, stream, "sending events");
+}
+
+std::string rejected_text(const replica::IngestOutcome& outcome) {
+    std::string text = std::to_string(outcome.rejected) + " of " +
+                       std::to_string(outcome.accepted + outcome.duplicates + outcome.rejected) +
+                       " records were rejected";
+    if (outcome.errors.empty()) return text;
+    return text + "; the first, number " + std::to_string(outcome.errors[0].index + 1) + ": " +
+           outcome.errors[0].message;
+}
+
+}  // namespace weir::http

@@ -1,0 +1,189 @@
+#include "dialect/bulk.h"
+
+#include "base/limits.h"
+#include "dialect/detail/json_cursor.h"
+#include "dialect/detail/line_writer.h"
+#include "record/json_syntax.h"
+
+#include <algorithm>
+#include <array>
+#include <optional>
+#include <string>
+#include <utility>
+
+namespace weir::dialect {
+namespace {
+
+constexpr std::array<std::string_view, 4> bulk_actions{"index", "create", "update", "delete"};
+
+// Bytes of the last date or number, with its separator; 0: there is none.
+std::size_t index_suffix_bytes(std::string_view index) {
+    // 9 is any digit, 1 and 3 are digits up to these, and - may also be an underscore.
+    constexpr std::array<std::string_view, 4> shapes{"-2099-19-39", "-2099-19", "-20991939", "-000999"};
+    const auto fits = [](char shape, char c) {
+        if (shape == '-') return c == '-' || c == '_';
+        return shape == '2' ? c == '2' : c >= '0' && c <= shape;
+    };
+    for (const std::string_view shape : shapes)
+        if (index.size() > shape.size() && std::ranges::equal(shape, index.substr(index.size() - shape.size()), fits))
+            return shape.size();
+    // 9.1.0, 2026.03.05, 2026.03
+    const std::size_t separator = index.find_last_not_of("0123456789.");
+    if (separator == index.npos || separator == 0 || !fits('-', index[separator])) return 0;
+    const std::string_view numbers = index.substr(separator + 1);
+    const bool is_month = numbers.size() == 7 && numbers.starts_with("20") && numbers[4] == '.';
+    return is_month || std::ranges::count(numbers, '.') == 2 ? numbers.size() + 1 : 0;
+}
+
+struct BulkAction {
+    std::string_view name;
+    std::string index, id;
+};
+
+bool read_action(std::string_view line, BulkAction& action) {
+    JsonCursor in(line);
+    if (!in.take('{')) return false;
+    const auto known = std::ranges::find(bulk_actions, in.name().value_or(""));
+    if (known == bulk_actions.end() || !in.take('{')) return false;
+    action.name = *known;
+    action.index.clear();
+    action.id.clear();
+    for (bool has_more = in.peek() != '}'; has_more; has_more = in.take(',')) {
+        const auto member = in.name();
+        if (!member) return false;
+        std::string* const wanted = *member == "_index" ? &action.index : *member == "_id" ? &action.id : nullptr;
+        if (wanted == nullptr || in.peek() == 'n') {
+            if (in.skip().empty()) return false;
+            continue;
+        }
+        const auto value = in.scalar();
+        if (!value) return false;
+        *wanted = *value;
+    }
+    return in.take('}') && in.take('}') && in.at_end();
+}
+
+// Writes the beginning of the event, and returns the rest of the document.
+std::string_view write_document_id(std::string_view document, std::string_view id, LineWriter& out) {
+    JsonCursor in(document);
+    if (id.empty() || !in.take('{')) return document;
+    const std::string_view members = document.substr(in.position());
+    out.raw("{\"_id\":");
+    out.text(id);
+    if (in.peek() != '}') out.put(',');
+    return members;
+}
+
+class BulkReader {
+  public:
+    BulkReader(std::string_view body, std::string_view index, std::size_t bytes_max)
+        : rest_(body), default_index_(index), bytes_max_(bytes_max) {}
+
+    Result<Bulk> read() && {
+        std::string_view last_line;
+        BulkAction action;
+        while (!rest_.empty()) {
+            const std::string_view line = take_line();
+            if (JsonCursor(line).at_end()) continue;
+            // Log shippers repeat one action.
+            if (line != last_line) {
+                if (!read_action(line, action))
+                    return Error{Errc::invalid_argument,
+                                 "line " + std::to_string(line_number_) +
+                                     " is no action such as {\"index\":{}}; nothing was stored"};
+                TRY(choose_part(action.index.empty() ? default_index_ : action.index));
+                last_line = line;
+            }
+            TRY(add(action, line));
+        }
+        for (std::size_t part = 0; part < writers_.size(); ++part) {
+            bulk_.parts.push_back(TRY(std::move(writers_[part]).finish()));
+            bulk_.parts.back().stream = streams_[part];
+        }
+        return std::move(bulk_);
+    }
+
+  private:
+    std::string_view take_line() {
+        const std::string_view line = rest_.substr(0, rest_.find('\n'));
+        rest_.remove_prefix(std::min(line.size() + 1, rest_.size()));
+        ++line_number_;
+        return line;
+    }
+
+    Status choose_part(std::string_view index) {
+        if (!writers_.empty() && index == index_) return {};
+        index_ = index;
+        const std::string_view stream = stream_of_index(index);
+        part_ = static_cast<std::uint32_t>(std::ranges::find(streams_, stream) - streams_.begin());
+        if (part_ < streams_.size()) return {};
+        if (part_ == bulk_streams_max)
+            return Error{Errc::too_large, "more than " + std::to_string(bulk_streams_max) +
+                                              " streams in one request; nothing was stored, send smaller batches"};
+        streams_.emplace_back(stream);
+        writers_.emplace_back(bytes_max_, part_ == 0 ? rest_.size() + 256 : 0);
+        return {};
+    }
+
+    Status add(const BulkAction& action, std::string_view line) {
+        if (bulk_.items.size() == limits::events_per_request_max)
+            return Error{Errc::too_large, "more than " + std::to_string(bulk_.items.size()) +
+                                              " actions in one request; nothing was stored, send smaller batches"};
+        LineWriter& out = writers_[part_];
+        const std::size_t before = out.bytes();
+        bulk_.items.push_back({action.name, part_, out.lines()});
+        const std::string_view document = action.name == "delete" ? line : take_line();
+        if (action.name == "delete" || action.name == "update") {
+            out.refuse({line.data(), document.data() + document.size()},
+                       "events cannot be updated or deleted; use the action index or create");
+        } else if (JsonCursor(document).at_end()) {
+            out.refuse(line, "no document follows this action");
+        } else {
+            out.raw(write_document_id(document, action.id, out));
+            out.end_line();
+        }
+        if (out.is_full()) return std::move(out).finish().error();
+        bytes_ += out.bytes() - before;
+        if (bytes_ > bytes_max_) return too_large_as_json(bytes_max_);
+        return {};
+    }
+
+    std::string_view rest_;
+    const std::string_view default_index_;
+    const std::size_t bytes_max_;
+    std::size_t line_number_ = 0, bytes_ = 0;
+    std::string index_;  // of the last action, which belongs to part_
+    std::uint32_t part_ = 0;
+    std::vector<std::string> streams_;
+    std::vector<LineWriter> writers_;
+    Bulk bulk_;
+};
+
+}  // namespace
+
+std::string_view stream_of_index(std::string_view index) {
+    while (const std::size_t suffix = index_suffix_bytes(index))
+        index.remove_suffix(suffix);
+    return index;
+}
+
+Result<Bulk> read_bulk(std::string_view body, std::string_view index, std::size_t bytes_max) {
+    return BulkReader(body, index, bytes_max).read();
+}
+
+Result<Bulk> read_document(std::string_view body, std::string_view index, std::string_view id, std::size_t bytes_max) {
+    LineWriter out(bytes_max, body.size() + 256);
+    if (record::is_json(body)) {
+        out.flattened(write_document_id(body, id, out));
+        out.end_line();
+    } else {
+        out.refuse(body, "the document is not valid JSON");
+    }
+    Bulk bulk;
+    bulk.parts.push_back(TRY(std::move(out).finish()));
+    bulk.parts[0].stream = stream_of_index(index);
+    bulk.items.push_back({"index"});
+    return bulk;
+}
+
+}  // namespace weir::dialect

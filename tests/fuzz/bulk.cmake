@@ -1,0 +1,1 @@
+fuzz_target(bulk SOURCE bulk.cc USES dialect record base)

@@ -1,0 +1,1 @@
+fuzz_target(envelope SOURCE envelope.cc USES dialect record base)

@@ -1,0 +1,1 @@
+fuzz_target(influx SOURCE influx.cc USES dialect record base)

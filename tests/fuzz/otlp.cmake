@@ -1,0 +1,1 @@
+fuzz_target(otlp SOURCE otlp.cc USES dialect record base)
