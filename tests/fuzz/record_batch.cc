@@ -1,7 +1,8 @@
 // Any bytes as a record batch. The CRC is made right, so that coverage goes on behind it; a valid batch must also be
-// walked to its end and give the same records when built again.
+// walked to its end and give the same records when built again, and the same columns at the door as when it is stored.
 #include "base/crc32c.h"
 #include "record/batch.h"
+#include "record/json.h"
 
 #include <cstdint>
 #include <cstdlib>
@@ -38,6 +39,32 @@ bool walk(const BatchView& batch, BatchBuilder* copy) {
     }
 }
 
+void read_columns(std::string batch) {
+    Schema schema;
+    schema.on_error = OnError::keep;
+    for (const ColumnSource source : {ColumnSource::value, ColumnSource::key, ColumnSource::header}) {
+        for (const ColumnType type : {ColumnType::json, ColumnType::text, ColumnType::timestamp}) {
+            Column& column = schema.columns.emplace_back();
+            column.type = type;
+            column.source = source;
+        }
+    }
+    batch.append(JsonDecoder::padding_bytes, '"');
+    std::vector<Record> records;
+    const auto valid = validate(read_batch(batch).value(), batch.size(), [&](const Record& r) { records.push_back(r); });
+    JsonDecoder decoder;
+    DecodedEvents events;
+    decoder.decode_records(schema, records, valid.value().bytes(), 0, {}, nullptr, events);
+    require(events.columns.rows == records.size());
+    ColumnBatch stored;
+    stored.reset(schema);
+    for (std::size_t row = 0; row < records.size(); ++row) {
+        decoder.decode_stored(schema, stored_event(records[row]), stored);
+        for (std::size_t c = 0; c < schema.columns.size() && records[row].has_value; ++c)
+            require(stored.columns[c].present[row] == events.columns.columns[c].present[row]);
+    }
+}
+
 }  // namespace
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* bytes, std::size_t size) {
@@ -60,10 +87,11 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* bytes, std::size_t siz
     BatchBuilder copy;
     copy.reset();
     require(walk(view.value(), &copy));
-    const std::string_view rebuilt = copy.finish(view.value().header.base_offset, 0);
+    const std::string_view rebuilt = copy.finish(view.value().header.base_offset, 0, Codec::none, reader_version);
     auto again = read_batch(rebuilt);
     require(again.has_value());
     require(validate(again.value(), rebuilt.size()).has_value());
     require(again.value().header.count == view.value().header.count);
+    read_columns(std::string(rebuilt));
     return 0;
 }

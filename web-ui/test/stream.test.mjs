@@ -282,6 +282,21 @@ test("the head of a stream says one dead letter, and two dead letters", async ()
   }
 });
 
+test("a compacted topic shows values that are not JSON, and says when it has grown large", async () => {
+  await node.sql(`CREATE STREAM prices (k TEXT FROM KEY, sku TEXT) PARTITIONS 1 BY sku ON ERROR KEEP WITH ('cleanup.policy' = 'compact')`);
+  await node.sql("CREATE STREAM texts (k TEXT FROM KEY, payload JSON FROM '$') ON ERROR KEEP");
+  await node.send("texts", ["plain words"]);
+  const page = await tab(`${node.url}/s/texts`);
+  await page.locator(".tail-row").getByText("plain words").waitFor();
+  await page.route("**/v1/sql*", async (route) => {
+    const asked = route.request().postData() ?? "";
+    await route.continue({ postData: asked.replace("SELECT bytes FROM sys.streams", "SELECT 2000000000 AS bytes FROM sys.streams") });
+  });
+  await page.goto(`${node.url}/s/prices`);
+  await page.getByText("and keeps growing.").waitFor();
+  await page.context().close();
+});
+
 test("an undeclared stream says that its events have no id, and how many had no usable time", async () => {
   await node.send("nameless", [{ n: 1, timestamp: "yesterday" }, { n: 2, timestamp: "2999-01-01T00:00:00Z" }, { n: 3 }]);
   await node.send("named", [{ uuid: "a" }, { uuid: "b" }]);

@@ -918,7 +918,8 @@ Status Admission::store_batch(StreamState& state, IngestRequest& request, Ingest
     if (outcome.accepted == count && keeps_times) {
         close_batch(state, tail);
         record::place_batch(request.body, base_offset, epoch_of(term_));
-        pending_->bytes += request.body.size() + batch_bytes_beside;
+        // Its columns stay in memory with the entry, however well it is compressed.
+        pending_->bytes += std::max(request.body.size(), batch.reader.bytes().size()) + batch_bytes_beside;
         tail.closed.push_back({std::move(request.body), base_offset, count, batch.min_time_ms, batch.max_time_ms});
         tail.next_offset += count;
     } else {

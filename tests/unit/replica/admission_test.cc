@@ -150,10 +150,10 @@ TEST_CASE("admission: columns travel on to apply, but for those of a large reque
     CHECK(b.proposals[0].buffer->carried_bytes > 0);
 
     b.send("{\"id\":\"c\"}\n");
-    b.send("{\"id\":\"" + std::string(9'000'000, 'x') + "\"}\n");  // of one entry, whose batch is read as a whole
+    b.send("{\"id\":\"" + std::string(9'000'000, 'x') + "\"}\n");  // of one entry, whose partition is read as a whole
     (void)b.admission.step();
     b.commit(0);
-    CHECK(std::get<log::BatchSection>(b.entry(1).sections.at(0)).count == 2);
+    CHECK(records_in(b.entry(1), 0) == 2);
     CHECK(carried(1) == 0);
 
     b.send("{\"id\":\"d\"}\n");

@@ -198,7 +198,7 @@ TEST_CASE("CREATE STREAM: what is wrong, and where") {
     invalid_columns("a TEXT) RETAIN 0", "0", "would keep nothing");
     invalid_columns("a TEXT) RETAIN 7", "7", "a number and its unit (ms, s, m, h, d or w)");
     invalid_columns("a TEXT, t TIMESTAMP) PARTITIONS 2 DELAY 5m", "DELAY", "add EVENT TIME column");
-    invalid_columns("a TEXT) ON ERROR DEAD", "DEAD", "expected DEAD LETTER or REJECT");
+    invalid_columns("a TEXT) ON ERROR DEAD", "DEAD", "expected DEAD LETTER, REJECT, KEEP");
     invalid_columns("a TEXT) ON EROR REJECT", "EROR", "did you mean ERROR?");
     invalid_columns("a TEXT); SELECT 1", "SELECT", "expected the end of the statement");
     invalid_columns("a TEXT DEFAULT b)", "b)", "expected a value after DEFAULT");

@@ -135,7 +135,7 @@ function Stream({ name, rest, chooser }: PageProps & { name: string; chooser: Co
         <span class="spring" />
         {tab !== "send" && <CopyAs forms={forms} />}
       </div>
-      {info.data.value?.settings.undeclared && <Notices key={made} info={info.data.value} />}
+      {info.data.value && (info.data.value.settings.undeclared || info.data.value.settings["cleanup_policy"]) && <Notices key={made} info={info.data.value} />}
       <nav class="tabs" aria-label={`Parts of ${name}`}>
         {tabs.map(([id, title]) => <Link key={id} to={streamPath(name, id)} aria-current={tab === id ? "page" : undefined}>{title}</Link>)}
       </nav>
@@ -149,7 +149,7 @@ function Stream({ name, rest, chooser }: PageProps & { name: string; chooser: Co
   );
 }
 
-// Its code is loaded only for undeclared streams.
+// Its code is loaded only for undeclared streams and compacted topics.
 function Notices({ info }: { info: StreamInfo }) {
   const part = usePart(() => import("../stream/notices.tsx")).data.value;
   return part ? <part.Notices info={info} /> : null;

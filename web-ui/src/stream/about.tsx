@@ -97,7 +97,8 @@ const words: Record<string, [string, string]> = {
   max_future: ["Max future", "events dated later become dead letters"],
   dedup_key: ["Deduplicated by", "events with the same key are stored once"],
   dedup_within: ["Dedup window", "how long a key is remembered, from arrival"],
-  on_error: ["Invalid events", "kept as dead letters, or only counted"],
+  on_error: ["Invalid events", "kept as dead letters, only counted, or stored like the others"],
+  cleanup_policy: ["Cleanup policy", "records need keys; nothing is compacted yet"],
   undeclared: ["Created by its first event", "no schema was declared"],
 };
 

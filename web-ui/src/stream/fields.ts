@@ -106,7 +106,7 @@ export function fieldsOf(info: StreamInfo, sample: string[]): Field[] {
       high: kind === "number" ? nearTop(numbers, 0.98) : 0,
     };
   };
-  const declared = undeclared ? [] : info.columns.filter((c) => c.path !== "$").map((c) => ({ ...make(c.name, canonical(c.path), ident(c.name), c.type, true), fallback: c.default?.replace(/^'(.*)'$/, "$1") }));
+  const declared = undeclared ? [] : info.columns.filter((c) => /^\$./.test(c.path)).map((c) => ({ ...make(c.name, canonical(c.path), ident(c.name), c.type, true), fallback: c.default?.replace(/^'(.*)'$/, "$1") }));
   // A view cannot read _value, but it can read a column that holds the whole event.
   const whole = ident(info.columns.find((c) => c.path === "$" && c.type === "JSON")?.name ?? "_value");
   const order = [...seen.keys()];
