@@ -14,6 +14,7 @@ constexpr std::int16_t never_flexible = INT16_MAX;
 
 // No version that finds topics by id is offered for Fetch and Produce, and none that needs transactions.
 constexpr auto api_table = std::to_array<Api>({
+    {Key::produce, "Produce", 0, 9, 9, read_produce},
     {Key::fetch, "Fetch", 4, 12, 12, read_fetch},
     {Key::list_offsets, "ListOffsets", 1, 7, 6, read_list_offsets},
     {Key::metadata, "Metadata", 0, 12, 9, read_metadata},
@@ -30,11 +31,14 @@ constexpr auto api_table = std::to_array<Api>({
     {Key::api_versions, "ApiVersions", 0, 4, 3, read_api_versions},
     {Key::create_topics, "CreateTopics", 2, 7, 5, read_create_topics},
     {Key::delete_topics, "DeleteTopics", 1, 6, 4, read_delete_topics},
+    {Key::delete_records, "DeleteRecords", 0, 2, 2, read_delete_records},
+    {Key::init_producer_id, "InitProducerId", 0, 4, 2, read_init_producer_id},
     {Key::offset_for_leader_epoch, "OffsetForLeaderEpoch", 2, 4, 4, read_offset_for_leader_epoch},
     {Key::describe_configs, "DescribeConfigs", 1, 4, 4, read_describe_configs},
     {Key::alter_configs, "AlterConfigs", 0, 2, 2, read_alter_configs},
     {Key::describe_log_dirs, "DescribeLogDirs", 1, 4, 2, read_describe_log_dirs},
     {Key::sasl_authenticate, "SaslAuthenticate", 0, 2, 2, read_sasl_authenticate},
+    {Key::create_partitions, "CreatePartitions", 0, 3, 2, read_create_partitions},
     {Key::delete_groups, "DeleteGroups", 0, 2, 2, read_delete_groups},
     {Key::incremental_alter_configs, "IncrementalAlterConfigs", 0, 1, 1, read_incremental_alter_configs},
     {Key::list_partition_reassignments, "ListPartitionReassignments", 0, 0, 0, read_list_partition_reassignments},

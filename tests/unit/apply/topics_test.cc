@@ -42,7 +42,7 @@ TEST_CASE("topics: a partition's start moves into a batch, but not under a build
     const ObjectId v = b.make(log::ObjectKind::view, "v", view_sql, s);
     CHECK(answer_to(b, log::Trim{s, 0, 8}).error().code == Errc::building);
     b.make_live();
-    CHECK(b.rows("SELECT c FROM " + store::quote_name(view_table(v))) == "6");
+    CHECK(b.rows("SELECT c1 FROM " + store::quote_name(view_table(v))) == "6");
     CHECK(answer_to(b, log::Trim{s, 0, -1}));
     CHECK(start() == "10");
     const std::string digest = b.digest();

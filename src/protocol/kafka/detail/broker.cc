@@ -12,6 +12,7 @@ namespace weir::kafka {
 namespace {
 
 constexpr std::chrono::milliseconds catch_up_max{3'000};  // an election may come first
+constexpr std::int64_t soon_us = 500'000;
 constexpr std::int64_t in_sync_lag_ms_max = 10'000;
 
 // As Kafka prints its ids: base64url without padding.
@@ -35,6 +36,7 @@ Broker::Broker(Options given, const Parts& node_parts, net::Loop& loop)
       net(loop),
       auth(options.keys, parts.metrics, parts.clock),
       budget(options.memory, parts.ledger, parts.catalog, parts.clock),
+      batches({parts.catalog, parts.metrics, parts.clock}, budget),
       fetches(*this),
       groups(*this, parts.metrics),
       readers_("weir-fetch", fetch_threads),
@@ -131,12 +133,16 @@ void Broker::begin_catch_up() {
     });
 }
 
-void Broker::propose(const log::Section& section, std::function<void(LogIndex, const Status&)> done) {
+void Broker::propose(const log::Section& section, std::function<void(LogIndex, const Status&)> done, bool gives_id) {
     const auto applied = [this, told = std::move(done)](LogIndex index, const Status& status) {
         post([told, index, status] { told(index, status); });
     };
-    if (!home().propose({log::encode_section(section), applied}))
+    if (!home().propose({log::encode_section(section), applied, gives_id}))
         applied({}, Error{Errc::shutting_down, "the server is stopping"});
+}
+
+void Broker::soon(std::function<void()> task) {
+    soon_.push_back(std::move(task));
 }
 
 void Broker::read(std::function<void(Tables&)> task) {
@@ -151,16 +157,23 @@ void Broker::change(std::function<void()> task) {
 }
 
 void Broker::start() {
+    net.watch(batches.descriptor(), [this] { batches.on_readable(); });
     fetches.start();
 }
 
 void Broker::on_tick() {
     fetches.on_tick();
     groups.on_tick();
+    if (parts.clock.monotonic_us() < next_soon_us_) return;
+    next_soon_us_ = parts.clock.monotonic_us() + soon_us;
+    batches.on_tick();
+    for (const auto& task : std::exchange(soon_, {}))
+        task();
 }
 
 std::optional<std::uint64_t> Broker::before_sleep() {
-    return fetches.before_sleep();
+    const std::optional<std::uint64_t> sleep_ms = fetches.before_sleep();
+    return batches.before_sleep() ? std::min(sleep_ms.value_or(intake::poll_ms), intake::poll_ms) : sleep_ms;
 }
 
 void Broker::on_drain() {

@@ -8,6 +8,7 @@
 #pragma once
 
 #include "auth/authenticator.h"
+#include "kafka/detail/batches.h"
 #include "kafka/detail/call.h"
 #include "kafka/detail/fetches.h"
 #include "kafka/detail/groups.h"
@@ -59,6 +60,7 @@ class Broker {
     net::Loop& net;
     auth::Authenticator auth;
     intake::Budget budget;
+    Batches batches;
     Fetches fetches;
     Groups groups;
 
@@ -78,7 +80,8 @@ class Broker {
 
     // `then` and `done` run on the loop; `then` perhaps at once.
     void catch_up(std::function<void(Freshness)> then);
-    void propose(const log::Section& section, std::function<void(LogIndex, const Status&)> done);
+    void propose(const log::Section& section, std::function<void(LogIndex, const Status&)> done, bool gives_id = false);
+    void soon(std::function<void()> task);  // on the loop, within a second
     void read(std::function<void(Tables&)> task);
     void change(std::function<void()> task);
 
@@ -96,6 +99,8 @@ class Broker {
     std::string cluster_id_;
     std::atomic<bool> is_stopping_{false};
     std::vector<std::function<void(Freshness)>> next_catch_up_;  // came after the running one began
+    std::vector<std::function<void()>> soon_;
+    std::int64_t next_soon_us_ = 0;
     bool is_catching_up_ = false;
     std::deque<Tables> tables_;  // one for each of readers_
     Workers readers_, changers_, waiter_;

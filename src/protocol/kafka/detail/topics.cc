@@ -3,6 +3,7 @@
 #include "kafka/detail/broker.h"
 #include "sql/settle_stream.h"
 #include "sql/statement.h"
+#include "sql/tokens.h"
 
 #include <utility>
 #include <variant>
@@ -40,7 +41,11 @@ Status alter_stream_of(const Call& call, const std::string& text, bool only_chec
     catalog::Catalog& names = call.broker.parts.catalog;
     auto alter = TRY(topic_statement<sql::AlterStream>(call, text));
     TRY(sql::settle_stream(alter, names.snapshot()->format));
-    if (!only_checks) TRY(names.alter(alter));
+    if (!only_checks) {
+        TRY(names.alter(alter));
+    } else if (const record::StreamPtr stream = names.snapshot()->stream(alter.name)) {
+        TRY(sql::altered(std::get<sql::CreateStream>(TRY(sql::parse(stream->statement))), alter));
+    }
     return {};
 }
 
@@ -86,6 +91,21 @@ Refusal alter_topic(const Call& call, std::string_view name, std::span<const sql
     if (changes.empty()) return {};
     if (Refusal wrong = check_topic_configs(changes); wrong.code != Code::none) return wrong;
     return config_refusal(alter_stream_of(call, sql::alter_topic_sql(name, changes), only_checks));
+}
+
+Refusal grow_topic(const Call& call, const record::Stream& stream, std::int32_t partitions, bool only_checks) {
+    const std::int32_t before = stream.schema.partitions;
+    if (partitions <= before || partitions > limits::partitions_max)
+        return {Code::invalid_partitions, "the topic has " + std::to_string(before) +
+                                              " partitions, and can only get more, up to " +
+                                              std::to_string(limits::partitions_max)};
+    std::string text = "ALTER STREAM " + sql::quoted_if_needed(stream.name) + " SET PARTITIONS " + std::to_string(partitions);
+    // retention.bytes is that of one partition, and stays.
+    if (stream.retain_bytes >= 0) text += ", ('retention.bytes' = '" + std::to_string(stream.retain_bytes / before) + "')";
+    const Status grown = alter_stream_of(call, text, only_checks);
+    if (grown) return {};
+    const bool is_fixed = grown.error().code == Errc::invalid_argument || grown.error().code == Errc::conflict;
+    return is_fixed ? Refusal{Code::invalid_partitions, grown.error().detail} : refusal_of(grown.error());
 }
 
 }  // namespace weir::kafka

@@ -28,5 +28,6 @@ struct NewTopic {
 Refusal create_topic(const Call& call, const NewTopic& topic);
 Refusal alter_topic(const Call& call, std::string_view name, std::span<const sql::ConfigChange> changes,
                     bool only_checks);
+Refusal grow_topic(const Call& call, const record::Stream& stream, std::int32_t partitions, bool only_checks);
 
 }  // namespace weir::kafka

@@ -7,6 +7,7 @@ namespace weir::kafka {
 
 ReadRequest read_api_versions, read_sasl_handshake, read_sasl_authenticate;
 ReadRequest read_metadata, read_describe_cluster, read_find_coordinator;
+ReadRequest read_produce, read_init_producer_id, read_delete_records, read_create_partitions;
 ReadRequest read_fetch, read_list_offsets, read_offset_for_leader_epoch;
 ReadRequest read_create_topics, read_delete_topics, read_describe_log_dirs, read_list_partition_reassignments;
 ReadRequest read_describe_configs, read_alter_configs, read_incremental_alter_configs;

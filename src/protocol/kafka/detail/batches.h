@@ -1,0 +1,37 @@
+// The record batches of Produce requests, from the connection to their outcome. Owner: the loop.
+#pragma once
+
+#include "intake/intake.h"
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <string_view>
+#include <unordered_map>
+#include <vector>
+
+namespace weir::kafka {
+
+class Batches {
+  public:
+    using Done = std::function<void(replica::IngestOutcome&&)>;
+
+    Batches(const intake::Parts& parts, intake::Budget& budget) : budget_(budget), intake_({}, parts, budget) {}
+
+    // Batches are stored in the order of these calls, even if their connection ends. `done` runs on the loop, perhaps at once.
+    void store(std::string_view topic, PartitionNo partition, std::string_view batch, Done done);
+
+    int descriptor() const { return intake_.descriptor(); }
+    void on_readable();
+    void on_tick() { intake_.expire(); }
+    bool before_sleep() { return intake_.before_sleep(); }  // true: for intake::poll_ms at most
+
+  private:
+    intake::Budget& budget_;
+    intake::Intake intake_;
+    std::unordered_map<std::uint64_t, Done> waiting_;
+    std::uint64_t last_owner_ = 0;
+    std::vector<intake::Receipt> receipts_;
+};
+
+}  // namespace weir::kafka

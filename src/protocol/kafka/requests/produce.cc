@@ -1,0 +1,128 @@
+// Produce. Every `acks` waits for the quorum's sync; with 0 the client is only told of a failure, by a closed connection.
+#include "kafka/detail/broker.h"
+#include "kafka/requests/readers.h"
+
+#include <memory>
+#include <string>
+#include <utility>
+#include <vector>
+
+namespace weir::kafka {
+namespace {
+
+struct SentBatch {
+    PartitionNo partition = 0;
+    std::string_view bytes;  // until the batch has been handed on
+    Code code = Code::none;
+    std::int64_t base_offset = -1, append_time_ms = -1;
+    std::string message = {};
+    std::vector<replica::IngestError> bad_records = {};
+};
+
+struct Producing {
+    CallPtr call;
+    std::int16_t acks = 0;
+    std::vector<Topic<SentBatch>> topics;
+    std::vector<std::string> names = {};  // of `topics`, once the request's bytes are gone
+    std::size_t open = 1;                 // batches without an outcome, and one until all have been handed on
+};
+
+Code code_of_batch(const replica::IngestOutcome& outcome) {
+    switch (outcome.fault) {
+        case replica::BatchFault::none:
+            break;
+        case replica::BatchFault::bad_crc:
+            return Code::corrupt_message;
+        case replica::BatchFault::invalid_record:
+            return Code::invalid_record;
+        case replica::BatchFault::invalid_timestamp:
+            return Code::invalid_timestamp;
+        case replica::BatchFault::out_of_order:
+            return Code::out_of_order_sequence_number;
+        case replica::BatchFault::old_epoch:
+            return Code::invalid_producer_epoch;
+    }
+    return code_of(outcome.status.error().code);
+}
+
+void note_outcome(SentBatch& batch, replica::IngestOutcome&& outcome) {
+    if (outcome.status) {
+        batch.base_offset = outcome.base_offset;
+        batch.append_time_ms = outcome.append_time_ms;
+        return;
+    }
+    batch.code = code_of_batch(outcome);
+    batch.message = outcome.status.error().detail;
+    if (batch.code == Code::invalid_record) batch.bad_records = std::move(outcome.errors);
+}
+
+void answer_produce(const Producing& producing) {
+    Call& call = *producing.call;
+    if (producing.acks == 0) {
+        for (const Topic<SentBatch>& topic : producing.topics)
+            for (const SentBatch& batch : topic.partitions)
+                if (batch.code != Code::none)
+                    return call.hang_up("a Produce with acks=0 failed with error " +
+                                        std::to_string(static_cast<int>(batch.code)) + ". " + batch.message);
+        return call.answer_nothing();
+    }
+    Writer out = call.response();
+    out.topics(producing.topics, [&out](const SentBatch& batch) {
+        out.i32(batch.partition);
+        out.code(batch.code);
+        out.i64(batch.base_offset);
+        if (out.since(2)) out.i64(batch.append_time_ms);
+        if (out.since(5)) out.i64(-1);  // the log's start: clients need it only with UNKNOWN_PRODUCER_ID
+        if (!out.since(8)) return;
+        out.structs(batch.bad_records, [&out](const replica::IngestError& bad) {
+            out.i32(static_cast<std::int32_t>(bad.index));
+            out.string_or_null(bad.message);
+        });
+        out.string_or_null(batch.message);
+    });
+    if (out.since(1)) out.i32(call.throttle_ms);
+    call.answer(std::move(out));
+}
+
+void store_batches(const std::shared_ptr<Producing>& producing, Code refusal) {
+    Call& call = *producing->call;
+    producing->names.reserve(producing->topics.size());
+    for (Topic<SentBatch>& topic : producing->topics) {
+        topic.name = producing->names.emplace_back(topic.name);
+        const FoundTopic found = refusal == Code::none ? call.find_topic(topic.name, Need::send) : FoundTopic{refusal};
+        for (SentBatch& batch : topic.partitions) {
+            batch.code = found.code_at(batch.partition);
+            if (batch.code != Code::none) continue;
+            ++producing->open;
+            call.broker.batches.store(topic.name, batch.partition, batch.bytes,
+                                      [producing, &batch](replica::IngestOutcome&& outcome) {
+                                          note_outcome(batch, std::move(outcome));
+                                          if (--producing->open == 0) answer_produce(*producing);
+                                      });
+        }
+    }
+    call.drop_body();
+    if (--producing->open == 0) answer_produce(*producing);
+}
+
+}  // namespace
+
+Action read_produce(Reader& in) {
+    // Versions 0 to 2 have older record formats. They are offered because librdkafka would not compress otherwise.
+    const bool is_old = !in.since(3);
+    const bool is_transactional = !is_old && in.nullable_string().has_value();
+    const std::int16_t acks = in.i16();
+    in.i32();  // the timeout: the intake has its own
+    auto topics = in.topics([&in] { return SentBatch{in.i32(), in.bytes()}; });
+    const Code refusal = is_old                  ? Code::unsupported_version
+                         : is_transactional      ? Code::transactional_id_authorization_failed
+                         : acks < -1 || acks > 1 ? Code::invalid_required_acks
+                                                 : Code::none;
+    return [producing = std::make_shared<Producing>(Producing{nullptr, acks, std::move(topics)}),
+            refusal](const CallPtr& call) {
+        producing->call = call;
+        store_batches(producing, refusal == Code::none ? Broker::check_leader(call->broker.leadership(), -1) : refusal);
+    };
+}
+
+}  // namespace weir::kafka
