@@ -51,7 +51,8 @@ void read_columns(std::string batch) {
     }
     batch.append(JsonDecoder::padding_bytes, '"');
     std::vector<Record> records;
-    const auto valid = validate(read_batch(batch).value(), batch.size(), [&](const Record& r) { records.push_back(r); });
+    const auto valid =
+        validate(read_batch(batch).value(), batch.size(), [&](const Record& r) { records.push_back(r); });
     JsonDecoder decoder;
     DecodedEvents events;
     decoder.decode_records(schema, records, valid.value().bytes(), 0, {}, nullptr, events);

@@ -145,7 +145,7 @@ constexpr std::array command_words{
         "  weir inspect checkpoint -o ndjson | jq .holds\n",
         "Stop the server first, except for `inspect segment`. If part of a file cannot be read, the part before it\n"
         "is printed and the exit code is 1. To check all data for corruption, use `weir doctor`.\n"},
-    CommandWords{"bench", "ingest | e2e | sql | dedup | wal | cluster | nexmark",
+    CommandWords{"bench", "ingest | e2e | sql | dedup | wal | cluster | nexmark | kafka",
                  "  weir bench ingest --runs 5 --json       throughput of a new server on this disk, median of five\n"
                  "  weir bench e2e --rate 100000            time until events are visible, at 100,000 per second\n"
                  "  weir bench sql                          scans of 4,000,000 events, queries on a large view\n"

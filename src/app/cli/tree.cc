@@ -106,6 +106,15 @@ void plant_bench_commands(Tree& tree, Words& words) {
           "appends per size; default 2000");
     CLI::App* cluster = plant(BenchKind::cluster, "cluster", "compare ingest on three nodes with ingest on one",
                               "events to send (about 264 bytes each, held in memory); default 1000000");
+    CLI::App* kafka = plant(BenchKind::kafka, "kafka", "measure Kafka producers and consumers",
+                            "records to produce and consume; default 4000000");
+    value(kafka, "--bytes", bench.record_bytes, "N", "size of a record's value; default 250")
+        ->check(between(40, 100'000));
+    value(kafka, "--batch", bench.load.batch, "N", "records per batch; default 1000")->check(from_1_to(10'000));
+    value(kafka, "--connections", bench.connections, "N", "partitions, each with its producer and consumer; default 8")
+        ->check(from_1_to(256));
+    value(kafka, "--broker", bench.broker, "HOST:PORT", "use this Kafka broker; a bench_ topic is created and deleted");
+    value(kafka, "--topic-config", bench.topic_configs, "NAME=VALUE", "a config of that topic; can be repeated");
     for (CLI::App* command : {ingest, e2e, cluster}) {
         add_load_options(command, words);
         add_duplicates_option(command, words, "2");

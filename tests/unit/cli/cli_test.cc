@@ -132,7 +132,7 @@ TEST_CASE("wrong words are refused with what was perhaps meant") {
     refused({"bench", "ingest", "--events", "0"}, "--events");
     refused({"stream"}, "expected a subcommand: ls, info, histogram or event");
     refused({"stream", "info"}, "STREAM is required");
-    refused({"bench"}, "ingest, e2e, sql, dedup, nexmark, wal or cluster");
+    refused({"bench"}, "ingest, e2e, sql, dedup, nexmark, wal, cluster or kafka");
     refused({"bench", "cluster", "--server", "http://127.0.0.1:1"}, "unknown option --server");
     refused({"node"}, "ls, add, rm, replace, transfer-leader or force-reconfigure");
     refused({"node", "replace"}, "NAME is required");

@@ -66,7 +66,7 @@ TEST_CASE("programs read what a command can do, and its options") {
           "node replace: write\nnode transfer-leader: write\nnode force-reconfigure: destroy\nbackup create: write\n"
           "backup restore: write\nbench ingest: write\nbench e2e: "
           "write\nbench sql: write\n"
-          "bench dedup: write\nbench nexmark: write\nbench wal: write\nbench cluster: write\n");
+          "bench dedup: write\nbench nexmark: write\nbench wal: write\nbench cluster: write\nbench kafka: write\n");
     const auto tail =
         std::ranges::find_if(document["commands"], [](const Json& info) { return info["name"] == "tail"; });
     REQUIRE(tail != document["commands"].end());

@@ -463,6 +463,7 @@ void put_defaults(BenchOptions& options) {
             load.events = 1'000'000;
             return;
         case BenchKind::sql:
+        case BenchKind::kafka:
             load.events = 4'000'000;
             return;
         case BenchKind::dedup:
@@ -496,6 +497,8 @@ Exit run_bench(const Console& console, const BenchOptions& chosen) {
             return run_sql_bench(console, options);
         case BenchKind::dedup:
             return run_dedup_bench(console, options);
+        case BenchKind::kafka:
+            return run_kafka_bench(console, options);
         case BenchKind::wal:
             return run_wal_bench(console, options);
         case BenchKind::nexmark:

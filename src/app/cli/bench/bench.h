@@ -4,6 +4,7 @@
 //   sql          scans of a stream and pages of a view
 //   dedup        a large index of ids, restarted, then duplicates of all of them
 //   wal          the write-ahead log alone, beside the bare disk
+//   kafka        producers and consumers of the Kafka protocol, also against another broker
 //   nexmark      views and scans of that benchmark which run here
 //
 // A figure without a comparison means nothing: when accepted, duplicates or the view's rows differ from the oracle, the
@@ -17,10 +18,11 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <vector>
 
 namespace weir::cli {
 
-enum class BenchKind : std::uint8_t { ingest, e2e, sql, dedup, wal, nexmark, cluster };
+enum class BenchKind : std::uint8_t { ingest, e2e, sql, dedup, wal, nexmark, cluster, kafka };
 
 struct BenchOptions {
     BenchKind kind = BenchKind::ingest;
@@ -33,6 +35,10 @@ struct BenchOptions {
     std::string program = "/proc/self/exe";
     bool json = false;
     int stop_fd = -1;
+    // Of kafka.
+    std::string broker = {};  // "": start a server
+    std::int64_t record_bytes = 250;
+    std::vector<std::string> topic_configs = {};  // "name=value"
 };
 
 // 1 when counts differ.

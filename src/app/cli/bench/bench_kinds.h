@@ -8,6 +8,7 @@ namespace weir::cli {
 
 Exit run_sql_bench(const Console& console, const BenchOptions& options);
 Exit run_dedup_bench(const Console& console, const BenchOptions& options);
+Exit run_kafka_bench(const Console& console, const BenchOptions& options);
 Exit run_wal_bench(const Console& console, const BenchOptions& options);
 Exit run_nexmark_bench(const Console& console, const BenchOptions& options);
 

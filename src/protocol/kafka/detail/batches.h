@@ -18,7 +18,8 @@ class Batches {
 
     Batches(const intake::Parts& parts, intake::Budget& budget) : budget_(budget), intake_({}, parts, budget) {}
 
-    // Batches are stored in the order of these calls, even if their connection ends. `done` runs on the loop, perhaps at once.
+    // Batches are stored in the order of these calls, even if their connection ends. `done` runs on the loop, perhaps
+    // at once.
     void store(std::string_view topic, PartitionNo partition, std::string_view batch, Done done);
 
     int descriptor() const { return intake_.descriptor(); }

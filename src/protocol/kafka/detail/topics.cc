@@ -99,9 +99,11 @@ Refusal grow_topic(const Call& call, const record::Stream& stream, std::int32_t 
         return {Code::invalid_partitions, "the topic has " + std::to_string(before) +
                                               " partitions, and can only get more, up to " +
                                               std::to_string(limits::partitions_max)};
-    std::string text = "ALTER STREAM " + sql::quoted_if_needed(stream.name) + " SET PARTITIONS " + std::to_string(partitions);
+    std::string text =
+        "ALTER STREAM " + sql::quoted_if_needed(stream.name) + " SET PARTITIONS " + std::to_string(partitions);
     // retention.bytes is that of one partition, and stays.
-    if (stream.retain_bytes >= 0) text += ", ('retention.bytes' = '" + std::to_string(stream.retain_bytes / before) + "')";
+    if (stream.retain_bytes >= 0)
+        text += ", ('retention.bytes' = '" + std::to_string(stream.retain_bytes / before) + "')";
     const Status grown = alter_stream_of(call, text, only_checks);
     if (grown) return {};
     const bool is_fixed = grown.error().code == Errc::invalid_argument || grown.error().code == Errc::conflict;

@@ -29,8 +29,8 @@ Action read_create_partitions(Reader& in) {
                 out.i32(call->throttle_ms);
                 out.structs(topics, [&](const Growing& topic) {
                     const FoundTopic found = call->find_topic(topic.name, Need::admin);
-                    const Refusal refusal =
-                        found.stream ? grow_topic(*call, *found.stream, topic.count, only_checks) : refusal_of(found.code);
+                    const Refusal refusal = found.stream ? grow_topic(*call, *found.stream, topic.count, only_checks)
+                                                         : refusal_of(found.code);
                     out.string(topic.name);
                     out.code(refusal.code);
                     out.string_or_null(refusal.message);

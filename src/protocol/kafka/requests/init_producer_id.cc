@@ -1,5 +1,5 @@
-// InitProducerId. The id comes from an entry of its own, so any node can give one. A producer that asks again gets a new
-// id instead of a higher epoch, as Kafka does it outside of transactions.
+// InitProducerId. The id comes from an entry of its own, so any node can give one. A producer that asks again gets a
+// new id instead of a higher epoch, as Kafka does it outside of transactions.
 #include "base/format.h"
 #include "kafka/detail/broker.h"
 #include "kafka/requests/readers.h"

@@ -1,4 +1,5 @@
-// Produce. Every `acks` waits for the quorum's sync; with 0 the client is only told of a failure, by a closed connection.
+// Produce. Every `acks` waits for the quorum's sync; with 0 the client is only told of a failure, by a closed
+// connection.
 #include "kafka/detail/broker.h"
 #include "kafka/requests/readers.h"
 
