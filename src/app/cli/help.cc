@@ -147,10 +147,7 @@ constexpr std::array command_words{
         "is printed and the exit code is 1. To check all data for corruption, use `weir doctor`.\n"},
     CommandWords{"bench", "ingest | e2e | sql | dedup | wal | cluster | nexmark | kafka",
                  "  weir bench ingest --runs 5 --json       throughput of a new server on this disk, median of five\n"
-                 "  weir bench e2e --rate 100000            time until events are visible, at 100,000 per second\n"
-                 "  weir bench sql                          scans of 4,000,000 events, queries on a large view\n"
-                 "  weir bench dedup                        deduplication against 10,000,000 ids\n"
-                 "  weir bench cluster                      three nodes compared with one\n",
+                 "  weir bench kafka --broker host:9092     the same Kafka client against another broker\n",
                  "The exit code is 1 if a count differs from what was sent.\n"},
     CommandWords{
         "completion", "bash | zsh | fish",

@@ -73,7 +73,7 @@ void add_load_options(CLI::App* command, Words& words) {
     value(command, "--batch", bench.load.batch, "N", "events per request; default 1000")->check(from_1_to(100'000));
     value(command, "--connections", bench.connections, "N", "parallel connections; default 8")
         ->check(from_1_to(10'000));
-    value(command, "--seed", bench.load.seed, "N", "seed for the generated events; default 42");
+    value(command, "--seed", bench.load.seed, "N", "seed for the events; default 42");
 }
 
 void add_duplicates_option(CLI::App* command, Words& words, const std::string& by_default) {
@@ -84,7 +84,7 @@ void add_duplicates_option(CLI::App* command, Words& words, const std::string& b
 
 void plant_bench_commands(Tree& tree, Words& words) {
     BenchOptions& bench = words.bench;
-    tree.bench = tree.app.add_subcommand("bench", "benchmark a server and verify the counts");
+    tree.bench = tree.app.add_subcommand("bench", "benchmark a server, check counts");
     tree.bench->require_subcommand(1);
     const auto plant = [&](BenchKind kind, const char* name, const char* what, const std::string& events) {
         CLI::App* command = tree.bench->add_subcommand(name, what);
@@ -114,7 +114,7 @@ void plant_bench_commands(Tree& tree, Words& words) {
     value(kafka, "--connections", bench.connections, "N", "partitions, each with its producer and consumer; default 8")
         ->check(from_1_to(256));
     value(kafka, "--broker", bench.broker, "HOST:PORT", "use this Kafka broker; a bench_ topic is created and deleted");
-    value(kafka, "--topic-config", bench.topic_configs, "NAME=VALUE", "a config of that topic; can be repeated");
+    value(kafka, "--topic-config", bench.topic_configs, "K=V", "a config of that topic; can be repeated");
     for (CLI::App* command : {ingest, e2e, cluster}) {
         add_load_options(command, words);
         add_duplicates_option(command, words, "2");
