@@ -187,7 +187,8 @@ def test_s3_survives_faults_and_its_files_are_read_once():
 def test_kafka_survives_faults_and_its_topic_is_read_once():
     with Kafka() as kafka:
         survives_faults({"kafka": kafka}, down_seconds=5)
-        producer = kafka.clients.Producer({"bootstrap.servers": kafka.address, "compression.codec": "zstd"})
+        producer = kafka.clients.Producer({"bootstrap.servers": kafka.address, "compression.codec": "zstd",
+                                           "log_level": 0})
         with Server(env=settings(None, kafka=kafka.url)) as server:
             server.sql("CREATE STREAM s (n INTEGER)")
             server.sql("CREATE SOURCE topic FROM kafka('in') INTO s")
@@ -205,7 +206,10 @@ SPARK_PROGRAM = """
 public class Count {
     public static void main(String[] words) {
         var spark = org.apache.spark.sql.SparkSession.builder().master("local[1]").config("spark.ui.enabled", "false")
-            .config("spark.driver.host", "127.0.0.1").config("spark.sql.shuffle.partitions", "1").getOrCreate();
+            .config("spark.driver.host", "127.0.0.1").config("spark.sql.shuffle.partitions", "1")
+            .config("spark.sql.catalog.default_iceberg", "org.apache.iceberg.spark.SparkCatalog")
+            .config("spark.sql.catalog.default_iceberg.type", "hadoop")
+            .config("spark.sql.catalog.default_iceberg.warehouse", "unused").getOrCreate();
         spark.read().format("iceberg").load(words[0]).createOrReplaceTempView("t");
         System.out.println(spark.sql("SELECT count(DISTINCT n), sum(n), count(note) FROM t").first());
         System.out.println(spark.sql("SELECT count(id) FROM t WHERE ts < TIMESTAMP '2023-11-16 00:00:00Z'").first());

@@ -1,6 +1,7 @@
 """Sinks and sources, against real servers. tests/interop/connectors.py has MongoDB, S3, Iceberg and Apache Kafka."""
 import glob
 import gzip
+import hashlib
 import json
 import os
 import signal
@@ -8,6 +9,7 @@ import tempfile
 import threading
 
 from harness import Server, problem, wait_for
+from kafka_port import KafkaServer
 from neighbours import certificate
 from targets import (STREAM, Folder, PostgresTarget, Receiver, Redis, becomes, events, settings, survives_faults,
                      workers_of)
@@ -175,6 +177,33 @@ def test_connectors_a_source_reads_each_file_once():
         assert follower.sql("SELECT count(*), count(DISTINCT n) FROM s WHERE n <> -2") == [[60_001, 60_001]]
 
 
+def test_connectors_write_to_and_read_from_another_kafka_cluster():
+    with KafkaServer() as other, Server(env=settings(None, kafka="kafka://" + other.kafka)) as server:
+        for statement in [STREAM, VIEW, "CREATE STREAM back (n INTEGER)", "CREATE SINK a FROM s INTO kafka('events')",
+                          "CREATE SINK b FROM v INTO kafka('counts')"]:
+            server.sql(statement)
+
+        def counts():
+            last = dict(other.sql("SELECT _key, _value FROM counts ORDER BY _partition, _offset"))
+            return {key: json.loads(value)["events"] for key, value in last.items() if value}
+        server.post("s", events(range(50)))
+        becomes(counts, {'{"g":1}': 10}, "the view's rows")
+        server.sql("CREATE SOURCE c FROM kafka('events') INTO back")
+        becomes(lambda: server.sql("SELECT count(DISTINCT n) FROM back"), [[50]], "the source")
+
+        # The row leaves the view while its sink is paused, so the sink has to find it in the topic.
+        server.sql("PAUSE SINK b")
+        wait_for(lambda: len(workers_of(server.pid())) == 2, "the sink pauses")
+        server.post("s", events(range(50, 85)))
+        server.kill()
+        server.start()
+        server.sql("RESUME SINK b")
+        becomes(counts, {'{"g":2}': 5}, "the view's rows after a gap")
+        becomes(lambda: other.sql("SELECT count(DISTINCT _key), min(_key) FROM events"), [[85, "e0"]], "the topic")
+        becomes(lambda: server.sql("SELECT count(*) FROM back") == other.sql("SELECT count(*) FROM events"), True,
+                "each record once")
+
+
 def test_connectors_statements_and_tests_say_what_is_wrong():
     with tempfile.TemporaryDirectory() as folder, Receiver() as hook:
         cert, key = certificate(folder)
@@ -208,3 +237,41 @@ def test_connectors_statements_and_tests_say_what_is_wrong():
                                         ("CREATE SOURCE b FROM good('a') INTO s", "sql_error"),
                                         ("PAUSE SOURCE a", "not_found")]:
                     assert problem(server.sql_answer(statement))[1] == code, statement
+
+
+def test_connectors_a_key_for_some_streams_neither_changes_nor_sees_them():
+    keys = ",".join(f"{name}:admin:{hashlib.sha256(name.encode()).hexdigest()}{scope}"
+                    for name, scope in [("ops", ""), ("shop", ":s")])
+    with Folder() as files, Server(env={"WEIR_AUTH_KEYS": keys, **settings(None, out=files.url)}) as server:
+        def ask(key, body, path="/v1/sql"):
+            status, _, answer = server.request("POST", path, body, {"Authorization": "Bearer " + key})
+            return status, json.loads(answer).get("rows")
+        assert ask("shop", STREAM)[0] == ask("ops", "CREATE SINK a FROM s INTO out('a')")[0] == 200
+        for statement in "CREATE SINK b FROM s INTO out('b')", "CREATE SOURCE b FROM out('*') INTO s", "DROP SINK a":
+            assert ask("shop", statement)[0] == 403
+        assert ask("shop", "", "/v1/connections/out/test")[0] == 403
+        assert ask("shop", "SELECT name FROM sys.sinks UNION ALL SELECT name FROM sys.connections") == (200, [])
+        assert ask("ops", "SELECT name FROM sys.sinks") == (200, [["a"]])
+
+
+def test_connectors_a_reload_moves_a_sink_and_doctor_accepts_its_state():
+    with Folder() as first, Folder() as second:
+        def configure(target):
+            with open(first.folder + "/weir.toml", "w") as file:
+                file.write(f'[connections.out]\nurl = "{target.url}"\n' if target else "")
+            return ["--config", file.name]
+        with Server(extra=configure(first)) as server:
+            server.sql(STREAM)
+            server.sql("CREATE SINK a FROM s INTO out" + first.into("events"))
+            server.post("s", events([0]))
+            becomes(lambda: state_of(server, "a", "written"), [1], "the first folder")
+            configure(None)
+            assert server.cli("config", "reload").returncode == 0
+            becomes(lambda: state_of(server, "a")[1].split(":")[0], "there is no connection named out", "no connection")
+            server.post("s", events([1]))
+            configure(second)
+            assert server.cli("config", "reload").returncode == 0
+            becomes(lambda: [first.numbers(), second.numbers()], [[0], [1]], "the second folder")
+            assert server.stop() == 0
+            done = server.cli("doctor", "--data", server.data + "/d")
+            assert done.returncode == 0, done

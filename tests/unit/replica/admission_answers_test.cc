@@ -76,6 +76,27 @@ TEST_CASE("a request with a key brings its answer in the entry of its events, wi
     CHECK(b.outcomes[0].applied_index == LogIndex(10));
 }
 
+TEST_CASE("a source's position is in the entry of its events, if its run began under this leadership") {
+    Bench b;
+    const auto send = [&b](std::uint64_t run) {
+        IngestRequest request = b.request(R"({"id":"a"})");
+        const log::ObjectPut position{"connector_state", "c.progress", {std::to_string(b.outcomes.size())}};
+        request.source = std::make_unique<SourcePosition>(SourcePosition{LogIndex(run), log::encode_section(position)});
+        b.admission.on_message(std::move(request));
+        b.step_and_commit();
+    };
+    send(9);
+    CHECK(b.outcomes.at(0).status.error().code == Errc::not_leader);
+    CHECK(b.proposals.empty());
+    send(10);
+    CHECK(b.proposals.size() == 1);
+    CHECK(b.sections<log::BatchSection>().size() == 1);
+    CHECK(b.sections<log::ObjectPut>().size() == 1);
+    send(10);  // only a duplicate, but the position moves
+    CHECK(b.outcomes.at(2).duplicates == 1);
+    CHECK(b.sections<log::ObjectPut>().size() == 2);
+}
+
 TEST_CASE("a retry does nothing: while the first is in flight it is told so, afterwards where the answer is") {
     KeyBench b;
     b.send_with_key(5, R"({"id":"a"})");

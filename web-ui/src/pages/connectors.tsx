@@ -112,7 +112,7 @@ function List({ connectors, reload }: { connectors: Connector[]; reload: () => v
                   </td>
                   <td class="right"><Count of={c.written} /></td>
                   <td class="right"><Count of={c.refused} /></td>
-                  <td class="right"><Count of={c.lag} />{!!c.lag_ms && <span class="dim"> {f.seconds(c.lag_ms / 1000)}</span>}</td>
+                  <td class="right"><Count of={c.lag} />{!!c.lag_ms && <span class="dim"> ({f.seconds(c.lag_ms / 1000)})</span>}</td>
                   <td>{c.node}</td>
                   <td>
                     <button type="button" class="button small" aria-label={`${verb} ${c.name}`} onClick={() => toggle(verb, c)}>{verb}</button>{" "}
