@@ -4,9 +4,10 @@ import json
 import os
 import resource
 import tempfile
+from concurrent.futures import ThreadPoolExecutor
 
 import kafka_port as kafka
-from harness import Server, Skip, example_lines, resident_bytes, wait_for
+from harness import Server, Skip, example_lines, forget_peak_memory, peak_memory, resident_bytes, wait_for
 from kafka_port import KafkaServer, Wire, kcat, pack
 from neighbours import certificate
 
@@ -206,3 +207,28 @@ def test_kafka_idle_and_stuck_consumers_hold_little_and_slow_nobody() -> None:
         assert resident_bytes(server) - before < 200 << 20
         for wire in stuck:
             wire.close()
+
+
+def test_kafka_large_requests_take_turns_within_the_memory_budget() -> None:
+    with KafkaServer() as server:
+        forget_peak_memory(server.pid())
+        before, padding = peak_memory(server.pid()), bytes(10 << 20)
+        wires = [Wire(server.kafka) for _ in range(12)]
+        with ThreadPoolExecutor(len(wires)) as pool:
+            codes = pool.map(lambda wire: wire.ask(kafka.API_VERSIONS, 0, padding, "h[hhh]")[0], wires)
+            assert Wire(server.kafka).metadata()["controller"] == 1
+            assert list(codes) == [0] * len(wires)
+        assert peak_memory(server.pid()) - before < 90 << 20
+
+
+def test_kafka_a_stop_answers_those_who_wait() -> None:
+    with KafkaServer() as server:
+        with_numbers(server, 1)
+        member, fetching, joining = (Wire(server.kafka) for _ in range(3))
+        member.join_alone("g", "s")
+        fetching.send_fetch("s", 10, wait_ms=30_000)
+        joining.send(kafka.JOIN_GROUP, 0, pack("SiSSA", "g", 600_000, "", "consumer", [pack("SB", "range", b"")]))
+        for name, count in ("Fetch", 1), ("JoinGroup", 2):
+            wait_for(lambda: server.metric(f'weir_kafka_requests_total{{request="{name}"}}') == count, name)
+        assert server.stop() == 0
+        assert fetching.fetched() == (0, 10, []) and joining.receive("hiSSS[SB]")[0] == 16

@@ -19,7 +19,7 @@ constexpr std::int64_t warn_every_us = 10'000'000;
 constexpr int ticks_a_second = 10;
 constexpr int login_ticks_max = 10 * ticks_a_second;
 constexpr int ended_ticks_max = 30 * ticks_a_second;
-constexpr int patient_ticks_max = 120 * ticks_a_second;  // to send a request, or to take a response
+constexpr int patient_ticks_max = 120 * ticks_a_second;  // to send a MiB, or to take a response
 constexpr int hurried_ticks_max = 10 * ticks_a_second;   // the same while others wait for memory
 
 // In the order of Connections::Cause.
@@ -128,6 +128,7 @@ void Connections::on_bytes(net::Connection& connection, std::string_view bytes) 
         }
         if (peer.frame.size() + piece.size() > first_frame_bytes)
             peer.frame.reserve(peer.frame_bytes + record::JsonDecoder::padding_bytes);
+        if (peer.frame.size() % limits::mib + piece.size() >= limits::mib) peer.frame_ticks = 0;
         peer.frame += piece;
         hold(peer, piece.size(), 0);
         if (peer.frame.size() < peer.frame_bytes) continue;
