@@ -7,11 +7,11 @@ set -euo pipefail
 build_packages=(g++ cmake ninja-build ccache pkg-config libuv1-dev liblmdb-dev libsqlite3-dev libre2-dev nlohmann-json3-dev
   libcpp-httplib-dev prometheus-cpp-dev libboost-dev libsimdjson-dev libzstd-dev liblz4-dev libsnappy-dev zlib1g-dev libxxhash-dev
   libspdlog-dev libcli11-dev libssl-dev libtomlplusplus-dev libedit-dev libpq-dev libmongoc-dev libhiredis-dev librdkafka-dev
-  ca-certificates)
+  libprotobuf-dev libprotoc-dev ca-certificates)
 backports_packages=(libraft-dev)
 run_packages=(curl jq)
 test_packages=(clang-14 lld-14 clang-format-14 clang-tidy-14 libclang-rt-14-dev libhttp-parser-dev python3 strace
-  flake8 mypy shellcheck git openssl kcat python3-confluent-kafka python3-psycopg)
+  flake8 mypy shellcheck git openssl kcat python3-confluent-kafka python3-psycopg python3-avro)
 # Servers that some tests run next to Weirhouse. Debian also starts them as services, so they are only installed on request.
 neighbour_packages=(nginx-light rsyslog rsyslog-elasticsearch rsyslog-openssl bsdutils postgresql redis-server)
 test_backports_packages=(catch2)

@@ -17,7 +17,9 @@ GROUPS = ["platform", "storage", "engine", "replication", "service", "protocol",
 # Which rooms a third-party header belongs to, and that it stays out of other rooms and out of every room header.
 THIRD_PARTY = {
     r"uv\.h": {"http", "net"},
-    r"sqlite3\.h|re2/.*": {"store"},
+    r"sqlite3\.h": {"store"},
+    r"re2/.*": {"store", "schemas"},
+    r"google/protobuf/.*": {"schemas"},
     r"lmdb\.h": {"stream"},
     r"simdjson\.h": {"record"},
     r"zstd\.h|lz4\w*\.h|zlib\.h|snappy[-\w]*\.h": {"record", "cli"},

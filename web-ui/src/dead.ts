@@ -42,6 +42,7 @@ export const meanings: Record<string, string> = {
   wrong_type: "a value does not have its column's type",
   not_null: "a NOT NULL column is missing",
   check_failed: "a CHECK of the schema failed",
+  schema_violation: "the event does not satisfy the registered schema",
 };
 
 export const ranges = { "1h": "the last hour", "24h": "the last 24 hours", "7d": "the last 7 days", all: "all stored dead letters" } as const;

@@ -25,6 +25,7 @@ export const pages: Page[] = [
   { id: "views", title: "Views", path: "/views", rail: "views", key: "v", about: "windows that are counted and summed", manual: "windows" },
   { id: "view", title: "View", path: "/v/", of: "views", about: "one view: rows, open windows, late rows", manual: "windows#when-a-window-is-complete" },
   { id: "dead-letters", title: "Dead letters", path: "/dead-letters", rail: "dead", key: "d", about: "rejected events, by reason", manual: "exploring#fix-dead-letters" },
+  { id: "schemas", title: "Schemas", path: "/schemas", rail: "schema", key: "r", about: "the registry's subjects, and what changed between versions", manual: "schemas" },
   { id: "find", title: "Find", path: "/find", about: "a value in all events, dead letters and late rows", manual: "exploring#find-a-value" },
   { id: "sql", title: "SQL", path: "/sql", rail: "sql", key: "q", about: "ask anything", manual: "sql" },
   { id: "dashboards", title: "Dashboards", path: "/dashboards/", rail: "dashboard", key: "a", about: "charts side by side, for the team and the wall", manual: "dashboards" },

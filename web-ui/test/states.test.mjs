@@ -10,6 +10,7 @@ await node.send("access", [...Array.from({ length: 20 }, (_, i) => ({ id: String
 await node.ask("/v1/queries/all", { method: "PUT", body: '{"sql":"SELECT 1"}', headers: { "Content-Type": "application/json" } });
 await node.ask("/v1/dashboards/one", { method: "PUT", body: '{"title":"One","tiles":[{"title":"Hits","sql":"SELECT sum(n) FROM hits"}]}', headers: { "Content-Type": "application/json" } });
 await node.ask("/v1/groups/readers/reset?stream=access&to=beginning", { body: "" });
+await node.ask("/registry/subjects/other/versions", { body: JSON.stringify({ schema: '"int"' }) });
 
 // Every view, and what of its content is there when all is well.
 const views = [
@@ -21,6 +22,7 @@ const views = [
   ["views", "/views", ".views td"],
   ["view", "/v/hits", ".live-rows td"],
   ["dead-letters", "/dead-letters", ".reasons td"],
+  ["schemas", "/schemas", ".subjects td"],
   ["sql", "/sql?q=SELECT%201", ".grid-table td"],
   ["dashboard", "/dashboards/one", ".big-value"],
   ["pipeline", "/pipeline", ".flow-box"],

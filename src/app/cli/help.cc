@@ -88,6 +88,11 @@ constexpr std::array command_words{
         "  weir query save top -f top.sql --description 'the busiest paths'\n"
         "  weir query show top > top.sql\n",
         "Saved queries are read-only. They are stored on the server, so the web UI and all users see the same ones.\n"},
+    CommandWords{"schema", "ls [SUBJECT] | get SUBJECT [VERSION] | register SUBJECT FILE | check SUBJECT FILE",
+                 "  weir schema register orders-value order.avsc\n"
+                 "  weir schema check orders-value order.avsc   in CI: exit code 6 if it is incompatible\n"
+                 "  weir schema get orders-value 1 > order.avsc\n",
+                 "A stream reads its values by the subject NAME-value, or by the one that its SCHEMA clause names.\n"},
     CommandWords{"dashboard", "ls | export NAME | import NAME FILE | rm NAME",
                  "  weir dashboard ls\n"
                  "  weir dashboard export shop > shop.json\n"
@@ -174,6 +179,7 @@ constexpr auto effects = std::to_array<std::pair<std::string_view, const char*>>
     {"dead-letters resend", "write"},
     {"query save", "write"},
     {"query rm", "destroy"},
+    {"schema register", "write"},
     {"dashboard import", "write"},
     {"dashboard rm", "destroy"},
     {"group reset", "write"},
@@ -313,7 +319,7 @@ std::vector<OptionInfo> options_of_parts(const std::vector<CommandInfo>& command
 }
 
 std::string command_list(const std::vector<CommandInfo>& commands) {
-    // These share a line, so that the list fits into 24.
+    // These share a line, so that the list stays short.
     constexpr auto minor =
         std::to_array<std::string_view>({"bench", "inspect", "completion", "man", "version", "help"});
     std::vector<Line> lines;

@@ -31,7 +31,7 @@ struct CommandInfo {
 // In the order of the help; weir itself first, a command before its parts. Made anew at each call.
 std::vector<CommandInfo> describe_commands();
 
-// The help of a command ("" is weir itself, "stream ls", "exit-codes"), at most 24 lines; "" where there is no such
+// The help of a command ("" is weir itself, "stream ls", "exit-codes"), about one screen; "" where there is no such
 // command.
 std::string help_text(std::string_view command);
 // What --help=all and --help=json print: the help of every command; the same as one JSON document.

@@ -110,6 +110,15 @@ Result<Exit> do_sql(const Console& console, const Words& words, const ServerChoi
     return run_sql(console, client, options);
 }
 
+Result<Exit> do_schema(const Console& console, const Tree& tree, const Words& words, const ServerChoice& server) {
+    const OutputFormat format = TRY(parse_output_format(words.output.empty() ? "table" : words.output));
+    Client client(server);
+    if (tree.schema_ls->parsed()) return run_schema_list(console, client, words.schema.subject, format);
+    if (tree.schema_get->parsed()) return run_schema_get(console, client, words.schema);
+    if (tree.schema_check->parsed()) return run_schema_check(console, client, words.schema);
+    return run_schema_register(console, client, words.schema);
+}
+
 Result<Exit> do_dashboard(const Console& console, const Tree& tree, const Words& words, const ServerChoice& server) {
     SqlOptions options;
     options.format = TRY(parse_output_format(words.output.empty() ? "table" : words.output));
@@ -320,6 +329,7 @@ Result<Exit> run_one_command(const Console& console, const Tree& tree, const Wor
     }
     const ServerChoice server = TRY(choose_server(words, environment));
     if (tree.sql->parsed()) return do_sql(console, words, server, environment);
+    if (tree.schema->parsed()) return do_schema(console, tree, words, server);
     if (tree.dashboard->parsed()) return do_dashboard(console, tree, words, server);
     if (tree.query->parsed()) return do_query(console, tree, words, server);
     if (tree.produce->parsed()) return do_produce(console, words, server);

@@ -286,6 +286,27 @@ void plant_client_commands(Tree& tree, Words& words) {
     for (CLI::App* command : {tree.query_ls, tree.query_show, tree.query_save, tree.query_rm, tree.query_run})
         add_client_options(command, words);
 
+    tree.schema = app.add_subcommand("schema", "list, register and check Avro, JSON and Protobuf schemas");
+    tree.schema->require_subcommand(1);
+    tree.schema_ls = tree.schema->add_subcommand("ls", "list the subjects, or the versions of one");
+    tree.schema_get = tree.schema->add_subcommand("get", "print a version of a subject");
+    tree.schema_register = tree.schema->add_subcommand("register", "add a version to a subject");
+    tree.schema_check = tree.schema->add_subcommand("check", "test whether a schema could be registered");
+    for (CLI::App* command : {tree.schema_ls, tree.schema_get, tree.schema_register, tree.schema_check})
+        value(command, "SUBJECT", words.schema.subject, "", "such as orders-value")
+            ->required(command != tree.schema_ls);
+    value(tree.schema_ls, "-o,--output", words.output, "FORMAT", output_text);
+    value(tree.schema_get, "VERSION", words.schema.version, "", "a number (default: the latest)");
+    for (CLI::App* command : {tree.schema_register, tree.schema_check}) {
+        value(command, "FILE", words.schema.file, "", "the schema; - reads it from stdin")->required();
+        value(command, "--type", words.schema.type, "TYPE", "avro, json or protobuf (default: by the file's name)");
+        value(command, "--reference", words.schema.references, "NAME=SUBJECT:N",
+              "a schema that it refers to; repeatable")
+            ->allow_extra_args(false);
+    }
+    for (CLI::App* command : {tree.schema_ls, tree.schema_get, tree.schema_register, tree.schema_check})
+        add_client_options(command, words);
+
     tree.dashboard = app.add_subcommand("dashboard", "list, export and import dashboards");
     tree.dashboard->require_subcommand(1);
     tree.dashboard_ls = tree.dashboard->add_subcommand("ls", "list the dashboards");

@@ -1,6 +1,7 @@
 room(apply LEVEL 5
   SOURCES applier.cc definitions.cc build.cc known_ids.cc recompute.cc change_notes.cc checkpoint.cc copy.cc look.cc repair.cc parts.cc recovery.cc rows.cc ticks.cc view_plan.cc
+          field_sampler.cc registry.cc stream_schemas.cc
           catalog_kind.cc kinds/connector.cc kinds/dashboard.cc kinds/saved_query.cc group_store.cc object_store.cc sections.cc tables_check.cc topics.cc
   DECODERS checkpoint.cc group_store.cc object_store.cc
-  USES base record obs os log dedup store sql stream
+  USES base record schemas obs os log dedup store sql stream
   LIBS json)

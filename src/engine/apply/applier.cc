@@ -3,6 +3,7 @@
 #include "apply/detail/build.h"
 #include "apply/detail/decode.h"
 #include "apply/detail/state.h"
+#include "apply/field_sampler.h"
 #include "apply/tables.h"
 #include "base/check.h"
 #include "base/limits.h"
@@ -47,6 +48,7 @@ Applier::Applier(ApplyOptions options, os::Disk& disk, Clock& clock, stream::Sta
       state_(state),
       drafts_(state),
       outputs_(std::move(outputs)) {
+    fields_ = std::make_unique<FieldSampler>();
     view_cache_->bytes_max = options_.views_cache_bytes;
 }
 
@@ -189,6 +191,7 @@ Status Applier::apply_batch(const log::BatchSection& section, const log::EntryBu
     }
     stream.counters.stored += section.count;
     stream.arrivals.on_records(section.partition, append_ms);
+    if (writes_rows() && !section.stream.is_null()) fields_->sample(*stream.def, section, append_ms);
     if (!section.fingerprints.empty()) {
         auto& ids = stream.recent[dedup::bucket_of(append_ms, stream.def->schema.dedup_within_ms)];
         // Not for each of many short buckets: that would be as much again every time.
@@ -231,7 +234,7 @@ Status Applier::feed_views(Stream& stream, const log::BatchSection& section, con
             }
             return {};
         };
-        TRY(decode_stored_batch(stream.decoder, stream.def->schema, section.batch, scratch_, feed));
+        TRY(decode_stored_batch(stream.decoder, stream.def->schema, section.batch, scratch_, feed, section.partition));
         counters_.decoded_again.fetch_add(section.count, std::memory_order_relaxed);
     }
     for (auto* view : stream.views)
@@ -240,7 +243,7 @@ Status Applier::feed_views(Stream& stream, const log::BatchSection& section, con
 }
 
 Status decode_stored_batch(record::JsonDecoder& decoder, const record::Schema& schema, std::string_view bytes,
-                           record::ColumnBatch& columns, const TakePart& take) {
+                           record::ColumnBatch& columns, const TakePart& take, PartitionNo partition) {
     const auto batch = TRY(record::read_batch(bytes));
     auto records = TRY(record::RecordIterator::open(batch, limits::batch_bytes_max));
     columns.reset(schema);
@@ -250,11 +253,12 @@ Status decode_stored_batch(record::JsonDecoder& decoder, const record::Schema& s
     while (TRY(records.next(record))) {
         padded.assign(record.value);
         padded.append(record::JsonDecoder::padding_bytes, '\0');
-        record::StoredEvent event = record::stored_event(record);
+        record::StoredEvent event = record::stored_event(record, partition);
         event.bytes = std::string_view(padded).substr(0, record.value.size());
         decoder.decode_stored(schema, event, columns);
         part_bytes += padded.size() + record.key.size() + record.headers.size();
-        if (part_bytes < part_bytes_max) continue;
+        // Avro and Protobuf can be much larger as JSON.
+        if (part_bytes < part_bytes_max && (!schema.registered || columns.bytes.size() < part_bytes_max)) continue;
         TRY(take(first));
         first += columns.rows;
         columns.reset(schema);

@@ -105,6 +105,8 @@ struct ApplyCounters {  // read by metrics
     std::atomic<std::uint64_t> stored{0}, duplicate{0}, dead_lettered{0}, refused{0};
 };
 
+class FieldSampler;
+
 class Applier {
   public:
     struct Outputs {
@@ -221,6 +223,7 @@ class Applier {
     Status spill_views();
     Status apply_retain(const log::Retain& retain);
     // definitions.cc
+    Status change_objects(Result<ObjectStore::RowChange> change);
     Status put_catalog(const log::CatalogPut& put);
     Status check_definition_bytes(std::size_t more, std::size_t less) const;
     void drop_catalog(ObjectId id);
@@ -232,6 +235,9 @@ class Applier {
     Status recover_producers();
     Status trim(const log::Trim& trim, std::int64_t append_ms);
     Status add_partitions(Stream& stream, const record::Stream& next);
+    // stream_schemas.cc
+    Status put_in_registry(const log::ObjectPut& put, std::int64_t append_ms);
+    Status bind_schemas(Stream& stream, std::int64_t append_ms);
     // known_ids.cc
     void expire_ids(Stream& stream);
     void drop_past_runs(Stream& stream);
@@ -318,6 +324,7 @@ class Applier {
     std::unique_ptr<store::Database> database_;
     ApplyCounters counters_;
     ChangeNotes changes_;
+    std::unique_ptr<FieldSampler> fields_;
 
     std::map<ObjectId, std::unique_ptr<Stream>> streams_;
     std::map<ObjectId, std::unique_ptr<View>> views_;

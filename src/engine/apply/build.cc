@@ -167,7 +167,7 @@ Status Applier::Build::feed_batch(Applier& applier, View& view, Stream& stream, 
         fed_ += rows_.size();
         return applier.feed_view(view, batch.partition, base_offset + first, columns_, rows_, append_ms);
     };
-    TRY(decode_stored_batch(stream.decoder, stream.def->schema, bytes, columns_, feed));
+    TRY(decode_stored_batch(stream.decoder, stream.def->schema, bytes, columns_, feed, batch.partition));
     TRY(applier.keep_late(view, bytes));
     // It would keep as much for as long as the view is built, and each partition has one.
     if (bytes.size() > block_bytes()) readers_[static_cast<std::size_t>(batch.partition)].reset();

@@ -12,8 +12,9 @@
 namespace weir::apply {
 
 std::span<const CatalogKind> catalog_kinds() {
-    static const std::vector<CatalogKind> kinds = {saved_query_kind(), dashboard_kind(), dashboard_link_kind(),
-                                                   connector_kind(), connector_state_kind()};
+    static const std::vector<CatalogKind> kinds = {saved_query_kind(), dashboard_kind(),      dashboard_link_kind(),
+                                                   schema_kind(),      subject_kind(),        stream_schemas_kind(),
+                                                   connector_kind(),   connector_state_kind()};
     return kinds;
 }
 
@@ -25,7 +26,7 @@ const CatalogKind* find_catalog_kind(std::string_view name) {
 
 Status check_object(const CatalogKind& kind, std::string_view name, const ObjectBody& body, Format in_force) {
     CHECK(body.size() == kind.members.size());
-    TRY(sql::check_new_name(name, in_force));
+    if (!kind.plural.empty()) TRY(sql::check_new_name(name, in_force));
     for (std::size_t i = 0; i < body.size(); i++) {
         const CatalogKind::Member& member = kind.members[i];
         if (member.is_required && body[i].find_first_not_of(" \t\r\n") == std::string::npos)

@@ -2,6 +2,8 @@
 #include "apply/applier.h"
 #include "apply/detail/build.h"
 #include "apply/detail/state.h"
+#include "apply/field_sampler.h"
+#include "apply/registry.h"
 #include "apply/tables.h"
 #include "base/limits.h"
 #include "sql/statement.h"
@@ -54,6 +56,13 @@ void rebucket(std::vector<std::shared_ptr<const dedup::Run>>& runs, std::int64_t
     if (from_ms == to_ms) return;
     for (auto& run : runs)
         run = dedup::in_bucket(run, dedup::rebucketed(run->state().bucket, from_ms, to_ms));
+}
+
+Status Applier::change_objects(Result<ObjectStore::RowChange> change) {
+    ObjectStore::RowChange rows = TRY(std::move(change));
+    definitions_changed_ = true;
+    if (writes_rows()) row_changes_.emplace_back([this, write = std::move(rows)] { return write(*database_); });
+    return {};
 }
 
 Status Applier::put_catalog(const log::CatalogPut& put) {
@@ -173,7 +182,8 @@ Status Applier::alter_stream(Stream& stream, const log::DefineStream& define) {
         return Error{Errc::conflict, "the definition of " + old.name +
                                          " was changed concurrently: check it, then repeat the statement if needed"};
     }
-    const auto create = TRY(stream_statement(define));
+    auto create = TRY(stream_statement(define));
+    create.schema.registered = TRY(schemas_of_stream(find_in(objects_.snapshot()), old.id));
     TRY(sql::check_change(TRY(stream_statement({old.id, old.version, old.name, old.statement})), create));
     const record::Schema& schema = create.schema;
     const bool times_change =
@@ -461,6 +471,9 @@ Status Applier::drop_stream(ObjectId id, bool with_views) {
     TRY(flush_logs());
     removed_.push_back({object_key('s', id), std::nullopt});
     producers_.forget(id);
+    fields_->forget(id);
+    if (const ObjectName binding = StreamBinding::name_of(id); stream.def->schema.registered)
+        TRY(change_objects(objects_.drop({binding.first, binding.second})));
     if (writes_rows()) {
         row_changes_.push_back([this, id]() -> Status {
             const auto text = std::to_string(id.packed());
@@ -469,7 +482,7 @@ Status Applier::drop_stream(ObjectId id, bool with_views) {
                 "; DELETE FROM _journals WHERE stream = " + text + "; DELETE FROM _known_ids WHERE stream = " + text +
                 "; DELETE FROM _counters WHERE stream = " + text + "; DELETE FROM _bad_times WHERE stream = " + text +
                 "; DELETE FROM _last_events WHERE stream = " + text + "; DELETE FROM _resent WHERE stream = " + text +
-                "; DELETE FROM _changes WHERE stream = " + text);
+                "; DELETE FROM _changes WHERE stream = " + text + "; DELETE FROM _fields WHERE stream = " + text);
         });
     }
     std::erase(touched_, &stream);

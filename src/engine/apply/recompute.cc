@@ -2,6 +2,7 @@
 
 #include "apply/detail/decode.h"
 #include "apply/detail/ticks.h"
+#include "apply/registry.h"
 #include "apply/tables.h"
 #include "apply/view_plan.h"
 #include "base/limits.h"
@@ -169,6 +170,7 @@ Status Recompute::plan() {
     stream_id_ = input_.view.stream;
     RecordedPlan recorded = TRY(recorded_plan(input_.view, input_.stream));
     schema_ = std::move(recorded.schema);
+    schema_.registered = TRY(schemas_of_stream(find_in(view_db_), stream_id_));
     plan_ = std::move(recorded.view);
     if (input_.view.state != "live") {
         found_.why_not = "it is " + input_.view.state;
@@ -286,7 +288,7 @@ Status Recompute::feed_batch(const log::JournalBatch& batch, std::int64_t append
         const std::int64_t base_offset = batch.base_offset + static_cast<std::int64_t>(before);
         return feed_columns(batch.partition, base_offset, start, append_ms, late);
     };
-    TRY(decode_stored_batch(decoder_, schema_, bytes, columns_, feed));
+    TRY(decode_stored_batch(decoder_, schema_, bytes, columns_, feed, batch.partition));
     return late.empty() || is_cut() ? Status() : look_up_late(late, bytes);
 }
 

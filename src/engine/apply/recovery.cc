@@ -2,6 +2,8 @@
 #include "apply/applier.h"
 #include "apply/detail/build.h"
 #include "apply/detail/state.h"
+#include "apply/field_sampler.h"
+#include "apply/registry.h"
 #include "apply/resent.h"
 #include "apply/tables.h"
 #include "base/check.h"
@@ -83,11 +85,11 @@ Status Applier::recover() {
         present_.format = record.format;
         engine = record.engine;
     }
+    TRY(objects_.recover(state_, present_.format));
     TRY(recover_streams());
     TRY(recover_views(engine));
     TRY(recover_catalog());
     TRY(recover_producers());
-    TRY(objects_.recover(state_, present_.format));
     TRY(consumer_groups_.recover(state_));
     TRY(open_database());
     // Before any file is removed: what looks unlisted may be listed in the part that is missing.
@@ -133,6 +135,7 @@ Status Applier::recover_streams() {
         def->name = record.name;
         def->version = record.version;
         def->schema = create->schema;
+        def->schema.registered = TRY(schemas_of_stream(find_in(objects_.snapshot()), id));
         def->retain_ms = create->retain_ms;
         def->retain_bytes = create->retain_bytes;
         def->statement = record.statement;
@@ -322,6 +325,7 @@ Status Applier::open_database() {
     TRY(database_->exec(tables_ddl));
     TRY(database_->exec(group_tables_ddl));
     TRY(database_->exec(resent_ddl));
+    TRY(database_->exec(fields_ddl));
     auto read = TRY(database_->prepare("PRAGMA user_version"));
     const bool is_told = TRY(read->step()) && read->column(0).integer == tables_version;
     read.reset();

@@ -2,6 +2,7 @@
 #include "apply/applier.h"
 #include "apply/detail/build.h"
 #include "apply/detail/state.h"
+#include "apply/field_sampler.h"
 #include "apply/tables.h"
 #include "base/check.h"
 #include "os/thread.h"
@@ -91,6 +92,7 @@ Status Applier::write_rows() {
         tell_needs(*stream);
     }
     touched_.clear();
+    TRY(fields_->write(*database_));
     for (auto& [id, view] : views_) {
         if (view->touched) TRY(write_view_rows(*view));
     }

@@ -2,6 +2,7 @@
 // does not compile.
 #include "apply/applier.h"
 #include "apply/detail/state.h"
+#include "apply/registry.h"
 #include "apply/resent.h"
 #include "apply/tables.h"
 #include "base/limits.h"
@@ -93,7 +94,9 @@ class Applier::Sections {
     Status operator()(const log::DefineStream& define) {
         // Segment boundaries depend on the definition in force at append time.
         if (self_.streams_.contains(define.id)) TRY(self_.flush_logs());
-        return answer(self_.define_stream(define, append_ms_));
+        Status defined = self_.define_stream(define, append_ms_);
+        Stream* stream = find_stream(define.id);
+        return answer(defined && stream != nullptr ? self_.bind_schemas(*stream, append_ms_) : std::move(defined));
     }
 
     Status operator()(const log::DefineView& define) { return answer(self_.define_view(define, append_ms_)); }
@@ -151,7 +154,11 @@ class Applier::Sections {
         return answer({});
     }
 
-    Status operator()(const log::ObjectPut& put) { return change_objects(self_.objects_.put(put, append_ms_)); }
+    Status operator()(const log::ObjectPut& put) {
+        if (put.kind == schema_kind_name || put.kind == subject_kind_name)
+            return answer_or_stop(self_.put_in_registry(put, append_ms_));
+        return change_objects(self_.objects_.put(put, append_ms_));
+    }
 
     Status operator()(const log::ObjectDrop& drop) { return change_objects(self_.objects_.drop(drop)); }
 
@@ -202,11 +209,12 @@ class Applier::Sections {
         return {};
     }
 
+    // `corrupt` means that a newer version wrote the entry.
+    Status answer_or_stop(Status status) {
+        return !status && status.error().code == Errc::corrupt ? std::move(status) : answer(std::move(status));
+    }
     Status change_objects(Result<ObjectStore::RowChange> change) {
-        if (!change) return change.error().code == Errc::corrupt ? change.error() : answer(change.error());
-        self_.definitions_changed_ = true;
-        write_later(std::move(change).value());
-        return answer({});
+        return answer_or_stop(self_.change_objects(std::move(change)));
     }
 
     Status change_groups(Term decided_in, const std::function<Result<GroupStore::RowChange>()>& make) {

@@ -7,6 +7,7 @@
 #include "query/grouped_table.h"
 #include "query/groups.h"
 #include "query/row_source.h"
+#include "query/schema_tables.h"
 #include "record/time.h"
 #include "sql/grouping.h"
 #include "sql/tokens.h"
@@ -134,6 +135,7 @@ const std::vector<SystemTable>& catalog_object_tables() {
         std::vector<SystemTable> all;
         for (const apply::CatalogKind& kind : apply::catalog_kinds()) {
             if (kind.plural.empty()) continue;
+            if (kind.plural.empty()) continue;
             SystemTable table{"sys." + kind.plural, {{"name", "TEXT"}}, apply::select_objects(kind)};
             for (const apply::CatalogKind::Member& member : kind.members)
                 table.columns.emplace_back(member.name, member.is_json ? "JSON" : "TEXT");
@@ -179,6 +181,32 @@ const SystemTable* system_table(std::string_view name) {
     for (const SystemTable& table : system_tables()) {
         if (sql::same_word(table.name, name)) return &table;
     }
+    static const SystemTable schemas{"sys.schemas",
+                                     {{"subject", "TEXT"},
+                                      {"version", "INTEGER"},
+                                      {"id", "INTEGER"},
+                                      {"type", "TEXT"},
+                                      {"deleted", "BOOLEAN"},
+                                      {"created_at", "TIMESTAMP"},
+                                      {"schema", "TEXT"}},
+                                     ""};  // read_schema_rows()
+    if (sql::same_word(schemas.name, name)) return &schemas;
+    static const SystemTable fields{
+        "sys.fields",
+        {{"stream", "TEXT"},
+         {"field", "TEXT"},
+         {"type", "TEXT"},
+         {"share", "REAL"},
+         {"first_seen", "TIMESTAMP"},
+         {"last_seen", "TIMESTAMP"},
+         {"previous_type", "TEXT"}},
+        "SELECT o.name AS stream, f.field AS field, f.type AS type, min(f.weight / a.weight, 1.0) AS share, "
+        "f.first_seen AS first_seen, f.last_seen AS last_seen, (SELECT p.type FROM main._fields p WHERE p.stream = "
+        "f.stream AND p.field = f.field AND p.first_seen < f.first_seen AND 'null' NOT IN (p.type, f.type) ORDER BY "
+        "p.first_seen DESC LIMIT 1) AS previous_type FROM main._objects o JOIN main._fields a ON a.stream = o.id AND "
+        "a.field = '$' JOIN main._fields f ON f.stream = o.id AND f.field <> '$'",
+        true};
+    if (sql::same_word(fields.name, name)) return &fields;
     // A stream that producers send to has no source.
     static const SystemTable lineage{
         "sys.lineage",
@@ -346,6 +374,8 @@ Result<record::StreamPtr> CatalogReader::stream_of(const Object& object) {
     stream->name = object.name;
     stream->version = object.version;
     stream->schema = std::move(create->schema);
+    // Getting a schema raises the version.
+    if (object.version > 1) stream->schema.registered = TRY(read_stream_schemas(reader_, object.id));
     stream->retain_ms = create->retain_ms;
     stream->retain_bytes = create->retain_bytes;
     stream->statement = object.statement;
@@ -432,6 +462,7 @@ Status CatalogReader::add_system_table(const std::string& name) {
     const SystemTable* system = system_table(name);
     if (name == "sys.group_offsets")
         return add_rows(name, system->columns, TRY(group_offset_rows(reader_, disk_, shard_dir_, scope_, now_ms_)));
+    if (name == "sys.schemas") return add_rows(name, system->columns, TRY(read_schema_rows(reader_, scope_)));
     std::string select = system->select;
     constexpr std::string_view leader = "?leader";
     if (const std::size_t at = select.find(leader); at != std::string::npos)

@@ -243,6 +243,8 @@ class StreamScan final : public store::Scan {
         if (uses_.headers) headers_.push_back(keep(headers_json(record.headers)));
         if (uses_.value) values_.push_back(record.has_value ? keep(record.value) : Extra{});
         block_bytes_ += record.value.size() + record.key.size() + record.headers.size();
+        // Avro and Protobuf can be much larger as JSON.
+        if (parts_->stream->schema.registered) block_bytes_ = std::max(block_bytes_, columns_.bytes.size());
         if (parts_->counters) ++parts_->counters->records;
         ++rows_;
     }

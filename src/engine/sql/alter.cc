@@ -91,6 +91,14 @@ class AlterParser {
             const std::int64_t count = TRY(cursor_.integer("PARTITIONS", 1, limits::partitions_max));
             return set(alter_.partitions, where, "PARTITIONS", count, position);
         }
+        if (cursor_.accept({"SCHEMA"})) {
+            if (alter_.subject) return cursor_.error(where, "SCHEMA is given twice");
+            alter_.subject = cursor_.peek().kind == TokenKind::string ? token_value(cursor_.peek()) : "";
+            if (alter_.subject->empty() && !cursor_.sees({"NONE"}))
+                return cursor_.unexpected({"a subject in quotes", "NONE"});
+            cursor_.advance();
+            return {};
+        }
         if (cursor_.accept({"ZONE", "VERSION"})) {
             alter_.zone_table = record::TimeRule::newest_table();
             if (cursor_.accept({"LATEST"})) return {};
@@ -248,6 +256,7 @@ Status settle_stream(CreateStream& statement, const record::Schema* present, For
         TRY(check_source(statement.schema.columns[c], in_force));
     }
     if (statement.schema.keeps_all()) TRY(require_format(in_force, Format::v3, "ON ERROR KEEP"));
+    if (!statement.schema.subject.empty()) TRY(require_format(in_force, Format::v3, "SCHEMA"));
     if (!statement.schema.topic_configs.empty()) TRY(require_format(in_force, Format::v3, "WITH (...)"));
     if (statement.or_replace && present != nullptr && statement.schema.partitions > present->partitions)
         TRY(require_format(in_force, Format::v3, "adding partitions"));
@@ -259,6 +268,7 @@ Status settle_stream(AlterStream& statement, Format in_force) {
         TRY(settle_time_rule(added.column, nullptr, in_force));
         TRY(check_source(added.column, in_force));
     }
+    if (statement.subject) TRY(require_format(in_force, Format::v3, "SET SCHEMA"));
     if (statement.partitions) TRY(require_format(in_force, Format::v3, "SET PARTITIONS"));
     if (!statement.configs.empty()) TRY(require_format(in_force, Format::v3, "setting a topic config"));
     if (!statement.zone_table.empty()) TRY(require_format(in_force, Format::v3, "SET ZONE VERSION"));
@@ -299,6 +309,7 @@ Result<CreateStream> altered(CreateStream stream, const AlterStream& statement) 
         schema.partitions = count;
     }
     configure(stream, statement.configs);
+    if (statement.subject) schema.subject = *statement.subject;
     if (statement.retain_ms) stream.retain_ms = statement.retain_ms->value;
     if (statement.retain_bytes) stream.retain_bytes = statement.retain_bytes->value;
     TRY(check_topic_clauses(stream));

@@ -113,6 +113,7 @@ std::string canonical(const CreateStream& statement) {
     out += " RETAIN " + record::format_duration(statement.retain_ms);
     if (statement.retain_bytes >= 0) out += " MAX " + format_size(statement.retain_bytes);
     out += " ON ERROR " + std::string(record::on_error_name(schema.on_error));
+    if (!schema.subject.empty()) out += " SCHEMA " + quote_string(schema.subject);
     const char* before = " WITH (";
     for (const auto& [name, value] : schema.topic_configs)
         out += std::exchange(before, ", ") + quote_string(name) + " = " + quote_string(value);

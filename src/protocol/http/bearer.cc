@@ -84,6 +84,7 @@ std::optional<Problem> check_bearer(auth::Authenticator& keys, const RequestHead
     caller.only_reads = false;
     if (!keys.has_keys() || needs == Permission::open) return std::nullopt;
     if (auto problem = identify(keys, head, route, caller)) return problem;
+    if (needs == Permission::any_key) return std::nullopt;
     // Other keys may use every route that their role allows.
     const bool is_narrow = caller.role == auth::Role::sender || caller.streams.is_limited();
     const Match match = is_narrow ? match_route(head.method, head.target.substr(0, head.target.find('?'))) : Match();

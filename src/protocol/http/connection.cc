@@ -299,6 +299,7 @@ void Loop::on_head(Connection& c) {
         c.call->connection = c.id;
         c.call->route = match.route;
         c.call->method = head.method;
+        c.call->path = path;
         c.call->parameter = std::move(match.parameter);
         if (const std::size_t query = head.target.find('?'); query != std::string_view::npos)
             c.call->query = head.target.substr(query + 1, head.target.find('#') - query - 1);

@@ -99,6 +99,8 @@ Answer ingest_answer(const intake::Receipt& receipt) {
     }
     const Error& error = outcome.status.error();
     if (error.code == Errc::timed_out) return unknown_outcome(error.detail);
+    if (receipt.plan.needs_serializer)
+        return answer_of({.status = 415, .code = "unsupported_media_type", .detail = error.detail});
     if (error.code == Errc::unsupported && !receipt.plan.shape)
         return answer_of(unsupported_type(receipt.plan.content_type));
     return refused(error);

@@ -35,9 +35,10 @@ struct Plan {
     // The body is a CSV table. It becomes NDJSON once the stream is known.
     std::optional<Table> table;
     Coding coding = Coding::identity;
-    std::string key;        // makes the whole body safe to send again; empty: none
-    std::string principal;  // whose key it is; empty if there are no API keys
-    bool dry_run = false;   // only report what would become of the events
+    std::string key;                // makes the whole body safe to send again; empty: none
+    std::string principal;          // whose key it is; empty if there are no API keys
+    bool needs_serializer = false;  // set by the intake: the stream takes only Avro or Protobuf
+    bool dry_run = false;           // only report what would become of the events
     // Set if the body is only part of one event. Gets the decompressed body, on any thread.
     std::function<MadeEvent(std::string_view body)> make_event;
     // Set if the body is a Kafka record batch for this partition. Only `stream` counts beside it.

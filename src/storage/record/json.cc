@@ -15,6 +15,7 @@
 #include "record/detail/json_value.h"
 #include "record/detail/record_parts.h"
 #include "record/identity.h"
+#include "record/registered_schemas.h"
 #include "record/time.h"
 #include "record/time_rule.h"
 
@@ -372,6 +373,7 @@ struct JsonDecoder::State {
         bool cloudevents = false;
         DecodedEvents* out = nullptr;
         StoredEvent record = {{}, event_time_is_append_time};  // of the present event; over HTTP it has no parts
+        std::string_view encoded = {};                         // the present value, while its JSON is read in its place
 
         // What cannot be read is null or absent, and is no reason to reject the event.
         bool forgives() const { return schema->lenient || schema->keeps_all(); }
@@ -381,6 +383,8 @@ struct JsonDecoder::State {
     void begin_call(const Call& next, ReaderVersion newest);
     void end_call(ColumnCheck* check);
     void take_record(const Record& record, std::uint32_t index);
+    void take_encoded(std::string_view value, std::uint32_t index);
+    bool satisfies_subject(const char* begin, const char* end, std::uint32_t index);
     void walk_stored(const Schema& schema, const StoredEvent& event);
     void decode_lines();
     void decode_json();
@@ -400,6 +404,11 @@ struct JsonDecoder::State {
     // True: this request has more than can be taken, and has been rejected whole.
     bool is_full();
 
+    // Where the event whose JSON this is stands in the body.
+    Slice raw_of(const char* begin, const char* end) const {
+        const std::string_view raw = call.encoded.empty() ? std::string_view(begin, end) : call.encoded;
+        return {size32(static_cast<std::size_t>(raw.data() - call.body.data())), size32(raw.size())};
+    }
     const Token& token(std::size_t c) {
         if (plan.column(c).source == ColumnSource::value) return scanner.token(plan.column(c).node);
         return parts.token(call.schema->columns[c], call.record);
@@ -414,6 +423,7 @@ struct JsonDecoder::State {
     ReaderVersion plan_reader = reader_version;  // the latest that the schema's time zones allow
     std::size_t rows_made = 0;                   // the length of the vectors, at least columns.rows
     std::string scratch;
+    std::string decoded;    // the JSON of a value that has a schema id
     std::string key_bytes;  // the typed key, the text of a key
     std::string key_part;
     std::vector<std::int32_t> failed;
@@ -480,11 +490,44 @@ void JsonDecoder::State::end_call(ColumnCheck* check) {
 void JsonDecoder::State::take_record(const Record& record, std::uint32_t index) {
     call.record = stored_event(record);
     call.record.reader = call.out->reader;
+    const Schema& schema = *call.schema;
+    if (record.has_value && schema.registered && !schema.keeps_all() &&
+        (has_schema_id(record.value) || !schema.subject.empty()))
+        return take_encoded(record.value, index);
     if (record.has_value)
         return take_line(record.value.data(), record.value.data() + record.value.size(), index, is_utf8(record.value));
     static constexpr std::array<char, 2 + padding_bytes> no_members = {'{', '}'};
     (void)scanner.walk<false>(no_members.data(), no_members.data() + 2);
     take_event(record.headers.data(), record.headers.data(), index);  // an empty slice at the record's place
+}
+
+// A value that begins with a schema id, or should.
+void JsonDecoder::State::take_encoded(std::string_view value, std::uint32_t index) {
+    const Schema& schema = *call.schema;
+    const char *const begin = value.data(), *const end = begin + value.size();
+    if (value.size() > limits::event_bytes_max)
+        return reject(begin, end, index, Reject::too_large, -1, detail::too_large_message(value.size()));
+    if (const Status read = schema.registered->to_json(value, -1, 0, decoded); read) {
+        call.encoded = value;
+        take_line(decoded.data(), decoded.data() + decoded.size(), index, is_utf8(decoded));
+        call.encoded = {};
+    } else if (schema.keeps_all()) {
+        scanner.forget();
+        take_event(begin, end, index);
+    } else {
+        reject(begin, end, index, schema.subject.empty() ? Reject::malformed_json : Reject::schema_violation, -1,
+               std::string(cut_utf8(read.error().detail, limits::dead_letter_message_bytes_max)));
+    }
+}
+
+// Of a stream with SCHEMA. A null value, which has no text, passes.
+bool JsonDecoder::State::satisfies_subject(const char* begin, const char* end, std::uint32_t index) {
+    if (begin == end || call.schema->registered == nullptr || call.schema->keeps_all()) return true;
+    const Status valid = call.schema->registered->validate(call.encoded, {begin, end});
+    if (valid) return true;
+    reject(begin, end, index, Reject::schema_violation, -1,
+           std::string(cut_utf8(valid.error().detail, limits::dead_letter_message_bytes_max)));
+    return false;
 }
 
 void JsonDecoder::refuse(const Schema& schema, std::string_view body, Reject reason, std::string message,
@@ -536,6 +579,9 @@ void JsonDecoder::State::take_line(const char* begin, const char* end, std::uint
     const std::size_t size = static_cast<std::size_t>(end - begin);
     if (size > limits::event_bytes_max)
         return reject(begin, end, index, Reject::too_large, -1, detail::too_large_message(size));
+    // A stream that keeps all must read here what it reads later from the stored bytes, whichever port they came by.
+    if (call.schema->registered && call.schema->keeps_all() && call.encoded.empty() && has_schema_id({begin, size}))
+        return take_encoded({begin, size}, index);
     const char* behind = scanner.walk<false>(begin, end);
     Fault fault = behind == nullptr ? scanner.fault() : Fault::none;
     const char* fault_at = scanner.fault_at();
@@ -624,6 +670,7 @@ void JsonDecoder::State::take_event(const char* begin, const char* end, std::uin
         if (std::string why = envelope->fault(begin, end); !why.empty())
             return reject(begin, end, index, Reject::bad_cloudevent, -1, std::move(why));
     }
+    if (!schema.subject.empty() && !satisfies_subject(begin, end, index)) return;
     if (!call.forgives()) {
         for (const int c : schema.dedup_key) {
             const Token& t = token(static_cast<std::size_t>(c));
@@ -647,7 +694,7 @@ void JsonDecoder::State::take_event(const char* begin, const char* end, std::uin
     const std::size_t row = out.columns.rows;
     if (row == rows_made) {
         // As many as there will be if the rest of the body is like what came: twice too many are megabytes.
-        const std::size_t seen = static_cast<std::size_t>(begin - call.body.data()) + 1;
+        const std::size_t seen = std::size_t{raw_of(begin, end).offset} + 1;
         const double guess =
             static_cast<double>(row) * static_cast<double>(call.body.size()) / static_cast<double>(seen);
         rows_made = row == 0 ? call.body.size() / 256 + 4
@@ -662,8 +709,7 @@ void JsonDecoder::State::take_event(const char* begin, const char* end, std::uin
         return;
     }
     out.columns.event_time_ms[row] = time_ms;
-    out.raw[row] = Slice{size32(static_cast<std::size_t>(begin - call.body.data())),
-                         size32(static_cast<std::size_t>(end - begin))};
+    out.raw[row] = raw_of(begin, end);
     out.index[row] = index;
     take_key(row);
     ++out.columns.rows;
@@ -836,9 +882,7 @@ void JsonDecoder::State::run_checks(ColumnCheck& check) {
 
 void JsonDecoder::State::reject(const char* begin, const char* end, std::uint32_t index, Reject reason,
                                 std::int32_t column, std::string message) {
-    const Slice raw{size32(static_cast<std::size_t>(begin - call.body.data())),
-                    size32(static_cast<std::size_t>(end - begin))};
-    call.out->rejected.push_back(Rejection{index, reason, column, std::move(message), raw});
+    call.out->rejected.push_back(Rejection{index, reason, column, std::move(message), raw_of(begin, end)});
 }
 
 void JsonDecoder::State::reject_fault(const char* begin, const char* end, std::uint32_t index, Fault fault,
@@ -873,10 +917,13 @@ bool JsonDecoder::State::is_full() {
 
 void JsonDecoder::State::walk_stored(const Schema& schema, const StoredEvent& event) {
     if (event.is_null) return stored_scanner.forget();
+    const bool is_decoded = schema.registered && has_schema_id(event.bytes) &&
+                            schema.registered->to_json(event.bytes, event.partition, event.offset, decoded);
+    const std::string_view text = is_decoded ? decoded : event.bytes;
     // Nobody has checked the value of a stream that keeps all.
-    if (schema.keeps_all()) return (void)detail::walk_whole(stored_scanner, event.bytes);
+    if (schema.keeps_all()) return (void)detail::walk_whole(stored_scanner, text);
     // A fault ends the walk; what was found before it is read, so that no column depends on which others are wanted.
-    (void)stored_scanner.walk<true>(event.bytes.data(), event.bytes.data() + event.bytes.size());
+    (void)stored_scanner.walk<true>(text.data(), text.data() + text.size());
 }
 
 // `want` empty: all columns, and the event time.

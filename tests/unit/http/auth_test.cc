@@ -143,6 +143,7 @@ TEST_CASE("every route x every role: 401, 403 or an answer") {
                                               {RouteId::query, "r"},
                                               {RouteId::save_query, "w"},
                                               {RouteId::drop_query, "w"},
+                                              {RouteId::registry, "r"},
                                               {RouteId::cluster, "r"},
                                               {RouteId::metrics, "r"},
                                               {RouteId::tail, "r"},
@@ -226,7 +227,7 @@ TEST_CASE("a sender and a limited admin get only the routes that are listed for 
                                      RouteId::dashboards, RouteId::dashboard, RouteId::get_sql, RouteId::otlp,
                                      RouteId::elastic,    RouteId::influx};
     for (const Route& route : routes) {
-        if (route.needs == Permission::open) continue;
+        if (route.needs == Permission::open || route.needs == Permission::any_key) continue;
         const auto status = [&](const std::string& secret, const char* name) {
             std::string target(route.pattern);
             if (const std::size_t open = target.find('{'); open != std::string::npos)

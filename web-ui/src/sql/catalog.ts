@@ -19,7 +19,7 @@ export interface Catalog {
 }
 
 const mostTables = 2000;
-const system = ["streams", "counters", "views", "watermarks", "open_windows", "changes", "queries", "query_log", "nodes", "config", "metrics", "history", "history_day", "lineage", "dashboards"];
+const system = ["streams", "counters", "views", "watermarks", "open_windows", "changes", "queries", "query_log", "nodes", "config", "metrics", "history", "history_day", "lineage", "schemas", "fields", "dashboards"];
 
 export const catalog = signal<Catalog>({ tables: [], columns: new Map() });
 const asked = new Map<string, Promise<void>>();

@@ -7,6 +7,7 @@ import { shownStatement } from "../sql/shown.ts";
 import { Copy } from "../ui/copy.tsx";
 import { Failed, Shown } from "../ui/states.tsx";
 import { Count, Time, Wide } from "../ui/values.tsx";
+import { Drift } from "./drift.tsx";
 
 export interface StreamInfo {
   name: string;
@@ -62,6 +63,7 @@ export function Schema({ info, declare }: { info: StreamInfo; declare: Component
           </table>
         </Wide>
       </section>
+      <Drift key={info.name} stream={info.name} />
       {faults.error.value && !faults.data.value && <Failed problem={faults.error.value} what="Counting dead letters" />}
       <section class="panel">
         <div class="panel-head">
@@ -99,6 +101,7 @@ const words: Record<string, [string, string]> = {
   dedup_within: ["Dedup window", "how long a key is remembered, from arrival"],
   on_error: ["Invalid events", "kept as dead letters, only counted, or stored like the others"],
   cleanup_policy: ["Cleanup policy", "records need keys; nothing is compacted yet"],
+  schema: ["Schema", "the registry's subject that events must satisfy"],
   undeclared: ["Created by its first event", "no schema was declared"],
 };
 

@@ -4,6 +4,7 @@ const shapes = {
   streams: "M2 4h8a3 3 0 0 1 3 3v6M2 8h4a3 3 0 0 1 3 3v2M13 3v1",
   views: "M2.5 3.5h11v9h-11zM2.5 7h11M7 7v5.5",
   dead: "M8 2.5 14 13H2zM8 6.5v3M8 11.2v.3",
+  schema: "M6 2.500H4.500V6.500L3 8l1.500 1.500v4H6M10 2.500h1.500v4L13 8l-1.500 1.500v4H10",
   sql: "M3 4l3.5 3.5L3 11M8 12h5",
   saved: "M4 2.5h8v11l-4-3-4 3z",
   dashboard: "M2.5 2.5h4.500v11H2.500zM9.500 2.500h4v4h-4zM9.500 9.500h4v4h-4z",

@@ -288,6 +288,10 @@ Problem problem_of(const ServerAddress& address, const Answer& answer) {
         problem.detail = string_of(member(body.value(), "detail"));
         if (problem.detail.empty()) problem.detail = string_of(member(body.value(), "title"));
         problem.position = integer_of(member(body.value(), "position"), -1);
+        if (const std::int64_t code = integer_of(member(body.value(), "error_code")); code != 0) {  // of the registry
+            problem.code = std::to_string(code);
+            problem.detail = string_of(member(body.value(), "message"));
+        }
     }
     if (problem.code.empty()) return not_weir(address, answer);
     if (problem.detail.empty()) problem.detail = "the server answered " + std::to_string(answer.status);

@@ -4,6 +4,7 @@
 
 #include "cli/bench/bench.h"
 #include "cli/client/group_command.h"
+#include "cli/client/schema_command.h"
 #include "cli/demo/demo.h"
 #include "server/settings.h"
 
@@ -42,6 +43,7 @@ struct Words {
     std::string query;
     std::string dashboard;
     std::string connection;
+    SchemaWords schema;
     std::string description;
     std::string key_name;
     std::string key_role;
@@ -97,6 +99,11 @@ struct Tree {
     CLI::App* dashboard_export = nullptr;
     CLI::App* dashboard_import = nullptr;
     CLI::App* dashboard_rm = nullptr;
+    CLI::App* schema = nullptr;
+    CLI::App* schema_ls = nullptr;
+    CLI::App* schema_get = nullptr;
+    CLI::App* schema_register = nullptr;
+    CLI::App* schema_check = nullptr;
     CLI::App* dead_letters_resend = nullptr;
     CLI::App* group_ls = nullptr;
     CLI::App* group_info = nullptr;

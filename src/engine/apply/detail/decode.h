@@ -1,6 +1,7 @@
 // The stored events of a batch as columns, a few MiB of events at a time: all of a batch of 76 MiB would be more.
 #pragma once
 
+#include "base/ids.h"
 #include "base/result.h"
 #include "record/columns.h"
 #include "record/json.h"
@@ -17,6 +18,6 @@ namespace weir::apply {
 // Errors: corrupt, and what `take` returns.
 using TakePart = std::function<Status(std::size_t first)>;
 Status decode_stored_batch(record::JsonDecoder& decoder, const record::Schema& schema, std::string_view batch,
-                           record::ColumnBatch& columns, const TakePart& take);
+                           record::ColumnBatch& columns, const TakePart& take, PartitionNo partition = -1);
 
 }  // namespace weir::apply

@@ -10,6 +10,10 @@ namespace weir::apply {
 CatalogKind saved_query_kind();
 CatalogKind dashboard_kind();
 CatalogKind dashboard_link_kind();
+// Of the schema registry, in apply/registry.cc.
+CatalogKind schema_kind();
+CatalogKind subject_kind();
+CatalogKind stream_schemas_kind();
 CatalogKind connector_kind();
 CatalogKind connector_state_kind();
 

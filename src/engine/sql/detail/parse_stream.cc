@@ -286,13 +286,14 @@ class StreamParser {
         if (TRY(time_option())) return true;
         if (cursor_.accept({"MAX"})) return done(once(where, has_max_, "MAX"), &StreamParser::max_size);
         if (cursor_.accept({"WITH"})) return done(once(where, has_with_, "WITH"), &StreamParser::with);
+        if (cursor_.accept({"SCHEMA"})) return done(once(where, has_subject_, "SCHEMA"), &StreamParser::subject);
         if (cursor_.accept({"LENIENT"})) {
             schema().lenient = true;
             return true;
         }
         if (where.kind == TokenKind::end || where.is(";")) return false;
-        return cursor_.unexpected(
-            {"EVENT", "DEDUP", "PARTITIONS", "RETAIN", "MAX", "ON ERROR", "WITH", "or the end of the statement"});
+        return cursor_.unexpected({"EVENT", "DEDUP", "PARTITIONS", "RETAIN", "MAX", "ON ERROR", "SCHEMA", "WITH",
+                                   "or the end of the statement"});
     }
 
     Status once(const Token& where, bool& has, std::string_view name) {
@@ -349,7 +350,7 @@ class StreamParser {
         const Token& token = cursor_.peek();
         if (token.kind != TokenKind::word) return {};
         for (const std::string_view word :
-             {"EVENT", "DEDUP", "PARTITIONS", "RETAIN", "MAX", "ON", "WITH", "LENIENT", "DELAY", "IDLE"}) {
+             {"EVENT", "DEDUP", "PARTITIONS", "RETAIN", "MAX", "ON", "SCHEMA", "WITH", "LENIENT", "DELAY", "IDLE"}) {
             if (token.is_word(word)) return {};
         }
         const std::string_view near = nearest_word(token.text, optional);
@@ -408,6 +409,11 @@ class StreamParser {
         } else {
             return cursor_.unexpected({"DEAD LETTER", "REJECT", "KEEP"});
         }
+        return {};
+    }
+
+    Status subject() {
+        schema().subject = TRY(text_behind("SCHEMA", "'orders-value'"));
         return {};
     }
 
@@ -512,7 +518,7 @@ class StreamParser {
          has_on_error_ = false;
     bool has_delay_ = false, has_future_ = false, has_idle_ = false;
     std::size_t time_option_token_ = 0;  // of the last of these three
-    bool has_partition_by_ = false, has_with_ = false;
+    bool has_partition_by_ = false, has_with_ = false, has_subject_ = false;
     std::vector<ConfigChange> configs_;
     std::size_t with_token_ = 0;
     ColumnReference event_time_, partition_by_;

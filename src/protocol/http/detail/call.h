@@ -25,6 +25,7 @@ struct Call {
     ConnectionId connection;
     const Route* route = nullptr;
     std::string method;
+    std::string path;       // raw, up to '?'
     std::string parameter;  // of the path: a stream's name, checked
     std::string query;      // raw, behind '?'
     std::string content_type;

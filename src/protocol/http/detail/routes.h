@@ -46,6 +46,7 @@ enum class RouteId : std::uint8_t {
     group,
     reset_group,
     drop_group,
+    registry,
     cluster,
     replace_node,
     add_node,
@@ -78,6 +79,7 @@ enum class Place : std::uint8_t {
 enum class Permission : std::uint8_t {
     undecided,  // does not compile
     open,       // nothing: what an orchestrator asks
+    any_key,    // a key of any role: the handler checks the role
     read,       // a reader
     write,      // a writer
     admin,      // an admin
@@ -110,6 +112,7 @@ Handler handle_dashboard, handle_drop_dashboard, handle_share_dashboard, handle_
 Handler handle_cluster, handle_add_node, handle_remove_node, handle_replace_node, handle_lead, handle_backup;
 Handler handle_groups, handle_group, handle_reset_group, handle_drop_group;
 Handler handle_reload, handle_test_connection;
+Handler handle_registry;
 Handler handle_metrics, handle_history;
 
 struct Route {
@@ -141,6 +144,12 @@ constexpr Route open_route(RouteId id, std::string_view name, std::string_view p
 constexpr Route foreign_route(RouteId id, std::string_view name, std::string_view method, std::string_view pattern) {
     return {
         id, name, method, pattern, Permission::write, Scope::filtered, Place::ingest, nullptr, limits::body_bytes_max};
+}
+
+// A subject can contain any character, so the handler divides the path itself.
+constexpr Route registry_route(std::string_view method) {
+    return {RouteId::registry, "registry",  method,          "/registry/*",   Permission::any_key,
+            Scope::filtered,   Place::pool, handle_registry, 1 * limits::mib, true};
 }
 
 inline constexpr auto routes = std::to_array<Route>({
@@ -182,6 +191,10 @@ inline constexpr auto routes = std::to_array<Route>({
      Place::pool, handle_reset_group, 0, true},
     {RouteId::drop_group, "drop_group", "DELETE", "/v1/groups/{group}", Permission::write, Scope::filtered, Place::pool,
      handle_drop_group, 0, true},
+    registry_route("GET"),
+    registry_route("POST"),
+    registry_route("PUT"),
+    registry_route("DELETE"),
     {RouteId::cluster, "cluster", "GET", "/v1/cluster", Permission::read, Scope::filtered, Place::pool, handle_cluster},
     {RouteId::replace_node, "replace_node", "POST", "/v1/cluster/nodes/{node}/replace", Permission::admin,
      Scope::refused, Place::pool, handle_replace_node},
@@ -228,6 +241,7 @@ inline constexpr auto routes = std::to_array<Route>({
     open_route(RouteId::shell, "shell", "/views"),
     open_route(RouteId::shell, "shell", "/v/*"),
     open_route(RouteId::shell, "shell", "/dead-letters"),
+    open_route(RouteId::shell, "shell", "/schemas"),
     open_route(RouteId::shell, "shell", "/sql"),
     open_route(RouteId::shell, "shell", "/dashboards"),
     open_route(RouteId::shell, "shell", "/dashboards/*"),

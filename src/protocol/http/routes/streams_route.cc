@@ -126,6 +126,7 @@ void append_settings(std::string& out, const record::Stream& stream) {
     }
     append_member(out, "on_error", record::on_error_name(schema.on_error));
     if (schema.needs_keys()) append_member(out, "cleanup_policy", schema.topic_config("cleanup.policy"));
+    if (!schema.subject.empty()) append_member(out, "schema", schema.subject);
     append_flag(out, "undeclared", schema.lenient);
     append_member(out, "statement", stream.statement);
     out += '}';

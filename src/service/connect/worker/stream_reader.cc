@@ -11,6 +11,7 @@
 #include "record/json.h"
 #include "record/json_string.h"
 #include "record/json_syntax.h"
+#include "record/registered_schemas.h"
 
 #include <algorithm>
 #include <map>
@@ -191,17 +192,26 @@ class StreamReader final : public RowReader {
         row.time_ms = event.timestamp_ms;
         if (event.has_key) row.key = out.keep(event.key);
         out.bytes += event.value.size() + event.key.size() + event.headers.size();
-        if (reads_columns_)
-            return decoder_.decode_stored(stream_->schema, record::stored_event(event, partition), columns_);
+        if (reads_columns_) {
+            const std::size_t before = columns_.bytes.size();
+            decoder_.decode_stored(stream_->schema, record::stored_event(event, partition), columns_);
+            // Avro and Protobuf can be much larger as JSON.
+            if (stream_->schema.registered) out.bytes += columns_.bytes.size() - before;
+            return;
+        }
         if (event.has_value) row.value = out.keep(event.value);
         row.headers = out.keep(event.headers);
         row.json = row.value ? as_json(row, *row.value, out) : "null";
     }
 
     // A Kafka client may have sent any bytes.
-    std::string_view as_json([[maybe_unused]] const target::Row& row, std::string_view value, Rows& out) {
+    std::string_view as_json(const target::Row& row, std::string_view value, Rows& out) {
         const record::Schema& schema = stream_->schema;
-        text_.clear();
+        if (schema.registered && record::has_schema_id(value) &&
+            schema.registered->to_json(value, row.partition, row.offset, text_)) {
+            out.bytes += text_.size();
+            value = out.keep(text_);
+        }
         if ((schema.keeps_all() || schema.registered) && !(record::is_utf8(value) && record::is_json(value))) {
             if (!record::is_utf8(value)) return out.keep(R"({"base64":")" + connection::to_base64(value) + "\"}");
             text_.clear();

@@ -5,6 +5,7 @@
 #include "base/limits.h"
 #include "base/wire.h"
 #include "record/csv.h"
+#include "record/registered_schemas.h"
 #include "replica/dry_run.h"
 #include "store/expression.h"
 
@@ -238,6 +239,11 @@ std::int64_t Decoder::now_ms(const shard::Handle& shard) const {
 Step Decoder::decode(Work& work) {
     if (work.body.size() > bytes_max_) return Step::wants_thread;
     if (work.plan.partition) return decode_batch(work);
+    if (const record::Schema& schema = work.stream->schema; !schema.subject.empty() && schema.registered) {
+        Status takes = schema.registered->takes_plain_json();
+        work.plan.needs_serializer = !takes;
+        if (!takes) return end_with(work, std::move(takes).error());
+    }
     if (work.plan.table) {
         if (bytes_max_ <= loop_body_bytes_max) return Step::wants_thread;
         if (const Status made = make_lines(work); !made) {

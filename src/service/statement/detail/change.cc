@@ -1,6 +1,8 @@
 // Statements that make, change and drop definitions. To a limited key, what lies outside of its scope does not exist.
+#include "apply/registry.h"
 #include "sql/settle_stream.h"
 #include "statement/detail/run.h"
+#include "statement/freshness.h"
 
 #include <memory>
 #include <optional>
@@ -32,6 +34,18 @@ std::optional<Outcome> check_new_name(const Run& run, const std::string& name, b
     if (all->views.find(name) != nullptr && visible->views.find(name) == nullptr)
         return Outcome{Error{Errc::already_exists, "the name " + name + " is taken; choose another"}};
     return std::nullopt;
+}
+
+// A mistyped subject would turn every event into a dead letter.
+Status check_subject(const Run& run, const std::string& name) {
+    const auto has_versions = [&] {
+        const auto object = apply::find_in(run.context.catalog.snapshot()->objects)({apply::subject_kind_name, name});
+        return apply::Subject::of(object.value().get()).latest() != nullptr;
+    };
+    if (name.empty()) return {};
+    if (!has_versions()) (void)catch_up_with_leader(run.context);  // another node may just have registered it
+    if (has_versions() && run.caller.streams.has(apply::stream_of_subject(name))) return {};
+    return Error{Errc::not_found, "there is no subject '" + name + "'; register a schema first: weir schema register"};
 }
 
 // A name is absent only if nothing is on its way either: a CREATE whose sender has given up waiting could otherwise
@@ -76,6 +90,7 @@ Outcome perform(const Run& run, const sql::CreateStream& create) {
     sql::CreateStream settled = create;
     const Status allowed = sql::settle_stream(settled, stream ? &stream->schema : nullptr, present->format);
     if (!allowed) return {allowed.error()};
+    if (const Status known = check_subject(run, create.schema.subject); writes && !known) return {known.error()};
     return changed(run, catalog.create(settled));
 }
 
@@ -94,6 +109,7 @@ Outcome perform(const Run& run, const sql::AlterStream& alter) {
     sql::AlterStream settled = alter;
     const Status allowed = sql::settle_stream(settled, run.context.catalog.snapshot()->format);
     if (!allowed) return {allowed.error()};
+    if (const Status known = check_subject(run, alter.subject.value_or("")); !known) return {known.error()};
     return changed(run, run.context.catalog.alter(settled));
 }
 

@@ -1,0 +1,113 @@
+#include "apply/field_sampler.h"
+
+#include "base/limits.h"
+#include "record/batch.h"
+#include "record/json.h"
+#include "record/registered_schemas.h"
+
+#include <algorithm>
+
+namespace weir::apply {
+namespace {
+
+// A token pays for one event, or for so many bytes of a batch that has to be walked.
+constexpr std::int64_t sample_tokens_max = 1'000;
+constexpr std::size_t sample_token_bytes = 64 * limits::kib;
+// A stream gets 20 tokens a second, and all streams together 1,000.
+constexpr std::int64_t sample_token_ms_min = 50;
+constexpr std::int64_t sample_pause_ms_max = 30'000;
+constexpr std::size_t sampled_event_bytes_max = 256 * limits::kib;
+constexpr std::size_t sampled_fields_max = 500, sampled_depth_max = 4, sampled_path_bytes_max = 200;
+
+}  // namespace
+
+void FieldSampler::sample(const record::Stream& stream, const log::BatchSection& section, std::int64_t append_ms) {
+    std::int64_t& full_at_ms = full_at_ms_[stream.id];
+    const std::int64_t token_ms = std::max(sample_token_ms_min, static_cast<std::int64_t>(full_at_ms_.size()));
+    full_at_ms = std::max(full_at_ms, append_ms);
+    const std::int64_t tokens = sample_tokens_max - (full_at_ms - append_ms + token_ms - 1) / token_ms;
+    if (tokens <= 0) return;
+
+    // Half of the tokens are left for the next batches. The last event is always among the chosen.
+    const std::int64_t count = section.count, wanted = std::min(count, (tokens + 1) / 2);
+    std::size_t bytes = 0;
+    const auto batch = record::read_batch(section.batch);
+    if (!batch) return;
+    auto records = record::RecordIterator::open(batch.value(), limits::batch_bytes_max);
+    record::Record record;
+    schemas::JsonTree tree;
+    std::string json;
+    for (std::int64_t i = 0; records && i < count; ++i) {
+        if (const auto more = records.value().next(record); !more || !more.value()) break;
+        bytes += record.value.size();
+        if ((i + 1) * wanted / count == i * wanted / count || record.value.size() > sampled_event_bytes_max) continue;
+        const bool is_decoded = stream.schema.registered && record::has_schema_id(record.value) &&
+                                stream.schema.registered->to_json(record.value, section.partition, record.offset, json);
+        if (is_decoded && json.size() > sampled_event_bytes_max) continue;
+        const auto event = tree.parse(is_decoded ? json : record.value);
+        if (!event || !event.value()->is(schemas::JsonNode::Kind::object)) continue;
+        Fields& fields = unwritten_[stream.id];
+        Seen& all = fields.try_emplace({"$", ""}, Seen{0, append_ms, append_ms}).first->second;
+        ++all.events;
+        all.last_ms = append_ms;
+        note(*event.value(), "$", 1, append_ms, fields);
+    }
+    full_at_ms = std::min(full_at_ms + (wanted + static_cast<std::int64_t>(bytes / sample_token_bytes)) * token_ms,
+                          append_ms + (sample_tokens_max - 1) * token_ms + sample_pause_ms_max);
+}
+
+void FieldSampler::note(const schemas::JsonNode& object, const std::string& path, std::size_t depth,
+                        std::int64_t append_ms, Fields& fields) {
+    for (const schemas::JsonNode& member : object) {
+        if (path.size() + member.name.size() > sampled_path_bytes_max) continue;
+        const Fields::key_type key{path + schemas::member_step(member.name), schemas::name_of(member.kind)};
+        if (fields.size() > sampled_fields_max && !fields.contains(key)) continue;
+        Seen& seen = fields.try_emplace(key, Seen{0, append_ms, append_ms}).first->second;
+        ++seen.events;
+        seen.last_ms = append_ms;
+        if (member.is(schemas::JsonNode::Kind::object) && depth < sampled_depth_max)
+            note(member, key.first, depth + 1, append_ms, fields);
+    }
+}
+
+void FieldSampler::forget(ObjectId stream) {
+    full_at_ms_.erase(stream);
+    unwritten_.erase(stream);
+}
+
+Status FieldSampler::write(store::Database& database) {
+    if (unwritten_.empty()) return {};
+    if (trim_ == nullptr) {
+        add_ =
+            TRY(database.prepare("INSERT INTO _fields VALUES (?1, ?2, ?3, ?4, ?5, ?6) ON CONFLICT DO UPDATE SET "
+                                 "weight = weight + ?4, last_seen = ?6"));
+        // So that shares follow the last 10,000 sampled events or so.
+        fade_ =
+            TRY(database.prepare("UPDATE _fields SET weight = weight / 2 WHERE stream = ?1 AND (SELECT weight FROM "
+                                 "_fields WHERE stream = ?1 AND field = '$') > 10000"));
+        trim_ =
+            TRY(database.prepare("DELETE FROM _fields WHERE stream = ?1 AND (field, type) IN (SELECT field, type "
+                                 "FROM _fields WHERE stream = ?1 AND field <> '$' ORDER BY last_seen DESC, weight "
+                                 "DESC LIMIT -1 OFFSET " +
+                                 std::to_string(sampled_fields_max) + ")"));
+    }
+    for (const auto& [stream, fields] : std::exchange(unwritten_, {})) {
+        const store::Value id = store::Value::of(static_cast<std::int64_t>(stream.packed()));
+        for (const auto& [key, seen] : fields) {
+            add_->bind(1, id);
+            add_->bind(2, store::Value::of(std::string_view(key.first)));
+            add_->bind(3, store::Value::of(key.second));
+            add_->bind(4, store::Value::of(seen.events));
+            add_->bind(5, store::Value::of(seen.first_ms));
+            add_->bind(6, store::Value::of(seen.last_ms));
+            TRY(add_->step());
+        }
+        for (store::Statement* statement : {fade_.get(), trim_.get()}) {
+            statement->bind(1, id);
+            TRY(statement->step());
+        }
+    }
+    return {};
+}
+
+}  // namespace weir::apply

@@ -1,0 +1,237 @@
+// Lists are members of the objects, as JSON arrays of arrays:
+//   versions                [[version, id, created_at, deleted], ...]
+//   references, imports     [[name, subject, version, id], ...]
+//   ids                     [[id, offset of partition 0, ...], ...]
+#include "apply/registry.h"
+
+#include "apply/kinds/kinds.h"
+#include "base/limits.h"
+#include "record/json_string.h"
+#include "schemas/json_tree.h"
+#include "schemas/stream_schemas.h"
+
+#include <algorithm>
+#include <charconv>
+#include <utility>
+
+namespace weir::apply {
+namespace {
+
+using ListRow = std::vector<std::string>;
+
+std::vector<ListRow> read_list(const std::string& json, std::size_t columns_min) {
+    std::vector<ListRow> rows;
+    if (json.empty()) return rows;
+    schemas::JsonTree tree;
+    const auto list = tree.parse(json);
+    if (!list) return rows;
+    for (const schemas::JsonNode& item : *list.value()) {
+        ListRow& row = rows.emplace_back();
+        for (const schemas::JsonNode& cell : item)
+            row.emplace_back(cell.text);
+        row.resize(std::max(row.size(), columns_min));
+    }
+    return rows;
+}
+
+void append_list_row(std::string& list, const std::string& cells) {
+    if (!list.empty()) list.pop_back();
+    list += (list.empty() ? "[[" : ",[") + cells + "]]";
+}
+
+template <class Number>
+Number number_in(const std::string& text) {
+    Number number = 0;
+    std::from_chars(text.data(), text.data() + text.size(), number);
+    return number;
+}
+
+std::vector<SchemaReference> read_references(const std::string& json) {
+    std::vector<SchemaReference> references;
+    for (const ListRow& row : read_list(json, 4))
+        references.push_back({row[0], row[1], number_in<std::int32_t>(row[2]), number_in<std::int32_t>(row[3])});
+    return references;
+}
+
+std::string references_text(const std::vector<SchemaReference>& references) {
+    std::string list;
+    for (const SchemaReference& reference : references) {
+        std::string cells;
+        record::append_json_string(reference.name, cells);
+        record::append_json_string(reference.subject, cells += ',');
+        append_list_row(list, cells + "," + std::to_string(reference.version) + "," + std::to_string(reference.id));
+    }
+    return list;
+}
+
+CatalogKind::Member registry_member(const char* name, std::size_t bytes_max = 256 * limits::kib) {
+    return {.name = name, .bytes_max = bytes_max};
+}
+
+}  // namespace
+
+CatalogKind schema_kind() {
+    return {.name = schema_kind_name,
+            .plural = "",
+            .noun = "schema",
+            .nouns = "schemas",
+            .members = {registry_member("revision"), registry_member("type"),
+                        registry_member("schema", schemas::text_bytes_max), registry_member("references"),
+                        registry_member("imports"), registry_member("digest")},
+            .count_max = registry_versions_max,
+            .bytes_max = 16 * limits::mib};
+}
+
+CatalogKind subject_kind() {
+    return {.name = subject_kind_name,
+            .plural = "",
+            .noun = "subject",
+            .nouns = "subjects",
+            .members = {registry_member("revision"), registry_member("versions"), registry_member("compatibility"),
+                        registry_member("mode")},
+            .count_max = registry_versions_max,
+            .bytes_max = 16 * limits::mib};
+}
+
+// Bounded by the ids and the partitions that there are.
+CatalogKind stream_schemas_kind() {
+    return {.name = stream_schemas_kind_name,
+            .plural = "",
+            .noun = "stream with schemas",
+            .nouns = "streams with schemas",
+            .members = {registry_member("subject"), registry_member("latest"), registry_member("ids")},
+            .count_max = limits::streams_max,
+            .bytes_max = SIZE_MAX};
+}
+
+FindObject find_in(std::shared_ptr<const ObjectMap> objects) {
+    return [all = std::move(objects)](const ObjectName& name) {
+        const auto at = all->find(name);
+        return at == all->end() ? nullptr : at->second;
+    };
+}
+
+FindObject find_in(store::Database& view_db) {
+    return [&view_db](const ObjectName& name) -> Result<std::shared_ptr<const CatalogObject>> {
+        const auto select = view_db.prepare(select_object_members);
+        if (!select && select.error().code != Errc::invalid_argument) return select.error();
+        if (!select) return std::shared_ptr<const CatalogObject>();  // the file is older than the table
+        store::Statement& rows = *select.value();
+        rows.bind(1, store::Value::of(std::string_view(name.first)));
+        rows.bind(2, store::Value::of(std::string_view(name.second)));
+        if (!TRY(rows.step())) return std::shared_ptr<const CatalogObject>();
+        std::vector<store::Value> row(CatalogKind::members_max);
+        for (std::size_t i = 0; i < row.size(); ++i)
+            row[i] = rows.column(static_cast<int>(i));
+        return object_of_members(row);
+    };
+}
+
+std::shared_ptr<const CatalogObject> object_of_members(const std::vector<store::Value>& row) {
+    auto object = std::make_shared<CatalogObject>();
+    for (const store::Value& value : row)
+        object->body.emplace_back(value.text);
+    return object;
+}
+
+Subject Subject::of(const CatalogObject* object) {
+    if (object == nullptr) return {};
+    Subject subject{object->body[0], {}, object->body[2], object->body[3]};
+    for (const ListRow& row : read_list(object->body[1], 4)) {
+        subject.versions.push_back({number_in<std::int32_t>(row[0]), number_in<std::int32_t>(row[1]),
+                                    number_in<std::int64_t>(row[2]), row[3] == "1"});
+    }
+    return subject;
+}
+
+ObjectBody Subject::body() const {
+    std::string list;
+    for (const SubjectVersion& one : versions) {
+        append_list_row(list, std::to_string(one.version) + "," + std::to_string(one.id) + "," +
+                                  std::to_string(one.created_at_ms) + (one.is_deleted ? ",1" : ",0"));
+    }
+    return {revision, list, compatibility, mode};
+}
+
+const SubjectVersion* Subject::latest() const {
+    const auto at = std::find_if(versions.rbegin(), versions.rend(), [](const auto& one) { return !one.is_deleted; });
+    return at == versions.rend() ? nullptr : &*at;
+}
+
+Result<StoredSchema> StoredSchema::load(const FindObject& find, std::int32_t id) {
+    const auto object = TRY(find({schema_kind_name, std::to_string(id)}));
+    if (object == nullptr) return Error{Errc::not_found, "there is no schema with id " + std::to_string(id)};
+    const ObjectBody& members = object->body;
+    return StoredSchema{schemas::parse_type(members[1]).value_or(schemas::Type::avro),
+                        std::shared_ptr<const std::string>(object, &members[2]), read_references(members[3]),
+                        read_references(members[4]), members[digest_member]};
+}
+
+Result<schemas::Source> StoredSchema::source(const FindObject& find) const {
+    schemas::Source made{type, text};
+    for (const SchemaReference& import : imports)
+        made.imports.push_back({import.name, TRY(load(find, import.id)).text});
+    return made;
+}
+
+ObjectBody StoredSchema::body() const {
+    return {"",    std::string(schemas::name_of(type)), *text, references_text(references), references_text(imports),
+            digest};
+}
+
+ObjectName StreamBinding::name_of(ObjectId stream) {
+    return {stream_schemas_kind_name, std::to_string(stream.packed())};
+}
+
+StreamBinding StreamBinding::of(const CatalogObject* object) {
+    if (object == nullptr) return {};
+    StreamBinding binding{object->body[0], number_in<std::int32_t>(object->body[1]), {}};
+    for (const ListRow& row : read_list(object->body[2], 1)) {
+        Version& version = binding.versions.emplace_back(Version{number_in<std::int32_t>(row[0]), {}});
+        for (std::size_t i = 1; i < row.size(); ++i)
+            version.from.push_back(number_in<std::int64_t>(row[i]));
+    }
+    return binding;
+}
+
+ObjectBody StreamBinding::body() const {
+    std::string list;
+    for (const Version& version : versions) {
+        std::string cells = std::to_string(version.id);
+        for (const std::int64_t offset : version.from)
+            cells += "," + std::to_string(offset);
+        append_list_row(list, cells);
+    }
+    return {subject, std::to_string(latest), list};
+}
+
+Result<std::shared_ptr<const record::RegisteredSchemas>> schemas_of_stream(const FindObject& find, ObjectId stream) {
+    StreamBinding binding = StreamBinding::of(TRY(find(StreamBinding::name_of(stream))).get());
+    if (binding.subject.empty()) return std::shared_ptr<const record::RegisteredSchemas>();
+    // Versions share their imports, and a FindObject may copy each text that it finds.
+    ObjectMap found;
+    const FindObject find_once = [&](const ObjectName& name) -> Result<std::shared_ptr<const CatalogObject>> {
+        std::shared_ptr<const CatalogObject>& object = found[name];
+        if (object == nullptr) object = TRY(find(name));
+        return object;
+    };
+    std::vector<schemas::StreamVersion> versions;
+    for (StreamBinding::Version& version : binding.versions) {
+        const StoredSchema stored = TRY(StoredSchema::load(find_once, version.id));
+        schemas::Source source = TRY(stored.source(find_once));
+        versions.push_back({version.id, std::move(source), std::move(version.from)});
+    }
+    return schemas::make_stream_schemas(std::move(binding.subject), binding.latest, std::move(versions));
+}
+
+std::string subject_of(std::string_view stream, const record::Schema& schema) {
+    return schema.subject.empty() ? std::string(stream) + "-value" : schema.subject;
+}
+
+std::string_view stream_of_subject(std::string_view subject) {
+    for (const std::string_view suffix : {"-value", "-key"})
+        if (subject.ends_with(suffix)) return subject.substr(0, subject.size() - suffix.size());
+    return subject;
+}
+
+}  // namespace weir::apply

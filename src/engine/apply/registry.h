@@ -1,0 +1,110 @@
+// The schema registry, as three kinds of catalog objects.
+//
+//   kind             name         members after `revision`
+//   schema           its id       type, text, references, imports, digest     never changes, and is never dropped
+//   subject          the subject  versions, compatibility, mode               "" has the settings of all subjects
+//   stream_schemas   stream id    subject, latest id, ids with their offsets  written by apply alone
+//
+// Whoever proposes a change has checked it against a snapshot, so a put carries the `revision` that it saw ("": the
+// object did not exist). Apply refuses it if the object has another one by then, and stores the entry's index as the
+// new revision. A put of a subject without versions and settings drops it.
+#pragma once
+
+#include "apply/catalog_kind.h"
+#include "base/ids.h"
+#include "base/result.h"
+#include "record/registered_schemas.h"
+#include "schemas/schema.h"
+#include "store/database.h"
+#include "store/value.h"
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace weir::apply {
+
+constexpr const char* schema_kind_name = "schema";
+constexpr const char* subject_kind_name = "subject";
+constexpr const char* stream_schemas_kind_name = "stream_schemas";
+
+constexpr std::size_t registry_versions_max = 10'000;  // of all subjects; also the most subjects, and the most ids
+constexpr std::size_t subject_versions_max = 1'000;
+constexpr std::size_t subject_bytes_max = 255;
+
+// Returns null if there is no such object.
+using FindObject = std::function<Result<std::shared_ptr<const CatalogObject>>(const ObjectName&)>;
+FindObject find_in(std::shared_ptr<const ObjectMap> objects);
+FindObject find_in(store::Database& view_db);  // which outlives it
+// For a FindObject over a reader of view.db: the statement takes a kind and a name.
+constexpr const char* select_object_members =
+    "SELECT m0, m1, m2, m3, m4, m5, m6, m7 FROM main._catalog_objects WHERE kind = ?1 AND name = ?2";
+std::shared_ptr<const CatalogObject> object_of_members(const std::vector<store::Value>& row);
+
+struct SubjectVersion {
+    std::int32_t version = 0;
+    std::int32_t id = 0;
+    std::int64_t created_at_ms = 0;
+    bool is_deleted = false;  // softly: it keeps its number, and is listed on request
+};
+
+struct Subject {
+    std::string revision;
+    std::vector<SubjectVersion> versions;  // ascending
+    std::string compatibility, mode;       // "": not set
+
+    static Subject of(const CatalogObject* object);  // null: an empty one
+    ObjectBody body() const;
+    const SubjectVersion* latest() const;  // that is not deleted; null: there is none
+};
+
+struct SchemaReference {
+    std::string name;  // as the schema refers to it
+    std::string subject;
+    std::int32_t version = 0;
+    std::int32_t id = 0;
+};
+
+struct StoredSchema {
+    schemas::Type type = schemas::Type::avro;
+    std::shared_ptr<const std::string> text;
+    std::vector<SchemaReference> references;
+    std::vector<SchemaReference> imports;  // all direct and indirect references, each after its own
+    std::string digest;                    // the same for schemas that count as one
+
+    static constexpr std::size_t digest_member = 5;
+    // Errors: not_found, and those of `find`.
+    static Result<StoredSchema> load(const FindObject& find, std::int32_t id);
+    Result<schemas::Source> source(const FindObject& find) const;
+    ObjectBody body() const;
+};
+
+// The versions that a stream has got.
+struct StreamBinding {
+    struct Version {
+        std::int32_t id = 0;
+        std::vector<std::int64_t> from;  // schemas::StreamVersion::from
+    };
+    std::string subject;
+    std::int32_t latest = 0;
+    std::vector<Version> versions;
+
+    static ObjectName name_of(ObjectId stream);
+    static StreamBinding of(const CatalogObject* object);
+    ObjectBody body() const;
+};
+
+// What record::Schema::registered is for this stream; null: it has no versions. Errors: those of `find`, not_found.
+Result<std::shared_ptr<const record::RegisteredSchemas>> schemas_of_stream(const FindObject& find, ObjectId stream);
+
+// The subject that a stream reads its values by: that of its SCHEMA clause, or NAME-value.
+std::string subject_of(std::string_view stream, const record::Schema& schema);
+// The name that a key's scope must have for it to see the subject.
+std::string_view stream_of_subject(std::string_view subject);
+
+}  // namespace weir::apply

@@ -1,0 +1,124 @@
+// How the versions of a subject reach the streams that read by it. The entry that changes the subject, or defines the
+// stream, also gives the stream its new versions, so no crash or change of leader can come in between. A version
+// applies from the stream's end offsets at that entry, and raises the version of the stream's definition as ALTER does.
+#include "apply/applier.h"
+#include "apply/detail/state.h"
+#include "apply/registry.h"
+#include "base/limits.h"
+#include "base/utf8.h"
+#include "schemas/json_tree.h"
+#include "sql/statement.h"
+#include "sql/tokens.h"
+
+#include <algorithm>
+#include <set>
+#include <utility>
+#include <variant>
+
+namespace weir::apply {
+namespace {
+
+// The column for a field, as ALTER writes it; "": it has one already, or its name is taken.
+std::string column_for(const record::Schema& present, const schemas::Field& field, std::int32_t version) {
+    const auto reads_field = [&field](const record::Column& column) {
+        return column.source == record::ColumnSource::value &&
+               column.path == std::vector<record::PathStep>{{field.name, -1}};
+    };
+    const auto is_its_column = [&](const record::Column& column) {
+        return reads_field(column) && column.type == field.type;
+    };
+    // Existing views may use these words in their SQL meaning.
+    for (const std::string_view word : {"true", "false", "rowid", "oid", "_rowid_"})
+        if (sql::same_word(field.name, word)) return "";
+    const auto is_control = [](char c) { return static_cast<unsigned char>(c) < ' '; };
+    if (std::ranges::any_of(present.columns, is_its_column) || std::ranges::any_of(field.name, is_control)) return "";
+    std::string name = field.name;
+    if (const int same = present.column(name); same >= 0) {
+        if (!reads_field(present.columns[static_cast<std::size_t>(same)])) return "";
+        name += "_v" + std::to_string(version);
+    }
+    return sql::quoted_if_needed(name) + " " + std::string(record::type_name(field.type)) + " FROM " +
+           sql::quote_string("$" + schemas::member_step(field.name));
+}
+
+// Gives `topic` a column for each new field, and appends the clauses that did it to `clauses`.
+void add_columns(sql::CreateStream& topic, const schemas::Schema& schema, std::int32_t version, std::string& clauses) {
+    for (const schemas::Field& field : schema.fields()) {
+        if (topic.schema.columns.size() >= limits::columns_max) return;
+        const std::string column = column_for(topic.schema, field, version);
+        if (column.empty()) continue;
+        const auto alter = sql::parse("ALTER STREAM s ADD COLUMN " + column);
+        if (!alter) continue;  // no column can have this name
+        auto altered = sql::altered(topic, std::get<sql::AlterStream>(alter.value()));
+        if (!altered) continue;
+        topic = std::move(altered).value();
+        clauses += (clauses.empty() ? " ADD COLUMN " : ", ADD COLUMN ") + column;
+    }
+}
+
+}  // namespace
+
+Status Applier::put_in_registry(const log::ObjectPut& put, std::int64_t append_ms) {
+    const ObjectName name{put.kind, put.name};
+    const auto present = TRY(find_in(objects_.snapshot())(name));
+    if (put.body.empty() || put.body[0] != (present ? present->body[0] : ""))
+        return Error{Errc::conflict, "the " + put.kind + " was changed concurrently; send the request again"};
+    log::ObjectPut next = put;
+    next.body[0] = std::to_string(applied_.value);
+    const bool is_empty =
+        std::all_of(put.body.begin() + 1, put.body.end(), [](const auto& text) { return text.empty(); });
+    if (is_empty && present == nullptr) return {};
+    TRY(change_objects(is_empty ? objects_.drop({put.kind, put.name}) : objects_.put(next, append_ms)));
+    if (put.kind != subject_kind_name) return {};
+    for (auto& [id, stream] : streams_)
+        if (subject_of(stream->def->name, stream->def->schema) == put.name) TRY(bind_schemas(*stream, append_ms));
+    return {};
+}
+
+Status Applier::bind_schemas(Stream& stream, std::int64_t append_ms) {
+    const record::StreamPtr def = stream.def;
+    if (def->id.is_null()) return {};
+    const FindObject find = find_in(objects_.snapshot());
+    const ObjectName name = StreamBinding::name_of(def->id);
+    const auto before = TRY(find(name));
+    StreamBinding binding = StreamBinding::of(before.get());
+    binding.subject = subject_of(def->name, def->schema);
+    const Subject subject = Subject::of(TRY(find({subject_kind_name, binding.subject})).get());
+    if (before == nullptr && subject.versions.empty() && def->schema.subject.empty()) return {};
+    const auto parsed = sql::parse(def->statement);
+    if (!parsed || !std::holds_alternative<sql::CreateStream>(parsed.value())) return {};
+
+    sql::CreateStream next = std::get<sql::CreateStream>(parsed.value());
+    std::string clauses;
+    std::vector<std::int64_t> ends;
+    for (const auto& partition : stream.partitions)
+        ends.push_back(partition->end_offset());
+    while (!ends.empty() && ends.back() == 0)
+        ends.pop_back();
+    std::set<std::int32_t> known;
+    for (const StreamBinding::Version& version : binding.versions)
+        known.insert(version.id);
+    for (const SubjectVersion& version : subject.versions) {
+        if (!known.insert(version.id).second) continue;
+        binding.versions.push_back({version.id, ends});
+        if (version.is_deleted || !def->schema.keeps_all()) continue;
+        const StoredSchema stored = TRY(StoredSchema::load(find, version.id));
+        if (const auto schema = schemas::Schema::compile(TRY(stored.source(find))))
+            add_columns(next, *schema.value(), version.version, clauses);
+    }
+    binding.latest = subject.latest() != nullptr ? subject.latest()->id : 0;
+    if (before != nullptr && before->body == binding.body()) return {};
+    TRY(change_objects(objects_.put({name.first, name.second, binding.body()}, append_ms)));
+
+    log::DefineStream define{def->id, def->version + 1, def->name, def->statement};
+    const std::string with_columns = sql::definition(std::move(next));
+    if (!clauses.empty() && check_definition_bytes(with_columns.size(), def->statement.size())) {
+        define.statement = with_columns;
+        define.author.text = cut_utf8(
+            "ALTER STREAM " + sql::quoted_if_needed(def->name) + clauses + " -- fields of subject " + binding.subject,
+            log::Author::text_bytes_max);
+    }
+    return alter_stream(stream, define);
+}
+
+}  // namespace weir::apply

@@ -1,0 +1,39 @@
+// The versions of a stream's subject in the schema registry, as a decoder uses them (schemas/stream_schemas.h has the
+// implementation). Immutable, so any thread may use it.
+//
+//   value = 0x00 | schema id, 4 bytes big-endian | Avro, Protobuf or JSON      (Confluent's wire format)
+#pragma once
+
+#include "base/result.h"
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+namespace weir::record {
+
+// JSON never begins like this.
+constexpr bool has_schema_id(std::string_view value) {
+    return value.size() >= 5 && value[0] == '\0';
+}
+
+class RegisteredSchemas {
+  public:
+    virtual ~RegisteredSchemas() = default;
+
+    // Replaces `json` with the JSON of `value`, and leaves room for JsonDecoder::padding_bytes after it. A version
+    // applies only to records from the offsets at which the stream got it, so the result for a stored record never
+    // changes. `partition` -1: the record arrives now.
+    // Errors: not_found (no id, or none of this subject), invalid_argument, too_large.
+    virtual Status to_json(std::string_view value, std::int32_t partition, std::int64_t offset,
+                           std::string& json) const = 0;
+
+    // Whether `json`, which is valid JSON, satisfies the version that `value` names, or else the latest one.
+    // Errors: invalid_argument, with the path of the fault.
+    virtual Status validate(std::string_view value, std::string_view json) const = 0;
+
+    // Whether events without an id can be validated. Errors: unsupported (the latest version is Avro or Protobuf).
+    virtual Status takes_plain_json() const = 0;
+};
+
+}  // namespace weir::record

@@ -1,0 +1,297 @@
+// An Avro schema from its JSON. The normalised text has full names and sorted attributes, and loses none of them.
+#include "base/utf8.h"
+#include "record/json_string.h"
+#include "schemas/avro/avro.h"
+#include "schemas/json_tree.h"
+
+#include <algorithm>
+#include <initializer_list>
+#include <map>
+#include <optional>
+#include <set>
+#include <utility>
+
+namespace weir::schemas {
+namespace {
+
+bool is_avro_name(std::string_view name) {
+    const auto is_part = [](char c) {
+        return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '_' ||
+               (c & 0x80) != 0;
+    };
+    return !name.empty() && (name[0] < '0' || name[0] > '9') && std::ranges::all_of(name, is_part);
+}
+
+std::string_view without_namespace(std::string_view name) {
+    return name.substr(name.rfind('.') + 1);
+}
+
+std::string full_name(std::string_view name, std::string_view space) {
+    if (space.empty() || name.find('.') != std::string_view::npos) return std::string(name);
+    return std::string(space) + "." + std::string(name);
+}
+
+std::optional<std::size_t> count_attribute(const JsonNode& node, std::string_view name) {
+    const JsonNode* count = node.find(name);
+    if (count == nullptr || !count->is(JsonNode::Kind::number) || count->text.size() > 9 ||
+        count->text.find_first_not_of("0123456789") != std::string_view::npos)
+        return std::nullopt;
+    return static_cast<std::size_t>(count->number());
+}
+
+std::vector<std::string> aliases_of(const JsonNode& node) {
+    std::vector<std::string> aliases;
+    if (const JsonNode* list = node.find("aliases")) {
+        for (const JsonNode& alias : *list)
+            aliases.emplace_back(without_namespace(alias.text));
+    }
+    return aliases;
+}
+
+// The specification says to ignore a logical type that is unknown or invalid.
+void set_logical(const JsonNode& node, AvroType& type) {
+    std::string_view name = node.text_of("logicalType");
+    if (name == "date" && type.kind == AvroKind::int32) type.logical = AvroLogical::date;
+    if (name == "decimal" && (type.kind == AvroKind::bytes || type.kind == AvroKind::fixed)) {
+        type.precision = count_attribute(node, "precision").value_or(0);
+        type.scale = count_attribute(node, "scale").value_or(0);
+        if (type.precision > 0 && type.precision <= avro_decimal_digits_max && type.scale <= type.precision)
+            type.logical = AvroLogical::decimal;
+    }
+    if (type.kind != AvroKind::int64) return;
+    const bool is_local = name.starts_with("local-");
+    if (is_local) name.remove_prefix(std::string_view("local-").size());
+    type.scale = name == "timestamp-millis" ? 3 : name == "timestamp-micros" ? 6 : name == "timestamp-nanos" ? 9 : 0;
+    if (type.scale > 0) type.logical = is_local ? AvroLogical::local_timestamp : AvroLogical::timestamp;
+}
+
+class AvroParser {
+  public:
+    // Named types of earlier calls stay known.
+    Status parse(std::string_view text) {
+        JsonTree tree;
+        const JsonNode* root = TRY(tree.parse(text));
+        schema_.normalised.clear();
+        schema_.root = TRY(type(*root, ""));
+        return {};
+    }
+    AvroSchema take() { return std::move(schema_); }
+
+  private:
+    Error wrong(const std::string& what) const {
+        return {Errc::invalid_argument, (field_.empty() ? "" : "field " + field_ + ": ") + what};
+    }
+    static std::string shown(std::string_view name) { return "\"" + std::string(cut_utf8(name, 100)) + "\""; }
+
+    std::size_t add(AvroKind kind) {
+        schema_.types.emplace_back().kind = kind;
+        return schema_.types.size() - 1;
+    }
+
+    static std::optional<AvroKind> kind_named(std::string_view name) {
+        if (name == "error") return AvroKind::record;
+        const auto at = std::ranges::find(avro_kind_names, name);
+        if (at == avro_kind_names.end() || name == "union") return std::nullopt;
+        return static_cast<AvroKind>(at - avro_kind_names.begin());
+    }
+
+    Result<std::size_t> type(const JsonNode& node, std::string_view space) {
+        if (node.is(JsonNode::Kind::string)) return by_name(node.text, space);
+        if (node.is(JsonNode::Kind::array)) return branches(node, space);
+        const JsonNode* inner = node.find("type");
+        if (inner == nullptr) return wrong("a type is a name, a list of types, or an object with \"type\"");
+        const std::optional<AvroKind> kind = inner->is(JsonNode::Kind::string) ? kind_named(inner->text) : std::nullopt;
+        if (!kind || (node.size == 1 && *kind < AvroKind::record)) return type(*inner, space);
+
+        const std::size_t index = add(*kind);
+        schema_.normalised += "{\"type\":" + shown(inner->text);
+        std::string name;
+        if (*kind == AvroKind::record || *kind == AvroKind::enumeration || *kind == AvroKind::fixed) {
+            name = TRY(define(node, space, index));
+            space = std::string_view(name).substr(0, name.find('.') == std::string::npos ? 0 : name.rfind('.'));
+        }
+        if (*kind == AvroKind::record) TRY(fields(node, space, index));
+        if (*kind == AvroKind::enumeration) TRY(symbols(node, schema_.types[index]));
+        if (*kind == AvroKind::array || *kind == AvroKind::map) {
+            const std::string key = *kind == AvroKind::array ? "items" : "values";
+            if (node.find(key) == nullptr) return wrong(shown(inner->text) + " needs " + shown(key));
+            schema_.normalised += "," + shown(key) + ":";
+            const std::size_t part = TRY(type(*node.find(key), space));
+            schema_.types[index].parts = {part};
+        }
+        if (*kind == AvroKind::fixed) {
+            const std::optional<std::size_t> size = count_attribute(node, "size");
+            if (!size) return wrong("fixed " + name + " needs a \"size\"");
+            schema_.types[index].size = *size;
+        }
+        set_logical(node, schema_.types[index]);
+        end_object(node, {"type", "name", "namespace", "fields", "items", "values"});
+        return index;
+    }
+
+    // Appends the attributes that are not `written` yet.
+    void end_object(const JsonNode& node, std::initializer_list<std::string_view> written) {
+        std::map<std::string_view, const JsonNode*> others;
+        for (const JsonNode& member : node)
+            if (std::ranges::find(written, member.name) == written.end()) others.emplace(member.name, &member);
+        for (const auto& [name, value] : others) {
+            schema_.normalised += ',';
+            record::append_json_string(name, schema_.normalised);
+            schema_.normalised += ':';
+            append_canonical(*value, schema_.normalised);
+        }
+        schema_.normalised += '}';
+    }
+
+    Result<std::size_t> by_name(std::string_view name, std::string_view space) {
+        if (const std::optional<AvroKind> kind = kind_named(name); kind && *kind < AvroKind::record) {
+            schema_.normalised += shown(name);
+            return add(*kind);
+        }
+        auto known = named_.find(full_name(name, space));
+        if (known == named_.end()) known = named_.find(name);
+        if (known == named_.end())
+            return wrong("there is no type " + shown(name) + "; define it before this place, or add a reference");
+        record::append_json_string(known->first, schema_.normalised);
+        return known->second;
+    }
+
+    Result<std::string> define(const JsonNode& node, std::string_view space, std::size_t index) {
+        const JsonNode* own_space = node.find("namespace");
+        const std::string name = full_name(node.text_of("name"), own_space ? node.text_of("namespace") : space);
+        if (!is_avro_name(without_namespace(name)) || name.size() > limits::kib)
+            return wrong("a record, enum or fixed needs a name of letters, digits and _, not " + shown(name));
+        if (!named_.emplace(name, index).second) return wrong("the type " + shown(name) + " is defined twice");
+        schema_.types[index].name = without_namespace(name);
+        schema_.types[index].aliases = aliases_of(node);
+        schema_.normalised += ",\"name\":";
+        record::append_json_string(name, schema_.normalised);
+        return name;
+    }
+
+    Status fields(const JsonNode& node, std::string_view space, std::size_t index) {
+        const JsonNode* list = node.find("fields");
+        if (list == nullptr || !list->is(JsonNode::Kind::array))
+            return wrong("record " + schema_.types[index].name + " needs a list of \"fields\"");
+        const std::string outer = field_;
+        std::set<std::string_view> names;
+        schema_.normalised += ",\"fields\":[";
+        for (const JsonNode& item : *list) {
+            AvroField field;
+            field.name = item.text_of("name");
+            if (!is_avro_name(field.name))
+                return wrong("a field needs a name of letters, digits and _, not " + shown(field.name));
+            field_ = (outer.empty() ? "" : outer + ".") + std::string(cut_utf8(field.name, 100));
+            if (!names.insert(item.text_of("name")).second) return wrong("the record has this field twice");
+            if (item.find("type") == nullptr) return wrong("it needs a \"type\"");
+            schema_.normalised += (names.size() > 1 ? ",{\"name\":\"" : "{\"name\":\"") + field.name + "\",\"type\":";
+            field.type = TRY(type(*item.find("type"), space));
+            field.key = "\"" + field.name + "\":";
+            field.aliases = aliases_of(item);
+            field.has_default = item.find("default") != nullptr;
+            end_object(item, {"name", "type"});
+            schema_.types[index].fields.push_back(std::move(field));
+            field_ = outer;
+        }
+        schema_.normalised += ']';
+        return {};
+    }
+
+    Status symbols(const JsonNode& node, AvroType& made) const {
+        const JsonNode* list = node.find("symbols");
+        if (list == nullptr || !list->is(JsonNode::Kind::array))
+            return wrong("enum " + made.name + " needs a list of \"symbols\"");
+        std::set<std::string_view> seen;
+        for (const JsonNode& symbol : *list) {
+            if (!symbol.is(JsonNode::Kind::string) || !is_avro_name(symbol.text) || !seen.insert(symbol.text).second)
+                return wrong("the symbol " + shown(symbol.text) + " of enum " + made.name + " is invalid or repeated");
+            made.symbols.emplace_back(symbol.text);
+        }
+        made.has_default = node.find("default") != nullptr;
+        if (made.has_default && !seen.contains(node.text_of("default")))
+            return wrong("the default of enum " + made.name + " is not one of its symbols");
+        return {};
+    }
+
+    Result<std::size_t> branches(const JsonNode& node, std::string_view space) {
+        const std::size_t index = add(AvroKind::one_of);
+        std::set<std::pair<AvroKind, std::size_t>> seen;
+        schema_.normalised += '[';
+        for (const JsonNode& item : node) {
+            if (!seen.empty()) schema_.normalised += ',';
+            const std::size_t branch = TRY(type(item, space));
+            const AvroType& made = schema_.types[branch];
+            if (made.kind == AvroKind::one_of) return wrong("a union cannot contain a union directly");
+            if (!seen.emplace(made.kind, made.name.empty() ? 0 : branch).second)
+                return wrong("the union has " + shown(avro_kind_names[static_cast<std::size_t>(made.kind)]) + " twice");
+            schema_.types[index].parts.push_back(branch);
+        }
+        schema_.normalised += ']';
+        return index;
+    }
+
+    AvroSchema schema_;
+    std::map<std::string, std::size_t, std::less<>> named_;  // by full name
+    std::string field_;                                      // that is being parsed, for messages
+};
+
+record::ColumnType column_type(const AvroSchema& schema, const AvroType& type) {
+    using record::ColumnType;
+    if (type.logical == AvroLogical::decimal) return ColumnType::real;
+    if (type.logical != AvroLogical::none) return ColumnType::timestamp;
+    switch (type.kind) {
+        case AvroKind::boolean:
+            return ColumnType::boolean;
+        case AvroKind::int32:
+        case AvroKind::int64:
+            return ColumnType::integer;
+        case AvroKind::float32:
+        case AvroKind::float64:
+            return ColumnType::real;
+        case AvroKind::bytes:
+        case AvroKind::fixed:
+            return ColumnType::blob;
+        case AvroKind::string:
+        case AvroKind::enumeration:
+            return ColumnType::text;
+        case AvroKind::null:
+        case AvroKind::record:
+        case AvroKind::array:
+        case AvroKind::map:
+            return ColumnType::json;
+        case AvroKind::one_of:
+            break;
+    }
+    std::set<ColumnType> types;
+    for (const std::size_t branch : type.parts)
+        if (schema.types[branch].kind != AvroKind::null) types.insert(column_type(schema, schema.types[branch]));
+    return types.size() == 1 ? *types.begin() : ColumnType::json;
+}
+
+}  // namespace
+
+Result<AvroSchema> parse_avro(const Source& source) {
+    AvroParser parser;
+    for (const Import& import : source.imports) {
+        if (const Status parsed = parser.parse(*import.text); !parsed)
+            return Error{parsed.error().code, "reference " + import.name + ": " + parsed.error().detail};
+    }
+    TRY(parser.parse(*source.text));
+    return parser.take();
+}
+
+std::vector<Field> fields_of(const AvroSchema& schema) {
+    const AvroType& root = schema.types[schema.root];
+    // A union at the top is how a topic gets several types of events.
+    const std::vector<std::size_t> records = root.kind == AvroKind::one_of ? root.parts : std::vector{schema.root};
+    std::vector<Field> fields;
+    std::set<std::string_view> names;
+    for (const std::size_t index : records) {
+        for (const AvroField& field : schema.types[index].fields)
+            if (names.insert(field.name).second)
+                fields.push_back({field.name, column_type(schema, schema.types[field.type])});
+    }
+    return fields;
+}
+
+}  // namespace weir::schemas

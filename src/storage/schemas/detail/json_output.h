@@ -1,0 +1,64 @@
+// The JSON that an Avro or Protobuf value becomes, and the fault if it does not become any.
+#pragma once
+
+#include "base/result.h"
+
+#include <array>
+#include <charconv>
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+namespace weir::schemas {
+
+// What is wrong with a value, and where. The path is built while the walk returns, so a good value pays nothing.
+class ValueFault {
+  public:
+    // These return false, for `return fault.set(...)`.
+    bool set(std::string what, Errc code = Errc::invalid_argument);
+    bool in_member(std::string_view name);
+    bool in_element(std::size_t index);
+    Error error() const;  // "$.items[2].price: ..."
+
+  private:
+    std::string path_, what_;
+    Errc code_ = Errc::invalid_argument;
+};
+
+class JsonOutput {
+  public:
+    JsonOutput(std::string& text, std::size_t bytes_max) : text_(text), bytes_max_(bytes_max) { text_.clear(); }
+
+    // To ask before each value. False: the fault is set.
+    bool has_room(std::size_t depth, std::size_t more_bytes = 0);
+    // `is_sound`: what the walk returned.
+    Status finish(bool is_sound);
+
+    void raw(std::string_view json) { text_.append(json); }
+    void raw(char c) { text_.push_back(c); }
+    // Writes `bracket` in the place of the comma after the last item, if there is one.
+    void close(char bracket);
+    template <class Number>
+    void number(Number value) {
+        std::array<char, 32> digits;
+        text_.append(digits.data(), std::to_chars(digits.data(), digits.data() + digits.size(), value).ptr);
+    }
+    void real(float value);  // NaN and the infinities are strings, as in Protobuf's JSON
+    void real(double value);
+    bool string(std::string_view text);  // false: it is not UTF-8
+    void base64(std::string_view bytes);
+    // RFC 3339 with 3, 6 or 9 digits of `fraction`. False, and nothing is written: not in the years 0 to 9999.
+    bool time(std::int64_t seconds, std::int64_t fraction, std::size_t digits, bool is_utc);
+    bool date(std::int64_t days);
+    // `unscaled`: big-endian two's complement. Cost: quadratic in its size.
+    void decimal(std::string_view unscaled, std::size_t scale);
+
+    ValueFault fault;
+
+  private:
+    std::string& text_;
+    std::size_t bytes_max_;
+};
+
+}  // namespace weir::schemas

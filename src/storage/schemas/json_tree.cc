@@ -1,0 +1,139 @@
+#include "schemas/json_tree.h"
+
+#include "record/json.h"
+#include "record/json_look_up.h"
+#include "record/json_string.h"
+
+#include <algorithm>
+#include <array>
+#include <charconv>
+#include <cmath>
+#include <utility>
+
+namespace weir::schemas {
+
+const JsonNode* JsonNode::find(std::string_view member) const {
+    if (kind != Kind::object) return nullptr;
+    for (const JsonNode& node : *this)
+        if (node.name == member) return &node;
+    return nullptr;
+}
+
+std::string_view JsonNode::text_of(std::string_view member) const {
+    const JsonNode* node = find(member);
+    return node != nullptr && node->is(Kind::string) ? node->text : std::string_view();
+}
+
+long double JsonNode::number() const {
+    const record::SaidNumber said = record::number_of_text(text).value_or(record::SaidNumber());
+    return said.is_integer ? static_cast<long double>(said.integer) : said.real;
+}
+
+std::string_view name_of(JsonNode::Kind kind) {
+    constexpr std::array<std::string_view, 6> names = {"null", "boolean", "number", "string", "array", "object"};
+    return names.at(static_cast<std::size_t>(kind));
+}
+
+void append_canonical(const JsonNode& node, std::string& out) {
+    if (node.is(JsonNode::Kind::string)) return record::append_json_string(node.text, out);
+    if (node.is(JsonNode::Kind::number) && std::abs(node.number()) < 1e15L) {
+        std::array<char, 32> digits;
+        const double value = static_cast<double>(node.number()) + 0.0;  // -0 is 0
+        out.append(digits.data(), std::to_chars(digits.data(), digits.data() + digits.size(), value).ptr);
+        return;
+    }
+    const bool is_object = node.is(JsonNode::Kind::object);
+    if (!is_object && !node.is(JsonNode::Kind::array)) {
+        out += node.text;
+        return;
+    }
+    std::vector<const JsonNode*> items;
+    for (const JsonNode& item : node)
+        items.push_back(&item);
+    if (is_object) std::ranges::stable_sort(items, {}, &JsonNode::name);
+    out += is_object ? '{' : '[';
+    for (const JsonNode* item : items) {
+        if (item != items.front()) out += ',';
+        if (is_object) {
+            record::append_json_string(item->name, out);
+            out += ':';
+        }
+        append_canonical(*item, out);
+    }
+    out += is_object ? '}' : ']';
+}
+
+std::string member_step(std::string_view name) {
+    const bool is_plain = !name.empty() && std::ranges::all_of(name, [](char c) {
+        return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '_';
+    });
+    std::string step = ".";
+    if (is_plain)
+        step += name;
+    else
+        record::append_json_string(name, step);
+    return step;
+}
+
+Result<const JsonNode*> JsonTree::parse(std::string_view text) {
+    const std::string padded = std::string(text) + std::string(record::JsonDecoder::padding_bytes, '\0');
+    if (auto fault = record::json_fault(std::string_view(padded).substr(0, text.size())))
+        return Error{Errc::invalid_argument, std::move(fault->message)};
+    return &read_valid(text);
+}
+
+// `at` is on the opening quote, and ends after the closing one.
+std::string_view JsonTree::read_string(std::string_view text, std::size_t& at) {
+    const std::size_t first = at++;
+    bool has_escapes = false;
+    for (; text[at] != '"'; ++at) {
+        if (text[at] != '\\') continue;
+        has_escapes = true;
+        ++at;
+    }
+    const std::string_view quoted = text.substr(first, ++at - first);
+    if (!has_escapes) return quoted.substr(1, quoted.size() - 2);
+    return unescaped_.emplace_back(record::json_text_of({record::JsonPiece::Kind::text, quoted}));
+}
+
+const JsonNode& JsonTree::read_valid(std::string_view text) {
+    using Kind = JsonNode::Kind;
+    constexpr std::string_view between = " \t\r\n,:";
+    nodes_.clear();
+    open_.clear();
+    unescaped_.clear();
+    std::size_t at = 0;
+    do {
+        at = text.find_first_not_of(between, at);
+        if (text[at] == '}' || text[at] == ']') {
+            JsonNode& closed = nodes_[open_.back()];
+            closed.span = static_cast<std::uint32_t>(nodes_.size() - open_.back());
+            closed.text = {closed.text.data(), text.data() + ++at};
+            open_.pop_back();
+            continue;
+        }
+        JsonNode node;
+        if (!open_.empty()) ++nodes_[open_.back()].size;
+        if (!open_.empty() && nodes_[open_.back()].is(Kind::object)) {
+            node.name = read_string(text, at);
+            at = text.find_first_not_of(between, at);
+        }
+        const char c = text[at];
+        if (c == '"') {
+            node.kind = Kind::string;
+            node.text = read_string(text, at);
+        } else if (c == '{' || c == '[') {
+            node.kind = c == '{' ? Kind::object : Kind::array;
+            node.text = text.substr(at++, 1);
+            open_.push_back(nodes_.size());
+        } else {
+            node.kind = c == 'n' ? Kind::null : c == 't' || c == 'f' ? Kind::boolean : Kind::number;
+            node.text = text.substr(at, text.find_first_of(" \t\r\n,]}", at) - at);
+            at += node.text.size();
+        }
+        nodes_.push_back(node);
+    } while (!open_.empty());
+    return nodes_.front();
+}
+
+}  // namespace weir::schemas

@@ -1,0 +1,258 @@
+// The only file that uses libprotobuf: .proto text and descriptors to a ProtobufSchema, and to each other.
+#include "base/base64.h"
+#include "base/utf8.h"
+#include "schemas/protobuf/protobuf_schema.h"
+
+#include <algorithm>
+#include <deque>
+#include <google/protobuf/any.pb.h>
+#include <google/protobuf/compiler/parser.h>
+#include <google/protobuf/descriptor.h>
+#include <google/protobuf/descriptor.pb.h>
+#include <google/protobuf/duration.pb.h>
+#include <google/protobuf/empty.pb.h>
+#include <google/protobuf/field_mask.pb.h>
+#include <google/protobuf/io/tokenizer.h>
+#include <google/protobuf/io/zero_copy_stream_impl_lite.h>
+#include <google/protobuf/struct.pb.h>
+#include <google/protobuf/timestamp.pb.h>
+#include <google/protobuf/wrappers.pb.h>
+#include <set>
+#include <utility>
+
+namespace weir::schemas {
+namespace {
+
+namespace pb = google::protobuf;
+
+// A file with its imports. The library reports errors through the two collectors.
+class ProtoFiles {
+  public:
+    Result<const pb::FileDescriptor*> build(const Source& source) {
+        const pb::LogSilencer silencer;  // it would warn on stderr about a missing `syntax`
+        for (const Import& import : source.imports) {
+            if (const auto built = add(import.name, *import.text); !built)
+                return Error{built.error().code, "reference " + import.name + ": " + built.error().detail};
+        }
+        return add("default", *source.text);
+    }
+
+  private:
+    struct TextErrors final : pb::io::ErrorCollector {
+        std::string first;
+        void AddError(int line, int column, const std::string& message) override {
+            if (first.empty())
+                first = "line " + std::to_string(line + 1) + ", column " + std::to_string(column + 1) + ": " + message;
+        }
+    };
+    struct BuildErrors final : pb::DescriptorPool::ErrorCollector {
+        std::string first;
+        void AddError(const std::string&, const std::string& element, const pb::Message*, ErrorLocation,
+                      const std::string& message) override {
+            if (first.empty()) first = element + ": " + message;
+        }
+    };
+
+    static Error wrong(std::string_view what) { return {Errc::invalid_argument, std::string(cut_utf8(what, 400))}; }
+
+    // The library's parsers recurse without a bound of their own.
+    static Status check_depth(const std::string& text) {
+        pb::io::ArrayInputStream input(text.data(), static_cast<int>(text.size()));
+        TextErrors ignored;
+        pb::io::Tokenizer tokens(&input, &ignored);
+        std::vector<char> open;
+        while (tokens.Next()) {
+            const char c = tokens.current().type == pb::io::Tokenizer::TYPE_SYMBOL ? tokens.current().text[0] : ' ';
+            if (c == '{' || c == '<') open.push_back(c == '{' ? '}' : '>');
+            if (!open.empty() && c == open.back()) open.pop_back();
+            if (open.size() > depth_max / 2)
+                return Error{Errc::too_large, "the schema is nested deeper than " + std::to_string(depth_max / 2)};
+        }
+        return {};
+    }
+
+    static Result<pb::FileDescriptorProto> read(const std::string& text) {
+        pb::FileDescriptorProto file;
+        if (const auto bytes = bytes_of_base64(text); bytes && !text.empty() && file.ParseFromString(*bytes)) {
+            for (const pb::DescriptorProto& message : file.message_type())
+                if (message.name().empty()) return wrong("a message has no name");
+            if (file.DebugString().find("aggregate_value:") != std::string::npos)
+                return wrong("the descriptor has options that are not interpreted; send the .proto text");
+            return file;
+        }
+        file.Clear();
+        TRY(check_depth(text));
+        pb::io::ArrayInputStream input(text.data(), static_cast<int>(text.size()));
+        TextErrors errors;
+        pb::io::Tokenizer tokens(&input, &errors);
+        pb::compiler::Parser parser;
+        parser.RecordErrorsTo(&errors);
+        if (!parser.Parse(&tokens, &file) || !errors.first.empty()) return wrong(errors.first);
+        file.clear_source_code_info();
+        return file;
+    }
+
+    // Serializers do not register the files that come with Protobuf or with Confluent's libraries.
+    void provide(const std::string& name) {
+        if (pool_.FindFileByName(name) != nullptr) return;
+        for (const pb::Descriptor* known :
+             {pb::Any::descriptor(), pb::Duration::descriptor(), pb::Empty::descriptor(), pb::FieldMask::descriptor(),
+              pb::FileOptions::descriptor(), pb::Int32Value::descriptor(), pb::Struct::descriptor(),
+              pb::Timestamp::descriptor()}) {
+            if (known->file()->name() != name) continue;
+            pb::FileDescriptorProto file;
+            known->file()->CopyTo(&file);
+            pool_.BuildFile(file);
+            return;
+        }
+        if (name.starts_with("confluent/") || name.starts_with("google/")) pool_.AllowUnknownDependencies();
+    }
+
+    Result<const pb::FileDescriptor*> add(const std::string& name, const std::string& text) {
+        if (const pb::FileDescriptor* present = pool_.FindFileByName(name)) return present;
+        pb::FileDescriptorProto file = TRY(read(text));
+        file.set_name(name);
+        for (const std::string& dependency : file.dependency())
+            provide(dependency);
+        BuildErrors errors;
+        const pb::FileDescriptor* built = pool_.BuildFileCollectingErrors(file, &errors);
+        if (built == nullptr) return wrong(errors.first);
+        return built;
+    }
+
+    pb::DescriptorPool pool_;
+};
+
+class ProtobufTables {
+  public:
+    Result<ProtobufSchema> fill(const pb::FileDescriptor& file) {
+        schema_.package = file.package();
+        schema_.normalised = file.DebugString();
+        for (int i = 0; i < file.message_type_count(); ++i)
+            schema_.top.push_back(index_of(file.message_type(i)));
+        for (std::size_t index = 0; index < queue_.size(); ++index)
+            schema_.messages.push_back(TRY(message_of(*queue_[index])));
+        return std::move(schema_);
+    }
+
+  private:
+    std::size_t index_of(const pb::Descriptor* message) {
+        const auto [known, is_new] = messages_.emplace(message, queue_.size());
+        if (is_new) queue_.push_back(message);
+        return known->second;
+    }
+
+    std::size_t index_of(const pb::EnumDescriptor* names) {
+        const auto [known, is_new] = enums_.emplace(names, schema_.enums.size());
+        if (is_new) schema_.enums.emplace_back();
+        for (int i = 0; is_new && i < names->value_count() && !names->file()->is_placeholder(); ++i)
+            schema_.enums.back().emplace(names->value(i)->number(), names->value(i)->name());
+        return known->second;
+    }
+
+    Result<ProtobufMessage> message_of(const pb::Descriptor& from) {
+        ProtobufMessage message;
+        message.name = from.full_name();
+        message.is_map_entry = from.options().map_entry();
+        for (int i = 0; i < from.nested_type_count(); ++i)
+            message.nested.push_back(index_of(from.nested_type(i)));
+        for (int i = 0; i < from.field_count(); ++i)
+            message.fields.push_back(TRY(field_of(*from.field(i))));
+        std::ranges::sort(message.fields, {}, &ProtobufField::number);
+        // Anybody can declare a message of such a name, so its fields count too.
+        const auto is_single = [&message](std::size_t index, ProtobufKind kind) {
+            return message.fields[index].kind == kind && !message.fields[index].is_repeated;
+        };
+        if (message.name == "google.protobuf.Timestamp" && message.fields.size() == 2 &&
+            is_single(0, ProtobufKind::int64) && is_single(1, ProtobufKind::int32))
+            message.shape = ProtobufMessage::Shape::timestamp;
+        if (from.file()->name() == "google/protobuf/wrappers.proto" && message.fields.size() == 1 &&
+            !message.fields[0].has_presence && !message.fields[0].is_repeated)
+            message.shape = ProtobufMessage::Shape::wrapper;
+        return message;
+    }
+
+    Result<ProtobufField> field_of(const pb::FieldDescriptor& from) {
+        if (from.type() == pb::FieldDescriptor::TYPE_GROUP)
+            return Error{Errc::invalid_argument, from.full_name() + ": groups are not supported; use a nested message"};
+        ProtobufField field;
+        field.name = from.name();
+        field.key = "\"" + field.name + "\":";
+        field.type_name = from.type_name();
+        field.number = static_cast<std::uint32_t>(from.number());
+        field.kind = static_cast<ProtobufKind>(from.type());
+        if (const pb::OneofDescriptor* oneof = from.real_containing_oneof()) field.oneof = oneof->name();
+        field.is_repeated = from.is_repeated();
+        field.is_map = from.is_map();
+        field.is_required = from.is_required();
+        field.has_presence = from.has_presence();
+        if (field.kind == ProtobufKind::enumeration) field.type = index_of(from.enum_type());
+        if (field.kind == ProtobufKind::message && from.message_type()->file()->is_placeholder()) {
+            field.kind = ProtobufKind::bytes;  // of a file that nobody has registered
+        } else if (field.kind == ProtobufKind::message) {
+            field.type = index_of(from.message_type());
+            field.type_name = field.is_map ? "map" : from.message_type()->full_name();
+        }
+        return field;
+    }
+
+    ProtobufSchema schema_;
+    std::deque<const pb::Descriptor*> queue_;  // in the order of ProtobufSchema::messages
+    std::map<const pb::Descriptor*, std::size_t> messages_;
+    std::map<const pb::EnumDescriptor*, std::size_t> enums_;
+};
+
+record::ColumnType column_type(const ProtobufSchema& schema, const ProtobufField& field) {
+    using record::ColumnType;
+    if (field.is_repeated) return ColumnType::json;
+    if (field.kind == ProtobufKind::float32 || field.kind == ProtobufKind::float64) return ColumnType::real;
+    if (field.kind == ProtobufKind::string || field.kind == ProtobufKind::enumeration) return ColumnType::text;
+    if (field.kind == ProtobufKind::boolean) return ColumnType::boolean;
+    if (field.kind == ProtobufKind::bytes) return ColumnType::blob;
+    if (field.kind != ProtobufKind::message) return ColumnType::integer;
+    const ProtobufMessage& message = schema.messages[field.type];
+    if (message.shape == ProtobufMessage::Shape::wrapper) return column_type(schema, message.fields[0]);
+    return message.shape == ProtobufMessage::Shape::timestamp ? ColumnType::timestamp : ColumnType::json;
+}
+
+}  // namespace
+
+Result<ProtobufSchema> parse_protobuf(const Source& source) {
+    ProtoFiles files;
+    return ProtobufTables().fill(*TRY(files.build(source)));
+}
+
+Result<std::string> protobuf_text(const Source& source) {
+    if (source.text->find(';') != std::string::npos || source.text->find('{') != std::string::npos) return *source.text;
+    ProtoFiles files;
+    return TRY(files.build(source))->DebugString();
+}
+
+Result<std::string> protobuf_descriptor(const Source& source) {
+    ProtoFiles files;
+    pb::FileDescriptorProto file;
+    TRY(files.build(source))->CopyTo(&file);
+    std::string text;
+    append_base64(text, file.SerializeAsString());
+    return text;
+}
+
+// A record may be any message of the file. Those that are only parts of others give no columns.
+std::vector<Field> fields_of(const ProtobufSchema& schema) {
+    std::set<std::size_t> parts;
+    for (std::size_t index = 0; index < schema.messages.size(); ++index) {
+        for (const ProtobufField& field : schema.messages[index].fields)
+            if (field.kind == ProtobufKind::message && field.type != index) parts.insert(field.type);
+    }
+    const bool has_only_parts = std::ranges::all_of(schema.top, [&](std::size_t top) { return parts.contains(top); });
+    std::vector<Field> fields;
+    std::set<std::string_view> names;
+    for (const std::size_t index : schema.top) {
+        if (has_only_parts ? index != schema.top.front() : parts.contains(index)) continue;
+        for (const ProtobufField& field : schema.messages[index].fields)
+            if (names.insert(field.name).second) fields.push_back({field.name, column_type(schema, field)});
+    }
+    return fields;
+}
+
+}  // namespace weir::schemas

@@ -1,0 +1,80 @@
+// A schema of the registry: Avro, JSON Schema or Protobuf. It turns values into JSON and is compared with other
+// versions. Immutable, so any thread may use it.
+//
+// Schemas and values are trees, and this room recurses over them. Every walk stops at `depth_max`.
+#pragma once
+
+#include "base/limits.h"
+#include "base/result.h"
+#include "record/schema.h"
+
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace weir::schemas {
+
+constexpr std::size_t text_bytes_max = 256 * limits::kib;  // of one schema
+constexpr std::size_t imports_max = 100;                   // direct and indirect references of one schema
+constexpr std::size_t depth_max = limits::json_depth_max;
+
+enum class Type : std::uint8_t { avro, json, protobuf };
+std::string_view name_of(Type type);  // "AVRO", "JSON", "PROTOBUF"
+std::optional<Type> parse_type(std::string_view name);
+
+struct Import {
+    std::string name;  // as the schema refers to it
+    std::shared_ptr<const std::string> text;
+};
+
+struct Source {
+    Type type = Type::avro;
+    std::shared_ptr<const std::string> text;
+    std::vector<Import> imports = {};  // each after those that it refers to
+};
+
+// A top-level field, and the type of the column that reads it.
+struct Field {
+    std::string name;
+    record::ColumnType type = record::ColumnType::json;
+    bool operator==(const Field&) const = default;
+};
+
+class Schema {
+  public:
+    // Errors: invalid_argument, too_large.
+    static Result<std::shared_ptr<const Schema>> compile(const Source& source);
+    ~Schema();
+
+    Type type() const;
+    // The same text for schemas that differ only in layout.
+    const std::string& normalised() const;
+    std::vector<Field> fields() const;
+
+    // Replaces `json` with the JSON of a value, given the bytes after its schema id. Stored events are read this way
+    // again and again, so another mapping needs a new record::ReaderVersion. A JSON body is copied unchecked.
+    // Errors: invalid_argument, with the path of the fault; too_large.
+    Status to_json(std::string_view body, std::string& json) const;
+    // Of a JSON Schema; the others accept everything. `json` is valid JSON. Errors: invalid_argument, with the path.
+    Status validate(std::string_view json) const;
+
+    // Why a consumer with this schema could not read all that `writer` allows; empty: it can. Each text names a field
+    // and the rule that it breaks.
+    std::vector<std::string> cannot_read(const Schema& writer) const;
+
+  private:
+    struct Model;
+    explicit Schema(std::unique_ptr<const Model> model);
+    std::unique_ptr<const Model> model_;
+};
+
+// Clients send Protobuf as .proto text or as a FileDescriptorProto in base64, and the registry stores the text.
+// Errors: as Schema::compile().
+Result<std::string> protobuf_text(const Source& source);
+Result<std::string> protobuf_descriptor(const Source& source);
+
+}  // namespace weir::schemas

@@ -1,0 +1,84 @@
+#include "schemas/stream_schemas.h"
+
+#include "base/wire.h"
+#include "record/json.h"
+
+#include <cstring>
+#include <map>
+#include <mutex>
+#include <utility>
+
+namespace weir::schemas {
+namespace {
+
+class StreamSchemas final : public record::RegisteredSchemas {
+  public:
+    StreamSchemas(std::string subject, std::int32_t latest, std::vector<StreamVersion> versions)
+        : subject_(std::move(subject)), latest_(latest) {
+        for (StreamVersion& version : versions)
+            versions_[version.id].stored = std::move(version);
+    }
+
+    Status to_json(std::string_view value, std::int32_t partition, std::int64_t offset,
+                   std::string& json) const override {
+        if (!record::has_schema_id(value))
+            return Error{Errc::not_found, "the value has no schema id; use a serializer with subject " + subject_};
+        const auto at = versions_.find(id_of(value));
+        const auto p = static_cast<std::size_t>(partition);
+        if (at == versions_.end() || (p < at->second.stored.from.size() && offset < at->second.stored.from[p]))
+            return Error{Errc::not_found,
+                         "schema id " + std::to_string(id_of(value)) + " is not a version of subject " + subject_};
+        TRY(TRY(at->second.compiled())->to_json(value.substr(1 + sizeof(be32)), json));
+        json.reserve(json.size() + record::JsonDecoder::padding_bytes);
+        return {};
+    }
+
+    Status validate(std::string_view value, std::string_view json) const override {
+        const bool has_id = record::has_schema_id(value);
+        if (!has_id) TRY(takes_plain_json());
+        const auto at = versions_.find(has_id ? id_of(value) : latest_);
+        if (at == versions_.end())
+            return Error{Errc::invalid_argument, "subject " + subject_ + " has no version; register one"};
+        return TRY(at->second.compiled())->validate(json);
+    }
+
+    Status takes_plain_json() const override {
+        const auto at = versions_.find(latest_);
+        if (at == versions_.end() || at->second.stored.source.type == Type::json) return {};
+        return Error{Errc::unsupported, "subject " + subject_ + " is " +
+                                            std::string(name_of(at->second.stored.source.type)) +
+                                            ", so this stream takes only Kafka records from a serializer"};
+    }
+
+  private:
+    struct Version {
+        StreamVersion stored;
+        mutable std::once_flag once;
+        mutable Result<std::shared_ptr<const Schema>> schema = std::shared_ptr<const Schema>();
+
+        Result<const Schema*> compiled() const {
+            std::call_once(once, [this] { schema = Schema::compile(stored.source); });
+            if (!schema) return schema.error();
+            return schema.value().get();
+        }
+    };
+
+    static std::int32_t id_of(std::string_view value) {
+        be32 id;
+        std::memcpy(&id, value.data() + 1, sizeof id);
+        return id;
+    }
+
+    std::string subject_;
+    std::int32_t latest_;
+    std::map<std::int32_t, Version> versions_;
+};
+
+}  // namespace
+
+std::shared_ptr<const record::RegisteredSchemas> make_stream_schemas(std::string subject, std::int32_t latest,
+                                                                     std::vector<StreamVersion> versions) {
+    return std::make_shared<StreamSchemas>(std::move(subject), latest, std::move(versions));
+}
+
+}  // namespace weir::schemas

@@ -1,0 +1,1 @@
+fuzz_target(avro SOURCE avro.cc USES schemas record base)

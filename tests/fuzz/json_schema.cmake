@@ -1,0 +1,1 @@
+fuzz_target(json_schema SOURCE json_schema.cc USES schemas record base)

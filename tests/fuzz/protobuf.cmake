@@ -1,0 +1,1 @@
+fuzz_target(protobuf SOURCE protobuf.cc USES schemas record base)

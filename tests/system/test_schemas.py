@@ -1,0 +1,119 @@
+"""Avro, Protobuf and JSON Schema records from the Kafka port, as columns."""
+import decimal
+import json
+import os
+import struct
+import subprocess
+
+from harness import Skip, wait_for
+from kafka_port import PATIENCE, KafkaServer, Wire, kafka_address, kcat
+from test_kafka_produce import batch, new_producer, produce, retried, varint
+from test_registry import COUNT, avro, json_schema, register, registry
+from three_nodes import Cluster
+
+
+def string(text):
+    return varint(len(text.encode())) + text.encode()
+
+
+def framed(schema_id, body):
+    return struct.pack(">bi", 0, schema_id) + body
+
+
+def send(address, topic, values):
+    assert produce(address, topic, batch([(None, value) for value in values]))[0] == 0
+
+
+def agrees(ours, theirs):
+    if isinstance(theirs, dict) and "float" in theirs:
+        return float(ours) == theirs["float"] or struct.unpack("f", struct.pack("f", ours))[0] == theirs["float"]
+    if isinstance(theirs, dict) and "decimal" in theirs:
+        return ours == decimal.Decimal(theirs["decimal"])
+    if isinstance(theirs, dict):
+        return list(ours) == list(theirs) and all(agrees(ours[name], theirs[name]) for name in theirs)
+    if isinstance(theirs, list):
+        return len(ours) == len(theirs) and all(map(agrees, ours, theirs))
+    return type(ours) is type(theirs) and ours == theirs
+
+
+def test_schemas_the_avro_reader_agrees_with_apaches_on_random_schemas():
+    if subprocess.run(["/usr/bin/python3", "-c", "import avro"], capture_output=True).returncode != 0:
+        raise Skip("Apache's Avro library is not installed (Debian: python3-avro)")
+    script = os.path.join(os.path.dirname(os.path.abspath(__file__)), "avro_cases.py")
+    cases = json.loads(subprocess.check_output(["/usr/bin/python3", script, os.environ.get("SEED", "1"), "100"]))
+    with KafkaServer() as server:
+        registry(server, "PUT", "config", {"compatibility": "NONE"})
+        values = []
+        for case in cases:
+            number = register(server, "any-value", {"schema": json.dumps(case["schema"])})
+            values += [framed(number, bytes.fromhex(value["hex"])) for value in case["values"]]
+        assert Wire(server.kafka).create("any") == 0
+        send(server.kafka, "any", values)
+        rows = server.sql("SELECT hex(payload) FROM \"any\" ORDER BY _offset")
+        wanted = [(case["schema"], value["json"]) for case in cases for value in case["values"]]
+        for (payload,), (schema, theirs) in zip(rows, wanted, strict=True):
+            ours = json.loads(bytes.fromhex(payload), parse_float=decimal.Decimal)
+            assert agrees(ours, theirs), (schema, ours, theirs)
+
+
+def test_schemas_a_producer_goes_from_version_1_to_3_across_a_change_of_leader():
+    shop, amount = ("shop", "string"), ("amount", "int")
+    versions = [(avro(shop, amount), string("a") + varint(1)),
+                (avro(shop, amount, ("note", ["null", "string"], None)),
+                 string("a") + varint(10) + varint(1) + string("é")),
+                (avro(shop, ("amount", "double")), string("a") + struct.pack("<d", 100))]
+    with Cluster(env={"WEIR_KAFKA_LISTEN": "127.0.0.1:0"}) as cluster:
+        cluster.start()
+        sent, producer = [], retried(lambda: new_producer(kafka_address(cluster.leader().output())))[1]
+        for number, (schema, body) in enumerate(versions, 1):
+            leader, follower, _ = cluster.roles()
+            assert register(follower, "orders-value", schema) == number
+            sent.append(framed(number, body))
+            if number == 1:
+                assert Wire(kafka_address(leader.output())).create("orders") == 0
+                follower.sql("CREATE MATERIALIZED VIEW totals AS SELECT shop, sum(amount) AS total "
+                             "FROM orders GROUP BY 1")
+            # With a producer id, a retry after an unplanned election stores nothing twice.
+            records = batch([(None, sent[-1])], (producer, 0, number - 1))
+            assert retried(lambda: produce(kafka_address(cluster.leader().output()), "orders", records))[0] == 0
+            if number == 2:
+                leader.kill()
+                cluster.leader()
+                cluster.start()
+        status, _, body = follower.request("POST", "/registry/subjects/orders-value/versions",
+                                           json.dumps(avro(shop, ("amount", "string"))))
+        assert status == 409 and "$.amount" in body.decode() and "TYPE_MISMATCH" in body.decode(), body
+        assert kcat(kafka_address(follower.output()), "-C", "-t", "orders", "-e", "-D", "") == b"".join(sent)
+        for node in cluster.nodes:
+            wait_for(lambda: node.sql("SELECT shop, total FROM totals") == [["a", 111]], "the total", PATIENCE)
+            assert node.sql("SELECT amount, note, amount_v3 FROM orders ORDER BY _offset") == [
+                [1, None, 1.0], [10, "é", 10.0], [100, None, 100.0]]
+            assert node.sql("SELECT count(*) FROM sys.changes WHERE statement LIKE '%COLUMN amount_v3 REAL%'") == [[1]]
+
+
+def test_schemas_kafka_records_are_validated_or_kept_and_doctor_agrees():
+    with KafkaServer() as server:
+        text = 'syntax = "proto3"; message M { int32 n = 1; }'
+        proto = register(server, "p", {"schemaType": "PROTOBUF", "schema": text})
+        count = register(server, "j", json_schema(COUNT))
+        server.sql("CREATE STREAM p (n INTEGER, DEDUP KEY (n) WITHIN 1h) PARTITIONS 1 SCHEMA 'p'")
+        server.sql("CREATE STREAM j (n INTEGER) PARTITIONS 1 SCHEMA 'j'")
+        good, cut = framed(proto, b"\0\x08\x07"), framed(proto, b"\0\x08")
+        send(server.kafka, "p", [good, good, cut, framed(count, b'{"n":1}'), b'{"n":1}'])
+        assert server.sql("SELECT n, hex(_value) FROM p") == [[7, good.hex().upper()]]
+        assert server.sql("SELECT reason, count(*) FROM p_dead_letters GROUP BY 1") == [["schema_violation", 3]]
+        send(server.kafka, "j", [framed(count, b'{"n":1}'), framed(count, b'{"n":-1}')])
+        assert server.sql("SELECT message FROM j_dead_letters") == [["$.n: -1 violates minimum 0"]]
+
+        # The id is not a version of the topic's subject until the second record has arrived.
+        assert Wire(server.kafka).create("t") == 0
+        send(server.kafka, "t", [good, cut])
+        assert register(server, "t-value", registry(server, "GET", f"schemas/ids/{proto}")) == proto
+        send(server.kafka, "t", [good, cut])
+        server.sql("CREATE MATERIALIZED VIEW v AS SELECT window_start, sum(n) AS total FROM TUMBLE(t, 1d) GROUP BY 1")
+        wait_for(lambda: server.sql("SELECT state FROM sys.views") == [["live"]], "the view is live", PATIENCE)
+        assert server.sql("SELECT n FROM t ORDER BY _offset") == [[None], [None], [7], [None]]
+        assert server.sql("SELECT sum(total) FROM v") == [[7]]
+        assert server.stop() == 0
+        doctor = server.cli("doctor", "--data", os.path.join(server.data, "d"))
+        assert doctor.returncode == 0, doctor

@@ -1,0 +1,121 @@
+// The registry in apply: revisions, and how versions reach streams. Also the sample of fields.
+#include "apply/registry.h"
+#include "unit/apply/bench.h"
+
+#include <catch2/catch_test_macros.hpp>
+
+#include <memory>
+#include <string>
+#include <utility>
+#include <vector>
+
+namespace weir::apply {
+namespace {
+
+using namespace std::string_literals;
+
+constexpr const char* schema_topic_sql =
+    "CREATE STREAM t (key TEXT FROM KEY, payload JSON FROM '$') PARTITIONS 1 ON ERROR KEEP";
+
+Subject subject_now(Bench& b) {
+    b.settle();
+    return Subject::of(find_in(b.definitions->objects)({subject_kind_name, "t-value"}).value().get());
+}
+
+// Registers an Avro record of these fields as the next version of t-value, with the version as its id.
+void register_fields(Bench& b, const std::string& fields) {
+    Subject subject = subject_now(b);
+    const auto id = static_cast<std::int32_t>(subject.versions.size() + 1);
+    StoredSchema stored;
+    stored.text = std::make_shared<const std::string>(R"({"type":"record","name":"R","fields":[)" + fields + "]}");
+    subject.versions.push_back({id, id});
+    REQUIRE(b.add({log::ObjectPut{schema_kind_name, std::to_string(id), stored.body()}}));
+    REQUIRE(b.add({log::ObjectPut{subject_kind_name, "t-value", subject.body()}}));
+    b.settle();
+}
+
+std::string topic_columns(const Bench& b) {
+    std::string text;
+    for (const record::Column& column : b.definitions->stream("t")->schema.columns)
+        text += (text.empty() ? "" : ", ") + column.name + " " + std::string(record::type_name(column.type));
+    return text;
+}
+
+TEST_CASE("a change of a subject that somebody else changed first is refused") {
+    Bench b;
+    REQUIRE(b.add({log::RaiseFormat{}}));
+    register_fields(b, "");
+    Subject outdated = subject_now(b);
+    register_fields(b, R"({"name":"a","type":"int"})");
+    outdated.compatibility = "NONE";
+    REQUIRE(b.add({log::ObjectPut{subject_kind_name, "t-value", outdated.body()}}, true));
+    CHECK(subject_now(b).versions.size() == 2);
+    CHECK(b.answers.back().error().code == Errc::conflict);
+}
+
+TEST_CASE("a topic gets the same columns whether it or its subject came first") {
+    for (const bool is_topic_first : {true, false}) {
+        Bench b;
+        REQUIRE(b.add({log::RaiseFormat{}}));
+        if (is_topic_first) b.make(log::ObjectKind::stream, "t", schema_topic_sql);
+        register_fields(
+            b, R"({"name":"amount","type":"int"},{"name":"KEY","type":"int"},{"name":"_offset","type":"int"})");
+        register_fields(b, R"({"name":"amount","type":"long"},{"name":"from","type":"string"})");
+        register_fields(b, R"({"name":"amount","type":"double"})");
+        if (!is_topic_first) b.make(log::ObjectKind::stream, "t", schema_topic_sql);
+        CHECK(topic_columns(b) == "key TEXT, payload JSON, amount INTEGER, from TEXT, amount_v3 REAL");
+    }
+}
+
+TEST_CASE("a record that came before its schema stays undecoded: live, in a build and after a restart") {
+    Bench b;
+    REQUIRE(b.add({log::RaiseFormat{}}));
+    const ObjectId topic = b.make(log::ObjectKind::stream, "t", schema_topic_sql);
+    const std::string select =
+        " AS SELECT window_start, count(*) AS c, sum(payload ->> '$.n') AS total FROM TUMBLE(t, "
+        "1d) GROUP BY window_start";
+    const ObjectId live =
+        b.make(log::ObjectKind::view, "live", ("CREATE MATERIALIZED VIEW live" + select).c_str(), topic);
+    const std::string five = "\0\0\0\0\x01\x0A"s;
+    REQUIRE(b.add({b.batch_of(topic, 0, 0, {{t0, five}})}));
+    register_fields(b, R"({"name":"n","type":"int"})");
+    b.checkpoint();
+    REQUIRE(b.add({b.batch_of(topic, 0, 1, {{t0, five}})}));
+    b.reopen_and_replay();
+    REQUIRE(b.add({b.batch_of(topic, 0, 2, {{t0, five}})}));
+    const ObjectId built =
+        b.make(log::ObjectKind::view, "built", ("CREATE MATERIALIZED VIEW built" + select).c_str(), topic);
+    b.make_live();
+    for (const ObjectId view : {live, built})
+        CHECK(b.rows("SELECT c1, c2 FROM \"" + view_table(view) + "\"") == "3|10");
+    CHECK(b.rows("SELECT type FROM _fields WHERE field = '$.n'") == "number");
+
+    REQUIRE(b.add({log::DropStream{topic, true}}));
+    b.settle();
+    CHECK(b.rows("SELECT kind FROM _catalog_objects ORDER BY 1") == "schema subject");
+    CHECK(b.rows("SELECT count(*) FROM _fields") == "0");
+}
+
+TEST_CASE("the sample of fields is bounded, and still finds a new member") {
+    Bench b;
+    const ObjectId stream = b.make(log::ObjectKind::stream, "t", "CREATE STREAM t (a TEXT) PARTITIONS 1");
+    b.step_ms = 0;
+    std::int64_t offset = 0;
+    for (; offset < 4'000; offset += 200) {
+        std::vector<std::pair<std::int64_t, std::string>> records;
+        for (std::int64_t i = offset; i < offset + 200; ++i)
+            records.emplace_back(t0, "{\"k" + std::to_string(i) + "\":1}");
+        REQUIRE(b.add({b.batch_of(stream, 0, offset, records)}));
+        b.settle();
+    }
+    CHECK(b.rows("SELECT CAST(weight AS INTEGER) FROM _fields WHERE field = '$'") == "1000");
+    b.step_ms = 1'000;
+    REQUIRE(b.add({b.batch_of(stream, 0, offset, {{t0, R"({"new":{"a b":true}})"}})}));
+    b.settle();
+    CHECK(b.rows("SELECT field, type FROM _fields WHERE field LIKE '$.new%' ORDER BY 1") ==
+          R"($.new|object $.new."a b"|boolean)");
+    CHECK(b.rows("SELECT count(*) FROM _fields WHERE field <> '$'") == "500");
+}
+
+}  // namespace
+}  // namespace weir::apply

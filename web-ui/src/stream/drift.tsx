@@ -1,0 +1,53 @@
+// The members that a stream's events have, from the server's sample, and which of them are new or changed their type.
+import { quote, rows, useResource } from "../api.ts";
+import * as f from "../format.ts";
+import { Shown } from "../ui/states.tsx";
+import { Status, Time, Wide } from "../ui/values.tsx";
+
+interface Field {
+  field: string;
+  type: string;
+  share: number;
+  first_seen: string;
+  last_seen: string;
+  previous_type: string | null;
+}
+
+const hour = 3_600_000;
+const firstSeen = (x: Field) => f.millis(x.first_seen) ?? 0;
+
+export function Drift({ stream }: { stream: string }) {
+  const statement = `SELECT field, type, share, first_seen, last_seen, previous_type FROM sys.fields WHERE stream = ${quote(stream)} ORDER BY field, first_seen`;
+  const fields = useResource((s) => rows<Field>(statement, { signal: s }), 10_000);
+  return (
+    <section class="panel">
+      <div class="panel-head"><h2>Fields</h2><span class="dim">seen in a sample of the events</span></div>
+      <Shown of={fields} what="The sample" rows={2}>{(all) => (all.length === 0 ? <p class="dim pad">No event has been sampled yet.</p> : <Table all={all} />)}</Shown>
+    </section>
+  );
+}
+
+function Table({ all }: { all: Field[] }) {
+  // New: first seen in the last day, and not in the stream's first hour, when every member is.
+  const newFrom = Math.max(Math.min(...all.map(firstSeen)) + hour, Date.now() - 24 * hour);
+  const isNew = (x: Field) => all.every((other) => other.field !== x.field || firstSeen(other) > newFrom);
+  return (
+    <Wide name="Fields">
+      <table class="table">
+        <thead><tr><th>Field</th><th>Type</th><th class="right">Present</th><th>First seen ({f.zoneName()})</th><th>Last seen</th><th>Change</th></tr></thead>
+        <tbody>
+          {all.map((x) => (
+            <tr key={`${x.field} ${x.type}`}>
+              <td class="mono">{x.field}</td>
+              <td>{x.type}</td>
+              <td class="right num">{f.percent(Number(x.share), 1)}</td>
+              <td><Time at={x.first_seen} short /></td>
+              <td><Time at={x.last_seen} short /></td>
+              <td>{x.previous_type ? <Status tone="warn">was {x.previous_type}</Status> : isNew(x) && <Status tone="ok">new</Status>}</td>
+            </tr>
+          ))}
+        </tbody>
+      </table>
+    </Wide>
+  );
+}
