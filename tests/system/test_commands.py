@@ -18,7 +18,11 @@ class Demo:
         with open(self.log_path, "w") as log:
             self.process = subprocess.Popen([*prefix, WEIR, "demo", "--http", "127.0.0.1:0", *words], stdout=subprocess.PIPE, stderr=log,
                                             env=dict(os.environ, TMPDIR=self.folder, **(env or {})))
-        wait_for(lambda: "Ctrl-C to stop" in self.log() or self.process.poll() is not None, "the demo's banner")
+        try:
+            wait_for(lambda: "Ctrl-C to stop" in self.log() or self.process.poll() is not None, "the demo's banner", 60)
+        except AssertionError:
+            self.process.kill()  # or it would load the machine during all later tests
+            raise
 
     def log(self):
         with open(self.log_path) as file:
