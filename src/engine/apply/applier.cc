@@ -7,6 +7,7 @@
 #include "apply/tables.h"
 #include "base/check.h"
 #include "base/limits.h"
+#include "log/segment_file.h"
 #include "obs/log.h"
 #include "os/heap.h"
 #include "os/thread.h"
@@ -704,8 +705,8 @@ Result<std::int64_t> Applier::settle(bool force) {
     while (!unlinks_.empty() && unlinks_.front().due_us <= now_us && unlinks_.front().after <= checkpointed_ &&
            unlinks_.front().use.expired()) {
         // A file that is left over is removed at the next start: it is in no checkpoint.
-        const auto gone =
-            unlinks_.front().tree ? disk_.remove_tree(unlinks_.front().path) : disk_.remove(unlinks_.front().path);
+        const auto gone = unlinks_.front().tree ? disk_.remove_tree(unlinks_.front().path)
+                                                : log::remove_log_file(disk_, unlinks_.front().path);
         if (!gone && gone.error().code != Errc::not_found) {
             obs::log(obs::Level::warning, "unlink_failed",
                      {{"path", unlinks_.front().path}, {"error", gone.error().detail}});

@@ -1,5 +1,7 @@
 #include "apply/copy.h"
 
+#include "log/segment_file.h"
+
 #include <algorithm>
 #include <cerrno>
 #include <utility>
@@ -51,6 +53,13 @@ Status lay_out_copy(const CopyOrder& order, const std::string& shard_dir, const 
             TRY(disk.make_dir(to + path.substr(0, slash)));
         Status linked = disk.link(from + path, to + path);
         if (!linked && linked.error().code != Errc::not_found) return linked;  // gone: no checkpoint lists it any more
+    }
+    // A segment that was compressed during that has its new name by now.
+    for (const std::string& path : TRY(files_below(disk, from))) {
+        if (!path.ends_with(log::compressed_suffix) || !TRY(disk.exists(os::parent_of(to + path)))) continue;
+        Status linked = disk.link(from + path, to + path);
+        if (!linked && linked.error().code != Errc::not_found && linked.error().code != Errc::already_exists)
+            return linked;
     }
     return {};
 }

@@ -78,6 +78,7 @@ Status Applier::recover() {
     if (applied) {
         const auto record = TRY(AppliedRecord::decode(*applied));
         applied_ = checkpointed_ = record.index;
+        counters_.checkpoint_index = checkpointed_.value;
         applied_term_ = record.term;
         last_append_ms_ = record.append_time_ms;
         after_gap_ms_ = record.after_gap_ms;

@@ -115,7 +115,7 @@ Status CopyServer::sum_piece(Copy& copy) {
 void CopyServer::remember_checksums(const CopyManifest& manifest) {
     segments_.clear();
     for (const CopyManifest::File& file : manifest.files)
-        if (file.path.ends_with(".log")) segments_.emplace(file.path, file);
+        if (file.path.ends_with(".log") || file.path.ends_with(".log.zst")) segments_.emplace(file.path, file);
 }
 
 bool CopyServer::step() {

@@ -141,6 +141,7 @@ class Shard final : public LocalShard {
         wake();
     }
     Format format() const override { return format_; }
+    LogIndex checkpointed() const override { return LogIndex(applier_->counters().checkpoint_index); }
     bool can_read() const override { return recovered_; }
     std::int64_t last_append_ms() const override { return last_append_ms_; }
     std::string trouble() const override;

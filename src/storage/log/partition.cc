@@ -6,12 +6,14 @@
 #include "base/limits.h"
 #include "base/wire.h"
 #include "log/detail/folder.h"
+#include "log/segment_file.h"
 #include "record/batch.h"
 
 #include <algorithm>
 #include <array>
 #include <cstring>
 #include <optional>
+#include <set>
 #include <utility>
 
 namespace weir::log {
@@ -152,22 +154,33 @@ void SegmentedLog::Tail::close_index_range(std::uint64_t end) {
 }
 
 Status SegmentedLog::make_real() {
+    std::set<std::int64_t> compressed;
     // Names first, so that a file that a crash brought back is never taken for one that is listed.
     for (const std::string& name : TRY(detail::names_in(disk_, dir_))) {
-        auto base = detail::parse_numbered_name(name, ".log");
-        const bool is_index = !base;
-        if (is_index) base = detail::parse_numbered_name(name, ".idx");
+        const bool is_index = name.ends_with(".idx"), is_compressed = name.ends_with(compressed_suffix);
+        const auto base = detail::parse_numbered_name(name, is_index ? ".idx" : is_compressed ? ".log.zst" : ".log");
         if (!base) continue;
         const auto listed =
             std::ranges::lower_bound(state_.segments, static_cast<std::int64_t>(*base), {}, &SegmentState::base_offset);
         if (listed != state_.segments.end() && listed->base_offset == static_cast<std::int64_t>(*base) &&
-            (!is_index || listed->index_bytes > 0))
-            continue;
+            (!is_index || listed->index_bytes > 0)) {
+            if (!is_compressed) continue;
+            // After a crash, and in a copy, a segment can have both forms. It is compressed again later.
+            if (!TRY(disk_.exists(segment_path(dir_, listed->base_offset)))) {
+                compressed.insert(listed->base_offset);
+                continue;
+            }
+        }
         TRY(disk_.remove(dir_ + "/" + name));
         unsynced_.folders.insert(dir_);
     }
     for (SegmentState& segment : state_.segments) {
-        TRY(detail::cut_file(disk_, dir_ + "/" + log_name(segment.base_offset), segment.log_bytes, unsynced_));
+        const std::string path = segment_path(dir_, segment.base_offset);
+        if (!compressed.contains(segment.base_offset) || &segment == &state_.segments.back())
+            TRY(detail::cut_file(disk_, path, segment.log_bytes, unsynced_));
+        else if (const std::uint64_t has = TRY(TRY(open_segment(disk_, path))->size()); has != segment.log_bytes)
+            return detail::corrupt_at(path + std::string(compressed_suffix), has,
+                                      "the checkpoint lists " + std::to_string(segment.log_bytes) + " bytes");
         if (segment.index_bytes == 0) continue;
         const std::string index = dir_ + "/" + index_name(segment.base_offset);
         Status cut = detail::cut_file(disk_, index, segment.index_bytes, unsynced_);
@@ -380,12 +393,12 @@ Status SegmentReader::find_segments() {
         done_ = true;
         return {};
     }
-    for (const std::string& name : TRY(disk_.list(dir_))) {
-        auto base = detail::parse_numbered_name(name, ".log");
-        if (base && *base <= static_cast<std::uint64_t>(bound_.last_segment))
-            segments_.push_back(static_cast<std::int64_t>(*base));
+    if (range_.from_offset >= bound_.last_segment) {
+        segments_ = {bound_.last_segment};
+        return {};
     }
-    std::ranges::sort(segments_);
+    segments_ = TRY(list_segments(disk_, dir_));
+    std::erase_if(segments_, [this](std::int64_t base) { return base > bound_.last_segment; });
     auto first = std::ranges::upper_bound(segments_, range_.from_offset);
     if (first == segments_.begin() || segments_.back() != bound_.last_segment)
         return Error{Errc::not_found, dir_ + ": the segment of offset " + std::to_string(range_.from_offset) +
@@ -459,7 +472,7 @@ Status SegmentReader::plan_ranges(std::uint64_t log_bytes) {
 
 Status SegmentReader::open_segment() {
     path_ = dir_ + "/" + log_name(segments_[at_segment_]);
-    auto file = disk_.open(path_, os::OpenMode::read);
+    auto file = log::open_segment(disk_, path_);
     if (!file) {
         if (file.error().code != Errc::not_found) return file.error();
         return Error{Errc::not_found, path_ + " was removed while it was being read"};

@@ -9,6 +9,7 @@
 #include "cli/offline/offline.h"
 #include "consensus/group.h"
 #include "log/entry.h"
+#include "log/segment_file.h"
 #include "log/wal.h"
 #include "record/batch.h"
 #include "record/time.h"
@@ -278,7 +279,7 @@ Status dump_state(stream::StateStore& state, Output& out) {
 }
 
 Status dump_segment(os::Disk& disk, const std::string& path, Output& out) {
-    const auto file = TRY(disk.open(path, os::OpenMode::read));
+    const auto file = TRY(log::open_segment(disk, path));
     const std::uint64_t size = TRY(file->size());
     std::string bytes;
     Status whole;  // or the first checksum that does not match: what stands behind is shown all the same
