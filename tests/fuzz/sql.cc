@@ -1,6 +1,6 @@
 // Any text as a statement, a script and a query. What parses must parse again from its canonical text, to the same
 // canonical text; a position must lie within the text.
-#include "sql/grouping.h"
+#include "sql/pushdown.h"
 #include "sql/rewrite.h"
 #include "sql/statement.h"
 #include "sql/tokens.h"
@@ -57,12 +57,14 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     auto query = rewrite_query(text, find);
     if (query) {
         require(query.value().user_position(query.value().sql.size()) <= size);
-        if (const auto grouped = group_below(query.value().sql, find)) {
-            require(find(grouped->table) != nullptr && !grouped->columns.empty());
+        const PushdownCatalog catalog{find, [](const std::string&) { return std::optional(PushdownCatalog::Stream{}); },
+                                      [](const std::string& name) { return name.size() % 4 != 0; }};
+        if (const auto pushed = push_down(query.value().sql, catalog)) {
+            require(!pushed->scans.empty() && find(pushed->scans[0].stream) != nullptr);
             // As much a statement as it was, over a table that the catalog does not know.
-            const auto tokens = tokenize(grouped->sql);
+            const auto tokens = tokenize(pushed->sql);
             require(tokens || tokens.error().code == Errc::too_large);
-            require(!group_below(grouped->sql, find));
+            require(!push_down(pushed->sql, catalog));
         }
     } else {
         require(query.error().position <= static_cast<std::int64_t>(size));

@@ -9,7 +9,8 @@ export interface StreamRow {
   name: string;
   partitions: number;
   events: number;
-  bytes: number;
+  bytes: number; // uncompressed
+  stored_bytes: number;
   received: number;
   stored: number;
   refused: number;
@@ -19,7 +20,7 @@ export interface StreamRow {
   retain_bytes: number | null;
   last_event_at: string | null;
 }
-const fields = "name,partitions,events,bytes,received,stored,refused,duplicate,dead_lettered,retain,retain_bytes,last_event_at";
+const fields = "name,partitions,events,bytes,stored_bytes,received,stored,refused,duplicate,dead_lettered,retain,retain_bytes,last_event_at";
 
 const kept = 40; // looks a stream
 interface Sample {

@@ -181,7 +181,7 @@ void plant_client_commands(Tree& tree, Words& words) {
     tree.sql = app.add_subcommand("sql", "run SQL statements and queries");
     value(tree.sql, "STATEMENT", words.statement, "", "SQL, with ';' between statements; - reads from stdin");
     value(tree.sql, "-f,--file", words.file, "FILE", "read the statements from FILE");
-    value(tree.sql, "-o,--output", words.output, "FORMAT", output_text);
+    value(tree.sql, "-o,--output", words.output, "FORMAT", "table (default), json, ndjson, csv, excel, parquet");
     value(tree.sql, "--min-index", words.min_index, "INDEX",
           "wait until the node has applied shard:index (read your writes)");
     value(tree.sql, "--timeout", words.timeout, "TIME", "time limit, such as 30s; default 10s");

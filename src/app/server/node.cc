@@ -10,6 +10,7 @@
 #include "os/process.h"
 #include "os/usage.h"
 #include "server/cluster_metrics.h"
+#include "server/compaction.h"
 #include "server/identity.h"
 #include "server/server_tables.h"
 #include "server/stream_metrics.h"
@@ -142,6 +143,7 @@ Result<std::unique_ptr<Node>> Node::start(const LoadedSettings& loaded, ReadSett
                                          clock,           connections, settings.node_id};
     for (query::ServerTable& table : connect::connector_tables(connector_parts))
         pool.server_tables.push_back(std::move(table));
+    pool.on_damaged_column_file = [n = node.get()] { n->compactor_->check_column_files(); };
     node->queries_ = query::Pool::make(pool);
     pool.workers_max = 1;
     node->own_queries_ = query::Pool::make(pool);
@@ -183,6 +185,7 @@ Result<std::unique_ptr<Node>> Node::start(const LoadedSettings& loaded, ReadSett
                                                }));
     if (node->member_) node->member_->attach(*node->shard_);
     catalog->attach(node->member_ ? node->member_->port() : *node->shard_);
+    node->compactor_ = start_compactor(*node->shard_, *node->disk_, node->clock_, *node->metrics_);
     node->shard_->start();
     register_stream_metrics(*node->metrics_, *node->shard_, node->clock_);
     register_group_metrics(*node->metrics_, *node->shard_, node->clock_);
@@ -241,6 +244,7 @@ Result<std::unique_ptr<Node>> Node::start(const LoadedSettings& loaded, ReadSett
 Node::~Node() {
     sampler_.reset();
     if (connectors_) connectors_->stop();
+    if (compactor_) compactor_->stop();
     if (member_) member_->controller().step_down();  // first, so that clients of the other nodes wait for no election
     if (tcp_) tcp_->stop(drain_ms);
     if (kafka_) kafka_->stop(drain_ms);

@@ -9,6 +9,7 @@
 #include "os/clock.h"
 #include "os/disk.h"
 #include "os/real_disk.h"
+#include "query/compactor.h"
 #include "query/pool.h"
 #include "server/cluster_member.h"
 #include "server/current_settings.h"
@@ -64,6 +65,7 @@ class Node {
     std::unique_ptr<query::ShortReads> short_reads_;   // pages of views, for the door's loop
     std::unique_ptr<ClusterMember> member_;            // links to the other nodes; null: this node is alone
     std::unique_ptr<shard::LocalShard> shard_;         // log, consensus, apply: everything durable
+    std::unique_ptr<query::Compactor> compactor_;      // column files and compressed segments
     feed::Feed feed_;                                  // its commits, for everything that follows them
     intake::Ledger ledger_;                            // memory that both doors hold
     std::shared_ptr<connect::Connectors> connectors_;  // sinks and sources, while this node leads

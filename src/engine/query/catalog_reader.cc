@@ -2,14 +2,14 @@
 
 #include "apply/catalog_kind.h"
 #include "apply/tables.h"
+#include "query/compactor.h"
 #include "query/dead_letter_table.h"
 #include "query/explain.h"
-#include "query/grouped_table.h"
 #include "query/groups.h"
+#include "query/pushed_table.h"
 #include "query/row_source.h"
 #include "query/schema_tables.h"
 #include "record/time.h"
-#include "sql/grouping.h"
 #include "sql/tokens.h"
 #include "store/database.h"
 
@@ -49,12 +49,15 @@ const std::array<SystemTable, 7>& system_tables() {
           {"partitions", "INTEGER"},
           {"events", "INTEGER"},
           {"bytes", "INTEGER"},
-          {"created_at", "TIMESTAMP"}},
-         // A stream has a row in _ends for each partition from its definition on.
+          {"created_at", "TIMESTAMP"},
+          {"stored_bytes", "INTEGER"}},
+         // add_system_table() turns the last column into the stored bytes. A stream has a row in _ends for each
+         // partition from its definition on.
          "SELECT o.name AS name, (o.id >> 48) || ':' || (o.id & 281474976710655) AS id, o.id >> 48 AS shard, ?leader "
          "AS "
          "leader, coalesce(e.partitions, 0) AS partitions, coalesce(e.events, 0) AS events, coalesce(e.bytes, 0) AS "
-         "bytes, o.created_at AS created_at FROM main._objects o LEFT JOIN (SELECT stream, sum(partition >= 0) AS "
+         "bytes, o.created_at AS created_at, o.id AS stored_bytes "
+         "FROM main._objects o LEFT JOIN (SELECT stream, sum(partition >= 0) AS "
          "partitions, sum(CASE WHEN partition >= 0 THEN end_offset - start_offset ELSE 0 END) AS events, sum(bytes) AS "
          "bytes FROM main._ends GROUP BY stream) e ON e.stream = o.id WHERE o.kind = 'stream'",
          true},
@@ -232,25 +235,19 @@ std::string_view stem(std::string_view name, std::string_view suffix) {
     return sql::same_word(end, suffix) ? name.substr(0, name.size() - suffix.size()) : std::string_view();
 }
 
-// Whether groups are told apart by what hardly two events share.
-bool has_a_group_each(const sql::GroupedQuery& grouped, const record::Stream& stream) {
-    const auto has_value = [&grouped](std::string_view column) {
-        return std::ranges::any_of(grouped.columns, [column](const sql::GroupedColumn& known) {
-            return known.kind == sql::GroupedColumn::Kind::value && known.column == column;
-        });
-    };
-    const record::Schema& schema = stream.schema;
-    const auto is_value = [&](int column) { return has_value(schema.columns[static_cast<std::size_t>(column)].name); };
-    return has_value("_offset") || has_value("_key") || has_value("_headers") || has_value("_value") ||
-           (schema.event_time >= 0 && is_value(schema.event_time)) ||
-           (!schema.dedup_key.empty() && std::ranges::all_of(schema.dedup_key, is_value));
-}
+// Stops a statement once it is compiled.
+class NoResult final : public store::RowSink {
+  public:
+    bool columns(const std::vector<store::ResultColumn>&) override { return false; }
+    bool row(const Row&) override { return false; }
+};
 
 }  // namespace
 
 Status CatalogReader::begin(const QueryRequest& request) {
     status_ = {};
     notes_ = nullptr;
+    met_damage_ = false;
     server_tables_ = request.tables;
     scope_ = request.scope;
     leader_ = request.leader;
@@ -441,7 +438,7 @@ Status CatalogReader::add_tables(const std::vector<std::string>& names) {
 Status CatalogReader::add(const Table& table) {
     switch (table.kind) {
         case Kind::stream:
-            stream_rows_[table.shape.name] = TRY(rows_of_stream(table));
+            stream_rows_[table.shape.name] = make_stream_table(TRY(parts_of(table)));
             return add_source(table.shape.name, table.shape.name, stream_rows_[table.shape.name]);
         case Kind::dead_letters:
             return add_dead_letters(table);
@@ -467,7 +464,9 @@ Status CatalogReader::add_system_table(const std::string& name) {
     constexpr std::string_view leader = "?leader";
     if (const std::size_t at = select.find(leader); at != std::string::npos)
         select.replace(at, leader.size(), store::quote_text(leader_));
-    if (!scope_.is_limited()) return reader_.add_view(name, select);
+    // Stored bytes are not in view.db: they differ from node to node.
+    const bool has_stored_bytes = name == "sys.streams";
+    if (!scope_.is_limited() && !has_stored_bytes) return reader_.add_view(name, select);
     // A limited key gets a copy of its rows. With a view, the reader would let it count the rows of the tables below.
     std::vector<std::vector<OwnedValue>> rows;
     if (!system->is_by_object) return add_rows(name, system->columns, std::move(rows));
@@ -483,10 +482,26 @@ Status CatalogReader::add_system_table(const std::string& name) {
         for (const Value& value : row)
             kept.push_back({value.type, value.integer, value.real, std::string(value.text)});
     }));
+    if (has_stored_bytes) {
+        std::map<ObjectId, std::int64_t> differences = read_stored_differences(disk_, shard_dir_);
+        const auto bytes = std::ranges::find(system->columns, "bytes", &TableColumns::value_type::first);
+        for (std::vector<OwnedValue>& row : rows) {
+            const std::int64_t raw = row[static_cast<std::size_t>(bytes - system->columns.begin())].integer;
+            row.back().integer = std::max<std::int64_t>(raw + differences[id_of(borrow(row.back()))], 0);
+        }
+    }
     return add_rows(name, system->columns, std::move(rows));
 }
 
-Result<std::shared_ptr<store::TableSource>> CatalogReader::rows_of_stream(const Table& table) {
+Result<StreamTableParts> CatalogReader::parts_of_stream(std::string_view name) {
+    const Table* table = find(name) == nullptr ? nullptr : &*tables_.find(name)->second;
+    TRY(Status(status_));
+    if (table == nullptr || table->stream == nullptr || table->object.is_view)
+        return Error{Errc::not_found, "there is no stream " + std::string(name)};
+    return parts_of(*table);
+}
+
+Result<StreamTableParts> CatalogReader::parts_of(const Table& table) {
     StreamTableParts parts;
     parts.disk = &disk_;
     parts.shard_dir = shard_dir_;
@@ -512,20 +527,46 @@ Result<std::shared_ptr<store::TableSource>> CatalogReader::rows_of_stream(const 
     TRY(reader_.query_internal(
         "SELECT state FROM main._known_ids WHERE stream = ?1", [&](const Row& row) { known_ids = row[0].text; }, id));
     if (!known_ids.empty()) parts.known_ids = TRY(dedup::KnownIds::decode(known_ids));
-    return make_stream_table(std::move(parts));
+    return parts;
 }
 
-Result<std::optional<std::string>> CatalogReader::group_below(const sql::RewrittenQuery& query) {
-    const std::optional<std::string> none;
-    if (query.tables.size() != 1) return none;
-    const auto rows = stream_rows_.find(query.tables.front());
-    if (rows == stream_rows_.end() || rows->second->estimated_rows() < grouped_rows_min_) return none;
-    auto grouped = sql::group_below(query.sql, [this](std::string_view name) { return find(name); });
-    if (!grouped || has_a_group_each(*grouped, *tables_.find(grouped->table)->second->stream)) return none;
-    TRY(add_source(
-        grouped->name, grouped->table,
-        make_grouped_table(rows->second, grouped->columns, fingerprint_key_, [this] { return reader_.may_go_on(); })));
-    return std::optional<std::string>(std::move(grouped->sql));
+Status CatalogReader::read_deterministic_scalars() {
+    constexpr std::int64_t is_deterministic = 0x800;  // SQLITE_DETERMINISTIC
+    std::set<std::string, std::less<>> others;
+    TRY(reader_.query_internal("PRAGMA function_list", [&](const Row& row) {  // name, builtin, type, enc, narg, flags
+        const bool is_scalar = row[2].text == "s" && (row[5].integer & is_deterministic) != 0;
+        (is_scalar ? deterministic_scalars_ : others).emplace(row[0].text);
+    }));
+    std::erase_if(deterministic_scalars_, [&](const std::string& name) { return others.contains(name); });
+    // The first two with several arguments; the others have one value throughout a query.
+    deterministic_scalars_.insert({"min", "max", "now", "ago"});
+    return {};
+}
+
+Result<std::optional<sql::Pushdown>> CatalogReader::push_down(const sql::RewrittenQuery& query,
+                                                              const std::vector<Value>& parameters) {
+    const auto stream = [this](const std::string& name) -> std::optional<sql::PushdownCatalog::Stream> {
+        const auto rows = stream_rows_.find(name);
+        if (rows == stream_rows_.end() || rows->second->estimated_rows() < scan_options_.rows_min) return std::nullopt;
+        return {{rows->second->estimated_rows(), rows->second->key()}};
+    };
+    if (std::ranges::none_of(query.tables, [&](const std::string& name) { return stream(name).has_value(); }))
+        return std::optional<sql::Pushdown>();
+    if (deterministic_scalars_.empty()) TRY(read_deterministic_scalars());
+    auto pushed =
+        sql::push_down(query.sql, {[this](std::string_view name) { return find(name); }, stream,
+                                   [this](const auto& name) { return deterministic_scalars_.contains(name); }});
+    // The authoriser sees the user's statement, and not the parts that scans evaluate.
+    NoResult compiled;
+    if (!pushed || !reader_.run(query.sql, parameters, {}, compiled)) return std::optional<sql::Pushdown>();
+    for (const sql::PushedScan& scan : pushed->scans) {
+        const PushedContext context{&reader_, parameters, scan_options_.threads,
+                                    scan_options_.group_bytes_max / pushed->scans.size(), &met_damage_};
+        const auto table = make_pushed_table(TRY(parts_of_stream(scan.stream)), scan, context);
+        // A stream may have a column with one of the names that were made up.
+        if (!table || !add_source(scan.name, scan.stream, table.value())) return std::optional<sql::Pushdown>();
+    }
+    return pushed;
 }
 
 Status CatalogReader::add_dead_letters(const Table& table) {

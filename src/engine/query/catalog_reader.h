@@ -4,12 +4,14 @@
 #pragma once
 
 #include "base/ids.h"
+#include "base/limits.h"
 #include "base/result.h"
 #include "os/disk.h"
 #include "query/pool.h"
 #include "query/stream_table.h"
 #include "record/fingerprint.h"
 #include "record/stream.h"
+#include "sql/pushdown.h"
 #include "sql/rewrite.h"
 #include "sql/statement.h"
 #include "store/reader.h"
@@ -18,12 +20,15 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <unordered_map>
 #include <vector>
 
 namespace weir::query {
+
+class ScanThreads;
 
 class CatalogReader {
   public:
@@ -54,9 +59,12 @@ class CatalogReader {
     // Hands the names to the reader. Errors: building (a view that is not ready), corrupt, io.
     Status add_tables(const std::vector<std::string>& names);
 
-    // Where the query counts or sums the rows of one stream, behind add_tables(): a text that asks the same of groups
-    // of them, which are added too. Nothing: another kind of query, few rows, or as many groups as rows.
-    Result<std::optional<std::string>> group_below(const sql::RewrittenQuery& query);
+    // Behind add_tables(): a statement that leaves more of the work to scans, whose tables are added too. Nothing:
+    // there is none, or SQLite refuses the query. The parameters' texts must outlive the query.
+    Result<std::optional<sql::Pushdown>> push_down(const sql::RewrittenQuery& query,
+                                                   const std::vector<store::Value>& parameters);
+    bool met_damaged_column_file() const { return met_damage_; }      // since begin()
+    Result<StreamTableParts> parts_of_stream(std::string_view name);  // Errors: not_found, corrupt, io
 
     // Behind add_tables(), for the text that will run: views in which a join looks rows up without an index keep them
     // for it. Errors: corrupt, io.
@@ -65,7 +73,12 @@ class CatalogReader {
     // A query over streams of more bytes than these leaves the page cache as it was (os::File::read_aside).
     void set_cached_bytes_max(std::uint64_t bytes) { cached_bytes_max_ = bytes; }
 
-    void set_grouped_rows_min(std::int64_t rows) { grouped_rows_min_ = rows; }
+    struct ScanOptions {
+        ScanThreads* threads = nullptr;                   // may be null; outlives this object
+        std::int64_t rows_min = 2'000;                    // SQLite reads a smaller stream in the time that a plan takes
+        std::size_t group_bytes_max = 128 * limits::mib;  // of a query
+    };
+    void set_scan_options(const ScanOptions& options) { scan_options_ = options; }
 
     void set_counters(std::shared_ptr<ScanCounters> counters) { counters_ = std::move(counters); }  // for tests
 
@@ -101,7 +114,8 @@ class CatalogReader {
     Result<Table> table_of(Object object);
     Status add(const Table& table);
     Status decide_caching(const std::vector<std::string>& names);
-    Result<std::shared_ptr<store::TableSource>> rows_of_stream(const Table& table);
+    Result<StreamTableParts> parts_of(const Table& table);
+    Status read_deterministic_scalars();
     Status add_dead_letters(const Table& table);
     Status add_view(const Table& table);
     Status add_system_table(const std::string& name);
@@ -117,8 +131,9 @@ class CatalogReader {
     record::FingerprintKey fingerprint_key_;
     std::vector<std::string>* notes_ = nullptr;
     std::uint64_t cached_bytes_max_ = UINT64_MAX;
-    std::int64_t grouped_rows_min_ = 2'000;  // SQLite reads them in the time that adding their groups takes
-    bool aside_ = false;                     // of the present query
+    ScanOptions scan_options_;
+    std::set<std::string, std::less<>> deterministic_scalars_;  // read when first needed
+    bool aside_ = false, met_damage_ = false;                   // of the present query
     LogIndex applied_;
     Status status_;
     std::map<std::string, std::optional<Table>, std::less<>> tables_;         // by the name that was asked for

@@ -344,6 +344,8 @@ class WorkerPool final : public Pool {
                 case FrameType::done: {
                     auto done = read_done(frame.body);
                     if (!done || columns.empty()) return failed(worker, done ? unexpected() : std::move(done).error());
+                    if (done.value().met_damaged_column_file && options_.on_damaged_column_file)
+                        options_.on_damaged_column_file();
                     exchange.reusable = true;
                     exchange.result =
                         QuerySummary{done.value().applied, done.value().truncated, rows, done.value().warnings};

@@ -14,6 +14,7 @@
 #include "store/value.h"
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <string>
 #include <vector>
@@ -76,6 +77,7 @@ struct PoolOptions {
     std::uint64_t worker_memory_bytes = 512ull << 20;
     std::int64_t grace_ms = 300;  // between the worker's own deadline, which it sees itself, and SIGKILL
     std::vector<ServerTable> server_tables;
+    std::function<void()> on_damaged_column_file;  // on the thread of the query that met one; may be empty
 };
 
 class Pool {

@@ -18,6 +18,7 @@ bool is_code(std::uint8_t code) {
     return code <= static_cast<std::uint8_t>(Errc::shutting_down);
 }
 
+enum DoneFlag : std::uint8_t { done_is_truncated = 1, done_met_damage = 2 };
 enum PartFlag : std::uint8_t { part_begins = 1, part_ends = 2, part_is_json = 4 };
 
 }  // namespace
@@ -226,12 +227,14 @@ Result<std::vector<QueryColumn>> read_columns(std::string_view body) {
     return columns;
 }
 
-std::string done_frame(LogIndex applied, bool truncated, const std::vector<std::string>& warnings) {
+std::string done_frame(LogIndex applied, bool truncated, const std::vector<std::string>& warnings,
+                       bool met_damaged_column_file) {
     std::string out;
     const std::size_t start = begin_frame(out, FrameType::done);
     WireWriter writer(out);
     writer.u64(applied.value);
-    writer.u8(truncated ? 1 : 0);
+    writer.u8(static_cast<std::uint8_t>((truncated ? done_is_truncated : 0) |
+                                        (met_damaged_column_file ? done_met_damage : 0)));
     for (const std::string& warning : warnings)
         writer.bytes(warning);
     end_frame(out, start);
@@ -242,7 +245,9 @@ Result<Done> read_done(std::string_view body) {
     WireReader reader(body);
     Done done;
     done.applied = LogIndex(reader.u64());
-    done.truncated = reader.u8() != 0;
+    const std::uint8_t flags = reader.u8();
+    done.truncated = (flags & done_is_truncated) != 0;
+    done.met_damaged_column_file = (flags & done_met_damage) != 0;
     constexpr std::size_t count_max = 32, bytes_max = 512;
     while (reader.ok() && !reader.at_end() && done.warnings.size() < count_max)
         done.warnings.emplace_back(reader.bytes().substr(0, bytes_max));

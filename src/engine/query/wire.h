@@ -9,7 +9,7 @@
 //   worker to parent   columns: count u32, {name, type}            once a query
 //                      rows: count u32, values row by row
 //                      part: column u32, flags u8, value           of a row that is too large for them (RowPart)
-//                      done: applied index u64, truncated u8, warnings   ends a query
+//                      done: applied index u64, flags u8, warnings       ends a query
 //                      error: code u8, position i64, errno i32, detail   ends a query
 //   value: type u8 (store::ValueType) | i64, or bits of a double u64, or bytes
 //
@@ -90,11 +90,13 @@ std::string query_frame(const QueryRequest& request);
 Result<QueryRequest> read_query(std::string_view body);
 std::string columns_frame(const std::vector<QueryColumn>& columns);
 Result<std::vector<QueryColumn>> read_columns(std::string_view body);
-std::string done_frame(LogIndex applied, bool truncated, const std::vector<std::string>& warnings = {});
+std::string done_frame(LogIndex applied, bool truncated, const std::vector<std::string>& warnings = {},
+                       bool met_damaged_column_file = false);
 struct Done {
     LogIndex applied;
     bool truncated = false;
     std::vector<std::string> warnings = {};
+    bool met_damaged_column_file = false;
 };
 Result<Done> read_done(std::string_view body);
 std::string error_frame(const Error& error);

@@ -7,6 +7,7 @@
 #include "os/clock.h"
 #include "os/confine.h"
 #include "os/heap.h"
+#include "os/priority.h"
 #include "os/process.h"
 #include "os/real_disk.h"
 #include "os/thread.h"
@@ -15,6 +16,7 @@
 #include "query/explain.h"
 #include "query/pool.h"
 #include "query/row_source.h"
+#include "query/scan_threads.h"
 #include "query/wire.h"
 #include "record/json_syntax.h"
 #include "sql/rewrite.h"
@@ -47,6 +49,7 @@ constexpr std::uint64_t cached_part_of_memory = 8;  // a query over more of the 
 constexpr std::int64_t explain_us_max = 200'000;  // for views that an EXPLAIN reads on its way
 
 constexpr int idle_ms = 100;
+constexpr std::size_t scan_threads_max = 3;  // beside the main one, which filters and groups what they read
 
 constexpr int exit_ok = 0;
 constexpr int exit_protocol = 70;
@@ -136,7 +139,8 @@ class ChannelSink final : public store::RowSink {
         if (bytes > column_names_bytes_max)
             return refuse("the names of the result's columns have more than 1 MiB together");
         const std::vector<QueryColumn> told = columns_of(columns, types_);
-        columns_ = columns_frame(told);
+        repeated_rows_ = all_rows_;
+        if (all_rows_ == 0) columns_ = columns_frame(told);
         is_json_column_.clear();
         for (const QueryColumn& column : told)
             is_json_column_.push_back(column.type == "JSON");
@@ -144,13 +148,17 @@ class ChannelSink final : public store::RowSink {
     }
 
     bool row(const std::vector<store::Value>& values) override {
+        if (repeated_rows_ > 0) {
+            --repeated_rows_;
+            return true;
+        }
         std::size_t bytes = 0;
         for (const store::Value& value : values)
             bytes += value.text.size() + 16;
         if (bytes > row_bytes_max)
             return refuse("a row of the result has more than " + std::to_string(row_bytes_max) + " bytes");
         tell_columns();
-        has_rows_ = true;
+        ++all_rows_;
         if (rows_ > 0 && frame_.size() + bytes > frame_bytes_target) {
             end_rows();
             channel_.send(frame_);
@@ -178,7 +186,7 @@ class ChannelSink final : public store::RowSink {
         end_rows();
         channel_.hold(frame_);
     }
-    bool has_rows() const { return has_rows_; }
+    bool has_rows() const { return all_rows_ > 0; }
     // Why the result cannot be sent; empty: it can.
     const std::string& fault() const { return fault_; }
 
@@ -217,7 +225,8 @@ class ChannelSink final : public store::RowSink {
     std::string frame_;
     std::uint32_t rows_ = 0;
     std::string columns_;  // their frame, until the first row or the end: a query may begin anew before
-    bool has_rows_ = false;
+    std::uint64_t all_rows_ = 0;
+    std::uint64_t repeated_rows_ = 0;  // of a query that began anew: they were taken already
     std::string fault_;
 };
 
@@ -241,7 +250,8 @@ class QueryWorker {
             if (!request) return exit_protocol;
             auto done = ready ? run(request.value()) : Result<Done>(ready.error());
             if (done) {
-                channel_.send(done_frame(done.value().applied, done.value().truncated, done.value().warnings));
+                channel_.send(done_frame(done.value().applied, done.value().truncated, done.value().warnings,
+                                         catalog_->met_damaged_column_file()));
             } else {
                 channel_.send(error_frame(done.error()));
                 // What is open cannot be opened again. The parent sends nothing more to this process.
@@ -267,8 +277,8 @@ class QueryWorker {
         return {};
     }
 
-    // From here on this process reads below its folder, computes, and talks to its parent. The watching thread comes
-    // between the two locks: it is to have the first, and the second allows no thread.
+    // From here on this process reads below its folder, computes, and talks to its parent. The other threads come
+    // between the two locks: they are to have the first, and the second allows no thread.
     Status close_off(std::uint64_t memory_bytes) {
         std::FILE* statm = std::fopen("/proc/self/statm", "re");  // while it can be opened
         bool locked = !confines;
@@ -277,6 +287,10 @@ class QueryWorker {
             locked = TRY(os::restrict_files_to(shard_dir_));
         }
         watch_parent();
+        scan_threads_.emplace(std::min(os::usable_cores() - 1, scan_threads_max));
+        CatalogReader::ScanOptions scans{&*scan_threads_};
+        if (memory_bytes > 0) scans.group_bytes_max = memory_bytes / 4;
+        catalog_->set_scan_options(scans);
         if (confines) {
             // On top of what is mapped already: libraries, stacks.
             if (memory_bytes > 0) TRY(os::limit_memory(address_space_bytes(statm) + memory_bytes));
@@ -304,7 +318,8 @@ class QueryWorker {
 
     Result<Done> run(const QueryRequest& request) {
         const std::int64_t deadline_us = clock_.monotonic_us() + request.timeout_ms * 1000;
-        TRY(os::allow_cpu_seconds(static_cast<std::uint64_t>(request.timeout_ms / 1000 + cpu_slack_s)));
+        TRY(os::allow_cpu_seconds(static_cast<std::uint64_t>(request.timeout_ms / 1000 + cpu_slack_s) *
+                                  (1 + scan_threads_max)));
         reader_->set_clock({request.now_ms, request.append_ms});
         TRY(reader_->begin_snapshot());
         auto result = run_in_snapshot(request, deadline_us);
@@ -335,11 +350,14 @@ class QueryWorker {
         TRY(Status(catalog_->status()));
         const sql::RewrittenQuery query = TRY(std::move(rewritten));
         TRY(catalog_->add_tables(query.tables));
-        const std::optional<std::string> grouped = TRY(catalog_->group_below(query));
         std::vector<store::Value> parameters;
         for (const OwnedValue& value : request.parameters)
             parameters.push_back(borrow(value));
-        TRY(catalog_->keep_joined_views(grouped.value_or(query.sql), parameters));
+        const std::optional<sql::Pushdown> pushed = TRY(catalog_->push_down(query, parameters));
+        const std::string& first_sql = pushed ? pushed->sql : query.sql;
+        std::vector<store::Value> first_parameters = parameters;
+        if (pushed) first_parameters.resize(sql::parameter_count(first_sql));
+        TRY(catalog_->keep_joined_views(first_sql, first_parameters));
         ChannelSink sink(channel_, query.column_types);
         store::ReadLimits read_limits;
         read_limits.deadline_us = deadline_us;
@@ -352,15 +370,16 @@ class QueryWorker {
         };
         if (explain) {
             read_limits.deadline_us = std::min(deadline_us, clock_.monotonic_us() + explain_us_max);
-            auto lines = explain_query(*reader_, grouped.value_or(query.sql), parameters, read_limits, notes);
-            if (!lines && grouped) lines = explain_query(*reader_, query.sql, parameters, read_limits, notes);
+            auto lines = explain_query(*reader_, first_sql, first_parameters, read_limits, notes);
+            if (!lines && pushed) lines = explain_query(*reader_, query.sql, parameters, read_limits, notes);
             if (!lines) return in_users_text(std::move(lines).error());
             return answer_lines(lines.value());
         }
-        auto ran = reader_->run(grouped.value_or(query.sql), parameters, read_limits, sink);
-        // What is wrong with a statement is said of the user's text. And the sums of groups may leave their range where
-        // those of rows, added in another order, do not.
-        if (!ran && grouped && !sink.has_rows() && ran.error().code != Errc::deadline)
+        auto ran = reader_->run(first_sql, first_parameters, read_limits, sink);
+        // Only the user's own statement says whether it fails, and where. After SQLite ran out of memory its temporary
+        // tables are gone.
+        if (!ran && pushed && (pushed->keeps_order || !sink.has_rows()) && ran.error().code != Errc::deadline &&
+            ran.error().code != Errc::too_large)
             ran = reader_->run(query.sql, parameters, read_limits, sink);
         if (!ran) return in_users_text(std::move(ran).error());
         if (!sink.fault().empty()) return Error{Errc::too_large, sink.fault()};
@@ -375,6 +394,7 @@ class QueryWorker {
     std::string shard_dir_;
     os::RealClock clock_;
     std::unique_ptr<os::Disk> disk_;
+    std::optional<ScanThreads> scan_threads_;
     std::unique_ptr<store::Reader> reader_;
     std::unique_ptr<CatalogReader> catalog_;  // refers to reader_
 };
@@ -382,6 +402,7 @@ class QueryWorker {
 }  // namespace
 
 int worker_main(int fd, const std::string& shard_dir) {
+    os::begin_heap();
     std::set_new_handler([] { ::_exit(exit_out_of_memory); });
     const int code = QueryWorker(fd, shard_dir).serve();
     // Not a return through main: the watching thread must not see statics go.

@@ -15,6 +15,11 @@ namespace {
 
 constexpr std::size_t plain_bytes_max = 128 * limits::kib;  // whoever writes slices has not seen the rest
 
+// The body has rows and nothing else.
+bool has_only_rows(ResultFormat format) {
+    return format != ResultFormat::rows && format != ResultFormat::json_objects;
+}
+
 bool is_table(ResultFormat format) {
     return format == ResultFormat::csv || format == ResultFormat::excel;
 }
@@ -118,6 +123,7 @@ std::optional<ResultFormat> result_format(std::string_view name) {
     if (name == "ndjson" || name == "JSONEachRow") return ResultFormat::ndjson;
     if (name == "csv" || name == "CSVWithNames") return ResultFormat::csv;
     if (name == "excel") return ResultFormat::excel;
+    if (name == "parquet" || name == "Parquet") return ResultFormat::parquet;
     if (name == "JSON") return ResultFormat::json_objects;
     return std::nullopt;
 }
@@ -132,6 +138,8 @@ std::string_view content_type_of(ResultFormat format) {
         case ResultFormat::csv:
         case ResultFormat::excel:
             return "text/csv; charset=utf-8; header=present";
+        case ResultFormat::parquet:
+            return "application/vnd.apache.parquet";
     }
     return "application/json";
 }
@@ -190,6 +198,7 @@ void ResultWriter::columns(const std::vector<query::QueryColumn>& columns, std::
             if (!columns.empty()) out += '\n';
             break;
         case ResultFormat::ndjson:
+        case ResultFormat::parquet:
             break;
     }
 }
@@ -257,7 +266,7 @@ void ResultWriter::part(const query::RowPart& part, std::string& out) {
 
 void ResultWriter::end(const ResultEnd& end, std::string& out) {
     if (!began_) columns({}, out);
-    if (format_ == ResultFormat::ndjson || is_table(format_)) return;
+    if (has_only_rows(format_)) return;
     out += ']';
     if (format_ == ResultFormat::json_objects) append_member(out, "rows", rows_);
     for (std::size_t i = 0; i < end.warnings.size(); ++i) {
@@ -280,8 +289,7 @@ void ResultWriter::end(const ResultEnd& end, std::string& out) {
 }
 
 std::string_view end_field_names(ResultFormat format) {
-    const bool says_in_fields = format == ResultFormat::ndjson || is_table(format);
-    return says_in_fields ? "X-Applied-Index, X-Truncated" : std::string_view();
+    return has_only_rows(format) ? "X-Applied-Index, X-Truncated" : std::string_view();
 }
 
 std::string end_fields(ResultFormat format, const ResultEnd& end) {

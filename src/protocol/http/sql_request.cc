@@ -134,7 +134,8 @@ Result<SqlRequest> read_sql_request(std::string_view content_type, std::string_v
         if (name == "query" && in_url) continue;
         if (name == "format") {
             const auto format = result_format(value);
-            if (!format) return bad("unknown format; known are ndjson, csv, excel, JSON, JSONEachRow, CSVWithNames");
+            if (!format)
+                return bad("unknown format; known are ndjson, csv, excel, parquet, JSON, JSONEachRow, CSVWithNames");
             out.format = *format;
         } else if (name == "min_index" && !is_json) {
             out.min_index = TRY(parse_min_index(value));

@@ -9,6 +9,7 @@
 //                                    string_agg with ORDER BY. flags: 'u' if DISTINCT, then 'a' or 'd' for each key
 #include "store/detail/function_table.h"
 #include "store/detail/value_order.h"
+#include "store/native_functions.h"
 
 #include <algorithm>
 #include <cmath>
@@ -43,8 +44,6 @@ long double wide(const Value& number) {
                                           : static_cast<long double>(number.integer);
 }
 
-enum class Rank : std::uint8_t { continuous, discrete, discrete_real };
-
 template <Rank rank>
 class Percentile {
   public:
@@ -74,26 +73,11 @@ class Percentile {
         std::sort(unsorted, numbers_.end());
         std::inplace_merge(numbers_.begin(), unsorted, numbers_.end());
         sorted_ = numbers_.size();
-        const auto count = static_cast<double>(numbers_.size());
-        if (rank == Rank::continuous) {
-            const double place = share_ * (count - 1);
-            const long double low = at(std::floor(place)), high = at(std::ceil(place));
-            return sqlite3_result_double(
-                context, static_cast<double>(low == high ? low : low + (high - low) * (place - std::floor(place))));
-        }
-        // 0.07 * 100 is a little more than 7.
-        const long double number = at(std::max(std::ceil(share_ * count * (1 - 1e-12)), 1.0) - 1);
-        if (rank == Rank::discrete && are_whole_)
-            return sqlite3_result_int64(context, static_cast<std::int64_t>(number));
-        sqlite3_result_double(context, static_cast<double>(number));
+        const auto at = [this](std::uint64_t i) { return numbers_[is_descending_ ? numbers_.size() - 1 - i : i]; };
+        set_result(context, percentile_of(rank, share_, numbers_.size(), are_whole_, at), false);
     }
 
   private:
-    long double at(double place) const {
-        const auto index = static_cast<std::size_t>(place);
-        return numbers_[is_descending_ ? numbers_.size() - 1 - index : index];
-    }
-
     std::vector<long double> numbers_;
     std::size_t sorted_ = 0;  // so many of the first
     double share_ = 0.5;

@@ -1,8 +1,8 @@
 #include "store/detail/json_functions.h"
 
 #include "record/json_look_up.h"
+#include "store/native_functions.h"
 
-#include <charconv>
 #include <limits>
 #include <memory>
 #include <string>
@@ -60,31 +60,11 @@ void give_text(sqlite3_context* context, std::string_view text, bool is_json = f
 }
 
 void give_value(sqlite3_context* context, const JsonPiece& piece, Gives gives) {
-    switch (piece.kind) {
-        case JsonPiece::Kind::absent:
-        case JsonPiece::Kind::null:
-            return;
-        case JsonPiece::Kind::malformed:
-            return sqlite3_result_error(context, "malformed JSON", -1);
-        case JsonPiece::Kind::no:
-            return sqlite3_result_int(context, 0);
-        case JsonPiece::Kind::yes:
-            return sqlite3_result_int(context, 1);
-        case JsonPiece::Kind::integer: {
-            std::int64_t integer = 0;
-            const char* const end = piece.raw.data() + piece.raw.size();
-            if (std::from_chars(piece.raw.data(), end, integer).ec == std::errc())
-                return sqlite3_result_int64(context, integer);
-            return give_text(context, piece.raw);
-        }
-        case JsonPiece::Kind::real:
-            return sqlite3_result_double(context, record::number_of_text(piece.raw)->real);
-        case JsonPiece::Kind::text:
-            return give_text(context, record::json_text_of(piece));
-        case JsonPiece::Kind::object:
-        case JsonPiece::Kind::array:
-            return give_text(context, record::compact_json(piece.raw), gives == Gives::extract);
-    }
+    if (piece.kind == JsonPiece::Kind::malformed) return sqlite3_result_error(context, "malformed JSON", -1);
+    std::string scratch;
+    set_result(context, value_of_piece(piece, scratch), false);
+    const bool is_nested = piece.kind == JsonPiece::Kind::object || piece.kind == JsonPiece::Kind::array;
+    if (is_nested && gives == Gives::extract) sqlite3_result_subtype(context, json_subtype);
 }
 
 template <Gives gives>

@@ -175,15 +175,6 @@ int source_best_index(sqlite3_vtab* raw, sqlite3_index_info* plan) {
         text += ";" + std::to_string(plan->aConstraint[i].iColumn) + "," + std::to_string(static_cast<int>(op));
     };
     const std::vector<int> key = bound_key(table, plan);
-    // Without its arguments a scan means nothing: SQLite looks for another order of tables, or says that there is none.
-    const std::vector<SourceColumn>& columns = table.source->columns();
-    for (int i = 0; i < plan->nConstraint; ++i) {
-        const auto& constraint = plan->aConstraint[i];
-        if (constraint.iColumn < 0 || !columns[static_cast<std::size_t>(constraint.iColumn)].argument) continue;
-        if (constraint.usable == 0 || constraint.op != SQLITE_INDEX_CONSTRAINT_EQ) return SQLITE_CONSTRAINT;
-        hand_down(i, Comparison::eq);
-        plan->aConstraintUsage[i].omit = 1;
-    }
     bool any_list = false;
     for (const int i : key) {
         // All values of an IN at once: one by one each would have a scan of its own.
@@ -400,8 +391,7 @@ int source_filter(sqlite3_vtab_cursor* raw, int, const char* plan, int count, sq
         } else {
             const Value value = value_of(arguments[i]);
             if (value.type == ValueType::null) return SQLITE_OK;  // no comparison with NULL is true: no rows
-            fitted = table.source->columns()[static_cast<std::size_t>(column)].argument ? Constraint{column, op, value}
-                                                                                        : fit(kind, column, op, value);
+            fitted = fit(kind, column, op, value);
         }
         if (fitted) constraints.push_back(std::move(*fitted));
     }
@@ -481,11 +471,3 @@ Status register_source_module(sqlite3* db, SourceRegistry* registry) {
 }
 
 }  // namespace weir::store::detail
-
-namespace weir::store {
-
-std::optional<Constraint> fit_constraint(std::string_view sql_type, int column, Comparison op, const Value& value) {
-    return detail::fit(detail::kind_of(sql_type), column, op, value);
-}
-
-}  // namespace weir::store

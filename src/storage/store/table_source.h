@@ -17,10 +17,6 @@ struct SourceColumn {
     std::string name;
     std::string sql_type;  // "INTEGER", "TEXT", "TIMESTAMP" ...: what decltype says
     bool hidden = false;
-    // No value of a row, but one that the query gives by `column = value`, as it does a function's argument. Every scan
-    // has it, as one constraint `eq` whose value came as it is; the rows of that scan have it too. Declared without a
-    // type.
-    bool argument = false;
 };
 
 enum class Comparison : std::uint8_t { eq, gt, ge, lt, le, one_of };
@@ -39,10 +35,6 @@ struct Constraint {
 // that another table's equal. Those are kept in memory from the second time on that the statement asks.
 constexpr int found_by_key = 1;
 constexpr int found_by_values = 2;
-
-// `column <op> value` in a form that `TableSource::open_scan` takes for a column of this type; rows may pass it that do
-// not pass the comparison itself. Nothing: no such form. The value's text stays borrowed.
-std::optional<Constraint> fit_constraint(std::string_view sql_type, int column, Comparison op, const Value& value);
 
 class Scan {
   public:

@@ -51,7 +51,8 @@ TEST_CASE("A page of streams") {
     CHECK(
         has(door.ask(request("GET", "/v1/streams?prefix=b")).body,
             "{\"streams\":[{\"name\":\"b\",\"id\":\"0:1\",\"shard\":0,\"leader\":\"n1\",\"partitions\":4,\"events\":21,"
-            "\"bytes\":117,\"created_at\":\"2015-05-17T10:05:04.000Z\",\"received\":26,\"stored\":20,\"duplicate\":3,"
+            "\"bytes\":117,\"stored_bytes\":117,\"created_at\":\"2015-05-17T10:05:04.000Z\",\"received\":26,\"stored\":"
+            "20,\"duplicate\":3,"
             "\"dead_lettered\":2,\"refused\":1,\"retain\":\"7d\",\"retain_bytes\":4096,\"last_event_at\":null}],"
             "\"next\":null}"));
     CHECK(names("") == "B2 a b c' | ");  // by their bytes

@@ -228,7 +228,7 @@ function Outcome({ list }: { list: StreamRow[] }) {
 function Machine({ list, history }: { list: StreamRow[]; history: History }) {
   const limit = useResource((signal) => rows<{ value: string }>("SELECT value FROM sys.config WHERE key = 'limits.memory'", { signal })).data.value?.[0]?.value;
   const free = now("disk_free_bytes", history), memory = now("memory_bytes", history), cores = now("cpu_cores", history);
-  const used = sum(list.map((s) => Number(s.bytes))) + (now("wal_bytes_in_use", history) ?? 0);
+  const used = sum(list.map((s) => Number(s.stored_bytes))) + (now("wal_bytes_in_use", history) ?? 0);
   const fullInS = diskFullInS(history) ?? Infinity;
   const peak = Math.max(cores ?? 0, ...valuesOf(history, "cpu_cores").map((v) => v ?? 0));
   return (

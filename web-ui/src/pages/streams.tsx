@@ -21,6 +21,7 @@ const columns: Column<StreamRow>[] = [
   { id: "last", name: "Last event", slim: "Last", class: "right", sort: (a, b) => lastEventMs(a) - lastEventMs(b), show: (s) => <span class={`num ${isSilent(s) ? "dim" : ""}`} title={s.last_event_at ?? undefined}>{lastEvent(s)}</span> },
   { id: "events", name: "Events kept", class: "right roomy", sort: (a, b) => a.events - b.events, show: (s) => <Count of={s.events} /> },
   { id: "bytes", name: "Size", class: "right roomy", sort: (a, b) => a.bytes - b.bytes, show: (s) => <Bytes of={s.bytes} /> },
+  { id: "disk", name: "On disk", class: "right extra", sort: (a, b) => a.stored_bytes - b.stored_bytes, show: (s) => <Bytes of={s.stored_bytes} /> },
   { id: "retain", name: "Kept for", class: "right extra", sort: (a, b) => retained(a) - retained(b), show: (s) => <span class="num" title="RETAIN, from arrival">{s.retain}{s.retain_bytes !== null && `, ${f.bytes(s.retain_bytes)}`}</span> },
   { id: "duplicate", name: "Duplicates", class: "right extra", sort: (a, b) => share(a) - share(b), show: (s) => <span class="num" title={f.full(s.duplicate, "events")}>{f.percent(s.duplicate, s.received)}</span> },
   { id: "dead", name: "Dead letters", slim: "Dead", class: "right", sort: (a, b) => a.dead_lettered - b.dead_lettered, show: (s) => <DeadLetters of={s} /> },

@@ -105,9 +105,10 @@ std::string csv_field(const Cell& cell) {
 
 Result<OutputFormat> parse_result_format(std::string_view text) {
     if (text == "excel") return OutputFormat::excel;
+    if (text == "parquet") return OutputFormat::parquet;
     Result<OutputFormat> format = parse_output_format(text);
     if (format) return format;
-    return Error{Errc::invalid_argument, format.error().detail + "; for a spreadsheet there is also excel"};
+    return Error{Errc::invalid_argument, format.error().detail + "; for a file there are also excel and parquet"};
 }
 
 Result<OutputFormat> parse_output_format(std::string_view text) {
@@ -298,6 +299,7 @@ std::string format_rows(const RowSet& rows, OutputFormat format, int line_width_
             return format_ndjson(rows);
         case OutputFormat::csv:
         case OutputFormat::excel:
+        case OutputFormat::parquet:
             return format_csv(rows);
     }
     return {};

@@ -12,8 +12,8 @@
 
 namespace weir::cli {
 
-enum class OutputFormat : std::uint8_t { table, json, ndjson, csv, excel };
-// Also excel, which the server writes for the result of a statement. Errors: invalid_argument.
+enum class OutputFormat : std::uint8_t { table, json, ndjson, csv, excel, parquet };
+// Also excel and parquet, which the server writes for the result of a statement. Errors: invalid_argument.
 Result<OutputFormat> parse_result_format(std::string_view text);
 // Errors: invalid_argument, lists the formats.
 Result<OutputFormat> parse_output_format(std::string_view text);

@@ -139,6 +139,9 @@ Client::Outcome print_answer(const Console& console, Client& client, const std::
             return print_table(console, client, request);
         case OutputFormat::json:
             return print_document(console, client, request, is_torn);
+        case OutputFormat::parquet:
+            return client.post_streamed("/v1/sql?format=parquet", request, "application/vnd.apache.parquet",
+                                        [&console](std::string_view piece) { return print_now(console, piece); });
         case OutputFormat::ndjson:
         case OutputFormat::csv:
         case OutputFormat::excel:
@@ -207,6 +210,11 @@ Exit run_sql(const Console& console, Client& client, const SqlOptions& options) 
     const std::vector<std::string> statements = sql::split_statements(script);
     if (statements.empty()) {
         console.error("there is no statement", "weir sql 'SHOW STREAMS'");
+        return Exit::usage;
+    }
+    if (options.format == OutputFormat::parquet && (console.out_is_terminal || statements.size() > 1)) {
+        console.error("-o parquet writes the result of one statement, to a file or a pipe",
+                      "weir sql -o parquet 'SELECT * FROM orders' > orders.parquet");
         return Exit::usage;
     }
     client.set_read_timeout_ms(silence_max_ms(options));

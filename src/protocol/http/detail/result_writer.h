@@ -22,6 +22,7 @@ enum class ResultFormat : std::uint8_t {
     csv,           // csv, CSVWithNames: RFC 4180 with a line of names, lines end in LF; NULL is nothing, '' is ""
     json_objects,  // JSON: {"meta":[...],"data":[{...}],"rows":n,...}
     excel,         // csv with a byte order mark, and a ' before text that a spreadsheet would run or change
+    parquet,       // written by ParquetResult, and not by ResultWriter
 };
 std::optional<ResultFormat> result_format(std::string_view name);  // "" is `rows`; nullopt: no such format
 std::string_view content_type_of(ResultFormat format);

@@ -1,6 +1,7 @@
 // GET and POST /v1/sql: a statement (statement/execute.h), and its rows as they come.
 #include "http/detail/bearer.h"
 #include "http/detail/call.h"
+#include "http/detail/parquet_result.h"
 #include "http/detail/read_wait.h"
 #include "http/detail/result_writer.h"
 #include "http/detail/sql_request.h"
@@ -40,22 +41,31 @@ class AnswerSink : public query::ResultSink {
     }
     bool columns(const std::vector<query::QueryColumn>& columns) override {
         writer_.columns(columns, text_);
+        parquet_.columns(columns);
         return !context_.stopping.load();
     }
     bool row(const std::vector<store::Value>& values) override {
-        writer_.row(values, text_);
-        return pass_on();
+        if (format_ == ResultFormat::parquet)
+            written_ = parquet_.row(values, text_);
+        else
+            writer_.row(values, text_);
+        return written_ && pass_on();
     }
     bool part(const query::RowPart& part) override {
-        writer_.part(part, text_);
-        return pass_on();
+        if (format_ == ResultFormat::parquet)
+            written_ = parquet_.part(part, text_);
+        else
+            writer_.part(part, text_);
+        return written_ && pass_on();
     }
+    const Status& written() const { return written_; }  // why it stopped the query, if the format is to blame
     // A client that closes its end gives up a query that has no rows yet. Sending rows notices the closed end anyway.
     bool wanted() override { return !reply_.hung_up(); }
 
     // The whole answer, or nothing if its beginning was sent already.
     Answer finish(ResultEnd end) {
         end.behind = !fields_.empty();
+        if (format_ == ResultFormat::parquet) parquet_.end(text_);
         if (!is_read_) {
             writer_.end(end, text_);
             return {.content_type = content_type_of(format_), .body = std::move(text_)};
@@ -93,6 +103,8 @@ class AnswerSink : public query::ResultSink {
     bool is_read_ = false;
     std::string fields_;  // of the answer's head
     ResultWriter writer_;
+    ParquetResult parquet_;
+    Status written_;
     Reply& reply_;
     std::int64_t sent_us_;
     std::string text_;
@@ -165,6 +177,7 @@ Answer handle_sql(const RouteContext& context, const Call& call, const Parameter
         reply.cut();
         return {};
     }
+    if (!sink.written()) return answer_of(sql_problem_of(sink.written().error(), request.text));
     if (!outcome.summary) return answer_of(statement_problem(outcome, request.text));
     const query::QuerySummary& summary = outcome.summary.value();
     ResultEnd end;

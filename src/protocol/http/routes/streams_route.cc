@@ -5,6 +5,7 @@
 #include "http/detail/json_text.h"
 #include "http/detail/read_wait.h"
 #include "http/detail/result_writer.h"
+#include "query/compactor.h"
 #include "record/time.h"
 #include "record/time_rule.h"
 
@@ -161,7 +162,7 @@ struct Position {
 // A stream of a page, with what the tables have of it.
 struct Listed {
     record::StreamPtr stream;
-    std::int64_t events = 0, bytes = 0;
+    std::int64_t events = 0, bytes = 0, stored_bytes = 0;
     std::int64_t stored = 0, duplicate = 0, dead_lettered = 0, refused = 0;
     std::optional<std::int64_t> last_event_ms = {};  // append time
     Position position = {};
@@ -200,6 +201,9 @@ Result<std::vector<Listed>> read_streams(const RouteContext& context, const sql:
         "SELECT stream, append_time FROM _last_events",
         each([](Listed& listed, const std::vector<store::Value>& row) { listed.last_event_ms = row[1].integer; })));
     reader->end_snapshot();
+    auto differences = query::read_stored_differences(context.parts.disk, context.parts.catalog.home().data_dir());
+    for (Listed& listed : all)
+        listed.stored_bytes = std::max<std::int64_t>(listed.bytes + differences[listed.stream->id], 0);
     return all;
 }
 
@@ -258,6 +262,7 @@ constexpr Field fields[] = {
     {"partitions", [](auto& out, auto& of, auto&) { append_integer(out, of.stream->schema.partitions); }},
     {"events", append_number<&Listed::events>},
     {"bytes", append_number<&Listed::bytes>},
+    {"stored_bytes", append_number<&Listed::stored_bytes>},
     {"created_at",
      [](auto& out, auto& of, auto&) { append_json_string(out, record::format_rfc3339(of.stream->created_at_ms)); }},
     {"received",

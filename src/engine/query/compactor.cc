@@ -1,0 +1,365 @@
+#include "query/compactor.h"
+
+#include "apply/tables.h"
+#include "base/limits.h"
+#include "base/wire.h"
+#include "log/segment_file.h"
+#include "obs/log.h"
+#include "os/bell.h"
+#include "os/priority.h"
+#include "os/thread.h"
+#include "query/catalog_reader.h"
+#include "query/scan/column_file.h"
+
+#include <algorithm>
+#include <chrono>
+#include <set>
+#include <utility>
+#include <vector>
+
+namespace weir::query {
+namespace {
+
+constexpr std::chrono::seconds compactor_pause{2};
+constexpr std::int64_t revisit_after_us = 60'000'000;  // a stream that has not changed, or that met an error
+constexpr int compactor_nice = 10;                     // a tenth of a core that others want too
+constexpr std::size_t files_per_visit = 6;             // of a partition; about the events of a segment
+constexpr auto column_file_events = static_cast<std::int64_t>(parquet::group_rows_max);
+
+std::string differences_path(const std::string& shard_dir) {
+    return columns_dir(shard_dir) + "/sizes";  // {stream u64 | difference i64}
+}
+
+class ShardCompactor final : public Compactor {
+  public:
+    ShardCompactor(CompactorOptions options, os::Disk& disk, Clock& clock)
+        : options_(std::move(options)), disk_(disk), clock_(clock) {}
+    ~ShardCompactor() override { stop(); }
+
+    void start() override {
+        thread_ = os::start_thread("weir-compact", [this] {
+            os::lower_thread_priority(compactor_nice);
+            for (bool has_more = false; !is_stopping_;) {
+                if (!has_more) bell_.wait_for(compactor_pause);
+                const Result<bool> stepped = step();
+                has_more = stepped && stepped.value();
+                if (!stepped) report(stepped.error());
+            }
+        });
+    }
+    void stop() final {
+        is_stopping_ = true;
+        bell_.ring();
+        if (thread_.joinable()) thread_.join();
+    }
+    void check_column_files() override { wants_check_ = true; }
+    const Counters& counters() const override { return counters_; }
+
+    Result<bool> step() override {
+        shard_ = options_.shard();
+        if (is_stopping_ || !shard_.has_time) return false;
+        const std::int64_t now_us = clock_.monotonic_us();
+        const bool checks = wants_check_.exchange(false), revisits = checks || now_us >= revisit_us_;
+        if (revisits) revisit_us_ = now_us + revisit_after_us;
+        if (revisits || shard_.visible != listed_at_) TRY(list_streams(revisits));
+        bool has_more = false;
+        Status all;
+        for (auto& [id, stream] : streams_) {
+            stream.wants_check = stream.wants_check || checks;
+            if (revisits) stream.has_failed = false;
+            if (stream.has_failed || !(stream.is_due || revisits || can_seal(stream))) continue;
+            const Status visited = visit(id, stream);
+            // Retention and DROP remove files at any time.
+            stream.has_failed =
+                !visited && visited.error().code != Errc::not_found && visited.error().code != Errc::cancelled;
+            if (stream.has_failed) all = visited;
+            if (!visited) stream.is_due = true;
+            has_more = has_more || (visited && stream.is_due);
+        }
+        TRY(write_differences(revisits));
+        TRY(std::move(all));
+        return has_more;
+    }
+
+  private:
+    struct Stream {
+        std::string name;
+        std::string state;  // changes with its definition and its bounds
+        bool is_due = true, has_failed = false, wants_check = false;
+        // By partition, the segments below these are sealed: as of `sealed_at`, and in a durable checkpoint.
+        std::map<PartitionNo, std::int64_t> sealed, durable;
+        LogIndex sealed_at;
+        std::map<std::string, std::int64_t> differences;  // by path
+    };
+    struct Visit {
+        Stream& stream;
+        std::map<std::string, std::int64_t> differences = {};
+    };
+
+    void report(const Error& error) {
+        if (clock_.monotonic_us() < report_us_) return;
+        report_us_ = clock_.monotonic_us() + revisit_after_us;
+        obs::log(obs::Level::warning, "compaction_failed", {{"error", error.detail}});
+    }
+
+    Status go_on() const { return is_stopping_ ? Status(Error{Errc::cancelled, "the node is stopping"}) : Status(); }
+    // Before each file.
+    Status may_write() const {
+        if (!options_.shard().has_time || TRY(disk_.free_bytes(options_.shard_dir)) < options_.free_bytes_min)
+            return Error{Errc::cancelled, "apply is behind, or the disk is nearly full"};
+        return go_on();
+    }
+    bool can_seal(const Stream& stream) const {
+        return stream.sealed != stream.durable && stream.sealed_at <= shard_.checkpointed &&
+               shard_.format >= Format::v3;
+    }
+
+    template <class Read>
+    Status in_snapshot(const Read& read) {
+        if (!reader_)
+            reader_ = TRY(store::Reader::open(options_.shard_dir + "/view.db", [] { return std::int64_t{0}; }));
+        TRY(reader_->begin_snapshot());
+        Status done = read();
+        reader_->end_snapshot();
+        return done;
+    }
+
+    // Those that are large enough to have work. The column files of all others go.
+    Status list_streams(bool tidies) {
+        std::map<ObjectId, Stream> listed;
+        const auto add = [&](const std::vector<store::Value>& row) {
+            const ObjectId id = ObjectId::from_packed(static_cast<std::uint64_t>(row[0].integer));
+            auto known = streams_.extract(id);
+            Stream& stream = listed[id] = known ? std::move(known.mapped()) : Stream();
+            stream.name = row[1].text;
+            stream.is_due = stream.is_due || stream.state != row[2].text;
+            stream.state = row[2].text;
+        };
+        TRY(in_snapshot([&] {
+            return reader_->query_internal(
+                "SELECT o.id, o.name, o.version || ' ' || sum(e.start_offset) || ' ' || sum(e.end_offset) FROM "
+                "main._objects o JOIN main._ends e ON e.stream = o.id WHERE o.kind = 'stream' AND o.state <> "
+                "'building' "
+                "GROUP BY o.id HAVING max(e.end_offset - e.start_offset) >= ?1 OR max(e.bytes - e.last_bytes) >= ?2",
+                add,
+                {store::Value::of(options_.tail_events_min),
+                 store::Value::of(static_cast<std::int64_t>(options_.segment_bytes_min))});
+        }));
+        listed_at_ = shard_.visible;
+        const bool some_went = !std::exchange(streams_, std::move(listed)).empty();
+        if (!tidies && !some_went) return {};
+        const auto names = disk_.list(columns_dir(options_.shard_dir));
+        if (!names) return {};
+        std::set<std::string> kept = {"sizes"};
+        for (const auto& [id, stream] : streams_)
+            kept.insert(id.file_text());
+        for (const std::string& name : names.value())
+            if (!kept.contains(name)) TRY(disk_.remove_tree(columns_dir(options_.shard_dir) + "/" + name));
+        return {};
+    }
+
+    Status visit(ObjectId id, Stream& stream) {
+        StreamTableParts parts;
+        std::map<PartitionNo, log::ReadBound> bounds;  // the dead letters too
+        LogIndex applied;
+        TRY(in_snapshot([&]() -> Status {
+            CatalogReader catalog(*reader_, disk_, options_.shard_dir, {});
+            TRY(catalog.begin());
+            applied = catalog.applied();
+            parts = TRY(catalog.parts_of_stream(stream.name));
+            return reader_->query_internal(
+                "SELECT partition, start_offset, last_segment FROM main._ends WHERE stream = ?1",
+                [&](const std::vector<store::Value>& row) {
+                    bounds[static_cast<PartitionNo>(row[0].integer)] = {row[1].integer, 0, row[2].integer};
+                },
+                {store::Value::of(static_cast<std::int64_t>(id.packed()))});
+        }));
+        if (parts.stream->id != id) return Error{Errc::not_found, "the stream was dropped"};
+        if (can_seal(stream)) stream.durable = stream.sealed;
+        if (stream.sealed == stream.durable) {
+            for (const auto& [partition, bound] : bounds)
+                stream.sealed[partition] = bound.last_segment;
+            stream.sealed_at = applied;
+        }
+        stream.is_due = false;
+        Visit present{stream};
+        for (const PartitionBound& partition : parts.partitions)
+            TRY(update_column_files(present, parts, partition));
+        stream.wants_check = false;
+        for (const auto& [partition, below] : stream.durable)
+            TRY(compress_segments(present, apply::partition_dir(options_.shard_dir, id, partition),
+                                  bounds[partition].start_offset, below));
+        stream.differences = std::move(present.differences);
+        return {};
+    }
+
+    Status update_column_files(Visit& present, const StreamTableParts& parts, const PartitionBound& of) {
+        const std::string dir = columns_dir(options_.shard_dir, parts.stream->id, of.partition);
+        std::vector<ColumnFileName> files = list_column_files(disk_, dir);
+        // First, because what follows waits while the disk is nearly full.
+        for (const ColumnFileName& file : files)
+            if (file.from < of.bound.start_offset) TRY(disk_.remove(dir + "/" + file.text()));
+        std::erase_if(files, [&](const ColumnFileName& file) { return file.from < of.bound.start_offset; });
+        if (present.stream.wants_check) TRY(remove_damaged(dir, files));
+        const std::int64_t end = of.bound.end_offset;
+        const std::size_t columns = parts.stream->schema.columns.size();
+        std::vector<ColumnFileName> kept;
+        std::size_t written = 0;
+        auto next = files.begin();
+        std::int64_t at = of.bound.start_offset;
+        while (at < end) {
+            const std::int64_t boundary = (at / column_file_events + 1) * column_file_events;
+            const bool is_tail = boundary > end;
+            next = std::find_if(next, files.end(), [at](const ColumnFileName& file) { return file.from >= at; });
+            const bool serves = next != files.end() && next->from == at && next->to <= end &&
+                                next->columns == columns && (is_tail || !next->is_tail);
+            if (!serves && is_tail && end - at < options_.tail_events_min) break;
+            if (!serves && written++ == files_per_visit) {
+                present.stream.is_due = true;
+                break;
+            }
+            kept.push_back(
+                serves ? *next : TRY(write_column_file(parts, {of.partition, at, std::min(boundary, end)}, is_tail)));
+            at = kept.back().to;
+        }
+        std::set<std::string> names;
+        for (const ColumnFileName& file : kept)
+            names.insert(file.text());
+        for (const ColumnFileName& file : files) {
+            // Outdated files still serve queries until their turn comes.
+            if (present.stream.is_due && file.to > at && file.to <= end) names.insert(file.text());
+            if (!names.contains(file.text())) TRY(disk_.remove(dir + "/" + file.text()));
+        }
+        for (const std::string& name : names)
+            TRY(note_size(present, dir + "/" + name));
+        return {};
+    }
+
+    Status remove_damaged(const std::string& dir, std::vector<ColumnFileName>& files) {
+        std::vector<ColumnFileName> whole;
+        for (const ColumnFileName& name : files) {
+            TRY(go_on());
+            const auto file = ColumnFile::open(disk_, dir, name);
+            if (file && file.value().verify()) {
+                whole.push_back(name);
+                continue;
+            }
+            ++counters_.damaged_column_files;
+            obs::log(obs::Level::warning, "column_file_damaged",
+                     {{"path", dir + "/" + name.text()}, {"what", "it is written again from the log"}});
+            TRY(disk_.remove(dir + "/" + name.text()));
+        }
+        files = std::move(whole);
+        return {};
+    }
+
+    Result<ColumnFileName> write_column_file(const StreamTableParts& parts, const LogRange& range, bool is_tail) {
+        TRY(may_write());
+        const BuiltColumnFile built = TRY(build_column_file(parts, range, [this] { return go_on(); }));
+        const ColumnFileName name{range.from, built.to, parts.stream->schema.columns.size(), is_tail};
+        TRY(replace_unsynced(columns_dir(options_.shard_dir, parts.stream->id, range.partition) + "/" + name.text(),
+                             built.bytes));
+        ++counters_.column_files;
+        return name;
+    }
+
+    // What a power cut leaves of it is found by its checksums.
+    Status replace_unsynced(const std::string& path, std::string_view bytes) {
+        const std::string scratch = columns_dir(options_.shard_dir) + "/writing";
+        TRY(disk_.make_dirs(os::parent_of(path)));
+        (void)disk_.remove(scratch);
+        const auto file = TRY(disk_.open(scratch, os::OpenMode::create_new));
+        TRY(os::write_with_pauses(*file, 0, std::span(&bytes, 1)));
+        return disk_.rename(scratch, path);
+    }
+
+    // One segment at most, of those below the offset `below`.
+    Status compress_segments(Visit& present, const std::string& dir, std::int64_t start, std::int64_t below) {
+        if (below <= start) return {};
+        const std::vector<std::int64_t> bases = TRY(log::list_segments(disk_, dir));
+        bool has_compressed = false;
+        for (std::size_t i = 0; i + 1 < bases.size() && bases[i] < below; ++i) {
+            if (bases[i + 1] <= start) continue;
+            const std::string path = log::segment_path(dir, bases[i]);
+            const std::string compressed = path + std::string(log::compressed_suffix);
+            if (!present.stream.differences.contains(compressed) && TRY(disk_.exists(path))) {
+                if (TRY(TRY(disk_.open(path, os::OpenMode::read))->size()) < options_.segment_bytes_min) continue;
+                if (std::exchange(has_compressed, true)) {
+                    present.stream.is_due = true;
+                    continue;
+                }
+                TRY(may_write());
+                const std::string scratch = columns_dir(options_.shard_dir) + "/compressing";
+                TRY(disk_.make_dirs(columns_dir(options_.shard_dir)));
+                (void)disk_.remove(scratch);
+                TRY(log::compress_segment(disk_, path, scratch, [this] { return go_on(); }));
+                ++counters_.compressed_segments;
+            }
+            TRY(note_size(present, compressed));
+        }
+        return {};
+    }
+
+    Status note_size(Visit& present, const std::string& path) {
+        const auto known = present.stream.differences.find(path);
+        std::int64_t& difference = present.differences[path];
+        if (known != present.stream.differences.end()) {
+            difference = known->second;
+            return {};
+        }
+        difference = static_cast<std::int64_t>(TRY(TRY(disk_.open(path, os::OpenMode::read))->size()));
+        if (path.ends_with(log::compressed_suffix))
+            difference -= static_cast<std::int64_t>(TRY(TRY(log::open_segment(disk_, path))->size()));
+        return {};
+    }
+
+    Status write_differences(bool revisits) {
+        std::string bytes;
+        for (const auto& [id, stream] : streams_) {
+            std::int64_t sum = 0;
+            for (const auto& [path, difference] : stream.differences)
+                sum += difference;
+            if (sum == 0) continue;
+            WireWriter(bytes).u64(id.packed());
+            WireWriter(bytes).i64(sum);
+        }
+        const std::string path = differences_path(options_.shard_dir);
+        if (bytes == written_differences_ && (!revisits || TRY(disk_.exists(path)) != bytes.empty())) return {};
+        TRY(bytes.empty() ? disk_.remove_tree(path) : replace_unsynced(path, bytes));
+        written_differences_ = std::move(bytes);
+        return {};
+    }
+
+    const CompactorOptions options_;
+    os::Disk& disk_;
+    Clock& clock_;
+    std::unique_ptr<store::Reader> reader_;
+    CompactorOptions::Shard shard_;  // as of the beginning of the step
+    std::map<ObjectId, Stream> streams_;
+    LogIndex listed_at_;
+    std::int64_t revisit_us_ = INT64_MIN, report_us_ = INT64_MIN;
+    std::string written_differences_;
+    Counters counters_;
+    std::atomic<bool> wants_check_{false}, is_stopping_{false};
+    os::Bell bell_;
+    std::jthread thread_;
+};
+
+}  // namespace
+
+std::unique_ptr<Compactor> Compactor::make(CompactorOptions options, os::Disk& disk, Clock& clock) {
+    return std::make_unique<ShardCompactor>(std::move(options), disk, clock);
+}
+
+std::map<ObjectId, std::int64_t> read_stored_differences(os::Disk& disk, const std::string& shard_dir) {
+    std::map<ObjectId, std::int64_t> all;
+    const auto bytes = os::read_file(disk, differences_path(shard_dir), limits::streams_max * 16);
+    if (!bytes) return all;
+    for (WireReader in(bytes.value()); in.left() >= 16;) {
+        const ObjectId id = ObjectId::from_packed(in.u64());
+        all[id] = in.i64();
+    }
+    return all;
+}
+
+}  // namespace weir::query

@@ -1,0 +1,339 @@
+#include "query/pushed_table.h"
+
+#include "query/row_source.h"
+#include "query/scan/groups.h"
+#include "query/scan/terms.h"
+#include "store/native_functions.h"
+
+#include <algorithm>
+#include <optional>
+#include <string>
+#include <utility>
+
+namespace weir::query {
+namespace {
+
+using PushedMode = sql::PushedScan::Mode;
+using PushedOrder = sql::PushedScan::Condition;
+
+constexpr std::int64_t top_rows_max = 20'000;
+constexpr std::size_t top_text_bytes_max = 1'024;
+constexpr std::uint32_t hash_range_min = UINT32_MAX / 1'024;  // so the stream is read at most that many times
+
+// The rows that pass the filters.
+class PassedRows final : public store::Scan {
+  public:
+    PassedRows(std::shared_ptr<const TermEvaluator> evaluator, std::vector<Filter> filters,
+               const std::vector<std::size_t>& terms, bool is_streamed)
+        : terms_(terms), blocks_(std::move(evaluator), std::move(filters), terms, {.is_streamed = is_streamed}) {}
+
+    Result<bool> next() override {
+        if (++at_ < blocks_.block().rows.size()) return true;
+        at_ = 0;
+        return blocks_.next();
+    }
+    store::Value column(int index) override {
+        const std::size_t term = terms_[static_cast<std::size_t>(index)];
+        return term == sql::PushedScan::none ? store::Value::null()
+                                             : blocks_.values(term).at(blocks_.block().rows[at_]);
+    }
+    std::int64_t row_id() override {
+        const Block& block = blocks_.block();
+        return std::int64_t{block.stretch.partition} << 48 | (block.stretch.from + block.rows[at_]);
+    }
+
+  private:
+    std::vector<std::size_t> terms_;  // by column
+    FilteredBlocks blocks_;
+    std::size_t at_ = 0;
+};
+
+// Finds the worst value that ORDER BY ... LIMIT keeps, by a pass over that one term.
+class TopSearch {
+  public:
+    TopSearch(const sql::PushedScan::Top& top, std::size_t wanted) : top_(top), wanted_(wanted) {}
+
+    // A filter that leaves the rows which are no worse. nullopt: it would leave all.
+    Result<std::optional<Filter>> find(const std::shared_ptr<const TermEvaluator>& evaluator,
+                                       const std::vector<Filter>& filters) {
+        const sql::PushedScan::Term& term = evaluator->scan().terms[top_.term];
+        FilteredBlocks blocks(evaluator, filters, {top_.term},
+                              {.is_reversed = top_.is_descending, .reads_ahead = false});
+        std::optional<Bound> bound;
+        while (TRY(blocks.next(bound ? &*bound : nullptr))) {
+            if (!add(blocks.values(top_.term), blocks.block().rows)) return std::optional<Filter>();
+            if (!worst_ || term.kind != sql::PushedScan::Term::Kind::input) continue;
+            bound = {term.inputs[0], better_orders(), borrow(*worst_), top_.has_nulls_first};
+        }
+        if (top_.has_nulls_first && nulls_ >= wanted_)
+            return std::optional(Filter{{PushedOrder::Kind::is_present, top_.term, true}});
+        if (!worst_) return std::optional<Filter>();
+        return std::optional(
+            Filter{{PushedOrder::Kind::compares, top_.term, false, better_orders() | PushedOrder::equal},
+                   *worst_,
+                   top_.has_nulls_first});
+    }
+
+  private:
+    unsigned better_orders() const { return top_.is_descending ? PushedOrder::greater : PushedOrder::less; }
+    bool is_better(const store::Value& a, const store::Value& b) const {
+        return (order_bit(store::order_of(a, b)) & better_orders()) != 0;
+    }
+
+    // False: the values are too long to keep.
+    bool add(const Vector& values, const Selection& rows) {
+        const bool are_integers = values.holds_only(store::ValueType::integer);
+        // The best values tend to be at one end, and what comes after them is turned down at once.
+        for (std::size_t i = 0; i < rows.size(); ++i) {
+            const Code code = values.codes[rows[top_.is_descending ? rows.size() - 1 - i : i]];
+            nulls_ += code == 0 ? 1 : 0;
+            if (code == 0) continue;
+            if (worst_ && are_integers && worst_->type == store::ValueType::integer) {
+                const std::int64_t number = values.entries[code];
+                if (top_.is_descending ? number <= worst_->integer : number >= worst_->integer) continue;
+            } else if (worst_ && !is_better(values.entry(code), borrow(*worst_))) {
+                continue;
+            }
+            best_.push_back(own(values.entry(code)));
+            if (best_.back().text.size() > top_text_bytes_max) return false;
+            if (best_.size() == 2 * wanted_) keep_best();
+        }
+        keep_best();
+        return true;
+    }
+
+    void keep_best() {
+        if (best_.size() < wanted_) return;
+        std::ranges::nth_element(
+            best_, best_.begin() + static_cast<std::ptrdiff_t>(wanted_ - 1),
+            [this](const OwnedValue& a, const OwnedValue& b) { return is_better(borrow(a), borrow(b)); });
+        best_.resize(wanted_);
+        worst_ = best_.back();
+    }
+
+    const sql::PushedScan::Top& top_;
+    const std::size_t wanted_;
+    std::vector<OwnedValue> best_;  // not NULL
+    std::optional<OwnedValue> worst_;
+    std::size_t nulls_ = 0;
+};
+
+// Groups, as many at a time as fit into memory.
+class GroupRows final : public store::Scan {
+  public:
+    // `kept`: gets the groups if all of them fit at once, and serves them from then on. May be null.
+    GroupRows(std::shared_ptr<const TermEvaluator> evaluator, std::vector<Filter> filters, std::vector<double> shares,
+              std::shared_ptr<Groups>* kept)
+        : evaluator_(std::move(evaluator)), filters_(std::move(filters)), shares_(std::move(shares)), kept_(kept) {}
+
+    Result<bool> next() override {
+        ++number_;
+        if (groups_ && ++at_ < groups_->size()) return true;
+        at_ = 0;
+        while (!ranges_.empty()) {
+            TRY(read());
+            if (groups_ && groups_->size() > 0) return true;
+        }
+        return false;
+    }
+    store::Value column(int index) override { return groups_->value(at_, static_cast<std::size_t>(index)); }
+    std::int64_t row_id() override { return number_; }
+
+  private:
+    Status read() {
+        const sql::PushedScan& scan = evaluator_->scan();
+        const HashRange range = ranges_.back();
+        if (kept_ != nullptr && *kept_) {
+            groups_ = *kept_;
+            ranges_.clear();
+            return {};
+        }
+        if (!blocks_) blocks_.emplace(evaluator_, filters_, terms_of(scan), FilteredBlocks::Options{});
+        groups_ = std::make_shared<Groups>(scan, shares_, record::FingerprintKey{evaluator_->seed()}, range);
+        while (TRY(blocks_->next())) {
+            TRY(groups_->add(*blocks_));
+            if (groups_->fits(evaluator_->context().group_bytes_max)) continue;
+            kept_ = nullptr;
+            return scan.mode == PushedMode::parts ? groups_->finish() : divide(range);
+        }
+        blocks_.reset();
+        ranges_.pop_back();
+        TRY(groups_->finish());
+        if (kept_ != nullptr) *kept_ = groups_;
+        if (groups_->has_keys() || range.is_whole()) return {};
+        groups_->continue_from(earlier_.get());
+        if (!ranges_.empty()) earlier_ = std::exchange(groups_, nullptr);
+        return {};
+    }
+
+    // Finished groups need all their rows, so each quarter of them gets a pass of its own.
+    Status divide(HashRange range) {
+        if ((groups_->has_keys() && groups_->size() < 2) || range.last - range.first <= hash_range_min)
+            return Error{Errc::unsupported, "one group needs more memory than a query has"};
+        groups_.reset();
+        blocks_.reset();
+        ranges_.pop_back();
+        const std::uint32_t quarter = (range.last - range.first) / 4 + 1;
+        for (std::uint32_t i = 0; i < 4; ++i)
+            ranges_.push_back({range.first + i * quarter, range.first + i * quarter + (quarter - 1)});
+        return {};
+    }
+
+    static std::vector<std::size_t> terms_of(const sql::PushedScan& scan) {
+        std::vector<std::size_t> terms;
+        for (const sql::PushedScan::Output& output : scan.outputs)
+            terms.insert(terms.end(), {output.term, output.filter});
+        return terms;
+    }
+
+    std::shared_ptr<const TermEvaluator> evaluator_;
+    std::vector<Filter> filters_;
+    std::vector<double> shares_;
+    std::shared_ptr<Groups>* kept_;
+    std::vector<HashRange> ranges_ = {HashRange{}};  // still to be read
+    std::optional<FilteredBlocks> blocks_;
+    std::shared_ptr<Groups> groups_, earlier_;
+    std::size_t at_ = 0;
+    std::int64_t number_ = 0;
+};
+
+class PushedTable final : public store::TableSource {
+  public:
+    explicit PushedTable(std::shared_ptr<TermEvaluator> evaluator)
+        : evaluator_(std::move(evaluator)), scan_(evaluator_->scan()) {
+        const std::vector<store::SourceColumn>& inputs = evaluator_->inputs();
+        if (scan_.mode == PushedMode::rows) columns_ = inputs;
+        for (std::size_t input = 0; input < columns_.size(); ++input)
+            input_terms_.push_back(evaluator_->term_of_input(input));
+        for (const sql::PushedScan::Output& output : scan_.outputs) {
+            const auto same = std::ranges::find(inputs, output.name, &store::SourceColumn::name);
+            columns_.push_back({output.name, same == inputs.end() ? "" : same->sql_type});
+        }
+    }
+
+    const std::vector<store::SourceColumn>& columns() const override { return columns_; }
+    std::int64_t estimated_rows() const override { return evaluator_->log_table().estimated_rows(); }
+    // Conditions of an outer SELECT that SQLite has merged with this one.
+    bool can_prune(int column, store::Comparison op) const override {
+        return scan_.mode == PushedMode::rows && !scan_.top && evaluator_->log_table().can_prune(column, op);
+    }
+
+    Result<std::unique_ptr<store::Scan>> open_scan(const std::vector<bool>& used,
+                                                   const std::vector<store::Constraint>& constraints) override {
+        std::vector<Filter> filters = TRY(filters_of(constraints));
+        if (scan_.mode != PushedMode::rows)
+            return std::unique_ptr<store::Scan>(std::make_unique<GroupRows>(
+                evaluator_, std::move(filters), TRY(shares()), scan_.is_joined ? &kept_ : nullptr));
+        if (auto top = TRY(top_filter(filters))) filters.push_back(std::move(*top));
+        return std::unique_ptr<store::Scan>(
+            std::make_unique<PassedRows>(evaluator_, std::move(filters), terms_of(used), !scan_.top));
+    }
+
+    std::string describe(const std::vector<bool>& used,
+                         const std::vector<store::Constraint>& constraints) const override {
+        const auto filters = filters_of(constraints);
+        if (!filters) return {};
+        const auto reader = evaluator_->reader(filters.value(), terms_of(used));
+        std::string words = describe_log(*reader, filters.value());
+        if (reader->needed().empty()) return words;
+        std::size_t files = 0, events = 0;
+        for (const Stretch& stretch : reader->stretches()) {
+            files += stretch.file ? 1 : 0;
+            events += stretch.file ? stretch.rows() : 0;
+        }
+        if (files > 0)
+            words += "; " + std::to_string(events) + " of the events are in " + std::to_string(files) +
+                     (files == 1 ? " column file" : " column files");
+        if (!scan_.conditions.empty()) words += "; filters them as it reads";
+        if (scan_.top) words += "; finds the first rows of the order before it reads the rest of them";
+        return words + (scan_.mode == PushedMode::rows ? "" : "; groups them as it reads");
+    }
+
+  private:
+    std::vector<std::size_t> terms_of(const std::vector<bool>& used) const {
+        std::vector<std::size_t> terms = input_terms_;
+        for (std::size_t input = 0; input < terms.size(); ++input)
+            if (!used[input]) terms[input] = sql::PushedScan::none;
+        for (const sql::PushedScan::Output& output : scan_.outputs)
+            terms.insert(terms.end(), {output.term, output.filter});
+        return terms;
+    }
+
+    static unsigned orders_of(store::Comparison op) {
+        if (op == store::Comparison::eq) return PushedOrder::equal;
+        const bool is_less = op == store::Comparison::lt || op == store::Comparison::le;
+        const unsigned strict = is_less ? PushedOrder::less : PushedOrder::greater;
+        return op == store::Comparison::lt || op == store::Comparison::gt ? strict : strict | PushedOrder::equal;
+    }
+
+    Result<std::vector<Filter>> filters_of(const std::vector<store::Constraint>& constraints) const {
+        std::vector<Filter> filters = TRY(evaluator_->filters());
+        for (const store::Constraint& constraint : constraints)
+            filters.push_back({{PushedOrder::Kind::compares, input_terms_[static_cast<std::size_t>(constraint.column)],
+                                false, orders_of(constraint.op)},
+                               own(constraint.value)});
+        return filters;
+    }
+
+    // What would be read if there were no column files.
+    std::string describe_log(const BlockReader& reader, const std::vector<Filter>& filters) const {
+        const store::TableSource& log = evaluator_->log_table();
+        std::vector<bool> used(log.columns().size());
+        for (const std::size_t input : reader.needed())
+            used[input < used.size() ? input : scan_.members[input - used.size()].column] = true;
+        std::vector<store::Constraint> constraints;
+        for (const Filter& filter : filters) {
+            const sql::PushedScan::Term& term = scan_.terms[filter.condition.term];
+            if (term.kind != sql::PushedScan::Term::Kind::input) continue;
+            using store::Comparison;
+            for (const Comparison op : {Comparison::eq, Comparison::gt, Comparison::ge, Comparison::lt, Comparison::le})
+                if (orders_of(op) == filter.condition.orders && log.can_prune(static_cast<int>(term.inputs[0]), op))
+                    constraints.push_back({static_cast<int>(term.inputs[0]), op, borrow(filter.constant)});
+        }
+        return log.describe(used, constraints);
+    }
+
+    Result<std::vector<double>> shares() const {
+        std::vector<double> all;
+        for (const sql::PushedScan::Output& output : scan_.outputs) {
+            all.push_back(0);
+            if (output.share.empty()) continue;
+            const OwnedValue share = TRY(evaluator_->constant(output.share));
+            all.back() = share.type == store::ValueType::real      ? share.real
+                         : share.type == store::ValueType::integer ? static_cast<double>(share.integer)
+                                                                   : -1;
+            if (all.back() < 0 || all.back() > 1)
+                return Error{Errc::unsupported, "a percentile is a number from 0 to 1"};
+        }
+        return all;
+    }
+
+    Result<std::optional<Filter>> top_filter(const std::vector<Filter>& filters) const {
+        if (!scan_.top) return std::optional<Filter>();
+        const sql::PushedScan::Top& top = *scan_.top;
+        std::int64_t wanted = 0;
+        for (const std::string* sql : {&top.limit, &top.offset}) {
+            const OwnedValue rows = TRY(evaluator_->constant(*sql));
+            if (rows.type != store::ValueType::integer || rows.integer < 0 || rows.integer > top_rows_max)
+                return std::optional<Filter>();
+            wanted += rows.integer;
+        }
+        return TopSearch(top, static_cast<std::size_t>(std::max<std::int64_t>(wanted, 1))).find(evaluator_, filters);
+    }
+
+    std::shared_ptr<TermEvaluator> evaluator_;
+    const sql::PushedScan& scan_;
+    std::vector<store::SourceColumn> columns_;
+    std::vector<std::size_t> input_terms_;  // in the mode `rows`, by column
+    std::shared_ptr<Groups> kept_;          // for a join, which may ask again
+};
+
+}  // namespace
+
+Result<std::shared_ptr<store::TableSource>> make_pushed_table(StreamTableParts parts, sql::PushedScan scan,
+                                                              PushedContext context) {
+    auto evaluator = TRY(TermEvaluator::make(std::move(parts), std::move(scan), std::move(context)));
+    return std::shared_ptr<store::TableSource>(std::make_shared<PushedTable>(std::move(evaluator)));
+}
+
+}  // namespace weir::query

@@ -1,0 +1,32 @@
+// The table that a statement from sql::push_down() reads in the place of a stream: a vectorised scan of column files
+// and of the log. SQLite evaluates expressions once for each distinct value in a block, so they keep its meaning.
+#pragma once
+
+#include "base/result.h"
+#include "query/scan_threads.h"
+#include "query/stream_table.h"
+#include "sql/pushdown.h"
+#include "store/reader.h"
+#include "store/table_source.h"
+
+#include <cstddef>
+#include <memory>
+#include <vector>
+
+namespace weir::query {
+
+// What the pointers and the parameters refer to outlives the table's scans.
+struct PushedContext {
+    store::Reader* reader = nullptr;
+    std::vector<store::Value> parameters;
+    ScanThreads* threads = nullptr;   // may be null
+    std::size_t group_bytes_max = 0;  // above it, groups come in parts, or the stream is read several times
+    bool* met_damage = nullptr;       // set if a column file is damaged
+};
+
+// Adds a table of its own to the reader, to evaluate expressions over. Its scans fail with Errc::unsupported where only
+// the original statement can give the answer.
+Result<std::shared_ptr<store::TableSource>> make_pushed_table(StreamTableParts parts, sql::PushedScan scan,
+                                                              PushedContext context);
+
+}  // namespace weir::query

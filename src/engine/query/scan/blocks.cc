@@ -1,0 +1,308 @@
+#include "query/scan/blocks.h"
+
+#include "apply/tables.h"
+#include "record/json_look_up.h"
+#include "store/native_functions.h"
+
+#include <algorithm>
+#include <chrono>
+#include <numeric>
+#include <utility>
+
+namespace weir::query {
+namespace {
+
+constexpr std::size_t streamed_rows_first = 4'000;
+constexpr Code skipped_rows_min = 2'048;  // fewer are read sooner than the log is opened again
+
+// Reads members out of the rows of the log.
+struct MemberReader {
+    std::size_t column = 0;
+    std::optional<record::JsonLookUp> look_up;  // none: the column itself
+};
+
+record::JsonLookUp look_up_of(const std::vector<std::string>& path) {
+    std::vector<record::JsonStep> steps;
+    steps.reserve(path.size());
+    for (const std::string& name : path)
+        steps.push_back({record::JsonStep::Kind::member, name, 0});
+    return record::JsonLookUp(steps);
+}
+
+const Selection& every_row() {
+    static const Selection all = [] {
+        Selection rows(parquet::group_rows_max);
+        std::iota(rows.begin(), rows.end(), Code{0});
+        return rows;
+    }();
+    return all;
+}
+
+}  // namespace
+
+BlockReader::BlockReader(StreamTableParts parts, std::vector<store::SourceColumn> columns,
+                         std::vector<sql::PushedScan::Member> members, std::vector<std::size_t> needed,
+                         std::vector<Bound> bounds)
+    : parts_(std::move(parts)),
+      columns_(std::move(columns)),
+      members_(std::move(members)),
+      needed_(std::move(needed)),
+      bounds_(std::move(bounds)),
+      partition_(static_cast<std::size_t>(column_named(columns_, "_partition"))),
+      offset_(static_cast<std::size_t>(column_named(columns_, "_offset"))),
+      append_time_(static_cast<std::size_t>(column_named(columns_, "_append_time"))) {
+    parts_.known_ids = {};
+    for (const store::SourceColumn& column : columns_)
+        keys_.emplace_back(column.name, std::vector<std::string>());
+    for (const sql::PushedScan::Member& member : members_)
+        keys_.emplace_back(columns_[member.column].name, member.path);
+    for (const Bound& bound : bounds_) {
+        if (static_cast<int>(bound.input) != parts_.stream->schema.event_time || bound.lets_nulls_pass) continue;
+        const bool has_equal = (bound.orders & order_bit(0)) != 0;
+        if ((bound.orders & order_bit(-1)) == 0)
+            times_.narrow(has_equal ? store::Comparison::ge : store::Comparison::gt, bound.constant);
+        if ((bound.orders & order_bit(1)) == 0)
+            times_.narrow(has_equal ? store::Comparison::le : store::Comparison::lt, bound.constant);
+    }
+}
+
+std::deque<Stretch> BlockReader::stretches() const {
+    const bool reads_events = !std::ranges::all_of(needed_, [this](std::size_t input) { return is_position(input); });
+    std::deque<Stretch> all;
+    for (const PartitionBound& of : parts_.partitions) {
+        const Block whole{{of.partition}};
+        if (!std::ranges::all_of(bounds_, [&](const Bound& bound) { return may_pass(whole, bound); })) continue;
+        std::int64_t at = of.bound.start_offset;
+        const auto add = [&](std::int64_t to, std::optional<ColumnFileName> file) {
+            to = std::min(to, of.bound.end_offset);
+            if (at < to) all.push_back({of.partition, std::exchange(at, to), to, file});
+        };
+        if (reads_events) {
+            const std::string dir = columns_dir(parts_.shard_dir, parts_.stream->id, of.partition);
+            for (const ColumnFileName& file : list_column_files(*parts_.disk, dir)) {
+                add(file.from, std::nullopt);
+                add(file.to, file);
+            }
+        }
+        add(of.bound.end_offset, std::nullopt);
+    }
+    return all;
+}
+
+void BlockReader::open(Block& block) const {
+    const Stretch& stretch = block.stretch;
+    block.inputs.resize(keys_.size());
+    if (stretch.file) {
+        auto file = ColumnFile::open(*parts_.disk, columns_dir(parts_.shard_dir, parts_.stream->id, stretch.partition),
+                                     *stretch.file);
+        if (file)
+            block.file = std::move(file).value();
+        else
+            block.met_damage = file.error().code != Errc::not_found;
+    }
+    if (std::ranges::all_of(bounds_, [&](const Bound& bound) { return may_pass(block, bound); }))
+        block.rows.assign(every_row().begin(), every_row().begin() + static_cast<std::ptrdiff_t>(stretch.rows()));
+}
+
+bool BlockReader::may_pass(const Block& block, const Bound& bound) const {
+    std::optional<ColumnFile::Bounds> known = block.file ? block.file->bounds(keys_[bound.input]) : std::nullopt;
+    const store::Value partition = store::Value::of(std::int64_t{block.stretch.partition});
+    if (bound.input == partition_) known = {{{partition, partition}}, false};
+    if (!known || (bound.lets_nulls_pass && known->has_nulls)) return true;
+    return std::ranges::any_of(known->ranges, [&](const auto& range) {
+        const unsigned least = order_bit(store::order_of(range.first, bound.constant));
+        const unsigned greatest = order_bit(store::order_of(range.second, bound.constant));
+        return (bound.orders & (greatest * 2 - least)) != 0;  // the bits from the one to the other
+    });
+}
+
+Vector BlockReader::positions(const Block& block, std::size_t input) const {
+    Vector out;
+    out.codes.resize(block.stretch.rows(), input == partition_ ? 1 : 0);
+    if (input == partition_) (void)out.append(store::Value::of(std::int64_t{block.stretch.partition}));
+    if (input != offset_) return out;
+    for (const Code row : block.rows)
+        out.codes[row] = out.append(store::Value::of(block.stretch.from + row));
+    return out;
+}
+
+bool BlockReader::load_from_file(Block& block, std::size_t input) const {
+    if (!block.file || !block.stretch.file || !block.file->has(keys_[input])) return false;
+    auto read = block.file->read(keys_[input]);
+    if (!read) {
+        block.met_damage = true;
+        block.file.reset();
+        return false;
+    }
+    // A file can begin before the start of the log, and end after the query's snapshot.
+    std::vector<Code>& codes = read.value().codes;
+    codes.erase(codes.begin(), codes.begin() + (block.stretch.from - block.stretch.file->from));
+    codes.resize(block.stretch.rows());
+    block.inputs[input] = std::move(read).value();
+    return true;
+}
+
+Status BlockReader::load(Block& block, std::span<const std::size_t> inputs,
+                         const std::function<Status()>& go_on) const {
+    for (const std::size_t input : inputs) {
+        if (block.inputs[input] || input == append_time_ || block.rows.empty()) continue;
+        if (is_position(input))
+            block.inputs[input] = positions(block, input);
+        else if (!load_from_file(block, input))
+            TRY(load_from_log(block, go_on));
+    }
+    return {};
+}
+
+// All that will have to come from the log, so that it is read once.
+Status BlockReader::load_from_log(Block& block, const std::function<Status()>& go_on) const {
+    std::vector<bool> used(columns_.size());
+    std::vector<std::pair<Vector*, MemberReader>> targets;
+    for (const std::size_t input : needed_) {
+        if (block.inputs[input] || is_position(input) || (block.file && block.file->has(keys_[input]))) continue;
+        MemberReader reader{input, std::nullopt};
+        if (input >= columns_.size())
+            reader = {members_[input - columns_.size()].column, look_up_of(members_[input - columns_.size()].path)};
+        used[reader.column] = true;
+        targets.emplace_back(&block.inputs[input].emplace(), std::move(reader));
+        targets.back().first->codes.resize(block.stretch.rows());
+    }
+    std::string padded, scratch;
+    const auto add_row = [&](store::Scan& scan, Code row) -> Status {
+        for (auto& [vector, reader] : targets) {
+            store::Value value = scan.column(static_cast<int>(reader.column));
+            if (reader.look_up && value.type != store::ValueType::null) {
+                padded.assign(value.text).append(record::JsonLookUp::padding_bytes, '\0');
+                const record::JsonPiece piece = reader.look_up->find({padded.data(), value.text.size()});
+                if (piece.kind == record::JsonPiece::Kind::malformed) return Error{Errc::unsupported, "malformed JSON"};
+                value = store::value_of_piece(piece, scratch);
+            }
+            vector->codes[row] = vector->append(value);
+            block.text_bytes += value.text.size();
+        }
+        if (block.text_bytes > block_text_bytes_max && block.stretch.rows() > 1) return Error{Errc::overloaded, ""};
+        return {};
+    };
+    const auto table = make_stream_table(parts_);
+    const Selection& rows = block.rows;
+    const std::int64_t from = block.stretch.from;
+    for (std::size_t next = 0, end = 1; next < rows.size(); next = end++) {
+        while (end < rows.size() && rows[end] - rows[end - 1] < skipped_rows_min)
+            ++end;
+        const LogRange range{block.stretch.partition, from + rows[next], from + rows[end - 1] + 1, times_.least,
+                             times_.greatest};
+        const auto scan = TRY(scan_log(*table, parts_.stream->schema.event_time, used, range));
+        for (std::size_t read = 0; TRY(scan->next()); ++read) {
+            if (read % 256 == 0) TRY(go_on());
+            const std::int64_t row = scan->column(static_cast<int>(offset_)).integer - from;
+            while (rows[next] < row)
+                ++next;
+            if (rows[next] == row) TRY(add_row(*scan, rows[next]));
+        }
+    }
+    return {};
+}
+
+BlockQueue::BlockQueue(std::shared_ptr<const BlockReader> reader, ScanThreads* threads, std::function<Status()> go_on,
+                       bool is_streamed, bool is_reversed)
+    : reader_(std::move(reader)),
+      threads_(reader_->needed().empty() ? nullptr : threads),
+      go_on_(std::move(go_on)),
+      stretches_(reader_->stretches()),
+      rows_max_(is_streamed ? streamed_rows_first : parquet::group_rows_max),
+      // The journal can only be read forwards.
+      is_reversed_(is_reversed && std::ranges::count(reader_->needed(), reader_->append_time()) == 0) {
+    if (is_reversed_) std::ranges::reverse(stretches_);
+}
+
+BlockQueue::~BlockQueue() {
+    cancel();
+}
+
+// The blocks that were ahead are to come again.
+void BlockQueue::cancel() {
+    for (const auto& ahead : ahead_)
+        ahead->is_cancelled = true;
+    for (; !ahead_.empty(); ahead_.pop_back()) {
+        if (ahead_.back()->is_taken.exchange(true)) ahead_.back()->when_done.wait();
+        stretches_.push_front(ahead_.back()->block.stretch);
+    }
+}
+
+Stretch BlockQueue::cut() {
+    Stretch piece = stretches_.front();
+    const auto rows = static_cast<std::int64_t>(rows_max_);
+    if (piece.rows() <= rows_max_)
+        stretches_.pop_front();
+    else if (is_reversed_)
+        piece.from = stretches_.front().to = piece.to - rows;
+    else
+        piece.to = stretches_.front().from = piece.from + rows;
+    return piece;
+}
+
+void BlockQueue::split(const Block& block) {
+    cancel();
+    stretches_.push_front(block.stretch);
+    rows_max_ = std::max<std::size_t>(block.stretch.rows() / 4, 1);
+}
+
+Result<bool> BlockQueue::next(Block& block, const std::vector<std::size_t>& inputs) {
+    TRY(go_on_());
+    if (!block.inputs.empty() && block.text_bytes < block_text_bytes_max / 4)
+        rows_max_ = std::min(std::max(rows_max_, block.stretch.rows() * 2), parquet::group_rows_max);
+    block = {};
+    const std::size_t others = threads_ == nullptr || threads_->count() == 0 ? 0 : threads_->count() + 1;
+    while (ahead_.size() <= others && !stretches_.empty()) {
+        const auto ahead = ahead_.emplace_back(std::make_shared<Ahead>());
+        ahead->block.stretch = cut();
+        if (ahead_.size() == 1) continue;
+        threads_->post([ahead, reader = reader_, inputs] {
+            if (ahead->is_taken.exchange(true)) return;
+            reader->open(ahead->block);
+            ahead->status = reader->load(ahead->block, inputs, [&ahead] {
+                return ahead->is_cancelled ? Status(Error{Errc::cancelled, ""}) : Status();
+            });
+            ahead->done.set_value();
+        });
+    }
+    if (ahead_.empty()) return false;
+    const std::shared_ptr<Ahead> first = ahead_.front();
+    if (first->is_taken.exchange(true)) {
+        while (first->when_done.wait_for(std::chrono::milliseconds(20)) != std::future_status::ready)
+            TRY(go_on_());
+    } else {
+        reader_->open(first->block);
+    }
+    ahead_.pop_front();
+    block = std::move(first->block);
+    TRY(Status(first->status));
+    return true;
+}
+
+Status BlockQueue::load(Block& block, std::span<const std::size_t> inputs) {
+    const std::size_t append_time = reader_->append_time();
+    if (std::ranges::count(inputs, append_time) > 0 && !block.inputs[append_time]) TRY(load_append_times(block));
+    return reader_->load(block, inputs, go_on_);
+}
+
+Status BlockQueue::load_append_times(Block& block) {
+    const Stretch& stretch = block.stretch;
+    const StreamTableParts& parts = reader_->parts();
+    if (!append_times_ || appended_.partition != stretch.partition || appended_.to > stretch.from)
+        append_times_ =
+            TRY(AppendTimes::open(*parts.disk, apply::stream_dir(parts.shard_dir, parts.stream->id) + "/journal",
+                                  parts.journal, stretch.partition, stretch.from));
+    appended_ = stretch;
+    Vector& out = block.inputs[reader_->append_time()].emplace();
+    out.codes.resize(stretch.rows());
+    for (const Code row : block.rows) {
+        const std::optional<std::int64_t> ms = TRY(append_times_->at(stretch.from + row));
+        if (!ms) continue;
+        if (out.entries.size() == 1 || out.entries.back() != *ms) (void)out.append(store::Value::of(*ms));
+        out.codes[row] = static_cast<Code>(out.entries.size() - 1);
+    }
+    return {};
+}
+
+}  // namespace weir::query

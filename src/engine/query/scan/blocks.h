@@ -1,0 +1,138 @@
+// A stream in blocks of consecutive rows, whose inputs are read as vectors: from a column file where there is one that
+// has them, else from the log. Private to query/.
+#pragma once
+
+#include "base/limits.h"
+#include "base/result.h"
+#include "query/append_times.h"
+#include "query/scan/column_file.h"
+#include "query/scan/vector.h"
+#include "query/scan_range.h"
+#include "query/scan_threads.h"
+#include "query/stream_table.h"
+#include "sql/pushdown.h"
+
+#include <atomic>
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <future>
+#include <memory>
+#include <optional>
+#include <span>
+#include <string>
+#include <vector>
+
+namespace weir::query {
+
+constexpr std::size_t block_text_bytes_max = 32 * limits::mib;  // above: Errc::overloaded, and the block is split
+
+// Rows of one partition that are all in one column file, or in none.
+struct Stretch {
+    PartitionNo partition = 0;
+    std::int64_t from = 0, to = 0;
+    std::optional<ColumnFileName> file = std::nullopt;
+    std::size_t rows() const { return static_cast<std::size_t>(to - from); }
+};
+
+struct Block {
+    Stretch stretch;
+    std::optional<ColumnFile> file = std::nullopt;
+    Selection rows = {};                             // that may still pass
+    std::vector<std::optional<Vector>> inputs = {};  // a vector is valid in the rows that were left when it was read
+    std::vector<std::optional<Vector>> terms = {};   // likewise
+    std::size_t text_bytes = 0;                      // from the log, and of terms
+    bool met_damage = false;
+};
+
+// How a value must stand to a constant, in bits of sql::PushedScan::Condition::Order.
+struct Bound {
+    std::size_t input = 0;
+    unsigned orders = 0;
+    store::Value constant;
+    bool lets_nulls_pass = false;
+};
+inline unsigned order_bit(int order) {
+    return order < 0 ? 1 : order == 0 ? 2 : 4;
+}
+
+// What one pass over a stream reads. Immutable, and shared with the scan threads.
+class BlockReader {
+  public:
+    // `needed`: all inputs that the pass may read. Rows outside of `bounds` may be left out, or read as NULLs. The
+    // bounds' texts outlive this object.
+    BlockReader(StreamTableParts parts, std::vector<store::SourceColumn> columns,
+                std::vector<sql::PushedScan::Member> members, std::vector<std::size_t> needed,
+                std::vector<Bound> bounds);
+
+    const StreamTableParts& parts() const { return parts_; }
+    const std::vector<std::size_t>& needed() const { return needed_; }
+    const IntegerRange& times() const { return times_; }
+    std::size_t append_time() const { return append_time_; }
+    std::deque<Stretch> stretches() const;  // all rows of the snapshot, in order
+
+    // Opens the file, and selects all rows, or none if its statistics rule them out.
+    void open(Block& block) const;
+    bool may_pass(const Block& block, const Bound& bound) const;
+    // Reads those of `inputs` that it lacks, except _append_time. Errors: overloaded; unsupported (JSON is malformed);
+    // those of the log and of `go_on`.
+    Status load(Block& block, std::span<const std::size_t> inputs, const std::function<Status()>& go_on) const;
+
+  private:
+    bool is_position(std::size_t input) const {
+        return input == partition_ || input == offset_ || input == append_time_;
+    }
+    Vector positions(const Block& block, std::size_t input) const;
+    bool load_from_file(Block& block, std::size_t input) const;
+    Status load_from_log(Block& block, const std::function<Status()>& go_on) const;
+
+    StreamTableParts parts_;
+    std::vector<store::SourceColumn> columns_;
+    std::vector<sql::PushedScan::Member> members_;
+    std::vector<std::size_t> needed_;
+    std::vector<Bound> bounds_;
+    std::vector<InputKey> keys_;  // by input
+    std::size_t partition_, offset_, append_time_;
+    IntegerRange times_;
+};
+
+// Hands out a reader's blocks in order, while scan threads read the next ones. Owner: the worker's main thread.
+class BlockQueue {
+  public:
+    // `threads` may be null. `is_streamed`: the first blocks are small, because they may be all that is asked for.
+    BlockQueue(std::shared_ptr<const BlockReader> reader, ScanThreads* threads, std::function<Status()> go_on,
+               bool is_streamed, bool is_reversed);
+    ~BlockQueue();
+
+    // Moves the next block to `block`, opened. False: there is none. `inputs` are worth reading ahead. Errors: as
+    // BlockReader::load().
+    Result<bool> next(Block& block, const std::vector<std::size_t>& inputs);
+    Status load(Block& block, std::span<const std::size_t> inputs);
+    // Takes back the last block, which was too large: it comes again in pieces.
+    void split(const Block& block);
+
+  private:
+    struct Ahead {
+        Block block;
+        Status status;
+        std::atomic<bool> is_taken{false}, is_cancelled{false};
+        std::promise<void> done;
+        std::future<void> when_done = done.get_future();
+    };
+    Stretch cut();
+    void cancel();
+    Status load_append_times(Block& block);
+
+    std::shared_ptr<const BlockReader> reader_;
+    ScanThreads* threads_;
+    std::function<Status()> go_on_;
+    std::deque<Stretch> stretches_;
+    std::deque<std::shared_ptr<Ahead>> ahead_;
+    std::size_t rows_max_;
+    const bool is_reversed_;
+    std::optional<AppendTimes> append_times_;
+    Stretch appended_;  // what append_times_ was last asked for
+};
+
+}  // namespace weir::query

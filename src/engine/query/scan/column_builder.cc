@@ -1,0 +1,284 @@
+// Builds a column file from the stream's own table, so that it has the values that a query would read from the log.
+#include "base/limits.h"
+#include "parquet/writer.h"
+#include "query/scan/column_file.h"
+#include "record/json.h"
+#include "record/json_look_up.h"
+#include "store/native_functions.h"
+
+#include <algorithm>
+#include <array>
+#include <cstring>
+#include <deque>
+
+namespace weir::query {
+namespace {
+
+constexpr std::size_t column_file_bytes_max = 24 * limits::mib;  // in memory
+constexpr std::size_t stored_text_bytes_max = 4 * limits::kib;   // one longer value leaves its column in the log
+constexpr std::size_t watched_members_max = 256, stored_members_max = 100;
+constexpr std::size_t member_name_bytes_max = 256;
+
+// The members of a well-formed JSON object.
+class MemberWalk {
+  public:
+    explicit MemberWalk(std::string_view object) : at_(object.data() + 1), end_(object.data() + object.size()) {}
+
+    bool next(record::JsonPiece& name, record::JsonPiece& value) {
+        skip_separators();
+        if (*at_ == '}') return false;
+        name = piece();
+        skip_separators();
+        value = piece();
+        return true;
+    }
+
+  private:
+    void skip_separators() {
+        while (*at_ <= ' ' || *at_ == ',' || *at_ == ':')
+            ++at_;
+    }
+    void skip_string() {
+        for (bool is_escaped = true; is_escaped;) {
+            at_ = static_cast<const char*>(std::memchr(at_ + 1, '"', static_cast<std::size_t>(end_ - at_ - 1)));
+            is_escaped = false;
+            for (const char* before = at_ - 1; *before == '\\'; --before)
+                is_escaped = !is_escaped;
+        }
+        ++at_;
+    }
+    void skip_nested() {
+        std::size_t depth = 0;
+        do {
+            if (*at_ == '"') {
+                skip_string();
+                continue;
+            }
+            if (*at_ == '{' || *at_ == '[') ++depth;
+            if (*at_ == '}' || *at_ == ']') --depth;
+            ++at_;
+        } while (depth > 0);
+    }
+    record::JsonPiece piece() {
+        using Kind = record::JsonPiece::Kind;
+        const char* const begin = at_;
+        Kind kind = Kind::integer;
+        if (*begin == '"') {
+            kind = Kind::text;
+            skip_string();
+        } else if (*begin == '{' || *begin == '[') {
+            kind = *begin == '{' ? Kind::object : Kind::array;
+            skip_nested();
+        } else {
+            for (; *at_ > ' ' && *at_ != ',' && *at_ != '}'; ++at_)
+                if (*at_ == '.' || *at_ == 'e' || *at_ == 'E') kind = Kind::real;
+            if (*begin > '9') kind = *begin == 'n' ? Kind::null : *begin == 't' ? Kind::yes : Kind::no;
+        }
+        return {kind, {begin, static_cast<std::size_t>(at_ - begin)}};
+    }
+
+    const char* at_;
+    const char* end_;
+};
+
+// A column, or a member of a JSON column or of another member.
+struct BuiltInput {
+    std::size_t column = 0;
+    std::vector<std::string> path;
+    std::array<parquet::ChunkBuilder, 3> by_type;  // integers, reals, texts
+    bool is_stored = true;
+    std::size_t last_row = SIZE_MAX;
+    std::vector<BuiltInput*> members;
+    // Of a JSON column.
+    bool is_json = true, lists_all_members = true;
+
+    std::size_t values() const { return by_type[0].values() + by_type[1].values() + by_type[2].values(); }
+    void leave_in_log() {
+        if (std::exchange(is_stored, false)) by_type = {};
+    }
+    void add(std::size_t row, const store::Value& value) {
+        if (value.type == store::ValueType::blob || value.text.size() > stored_text_bytes_max) leave_in_log();
+        if (!is_stored) return;
+        if (value.type == store::ValueType::integer) by_type[0].add_number(row, value.integer);
+        if (value.type == store::ValueType::real) by_type[1].add_number(row, std::bit_cast<std::int64_t>(value.real));
+        if (value.type == store::ValueType::text) by_type[2].add_text(row, value.text);
+    }
+};
+
+class ColumnFileBuilder {
+  public:
+    ColumnFileBuilder(const record::Schema& schema, const std::vector<store::SourceColumn>& columns)
+        : columns_(columns), used_(columns.size()), value_(static_cast<std::size_t>(column_named(columns, "_value"))) {
+        for (std::size_t c = 0; c < schema.columns.size(); ++c) {
+            const bool is_json = columns[c].sql_type == "JSON";
+            if (columns[c].sql_type == "BLOB") continue;
+            (is_json ? roots_ : plain_).emplace_back().column = c;
+            used_[c] = true;
+            if (is_json && schema.columns[c].path.empty()) whole_event_ = c;
+        }
+        if (whole_event_ == SIZE_MAX) roots_.emplace_back().column = value_;
+        used_[value_] = true;
+    }
+
+    const std::vector<bool>& used() const { return used_; }
+    std::size_t rows() const { return rows_; }
+
+    // False: the file is full.
+    bool add_row(store::Scan& scan) {
+        const auto cell = [&scan](std::size_t column) { return scan.column(static_cast<int>(column)); };
+        for (BuiltInput& input : plain_)
+            input.add(rows_, cell(input.column));
+        for (BuiltInput& root : roots_)
+            add_members(root, cell(root.column));
+        if (whole_event_ != SIZE_MAX && cell(whole_event_).text != cell(value_).text) whole_event_ = SIZE_MAX;
+        unmeasured_bytes_ += cell(value_).text.size() + 64;
+        ++rows_;
+        if (unmeasured_bytes_ < 64 * limits::kib) return true;
+        unmeasured_bytes_ = 0;
+        std::size_t bytes = 0;
+        for (const auto* inputs : {&plain_, &members_})
+            for (const BuiltInput& input : *inputs)
+                for (const parquet::ChunkBuilder& chunk : input.by_type)
+                    bytes += chunk.values() > 0 ? chunk.memory_bytes() : 0;
+        return bytes < column_file_bytes_max;
+    }
+
+    std::string finish(std::int64_t from) {
+        parquet::ChunkBuilder offsets;
+        for (std::size_t row = 0; row < rows_; ++row)
+            offsets.add_number(row, from + static_cast<std::int64_t>(row));
+        fields_.push_back({"_offset", parquet::Type::int64});
+        chunks_.push_back(offsets.take(rows_));
+        for (BuiltInput& input : plain_)
+            metadata_.emplace_back(InputKey(columns_[input.column].name, {}).text, store_values(input));
+        store_members();
+        parquet::Writer writer(std::move(fields_), parquet::Layout::checked);
+        writer.set_metadata(std::string(column_file_kind), std::string(column_file_version));
+        for (auto& [key, value] : metadata_)
+            writer.set_metadata(std::move(key), std::move(value));
+        writer.add_row_group(chunks_);
+        writer.finish();
+        return writer.take();
+    }
+
+  private:
+    void add_members(BuiltInput& root, const store::Value& json) {
+        if (json.type == store::ValueType::null || !root.is_json) return;
+        padded_.assign(json.text).append(record::JsonLookUp::padding_bytes, '\0');
+        std::string_view text(padded_.data(), json.text.size());
+        root.is_json = json.type == store::ValueType::text && !record::json_fault(text);
+        if (!root.is_json) return;
+        text.remove_prefix(text.find_first_not_of(" \t\r\n"));
+        if (text.front() == '{') objects_.emplace_back(&root, text);
+        while (!objects_.empty()) {
+            BuiltInput& parent = *objects_.back().first;
+            MemberWalk walk(objects_.back().second);
+            objects_.pop_back();
+            std::size_t expected = 0;
+            for (record::JsonPiece name, value; walk.next(name, value);) {
+                BuiltInput* member = member_of(parent, store::value_of_piece(name, scratch_).text, expected);
+                if (member == nullptr) root.lists_all_members = false;
+                // Of equal names the first is read.
+                if (member == nullptr || std::exchange(member->last_row, rows_) == rows_) continue;
+                if (value.kind == record::JsonPiece::Kind::object) objects_.emplace_back(member, value.raw);
+                if (value.kind == record::JsonPiece::Kind::object || value.kind == record::JsonPiece::Kind::array)
+                    member->leave_in_log();
+                else
+                    member->add(rows_, store::value_of_piece(value, scratch_));
+            }
+        }
+    }
+
+    // Null: too many members are watched. `expected`: where to look first, because events repeat their order.
+    BuiltInput* member_of(BuiltInput& parent, std::string_view name, std::size_t& expected) {
+        for (std::size_t tried = 0; tried < parent.members.size(); ++tried) {
+            if (expected >= parent.members.size()) expected = 0;
+            BuiltInput* member = parent.members[expected++];
+            if (member->path.back() == name) return member;
+        }
+        if (members_.size() == watched_members_max || name.size() > member_name_bytes_max) return nullptr;
+        BuiltInput& added = members_.emplace_back();
+        added.column = parent.column;
+        added.path = parent.path;
+        added.path.emplace_back(name);
+        parent.members.push_back(&added);
+        return &added;
+    }
+
+    void store_members() {
+        std::vector<BuiltInput*> by_frequency;
+        by_frequency.reserve(members_.size());
+        for (BuiltInput& member : members_)
+            by_frequency.push_back(&member);
+        std::ranges::stable_sort(by_frequency, std::greater(), &BuiltInput::values);
+        for (std::size_t i = stored_members_max; i < by_frequency.size(); ++i)
+            by_frequency[i]->leave_in_log();
+        for (const BuiltInput& root : roots_) {
+            if (!root.is_json) continue;
+            std::vector<std::string> names = {columns_[root.column].name};
+            if (root.column == whole_event_) names.push_back(columns_[value_].name);
+            for (BuiltInput& member : members_) {
+                if (member.column != root.column) continue;
+                const std::string place = store_values(member);
+                for (const std::string& name : names)
+                    metadata_.emplace_back(InputKey(name, member.path).text, place);
+            }
+            for (const std::string& name : names)
+                if (root.lists_all_members) metadata_.emplace_back(InputKey(name, {""}).others, "");
+        }
+    }
+
+    // Returns the input's value in the metadata.
+    std::string store_values(BuiltInput& input) {
+        if (!input.is_stored) return std::string(input_in_log);
+        const bool is_time = input.path.empty() && columns_[input.column].sql_type == "TIMESTAMP";
+        const std::array types = {is_time ? parquet::Type::timestamp_ms : parquet::Type::int64, parquet::Type::real,
+                                  parquet::Type::text};
+        std::string name = columns_[input.column].name, place;
+        for (const std::string& step : input.path)
+            name += "." + step;
+        for (std::size_t t = 0; t < types.size(); ++t) {
+            if (input.by_type[t].values() == 0) continue;
+            parquet::Chunk chunk = input.by_type[t].take(rows_);
+            std::size_t same = 0;
+            while (same < chunks_.size() && (fields_[same].type != types[t] || chunks_[same] != chunk))
+                ++same;
+            if (same == chunks_.size()) {
+                fields_.push_back({place.empty() ? name : name + ":" + std::to_string(t), types[t]});
+                chunks_.push_back(std::move(chunk));
+            }
+            place += (place.empty() ? "" : ",") + std::to_string(same);
+        }
+        return place;
+    }
+
+    const std::vector<store::SourceColumn>& columns_;
+    std::vector<bool> used_;
+    const std::size_t value_;
+    std::size_t whole_event_ = SIZE_MAX;  // a JSON column that has been equal to _value so far
+    std::deque<BuiltInput> plain_, roots_, members_;
+    std::size_t rows_ = 0, unmeasured_bytes_ = 0;
+    std::string padded_, scratch_;
+    std::vector<std::pair<BuiltInput*, std::string_view>> objects_;  // still to be walked
+
+    std::vector<parquet::Field> fields_;
+    std::vector<parquet::Chunk> chunks_;
+    std::vector<std::pair<std::string, std::string>> metadata_;
+};
+
+}  // namespace
+
+Result<BuiltColumnFile> build_column_file(const StreamTableParts& parts, const LogRange& range,
+                                          const std::function<Status()>& go_on) {
+    const auto table = make_stream_table(parts);
+    ColumnFileBuilder builder(parts.stream->schema, table->columns());
+    const auto scan = TRY(scan_log(*table, -1, builder.used(), range));
+    for (bool has_room = true; has_room && TRY(scan->next());) {
+        if (builder.rows() % 256 == 0) TRY(go_on());
+        has_room = builder.add_row(*scan);
+    }
+    if (builder.rows() == 0) return Error{Errc::not_found, "the log has no events for a column file"};
+    return BuiltColumnFile{builder.finish(range.from), range.from + static_cast<std::int64_t>(builder.rows())};
+}
+
+}  // namespace weir::query

@@ -1,0 +1,151 @@
+#include "query/scan/column_file.h"
+
+#include "base/wire.h"
+#include "sql/tokens.h"
+
+#include <algorithm>
+#include <charconv>
+#include <tuple>
+
+namespace weir::query {
+namespace {
+
+// The number at the front of `text`, which loses it and the character after it.
+template <class Number>
+Number take_leading(std::string_view& text) {
+    Number number = 0;
+    const char* const end = std::from_chars(text.data(), text.data() + text.size(), number).ptr;
+    text.remove_prefix(std::min(text.size(), static_cast<std::size_t>(end - text.data()) + 1));
+    return number;
+}
+
+store::ValueType value_type_of(parquet::Physical type) {
+    return type == parquet::Physical::bytes  ? store::ValueType::text
+           : type == parquet::Physical::real ? store::ValueType::real
+                                             : store::ValueType::integer;
+}
+
+store::Value bound_of(parquet::Physical type, const std::string& plain) {
+    if (type == parquet::Physical::bytes) return store::Value::of(std::string_view(plain));
+    const std::int64_t bits = WireReader(plain).i64();
+    return type == parquet::Physical::real ? store::Value::of(std::bit_cast<double>(bits)) : store::Value::of(bits);
+}
+
+}  // namespace
+
+std::string ColumnFileName::text() const {
+    return std::to_string(from) + "-" + std::to_string(to) + "-" + std::to_string(columns) +
+           (is_tail ? ".tail.parquet" : ".parquet");
+}
+
+std::vector<ColumnFileName> list_column_files(os::Disk& disk, const std::string& dir) {
+    std::vector<ColumnFileName> files;
+    const auto names = disk.list(dir);
+    if (!names) return files;
+    for (const std::string& name : names.value()) {
+        std::string_view rest = name;
+        const ColumnFileName file{take_leading<std::int64_t>(rest), take_leading<std::int64_t>(rest),
+                                  take_leading<std::size_t>(rest), rest.starts_with("tail")};
+        if (file.from >= 0 && file.from < file.to && file.text() == name) files.push_back(file);
+    }
+    std::ranges::sort(files, [](const ColumnFileName& a, const ColumnFileName& b) {
+        return std::tie(a.from, b.to, b.columns) < std::tie(b.from, a.to, a.columns);
+    });
+    return files;
+}
+
+InputKey::InputKey(std::string_view column, const std::vector<std::string>& path) : text(sql::quoted_name(column)) {
+    if (!path.empty()) others = text + ".*";
+    for (const std::string& name : path)
+        text += "." + sql::quoted_name(name);
+}
+
+Result<ColumnFile> ColumnFile::open(os::Disk& disk, const std::string& dir, const ColumnFileName& name) {
+    const std::shared_ptr<os::File> file = TRY(disk.open(dir + "/" + name.text(), os::OpenMode::read));
+    ColumnFile out;
+    out.source_.size = TRY(file->size());
+    out.source_.read_at = [file](std::uint64_t offset, std::span<char> bytes) { return file->read_at(offset, bytes); };
+    out.source_.layout = parquet::Layout::checked;
+    out.footer_ = TRY(parquet::read_footer(out.source_));
+    const parquet::Footer& footer = out.footer_;
+    if (footer.row_groups.size() != 1 || static_cast<std::int64_t>(footer.row_groups[0].rows) != name.to - name.from ||
+        footer.metadata.empty() || footer.metadata[0].first != column_file_kind ||
+        footer.metadata[0].second != column_file_version)
+        return Error{Errc::corrupt, dir + "/" + name.text() + " is not a column file of this version"};
+    return out;
+}
+
+std::optional<std::vector<std::size_t>> ColumnFile::columns_of(const InputKey& key) const {
+    using Entry = std::pair<std::string, std::string>;
+    auto entry = std::ranges::find(footer_.metadata, key.text, &Entry::first);
+    if (entry == footer_.metadata.end()) entry = std::ranges::find(footer_.metadata, key.others, &Entry::first);
+    if (entry == footer_.metadata.end() || entry->second == input_in_log) return std::nullopt;
+    std::vector<std::size_t> columns;
+    for (std::string_view rest = entry->second; !rest.empty();) {
+        columns.push_back(take_leading<std::size_t>(rest));
+        if (columns.back() >= footer_.columns.size()) return std::nullopt;
+    }
+    return columns;
+}
+
+Result<Vector> ColumnFile::read(const InputKey& key) const {
+    Vector all;
+    for (const std::size_t column : columns_of(key).value_or(std::vector<std::size_t>())) {
+        Vector part{
+            TRY(parquet::read_chunk(source_, footer_, 0, column)), value_type_of(footer_.columns[column].type), {}};
+        if (all.codes.empty()) {
+            all = std::move(part);
+            continue;
+        }
+        const std::size_t before = all.entries.size() - 1;
+        for (std::size_t code = 1; code < part.entries.size(); ++code)
+            (void)all.append(part.entry(code));
+        for (std::size_t row = 0; row < part.codes.size(); ++row)
+            if (part.codes[row] != 0) all.codes[row] = static_cast<Code>(part.codes[row] + before);
+    }
+    all.codes.resize(footer_.row_groups[0].rows);
+    return all;
+}
+
+Status ColumnFile::verify() const {
+    for (std::size_t column = 0; column < footer_.columns.size(); ++column)
+        TRY(parquet::read_chunk(source_, footer_, 0, column));
+    return {};
+}
+
+std::optional<ColumnFile::Bounds> ColumnFile::bounds(const InputKey& key) const {
+    const auto columns = columns_of(key);
+    if (!columns) return std::nullopt;
+    Bounds out;
+    std::int64_t values = 0;
+    for (const std::size_t column : *columns) {
+        const parquet::ColumnStatistics& known = footer_.row_groups[0].chunks[column].statistics;
+        if (!known.min || !known.max) return std::nullopt;
+        const parquet::Physical type = footer_.columns[column].type;
+        out.ranges.emplace_back(bound_of(type, *known.min), bound_of(type, *known.max));
+        values += known.values - known.nulls;
+    }
+    out.has_nulls = values < static_cast<std::int64_t>(footer_.row_groups[0].rows);
+    return out;
+}
+
+int column_named(const std::vector<store::SourceColumn>& columns, std::string_view name) {
+    return static_cast<int>(std::ranges::find(columns, name, &store::SourceColumn::name) - columns.begin());
+}
+
+Result<std::unique_ptr<store::Scan>> scan_log(store::TableSource& table, int event_time, const std::vector<bool>& used,
+                                              const LogRange& range) {
+    using store::Comparison;
+    const int offset = column_named(table.columns(), "_offset");
+    std::vector<store::Constraint> constraints = {
+        {column_named(table.columns(), "_partition"), Comparison::eq, store::Value::of(std::int64_t{range.partition})},
+        {offset, Comparison::ge, store::Value::of(range.from)},
+        {offset, Comparison::lt, store::Value::of(range.to)}};
+    if (event_time >= 0) {
+        constraints.push_back({event_time, Comparison::ge, store::Value::of(range.least_ms)});
+        constraints.push_back({event_time, Comparison::le, store::Value::of(range.greatest_ms)});
+    }
+    return table.open_scan(used, constraints);
+}
+
+}  // namespace weir::query

@@ -1,0 +1,107 @@
+// Column files: Parquet copies of a stream's columns and JSON members. They only make queries faster. No checkpoint or
+// copy has them, and the log is read wherever one is missing or damaged. Private to query/.
+//
+//   <shard>/columns/<stream id>/p<partition>/<from>-<to>-<columns>[.tail].parquet
+//
+// A file is one row group: the events from offset `from` up to `to`, when the stream had so many columns. ALTER only
+// appends columns, so an older file is still right. Files end at multiples of parquet::group_rows_max, or earlier if
+// they get large. A tail holds events from before that end was reached, and is replaced once it is.
+//
+// The metadata says where each input is. A key is a quoted column, with the quoted names of a member's path:
+//
+//   "status"                  4      the number of the Parquet column; inputs with the same values share one
+//   "payload"."price"         5,6    a member has a column for each type of value that it has
+//   "payload"."coupon"               NULL in every row
+//   "payload"."items"         log    not stored: an object or array, long text, or too rare
+//   "payload".*                      every member of "payload" that is not listed is NULL in every row
+#pragma once
+
+#include "base/ids.h"
+#include "base/result.h"
+#include "os/disk.h"
+#include "parquet/reader.h"
+#include "query/scan/vector.h"
+#include "query/stream_table.h"
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+namespace weir::query {
+
+inline constexpr std::string_view column_file_kind = "weirhouse columns", column_file_version = "1";  // in the metadata
+inline constexpr std::string_view input_in_log = "log";
+
+struct ColumnFileName {
+    std::int64_t from = 0, to = 0;
+    std::size_t columns = 0;
+    bool is_tail = false;
+    std::string text() const;
+};
+
+inline std::string columns_dir(const std::string& shard_dir) {
+    return shard_dir + "/columns";
+}
+inline std::string columns_dir(const std::string& shard_dir, ObjectId stream, PartitionNo partition) {
+    return columns_dir(shard_dir) + "/" + stream.file_text() + "/p" + std::to_string(partition);
+}
+
+// By `from`, the longest first. A folder that cannot be read has none.
+std::vector<ColumnFileName> list_column_files(os::Disk& disk, const std::string& dir);
+
+struct InputKey {
+    InputKey(std::string_view column, const std::vector<std::string>& path);
+    std::string text;
+    std::string others;  // of a member: the key of its column's other members
+};
+
+class ColumnFile {
+  public:
+    // Errors of this and of read(): not_found, corrupt, io.
+    static Result<ColumnFile> open(os::Disk& disk, const std::string& dir, const ColumnFileName& name);
+
+    bool has(const InputKey& key) const { return columns_of(key).has_value(); }
+    Result<Vector> read(const InputKey& key) const;  // one that it has
+    Status verify() const;                           // reads everything
+
+    // Of the values that are not NULL, for each type that has some. Text points into this object. nullopt: unknown.
+    struct Bounds {
+        std::vector<std::pair<store::Value, store::Value>> ranges;
+        bool has_nulls = false;
+    };
+    std::optional<Bounds> bounds(const InputKey& key) const;
+
+  private:
+    ColumnFile() = default;
+    std::optional<std::vector<std::size_t>> columns_of(const InputKey& key) const;
+
+    parquet::Source source_;
+    parquet::Footer footer_;
+};
+
+// The stream's rows from offset `from` up to `to`, as its table has them. Rows outside of the event times `least_ms` to
+// `greatest_ms` may be left out.
+struct LogRange {
+    PartitionNo partition = 0;
+    std::int64_t from = 0, to = 0;
+    std::int64_t least_ms = INT64_MIN, greatest_ms = INT64_MAX;
+};
+Result<std::unique_ptr<store::Scan>> scan_log(store::TableSource& table, int event_time, const std::vector<bool>& used,
+                                              const LogRange& range);
+int column_named(const std::vector<store::SourceColumn>& columns, std::string_view name);
+
+struct BuiltColumnFile {
+    std::string bytes;
+    std::int64_t to = 0;  // less than asked for if the file is full
+};
+// Takes about 2 us an event, and at most 64 MiB. Errors: those of reading the log, and of `go_on`.
+Result<BuiltColumnFile> build_column_file(const StreamTableParts& parts, const LogRange& range,
+                                          const std::function<Status()>& go_on);
+
+}  // namespace weir::query

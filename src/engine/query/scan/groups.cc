@@ -1,0 +1,398 @@
+#include "query/scan/groups.h"
+
+#include "base/wire.h"
+#include "query/row_source.h"
+#include "query/wire.h"
+#include "store/native_functions.h"
+
+#include <algorithm>
+#include <cmath>
+#include <cstring>
+
+namespace weir::query {
+namespace {
+
+using OutputKind = sql::PushedScan::Output::Kind;
+
+constexpr std::uint32_t other_pass = UINT32_MAX;  // in the place of a group
+
+// Changes a REAL that equals an integer into that. Returns whether it did.
+bool make_whole(store::Value& value) {
+    if (value.type != store::ValueType::real || value.real != std::floor(value.real) || value.real < -0x1p63 ||
+        value.real >= 0x1p63)
+        return false;
+    value = store::Value::of(static_cast<std::int64_t>(value.real));
+    return true;
+}
+
+// As put_value() does, with one append for everything but the text.
+void append_key_value(std::string& out, const store::Value& value) {
+    char head[9] = {static_cast<char>(value.type)};
+    const bool is_number = value.type == store::ValueType::integer || value.type == store::ValueType::real;
+    const le64 bits(value.type == store::ValueType::real      ? std::bit_cast<std::uint64_t>(value.real)
+                    : value.type == store::ValueType::integer ? static_cast<std::uint64_t>(value.integer)
+                                                              : value.text.size());
+    std::memcpy(head + 1, &bits, sizeof bits);
+    out.append(head, is_number ? 9 : value.type == store::ValueType::null ? 1 : 5).append(value.text);
+}
+
+bool is_sum(OutputKind kind) {
+    return kind >= OutputKind::sum && kind <= OutputKind::avg;
+}
+
+bool fits_integer(store::int128 whole) {
+    return whole >= store::int128{INT64_MIN} && whole <= store::int128{INT64_MAX};
+}
+
+// For each local group, the code of its first least or greatest value.
+template <class IsBetter>
+std::vector<Code> best_codes(const Vector& values, const Selection& rows, const Combination& local,
+                             const IsBetter& is_better) {
+    std::vector<Code> best(local.firsts.size());
+    for (const Code row : rows) {
+        const Code code = values.codes[row];
+        Code& known = best[local.ids[row]];
+        if (code != 0 && (known == 0 || is_better(code, known))) known = code;
+    }
+    return best;
+}
+
+}  // namespace
+
+std::pair<std::uint32_t, bool> KeyTable::insert(std::string_view wanted, std::uint64_t hash) {
+    if (size() * 2 >= slots_.size()) {
+        const std::vector<std::uint64_t> old = std::exchange(slots_, std::vector<std::uint64_t>(slots_.size() * 2));
+        for (const std::uint64_t slot : old) {
+            if (slot == 0) continue;
+            std::size_t at = slot >> 32;
+            while (slots_[at &= slots_.size() - 1] != 0)
+                ++at;
+            slots_[at] = slot;
+        }
+    }
+    const std::uint64_t short_hash = hash & UINT32_MAX;
+    std::size_t at = short_hash;
+    for (; slots_[at &= slots_.size() - 1] != 0; ++at) {
+        const auto number = static_cast<std::uint32_t>(slots_[at] - 1);
+        if (slots_[at] >> 32 == short_hash && key(number) == wanted) return {number, false};
+    }
+    bytes_ += wanted;
+    starts_.push_back(static_cast<std::uint32_t>(bytes_.size()));
+    slots_[at] = short_hash << 32 | size();
+    return {static_cast<std::uint32_t>(size() - 1), true};
+}
+
+Groups::Groups(const sql::PushedScan& scan, const std::vector<double>& shares, record::FingerprintKey key,
+               HashRange range)
+    : is_final_(scan.mode == sql::PushedScan::Mode::groups),
+      key_(key),
+      range_(range),
+      aggregates_(scan.outputs.size()) {
+    for (std::size_t i = 0; i < scan.outputs.size(); ++i) {
+        aggregates_[i].output = &scan.outputs[i];
+        aggregates_[i].share = shares[i];
+        if (scan.outputs[i].kind == OutputKind::key) key_terms_.push_back(scan.outputs[i].term);
+    }
+    // Without GROUP BY there is one group, even of no rows.
+    if (is_final_ && key_terms_.empty()) (void)keys_.insert("", record::fingerprint(key_, "").hi);
+    make_room();
+}
+
+void Groups::make_room() {
+    for (Aggregate& each : aggregates_) {
+        const OutputKind kind = each.output->kind;
+        const bool is_extreme = kind == OutputKind::min || kind == OutputKind::max;
+        if (kind == OutputKind::key) continue;
+        if (is_extreme) each.extremes.resize(size());
+        if (!is_extreme) each.counts.resize(size());
+        if (is_sum(kind)) each.wholes.resize(size());
+        if (is_sum(kind) || kind >= OutputKind::percentile_cont) each.has_reals.resize(size());
+        if (kind >= OutputKind::percentile_cont) each.numbers.resize(size());
+    }
+}
+
+// All keys of a block first, so that their slots are on their way into the cache before they are looked up.
+template <class Encode>
+void Groups::encode_keys(std::size_t count, const KeyTable& table, const Encode& encode) {
+    encoded_.clear();
+    encoded_ends_.assign(1, {0, 0});
+    for (std::size_t i = 0; i < count; ++i) {
+        const std::size_t begin = encoded_.size();
+        encode(i);
+        encoded_ends_.emplace_back(encoded_.size(),
+                                   record::fingerprint(key_, std::string_view(encoded_).substr(begin)).hi);
+        table.prefetch(encoded_ends_.back().second);
+    }
+}
+
+std::string_view Groups::encoded_key(std::size_t i) const {
+    return {encoded_.data() + encoded_ends_[i].first, encoded_ends_[i + 1].first - encoded_ends_[i].first};
+}
+
+std::vector<std::uint32_t> Groups::find_groups(const FilteredBlocks& blocks, const Combination& local) {
+    std::vector<std::uint32_t> groups(local.firsts.size(), other_pass);
+    std::vector<bool> was_real(groups.size());
+    encode_keys(groups.size(), keys_, [&](std::size_t id) {
+        for (const std::size_t term : key_terms_) {
+            store::Value part = blocks.values(term).at(local.firsts[id]);
+            if (is_final_ && make_whole(part)) was_real[id] = true;
+            append_key_value(encoded_, part);
+        }
+    });
+    for (std::size_t id = 0; id < groups.size(); ++id) {
+        const std::uint64_t hash = encoded_ends_[id + 1].second;
+        if (has_keys() && !range_.has(hash)) continue;
+        const auto [group, is_new] = keys_.insert(encoded_key(id), hash);
+        groups[id] = group;
+        if (!is_new || !was_real[id]) continue;
+        for (const std::size_t term : key_terms_)
+            append_key_value(first_keys_[group], blocks.values(term).at(local.firsts[id]));
+    }
+    make_room();
+    return groups;
+}
+
+Status Groups::add(const FilteredBlocks& blocks) {
+    const Selection& passed = blocks.block().rows;
+    Combination local(blocks.block().stretch.rows(), passed);
+    for (const std::size_t term : key_terms_)
+        local.refine(blocks.values(term), passed, key_.seed);
+    const std::vector<std::uint32_t> groups = find_groups(blocks, local);
+    Selection chosen;
+    for (Aggregate& each : aggregates_) {
+        const Output& output = *each.output;
+        if (output.kind == OutputKind::key) continue;
+        const Vector* filter = output.filter == sql::PushedScan::none ? nullptr : &blocks.values(output.filter);
+        const bool takes_all = filter == nullptr && (!has_keys() || range_.is_whole());
+        if (!takes_all) {
+            chosen = passed;
+            std::erase_if(chosen, [&](Code row) {
+                return groups[local.ids[row]] == other_pass || (filter != nullptr && filter->codes[row] == 0);
+            });
+        }
+        const Grouped block{takes_all ? passed : chosen, local, groups};
+        if (block.rows.empty()) continue;
+        if (output.term == sql::PushedScan::none && groups.size() == 1) {
+            each.counts[groups[0]] += static_cast<std::int64_t>(block.rows.size());
+        } else if (output.kind == OutputKind::count) {
+            // Two counters for each group: neighbouring rows often share one, and would wait for each other.
+            std::vector<std::uint32_t> counts(groups.size() * 2);
+            const Code* const codes =
+                output.term == sql::PushedScan::none ? nullptr : blocks.values(output.term).codes.data();
+            for (const Code row : block.rows)
+                counts[local.ids[row] * 2U + (row & 1U)] += codes == nullptr || codes[row] != 0 ? 1 : 0;
+            for (std::size_t id = 0; id < groups.size(); ++id)
+                if (groups[id] != other_pass) each.counts[groups[id]] += counts[id * 2] + counts[id * 2 + 1];
+        } else if (is_sum(output.kind)) {
+            add_sums(each, blocks.values(output.term), block);
+        } else if (output.kind == OutputKind::count_distinct) {
+            add_distinct(each, blocks.values(output.term), block);
+        } else if (output.kind >= OutputKind::percentile_cont) {
+            TRY(add_numbers(each, blocks.values(output.term), block));
+        } else {
+            add_extremes(each, blocks.values(output.term), block);
+        }
+    }
+    return {};
+}
+
+void Groups::add_sums(Aggregate& sums, const Vector& values, const Grouped& block) {
+    if (values.holds_only(store::ValueType::integer)) {
+        struct Partial {
+            store::int128 whole = 0;
+            std::int64_t count = 0;
+        };
+        std::vector<Partial> partials(block.groups.size());
+        for (const Code row : block.rows) {
+            Partial& partial = partials[block.local.ids[row]];
+            partial.whole += values.entries[values.codes[row]];  // of NULL it is 0
+            partial.count += values.codes[row] != 0 ? 1 : 0;
+        }
+        for (std::size_t id = 0; id < partials.size(); ++id) {
+            if (partials[id].count == 0) continue;
+            sums.wholes[block.groups[id]] += partials[id].whole;
+            sums.counts[block.groups[id]] += partials[id].count;
+        }
+        return;
+    }
+    sums.reals.resize(sums.wholes.size());
+    for (const Code row : block.rows) {
+        if (values.codes[row] == 0) continue;
+        const store::Value number = values.at(row);
+        const std::uint32_t group = block.of(row);
+        ++sums.counts[group];
+        sums.wholes[group] += number.integer;
+        if (number.type != store::ValueType::real) continue;
+        sums.reals[group].add(number.real);
+        sums.has_reals[group] = 1;
+    }
+}
+
+void Groups::add_extremes(Aggregate& extremes, const Vector& values, const Grouped& block) {
+    const int sign = extremes.output->kind == OutputKind::min ? 1 : -1;
+    const auto is_better = [sign](const store::Value& a, const store::Value& b) {
+        return sign * store::order_of(a, b) < 0;
+    };
+    const std::int64_t* const numbers = values.entries.data();
+    const std::vector<Code> best =
+        values.holds_only(store::ValueType::integer)
+            ? best_codes(values, block.rows, block.local,
+                         [=](Code a, Code b) { return sign > 0 ? numbers[a] < numbers[b] : numbers[a] > numbers[b]; })
+            : best_codes(values, block.rows, block.local,
+                         [&](Code a, Code b) { return a != b && is_better(values.entry(a), values.entry(b)); });
+    for (std::size_t id = 0; id < best.size(); ++id) {
+        if (best[id] == 0) continue;
+        OwnedValue& known = extremes.extremes[block.groups[id]];
+        const store::Value found = values.entry(best[id]);
+        if (known.type != store::ValueType::null && !is_better(found, borrow(known))) continue;
+        extremes.more_bytes = extremes.more_bytes + found.text.size() - known.text.size();
+        known = own(found);
+    }
+}
+
+void Groups::add_distinct(Aggregate& distinct, const Vector& values, const Grouped& block) {
+    Combination pairs = block.local;
+    pairs.refine(values, block.rows, key_.seed);
+    std::erase_if(pairs.firsts, [&](Code row) { return values.codes[row] == 0; });
+    encode_keys(pairs.firsts.size(), distinct.distinct, [&](std::size_t i) {
+        store::Value found = values.at(pairs.firsts[i]);
+        (void)make_whole(found);
+        if (has_keys()) WireWriter(encoded_).u32(block.of(pairs.firsts[i]));
+        append_key_value(encoded_, found);
+    });
+    for (std::size_t i = 0; i < pairs.firsts.size(); ++i) {
+        const std::uint64_t hash = encoded_ends_[i + 1].second;
+        if ((has_keys() || range_.has(hash)) && distinct.distinct.insert(encoded_key(i), hash).second)
+            ++distinct.counts[block.of(pairs.firsts[i])];
+    }
+}
+
+void Groups::continue_from(const Groups* earlier) {
+    for (std::size_t i = 0; i < aggregates_.size(); ++i) {
+        if (aggregates_[i].output->kind != OutputKind::count_distinct) continue;
+        aggregates_[i].distinct = {};
+        if (earlier != nullptr) aggregates_[i].counts[0] += earlier->aggregates_[i].counts[0];
+    }
+}
+
+Status Groups::add_numbers(Aggregate& numbers, const Vector& values, const Grouped& block) const {
+    constexpr std::int64_t exact_max = std::int64_t{1} << 53;
+    Combination pairs = block.local;
+    pairs.refine(values, block.rows, key_.seed);
+    std::vector<std::uint32_t> times(pairs.firsts.size());
+    for (const Code row : block.rows)
+        ++times[pairs.ids[row]];
+    for (std::size_t id = 0; id < times.size(); ++id) {
+        const store::Value number = values.at(pairs.firsts[id]);
+        if (number.type == store::ValueType::null) continue;
+        if (number.integer > exact_max || number.integer < -exact_max)
+            return Error{Errc::unsupported, "a percentile of integers that are too large"};
+        const std::uint32_t group = block.of(pairs.firsts[id]);
+        const bool is_real = number.type == store::ValueType::real;
+        if (is_real) numbers.has_reals[group] = 1;
+        numbers.numbers[group].push_back({is_real ? number.real : static_cast<double>(number.integer), times[id]});
+    }
+    numbers.more_bytes += times.size() * sizeof(Repeated) * 3 / 2;
+    return {};
+}
+
+std::size_t Groups::memory_bytes() const {
+    constexpr std::size_t first_key_bytes = 96;
+    const auto bytes_in = [](const auto& vector) { return vector.capacity() * sizeof(*vector.data()); };
+    std::size_t bytes = keys_.memory_bytes() + first_keys_.size() * first_key_bytes;
+    for (const Aggregate& each : aggregates_)
+        bytes += bytes_in(each.counts) + bytes_in(each.wholes) + bytes_in(each.reals) + bytes_in(each.extremes) +
+                 bytes_in(each.numbers) * 2 + each.distinct.memory_bytes() + each.more_bytes;
+    return bytes;
+}
+
+bool Groups::fits(std::size_t bytes_max) {
+    if (memory_bytes() <= bytes_max) return true;
+    for (Aggregate& each : aggregates_) {
+        if (each.numbers.empty()) continue;
+        each.more_bytes = 0;
+        for (std::vector<Repeated>& numbers : each.numbers) {
+            std::ranges::sort(numbers, {}, &Repeated::number);
+            std::size_t kept = 0;
+            for (const Repeated& next : numbers) {
+                if (kept > 0 && numbers[kept - 1].number == next.number)
+                    numbers[kept - 1].times += next.times;
+                else
+                    numbers[kept++] = next;
+            }
+            numbers.resize(kept);
+            numbers.shrink_to_fit();
+            each.more_bytes += kept * sizeof(Repeated);
+        }
+    }
+    return memory_bytes() <= bytes_max / 4 * 3;  // with room for more, so that this is not repeated after each block
+}
+
+Status Groups::finish() {
+    for (const Aggregate& each : aggregates_) {
+        if (each.output->kind != OutputKind::sum) continue;
+        for (std::size_t group = 0; group < size(); ++group)
+            if (each.has_reals[group] == 0 && !fits_integer(each.wholes[group]))
+                return Error{Errc::unsupported, "integer overflow"};
+    }
+    return {};
+}
+
+store::Value Groups::sum_of(const Aggregate& sums, std::size_t group) {
+    const OutputKind kind = sums.output->kind;
+    store::int128 whole = sums.wholes[group];
+    const bool is_total = is_final_ && kind == OutputKind::total, is_average = kind == OutputKind::avg;
+    if (sums.counts[group] == 0 && !is_total) return store::Value::null();
+    if (sums.has_reals[group] == 0 && fits_integer(whole) && !is_total && !is_average)
+        return store::Value::of(static_cast<std::int64_t>(whole));
+    store::ExactSum sum = group < sums.reals.size() ? sums.reals[group] : store::ExactSum();
+    if (is_final_) {
+        const double real = sum.read(whole, is_average ? static_cast<std::uint64_t>(sums.counts[group]) : 1);
+        return std::isnan(real) ? store::Value::null() : store::Value::of(real);
+    }
+    constexpr store::int128 step = store::int128{1} << 32;
+    for (int exponent = 0; whole != 0; whole /= step, exponent += 32)
+        sum.add(std::ldexp(static_cast<double>(whole % step), exponent));
+    encoded_ = sum.encode();
+    return store::Value::of_blob(encoded_);
+}
+
+// Only now, because SQLite does not ask for the groups that a LIMIT leaves out.
+store::Value Groups::percentile_of(Aggregate& numbers, std::size_t group) {
+    std::vector<Repeated>& all = numbers.numbers[group];
+    if (all.empty()) return store::Value::null();
+    std::ranges::sort(all, {}, &Repeated::number);
+    std::uint64_t count = 0;
+    for (const Repeated& each : all)
+        count += each.times;
+    const auto at = [&](std::uint64_t place) {
+        if (numbers.output->is_descending) place = count - 1 - place;
+        auto found = all.begin();
+        for (; place >= found->times; ++found)
+            place -= found->times;
+        return static_cast<long double>(found->number);
+    };
+    const OutputKind kind = numbers.output->kind;
+    const store::Rank rank = kind == OutputKind::percentile_cont   ? store::Rank::continuous
+                             : kind == OutputKind::percentile_disc ? store::Rank::discrete
+                                                                   : store::Rank::discrete_real;
+    return store::percentile_of(rank, numbers.share, count, numbers.has_reals[group] == 0, at);
+}
+
+store::Value Groups::value(std::size_t group, std::size_t output) {
+    Aggregate& wanted = aggregates_[output];
+    const OutputKind kind = wanted.output->kind;
+    if (kind == OutputKind::count || kind == OutputKind::count_distinct) return store::Value::of(wanted.counts[group]);
+    if (is_sum(kind)) return sum_of(wanted, group);
+    if (kind >= OutputKind::percentile_cont) return percentile_of(wanted, group);
+    if (kind != OutputKind::key) return borrow(wanted.extremes[group]);
+    const auto first = first_keys_.find(static_cast<std::uint32_t>(group));
+    WireReader parts(first == first_keys_.end() ? keys_.key(group) : first->second);
+    store::Value part;
+    bool is_read = true;
+    for (std::size_t i = 0; i <= output; ++i)
+        if (aggregates_[i].output->kind == OutputKind::key) part = get_value(parts, is_read);
+    return part;
+}
+
+}  // namespace weir::query

@@ -1,0 +1,273 @@
+#include "query/scan/terms.h"
+
+#include "query/row_source.h"
+#include "sql/tokens.h"
+#include "store/native_functions.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace weir::query {
+
+// The table that terms are evaluated over: one row for each distinct combination of their inputs.
+class DistinctValues final : public store::TableSource {
+  public:
+    explicit DistinctValues(std::vector<store::SourceColumn> inputs) : inputs_(std::move(inputs)) {}
+    const std::vector<store::SourceColumn>& columns() const override { return inputs_; }
+    bool can_prune(int, store::Comparison) const override { return false; }
+    std::int64_t estimated_rows() const override { return 1; }
+    Result<std::unique_ptr<store::Scan>> open_scan(const std::vector<bool>&,
+                                                   const std::vector<store::Constraint>&) override {
+        return std::unique_ptr<store::Scan>(std::make_unique<Rows>(*this));
+    }
+
+    std::vector<const Vector*> vectors;  // by input; set while a term is evaluated
+    Selection rows;
+
+  private:
+    class Rows final : public store::Scan {
+      public:
+        explicit Rows(const DistinctValues& table) : table_(table) {}
+        Result<bool> next() override { return ++number_ <= table_.rows.size(); }
+        store::Value column(int index) override {
+            return table_.vectors[static_cast<std::size_t>(index)]->at(table_.rows[number_ - 1]);
+        }
+        std::int64_t row_id() override { return static_cast<std::int64_t>(number_); }
+
+      private:
+        const DistinctValues& table_;
+        std::size_t number_ = 0;
+    };
+    std::vector<store::SourceColumn> inputs_;
+};
+
+namespace {
+
+using ScanTerm = sql::PushedScan::Term;
+using FilterKind = sql::PushedScan::Condition::Kind;
+
+// Whether SQLite compares a column of this type with the constant without converting either.
+bool compares_unconverted(std::string_view type, store::ValueType constant) {
+    if (type == "TEXT") return constant == store::ValueType::text;
+    const bool is_number = constant == store::ValueType::integer || constant == store::ValueType::real;
+    return is_number && (type == "INTEGER" || type == "REAL" || type == "TIMESTAMP" || type == "BOOLEAN");
+}
+
+// For each entry, whether its rows pass.
+std::vector<std::uint8_t> passing_entries(const Filter& filter, const Vector& values) {
+    const sql::PushedScan::Condition& condition = filter.condition;
+    const std::size_t count = values.entries.size();
+    const store::Value constant = borrow(filter.constant);
+    std::vector<std::uint8_t> passes(count, !condition.is_negated);
+    const auto judge = [&](const auto& holds) {
+        for (std::size_t code = 1; code < count; ++code)
+            passes[code] = holds(code);
+    };
+    const auto is_wanted = [orders = condition.orders](int order) { return (orders & order_bit(order)) != 0; };
+    if (condition.kind == FilterKind::is_like) {
+        judge([&](std::size_t code) { return filter.matches(values.text(code)) != condition.is_negated; });
+    } else if (condition.kind == FilterKind::is_present) {
+        passes[0] = condition.is_negated;
+        return passes;
+    } else if (constant.type == store::ValueType::integer && values.holds_only(constant.type)) {
+        const std::int64_t* const numbers = values.entries.data();
+        judge([&, n = constant.integer](std::size_t code) {
+            return is_wanted((numbers[code] > n) - (numbers[code] < n));
+        });
+    } else if (constant.type == store::ValueType::text && values.holds_only(constant.type)) {
+        judge([&](std::size_t code) { return is_wanted(values.text(code).compare(constant.text)); });
+    } else {
+        judge([&](std::size_t code) { return is_wanted(store::order_of(values.entry(code), constant)); });
+    }
+    passes[0] = filter.lets_nulls_pass;
+    return passes;
+}
+
+}  // namespace
+
+Result<std::shared_ptr<TermEvaluator>> TermEvaluator::make(StreamTableParts parts, sql::PushedScan scan,
+                                                           PushedContext context) {
+    std::shared_ptr<TermEvaluator> out(new TermEvaluator());
+    if (context.threads != nullptr) parts.counters = nullptr;  // they are not atomic
+    out->log_table_ = make_stream_table(parts);
+    out->parts_ = std::move(parts);
+    out->scan_ = std::move(scan);
+    out->context_ = std::move(context);
+    out->inputs_ = out->log_table_->columns();
+    for (const sql::PushedScan::Member& member : out->scan_.members)
+        out->inputs_.push_back({member.name, "", true});
+    out->values_ = std::make_shared<DistinctValues>(out->inputs_);
+    TRY(out->context_.reader->add_source(out->scan_.name + " inputs", out->values_));
+    return out;
+}
+
+std::size_t TermEvaluator::term_of_input(std::size_t input) {
+    const auto known = std::ranges::find_if(scan_.terms, [input](const ScanTerm& term) {
+        return term.kind == ScanTerm::Kind::input && term.inputs[0] == input;
+    });
+    if (known != scan_.terms.end()) return static_cast<std::size_t>(known - scan_.terms.begin());
+    scan_.terms.push_back({ScanTerm::Kind::input, "", {input}});
+    return scan_.terms.size() - 1;
+}
+
+std::vector<store::Value> TermEvaluator::parameters_of(const std::string& sql) const {
+    std::vector<store::Value> used = context_.parameters;
+    used.resize(sql::parameter_count(sql));
+    return used;
+}
+
+Result<OwnedValue> TermEvaluator::constant(const std::string& sql) const {
+    const auto row = TRY(context_.reader->open_rows("SELECT " + sql, parameters_of(sql)));
+    return TRY(row->next()) ? own(row->column(0)) : OwnedValue();
+}
+
+Result<std::vector<Filter>> TermEvaluator::filters() const {
+    std::vector<Filter> all;
+    for (const sql::PushedScan::Condition& condition : scan_.conditions) {
+        Filter& filter = all.emplace_back(Filter{condition});
+        if (condition.kind == FilterKind::is_present) continue;
+        filter.constant = TRY(constant(condition.constant));
+        const store::ValueType type = filter.constant.type;
+        const ScanTerm& term = scan_.terms[condition.term];
+        bool is_native = type != store::ValueType::null;
+        if (condition.kind == FilterKind::is_like) {
+            if (type == store::ValueType::text) filter.matches = store::like_matcher(filter.constant.text);
+            is_native = filter.matches != nullptr;
+        } else if (term.kind == ScanTerm::Kind::input && term.inputs[0] < log_table_->columns().size()) {
+            is_native = compares_unconverted(inputs_[term.inputs[0]].sql_type, type);
+        }
+        if (!is_native) filter.condition = {FilterKind::is_present, condition.general};
+    }
+    return all;
+}
+
+std::shared_ptr<const BlockReader> TermEvaluator::reader(const std::vector<Filter>& filters,
+                                                         const std::vector<std::size_t>& terms) const {
+    std::vector<std::size_t> needed;
+    std::vector<Bound> bounds;
+    const auto need = [&](std::size_t term) {
+        if (term == sql::PushedScan::none) return;
+        for (const std::size_t input : scan_.terms[term].inputs)
+            if (std::ranges::find(needed, input) == needed.end()) needed.push_back(input);
+    };
+    for (const Filter& filter : filters) {
+        need(filter.condition.term);
+        const ScanTerm& term = scan_.terms[filter.condition.term];
+        if (filter.condition.kind == FilterKind::compares && term.kind == ScanTerm::Kind::input)
+            bounds.push_back(
+                {term.inputs[0], filter.condition.orders, borrow(filter.constant), filter.lets_nulls_pass});
+    }
+    std::ranges::for_each(terms, need);
+    return std::make_shared<BlockReader>(parts_, log_table_->columns(), scan_.members, std::move(needed),
+                                         std::move(bounds));
+}
+
+Result<const Vector*> TermEvaluator::evaluate(std::size_t term, Block& block, BlockQueue& blocks) const {
+    block.terms.resize(scan_.terms.size());
+    std::optional<Vector>& result = block.terms[term];
+    if (result) return &*result;
+    const ScanTerm& wanted = scan_.terms[term];
+    TRY(blocks.load(block, wanted.inputs));
+    std::vector<const Vector*> vectors(inputs_.size());
+    const Vector* only = nullptr;
+    for (const std::size_t input : wanted.inputs)
+        if (const std::optional<Vector>& loaded = block.inputs[input]) only = vectors[input] = &*loaded;
+    if (wanted.kind == ScanTerm::Kind::input) return only;
+    if (wanted.kind == ScanTerm::Kind::number && only->bytes.empty() &&
+        (only->holds_only(store::ValueType::integer) || only->holds_only(store::ValueType::real)))
+        return only;
+    Vector buckets;
+    if (wanted.grain_ms > 1 && only->holds_only(store::ValueType::integer)) {
+        buckets = buckets_of(*only, block.rows, wanted.grain_ms);
+        if (wanted.kind == ScanTerm::Kind::bucket) return &result.emplace(std::move(buckets));
+        vectors[wanted.inputs[0]] = &buckets;
+    }
+    return &result.emplace(TRY(evaluate_in_sqlite(wanted, std::move(vectors), block)));
+}
+
+Result<Vector> TermEvaluator::evaluate_in_sqlite(const ScanTerm& term, std::vector<const Vector*> vectors,
+                                                 Block& block) const {
+    Combination distinct(block.stretch.rows(), block.rows);
+    for (const std::size_t input : term.inputs)
+        distinct.refine(*vectors[input], block.rows, seed());
+    values_->vectors = std::move(vectors);
+    values_->rows = std::move(distinct.firsts);
+    const auto results = TRY(context_.reader->open_rows(
+        "SELECT " + term.sql + " FROM temp." + sql::quoted_name(scan_.name + " inputs"), parameters_of(term.sql)));
+    Vector out;
+    std::vector<Code> code_of;
+    store::Value last;
+    while (TRY(results->next())) {
+        if (code_of.size() % 64 == 0) TRY(context_.reader->may_go_on());
+        const store::Value value = results->column(0);
+        // Conditions and CASEs give the same few values again and again.
+        const bool repeats =
+            value.type == store::ValueType::integer && last.type == value.type && last.integer == value.integer;
+        code_of.push_back(repeats ? code_of.back() : out.append(value));
+        last = value;
+        block.text_bytes += value.text.size();
+        if (block.text_bytes > block_text_bytes_max && block.stretch.rows() > 1) return Error{Errc::overloaded, ""};
+    }
+    out.codes = std::move(distinct.ids);
+    for (const Code row : block.rows)
+        out.codes[row] = code_of[out.codes[row]];
+    return out;
+}
+
+Status TermEvaluator::apply(const Filter& filter, Block& block, BlockQueue& blocks) const {
+    const Vector& values = *TRY(evaluate(filter.condition.term, block, blocks));
+    if (filter.condition.kind == FilterKind::is_like && !values.holds_only(store::ValueType::text))
+        return apply({{FilterKind::is_present, filter.condition.general}}, block, blocks);
+    const std::vector<std::uint8_t> passes = passing_entries(filter, values);
+    const std::uint8_t* const passes_of = passes.data();
+    const Code* const codes = values.codes.data();
+    Code* const kept = block.rows.data();
+    std::size_t count = 0;
+    if (std::ranges::find(passes, 1) != passes.end()) {
+        for (const Code row : block.rows) {
+            kept[count] = row;
+            count += passes_of[codes[row]];
+        }
+    }
+    block.rows.resize(count);
+    return {};
+}
+
+FilteredBlocks::FilteredBlocks(std::shared_ptr<const TermEvaluator> evaluator, std::vector<Filter> filters,
+                               std::vector<std::size_t> terms, Options options)
+    : evaluator_(std::move(evaluator)),
+      filters_(std::move(filters)),
+      terms_(std::move(terms)),
+      reader_(evaluator_->reader(filters_, terms_)),
+      blocks_(
+          reader_, options.reads_ahead ? evaluator_->context().threads : nullptr,
+          [reader = evaluator_->context().reader] { return reader->may_go_on(); }, options.is_streamed,
+          options.is_reversed),
+      values_(evaluator_->scan().terms.size()),
+      is_dense_(filters_.empty()) {}
+
+Result<bool> FilteredBlocks::next(const Bound* also) {
+    while (true) {
+        Result<bool> read = read_block(also);
+        if (block_.met_damage) *evaluator_->context().met_damage = true;
+        if (!read && read.error().code == Errc::overloaded && block_.stretch.rows() > 1)
+            blocks_.split(std::exchange(block_, {}));
+        else if (!read || !read.value() || !block_.rows.empty())
+            return read;
+    }
+}
+
+Result<bool> FilteredBlocks::read_block(const Bound* also) {
+    const auto& ahead = is_dense_ ? reader_->needed() : evaluator_->scan().terms[filters_[0].condition.term].inputs;
+    if (!TRY(blocks_.next(block_, ahead))) return false;
+    if (also != nullptr && !reader_->may_pass(block_, *also)) block_.rows.clear();
+    for (const Filter& filter : filters_)
+        if (!block_.rows.empty()) TRY(evaluator_->apply(filter, block_, blocks_));
+    is_dense_ = filters_.empty() || block_.rows.size() > block_.stretch.rows() / 8;
+    for (const std::size_t term : terms_)
+        if (!block_.rows.empty() && term != sql::PushedScan::none)
+            values_[term] = TRY(evaluator_->evaluate(term, block_, blocks_));
+    return true;
+}
+
+}  // namespace weir::query

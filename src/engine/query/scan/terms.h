@@ -1,0 +1,94 @@
+// Evaluates the terms and conditions of a pushed scan over blocks. Private to query/. Owner: the worker's main thread.
+#pragma once
+
+#include "base/result.h"
+#include "query/pushed_table.h"
+#include "query/scan/blocks.h"
+#include "query/scan/vector.h"
+#include "query/tables.h"
+#include "sql/pushdown.h"
+
+#include <cstddef>
+#include <functional>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace weir::query {
+
+class DistinctValues;
+
+// A condition with the value of its constant.
+struct Filter {
+    sql::PushedScan::Condition condition;
+    OwnedValue constant = {};
+    bool lets_nulls_pass = false;
+    std::function<bool(std::string_view)> matches = {};
+};
+
+class TermEvaluator {
+  public:
+    static Result<std::shared_ptr<TermEvaluator>> make(StreamTableParts parts, sql::PushedScan scan,
+                                                       PushedContext context);
+
+    const sql::PushedScan& scan() const { return scan_; }
+    const PushedContext& context() const { return context_; }
+    const std::vector<store::SourceColumn>& inputs() const { return inputs_; }
+    store::TableSource& log_table() const { return *log_table_; }
+    std::uint64_t seed() const { return parts_.fingerprint_key.seed; }
+    std::size_t term_of_input(std::size_t input);
+
+    Result<OwnedValue> constant(const std::string& sql) const;
+    Result<std::vector<Filter>> filters() const;
+    // For a pass that applies `filters`, which must outlive it, and then reads `terms`.
+    std::shared_ptr<const BlockReader> reader(const std::vector<Filter>& filters,
+                                              const std::vector<std::size_t>& terms) const;
+
+    // Valid as long as the block. Errors of both: as BlockReader::load(), and those of the expression.
+    Result<const Vector*> evaluate(std::size_t term, Block& block, BlockQueue& blocks) const;
+    Status apply(const Filter& filter, Block& block, BlockQueue& blocks) const;  // leaves the rows that pass
+
+  private:
+    TermEvaluator() = default;
+    std::vector<store::Value> parameters_of(const std::string& sql) const;
+    Result<Vector> evaluate_in_sqlite(const sql::PushedScan::Term& term, std::vector<const Vector*> vectors,
+                                      Block& block) const;
+
+    StreamTableParts parts_;
+    sql::PushedScan scan_;
+    PushedContext context_;
+    std::shared_ptr<store::TableSource> log_table_;
+    std::vector<store::SourceColumn> inputs_;
+    std::shared_ptr<DistinctValues> values_;
+};
+
+// One pass over a stream: the blocks that have rows which pass the filters, with the values of some terms.
+class FilteredBlocks {
+  public:
+    struct Options {
+        bool is_streamed = false, is_reversed = false;  // see BlockQueue
+        bool reads_ahead = true;
+    };
+    FilteredBlocks(std::shared_ptr<const TermEvaluator> evaluator, std::vector<Filter> filters,
+                   std::vector<std::size_t> terms, Options options);
+
+    // False: there are no more. Blocks that cannot pass `also` may be left out.
+    Result<bool> next(const Bound* also = nullptr);
+    const Block& block() const { return block_; }
+    const Vector& values(std::size_t term) const { return *values_[term]; }  // of one that was asked for
+
+  private:
+    Result<bool> read_block(const Bound* also);
+
+    const std::shared_ptr<const TermEvaluator> evaluator_;
+    const std::vector<Filter> filters_;
+    const std::vector<std::size_t> terms_;
+    const std::shared_ptr<const BlockReader> reader_;
+    BlockQueue blocks_;
+    Block block_;
+    std::vector<const Vector*> values_;
+    bool is_dense_;  // many rows of the last block passed, so all inputs are read ahead
+};
+
+}  // namespace weir::query

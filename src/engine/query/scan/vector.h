@@ -1,0 +1,51 @@
+// The values of one column or expression in a block of rows, and the rows that agree in several of them. Private to
+// query/.
+#pragma once
+
+#include "parquet/chunk.h"
+#include "store/value.h"
+
+#include <bit>
+#include <cstddef>
+#include <cstdint>
+#include <span>
+#include <vector>
+
+namespace weir::query {
+
+using parquet::Code;
+using Selection = std::vector<Code>;  // rows of a block, ascending
+
+// Code 0 is NULL, and no other code is.
+struct Vector : parquet::Chunk {
+    store::ValueType type = store::ValueType::null;  // of all entries, if `types` is empty
+    std::vector<store::ValueType> types;             // of each entry, if they differ
+
+    bool holds_only(store::ValueType wanted) const {
+        return types.empty() && (type == wanted || type == store::ValueType::null);
+    }
+    store::Value entry(std::size_t code) const {
+        const store::ValueType of = code == 0 ? store::ValueType::null : types.empty() ? type : types[code];
+        if (of == store::ValueType::integer) return store::Value::of(entries[code]);
+        if (of == store::ValueType::real) return store::Value::of(std::bit_cast<double>(entries[code]));
+        return of == store::ValueType::null ? store::Value::null() : store::Value{of, 0, 0, text(code)};
+    }
+    store::Value at(std::size_t row) const { return entry(codes[row]); }
+    Code append(const store::Value& value);  // as a new entry, unless it is NULL
+};
+
+// The start of each time's bucket, for the rows in `rows`. `times` holds only integers.
+Vector buckets_of(const Vector& times, const Selection& rows, std::int64_t size_ms);
+
+// Numbers the rows of a selection so that those with the same codes in some vectors get the same id. Ids count from 0,
+// in the order in which they first appear.
+struct Combination {
+    Combination(std::size_t block_rows, const Selection& rows);  // all rows have the id 0
+    // Splits the ids by one more vector. `rows` may be fewer than before; ids of the others mean nothing afterwards.
+    void refine(const Vector& by, const Selection& rows, std::uint64_t seed);
+
+    std::vector<Code> ids;  // by row
+    Selection firsts;       // by id: the first row that has it
+};
+
+}  // namespace weir::query

@@ -1,0 +1,124 @@
+// Moves work from SQLite into the scan of a stream. Each SELECT of a statement that reads a stream is rewritten to read
+// a table that has done part of the work, in one of three modes:
+//
+//   rows    SELECT ts, payload->>'$.a' FROM s WHERE n > 5 ORDER BY ts DESC LIMIT 9
+//           The table has the rows that pass the conditions, in their order, with JSON members as columns. With ORDER
+//           BY and LIMIT it leaves out rows that cannot be among the first.
+//   groups  SELECT path, count(*) FROM s GROUP BY 1 HAVING sum(n) > 5
+//           The table has the finished groups. GROUP BY goes, and HAVING becomes WHERE.
+//   parts   SELECT c.name, sum(s.n) FROM s JOIN c ON c.id = s.id GROUP BY 1
+//           The table has partial sums of rows that agree in everything else that the query reads. SQLite joins,
+//           filters and adds up those. A group may come in any number of parts.
+//
+// Only what is known to keep the answer is moved. `NOT INDEXED` after any table's name turns all of it off.
+#pragma once
+
+#include "sql/rewrite.h"
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace weir::sql {
+
+// A scan's inputs are numbered: the stream's columns, hidden ones included, and then its members.
+struct PushedScan {
+    static constexpr std::size_t none = SIZE_MAX;
+
+    struct Member {  // column ->> path
+        std::string name;
+        std::size_t column = 0;
+        std::vector<std::string> path;
+    };
+    // A deterministic expression over inputs. SQLite can evaluate every one; the kind says where that is not needed.
+    struct Term {
+        enum class Kind : std::uint8_t {
+            input,
+            bucket,  // bucket(input, grain_ms)
+            number,  // its input, wherever that is a number
+            other,
+        };
+        Kind kind = Kind::other;
+        std::string sql;  // over a table of all inputs
+        std::vector<std::size_t> inputs = {};
+        std::int64_t grain_ms = 1;  // above 1: its only input is a time, and it has one value in each such bucket
+    };
+    struct Condition {
+        enum class Kind : std::uint8_t { is_present, compares, is_like };
+        enum Order : std::uint8_t { less = 1, equal = 2, greater = 4 };
+        Kind kind = Kind::is_present;
+        std::size_t term = 0;
+        bool is_negated = false;    // of is_present and is_like
+        unsigned orders = 0;        // of compares: how the term may stand to the constant
+        std::string constant = {};  // SQL
+        // A term that is not NULL where the condition holds, for values that need a conversion first.
+        std::size_t general = none;
+    };
+    struct Output {
+        enum class Kind : std::uint8_t {
+            key,
+            count,
+            sum,  // in parts as weir_sum() takes it, and total as weir_total() and weir_avg() do
+            total,
+            avg,
+            min,
+            max,
+            count_distinct,
+            percentile_cont,
+            percentile_disc,
+            approx_quantile,
+        };
+        Kind kind = Kind::key;
+        std::size_t term = none;    // none: count(*)
+        std::size_t filter = none;  // a term; only rows where it is not NULL count
+        std::string share = {};     // SQL, of a percentile
+        bool is_descending = false;
+        std::string name = {};
+        bool operator==(const Output&) const = default;
+    };
+    struct Top {  // ORDER BY term ... LIMIT limit OFFSET offset
+        std::size_t term = 0;
+        bool is_descending = false, has_nulls_first = true;
+        std::string limit, offset;  // SQL
+    };
+    enum class Mode : std::uint8_t { rows, groups, parts };
+
+    std::string stream;
+    std::string name;  // of the table that the statement reads in its place
+    Mode mode = Mode::rows;
+    bool is_joined = false;
+    std::vector<Member> members;
+    std::vector<Term> terms;
+    std::vector<Condition> conditions;
+    std::vector<Output> outputs;  // the table's columns, except in the mode `rows`, where those are the inputs
+    std::optional<Top> top;
+};
+
+struct Pushdown {
+    std::string sql;  // its parameters, and those in terms and constants, are numbered: ?1
+    std::vector<PushedScan> scans;
+    bool keeps_order = true;  // its rows come in the order in which the original's do
+};
+
+struct PushdownCatalog {
+    struct Stream {
+        std::int64_t rows = 0;
+        std::vector<int> key;  // columns by which events are looked up without a scan
+    };
+    std::function<const TableShape*(std::string_view name)> find;
+    std::function<std::optional<Stream>(const std::string& name)> stream;  // nullopt: no stream, or not worth it
+    std::function<bool(const std::string& name)> is_deterministic_scalar;
+};
+
+// `sql` came from rewrite_query(). nullopt: there is nothing to move. The result means the same only if SQLite accepts
+// `sql` itself. It may fail where `sql` would not, because expressions are evaluated in another order.
+std::optional<Pushdown> push_down(const std::string& sql, const PushdownCatalog& catalog);
+
+// The highest ?N in a text of a Pushdown.
+std::size_t parameter_count(std::string_view sql);
+
+}  // namespace weir::sql

@@ -1,0 +1,136 @@
+#include "http/detail/parquet_result.h"
+
+#include "base/limits.h"
+#include "http/detail/json_text.h"
+#include "http/detail/result_writer.h"
+#include "query/row_source.h"
+#include "record/json_syntax.h"
+#include "sql/tokens.h"
+
+#include <algorithm>
+#include <set>
+#include <utility>
+
+namespace weir::http {
+namespace {
+
+constexpr std::size_t first_rows_bytes_max = 8 * limits::mib;
+
+bool fits_parquet_type(parquet::Type type, const store::Value& value) {
+    using parquet::Type;
+    constexpr std::int64_t exact_max = std::int64_t{1} << 53;
+    const bool is_integer = value.type == store::ValueType::integer;
+    if (value.type == store::ValueType::null || type == Type::text) return true;
+    if (type == Type::boolean) return is_integer && (value.integer == 0 || value.integer == 1);
+    if (type == Type::real)
+        return value.type == store::ValueType::real ||
+               (is_integer && value.integer >= -exact_max && value.integer <= exact_max);
+    if (type == Type::json) return value.type == store::ValueType::text && record::is_json(value.text);
+    return type == Type::blob ? value.type == store::ValueType::blob : is_integer;
+}
+
+}  // namespace
+
+parquet::Type ParquetResult::type_of(std::size_t column) const {
+    using parquet::Type;
+    static constexpr std::pair<std::string_view, Type> declared[] = {
+        {"TEXT", Type::text}, {"INTEGER", Type::int64},          {"REAL", Type::real}, {"BOOLEAN", Type::boolean},
+        {"JSON", Type::json}, {"TIMESTAMP", Type::timestamp_ms}, {"BLOB", Type::blob}};
+    std::vector<Type> candidates;
+    for (const auto& [name, type] : declared)
+        if (name == columns_[column].type) candidates.push_back(type);
+    const auto is_null = [column](const Row& row) { return row[column].type == store::ValueType::null; };
+    if (!std::ranges::all_of(first_rows_, is_null))
+        candidates.insert(candidates.end(), {Type::int64, Type::real, Type::blob});
+    for (const Type type : candidates)
+        if (std::ranges::all_of(first_rows_,
+                                [&](const Row& row) { return fits_parquet_type(type, query::borrow(row[column])); }))
+            return type;
+    return Type::text;
+}
+
+void ParquetResult::write_first_rows() {
+    std::vector<parquet::Field> fields;
+    std::set<std::string> taken;  // readers refuse equal names
+    for (std::size_t c = 0; c < columns_.size(); ++c) {
+        std::string name;
+        append_utf8(name, columns_[c].name);
+        while (!taken.insert(sql::lower_ascii(name)).second)
+            name += "_" + std::to_string(c + 1);
+        types_.push_back(type_of(c));
+        fields.push_back({name, types_.back()});
+    }
+    writer_ = std::make_unique<parquet::Writer>(std::move(fields));
+    for (const Row& row : std::exchange(first_rows_, {})) {
+        for (std::size_t c = 0; c < row.size(); ++c)
+            (void)write(c, query::borrow(row[c]));
+        writer_->end_row();
+    }
+}
+
+bool ParquetResult::write(std::size_t column, const store::Value& value) {
+    const parquet::Type type = types_[column];
+    if (!fits_parquet_type(type, value)) return false;
+    if (value.type == store::ValueType::null) return true;
+    if (type == parquet::Type::blob) {
+        writer_->add_bytes(column, value.text);
+    } else if (type == parquet::Type::text || type == parquet::Type::json) {
+        std::string text;
+        if (value.type == store::ValueType::text)
+            append_utf8(text, value.text);
+        else if (value.type == store::ValueType::blob)
+            append_base64(text, value.text);
+        else
+            append_json_value(text, "", value);
+        writer_->add_bytes(column, text);
+    } else if (type == parquet::Type::real) {
+        writer_->add_real(column,
+                          value.type == store::ValueType::real ? value.real : static_cast<double>(value.integer));
+    } else {
+        writer_->add_integer(column, value.integer);
+    }
+    return true;
+}
+
+Status ParquetResult::row(const std::vector<store::Value>& values, std::string& out) {
+    if (!writer_) {
+        Row& kept = first_rows_.emplace_back();
+        for (const store::Value& value : values) {
+            kept.push_back(query::own(value));
+            first_bytes_ += sizeof(query::OwnedValue) + value.text.size();
+        }
+        if (first_bytes_ >= first_rows_bytes_max) write_first_rows();
+        return {};
+    }
+    for (std::size_t c = 0; c < values.size(); ++c)
+        if (!write(c, values[c]))
+            return Error{Errc::invalid_argument, "column " + columns_[c].name + " changes its type in row " +
+                                                     std::to_string(writer_->rows() + 1) +
+                                                     ", which Parquet cannot store; CAST it to REAL or TEXT"};
+    writer_->end_row();
+    out += writer_->take();
+    return {};
+}
+
+Status ParquetResult::part(const query::RowPart& part, std::string& out) {
+    if (part.begins)
+        parts_.push_back(query::own(part.value));
+    else
+        parts_.back().text += part.value.text;
+    if (!part.ends || parts_.size() < columns_.size()) return {};
+    const Row whole = std::exchange(parts_, {});
+    std::vector<store::Value> values;
+    values.reserve(whole.size());
+    for (const query::OwnedValue& value : whole)
+        values.push_back(query::borrow(value));
+    return row(values, out);
+}
+
+void ParquetResult::end(std::string& out) {
+    if (columns_.empty()) return;  // the statement was no query
+    if (!writer_) write_first_rows();
+    writer_->finish();
+    out += writer_->take();
+}
+
+}  // namespace weir::http

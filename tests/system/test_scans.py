@@ -1,0 +1,84 @@
+"""Column files, compressed segments and results as Parquet, on a running server."""
+import glob
+import importlib
+import json
+import os
+import shutil
+import tempfile
+from typing import Any
+
+from harness import Server, Skip, wait_for
+
+# MAX makes segments of 256 KiB.
+STREAM = "CREATE STREAM s (id TEXT, n INTEGER, DEDUP KEY (id) WITHIN 1d) PARTITIONS 1 RETAIN 7d MAX 2MiB"
+QUESTION = "SELECT _value->>'kind', count(*), sum(n), median(n) FROM s {} WHERE n >= 10 GROUP BY 1"
+
+
+def send(server: Any, first: int, last: int) -> None:
+    for start in range(first, last, 500):
+        lines = (json.dumps({"id": str(n), "n": n, "kind": "abc"[n % 3], "text": "x" * 150})
+                 for n in range(start, start + 500))
+        assert server.post("s", "\n".join(lines))[1]["accepted"] == 500
+
+
+def files(folder: str, pattern: str) -> list[str]:
+    return sorted(glob.glob(os.path.join(folder, "d", "shards", "0", pattern)))
+
+
+def is_compacted(folder: str) -> bool:
+    return len(files(folder, "streams/*/p0/*.log")) == 1 and bool(files(folder, "columns/*/p0/*.parquet"))
+
+
+def test_scans_of_a_compacted_stream_survive_a_kill_damage_and_a_backup() -> None:
+    with tempfile.TemporaryDirectory(prefix="weir-scans-") as folder, Server(folder) as server:
+        server.sql(STREAM)
+        send(server, 0, 6000)
+        want = server.sql(QUESTION.format("NOT INDEXED"))
+        assert sum(row[1] for row in want) == 5990
+        wait_for(lambda: files(folder, "streams/*/p0/*.log.zst"), "the first compressed segment", 120)
+        server.kill()
+        server.start()
+        wait_for(lambda: is_compacted(folder), "all sealed segments are compressed", 120)
+        wait_for(lambda: server.sql("SELECT stored_bytes < bytes / 2 FROM sys.streams") == [[1]], "stored bytes", 60)
+        assert "column file" in server.sql("EXPLAIN " + QUESTION.format(""))[0][0]
+        assert server.sql(QUESTION.format("")) == server.sql(QUESTION.format("NOT INDEXED")) == want
+        assert server.sql("SELECT n FROM s WHERE id = '17'") == [[17]]
+        assert json.loads(server.request("GET", "/v1/streams/s/event?partition=0&offset=5")[2])["n"] == 5
+
+        os.truncate(files(folder, "columns/*/p0/*.parquet")[0], 100)
+        assert server.sql(QUESTION.format("")) == want
+        wait_for(lambda: server.metric("weir_column_files_damaged_total") == 1, "the damage is found", 60)
+
+        backup, restored = os.path.join(folder, "backup"), os.path.join(folder, "restored")
+        assert server.cli("backup", "create", backup).returncode == 0
+        assert not glob.glob(backup + "/**/*.parquet", recursive=True)
+        assert server.cli("backup", "restore", backup, "--data", restored + "/d").returncode == 0
+        doctor = server.cli("doctor", "--data", restored + "/d")
+        assert doctor.returncode == 0 and b"6,000 events" in doctor.stdout, doctor
+        assert server.cli("inspect", "segment", files(restored, "streams/*/p0/*.log.zst")[0]).returncode == 0
+        with Server(restored) as second:
+            assert second.sql(QUESTION.format("")) == want
+
+        shutil.rmtree(os.path.join(folder, "d", "shards", "0", "columns"), ignore_errors=True)
+        assert server.sql(QUESTION.format("")) == want
+
+
+def test_result_as_parquet() -> None:
+    with Server() as server:
+        server.sql("CREATE STREAM t (n INTEGER, ok BOOLEAN, ts TIMESTAMP)")
+        server.post("t", '{"n":1,"ok":true,"ts":"2026-03-01T00:00:00Z","x":1,"y":1}\n{"n":2,"x":2.5,"y":"a"}')
+        done = server.cli("sql", "-o", "parquet", "SELECT *, n, _value->>'x' AS x, _value->>'y' AS y FROM t ORDER BY n")
+        assert done.returncode == 0 and done.stdout[:4] == done.stdout[-4:] == b"PAR1", done
+        assert server.cli("sql", "-o", "parquet", "SELECT 1; SELECT 2").returncode == 2
+        late_text = ("WITH RECURSIVE c(i) AS (VALUES (1) UNION ALL SELECT i + 1 FROM c LIMIT 2000) "
+                     f"SELECT iif(i < 2000, i, 'x') AS v, '{'x' * 5000}' AS filler FROM c")
+        status, _, answer = server.request("POST", "/v1/sql?format=parquet", late_text)
+        assert status == 400 and b"column v changes its type in row 2000" in answer, answer
+        try:
+            arrow, parquet = importlib.import_module("pyarrow"), importlib.import_module("pyarrow.parquet")
+        except ImportError:
+            raise Skip("no pyarrow to read the file with")
+        table = parquet.read_table(arrow.BufferReader(done.stdout))
+        assert " ".join(map(str, table.schema.types)) == "int64 bool timestamp[ms, tz=UTC] int64 double string"
+        assert table.drop_columns("ts").to_pylist() == [{"n": 1, "ok": True, "n_4": 1, "x": 1.0, "y": "1"},
+                                                        {"n": 2, "ok": None, "n_4": 2, "x": 2.5, "y": "a"}]

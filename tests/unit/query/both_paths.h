@@ -1,0 +1,110 @@
+// A statement run as it is and as sql::push_down() rewrites it, and a compactor that is stepped by hand.
+#pragma once
+
+#include "os/clock.h"
+#include "query/compactor.h"
+#include "query/scan_threads.h"
+#include "small_shard.h"
+
+#include <array>
+#include <cstdio>
+#include <memory>
+#include <string>
+#include <vector>
+
+namespace weir::query::test {
+
+// Names, types and values, with every digit.
+struct ExactText final : store::RowSink {
+    bool columns(const std::vector<store::ResultColumn>& columns) override {
+        for (const store::ResultColumn& column : columns)
+            text += column.name + ":" + column.declared_type + " ";
+        return true;
+    }
+    bool row(const std::vector<store::Value>& values) override {
+        for (const store::Value& value : values) {
+            std::array<char, 40> real{};
+            std::snprintf(real.data(), real.size(), "%#.17g", value.real);
+            text += value.type == store::ValueType::real   ? real.data()
+                    : value.type == store::ValueType::text ? "'"
+                                                           : "";
+            text += (value.type == store::ValueType::real ? "" : shown({value})) + "|";
+        }
+        text += "\n";
+        return true;
+    }
+    std::string text;
+};
+
+class BothPaths {
+  public:
+    explicit BothPaths(SmallShard& shard, CatalogReader::ScanOptions options = {.rows_min = 0})
+        : reader_(must(store::Reader::open(shard.dir() + "/view.db", [this] { return now_us; }))),
+          catalog_(*reader_, shard.disk(), shard.dir(), {}) {
+        catalog_.set_scan_options(options);
+        catalog_.set_counters(counters_);
+    }
+
+    struct Answers {
+        std::string plain, pushed;      // the second is empty if nothing was moved; errors begin with "error"
+        std::uint64_t log_records = 0;  // that the second read; not counted with threads
+        bool met_damage = false;
+    };
+    Answers run(const std::string& text, const std::vector<store::Value>& parameters = {}) {
+        must(reader_->begin_snapshot());
+        reader_->set_clock({1'000'000, 1'000'000});
+        must(catalog_.begin());
+        const auto query =
+            must(sql::rewrite_query(text, [this](std::string_view name) { return catalog_.find(name); }));
+        must(catalog_.add_tables(query.tables));
+        const auto pushed = must(catalog_.push_down(query, parameters));
+        Answers answers{answer(query.sql, parameters), ""};
+        *counters_ = {};
+        if (pushed) {
+            std::vector<store::Value> used = parameters;
+            used.resize(sql::parameter_count(pushed->sql));
+            answers.pushed = answer(pushed->sql, used);
+        }
+        answers.log_records = counters_->records;
+        answers.met_damage = catalog_.met_damaged_column_file();
+        reader_->end_snapshot();
+        reader_->clear_names();
+        return answers;
+    }
+
+    std::int64_t now_us = 1, deadline_us = 0;
+
+  private:
+    std::string answer(const std::string& sql, const std::vector<store::Value>& parameters) {
+        ExactText rows;
+        const auto ran = reader_->run(sql, parameters, {.deadline_us = deadline_us, .rows_max = INT64_MAX}, rows);
+        return ran ? rows.text + (reader_->warnings().empty() ? "" : "warned") : "error: " + ran.error().detail;
+    }
+
+    std::unique_ptr<store::Reader> reader_;
+    CatalogReader catalog_;
+    std::shared_ptr<ScanCounters> counters_ = std::make_shared<ScanCounters>();
+};
+
+struct SteppedCompactor {
+    explicit SteppedCompactor(SmallShard& shard) {
+        CompactorOptions options;
+        options.shard_dir = shard.dir();
+        options.shard = [this] { return state; };
+        options.tail_events_min = 20;
+        options.segment_bytes_min = 1;
+        options.free_bytes_min = 0;
+        compactor = Compactor::make(options, shard.disk(), clock);
+    }
+    void catch_up() {
+        ++state.visible.value;
+        while (must(compactor->step())) {
+        }
+    }
+
+    os::RealClock clock;
+    CompactorOptions::Shard state{true, LogIndex(0), LogIndex(0), Format::v3};
+    std::unique_ptr<Compactor> compactor;
+};
+
+}  // namespace weir::query::test

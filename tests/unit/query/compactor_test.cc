@@ -1,0 +1,147 @@
+#include "query/compactor.h"
+
+#include "both_paths.h"
+#include "catalog_session.h"
+
+#include <catch2/catch_test_macros.hpp>
+
+#include <string>
+#include <vector>
+
+using namespace weir;
+using namespace weir::query;
+using namespace weir::query::test;
+
+namespace {
+
+struct CompactedStream {
+    SmallShard shard{{.segment_bytes = 4'000}};
+    record::StreamPtr stream = shard.add_stream(5, "CREATE STREAM s (n INTEGER, payload JSON FROM '$') PARTITIONS 1");
+    SteppedCompactor files{shard};
+    const std::string dir = shard.dir() + "/columns/0_5/p0";
+    int sent = 0;
+
+    void send(int count, const std::string& more = "") {
+        std::vector<TestEvent> events;
+        for (; count > 0; --count)
+            events.push_back({1, "{\"n\":" + std::to_string(sent++) + more + "}"});
+        shard.entry(*stream, 1, {{0, events}});
+        shard.commit();
+    }
+    std::string names(const std::string& folder, std::string_view suffix) {
+        std::string all;
+        const auto listed = shard.disk().list(folder);
+        for (const std::string& name : listed ? listed.value() : std::vector<std::string>())
+            if (name.ends_with(suffix)) all += (all.empty() ? "" : " ") + name.substr(0, name.size() - suffix.size());
+        return all;
+    }
+    // How many records of the log a query reads.
+    std::uint64_t log_records(const std::string& text) {
+        const BothPaths::Answers answers = BothPaths(shard).run(text);
+        CHECK(answers.pushed == answers.plain);
+        return answers.log_records;
+    }
+};
+
+}  // namespace
+
+TEST_CASE("compactor: tails are written as events come, and merged at a boundary", "[large]") {
+    CompactedStream s;
+    s.send(19);
+    s.files.catch_up();
+    CHECK(s.names(s.dir, ".parquet").empty());
+    s.send(11);
+    s.files.catch_up();
+    s.send(20);
+    s.files.catch_up();
+    s.send(5);
+    s.files.catch_up();
+    CHECK(s.names(s.dir, ".parquet") == "0-30-2.tail 30-50-2.tail");
+    CHECK(s.log_records("SELECT sum(n), max(payload->>'n') FROM s") == 5);
+    s.send(64'000);
+    s.files.catch_up();
+    CHECK(s.names(s.dir, ".parquet") == "0-64000-2 64000-64055-2.tail");
+    CHECK(s.log_records("SELECT payload FROM s WHERE n = 40000 OR n = 50000") == 2);
+    CHECK(s.log_records("SELECT payload FROM s ORDER BY n DESC LIMIT 3") == 3);
+}
+
+TEST_CASE("compactor: what a file lacks is read from the log") {
+    CompactedStream s;
+    std::string many = R"(,"list":[1],"long":")" + std::string(5'000, 'x') + "\"";
+    s.send(25, many);
+    s.files.catch_up();
+    CHECK(s.log_records("SELECT count(payload->>'absent'), sum(_value->>'$.n') FROM s") == 0);
+    CHECK(s.log_records("SELECT max(payload->>'list') FROM s") == 25);
+    CHECK(s.log_records("SELECT max(length(payload->>'long')) FROM s") == 25);
+    for (int i = 0; i < 300; ++i)
+        many += ",\"m" + std::to_string(i) + "\":1";
+    s.send(20, many);
+    s.files.catch_up();
+    CHECK(s.log_records("SELECT sum(payload->>'m0') FROM s") == 0);
+    CHECK(s.log_records("SELECT sum(payload->>'m200') FROM s") == 20);
+    CHECK(s.log_records("SELECT sum(payload->>'m299') FROM s") == 20);
+}
+
+TEST_CASE("compactor: a damaged or missing column file costs only time, and is written again") {
+    CompactedStream s;
+    s.send(30);
+    s.files.catch_up();
+    const std::string path = s.dir + "/0-30-2.tail.parquet", whole = must(os::read_file(s.shard.disk(), path, 1 << 20));
+    BothPaths both(s.shard);
+    int noticed = 0;
+    for (std::size_t at = 0; at < whole.size(); at += 7) {
+        std::string damaged = whole;
+        damaged[at] ^= 1;
+        const std::string_view bytes = damaged;
+        must(must(s.shard.disk().open(path, os::OpenMode::write))->write_at(0, {&bytes, 1}));
+        const BothPaths::Answers answers = both.run("SELECT sum(n) FROM s WHERE n > 3");
+        CHECK(answers.pushed == answers.plain);
+        noticed += answers.met_damage ? 1 : 0;
+    }
+    CHECK(noticed > 0);
+    s.files.compactor->check_column_files();
+    s.files.catch_up();
+    CHECK(s.files.compactor->counters().damaged_column_files == 1);
+    CHECK(must(os::read_file(s.shard.disk(), path, 1 << 20)) == whole);
+    must(s.shard.disk().remove_tree(s.shard.dir() + "/columns"));
+    CHECK(s.log_records("SELECT sum(n) FROM s") == 30);
+    s.send(1);
+    s.files.catch_up();
+    CHECK(s.log_records("SELECT sum(n) FROM s") == 0);
+}
+
+TEST_CASE("compactor: files follow retention and DROP, and a query keeps to its snapshot") {
+    CompactedStream s;
+    s.send(60);
+    s.files.catch_up();
+    s.shard.exec("UPDATE _ends SET start_offset = 10, end_offset = 50 WHERE partition = 0");
+    CHECK(BothPaths(s.shard).run("SELECT min(n) AS a, max(n) AS b FROM s").pushed == "a: b: 10|49|\n");
+    s.shard.retain(*s.stream, 0, 10);
+    s.shard.commit();
+    s.files.catch_up();
+    CHECK(s.names(s.dir, ".parquet") == "10-60-2.tail");
+    s.shard.exec("DELETE FROM _objects");
+    s.files.catch_up();
+    CHECK(s.names(s.shard.dir() + "/columns", "").empty());
+}
+
+TEST_CASE("compactor: a segment is compressed once a checkpoint has it sealed, and only in format 3") {
+    CompactedStream s;
+    const std::string segments = apply::partition_dir(s.shard.dir(), s.stream->id, 0);
+    for (int i = 0; i < 3; ++i)
+        s.send(3, R"(,"text":")" + std::string(1'000, 'x') + "\"");
+    s.files.catch_up();
+    s.files.state.checkpointed = LogIndex(s.shard.applied() - 1);
+    s.files.catch_up();
+    s.files.state = {true, s.files.state.visible, LogIndex(s.shard.applied()), Format::v2};
+    s.files.catch_up();
+    CHECK(s.names(segments, ".log.zst").empty());
+    s.files.state.format = Format::v3;
+    s.send(3, R"(,"text":")" + std::string(1'000, 'x') + "\"");
+    s.files.catch_up();
+    CHECK(s.names(segments, ".log.zst") == "00000000000000000000 00000000000000000003");
+    CHECK(s.names(segments, ".log") == "00000000000000000006 00000000000000000009");
+    Session session(s.shard);
+    CHECK(session.run("SELECT sum(n) FROM s") == "66");
+    CHECK(session.run("SELECT bytes > 12000, stored_bytes BETWEEN 6000 AND 7000 FROM sys.streams") == "1|1");
+}

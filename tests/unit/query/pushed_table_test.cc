@@ -1,0 +1,299 @@
+// Every answer of a pushed scan is the one that SQLite gives over the rows of the log, to the order of ties.
+#include "query/pushed_table.h"
+
+#include "base/prng.h"
+#include "both_paths.h"
+#include "query/pool.h"
+
+#include <catch2/catch_test_macros.hpp>
+
+#include <cstdlib>
+#include <string>
+#include <vector>
+
+using namespace weir;
+using namespace weir::query;
+using namespace weir::query::test;
+
+namespace {
+
+using Choices = std::vector<std::string>;
+
+// Events with NULLs, ties and mixed types, and queries about them.
+class RandomWorld {
+  public:
+    static constexpr const char* first_columns =
+        "CREATE STREAM s (n INTEGER, r REAL, t TEXT, ok BOOLEAN, ts TIMESTAMP, doc JSON";
+    static constexpr const char* clauses = ", EVENT TIME ts) PARTITIONS 2";
+
+    explicit RandomWorld(std::uint64_t seed) : prng_(seed) {}
+
+    void send(SmallShard& shard, const record::Stream& stream, int batches) {
+        for (int b = 0; b < batches; ++b) {
+            std::vector<TestEvent> events;
+            while (events.size() < 15)
+                events.push_back(event());
+            shard.entry(stream, now_ms_, {{b % 2, events}});
+        }
+        shard.commit();
+    }
+
+    std::string query() {
+        const std::string where = pick({"", " WHERE " + condition(), " WHERE " + condition() + " AND " + condition()});
+        const std::string limit = pick({"", " LIMIT 1", " LIMIT 7", " LIMIT 5 OFFSET 3", " LIMIT 0", " LIMIT 500"});
+        const std::string direction = pick({"", " DESC", " NULLS LAST", " DESC NULLS FIRST"});
+        const std::string grouped = "SELECT " + value() + " AS k, " + aggregate() + " AS a, " + aggregate() +
+                                    " AS b FROM s" + where + " GROUP BY 1";
+        const std::string key = value();
+        switch (prng_.below(10)) {
+            case 0:
+                return "SELECT " + aggregate() + ", " + aggregate() + " FROM s" + where;
+            case 1:
+            case 2:
+                return grouped + pick({"", " HAVING count(*) > 3", " HAVING a > 1"}) +
+                       pick({"", " ORDER BY a" + direction, " ORDER BY k" + direction, " ORDER BY 2 DESC, count(*)"}) +
+                       limit;
+            case 3:
+                return "SELECT typeof(" + key + "), " + aggregate() + " FROM s" + where + " GROUP BY " + key + ", " +
+                       value();
+            case 4:
+            case 5:
+                return "SELECT " + pick({"*", value(), "_value"}) + ", _partition, _offset FROM s" + where +
+                       " ORDER BY " + key + direction + limit;
+            case 6:
+                return "SELECT " + pick({"", "DISTINCT "}) + key + ", " + value() + " FROM s" + where + limit;
+            case 7:
+                return "SELECT name, count(*), sum(n), avg(doc->>'m'), max(length(name)) FROM s " +
+                       pick({"", "LEFT "}) + "JOIN c ON " + pick({"code", "name"}) + " = " + key + where +
+                       " GROUP BY 1 ORDER BY 1";
+            case 8:
+                return "WITH g AS (" + grouped + ") SELECT *, (SELECT count(*) FROM c WHERE name = k) FROM g" +
+                       pick({"", " WHERE a > 1"});
+            default:
+                return "SELECT " + key + ", count(*), sum(count(*)) OVER () FROM s" + where +
+                       " GROUP BY 1 UNION ALL SELECT 0, 0, count(*) FROM s";
+        }
+    }
+
+  private:
+    std::string pick(const Choices& choices) { return choices[prng_.below(choices.size())]; }
+
+    TestEvent event() {
+        now_ms_ += static_cast<std::int64_t>(prng_.below(40'000));
+        const std::int64_t ms = now_ms_ - static_cast<std::int64_t>(prng_.below(3)) * 30'000;
+        const auto member = [this](const std::string& name, const Choices& values) {
+            return prng_.below(6) == 0 ? "" : "\"" + name + "\": " + pick(values) + ", ";
+        };
+        const Choices mixed = {"1",     "1.0",   "2",    "-0.0", "0",    "2.5", "\"1\"",
+                               "\"a\"", "\"A\"", "true", "null", "\"\"", "-7",  "1E2"};
+        const Choices texts = {R"("a")",       R"("A")", R"("ab\"c\\")", R"("\u00e4b")",
+                               "\"\xc3\x84\"", R"("1")", R"("10")",      R"("")"};
+        std::string json = "{" + member("n", {"1", "2", "3", "-5", std::to_string(prng_.below(1000))});
+        json += member("r", {"0.1", "1", "2.5", "1e30", "-3"});
+        json += member("t", texts);
+        json += member("ok", {"true", "false"});
+        json += member("late", {"7", "8"});
+        json += member(pick({"x", "\\u0078"}), mixed);
+        json += member("x", {"99"});
+        json += "\"doc\": {" + member("m", mixed);
+        json += member("deep", {R"({"z": 1})", R"({"z": "}"})", "[1, {\"z\": 3}]", "4"});
+        return {ms, json + "\"q\": 12345678901234567890}, \"ts\": " + std::to_string(ms) + "}"};
+    }
+
+    std::string value() {
+        return pick({"n",
+                     "r",
+                     "t",
+                     "ok",
+                     "ts",
+                     "late",
+                     "_partition",
+                     "_append_time",
+                     "s.n",
+                     "doc->>'m'",
+                     "_value->>'$.x'",
+                     "doc->'deep'->>'z'",
+                     "json_extract(_value, '$.doc.deep')",
+                     "doc->>'$.absent'",
+                     "doc->>'q'",
+                     "_value->>'n'",
+                     "bucket(ts, '10m')",
+                     "bucket(ts, '7d')",
+                     "date_part('hour', ts)",
+                     "date(ts)",
+                     "strftime('%H:%M', ts)",
+                     "n % 3",
+                     "lower(t)",
+                     "n + r",
+                     "t || n",
+                     "CAST(doc->>'m' AS TEXT)",
+                     "+n",
+                     "t COLLATE NOCASE",
+                     "CASE WHEN n > 2 THEN t ELSE r END",
+                     "coalesce(n, t)",
+                     "n IS NULL",
+                     "-r"});
+    }
+
+    std::string condition() {
+        const std::string left =
+            pick({"n", "r", "t", "ok", "late", "_partition", "doc->>'m'", "_value->>'x'", "n % 3", "lower(t)", "+n"});
+        const std::string constant = pick({"1", "2", "2.5", "'a'", "'1'", "NULL", "-5", "8", "1 + 1"});
+        const std::string time = "'2017-07-14T0" + pick({"2:50", "3:10", "3:30", "9:00"}) + ":00Z'";
+        const std::string order = pick({" < ", " <= ", " > ", " >= ", " = ", " <> "});
+        return pick({left + order + constant, constant + order + left, "ts" + order + time,
+                     "bucket(ts, '10m') = " + time, left + " BETWEEN 1 AND " + constant,
+                     left + " IN (1, 'a', " + constant + ")", left + " IS NOT NULL", left + " IS NULL",
+                     left + pick({" LIKE ", " NOT LIKE "}) + pick({"'a%'", "'%1%'", "'_'", "'\xc3\xa4%'"}),
+                     "(n > 2 OR " + left + " = " + constant + ")", "NOT ok", "t = 'A' COLLATE NOCASE",
+                     "n IN (SELECT code FROM c)"});
+    }
+
+    std::string aggregate() {
+        const std::string number = pick({"n", "r", "ok", "late", "doc->>'m'", "n * 2", "t"});
+        return pick({"count(*)", "count(" + value() + ")", "count(DISTINCT " + value() + ")", "sum(" + number + ")",
+                     "avg(" + number + ")", "total(" + number + ")",
+                     pick({"min(", "max("}) + pick({"n", "r", "t", "ts"}) + ")", "median(" + number + ")",
+                     "percentile_disc(" + number + ", 0.9)", "approx_quantile(n, 0.25)",
+                     "sum(n) FILTER (WHERE " + condition() + ")", "sum(DISTINCT n)", "group_concat(t)"});
+    }
+
+    Prng prng_;
+    std::int64_t now_ms_ = 1'500'000'000'000;
+};
+
+void answers_alike(BothPaths& both, const std::string& text, const std::vector<store::Value>& parameters = {}) {
+    INFO(text);
+    const BothPaths::Answers answers = both.run(text, parameters);
+    CHECK(answers.pushed == answers.plain);
+}
+
+// `count` events {"a": i, "b": i % 100, "text": ...} in each of two partitions.
+record::StreamPtr counted_stream(SmallShard& shard, int count, std::size_t text_bytes = 1) {
+    auto stream = shard.add_stream(5, "CREATE STREAM s (a INTEGER, b INTEGER, text TEXT) PARTITIONS 2");
+    std::vector<TestEvent> events;
+    for (int i = 0; i < count; ++i)
+        events.push_back({i, "{\"a\":" + std::to_string(i) + ",\"b\":" + std::to_string(i % 100) + ",\"text\":\"" +
+                                 std::string(text_bytes, 'x') + "\"}"});
+    shard.entry(*stream, 1, {{0, events}, {1, events}});
+    shard.commit();
+    return stream;
+}
+
+// The answer of a worker process, which runs the original statement if the rewritten one fails.
+std::string worker_answer(SmallShard& shard, const std::string& text) {
+    PoolOptions options;
+    options.program = WEIR_TEST_WORKER;
+    options.shard_dir = shard.dir();
+    struct Rows final : ResultSink {
+        bool columns(const std::vector<QueryColumn>&) override { return true; }
+        bool row(const std::vector<store::Value>& values) override {
+            text += shown(values) + ";";
+            return true;
+        }
+        std::string text;
+    } rows;
+    QueryRequest request;
+    request.sql = text;
+    request.timeout_ms = 600'000;
+    const auto ran = Pool::make(options)->run(request, rows);
+    return ran ? rows.text : ran.error().detail;
+}
+
+}  // namespace
+
+TEST_CASE("pushed scans: generated queries over column files, older files, retention and a live tail") {
+    const char* const asked = std::getenv("WEIR_TEST_QUERIES");  // NOLINT(concurrency-mt-unsafe): no thread runs yet
+    const int queries = asked == nullptr ? 600 : std::stoi(asked);
+    SmallShard shard;
+    RandomWorld world(static_cast<std::uint64_t>(queries));
+    const auto codes = shard.add_stream(4, "CREATE STREAM c (code INTEGER, name TEXT) PARTITIONS 1");
+    shard.entry(*codes, 1,
+                {{0, {{1, R"({"code":1,"name":"1"})"}, {1, R"({"code":2,"name":"a"})"}, {1, R"({"code":2})"}}}});
+    const std::string first = std::string(RandomWorld::first_columns);
+    const auto stream = shard.add_stream(5, first + RandomWorld::clauses);
+    SteppedCompactor files(shard);
+    for (int round = 0; round < 3; ++round) {
+        world.send(shard, *stream, 4);
+        files.catch_up();
+    }
+    shard.exec("UPDATE _objects SET version = 2, statement = " +
+               store::quote_text(first + ", late INTEGER" + RandomWorld::clauses) + " WHERE name = 's'");
+    world.send(shard, *stream, 2);
+    shard.retain(*stream, 1, 7);
+    shard.commit();
+    ScanThreads threads(2);
+    BothPaths alone(shard), threaded(shard, {.threads = &threads, .rows_min = 0});
+    int pushed = 0;
+    for (int i = 0; i < queries; ++i) {
+        if (i == queries / 2) {
+            files.catch_up();
+            world.send(shard, *stream, 4);
+            files.catch_up();
+            world.send(shard, *stream, 1);
+        }
+        const std::string text = world.query();
+        INFO(text);
+        BothPaths::Answers answers = (i % 2 == 0 ? alone : threaded).run(text);
+        if (answers.pushed.empty()) continue;
+        ++pushed;
+        // A value may be converted for a row that SQLite never gets to, and the other way round.
+        for (std::string* answer : {&answers.plain, &answers.pushed})
+            if (answer->ends_with("warned")) answer->resize(answer->size() - 6);
+        CHECK(answers.pushed == answers.plain);
+    }
+    CHECK(pushed > queries * 3 / 4);
+}
+
+TEST_CASE("pushed scans: parameters, names and warnings are those of the original") {
+    SmallShard shard;
+    counted_stream(shard, 300);
+    BothPaths both(shard);
+    const store::Value five = store::Value::of(std::int64_t{5});
+    answers_alike(both, "SELECT count(*), ? FROM s WHERE a > ? AND b < ?", {five, five, store::Value::of(7.5)});
+    answers_alike(both, "SELECT a FROM s WHERE b = :b ORDER BY a DESC LIMIT :n",
+                  {store::Value::of(std::string_view("7")), five});
+    answers_alike(both, "SELECT count(*) FROM s WHERE a > ?1", {store::Value::null()});
+    answers_alike(both, "SELECT \"sum(a)\" FROM (SELECT sum(a) FROM s GROUP BY b)");
+    answers_alike(both, "SELECT x.b AS a, count(*) AS b FROM s x GROUP BY x.b ORDER BY b, a DESC");
+    answers_alike(both, "SELECT text, max(a) FROM s");
+    answers_alike(both, "SELECT sum(text) FROM s");
+    answers_alike(both, "SELECT percentile_cont(0.3) WITHIN GROUP (ORDER BY a DESC) FROM s");
+    answers_alike(both, "SELECT * FROM (SELECT a, _partition AS p FROM s WHERE b = 3) WHERE p = 1");
+    both.now_us = both.deadline_us = 10;
+    CHECK(both.run("SELECT sum(a) FROM s").pushed == "error: the query ran out of time");
+}
+
+TEST_CASE("pushed scans: groups that do not fit into memory come in passes or in parts") {
+    SmallShard shard;
+    counted_stream(shard, 1500);
+    BothPaths both(shard, {.rows_min = 0, .group_bytes_max = 24'000});
+    answers_alike(both, "SELECT a, count(*), sum(b) FROM s GROUP BY a");
+    answers_alike(both, "SELECT b, median(a), count(DISTINCT a) FROM s GROUP BY b");
+    answers_alike(both, "SELECT count(DISTINCT a), count(*), count(DISTINCT b), max(a) FROM s");
+    answers_alike(both, "SELECT a, count(*), rank() OVER (ORDER BY a) FROM s GROUP BY a");
+}
+
+TEST_CASE("pushed scans: a block of large values is read in pieces", "[large]") {
+    SmallShard shard;
+    counted_stream(shard, 40, 1'000'000);
+    BothPaths both(shard);
+    answers_alike(both, "SELECT count(*), sum(length(text)), max(a) FROM s");
+}
+
+TEST_CASE("pushed scans: only the original statement decides whether a query fails") {
+    SmallShard shard;
+    const auto stream = shard.add_stream(5, "CREATE STREAM s (k INTEGER, v INTEGER, text TEXT) PARTITIONS 1");
+    const std::string most = std::to_string(INT64_MAX);
+    std::vector<TestEvent> events(4'500, {1, R"({"k":0,"v":0,"text":"{}"})"});
+    events[5].value = R"({"k":1,"text":"{\"a\":1}","v":)" + most + "}";
+    events[4'100].value = R"({"k":1,"text":"{\"a\":2}","v":1})";
+    events[4'400].value = R"({"k":2,"text":"no JSON","v":-5})";
+    shard.entry(*stream, 1, {{0, events}});
+    shard.commit();
+    CHECK(worker_answer(shard, "SELECT sum(v) FROM s WHERE k = 1") == "integer overflow");
+    CHECK(worker_answer(shard, "SELECT k, sum(v) FROM s GROUP BY k HAVING k = 2") == "2|-5;");
+    // The first row has been sent when the second block fails.
+    CHECK(worker_answer(shard, "SELECT _offset FROM s WHERE text->>'a' > 0 LIMIT 2") == "5;4100;");
+    CHECK(worker_answer(shard, "SELECT _offset FROM s WHERE text->>'a' > 0") == "malformed JSON");
+}
