@@ -346,8 +346,8 @@ record::StreamPtr Node::stream() const {
     return definitions && !definitions->streams.empty() ? definitions->streams.begin()->value : nullptr;
 }
 
-void Node::send(const std::string& ndjson, Answer answer) {
-    auto def = stream();
+void Node::send(const std::string& ndjson, Answer answer, std::string_view to) {
+    auto def = to.empty() ? stream() : definitions->stream(to);
     std::string body = ndjson;
     body.reserve(body.size() + record::JsonDecoder::padding_bytes);
     auto events = std::make_unique<record::DecodedEvents>();

@@ -130,7 +130,7 @@ struct Node {
     // Nothing is on its way, what is committed is visible, and no view is being built.
     bool quiet() const;
     record::StreamPtr stream() const;
-    void send(const std::string& ndjson, Answer answer);
+    void send(const std::string& ndjson, Answer answer, std::string_view to = {});  // empty: to stream()
     void control(const log::Section& section, bool alone = false);
     // Takes the catalog's part: proposes the definitions of what is in the catalog and not there yet.
     void define_loose();

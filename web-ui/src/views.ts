@@ -5,7 +5,8 @@ import { shownStatement } from "./sql/shown.ts";
 
 export interface ViewInfo {
   name: string;
-  stream: string;
+  kind?: "view" | "stream" | "table";
+  stream: string; // of a declared table: its own name
   state: string; // live, building, "stopped: why"
   progress: f.Num; // 0 to 1
   rows: f.Num;
@@ -13,9 +14,11 @@ export interface ViewInfo {
   filtered: f.Num;
   windowed: f.Num;
   late: f.Num;
+  unmatched?: f.Num; // events that found no row in a joined table
   windows?: string | null; // tumble, hop or session; null: it has no window
   replacement_progress?: f.Num; // 0 to 1 while CREATE OR REPLACE builds the new definition
 }
+export const kindOf = (v: Pick<ViewInfo, "kind">) => (v.kind === "stream" ? "derived stream" : (v.kind ?? "view"));
 // Windows that all groups share. A session belongs to one group.
 export const hasFixedWindows = (v: ViewInfo) => v.windows !== null && v.windows !== "session";
 export interface Mark {
@@ -48,7 +51,7 @@ export interface Standing {
 }
 
 export const serverNow = () => Date.now() + (node.peek().state === "up" ? (node.peek() as { skewMs: number }).skewMs : 0);
-export const loadViews = async (abort?: AbortSignal) => (await get<{ views: ViewInfo[] }>("/v1/views", { signal: abort })).views;
+export const loadViews = async (abort?: AbortSignal) => (await get<{ views: ViewInfo[] }>("/v1/views", { signal: abort })).views.map((v) => ({ ...v, stream: v.stream ?? v.name }));
 
 // A view keeps up to a million closed windows, and the page asks every few seconds: it reads only open ones, and not all.
 const windowsMax = 40;
@@ -105,8 +108,8 @@ export interface Reason {
 // In words: what the view waits for.
 export function reason(s: Standing): Reason {
   const { view, holder, firstOpen, marks } = s;
-  if (view.state.startsWith("stopped")) return { tone: "err", head: "This view has stopped.", text: `${view.state.replace(/^stopped:? ?/, "")}. Its rows stay as they are.` };
-  if (view.state === "building") return { tone: "warn", head: "This view is being built.", text: `${f.percent(Number(view.progress), 1)} of what the stream keeps has been read; until then a query answers "building".` };
+  if (view.state.startsWith("stopped")) return { tone: "err", head: `This ${kindOf(view)} has stopped.`, text: `${view.state.replace(/^stopped:? ?/, "")}. Its rows stay as they are.` };
+  if (view.state === "building") return { tone: "warn", head: `This ${kindOf(view)} is being built.`, text: `${f.percent(Number(view.progress), 1)} of what the stream keeps has been read; until then a query answers "building".` };
   if (!holder) return { tone: "off", head: "No event has come yet.", text: `There is no watermark and no window. The first event of ${view.stream} opens one.` };
   if (!firstOpen) return { tone: "ok", head: "No window is open.", text: `The watermark, ${moment(holder.watermark)}, has passed the end of every window that has events. Nothing is waited for.` };
   const who = `partition ${holder.partition}`;

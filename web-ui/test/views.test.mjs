@@ -71,3 +71,21 @@ test("a list that fails says so and comes back; a list that was there stays", as
   noFaults(failing);
   await failing.context().close();
 });
+
+test("derived streams and tables are listed with the views, and lead to their rows and events", async () => {
+  const node = await Node.start();
+  await node.sql("CREATE STREAM sales (sku TEXT)");
+  await node.sql("CREATE TABLE goods (sku TEXT PRIMARY KEY, kind TEXT)");
+  await node.sql("CREATE STREAM known AS SELECT s.sku, kind FROM sales s JOIN goods g ON g.sku = s.sku");
+  await node.send("goods", [{ sku: "a", kind: "hammer" }]);
+  await node.send("sales", [{ sku: "a" }, { sku: "b" }]);
+  const page = await tab(`${node.url}/views`);
+  await page.getByRole("row", { name: /known derived stream over sales/ }).getByRole("link", { name: "known" }).click();
+  await page.getByText("found no row in a joined table").waitFor();
+  await page.getByRole("link", { name: "Open the stream" }).click();
+  await page.getByText("This stream is derived from another.").waitFor();
+  await page.goto(`${node.url}/streams/goods`);
+  await page.getByRole("link", { name: "Show its rows" }).click();
+  await page.getByRole("cell", { name: "hammer" }).waitFor();
+  await page.context().close();
+});

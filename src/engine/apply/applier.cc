@@ -1,9 +1,9 @@
 #include "apply/applier.h"
 
-#include "apply/detail/build.h"
 #include "apply/detail/decode.h"
 #include "apply/detail/state.h"
 #include "apply/field_sampler.h"
+#include "apply/flows/build.h"
 #include "apply/tables.h"
 #include "base/check.h"
 #include "base/limits.h"
@@ -16,8 +16,6 @@
 #include "sql/statement.h"
 
 #include <algorithm>
-#include <cerrno>
-#include <numeric>
 #include <utility>
 #include <variant>
 
@@ -25,10 +23,7 @@ namespace weir::apply {
 namespace {
 
 constexpr std::int64_t rows_pause_us_max = 2'000'000;
-constexpr std::size_t flush_bytes = 4 * limits::mib;     // queued appends before they are written
-constexpr std::size_t late_bytes_max = 4 * limits::mib;  // late rows before a row commit is forced
 constexpr std::uint64_t recent_id_bytes = 256;  // dedup memory an id costs until its checkpoint: tables, run, sorting
-constexpr std::size_t fed_bytes_max = 4 * limits::mib;   // what a view is fed of a batch at once
 constexpr std::size_t part_bytes_max = 4 * limits::mib;  // events that are columns at once, where none came with them
 constexpr std::uint64_t replay_entries_max = 200;
 constexpr std::uint64_t recent_ids_min = 16 * limits::kib;
@@ -48,7 +43,8 @@ Applier::Applier(ApplyOptions options, os::Disk& disk, Clock& clock, stream::Sta
       free_memory_(options_.memory_bytes, clock),
       state_(state),
       drafts_(state),
-      outputs_(std::move(outputs)) {
+      outputs_(std::move(outputs)),
+      flows_(std::make_unique<Flows>(*this)) {
     fields_ = std::make_unique<FieldSampler>();
     view_cache_->bytes_max = options_.views_cache_bytes;
 }
@@ -113,9 +109,8 @@ Status Applier::apply(log::Committed&& committed) {
     unsettled_ = true;
     if (applied_ == rows_index_) {
         // SQLite holds everything up to here already.
-        for (auto& [id, view] : views_) {
-            if (view->op) view->op->discard_dirty_rows();
-        }
+        for (auto& [id, view] : views_)
+            view->discard_dirty_rows();
     }
     return held_bytes_ >= flush_bytes ? flush_logs() : Status();
 }
@@ -135,7 +130,10 @@ Status Applier::look_ahead(const log::Committed& entry) {
     };
     for (auto& [id, view] : views_) {
         // Whether a replacement has stopped decides what "view live" does, so only the log may stop one.
-        if (!view->build || view->stopped() || view->replaces != nullptr || !is_dropped(*view)) continue;
+        // Nor may anything else stop a derived stream: other flows would read what each replica had got to.
+        if (!view->build || view->stopped() || view->replaces != nullptr || view->output != nullptr ||
+            !is_dropped(*view))
+            continue;
         set_stopped(*view, "it is being dropped");
         unsettled_ = true;
     }
@@ -203,43 +201,7 @@ Status Applier::apply_batch(const log::BatchSection& section, const log::EntryBu
             recent_ids_++;
         }
     }
-    const bool fed =
-        std::any_of(stream.views.begin(), stream.views.end(), [](const View* view) { return !view->build; });
-    if (fed) TRY(feed_views(stream, section, part, append_ms));
-    return {};
-}
-
-Status Applier::feed_views(Stream& stream, const log::BatchSection& section, const log::EntryBuffer::Part* part,
-                           std::int64_t append_ms) {
-    // What was validated under an earlier definition has other columns: replay reads them from the bytes, and so it is
-    // done here.
-    if (part != nullptr && !part->carried.empty() && section.version == stream.def->version) {
-        std::int64_t offset = section.base_offset;
-        for (const auto& carried : part->carried) {
-            for (auto* view : stream.views) {
-                if (view->build) continue;  // reads it from the log
-                TRY(feed_view(*view, section.partition, offset, carried.events->columns, carried.rows, append_ms));
-            }
-            offset += static_cast<std::int64_t>(carried.rows.size());
-        }
-        CHECK(offset == section.base_offset + section.count);
-    } else {
-        std::vector<std::uint32_t> rows;
-        const auto feed = [&](std::size_t first) -> Status {
-            rows.resize(scratch_.rows);
-            std::iota(rows.begin(), rows.end(), 0);
-            for (auto* view : stream.views) {
-                if (view->build) continue;
-                TRY(feed_view(*view, section.partition, section.base_offset + static_cast<std::int64_t>(first),
-                              scratch_, rows, append_ms));
-            }
-            return {};
-        };
-        TRY(decode_stored_batch(stream.decoder, stream.def->schema, section.batch, scratch_, feed, section.partition));
-        counters_.decoded_again.fetch_add(section.count, std::memory_order_relaxed);
-    }
-    for (auto* view : stream.views)
-        TRY(keep_late(*view, section.batch));
+    flows_->add_batch(stream, section, part);
     return {};
 }
 
@@ -268,82 +230,6 @@ Status decode_stored_batch(record::JsonDecoder& decoder, const record::Schema& s
     return columns.rows == 0 ? Status() : take(first);
 }
 
-Status Applier::feed_view(View& view, PartitionNo partition, std::int64_t base_offset,
-                          const record::ColumnBatch& columns, std::span<const std::uint32_t> rows,
-                          std::int64_t append_ms) {
-    if (view.stopped()) return {};
-    if (view.first_ms == INT64_MAX) view.first_ms = append_ms;
-    // A new group has its keys and aggregates, each about as long as the event; expressions may make more of it.
-    const std::size_t texts = view.plan.aggregation.keys.size() + view.plan.aggregation.aggregates.size();
-    const std::size_t group_bytes =
-        (256 + view.op->group_bytes() + texts * (columns.bytes.size() / std::max<std::size_t>(columns.rows, 1))) *
-        static_cast<std::size_t>(view.plan.aggregation.windows.per_event_max());
-    std::size_t rows_a_step = std::max<std::size_t>(fed_bytes_max / group_bytes, 1);
-    std::size_t from = 0;
-    do {
-        const std::uint64_t dirty_before = view.op->dirty_bytes();
-        stream::PartitionRows input;
-        input.partition = partition;
-        input.base_offset = base_offset + static_cast<std::int64_t>(from);
-        input.columns = &columns;
-        input.rows = rows.subspan(from, std::min(rows_a_step, rows.size() - from));
-        input.append_time_ms = append_ms;
-        const auto done = view.op->process(input, view.late);
-        if (!done && done.error().code == Errc::overloaded) {
-            rows_a_step = (input.rows.size() + 1) / 2;
-            continue;
-        }
-        view.changed = view.touched = true;
-        TRY(done);
-        const std::uint64_t dirty = view.op->dirty_bytes();
-        fed_bytes_ += std::max<std::uint64_t>(input.rows.size() * group_bytes, dirty - std::min(dirty, dirty_before));
-        if (fed_bytes_ >= fed_bytes_max) TRY(spill_views());
-        from += input.rows.size();
-    } while (from < rows.size());
-    return {};
-}
-
-// After an index was fed whole, so that a view closes windows at the same place live, in a replay and in a build.
-Status Applier::fit_view(View& view) {
-    if (view.stopped()) return {};
-    const auto had = view.op->fit();
-    if (!had && had.error().code != Errc::too_large) return had.error();
-    if (!had) stop_view(view, had.error().detail + "; DROP it and CREATE it with fewer groups");
-    if (!had || had.value().empty() || std::exchange(view.is_at_limit, true)) return {};
-    obs::log(obs::Level::warning, "view_at_limit",
-             {{"view", view.name},
-              {"has", "more than " + had.value()},
-              {"what", "its oldest windows close, and later events for them are late"},
-              {"try", "CREATE OR REPLACE it with LATENESS, KEEP or fewer groups"}});
-    return {};
-}
-
-// Late rows are rare: once the view has been fed a batch, their bytes are looked up there.
-Status Applier::keep_late(View& view, std::string_view bytes) {
-    const std::vector<stream::LateRow> late = std::exchange(view.late, {});
-    if (late.empty() || !writes_rows()) return {};
-    counters_.late.fetch_add(late.size(), std::memory_order_relaxed);
-    const auto batch = TRY(record::read_batch(bytes));
-    auto records = TRY(record::RecordIterator::open(batch, limits::batch_bytes_max));
-    record::Record record;
-    std::size_t next = 0;
-    while (next < late.size() && TRY(records.next(record))) {
-        if (late[next].offset != record.offset) continue;
-        const stream::LateRow& missed = late[next++];
-        std::int64_t start_ms = missed.window_start_ms;
-        for (std::uint32_t i = 0; i < missed.windows;
-             i++, start_ms = view.plan.aggregation.windows.next_start_ms(start_ms)) {
-            late_.push_back(
-                {&view, missed.partition, record.offset, start_ms, missed.event_time_ms, std::string(record.value)});
-            late_bytes_ += record.value.size() + sizeof(PendingLate);
-            // There may be any number of them: they go to SQLite's open transaction, not to memory.
-            if (late_bytes_ >= late_bytes_max) TRY(spill_late());
-        }
-    }
-    if (next != late.size()) return Error{Errc::corrupt, "a late record is not in its batch"};
-    return {};
-}
-
 // Checkpoints keep what has changed of views small, where they come in time: not within an entry, which may change any
 // number of groups, and not while a start applies the log. Then rows go to SQLite's open transaction and state to
 // drafts.
@@ -356,13 +242,13 @@ Status Applier::spill_views() {
     checkpoint_wanted_ = true;
     if (writes_rows()) TRY(begin_rows());
     for (auto& [id, view] : views_) {
-        if (!view->op) continue;
+        if (!view->op && view->timelines.empty()) continue;
         if (writes_rows()) {
             if (view->touched) TRY(write_view_rows(*view));
-        } else if (!view->build) {
-            view->op->discard_dirty_rows();
+        } else if (!view->build || view->table) {
+            view->discard_dirty_rows();
         }
-        auto spilled = view->op->spill(drafts_);
+        auto spilled = view->spill(drafts_);
         // What cannot be written stays in memory; LMDB calls a full disk by other names, too.
         if (!spilled && spilled.error().code == Errc::corrupt) return spilled;
     }
@@ -387,91 +273,14 @@ void Applier::count_builds() {
         std::count_if(views_.begin(), views_.end(), [](const auto& item) { return item.second->build != nullptr; }));
 }
 
-// A slice of the builds. Beside ingest they get a quarter of the thread's time, alone all of it. Where more comes in
-// than that is enough for, a build would never end, and RETAIN and MAX, which wait for it, would let the disk fill. So
-// one that is behind (Build::is_behind) has a slice at once, and entries wait until it is not: apply lags then, and
-// admission holds the intake back. Returns when the next slice is due; INT64_MAX: nothing is left to feed.
-Result<std::int64_t> Applier::run_builds() {
-    constexpr std::int64_t slice_us = 3'000;
-    const std::int64_t begin_us = clock_.monotonic_us();
-    if (is_full()) return begin_us + slice_us;
-    const bool is_turn = !paused_ && begin_us >= next_build_us_;
-    bool others_wait = false;
-    const auto is_behind = [this](const View& view) {
-        return !view.stopped() && (!paused_ || view.build->has_caught_up()) &&
-               view.build->is_behind(*streams_.at(view.stream));
-    };
-    std::vector<View*> due;
-    for (auto& [id, view] : views_) {
-        if (!view->build) continue;
-        if (is_behind(*view) || (is_turn && !view->build->has_caught_up()))
-            due.push_back(view.get());
-        else if (!paused_ && !view->build->has_caught_up())
-            others_wait = true;
-    }
-    build_is_behind_ = false;
-    if (due.empty()) return others_wait ? next_build_us_ : INT64_MAX;
-    TRY(flush_logs());
-    for (View* view : due) {
-        Build& build = *view->build;
-        Stream& stream = *streams_.at(view->stream);
-        const std::int64_t share_us = slice_us / static_cast<std::int64_t>(due.size());
-        const bool all = TRY(feed_build(*view, stream, clock_.monotonic_us() + share_us));
-        view->changed = view->touched = view->state_changed = true;
-        unsettled_ = changed_beside_log_ = true;
-        // What is left is fed when the entry comes, in one go: some slices' worth, however long an event takes.
-        const std::uint64_t left_max = std::min<std::uint64_t>(16'000, 8 * build.just_fed());
-        if (!build.has_caught_up() && (view->stopped() || all || build.left(stream) <= left_max)) {
-            build.caught_up(left_max);
-            if (outputs_.view_caught_up) outputs_.view_caught_up(view->id);
-        }
-        build_is_behind_ = build_is_behind_ || is_behind(*view);
-        if (late_bytes_ >= late_bytes_max) TRY(spill_late());
-    }
-    const std::int64_t end_us = clock_.monotonic_us();
-    if (is_turn) {
-        next_build_us_ = busy_ ? end_us + (end_us - begin_us) * 3 : end_us;
-        busy_ = false;
-    }
-    return build_is_behind_ ? end_us : next_build_us_;
-}
-
-// Build::feed(). Damage in old events ends the view that needs them, and not the node: it would end each start, too.
-Result<bool> Applier::feed_build(View& view, Stream& stream, std::int64_t until_us) {
-    auto all = view.build->feed(*this, view, stream, until_us);
-    if (all || (all.error().code != Errc::corrupt && all.error().os_errno != EIO)) return all;
-    if (options_.can_get_copy) return Error{Errc::corrupt, all.error().detail};
-    stop_view(view, all.error().detail + "; DROP it, and CREATE it again with FROM NOW or after the file is restored");
-    return true;
-}
-
-// Up to the entry before this one from the log; from this one on as the entries come.
-Status Applier::apply_view_live(View& view) {
-    if (!view.build) return {};
-    Stream& stream = *streams_.at(view.stream);
-    TRY(flush_logs());
-    while (!TRY(feed_build(view, stream, INT64_MAX))) {
-    }
-    view.op->release_rows();  // what it was made from is shown at once
-    view.changed = view.touched = true;
-    view.build.reset();
-    count_builds();
-    if (!view.stopped()) view.state = "live";
-    view.state_changed = true;
-    touch(stream);
-    if (view.replaces != nullptr) return finish_replacement(view);
-    tell_view(view);
-    return {};
-}
-
 Status Applier::apply_tick(Stream& stream, std::int64_t append_ms) {
     stream.last_tick_ms = append_ms;
     stream.told_due_ms = INT64_MIN;  // the next one is told in any case
     for (auto* view : stream.views) {
         if (view->build || view->stopped()) continue;
-        tick_view(*view->op, view->plan.aggregation, view->arrivals(stream), stream.def->schema.idle_after_ms,
-                  append_ms);
-        view->changed = view->touched = true;
+        for (std::size_t input = 0; input < view->inputs.size(); input++)
+            if (view->inputs[input] == &stream) Flows::tick(*view, input, view->arrivals(stream), append_ms);
+        flows_->make_due(*view);
     }
     touch(stream);
     return {};
@@ -490,6 +299,7 @@ void Applier::pass_leap(std::int64_t append_ms) {
 }
 
 Status Applier::apply_flush(View& view) {
+    if (!view.op) return Error{Errc::conflict, view.name + " has no windows, so there is nothing to FLUSH"};
     if (view.build) {
         return Error{Errc::building, "view " + view.name + " is being built; FLUSH it when it is live"};
     }
@@ -501,7 +311,7 @@ Status Applier::apply_flush(View& view) {
             highest_ms = std::max(highest_ms, segment.max_time_ms);
     }
     flush_view(*view.op, view.plan.aggregation, highest_ms);
-    view.changed = view.touched = true;
+    flows_->make_due(view);
     touch(stream);
     return {};
 }
@@ -510,10 +320,9 @@ Status Applier::apply_flush(View& view) {
 void Applier::tell_needs(Stream& stream) {
     if (!recovered_ || !outputs_.stream_needs) return;
     std::int64_t due_ms = INT64_MAX;
-    bool keep = false;
+    const bool keep = Flows::build_that_needs(stream) != nullptr;
     for (const auto* view : stream.views) {
-        keep = keep || view->build;
-        if (view->build || view->stopped()) continue;
+        if (!view->op || view->build || view->stopped()) continue;
         due_ms = std::min(due_ms, tick_due_ms(*view->op, view->plan.aggregation, view->arrivals(stream),
                                               stream.def->schema.idle_after_ms));
     }
@@ -552,9 +361,7 @@ Status Applier::apply_retain(const log::Retain& retain) {
     };
     // A view that is being built reads on from where it is: the log waits for the entry "view live". Which views those
     // are the log says, so every replica keeps the same.
-    const bool waits =
-        std::any_of(stream.views.begin(), stream.views.end(), [](const View* view) { return view->build != nullptr; });
-    if (!waits) {
+    if (Flows::build_that_needs(stream) == nullptr) {
         for (std::size_t p = 0; p < stream.partitions.size(); p++)
             cut(*stream.partitions[p], static_cast<PartitionNo>(p));
         cut(*stream.dead, dead_letter_partition);
@@ -592,7 +399,7 @@ void Applier::drop_late_rows(const Stream& stream, PartitionNo partition, std::i
         std::erase_if(late_, [&](const auto& row) {
             return row.view == view && row.partition == partition && row.offset < start_offset;
         });
-        if (!writes_rows()) continue;
+        if (!writes_rows() || !view->op) continue;
         row_changes_.push_back([this, table = late_table(view->id), partition, start_offset]() -> Status {
             return database_->exec("DELETE FROM " + store::quote_name(table) + " WHERE partition = " +
                                    std::to_string(partition) + " AND \"offset\" < " + std::to_string(start_offset));
@@ -682,7 +489,7 @@ Result<std::int64_t> Applier::settle(bool force) {
     }
     if (recovered_ && leader_waits_ && applied_ >= *leader_waits_) answer_leader();
     if (!room) return 100'000;
-    const std::int64_t build_due_us = recovered_ && builds_ > 0 ? TRY(run_builds()) : INT64_MAX;
+    const std::int64_t build_due_us = recovered_ && builds_ > 0 ? TRY(flows_->run_builds()) : INT64_MAX;
     if (unsettled_ && (force || !answers_.empty() || late_bytes_ >= late_bytes_max ||
                        now_us - last_rows_us_ >= options_.rows_every_us)) {
         const std::int64_t before_us = clock_.monotonic_us();
@@ -764,7 +571,7 @@ void Applier::hold_readers(bool hold) {
 std::uint64_t Applier::dirty_bytes() const {
     std::uint64_t bytes = 0;
     for (const auto& [id, view] : views_)
-        bytes += view->op ? view->op->dirty_bytes() : 0;
+        bytes += view->dirty_bytes();
     return bytes;
 }
 
@@ -858,12 +665,8 @@ Status Applier::begin_checkpoint() {
     for (auto& [id, view] : views_) {
         if (!view->changed) continue;
         view->changed = false;
-        if (view->op) TRY(view->op->collect_checkpoint(changes));
-        TRY(changes.add({object_key('v', id),
-                         ViewRecord{view->stream, view->name, view->statement, view->created_at_ms, view->state,
-                                    view->build ? view->build->cursor() : LogIndex(0), view->has_one_delay,
-                                    view->first_ms, view->engines, view->replaces != nullptr}
-                             .encode()}));
+        TRY(view->collect_checkpoint(changes));
+        TRY(changes.add({object_key('v', id), Flows::record_of(*view).encode()}));
     }
     for (const auto& id : catalog_changed_) {
         if (auto it = catalog_.find(id); it != catalog_.end())
@@ -923,9 +726,8 @@ void Applier::checkpoint_done(CheckpointDone&& done) {
     counters_.checkpoint_index = checkpointed_.value;
     counters_.checkpoint_us.fetch_add(static_cast<std::uint64_t>(clock_.monotonic_us() - last_checkpoint_us_),
                                       std::memory_order_relaxed);
-    for (auto& [id, view] : views_) {
-        if (view->op) view->op->checkpoint_done();
-    }
+    for (auto& [id, view] : views_)
+        view->checkpoint_done();
     unlink_later(done.replaced_runs);
     for (auto& result : done.streams) {
         const auto it = streams_.find(result.id);

@@ -201,6 +201,7 @@ class Applier {
     struct View;
     struct PendingLate;
     class Build;
+    class Flows;
     class Sections;
 
     Applier(ApplyOptions options, os::Disk& disk, Clock& clock, stream::StateStore& state, Outputs outputs);
@@ -214,12 +215,6 @@ class Applier {
 
     Status apply_entry(const log::Entry& entry, const log::EntryBuffer* buffer, std::vector<log::ControlDone>& done);
     Status apply_batch(const log::BatchSection& section, const log::EntryBuffer::Part* part, std::int64_t append_ms);
-    Status feed_views(Stream& stream, const log::BatchSection& section, const log::EntryBuffer::Part* part,
-                      std::int64_t append_ms);
-    Status feed_view(View& view, PartitionNo partition, std::int64_t base_offset, const record::ColumnBatch& columns,
-                     std::span<const std::uint32_t> rows, std::int64_t append_ms);
-    Status fit_view(View& view);
-    Status keep_late(View& view, std::string_view batch);
     Status spill_views();
     Status apply_retain(const log::Retain& retain);
     // definitions.cc
@@ -262,9 +257,6 @@ class Applier {
     Status apply_tick(Stream& stream, std::int64_t append_ms);
     void pass_leap(std::int64_t append_ms);
     Status apply_flush(View& view);
-    Status apply_view_live(View& view);
-    Result<std::int64_t> run_builds();
-    Result<bool> feed_build(View& view, Stream& stream, std::int64_t until_us);
     void count_builds();
     void tell_needs(Stream& stream);
     void begin_reads(std::int64_t now_us);
@@ -279,6 +271,8 @@ class Applier {
     Status spill_late();
     Status write_stream_rows(Stream& stream);
     Status write_view_rows(View& view);
+    Status write_dirty_rows(View& view);
+    Status write_flow_counts(View& view);
     Status write_windows(View& view);
     Status remove_old_rows(View& view);
     Status begin_checkpoint();
@@ -327,7 +321,8 @@ class Applier {
     std::unique_ptr<FieldSampler> fields_;
 
     std::map<ObjectId, std::unique_ptr<Stream>> streams_;
-    std::map<ObjectId, std::unique_ptr<View>> views_;
+    std::map<ObjectId, std::unique_ptr<View>> views_;  // all flows
+    std::unique_ptr<Flows> flows_;
     std::map<ObjectId, CatalogRecord> catalog_;
     std::array<std::size_t, 2> catalog_counts_{};  // of catalog_: streams, views
     std::shared_ptr<stream::SharedCache> view_cache_ = std::make_shared<stream::SharedCache>();
@@ -373,8 +368,7 @@ class Applier {
     std::uint64_t log_bytes_ = 0;         // applied since the last checkpoint began
     std::uint64_t checkpoint_bytes_ = 0;  // of the state of views, that the running checkpoint writes
     std::size_t open_log_files_ = 0;      // to sync at the next checkpoint
-    std::int64_t next_build_us_ = 0;      // when views that are being built may go on
-    std::size_t builds_ = 0;              // of them
+    std::size_t builds_ = 0;              // flows that are being built
     bool build_is_behind_ = false;        // of one of them, after its last slice: entries wait
     bool busy_ = false;                   // an entry was applied since the last slice of a build
     bool repair_wanted_ = false, repairing_ = false;
@@ -391,8 +385,7 @@ class Applier {
     std::deque<Unlink> unlinks_;
     std::deque<CopyOrder> copy_orders_;
     std::unique_ptr<store::Statement> put_applied_, put_ends_, put_journal_, put_known_ids_, put_counters_,
-        put_bad_times_, put_last_event_, put_view_, put_watermark_, put_window_, delete_window_;
-    record::ColumnBatch scratch_;
+        put_bad_times_, put_last_event_, put_view_, put_unmatched_, put_watermark_, put_window_, delete_window_;
 };
 
 }  // namespace weir::apply

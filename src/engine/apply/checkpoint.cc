@@ -161,7 +161,16 @@ std::string ViewRecord::encode() const {
     out.u8(has_one_delay ? 1 : 0);
     out.i64(first_ms);
     out.bytes(engines);
-    if (is_replacement) out.u8(1);
+    if (is_replacement || !is_plain_view()) out.u8(is_replacement ? 1 : 0);
+    if (is_plain_view()) return bytes;
+    out.u8(static_cast<std::uint8_t>(kind));
+    for (const std::uint64_t number : {history.created.value, history.stopped.value, history.counts.seen,
+                                       history.counts.filtered, history.counts.unmatched})
+        out.u64(number);
+    out.u8(history.was_replaced ? 1 : 0);
+    out.u32(static_cast<std::uint32_t>(sources.size()));
+    for (const ObjectId source : sources)
+        out.u64(source.packed());
     return bytes;
 }
 
@@ -178,7 +187,15 @@ Result<ViewRecord> ViewRecord::decode(std::string_view bytes) {
     record.first_ms = in.i64();
     if (in.ok() && !in.at_end()) record.engines = std::string(in.bytes());
     if (in.ok() && !in.at_end()) record.is_replacement = in.u8() != 0;
-    if (!in.ok() || !in.at_end()) return Error{Errc::corrupt, "a view's record in the checkpoint is malformed"};
+    if (in.ok() && !in.at_end()) {
+        record.kind = static_cast<FlowKind>(in.u8());
+        record.history = {LogIndex(in.u64()), LogIndex(in.u64()), {in.u64(), in.u64(), in.u64()}, in.u8() != 0};
+        record.sources.resize(TRY(count_of(in, 8)));
+        for (ObjectId& source : record.sources)
+            source = ObjectId::from_packed(in.u64());
+    }
+    if (!in.ok() || !in.at_end() || record.kind > FlowKind::table)
+        return Error{Errc::corrupt, "a view's record in the checkpoint is malformed"};
     return record;
 }
 

@@ -5,14 +5,15 @@
 //   "applied"          index u64 | term u64 | append_time i64 | format u32 | SQLite version | after_gap i64 |
 //                      leap count u32 | {to i64 | by i64}...
 //   "s" id(8, big)     a stream: definition, segments, journal, counters, dedup runs (StreamRecord)
-//   "v" id(8, big)     a view: definition, state (ViewRecord)
+//   "v" id(8, big)     a flow: definition, state (ViewRecord)
 //   "c" id(8, big)     a catalog entry (CatalogRecord)
 //   "k" ..., "q" ...   a catalog object (object_store.h)
 //   "p" ...            idempotent Kafka producers (log/producers.h)
 //   "g" name           a consumer group (group_store.h)
-//   "o" id(8, big) ... a view's operator state (stream::Operator)
+//   "o" id(8, big) ... a flow's state: its operator's, its table's, its overlays
 #pragma once
 
+#include "apply/definitions.h"
 #include "base/format.h"
 #include "base/ids.h"
 #include "base/result.h"
@@ -80,6 +81,20 @@ struct StreamRecord {
     static Result<StreamRecord> decode(std::string_view bytes);
 };
 
+// Events. `seen` and `filtered` of a view are in its operator's state.
+struct FlowCounts {
+    std::uint64_t seen = 0, filtered = 0, unmatched = 0;
+};
+
+// Kept of derived streams, tables, and views that join.
+struct FlowHistory {
+    LogIndex created = {};  // its entry: earlier events join tables as they were then
+    LogIndex stopped = {};  // of a table: flows that join it stop there too. 0: it has not
+    FlowCounts counts = {};
+    bool was_replaced = false;  // earlier events came from another SELECT
+};
+
+// Of any flow. A derived stream or a table also has a StreamRecord.
 struct ViewRecord {
     ObjectId stream;
     std::string name;
@@ -95,6 +110,11 @@ struct ViewRecord {
     // The versions of SQLite that evaluated its expressions, oldest first: "3.40.1, 3.46.1". "" in records of before.
     std::string engines = {};
     bool is_replacement = false;  // it is being built, and another view still has its name. Format 3
+    // Format 3, and absent for a view without a join.
+    FlowKind kind = FlowKind::view;
+    FlowHistory history = {};
+    std::vector<ObjectId> sources = {};  // streams, then tables
+    bool is_plain_view() const { return kind == FlowKind::view && sources.empty(); }
     std::string encode() const;
     static Result<ViewRecord> decode(std::string_view bytes);
 };

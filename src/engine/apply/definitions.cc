@@ -1,8 +1,8 @@
 // What there is and what it means: the catalog's entries, and the definitions that follow from them.
 #include "apply/applier.h"
-#include "apply/detail/build.h"
 #include "apply/detail/state.h"
 #include "apply/field_sampler.h"
+#include "apply/flows/build.h"
 #include "apply/registry.h"
 #include "apply/tables.h"
 #include "base/limits.h"
@@ -33,14 +33,10 @@ Result<sql::CreateStream> stream_statement(const log::DefineStream& define) {
 
 std::shared_ptr<const record::Stream> stream_of(const log::DefineStream& define, const sql::CreateStream& create,
                                                 std::int64_t created_at_ms) {
-    auto def = std::make_shared<record::Stream>();
+    auto def = std::make_shared<record::Stream>(sql::stream_of(create, define.statement));
     def->id = define.id;
     def->name = define.name;
     def->version = define.version;
-    def->schema = create.schema;
-    def->retain_ms = create.retain_ms;
-    def->retain_bytes = create.retain_bytes;
-    def->statement = define.statement;
     def->created_at_ms = created_at_ms;
     return def;
 }
@@ -124,6 +120,7 @@ Status Applier::define_stream(const log::DefineStream& define, std::int64_t appe
     TRY(check_awaited(define.id, define.name));
     const auto create = TRY(stream_statement(define));
     const auto def = stream_of(define, create, append_ms);
+    std::unique_ptr<View> flow = TRY(flows_->prepare(def, create));
 
     auto stream = std::make_unique<Stream>();
     stream->def = def;
@@ -168,6 +165,10 @@ Status Applier::define_stream(const log::DefineStream& define, std::int64_t appe
     }
     record_change(def->id, def->name, define.author);
     tell_stream(def);
+    if (flow) {
+        const bool is_built = flow->first_ms != INT64_MAX && Flows::has_events_to_read(*flow);
+        flows_->add_stream_rows(*TRY(flows_->add(std::move(flow), is_built)));
+    }
     if (recovered_) outputs_.stream_defined(facts_of(present, true));
     return {};
 }
@@ -197,6 +198,7 @@ Status Applier::alter_stream(Stream& stream, const log::DefineStream& define) {
     }
     TRY(check_definition_bytes(define.statement.size(), old.statement.size()));
     const auto def = stream_of(define, create, old.created_at_ms);
+    TRY(flows_->alter(stream, def, create));
     TRY(add_partitions(stream, *def));
     stream.past_max_future_ms = std::max(stream.past_max_future_ms, old.schema.max_future_ms);
     const std::int64_t old_within_ms = old.schema.dedup_within_ms;
@@ -215,7 +217,7 @@ Status Applier::alter_stream(Stream& stream, const log::DefineStream& define) {
         view->plan.aggregation.delay_ms = schema.delay_ms;
         if (!view->op) continue;
         view->op->set_delay(schema.delay_ms);
-        TRY(fit_view(*view));
+        TRY(flows_->fit(*view));
     }
     stream.told_due_ms = INT64_MIN;  // ticks may be due at other times
     touch(stream);
@@ -283,8 +285,7 @@ Status Applier::define_view(const log::DefineView& define, std::int64_t append_m
     const auto it = streams_.find(define.stream);
     if (it == streams_.end()) return Error{Errc::not_found, "the stream of view " + define.name + " is gone"};
     const sql::CreateView create = TRY(sql::stored_view(define.statement));
-    auto planned = plan_view(*it->second->def, create);
-    if (!planned) return planned.error();
+    FlowPlan plan = TRY(plan_flow(*it->second->def, create, flows_->find_by_name()));
 
     const auto mark_defined = [&] {
         const auto entry = catalog_.find(define.id);
@@ -299,27 +300,17 @@ Status Applier::define_view(const log::DefineView& define, std::int64_t append_m
         return drop_view(replaced->replacement->id);
     }
     if (replaced != nullptr) TRY(check_replaceable(*replaced, *it->second, create));
+    if (replaced == nullptr) TRY(flows_->check_count());
 
     auto view = std::make_unique<View>();
     view->id = define.id;
-    view->stream = define.stream;
     view->name = define.name;
     view->statement = sql::definition(create);
     view->created_at_ms = append_ms;
     if (create.from_now) view->first_ms = INT64_MAX;
-    view->plan = std::move(planned).value();
-    view->plan.aggregation.groups_max = options_.groups_max;
-    view->plan.aggregation.shared_cache = view_cache_;
-    view->plan.aggregation.drafts = &drafts_;
-    view->touched = true;
-    auto op =
-        stream::open_aggregation(it->second->def->schema, view->plan.aggregation, drafts_, object_key('o', define.id));
-    if (!op) return op.error();
-    view->op = std::move(op).value();
+    TRY(flows_->prepare(*view, std::move(plan)));
     // Over a stream without events there is nothing to build, and every replica sees that at this entry.
-    const bool building =
-        !create.from_now && std::any_of(it->second->partitions.begin(), it->second->partitions.end(),
-                                        [](const auto& log) { return log->end_offset() > log->start_offset(); });
+    const bool building = !create.from_now && Flows::has_events_to_read(*view);
     // The old view goes on answering during the build, unless it has no rows to show yet.
     const bool stands_by = building && replaced != nullptr && !replaced->build && present_.format >= Format::v3;
     if (stands_by) {
@@ -330,46 +321,27 @@ Status Applier::define_view(const log::DefineView& define, std::int64_t append_m
     } else if (replaced != nullptr) {
         TRY(drop_view(replaced->id));
     }
-    if (building) {
-        view->state = "building";
-        view->build = std::make_shared<Build>(LogIndex(0), it->second->partitions.size());
-    }
-    View& present = *view;
-    views_[define.id] = std::move(view);
-    it->second->views.push_back(&present);
-    count_builds();
-    touch(*it->second);
+    View& present = *TRY(flows_->add(std::move(view), building));
     mark_defined();
     if (writes_rows()) {
-        std::string columns = "_k BLOB PRIMARY KEY NOT NULL";
-        for (std::size_t i = 0; i < present.plan.columns.size(); i++) {
-            // "JSON" would give the column numeric affinity and turn '1' into 1.
-            const auto& type = present.plan.columns[i].type;
-            columns += ", c" + std::to_string(i) + " " + (type == "JSON" ? "TEXT" : type);
-        }
         // Pages by key (WHERE window_start = x AND user > y ORDER BY user LIMIT 100) must not read every row. The first
         // term of GROUP BY leads: mostly the window.
-        std::string by_key;
+        std::vector<std::size_t> by_key;
         for (std::size_t key = 0; key < create.keys.size(); key++) {
             const auto shown = std::ranges::find(create.items, static_cast<int>(key), &sql::ViewItem::key);
             if (shown == create.items.end()) continue;
-            by_key += (by_key.empty() ? "c" : ", c") + std::to_string(shown - create.items.begin());
+            by_key.push_back(static_cast<std::size_t>(shown - create.items.begin()));
         }
         // By value: the view may be dropped again before the next row commit.
         const bool counts_rows = !present.plan.row_per_group;
-        row_changes_.push_back([this, define, statement = present.statement, append_ms, columns, by_key, building,
-                                counts_rows, stands_by, window = create.window.kind]() -> Status {
+        row_changes_.push_back([this, define, statement = present.statement, append_ms,
+                                ddl = rows_table_ddl(define.id, present.plan.columns, by_key), building, counts_rows,
+                                stands_by, window = create.window.kind]() -> Status {
             TRY(database_->exec(
-                "CREATE TABLE IF NOT EXISTS " + store::quote_name(view_table(define.id)) + "(" + columns +
-                ") WITHOUT ROWID; CREATE TABLE IF NOT EXISTS " + store::quote_name(late_table(define.id)) +
+                ddl + " CREATE TABLE IF NOT EXISTS " + store::quote_name(late_table(define.id)) +
                 "(partition INTEGER NOT NULL, \"offset\" INTEGER NOT NULL, window_start TIMESTAMP NOT NULL, "
                 "event_time TIMESTAMP NOT NULL, raw TEXT, PRIMARY KEY (partition, \"offset\", window_start)) "
                 "WITHOUT ROWID"));
-            if (!by_key.empty()) {
-                const std::string table = view_table(define.id);
-                TRY(database_->exec("CREATE INDEX IF NOT EXISTS " + store::quote_name(table + "_by_key") + " ON " +
-                                    store::quote_name(table) + "(" + by_key + ")"));
-            }
             if (counts_rows) TRY(database_->exec(row_count_triggers(define.id)));
             if (window != sql::WindowKind::tumble) {
                 TRY(database_->exec("INSERT OR REPLACE INTO _view_windows VALUES (" +
@@ -434,11 +406,10 @@ Status Applier::drop_view(ObjectId id) {
         view.replaces->replacement = nullptr;
         tell_view(*view.replaces);
     }
-    const ObjectId of = view.stream;
-    if (auto stream = streams_.find(view.stream); stream != streams_.end()) std::erase(stream->second->views, &view);
+    flows_->remove(view);
     std::erase_if(late_, [&](const auto& row) { return row.view == &view; });
     removed_.push_back({object_key('v', id), std::nullopt});
-    removed_.push_back({object_key('o', id), std::nullopt, true});  // its operator's
+    removed_.push_back({object_key('o', id), std::nullopt, true});  // its state
     if (writes_rows()) {
         row_changes_.push_back([this, id]() -> Status {
             const auto text = std::to_string(id.packed());
@@ -446,13 +417,13 @@ Status Applier::drop_view(ObjectId id) {
                 "DROP TABLE IF EXISTS " + store::quote_name(view_table(id)) + "; DROP TABLE IF EXISTS " +
                 store::quote_name(late_table(id)) + "; DELETE FROM _objects WHERE id = " + text +
                 "; DELETE FROM _views WHERE view = " + text + "; DELETE FROM _watermarks WHERE view = " + text +
-                "; DELETE FROM _windows WHERE view = " + text + "; DELETE FROM _view_windows WHERE view = " + text);
+                "; DELETE FROM _windows WHERE view = " + text + "; DELETE FROM _view_windows WHERE view = " + text +
+                "; DELETE FROM _flows WHERE id = " + text + "; DELETE FROM _sources WHERE flow = " + text);
         });
     }
     tell_gone(id, view.name);
     views_.erase(id);
     count_builds();
-    if (auto stream = streams_.find(of); stream != streams_.end()) touch(*stream->second);
     return {};
 }
 
@@ -460,14 +431,26 @@ Status Applier::drop_stream(ObjectId id, bool with_views) {
     const auto it = streams_.find(id);
     if (it == streams_.end()) return {};
     Stream& stream = *it->second;
-    if (!stream.views.empty() && !with_views) {
-        std::vector<std::string> names;
-        for (const auto* view : stream.views)
-            if (view->replaces == nullptr || view->replaces->stream != id) names.push_back(view->name);
-        return Error{Errc::conflict, sql::depends_text(stream.def->name, std::move(names))};
+    std::vector<std::string> names;
+    bool are_all_views = true;
+    for (const auto* readers : {&stream.views, &stream.joined_by}) {
+        for (const View* view : *readers) {
+            are_all_views = are_all_views && view->output == nullptr;
+            if (std::ranges::count(names, view->name) == 0) names.push_back(view->name);  // a replacement has it too
+        }
     }
-    while (!stream.views.empty())
-        TRY(drop_view(stream.views.back()->id));
+    if (!names.empty() && !with_views) {
+        return Error{Errc::conflict,
+                     sql::depends_text(stream.def->name, std::move(names), stream.def->is_table(), are_all_views)};
+    }
+    for (const auto* readers : {&stream.views, &stream.joined_by}) {
+        while (!readers->empty()) {
+            const View& view = *readers->back();
+            TRY(view.output != nullptr ? drop_stream(view.id, true)
+                                       : drop_view(view.id));  // as deep as a chain is long
+        }
+    }
+    TRY(drop_view(id));  // its own flow
     TRY(flush_logs());
     removed_.push_back({object_key('s', id), std::nullopt});
     producers_.forget(id);
@@ -528,6 +511,9 @@ void Applier::tell_view(const View& view) {
         told.replacement_statement = named.replacement->statement;
     }
     told.replacement_failure = named.replacement_failure;
+    told.kind = named.kind;
+    for (const Stream* source : named.sources())
+        told.sources.push_back(source->def->id);
     present_.views.put(named.name, std::make_shared<ViewDefinition>(std::move(told)));
     loose_.erase(view.id);
     definitions_changed_ = true;

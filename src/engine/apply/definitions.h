@@ -18,6 +18,13 @@
 
 namespace weir::apply {
 
+// Stored in checkpoints.
+enum class FlowKind : std::uint8_t { view = 0, stream = 1, table = 2 };
+constexpr const char* flow_kind_name(FlowKind kind) {
+    return kind == FlowKind::view ? "view" : kind == FlowKind::stream ? "stream" : "table";
+}
+
+// A flow. A derived stream or a table is also a stream, with the same name and id.
 struct ViewDefinition {
     ObjectId id;
     std::string name;
@@ -28,11 +35,18 @@ struct ViewDefinition {
     ObjectId replacement = {};
     std::string replacement_statement = {};
     std::string replacement_failure = {};  // why the last one stopped; forgotten at a restart
+    FlowKind kind = FlowKind::view;
+    std::vector<ObjectId> sources = {};  // the streams that it reads and the tables that it joins
 };
 using ViewPtr = std::shared_ptr<const ViewDefinition>;
 
 // already_exists, for a name that is taken by one that may differ from it in case.
 Error name_taken(log::ObjectKind kind, const std::string& by, std::string_view wanted);
+
+// conflict, for events that are sent to a derived stream.
+inline Error takes_no_events(const record::Stream& derived) {
+    return {Errc::conflict, derived.name + " is defined by a SELECT; send events to the stream that it reads"};
+}
 
 struct Definitions {
     struct Loose {  // a catalog entry whose other half is not there (yet, or any more)
@@ -45,7 +59,7 @@ struct Definitions {
     LogIndex index;
     Format format = Format::v2;  // in force
     NameMap<record::StreamPtr> streams;
-    NameMap<ViewPtr> views;
+    NameMap<ViewPtr> views;    // all flows
     std::vector<Loose> loose;  // those of statements under way: few
     std::shared_ptr<const ObjectMap> objects = std::make_shared<const ObjectMap>();  // never null
 
@@ -54,7 +68,12 @@ struct Definitions {
         const auto* found = streams.find(name);
         return found != nullptr && found->name == name ? found->value : nullptr;
     }
+    // A view or a table: what has rows.
     ViewPtr view(std::string_view name) const {
+        ViewPtr found = flow(name);
+        return found != nullptr && found->kind != FlowKind::stream ? found : nullptr;
+    }
+    ViewPtr flow(std::string_view name) const {
         const auto* found = views.find(name);
         return found != nullptr && found->name == name ? found->value : nullptr;
     }

@@ -2,6 +2,7 @@
 
 #include "apply/detail/decode.h"
 #include "apply/detail/ticks.h"
+#include "apply/flows/replay.h"
 #include "apply/registry.h"
 #include "apply/tables.h"
 #include "apply/view_plan.h"
@@ -97,7 +98,11 @@ class Recompute {
         if (!found_.why_not.empty()) return std::move(found_);
         state_ = TRY(stream::open_lmdb(input_.spill_dir + "/state", state_map_bytes));
         plan_.aggregation.drafts = &drafts_.emplace(*state_);
-        op_ = TRY(stream::open_aggregation(schema_, plan_.aggregation, *drafts_, "o"));
+        if (recorded_.own != nullptr) return recompute_derived(disk_, view_db_, input_, recorded_, *drafts_);
+        found_.why_not = replay_.emplace(disk_, input_, *drafts_).missing(recorded_.flow.tables);
+        if (!found_.why_not.empty()) return std::move(found_);
+        TRY(replay_->open(recorded_.flow));
+        op_ = TRY(stream::open_aggregation(recorded_.flow.joins.schema, plan_.aggregation, *drafts_, "o"));
         rows_ = TRY(store::Database::open(input_.spill_dir + "/rows.db", {}));
         TRY(make_table("due"));
         TRY(make_table("held"));
@@ -149,6 +154,8 @@ class Recompute {
     ViewPlan plan_;
     std::unique_ptr<stream::StateStore> state_;
     std::optional<stream::StateDrafts> drafts_;
+    RecordedPlan recorded_;
+    std::optional<Replay> replay_;
     std::unique_ptr<stream::Operator> op_;
     std::unique_ptr<store::Database> rows_;
     std::unique_ptr<store::Statement> is_held_;
@@ -168,15 +175,16 @@ class Recompute {
 
 Status Recompute::plan() {
     stream_id_ = input_.view.stream;
-    RecordedPlan recorded = TRY(recorded_plan(input_.view, input_.stream));
-    schema_ = std::move(recorded.schema);
-    schema_.registered = TRY(schemas_of_stream(find_in(view_db_), stream_id_));
-    plan_ = std::move(recorded.view);
+    recorded_ = TRY(recorded_plan(
+        input_.view_id, input_.view,
+        input_.streams != nullptr ? *input_.streams : StreamRecords{{stream_id_, input_.stream}}, &view_db_));
+    if (recorded_.own == nullptr) schema_ = recorded_.flow.inputs[0]->schema;
+    plan_ = recorded_.flow.view;
     if (input_.view.state != "live") {
         found_.why_not = "it is " + input_.view.state;
-    } else if (recorded.from_now) {
+    } else if (recorded_.from_now) {
         found_.why_not = "it was created FROM NOW, in the middle of the log";
-    } else if (input_.stream.version > 1 && !input_.view.has_one_delay) {
+    } else if (input_.stream.version > 1 && !input_.view.has_one_delay && recorded_.own == nullptr) {
         found_.why_not = "its stream was altered: the DELAY that applied to each event is unknown";
     }
     arrivals_.last_ms.assign(input_.stream.partitions.size(), INT64_MIN);
@@ -210,6 +218,7 @@ Status Recompute::feed_all() {
         index = record->index;
         // What the journal itself no longer has was appended before.
         if (std::exchange(is_first, false) && is_cut()) cut_append_ms_ = record->append_time_ms;
+        TRY(replay_->advance_tables(index));
         TRY(feed_record(*record));
     }
 }
@@ -302,12 +311,17 @@ Status Recompute::feed_columns(PartitionNo partition, std::int64_t base_offset, 
     found_.events += batch_rows_.size();
     stream::PartitionRows input;
     input.partition = partition;
-    input.columns = &columns_;
     input.append_time_ms = append_ms;
     auto rows_a_step = static_cast<std::size_t>(groups_a_step / plan_.aggregation.windows.per_event_max());
     for (std::size_t from = 0; from < batch_rows_.size();) {
         input.base_offset = base_offset + first + static_cast<std::int64_t>(from);
         input.rows = std::span(batch_rows_).subspan(from, std::min(rows_a_step, batch_rows_.size() - from));
+        input.columns = &columns_;
+        if (Joins* joins = replay_->joins()) {
+            TRY(joins->join(columns_, input.rows));
+            input.columns = &joins->batch();
+            input.rows = joins->rows();
+        }
         Status done = op_->process(input, late);
         if (!done && done.error().code == Errc::overloaded) {
             rows_a_step = (input.rows.size() + 1) / 2;
@@ -527,17 +541,35 @@ Status Recompute::compare_beside() {
 
 }  // namespace
 
-Result<RecordedPlan> recorded_plan(const ViewRecord& view, const StreamRecord& stream) {
-    const auto stream_statement = TRY(sql::parse(stream.statement));
-    const auto* create_stream = std::get_if<sql::CreateStream>(&stream_statement);
-    if (create_stream == nullptr) return Error{Errc::corrupt, "the definition of " + stream.name + " is invalid"};
-    const sql::CreateView create_view = TRY(sql::stored_view(view.statement));
-    record::Stream def;
-    def.id = view.stream;
-    def.name = stream.name;
-    def.version = stream.version;
-    def.schema = create_stream->schema;
-    return RecordedPlan{create_stream->schema, TRY(plan_view(def, create_view)), create_view.from_now};
+Result<RecordedPlan> recorded_plan(ObjectId id, const ViewRecord& view, const StreamRecords& streams,
+                                   store::Database* view_db) {
+    std::vector<ObjectId> needed = view.sources;
+    needed.push_back(view.kind == FlowKind::view ? view.stream : id);
+    std::map<std::string, record::StreamPtr, std::less<>> by_name;
+    record::StreamPtr last;
+    sql::CreateStream last_statement;
+    for (const ObjectId stream : needed) {
+        const auto stored = streams.find(stream);
+        if (stored == streams.end()) return Error{Errc::corrupt, "a stream of " + view.name + " is missing"};
+        auto parsed = TRY(sql::parse(stored->second.statement));
+        auto* create = std::get_if<sql::CreateStream>(&parsed);
+        if (create == nullptr) return Error{Errc::corrupt, "the definition of " + stored->second.name + " is invalid"};
+        auto def = std::make_shared<record::Stream>(sql::stream_of(*create, stored->second.statement));
+        def->id = stream;
+        if (view_db != nullptr) def->schema.registered = TRY(schemas_of_stream(find_in(*view_db), stream));
+        last = by_name[def->name] = def;
+        last_statement = std::move(*create);
+    }
+    const sql::FindStream find = [&by_name](std::string_view name) {
+        const auto found = by_name.find(name);
+        return found == by_name.end() ? nullptr : found->second;
+    };
+    if (view.kind != FlowKind::view) {
+        return RecordedPlan{TRY(plan_flow(last_statement, find)),
+                            last_statement.query && last_statement.query->from_now, last};
+    }
+    const sql::CreateView create = TRY(sql::stored_view(view.statement));
+    return RecordedPlan{TRY(plan_flow(*last, create, find)), create.from_now, nullptr};
 }
 
 Result<RecomputedView> recompute_view(os::Disk& disk, store::Database& view_db, const RecomputeInput& input) {

@@ -1,13 +1,13 @@
 // A view's rows once more, and its late rows, windows and counters, from journal and segments alone, compared with
-// those that view.db has. Offline: for doctor.
+// those that view.db has. Offline: for doctor. Derived streams are compared byte by byte (flows/replay.h).
 //
-// It reads as a build does (detail/build.h) and shares with it the operator and the decoder of events, but neither the
+// It reads as a build does (flows/build.h) and shares with it the operator and the decoder of events, but neither the
 // walk nor the writing of rows, so that a mistake in those shows. Memory: a batch, a page of the operator's cache;
 // groups and rows are spilled to a folder that the caller gives.
 #pragma once
 
 #include "apply/checkpoint.h"
-#include "apply/view_plan.h"
+#include "apply/flow_plan.h"
 #include "base/ids.h"
 #include "base/result.h"
 #include "os/disk.h"
@@ -15,6 +15,7 @@
 #include "store/database.h"
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -35,21 +36,26 @@ struct RecomputedView {
 
 constexpr std::size_t differences_told_max = 3;
 
-// A view's definition and its stream's, as the checkpoint has them. Errors: corrupt, invalid_argument, forbidden.
+using StreamRecords = std::map<ObjectId, StreamRecord>;
+
+// A flow's definition and its streams', as the checkpoint has them. Errors: corrupt, invalid_argument, forbidden.
 struct RecordedPlan {
-    record::Schema schema;
-    ViewPlan view;
+    FlowPlan flow;
     bool from_now = false;
+    record::StreamPtr own;  // of a derived stream or a table
 };
-Result<RecordedPlan> recorded_plan(const ViewRecord& view, const StreamRecord& stream);
+// `view_db` has the registered schemas; null: no events will be read.
+Result<RecordedPlan> recorded_plan(ObjectId id, const ViewRecord& view, const StreamRecords& streams,
+                                   store::Database* view_db = nullptr);
 
 struct RecomputeInput {
     std::string shard_dir;
     std::string spill_dir;  // exists, empty, the caller's to remove
     ObjectId view_id;
     const ViewRecord& view;
-    const StreamRecord& stream;  // as of the checkpoint, at whose index view.db stands
-    log::Leaps leaps = nullptr;  // of append time, that were followed by then
+    const StreamRecord& stream;              // as of the checkpoint, at whose index view.db stands
+    log::Leaps leaps = nullptr;              // of append time, that were followed by then
+    const StreamRecords* streams = nullptr;  // all of the checkpoint's; null will do for a view without a join
 };
 
 // Errors: corrupt (journal or segments; what a definition says), io, disk_full (the spill folder).

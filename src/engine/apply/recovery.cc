@@ -1,8 +1,8 @@
 // Opening a shard at its checkpoint, before the log after it is replayed.
 #include "apply/applier.h"
-#include "apply/detail/build.h"
 #include "apply/detail/state.h"
 #include "apply/field_sampler.h"
+#include "apply/flows/build.h"
 #include "apply/registry.h"
 #include "apply/resent.h"
 #include "apply/tables.h"
@@ -131,15 +131,11 @@ Status Applier::recover_streams() {
             return Error{Errc::corrupt,
                          "the checkpoint's record of stream " + record.name + " contradicts its definition"};
         }
-        auto def = std::make_shared<record::Stream>();
+        auto def = std::make_shared<record::Stream>(sql::stream_of(*create, record.statement));
         def->id = id;
         def->name = record.name;
         def->version = record.version;
-        def->schema = create->schema;
         def->schema.registered = TRY(schemas_of_stream(find_in(objects_.snapshot()), id));
-        def->retain_ms = create->retain_ms;
-        def->retain_bytes = create->retain_bytes;
-        def->statement = record.statement;
         def->created_at_ms = record.created_at_ms;
 
         auto stream = std::make_unique<Stream>();
@@ -223,39 +219,13 @@ Status Applier::recover_streams() {
 Status Applier::recover_views(const std::string& engine) {
     auto records = TRY(read_records<ViewRecord>(state_, 'v'));
     for (auto& [id, record] : records) {
-        const auto stream = streams_.find(record.stream);
-        if (stream == streams_.end())
-            return Error{Errc::corrupt, "the checkpoint has view " + record.name + " without its stream"};
-        const auto create = sql::stored_view(record.statement);
-        if (!create) return at(create.error(), "the definition of view " + record.name + " in the checkpoint");
-        auto plan = plan_view(*stream->second->def, create.value());
-        if (!plan) return at(plan.error(), "the definition of view " + record.name);
-        auto view = std::make_unique<View>();
-        view->id = id;
-        view->stream = record.stream;
-        view->name = record.name;
-        view->statement = record.statement;
-        view->created_at_ms = record.created_at_ms;
-        view->has_one_delay = record.has_one_delay;
-        view->first_ms = record.first_ms;
-        const std::string now = view->engines;
-        view->engines = record.engines.empty() ? engine : record.engines;
-        const bool is_other_engine = !view->engines.ends_with(now);
-        if (is_other_engine) view->engines += ", " + now;
-        view->state = record.state;
-        view->plan = std::move(plan).value();
-        view->plan.aggregation.groups_max = options_.groups_max;
-        view->plan.aggregation.shared_cache = view_cache_;
-        view->plan.aggregation.drafts = &drafts_;
-        if (record.state == "building" || record.built_up_to.value != 0 || record.is_replacement)
-            view->build = std::make_shared<Build>(record.built_up_to, stream->second->partitions.size());
-        view->changed = is_other_engine;
-        auto op =
-            stream::open_aggregation(stream->second->def->schema, view->plan.aggregation, drafts_, object_key('o', id));
-        if (!op) return at(op.error(), "state of view " + record.name);
-        view->op = std::move(op).value();
-        stream->second->views.push_back(view.get());
-        views_[id] = std::move(view);
+        if (const Status opened = flows_->recover(id, record); !opened)
+            return at(opened.error(), flow_kind_name(record.kind) + (" " + record.name));
+        View& view = *views_.at(id);
+        const std::string now = view.engines;
+        view.engines = record.engines.empty() ? engine : record.engines;
+        view.changed = !view.engines.ends_with(now);
+        if (view.changed) view.engines += ", " + now;
     }
     for (const auto& [id, record] : records) {
         if (!record.is_replacement) continue;
@@ -349,6 +319,7 @@ Status Applier::open_database() {
         "INSERT INTO _views VALUES (?1, coalesce(?2, 0), ?3, ?4, ?5, ?6, ?7) ON CONFLICT DO UPDATE SET "
         "row_count = coalesce(?2, row_count), seen = excluded.seen, filtered = excluded.filtered, "
         "windowed = excluded.windowed, late = excluded.late, open_groups = excluded.open_groups"));
+    put_unmatched_ = TRY(database_->prepare("UPDATE _flows SET unmatched = ?2 WHERE id = ?1"));
     put_watermark_ = TRY(database_->prepare("INSERT OR REPLACE INTO _watermarks VALUES (?1, ?2, ?3, ?4, ?5)"));
     put_window_ = TRY(database_->prepare("INSERT OR REPLACE INTO _windows VALUES (?1, ?2, ?3, ?4)"));
     delete_window_ = TRY(database_->prepare("DELETE FROM _windows WHERE view = ?1 AND window_start = ?2"));

@@ -1,10 +1,11 @@
 // The row commit: one SQLite transaction with view rows, late rows, log ends, counters and the applied index.
 #include "apply/applier.h"
-#include "apply/detail/build.h"
 #include "apply/detail/state.h"
 #include "apply/field_sampler.h"
+#include "apply/flows/build.h"
 #include "apply/tables.h"
 #include "base/check.h"
+#include "base/crc32c.h"
 #include "os/thread.h"
 
 #include <algorithm>
@@ -53,8 +54,9 @@ Status Applier::commit_rows(bool durable) {
             stream->touched = false;
             stream->touched_partitions.clear();
             for (auto* view : stream->views) {
-                if (view->op && !view->build) view->op->discard_dirty_rows();
+                if (!view->build) view->discard_dirty_rows();
             }
+            if (stream->flow != nullptr) stream->flow->discard_dirty_rows();
         }
         touched_.clear();
         visible_ = applied_.value;
@@ -192,55 +194,77 @@ Status Applier::remove_old_rows(View& view) {
     return {};
 }
 
+Status Applier::write_dirty_rows(View& view) {
+    if (!view.put_row) {
+        std::string names = "_k", values = "?1", updates;
+        for (std::size_t i = 0; i < view.plan.columns.size(); i++) {
+            const std::string column = "c" + std::to_string(i);
+            names += ", " + column;
+            values += ", ?" + std::to_string(i + 2);
+            // What a row is grouped by is in _k. Were it set again, SQLite would also write the index by key again.
+            if (is_fixed_by_key(view.plan.aggregation, view.plan.columns[i].slot)) continue;
+            updates += (updates.empty() ? "" : ", ") + column + " = excluded." + column;
+        }
+        const std::string on_conflict = updates.empty() ? "NOTHING" : "UPDATE SET " + updates;
+        view.put_row = TRY(database_->prepare("INSERT INTO " + store::quote_name(view_table(view.id)) + "(" + names +
+                                              ") VALUES (" + values + ") ON CONFLICT DO " + on_conflict));
+    }
+    if (!view.delete_row) {
+        view.delete_row =
+            TRY(database_->prepare("DELETE FROM " + store::quote_name(view_table(view.id)) + " WHERE _k = ?1"));
+    }
+    const bool watched = changes_.wants(view.id);
+    std::string noted;  // a row may come twice in a row: as it became final, and corrected
+    auto note = [&](std::string_view key) {
+        if (!watched || key == noted) return;
+        changes_.row(view.id, key);
+        noted = std::string(key);
+    };
+    os::Pauses pauses(rows_a_turn);
+    auto on_row = [&](std::string_view key, const std::vector<Value>& row) -> Status {
+        note(key);
+        view.put_row->bind(1, Value::of_blob(key));
+        for (std::size_t i = 0; i < view.plan.columns.size(); i++) {
+            view.put_row->bind(static_cast<int>(i) + 2, row.at(view.plan.columns[i].slot));
+        }
+        TRY(view.put_row->step());
+        counters_.rows.fetch_add(1, std::memory_order_relaxed);
+        pauses.step();
+        return {};
+    };
+    auto on_gone = [&](std::string_view key) -> Status {
+        note(key);
+        view.delete_row->bind(1, Value::of_blob(key));
+        TRY(view.delete_row->step());
+        pauses.step();
+        return {};
+    };
+    return view.op ? view.op->take_dirty_rows(on_row, on_gone) : view.table->take_dirty_rows(on_row, on_gone);
+}
+
+// Of all flows but views without a join.
+Status Applier::write_flow_counts(View& view) {
+    const FlowCounts& counts = view.history.counts;
+    put_unmatched_->bind(1, number(view.id.packed()));
+    put_unmatched_->bind(2, number(counts.unmatched));
+    TRY(put_unmatched_->step());
+    if (view.output == nullptr) return {};
+    put_view_->bind(1, number(view.id.packed()));
+    put_view_->bind(2, number(view.table ? view.table->rows() : view.output->counters.stored));
+    put_view_->bind(3, number(counts.seen));
+    put_view_->bind(4, number(counts.filtered));
+    put_view_->bind(5, number(counts.seen - counts.filtered));
+    put_view_->bind(6, number(std::int64_t{0}));
+    put_view_->bind(7, number(std::int64_t{0}));
+    TRY(put_view_->step());
+    return {};
+}
+
 Status Applier::write_view_rows(View& view) {
     view.touched = false;
-    if (view.op && view.op->has_dirty_rows()) {
-        if (!view.put_row) {
-            std::string names = "_k", values = "?1", updates;
-            for (std::size_t i = 0; i < view.plan.columns.size(); i++) {
-                const std::string column = "c" + std::to_string(i);
-                names += ", " + column;
-                values += ", ?" + std::to_string(i + 2);
-                // What a row is grouped by is in _k. Were it set again, SQLite would also write the index by key again.
-                if (is_fixed_by_key(view.plan.aggregation, view.plan.columns[i].slot)) continue;
-                updates += (updates.empty() ? "" : ", ") + column + " = excluded." + column;
-            }
-            const std::string on_conflict = updates.empty() ? "NOTHING" : "UPDATE SET " + updates;
-            view.put_row = TRY(database_->prepare("INSERT INTO " + store::quote_name(view_table(view.id)) + "(" +
-                                                  names + ") VALUES (" + values + ") ON CONFLICT DO " + on_conflict));
-        }
-        if (!view.delete_row) {
-            view.delete_row =
-                TRY(database_->prepare("DELETE FROM " + store::quote_name(view_table(view.id)) + " WHERE _k = ?1"));
-        }
-        const bool watched = changes_.wants(view.id);
-        std::string noted;  // a row may come twice in a row: as it became final, and corrected
-        auto note = [&](std::string_view key) {
-            if (!watched || key == noted) return;
-            changes_.row(view.id, key);
-            noted = std::string(key);
-        };
-        os::Pauses pauses(rows_a_turn);
-        auto on_row = [&](std::string_view key, const std::vector<Value>& row) -> Status {
-            note(key);
-            view.put_row->bind(1, Value::of_blob(key));
-            for (std::size_t i = 0; i < view.plan.columns.size(); i++) {
-                view.put_row->bind(static_cast<int>(i) + 2, row.at(view.plan.columns[i].slot));
-            }
-            TRY(view.put_row->step());
-            counters_.rows.fetch_add(1, std::memory_order_relaxed);
-            pauses.step();
-            return {};
-        };
-        auto on_gone = [&](std::string_view key) -> Status {
-            note(key);
-            view.delete_row->bind(1, Value::of_blob(key));
-            TRY(view.delete_row->step());
-            pauses.step();
-            return {};
-        };
-        TRY(view.op->take_dirty_rows(on_row, on_gone));
-    }
+    if ((view.op && view.op->has_dirty_rows()) || (view.table && view.table->has_dirty_rows()))
+        TRY(write_dirty_rows(view));
+    if (!view.is_plain_view()) TRY(write_flow_counts(view));
     if (view.op) {
         TRY(remove_old_rows(view));
         const auto counts = view.op->counts();
@@ -271,7 +295,7 @@ Status Applier::write_view_rows(View& view) {
         auto update = TRY(database_->prepare("UPDATE _objects SET state = ?2, progress = ?3 WHERE id = ?1"));
         update->bind(1, number(view.id.packed()));
         update->bind(2, Value::of(std::string_view(view.state)));
-        update->bind(3, Value::of(view.build ? view.build->progress(*streams_.at(view.stream)) : 1.0));
+        update->bind(3, Value::of(view.build ? view.build->progress() : 1.0));
         TRY(update->step());
     }
     return {};
@@ -296,9 +320,12 @@ Result<std::string> Applier::digest() {
     TRY(add_table("SELECT idx, append_time FROM _applied"));
     // A view that is being built stands where this replica's build is: it counts from the entry "view live" on.
     TRY(add_table("SELECT id, kind, name, stream, version, statement, created_at, state FROM _objects ORDER BY id"));
-    TRY(add_table("SELECT * FROM _ends ORDER BY stream, partition"));
-    TRY(add_table("SELECT * FROM _journals ORDER BY stream"));
-    TRY(add_table("SELECT * FROM _counters ORDER BY stream"));
+    const std::string built = " NOT IN (SELECT id FROM _objects WHERE state = 'building') ";
+    TRY(add_table("SELECT * FROM _ends WHERE stream" + built + "ORDER BY stream, partition"));
+    TRY(add_table("SELECT * FROM _journals WHERE stream" + built + "ORDER BY stream"));
+    TRY(add_table("SELECT * FROM _counters WHERE stream" + built + "ORDER BY stream"));
+    TRY(add_table("SELECT * FROM _flows WHERE id" + built + "ORDER BY id"));
+    TRY(add_table("SELECT * FROM _sources ORDER BY flow, source"));
     TRY(add_table("SELECT * FROM _bad_times ORDER BY stream"));
     TRY(add_table("SELECT * FROM _queries ORDER BY name"));
     TRY(add_table("SELECT * FROM _catalog_objects ORDER BY kind, name"));
@@ -313,8 +340,18 @@ Result<std::string> Applier::digest() {
     TRY(add_table("SELECT * FROM _windows" + live + "ORDER BY view, window_start"));
     for (const auto& [id, view] : views_) {
         if (view->build) continue;
+        for (PartitionNo p = dead_letter_partition; view->deriver && p < view->output->def->schema.partitions; p++) {
+            const auto batches =
+                TRY(log::PartitionReader::open(disk_, partition_dir(options_.dir, id, p),
+                                               log::read_bound(view->output->partition(p).state()), {}, true));
+            std::uint32_t crc = 0;
+            while (const auto batch = TRY(batches->next()))
+                crc = crc32c(crc, *batch);
+            all += "segments of " + view->name + ": " + std::to_string(crc) + "\n";
+        }
+        if (view->kind == FlowKind::stream) continue;
         TRY(add_table("SELECT * FROM " + store::quote_name(view_table(id)) + " ORDER BY _k"));
-        TRY(add_table("SELECT * FROM " + store::quote_name(late_table(id)) + " ORDER BY 1, 2, 3"));
+        if (view->op) TRY(add_table("SELECT * FROM " + store::quote_name(late_table(id)) + " ORDER BY 1, 2, 3"));
     }
     return all;
 }

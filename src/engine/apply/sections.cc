@@ -2,6 +2,7 @@
 // does not compile.
 #include "apply/applier.h"
 #include "apply/detail/state.h"
+#include "apply/flows/flows.h"
 #include "apply/registry.h"
 #include "apply/resent.h"
 #include "apply/tables.h"
@@ -28,11 +29,12 @@ class Applier::Sections {
     }
 
     Status finish() {
-        for (auto& [stream, record] : journal_) {
-            TRY(stream->journal->append(record));
-            for (auto* view : stream->views)
-                if (!view->build) TRY(self_.fit_view(*view));
-        }
+        // Flows see an entry's events after its ticks and flushes, and so must a build.
+        std::stable_partition(journal_.begin(), journal_.end(),
+                              [](const auto& item) { return item.second.kind != log::JournalKind::data; });
+        for (const auto& [id, record] : journal_)
+            if (Stream* stream = find_stream(id)) TRY(stream->journal->append(record));  // else this entry dropped it
+        TRY(self_.flows_->end_entry(append_ms_));
         if (!answers_.empty()) self_.answers_.emplace_back(self_.applied_, std::move(answers_));
         return {};
     }
@@ -45,7 +47,7 @@ class Applier::Sections {
         TRY(self_.apply_batch(batch, part_, append_ms_));
         if (batch.stream.is_null()) mark_resent(batch);
         auto at = std::ranges::find_if(journal_, [stream](const auto& item) {
-            return item.first == stream && item.second.kind == log::JournalKind::data;
+            return item.first == stream->def->id && item.second.kind == log::JournalKind::data;
         });
         if (at == journal_.end()) {
             add_record(stream, log::JournalKind::data).definition_version = batch.version;
@@ -101,16 +103,13 @@ class Applier::Sections {
 
     Status operator()(const log::DefineView& define) { return answer(self_.define_view(define, append_ms_)); }
 
-    Status operator()(const log::DropStream& drop) {
-        const Stream* dropped = find_stream(drop.id);
-        Status status = self_.drop_stream(drop.id, drop.with_views);
-        // A journal record that this entry began for the stream goes with it.
-        if (status) std::erase_if(journal_, [dropped](const auto& item) { return item.first == dropped; });
-        return answer(std::move(status));
-    }
+    Status operator()(const log::DropStream& drop) { return answer(self_.drop_stream(drop.id, drop.with_views)); }
 
     Status operator()(const log::DropView& drop) {
-        if (const View* view = find_view(drop.id)) self_.record_change(view->stream, view->name, drop.author);
+        const View* view = find_view(drop.id);
+        if (view != nullptr && view->output != nullptr)
+            return answer(Error{Errc::conflict, view->name + " is not a view"});
+        if (view != nullptr) self_.record_change(view->stream, view->name, drop.author);
         return answer(self_.drop_view(drop.id));
     }
 
@@ -129,7 +128,8 @@ class Applier::Sections {
     Status operator()(const log::Trim& trim) { return answer(self_.trim(trim, append_ms_)); }
 
     Status operator()(const log::Tick& tick) {
-        if (Stream* stream = find_stream(tick.stream)) {
+        // A build writes its own stream's journal, at earlier indexes.
+        if (Stream* stream = find_stream(tick.stream); stream != nullptr && !(stream->flow && stream->flow->build)) {
             add_record(stream, log::JournalKind::tick);
             TRY(self_.apply_tick(*stream, append_ms_));
         }
@@ -139,8 +139,8 @@ class Applier::Sections {
     Status operator()(const log::Flush& flush) {
         View* view = find_view(flush.view);
         if (view == nullptr) return answer(Error{Errc::not_found, "the view was dropped"});
-        TRY(self_.flush_logs());             // their segments tell the highest event time
-        const bool is_built = !view->build;  // else it is refused, and the build must not find it
+        TRY(self_.flush_logs());                         // their segments tell the highest event time
+        const bool is_built = !view->build && view->op;  // else it is refused, and the build must not find it
         Status flushed = self_.apply_flush(*view);
         if (is_built) {  // stopped or not: look_ahead() may have stopped it, and a replay does not
             add_record(find_stream(view->stream), log::JournalKind::flush)
@@ -150,7 +150,7 @@ class Applier::Sections {
     }
 
     Status operator()(const log::ViewLive& live) {
-        if (View* view = find_view(live.view)) TRY(self_.apply_view_live(*view));
+        if (View* view = find_view(live.view)) TRY(self_.flows_->make_live(*view));
         return answer({});
     }
 
@@ -233,7 +233,7 @@ class Applier::Sections {
     }
 
     log::JournalRecord& add_record(Stream* stream, log::JournalKind kind) {
-        log::JournalRecord& record = journal_.emplace_back(stream, log::JournalRecord()).second;
+        log::JournalRecord& record = journal_.emplace_back(stream->def->id, log::JournalRecord()).second;
         record.index = self_.applied_;
         record.append_time_ms = append_ms_;
         record.kind = kind;
@@ -258,7 +258,7 @@ class Applier::Sections {
     Status last_answer_;
     std::vector<std::pair<log::ControlDone, Status>> answers_;
     // One record for each stream that the entry has events of, in order of first touch; one for each tick and flush.
-    std::vector<std::pair<Stream*, log::JournalRecord>> journal_;
+    std::vector<std::pair<ObjectId, log::JournalRecord>> journal_;
 };
 
 Status Applier::apply_entry(const log::Entry& entry, const log::EntryBuffer* buffer,

@@ -77,7 +77,7 @@ Status Applier::put_in_registry(const log::ObjectPut& put, std::int64_t append_m
 
 Status Applier::bind_schemas(Stream& stream, std::int64_t append_ms) {
     const record::StreamPtr def = stream.def;
-    if (def->id.is_null()) return {};
+    if (def->id.is_null() || def->is_derived || def->is_table()) return {};
     const FindObject find = find_in(objects_.snapshot());
     const ObjectName name = StreamBinding::name_of(def->id);
     const auto before = TRY(find(name));

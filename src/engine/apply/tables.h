@@ -30,6 +30,8 @@ CREATE TABLE IF NOT EXISTS _bad_times(stream INTEGER PRIMARY KEY, events INTEGER
 CREATE TABLE IF NOT EXISTS _views(view INTEGER PRIMARY KEY, row_count INTEGER NOT NULL, seen INTEGER NOT NULL,
   filtered INTEGER NOT NULL, windowed INTEGER NOT NULL, late INTEGER NOT NULL, open_groups INTEGER NOT NULL);
 CREATE TABLE IF NOT EXISTS _view_windows(view INTEGER PRIMARY KEY, kind TEXT);
+CREATE TABLE IF NOT EXISTS _flows(id INTEGER PRIMARY KEY, kind TEXT NOT NULL, stream INTEGER, unmatched INTEGER NOT NULL);
+CREATE TABLE IF NOT EXISTS _sources(flow INTEGER NOT NULL, source INTEGER NOT NULL, PRIMARY KEY (flow, source)) WITHOUT ROWID;
 CREATE TABLE IF NOT EXISTS _watermarks(view INTEGER NOT NULL, partition INTEGER NOT NULL, watermark INTEGER,
   max_event_time INTEGER, idle INTEGER NOT NULL, PRIMARY KEY (view, partition)) WITHOUT ROWID;
 CREATE TABLE IF NOT EXISTS _windows(view INTEGER NOT NULL, window_start INTEGER NOT NULL, window_end INTEGER NOT NULL,
@@ -45,6 +47,8 @@ CREATE TABLE IF NOT EXISTS _changes(stream INTEGER NOT NULL, number INTEGER NOT 
 // queries. _changes: who changed a stream or one of its views; `number` counts from 1 in each stream, and the last
 // changes_kept rows stay. Like the rows of views they are not in the state store.
 constexpr int changes_kept = 100;
+// _flows: derived streams and tables, which are of the kind 'stream' in _objects, and views that join. `stream` is the
+// first that it reads; _sources has all its streams and tables. A table's rows are stored as a view's are.
 // _view_windows.kind: 'hop', 'session', or NULL without a window. Tumbling views have no row.
 // _objects.kind: 'stream', 'view' or 'replacement' (see replacement_name()); state: 'live', 'building', 'stopped:
 // <why>'. _watermarks.idle: the append time from which on the partition is idle, unless a record comes; 0: it never is.
@@ -65,6 +69,9 @@ inline std::string late_table(ObjectId id) {
 inline std::string replacement_name(std::string_view name) {
     return sql::lower_ascii(name) + " (replacement)";
 }
+
+// After the name of a table: in SQL, its stream of changes. No object can have such a name.
+constexpr std::string_view changes_suffix = " (changes)";
 
 // The shard's answers (log::answers_stream), made by the first entry that brings one. WITHIN and RETAIN as there.
 constexpr const char* answers_statement =

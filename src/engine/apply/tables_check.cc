@@ -71,7 +71,7 @@ std::string told_field(const std::string& field) {
     return field;
 }
 
-struct Table {
+struct WantedTable {
     const char* name;
     Fields columns;        // those that identify a row first
     std::size_t keys = 1;  // of them
@@ -86,10 +86,10 @@ class Comparison {
     Result<TableDifferences> run(bool stopped_in_peace) {
         TRY(compare(applied()));
         TRY(compare(objects()));
-        TRY(compare(ends()));
-        TRY(compare(journals()));
-        TRY(compare(counters()));
-        if (const Table table = bad_times(); !table.rows.empty()) TRY(compare(table));  // earlier versions have none
+        for (const WantedTable& table : {ends(), journals(), counters()})
+            TRY(compare(without_builds(table)));
+        if (const WantedTable table = bad_times(); !table.rows.empty())
+            TRY(compare(table));  // earlier versions have none
         TRY(compare(TRY(catalog_objects())));
         TRY(compare_views());
         if (stopped_in_peace) TRY(compare_known_ids());
@@ -97,7 +97,7 @@ class Comparison {
     }
 
   private:
-    Table applied() const {
+    WantedTable applied() const {
         const std::int64_t append_ms = records_.applied.append_time_ms;
         return {"_applied",
                 {"one", "idx", "append_time"},
@@ -105,11 +105,11 @@ class Comparison {
                 {{{"1"},
                   {field(records_.applied.index.value), field(append_ms == INT64_MIN ? std::int64_t{0} : append_ms)}}}};
     }
-    Table objects() const {
-        Table table{"_objects",
-                    {"id", "kind", "name", "stream", "version", "statement", "created_at", "state", "progress"},
-                    1,
-                    {}};
+    WantedTable objects() const {
+        WantedTable table{"_objects",
+                          {"id", "kind", "name", "stream", "version", "statement", "created_at", "state", "progress"},
+                          1,
+                          {}};
         for (const auto& [id, stream] : records_.streams) {
             if (id.is_null()) continue;  // the answers are nobody's to read
             table.rows[{field(id)}] = {field("stream"),
@@ -120,8 +120,13 @@ class Comparison {
                                        field(stream.created_at_ms),
                                        field("live"),
                                        "1"};
+            if (const auto flow = records_.views.find(id); flow != records_.views.end()) {
+                table.rows[{field(id)}][6] = field(flow->second.state);
+                if (is_building(flow->second)) table.rows[{field(id)}][7] = any_value;
+            }
         }
         for (const auto& [id, view] : records_.views) {
+            if (view.kind != FlowKind::view) continue;
             table.rows[{field(id)}] = {field(view.is_replacement ? "replacement" : "view"),
                                        field(view.is_replacement ? replacement_name(view.name) : view.name),
                                        field(view.stream),
@@ -133,11 +138,11 @@ class Comparison {
         }
         return table;
     }
-    Table ends() const {
-        Table table{"_ends",
-                    {"stream", "partition", "start_offset", "end_offset", "last_segment", "last_bytes", "bytes"},
-                    2,
-                    {}};
+    WantedTable ends() const {
+        WantedTable table{"_ends",
+                          {"stream", "partition", "start_offset", "end_offset", "last_segment", "last_bytes", "bytes"},
+                          2,
+                          {}};
         for (const auto& [id, stream] : records_.streams) {
             const auto add = [&table, &id = id](std::int64_t number, const log::PartitionState& state) {
                 const auto& segments = state.segments;
@@ -155,14 +160,14 @@ class Comparison {
         }
         return table;
     }
-    Table journals() const {
-        Table table{"_journals", {"stream", "state"}, 1, {}};
+    WantedTable journals() const {
+        WantedTable table{"_journals", {"stream", "state"}, 1, {}};
         for (const auto& [id, stream] : records_.streams)
             table.rows[{field(id)}] = {blob_field(stream.journal.encode())};
         return table;
     }
-    Table counters() const {
-        Table table{"_counters", {"stream", "stored", "duplicate", "dead_lettered", "refused"}, 1, {}};
+    WantedTable counters() const {
+        WantedTable table{"_counters", {"stream", "stored", "duplicate", "dead_lettered", "refused"}, 1, {}};
         for (const auto& [id, stream] : records_.streams) {
             const StreamCounters& counters = stream.counters;
             table.rows[{field(id)}] = {field(counters.stored), field(counters.duplicate), field(counters.dead_lettered),
@@ -170,15 +175,15 @@ class Comparison {
         }
         return table;
     }
-    Table bad_times() const {
-        Table table{"_bad_times", {"stream", "events"}, 1, {}};
+    WantedTable bad_times() const {
+        WantedTable table{"_bad_times", {"stream", "events"}, 1, {}};
         for (const auto& [id, stream] : records_.streams)
             if (stream.counters.bad_times > 0) table.rows[{field(id)}] = {field(stream.counters.bad_times)};
         return table;
     }
-    Result<Table> catalog_objects() const {
+    Result<WantedTable> catalog_objects() const {
         const bool in_format2 = records_.applied.format == Format::v2;
-        Table table{"_queries", {"name", "created_at", "updated_at", "sql", "description"}, 1, {}};
+        WantedTable table{"_queries", {"name", "created_at", "updated_at", "sql", "description"}, 1, {}};
         if (!in_format2) {
             table = {"_catalog_objects", {"kind", "name", "created_at", "updated_at"}, 2, {}};
             for (std::size_t i = 0; i < CatalogKind::members_max; i++)
@@ -199,15 +204,34 @@ class Comparison {
     // A build goes on without entries, so its numbers may be those of a later moment than the checkpoint's.
     static bool is_building(const ViewRecord& view) { return view.state == "building" || view.built_up_to.value != 0; }
 
+    WantedTable without_builds(WantedTable table) const {
+        for (const auto& [id, flow] : records_.views) {
+            if (flow.kind == FlowKind::view || !is_building(flow)) continue;
+            for (auto row = table.rows.lower_bound({field(id)}); row != table.rows.end() && row->first[0] == field(id);
+                 ++row)
+                row->second.assign(row->second.size(), any_value);
+        }
+        return table;
+    }
+
     Status compare_views() {
-        Table views{"_views", {"view", "row_count", "seen", "filtered", "windowed", "late", "open_groups"}, 1, {}};
-        Table watermarks{"_watermarks", {"view", "partition", "watermark", "max_event_time", "idle"}, 2, {}};
+        WantedTable views{
+            "_views", {"view", "row_count", "seen", "filtered", "windowed", "late", "open_groups"}, 1, {}};
+        WantedTable watermarks{"_watermarks", {"view", "partition", "watermark", "max_event_time", "idle"}, 2, {}};
         for (const auto& [id, view] : records_.views) {
             const auto stream = records_.streams.find(view.stream);
             if (stream == records_.streams.end()) continue;  // the view's own check says so
-            RecordedPlan plan = TRY(recorded_plan(view, stream->second));
+            if (view.kind != FlowKind::view) {
+                const FlowCounts& counts = view.history.counts;
+                views.rows[{field(id)}] = {
+                    any_value, field(counts.seen), field(counts.filtered), field(counts.seen - counts.filtered), "0",
+                    "0"};
+                if (is_building(view)) views.rows[{field(id)}].assign(6, any_value);
+                continue;
+            }
+            const FlowPlan plan = TRY(recorded_plan(id, view, records_.streams)).flow;
             const auto op =
-                TRY(stream::open_aggregation(plan.schema, plan.view.aggregation, state_, object_key('o', id)));
+                TRY(stream::open_aggregation(plan.joins.schema, plan.view.aggregation, state_, object_key('o', id)));
             const bool is_moving = is_building(view);
             const auto told = [is_moving](std::string value) { return is_moving ? any_value : std::move(value); };
             const stream::ViewCounts counts = op->counts();
@@ -224,7 +248,7 @@ class Comparison {
                 watermarks.rows[{field(id), field(std::int64_t{number})}] = {
                     told(time_field(op->watermark_ms(number))),
                     told(partition.any ? field(partition.max_event_time_ms) : "NULL"),
-                    told(idle_field(view, stream->second, plan.schema.idle_after_ms, number))};
+                    told(idle_field(view, stream->second, plan.joins.schema.idle_after_ms, number))};
             }
         }
         TRY(compare(std::move(views)));
@@ -281,7 +305,7 @@ class Comparison {
         return true;
     }
 
-    Status compare(Table table) {
+    Status compare(WantedTable table) {
         std::string columns;
         for (const std::string& column : table.columns)
             columns += (columns.empty() ? "" : ", ") + store::quote_name(column);
@@ -309,7 +333,7 @@ class Comparison {
     }
 
     // "_ends of access, partition 0: ": people know streams and views by their names.
-    std::string row_of(const Table& table, const Fields& key) const {
+    std::string row_of(const WantedTable& table, const Fields& key) const {
         std::string where = table.name;
         for (std::size_t i = 0; i < key.size(); ++i) {
             const std::string& column = table.columns[i];
@@ -326,7 +350,7 @@ class Comparison {
         return "";
     }
 
-    void note(const Table& table, const Fields& key, const std::string& what) {
+    void note(const WantedTable& table, const Fields& key, const std::string& what) {
         if (found_.count < table_differences_told_max)
             note(row_of(table, key) + what);
         else

@@ -1,6 +1,7 @@
 // What Kafka's clients do to a stream beside sending records: their producers, DeleteRecords and CreatePartitions.
 #include "apply/applier.h"
 #include "apply/detail/state.h"
+#include "apply/flows/flows.h"
 #include "apply/tables.h"
 
 #include <algorithm>
@@ -26,14 +27,16 @@ Status Applier::trim(const log::Trim& trim, std::int64_t append_ms) {
     if (found == streams_.end() || trim.partition < 0 || trim.partition >= found->second->def->schema.partitions)
         return Error{Errc::not_found, "the stream was dropped"};
     Stream& stream = *found->second;
+    if (stream.flow != nullptr)
+        return Error{Errc::conflict, "only RETAIN removes events of a derived stream or a table"};
     log::PartitionLog& partition = stream.partition(trim.partition);
     const std::int64_t offset = trim.offset == -1 ? partition.end_offset() : trim.offset;
     if (offset < 0 || offset > partition.end_offset())
         return Error{Errc::invalid_argument, "the partition ends at offset " + std::to_string(partition.end_offset())};
     if (offset <= partition.start_offset()) return {};
     // How far a build is differs between replicas, so each would lose other events.
-    for (const View* view : stream.views)
-        if (view->build) return Error{Errc::building, "view " + view->name + " is being built from these events"};
+    if (const View* view = Flows::build_that_needs(stream))
+        return Error{Errc::building, view->name + " is being built, and needs these events"};
     TRY(flush_logs());
     // As with MAX, their ids are still needed, and can no longer be rebuilt from them.
     stream.cut_by_max_ms = std::max(stream.cut_by_max_ms, append_ms);
@@ -49,8 +52,8 @@ Status Applier::add_partitions(Stream& stream, const record::Stream& next) {
     const auto count = static_cast<std::size_t>(next.schema.partitions);
     if (count == stream.partitions.size()) return {};
     if (!stream.views.empty()) {
-        return Error{Errc::conflict, "view " + stream.views[0]->name + " keeps a watermark for each partition of " +
-                                         next.name + ": drop it, add the partitions, and create it again"};
+        return Error{Errc::conflict, stream.views[0]->name + " depends on the partitions of " + next.name +
+                                         ": drop it, add the partitions, and create it again"};
     }
     for (auto p = static_cast<PartitionNo>(stream.partitions.size()); p < next.schema.partitions; p++) {
         // In a replay, its folder may hold what came after the checkpoint.

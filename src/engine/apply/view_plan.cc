@@ -21,7 +21,8 @@ int plain_column(const record::Schema& schema, std::string_view sql) {
         sql = sql.substr(1, sql.size() - 2);
         if (sql.find('"') != std::string_view::npos) return -1;
     }
-    return schema.column(sql);
+    const int column = schema.column(sql);
+    return column >= 0 && schema.columns[static_cast<std::size_t>(column)].is_untyped ? -1 : column;
 }
 
 stream::Aggregate aggregate_of(sql::AggregateKind kind) {
@@ -89,11 +90,7 @@ std::string aggregate_type(sql::AggregateKind kind, const std::string& argument)
     return "";
 }
 
-// An expression as SQLite gets it, and where that stands in the statement.
-struct Placed {
-    std::string sql;
-    sql::Places places;
-};
+using sql::Placed;
 
 Error placed(Error error, const sql::Places& places) {
     error.position = sql::origin_of(places, error.position);

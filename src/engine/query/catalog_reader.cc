@@ -10,6 +10,7 @@
 #include "query/row_source.h"
 #include "query/schema_tables.h"
 #include "record/time.h"
+#include "sql/joined_row.h"
 #include "sql/tokens.h"
 #include "store/database.h"
 
@@ -86,15 +87,18 @@ const std::array<SystemTable, 7>& system_tables() {
           {"late", "INTEGER"},
           {"kind", "TEXT"},
           {"windows", "TEXT"},
-          {"replacement_progress", "REAL"}},
+          {"replacement_progress", "REAL"},
+          {"unmatched", "INTEGER"}},
          "SELECT o.name AS name, s.name AS stream, o.state AS state, o.progress AS progress, coalesce(v.row_count, 0) "
          "AS rows, "
          "coalesce(v.seen, 0) AS seen, coalesce(v.filtered, 0) AS filtered, coalesce(v.windowed, 0) AS windowed, "
-         "coalesce(v.late, 0) AS late, o.kind AS kind, iif(w.view IS NULL, 'tumble', w.kind) AS windows, r.progress AS "
-         "replacement_progress FROM main._objects o LEFT JOIN main._objects s ON s.id = o.stream "
+         "coalesce(v.late, 0) AS late, coalesce(f.kind, o.kind) AS kind, "
+         "iif(w.view IS NULL AND o.kind = 'view', 'tumble', w.kind) AS windows, r.progress AS replacement_progress, "
+         "coalesce(f.unmatched, 0) AS unmatched FROM main._objects o LEFT JOIN main._flows f ON f.id = o.id "
+         "LEFT JOIN main._objects s ON s.id = coalesce(o.stream, f.stream) "
          "LEFT JOIN main._objects r ON r.name = lower(o.name) || ' (replacement)' "
          "LEFT JOIN main._view_windows w ON w.view = o.id "
-         "LEFT JOIN main._views v ON v.view = o.id WHERE o.kind = 'view'",
+         "LEFT JOIN main._views v ON v.view = o.id WHERE o.kind = 'view' OR f.kind <> 'view'",
          true},
         {"sys.watermarks",
          {{"view", "TEXT"},
@@ -214,8 +218,9 @@ const SystemTable* system_table(std::string_view name) {
     static const SystemTable lineage{
         "sys.lineage",
         {{"source", "TEXT"}, {"target", "TEXT"}, {"kind", "TEXT"}},
-        "SELECT s.name AS source, o.name AS target, o.kind AS kind FROM main._objects o LEFT JOIN main._objects s ON "
-        "s.id = o.stream",
+        "SELECT s.name AS source, o.name AS target, iif(f.kind = 'table', f.kind, o.kind) AS kind FROM main._objects o "
+        "LEFT JOIN main._flows f ON f.id = o.id LEFT JOIN main._sources i ON i.flow = o.id "
+        "LEFT JOIN main._objects s ON s.id = coalesce(i.source, o.stream)",
         true,
         1};
     return sql::same_word(lineage.name, name) ? &lineage : nullptr;
@@ -307,6 +312,15 @@ Result<std::optional<CatalogReader::Table>> CatalogReader::look_up(std::string_v
         table.object = std::move(*object);
         return std::optional<Table>(std::move(table));
     }
+    if (const std::string_view of = stem(name, apply::changes_suffix); !of.empty()) {
+        auto object = TRY(visible_object(of));
+        if (!object || object->is_view) return std::optional<Table>();
+        Table table = TRY(table_of(std::move(*object)));
+        if (table.kind == Kind::stream) return std::optional<Table>();
+        table.kind = Kind::stream;
+        table.shape = sql::stream_shape(table.object.name + std::string(apply::changes_suffix), table.stream->schema);
+        return std::optional<Table>(std::move(table));
+    }
     if (const std::string_view view = stem(name, late_suffix); !view.empty()) {
         auto object = TRY(visible_object(view));
         if (!object || !object->is_view) return std::optional<Table>();
@@ -330,10 +344,29 @@ Result<std::optional<CatalogReader::Object>> CatalogReader::visible_object(std::
     if (!object) object = TRY(object_where("name = ?1 COLLATE NOCASE ORDER BY name", Value::of(name)));
     if (object && !object->is_view && !object->stream.is_null()) object.reset();  // a replacement that is being built
     if (!object || !scope_.is_limited()) return object;
-    std::optional<Object> stream = object;
-    if (object->is_view) stream = TRY(object_where("id = ?1", id_value(object->stream)));
-    if (!stream || !scope_.has(stream->name)) object.reset();
+    if (!TRY(is_in_scope(object->id))) object.reset();
     return object;
+}
+
+// The scope must have every stream and table that it comes from, and its own name unless it is a view.
+Result<bool> CatalogReader::is_in_scope(ObjectId id) {
+    std::set<ObjectId> met{id};
+    bool has_all = true;
+    for (std::vector<ObjectId> waiting{id}; has_all && !waiting.empty();) {
+        const ObjectId next = waiting.back();
+        waiting.pop_back();
+        TRY(
+            reader_.query_internal("SELECT kind = 'stream', name, coalesce(source, stream) FROM main._objects LEFT "
+                                   "JOIN main._sources ON flow = id "
+                                   "WHERE id = ?1",
+                                   [&](const Row& row) {
+                                       has_all = has_all && (row[0].integer == 0 || scope_.has(row[1].text));
+                                       if (row[2].type != store::ValueType::null && met.insert(id_of(row[2])).second)
+                                           waiting.push_back(id_of(row[2]));
+                                   },
+                                   {id_value(next)}));
+    }
+    return has_all;
 }
 
 Result<std::optional<CatalogReader::Object>> CatalogReader::object_where(const std::string& condition,
@@ -366,16 +399,12 @@ Result<record::StreamPtr> CatalogReader::stream_of(const Object& object) {
     auto* create = parsed ? std::get_if<sql::CreateStream>(&parsed.value()) : nullptr;
     if (create == nullptr)
         return Error{Errc::corrupt, "the definition of stream " + object.name + " is not readable by this version"};
-    auto stream = std::make_shared<record::Stream>();
+    auto stream = std::make_shared<record::Stream>(sql::stream_of(*create, object.statement));
     stream->id = object.id;
     stream->name = object.name;
     stream->version = object.version;
-    stream->schema = std::move(create->schema);
     // Getting a schema raises the version.
     if (object.version > 1) stream->schema.registered = TRY(read_stream_schemas(reader_, object.id));
-    stream->retain_ms = create->retain_ms;
-    stream->retain_bytes = create->retain_bytes;
-    stream->statement = object.statement;
     stream->created_at_ms = object.created_at_ms;
     record::StreamPtr shared = std::move(stream);
     streams_[object.id] = shared;
@@ -388,6 +417,12 @@ Result<CatalogReader::Table> CatalogReader::table_of(Object object) {
         table.kind = Kind::stream;
         table.stream = TRY(stream_of(object));
         table.shape = sql::stream_shape(object.name, table.stream->schema);
+        if (table.stream->is_table()) {  // its rows, not its changes
+            table.kind = Kind::view;
+            table.shape.columns.resize(table.stream->schema.columns.size() - 1);
+            table.shape.hidden = 0;
+            table.shape.event_time.clear();
+        }
     } else {
         table.kind = Kind::view;
         const auto source = TRY(object_where("id = ?1", id_value(object.stream)));
@@ -400,13 +435,24 @@ Result<CatalogReader::Table> CatalogReader::table_of(Object object) {
         if (known.stream != table.stream || known.statement != object.statement) {
             const auto create = sql::stored_view(object.statement);
             if (!create) return unreadable();
-            known = {table.stream, object.statement, sql::view_shape(create.value(), table.stream->schema)};
+            known = {table.stream, object.statement, TRY(shape_of_view(create.value(), *table.stream))};
         }
         table.shape = known.shape;
         table.shape.name = object.name;
     }
     table.object = std::move(object);
     return table;
+}
+
+Result<sql::TableShape> CatalogReader::shape_of_view(const sql::CreateView& view, const record::Stream& stream) {
+    std::map<std::string, record::StreamPtr, std::less<>> joined;
+    for (const sql::Join& join : view.joins)
+        if (const auto object = TRY(object_where("name = ?1", Value::of(std::string_view(join.name)))))
+            joined[join.name] = TRY(stream_of(*object));
+    const sql::JoinedRow row =
+        TRY(sql::JoinedRow::make(view.stream, stream.schema, view.alias, view.joins,
+                                 [&joined](std::string_view name) { return joined[std::string(name)]; }));
+    return sql::view_shape(TRY(row.bind(view)), row.schema());
 }
 
 // All streams of the query count together: one UNION of many would otherwise sweep the cache.
@@ -436,6 +482,14 @@ Status CatalogReader::add_tables(const std::vector<std::string>& names) {
 }
 
 Status CatalogReader::add(const Table& table) {
+    // What has stopped keeps what it had.
+    if (const Object& flow = table.object; flow.state == "building") {
+        return Error{Errc::building, (flow.is_view               ? "view "
+                                      : table.kind == Kind::view ? "table "
+                                                                 : "stream ") +
+                                         flow.name + " is being built (" +
+                                         std::to_string(static_cast<int>(flow.progress * 100)) + " %)"};
+    }
     switch (table.kind) {
         case Kind::stream:
             stream_rows_[table.shape.name] = make_stream_table(TRY(parts_of(table)));
@@ -471,11 +525,19 @@ Status CatalogReader::add_system_table(const std::string& name) {
     std::vector<std::vector<OwnedValue>> rows;
     if (!system->is_by_object) return add_rows(name, system->columns, std::move(rows));
     std::set<std::string, std::less<>> visible;
+    std::vector<std::pair<ObjectId, std::string>> flows;
     TRY(reader_.query_internal(
-        "SELECT o.name, s.name FROM main._objects o JOIN main._objects s ON s.id = coalesce(o.stream, o.id)",
+        "SELECT o.name, s.name, (SELECT o.id FROM main._flows f WHERE f.id IN (o.id, s.id)) FROM main._objects o "
+        "JOIN main._objects s ON s.id = coalesce(o.stream, o.id)",
         [&](const Row& row) {
-            if (scope_.has(row[1].text)) visible.emplace(row[0].text);
+            if (!scope_.has(row[1].text)) return;
+            if (row[2].type == store::ValueType::null)
+                visible.emplace(row[0].text);
+            else
+                flows.emplace_back(id_of(row[2]), row[0].text);
         }));
+    for (const auto& [id, flow] : flows)
+        if (TRY(is_in_scope(id))) visible.insert(flow);
     TRY(reader_.query_internal(select, [&](const Row& row) {
         if (!visible.contains(row[system->object_column].text)) return;
         auto& kept = rows.emplace_back();
@@ -584,11 +646,6 @@ Status CatalogReader::add_dead_letters(const Table& table) {
 
 Status CatalogReader::add_view(const Table& table) {
     const Object& view = table.object;
-    // A stopped view keeps the rows it had.
-    if (view.state == "building") {
-        return Error{Errc::building, "view " + view.name + " is being built (" +
-                                         std::to_string(static_cast<int>(view.progress * 100)) + " %)"};
-    }
     if (table.kind == Kind::late) {
         return reader_.add_view(table.shape.name,
                                 "SELECT partition, \"offset\", window_start, event_time, raw FROM main." +

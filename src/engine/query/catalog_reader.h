@@ -44,7 +44,7 @@ class CatalogReader {
     // A name's columns; null: there is none, or status() says what went wrong. Valid until begin().
     const sql::TableShape* find(std::string_view name);
     const Status& status() const { return status_; }
-    bool is_view(std::string_view name);  // and not its late rows
+    bool is_view(std::string_view name);  // or a table; not late rows
     // The definition of the stream that has this name, or of the one that the view of this name reads; null: none.
     record::StreamPtr stream_named(std::string_view name) {
         return find(name) == nullptr ? nullptr : tables_.find(name)->second->stream;
@@ -112,6 +112,11 @@ class CatalogReader {
     Result<std::optional<Object>> object_where(const std::string& condition, store::Value parameter);
     Result<record::StreamPtr> stream_of(const Object& object);
     Result<Table> table_of(Object object);
+    Result<sql::TableShape> shape_of_view(const sql::CreateView& view, const record::Stream& stream);
+    Result<bool> is_in_scope(ObjectId id);
+    // explain_flow.cc
+    Result<std::vector<std::string>> explain_flow(const Table& table);
+    Status explain_joins(ObjectId id, const std::vector<sql::Join>& joins, std::vector<std::string>& lines);
     Status add(const Table& table);
     Status decide_caching(const std::vector<std::string>& names);
     Result<StreamTableParts> parts_of(const Table& table);

@@ -77,6 +77,12 @@ std::string closing_text(const sql::CreateView& create, const Watermark& least, 
 }  // namespace
 
 Result<std::vector<std::string>> CatalogReader::explain_view(std::string_view name) {
+    if (find(name) != nullptr) {
+        const Table& found = *tables_.find(name)->second;
+        if ((found.kind == Kind::stream && found.stream->is_derived) ||
+            (found.kind == Kind::view && !found.object.is_view))
+            return explain_flow(found);
+    }
     if (find(name) == nullptr || tables_.find(name)->second->kind != Kind::view) {
         TRY(Status(status_));
         return Error{Errc::not_found, "there is no view " + std::string(name)};
@@ -138,6 +144,7 @@ Result<std::vector<std::string>> CatalogReader::explain_view(std::string_view na
                             " = filtered " + std::to_string(row[2].integer) + " + windowed " +
                             std::to_string(row[3].integer) + " + late " + std::to_string(row[4].integer));
         }));
+    TRY(explain_joins(view.id, create.joins, lines));
     if (create.window.kind == sql::WindowKind::none) {
         TRY(reader_.query_internal("SELECT open_groups FROM main._views WHERE view = " + id, [&](const Row& row) {
             lines.push_back("state: " + counted(row[0].integer, "group") +

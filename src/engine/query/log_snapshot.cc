@@ -10,10 +10,16 @@ Result<LogSnapshot> read_log_snapshot(store::Reader& reader, ObjectId stream) {
     LogSnapshot snapshot;
     const std::vector<store::Value> id = {store::Value::of(static_cast<std::int64_t>(stream.packed()))};
     bool exists = false;
+    std::string being_built;
     std::string journal;
     TRY(reader.query_internal(
-        "SELECT 1 FROM main._objects WHERE kind = 'stream' AND id = ?1",
-        [&](const std::vector<store::Value>&) { exists = true; }, id));
+        "SELECT iif(state = 'building', name, '') FROM main._objects WHERE kind = 'stream' AND id = ?1",
+        [&](const std::vector<store::Value>& row) {
+            exists = true;
+            being_built = row[0].text;
+        },
+        id));
+    if (!being_built.empty()) return Error{Errc::building, "stream " + being_built + " is being built"};
     TRY(reader.query_internal("SELECT idx FROM main._applied", [&](const std::vector<store::Value>& row) {
         snapshot.applied = LogIndex(static_cast<std::uint64_t>(row[0].integer));
     }));

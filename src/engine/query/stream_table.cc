@@ -10,9 +10,11 @@
 #include "record/batch.h"
 #include "record/json.h"
 #include "record/time.h"
+#include "store/untyped.h"
 
 #include <algorithm>
 #include <array>
+#include <map>
 #include <optional>
 #include <utility>
 
@@ -87,6 +89,8 @@ class StreamScan final : public store::Scan {
         if (!uses_.decode || !uses_.columns[c]) return Value::null();
         const record::ColumnData& data = columns_.columns[c];
         if (data.present[row_] == 0) return Value::null();
+        if (parts_->stream->schema.columns[c].is_untyped)
+            return store::untyped_value(columns_.text(c, row_), unescaped_[c]);
         switch (parts_->stream->schema.columns[c].type) {
             case record::ColumnType::integer:
             case record::ColumnType::timestamp:
@@ -278,6 +282,7 @@ class StreamScan final : public store::Scan {
     record::ColumnBatch columns_;
     std::vector<std::optional<std::int64_t>> append_times_;
     std::vector<Extra> keys_, headers_, values_;
+    mutable std::map<std::size_t, std::string> unescaped_;  // by untyped column: its text in this row
     std::string bytes_;
 };
 
@@ -287,7 +292,8 @@ class StreamTable final : public store::TableSource {
         : parts_(std::make_shared<const StreamTableParts>(std::move(parts))), look_up_(*parts_) {
         const record::Schema& schema = parts_->stream->schema;
         for (const record::Column& column : schema.columns)
-            columns_.push_back({column.name, std::string(record::type_name(column.type)), false});
+            columns_.push_back(
+                {column.name, column.is_untyped ? "" : std::string(record::type_name(column.type)), false});
         for (const auto& [name, type] : hidden_columns)
             columns_.push_back({name, type, true});
     }

@@ -66,13 +66,13 @@ class ShardViewRows final : public ViewRows {
         const sql::TableShape* found = catalog_.find(name);
         TRY(Status(catalog_.status()));
         const Error none{Errc::not_found, "there is no view " + name};
-        if (found == nullptr) return none;
+        if (found == nullptr || !catalog_.is_view(name)) return none;
         ViewShape view;
         for (const auto& [column, type] : found->columns)
             view.columns.push_back({column, sql::shown_type(type)});
         std::string state;
         double progress = 0;
-        TRY(reader_->query_internal("SELECT id, state, progress FROM main._objects WHERE kind = 'view' AND name = ?1",
+        TRY(reader_->query_internal("SELECT id, state, progress FROM main._objects WHERE name = ?1",
                                     [&](const Row& row) {
                                         view.id = ObjectId::from_packed(static_cast<std::uint64_t>(row[0].integer));
                                         state = row[1].text;
@@ -81,7 +81,7 @@ class ShardViewRows final : public ViewRows {
                                                        : static_cast<double>(row[2].integer);
                                     },
                                     {Value::of(std::string_view(found->name))}));
-        if (view.id.is_null()) return none;  // a stream, or a table that comes with one
+        if (view.id.is_null()) return none;
         if (state == "building")
             return Error{Errc::building, "view " + name + " is being built (" +
                                              std::to_string(static_cast<int>(progress * 100)) + " %)"};
@@ -100,8 +100,7 @@ class ShardViewRows final : public ViewRows {
         TRY(reader_->begin_snapshot());
         auto result = [&]() -> Result<LogIndex> {
             bool exists = false;
-            TRY(reader_->query_internal("SELECT 1 FROM main._objects WHERE kind = 'view' AND id = ?1",
-                                        [&](const Row&) { exists = true; },
+            TRY(reader_->query_internal("SELECT 1 FROM main._objects WHERE id = ?1", [&](const Row&) { exists = true; },
                                         {Value::of(static_cast<std::int64_t>(view.id.packed()))}));
             if (!exists) return Error{Errc::not_found, "the view was dropped"};
             TRY(work());

@@ -1,5 +1,6 @@
 #include "query/where.h"
 
+#include "apply/tables.h"
 #include "base/limits.h"
 #include "sql/tokens.h"
 
@@ -42,8 +43,10 @@ Status check_shape(std::string_view where) {
 }
 
 // The line break ends a comment that the expression may end with.
-std::string statement_head(const std::string& stream, PartitionNo partition, std::int64_t from, std::int64_t to) {
-    return "SELECT " + std::to_string(partition) + ", _offset FROM " + sql::quoted_if_needed(stream) +
+std::string statement_head(const WhereQuery& query, PartitionNo partition, std::int64_t from, std::int64_t to) {
+    const std::string changes =
+        query.is_table ? sql::quoted_name(query.stream + std::string(apply::changes_suffix)) + " AS " : "";
+    return "SELECT " + std::to_string(partition) + ", _offset FROM " + changes + sql::quoted_if_needed(query.stream) +
            " WHERE _partition = " + std::to_string(partition) + " AND _offset >= " + std::to_string(from) +
            " AND _offset < " + std::to_string(to) + " AND (";
 }
@@ -78,7 +81,7 @@ struct Range {
 
 Status check_where(Pool& pool, const WhereQuery& query) {
     TRY(check_shape(query.where));
-    const std::string head = statement_head(query.stream, 0, 0, 0);
+    const std::string head = statement_head(query, 0, 0, 0);
     OffsetSink sink;
     const auto ran = pool.run(request_of(query, head + query.where + "\n)", 1), sink);
     if (ran) return {};
@@ -108,7 +111,7 @@ Result<EventPage> read_where(EventReader& reader, Pool& pool, const WhereQuery& 
         std::string sql;
         for (std::size_t n = 0; n < partitions_max && range != ranges.end(); ++n, ++range) {
             if (n > 0) sql += " UNION ALL ";
-            sql += statement_head(query.stream, range->first, range->second.from, range->second.to);
+            sql += statement_head(query, range->first, range->second.from, range->second.to);
             sql += query.where + "\n)";
         }
         const auto ran = pool.run(request_of(query, std::move(sql), static_cast<std::int64_t>(plan.events)), sink);

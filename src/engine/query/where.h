@@ -23,6 +23,7 @@ struct WhereQuery {
     std::int64_t timeout_ms = 1000;
     std::int64_t now_ms = 0;      // what now() means
     sql::StreamScope scope = {};  // of the caller: `x IN name` reads another table
+    bool is_table = false;        // then its name stands for its rows, and the events are its changes
 };
 
 // That it is one expression over the stream's columns and nothing more. Errors: invalid_argument with the position,

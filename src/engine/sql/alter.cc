@@ -212,8 +212,9 @@ std::string partitions_fault(const record::Schema& schema, std::int32_t count) {
 }
 
 bool same_column(const record::Column& a, const record::Column& b) {
-    return a.name == b.name && a.type == b.type && a.path == b.path && a.source == b.source && a.header == b.header &&
-           a.not_null == b.not_null && a.check_sql == b.check_sql && a.default_sql == b.default_sql &&
+    return a.name == b.name && a.type == b.type && a.is_untyped == b.is_untyped && a.path == b.path &&
+           a.source == b.source && a.header == b.header && a.not_null == b.not_null && a.check_sql == b.check_sql &&
+           a.default_sql == b.default_sql &&
            (a.time_rule == b.time_rule || (a.time_rule && b.time_rule && b.time_rule->continues(*a.time_rule)));
 }
 
@@ -249,6 +250,8 @@ Status check_retain(std::int64_t retain_ms, Format in_force) {
 }  // namespace
 
 Status settle_stream(CreateStream& statement, const record::Schema* present, Format in_force) {
+    if (statement.is_table || statement.query)
+        TRY(require_format(in_force, Format::v3, statement.is_table ? "a table" : "a derived stream"));
     for (std::size_t c = 0; c < statement.schema.columns.size(); ++c) {
         const bool was_there = present != nullptr && c < present->columns.size();
         TRY(settle_time_rule(statement.schema.columns[c], was_there ? present->columns[c].time_rule.get() : nullptr,
@@ -288,6 +291,11 @@ Result<AlterStream> parse_alter_stream(Cursor& cursor) {
 Result<CreateStream> altered(CreateStream stream, const AlterStream& statement) {
     record::Schema& schema = stream.schema;
     stream.if_not_exists = stream.or_replace = false;
+    if (!statement.columns.empty() && (stream.is_table || stream.query)) {
+        return at(statement.columns[0].position,
+                  stream.is_table ? stream.name + " is a table, whose columns cannot be changed: create another"
+                                  : stream.name + " has the columns of its SELECT: use CREATE OR REPLACE STREAM");
+    }
     const std::size_t columns_before = schema.columns.size();
     stream.check_places.assign(columns_before, {});
     stream.default_places.assign(columns_before, {});
@@ -314,7 +322,7 @@ Result<CreateStream> altered(CreateStream stream, const AlterStream& statement) 
     if (statement.retain_bytes) stream.retain_bytes = statement.retain_bytes->value;
     TRY(check_topic_clauses(stream));
     for (const auto* of_time : {&statement.delay_ms, &statement.max_future_ms, &statement.idle_after_ms}) {
-        if (*of_time && schema.event_time < 0)
+        if (*of_time && schema.event_time < 0 && !stream.query)
             return at((*of_time)->position, "DELAY, MAX FUTURE and IDLE AFTER belong to EVENT TIME, which " +
                                                 stream.name + " does not have: its events use their arrival time");
     }
@@ -353,6 +361,15 @@ Status check_change(const CreateStream& from, const CreateStream& to) {
         return Error{Errc::conflict, "stream " + from.name + " cannot be changed this way: " + why +
                                          ". Create another stream, or drop this one if you no longer need its events"};
     };
+    if (from.is_table != to.is_table) return refuse(from.is_table ? "it is a table" : "it is not a table");
+    if (from.query.has_value() != to.query.has_value())
+        return refuse(from.query ? "it must keep its AS SELECT" : "events are sent to it, so it cannot have AS SELECT");
+    if (from.query && to.query && from.query->stream != to.query->stream)
+        return refuse("it must go on reading " + from.query->stream);
+    const auto query_of = [](const CreateStream& stream) { return stream.query ? query_text(*stream.query) : ""; };
+    if (from.is_table && (old.columns.size() != now.columns.size() || from.primary_key != to.primary_key ||
+                          query_of(from) != query_of(to)))
+        return refuse("a table keeps its columns, its key and its SELECT");
     for (std::size_t c = 0; c < old.columns.size(); ++c) {
         const std::string& name = old.columns[c].name;
         if (now.column(name) < 0) return refuse("column " + name + " is missing, and columns cannot be removed");

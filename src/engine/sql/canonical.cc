@@ -11,7 +11,8 @@ namespace weir::sql {
 namespace {
 
 std::string column_text(const record::Column& column) {
-    std::string out = quoted_if_needed(column.name) + " " + std::string(record::type_name(column.type));
+    std::string out =
+        quoted_if_needed(column.name) + " " + std::string(column.is_untyped ? "ANY" : record::type_name(column.type));
     if (const record::TimeRule* rule = column.time_rule.get()) {
         if (!rule->format().empty()) out += " FORMAT " + quote_string(rule->format());
         if (!rule->zone().empty())
@@ -88,19 +89,23 @@ bool slides_by_weeks(const ViewWindow& window) {
 // Every default is written out: a later version's defaults must not change what an old entry means.
 std::string canonical(const CreateStream& statement) {
     const record::Schema& schema = statement.schema;
-    std::string out = statement.or_replace ? "CREATE OR REPLACE STREAM " : "CREATE STREAM ";
+    std::string out = statement.or_replace ? "CREATE OR REPLACE " : "CREATE ";
+    out += statement.is_table ? "TABLE " : "STREAM ";
     if (statement.if_not_exists) out += "IF NOT EXISTS ";
-    out += quoted_if_needed(statement.name) + " (";
-    for (const record::Column& column : schema.columns) {
-        if (&column != schema.columns.data()) out += ", ";
-        out += column_text(column);
-    }
-    if (schema.event_time >= 0) {
-        out += ", EVENT TIME " + quoted_if_needed(column_name(schema, schema.event_time)) + " DELAY " +
-               record::format_duration(schema.delay_ms) + " MAX FUTURE " +
-               record::format_duration(schema.max_future_ms);
-        if (schema.idle_after_ms >= 0) out += " IDLE AFTER " + record::format_duration(schema.idle_after_ms);
-    }
+    out += quoted_if_needed(statement.name);
+    const std::string query = statement.query ? query_text(*statement.query) : "";
+    if (schema.columns.empty()) return out + query;
+    for (std::size_t c = 0; c < schema.columns.size() - (statement.is_table ? 1 : 0); ++c)
+        out += (c == 0 ? " (" : ", ") + column_text(schema.columns[c]);
+    for (const int& key : statement.primary_key)
+        out += (&key == statement.primary_key.data() ? ", PRIMARY KEY (" : ", ") +
+               quoted_if_needed(column_name(schema, key));
+    if (statement.is_table) out += ")";
+    std::string times = " DELAY " + record::format_duration(schema.delay_ms) + " MAX FUTURE " +
+                        record::format_duration(schema.max_future_ms);
+    if (schema.idle_after_ms >= 0) times += " IDLE AFTER " + record::format_duration(schema.idle_after_ms);
+    if (schema.event_time >= 0)
+        out += ", EVENT TIME " + quoted_if_needed(column_name(schema, schema.event_time)) + times;
     if (!schema.dedup_key.empty()) {
         out += ", DEDUP KEY (";
         for (std::size_t i = 0; i < schema.dedup_key.size(); ++i) {
@@ -119,7 +124,21 @@ std::string canonical(const CreateStream& statement) {
         out += std::exchange(before, ", ") + quote_string(name) + " = " + quote_string(value);
     if (!schema.topic_configs.empty()) out += ")";
     if (schema.lenient) out += " LENIENT";
-    return out;
+    // Derived events keep their time, whether a column shows it or not.
+    if (statement.query && schema.event_time < 0) out += times;
+    return out + query;
+}
+
+record::Stream stream_of(const CreateStream& statement, std::string text) {
+    record::Stream stream;
+    stream.name = statement.name;
+    stream.schema = statement.schema;
+    stream.retain_ms = statement.retain_ms;
+    stream.retain_bytes = statement.retain_bytes;
+    stream.statement = std::move(text);
+    stream.is_derived = statement.query.has_value();
+    stream.primary_key = statement.primary_key;
+    return stream;
 }
 
 std::string canonical(const CreateView& statement) {
@@ -130,7 +149,7 @@ std::string canonical(const CreateView& statement) {
         if (&item != statement.items.data()) out += ", ";
         out += item_text(statement, item) + " AS " + quoted_if_needed(item.name);
     }
-    out += " FROM " + source_text(statement);
+    out += " FROM " + source_text(statement) + joins_text(statement.alias, statement.joins);
     if (!statement.where_sql.empty()) out += " WHERE " + statement.where_sql;
     for (std::size_t i = 0; i < statement.keys.size(); ++i)
         out += (i == 0 ? " GROUP BY " : ", ") + statement.keys[i].sql;
@@ -175,6 +194,8 @@ std::string source_text(const CreateView& statement) {
 }
 
 std::string_view third_feature(const CreateView& statement) {
+    if (!statement.joins.empty()) return "JOIN";
+    if (!statement.alias.empty()) return "an alias of the stream";
     if (statement.window.kind == WindowKind::none) return "a view without a window";
     if (statement.window.kind == WindowKind::hop) return "HOP";
     if (statement.window.kind == WindowKind::session) return "SESSION";

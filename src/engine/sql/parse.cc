@@ -42,8 +42,8 @@ constexpr std::array<Refused, 17> refused = {{
     {"SET", "SET: there are no session settings; options are part of each statement"},
 }};
 
-constexpr std::array<std::string_view, 11> created_elsewhere = {
-    "TABLE", "VIEW", "ALERT", "INDEX", "TRIGGER", "TOPIC", "USER", "SCHEMA", "TEMP", "VIRTUAL", "UNIQUE"};
+constexpr std::array<std::string_view, 10> created_elsewhere = {"VIEW", "ALERT",  "INDEX", "TRIGGER", "TOPIC",
+                                                                "USER", "SCHEMA", "TEMP",  "VIRTUAL", "UNIQUE"};
 
 Result<Statement> parse_create(Cursor& cursor) {
     const bool or_replace = cursor.accept({"OR", "REPLACE"});
@@ -55,9 +55,9 @@ Result<Statement> parse_create(Cursor& cursor) {
         if (!or_replace || !second.is_word("IF")) return {};
         return cursor.error(second, "OR REPLACE and IF NOT EXISTS cannot be combined");
     };
-    if (cursor.accept({"STREAM"})) {
+    if (cursor.accept({"STREAM"}) || cursor.accept({"TABLE"})) {
         TRY(check_both());
-        CreateStream stream = TRY(parse_create_stream(cursor));
+        CreateStream stream = TRY(parse_create_stream(cursor, where.is_word("TABLE")));
         stream.or_replace = or_replace;
         TRY(rewrite_checks(stream, 0));
         TRY(check_length(canonical(stream), "with its defaults and times written out"));
@@ -76,22 +76,24 @@ Result<Statement> parse_create(Cursor& cursor) {
     for (const std::string_view word : created_elsewhere) {
         if (!where.is_word(word)) continue;
         const std::string hint = where.is_word("VIEW") ? "write CREATE MATERIALIZED VIEW"
-                                                       : "only streams and materialized views can be created";
+                                                       : "only streams, tables and materialized views can be created";
         return cursor.unsupported(where, "CREATE " + std::string(word) + " is not supported: " + hint);
     }
-    return cursor.unexpected({"STREAM", "MATERIALIZED"});
+    return cursor.unexpected({"STREAM", "TABLE", "MATERIALIZED"});
 }
 
 Result<Statement> parse_drop(Cursor& cursor) {
     DropObject drop;
     if (cursor.accept({"STREAM"})) {
         drop.is_view = false;
+    } else if (cursor.accept({"TABLE"})) {
+        drop.is_table = true;
     } else if (cursor.accept({"VIEW"}) || cursor.accept({"MATERIALIZED", "VIEW"})) {
         drop.is_view = true;
     } else if (cursor.accept({"MATERIALIZED"})) {
         return cursor.unexpected({"VIEW"});
     } else {
-        return cursor.unexpected({"STREAM", "MATERIALIZED", "VIEW"});
+        return cursor.unexpected({"STREAM", "TABLE", "MATERIALIZED", "VIEW"});
     }
     drop.if_exists = cursor.accept({"IF", "EXISTS"});
     if (!drop.if_exists && cursor.accept({"IF"})) return cursor.unexpected({"EXISTS"});
@@ -104,6 +106,8 @@ Result<Statement> parse_drop(Cursor& cursor) {
 Result<Statement> parse_alter(Cursor& cursor) {
     const Token& what = cursor.peek();
     if (cursor.accept({"STREAM"})) return Statement(TRY(parse_alter_stream(cursor)));
+    if (what.is_word("TABLE"))
+        return cursor.unsupported(what, "ALTER TABLE is not supported: create another table, and send the rows again");
     if (what.is_word("MATERIALIZED") || what.is_word("VIEW"))
         return cursor.unsupported(
             what, "ALTER of a view: use CREATE OR REPLACE MATERIALIZED VIEW, which recomputes its rows");
@@ -272,16 +276,16 @@ std::string show_sql(const Show& statement) {
     return {};
 }
 
-std::string depends_text(const std::string& stream, std::vector<std::string> views) {
+std::string depends_text(const std::string& stream, std::vector<std::string> views, bool is_table, bool are_all_views) {
     constexpr std::size_t named_max = 5;
     std::ranges::sort(views);
-    std::string text = views.size() > 1 ? "views " : "view ";
+    std::string text = !are_all_views ? "" : views.size() > 1 ? "views " : "view ";
     for (std::size_t i = 0; i < std::min(views.size(), named_max); ++i)
         text += (i == 0 ? "" : ", ") + views[i];
     if (views.size() > named_max) text += " and " + std::to_string(views.size() - named_max) + " more";
     return text + (views.size() > 1 ? " depend on " : " depends on ") + stream + ": drop " +
-           (views.size() > 1 ? "them" : "it") + " first, or write DROP STREAM " + quoted_if_needed(stream) +
-           " CASCADE, which drops " + (views.size() > 1 ? "them" : "it") + " too";
+           (views.size() > 1 ? "them" : "it") + " first, or write DROP " + (is_table ? "TABLE " : "STREAM ") +
+           quoted_if_needed(stream) + " CASCADE, which drops " + (views.size() > 1 ? "them" : "it") + " too";
 }
 
 Status check_name(std::string_view name) {

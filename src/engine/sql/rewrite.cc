@@ -202,7 +202,7 @@ TableShape stream_shape(const std::string& name, const record::Schema& schema) {
     TableShape shape;
     shape.name = name;
     for (const record::Column& column : schema.columns)
-        shape.columns.emplace_back(column.name, record::type_name(column.type));
+        shape.columns.emplace_back(column.name, column.is_untyped ? some_json : record::type_name(column.type));
     for (const HiddenColumn& hidden : hidden_columns)
         shape.columns.emplace_back(hidden.name, hidden.type);
     shape.hidden = hidden_columns.size();

@@ -4,6 +4,8 @@
 
 #include "base/result.h"
 #include "record/schema.h"
+#include "record/stream.h"
+#include "sql/flow.h"
 #include "sql/places.h"
 
 #include <cstddef>
@@ -34,7 +36,17 @@ struct CreateStream {
     std::vector<Places> check_places;
     std::vector<Places> default_places;  // the same of its DEFAULT
     Sent sent = {};
+    // A table is a stream of changes, whose last column is deleted_column.
+    bool is_table = false;
+    std::vector<int> primary_key = {};
+    // AS SELECT. As it was sent, such a statement has no columns yet (apply/flow_plan.h).
+    std::optional<FlowQuery> query = {};
 };
+
+// The stream that a stored definition makes, without its id, version and time.
+record::Stream stream_of(const CreateStream& statement, std::string text);
+// A column that reads the member of its name; without a type it is ANY.
+record::Column member_column(const std::string& name, std::optional<record::ColumnType> type);
 
 enum class AggregateKind : std::uint8_t {
     count_star,
@@ -130,6 +142,8 @@ struct CreateView {
     bool from_retained = false;      // FROM RETAINED: OR REPLACE may lose the rows of events that RETAIN has removed
     int semantics = 0;               // SEMANTICS: see view_semantics; 0: not said
     Sent sent = {};
+    std::string alias = {};  // of the stream; empty: none
+    std::vector<Join> joins = {};
 };
 
 // What a view's text leaves to defaults and functions is fixed when the view is created: its definition names the
@@ -147,6 +161,7 @@ struct DropObject {
     bool if_exists = false;
     bool cascade = false;  // what depends on it goes too
     Sent sent = {};
+    bool is_table = false;  // DROP TABLE
 };
 
 // One of Kafka's topic configs (topic.h).
@@ -264,7 +279,8 @@ std::string loss_text(const CreateStream& from, const CreateStream& to);
 std::string show_sql(const Show& statement);
 
 // Why DROP STREAM does nothing while these views read the stream, and what to do. `views` not empty.
-std::string depends_text(const std::string& stream, std::vector<std::string> views);
+std::string depends_text(const std::string& stream, std::vector<std::string> views, bool is_table = false,
+                         bool are_all_views = true);
 
 // A stream name, view name: [A-Za-z0-9_][A-Za-z0-9_.-]{0,248}. Names of tables that come by themselves (sys, sys.*,
 // sqlite_*, *_dead_letters, *_late) are refused too. Errors: invalid_argument, says what is wrong.

@@ -525,6 +525,8 @@ void Admission::admit(IngestRequest&& request) {
                "stream " + request.stream->name + " was dropped; nothing was stored");
         return;
     }
+    if (state->stream->is_derived)  // apply gives its offsets
+        return refuse(std::move(request), Errc::conflict, "events cannot be sent to a derived stream");
     if (const std::size_t ids = ids_of(request); ids > request_ids_max()) {
         refuse(std::move(request), Errc::too_large,
                std::to_string(ids) +

@@ -77,7 +77,8 @@ sql::CreateStream undeclared_stream(std::string_view name, Undeclared kind);
 // invalid_argument, conflict (the name is taken by a view, or by one that differs only in case).
 Result<record::StreamPtr> stream_to_be(const CatalogSnapshot& present, std::string_view name, Undeclared kind);
 
-// What a key sees of `all`: the streams of its scope, and their views. Linear in the size of `all` if it is limited.
+// What a key sees of `all`: the streams of its scope, and the flows all of whose sources it sees. Linear in the size of
+// `all` if it is limited.
 std::shared_ptr<const CatalogSnapshot> within(std::shared_ptr<const CatalogSnapshot> all,
                                               const sql::StreamScope& scope);
 

@@ -1,6 +1,6 @@
 #include "catalog/local_catalog.h"
 
-#include "apply/view_plan.h"
+#include "apply/flow_plan.h"
 #include "base/check.h"
 #include "base/limits.h"
 #include "base/utf8.h"
@@ -19,6 +19,7 @@
 #include <chrono>
 #include <functional>
 #include <future>
+#include <map>
 #include <set>
 #include <utility>
 
@@ -67,9 +68,13 @@ Status check_default(const sql::CreateStream& statement, std::size_t c) {
                  0, sql::origin_of(statement.default_places[c], 0)};
 }
 
-// Errors: as apply::plan_view; invalid_argument where no event could be in the view as it is written, or a column could
+sql::FindStream streams_of(const CatalogSnapshot& present) {
+    return [&present](std::string_view name) { return present.stream(name); };
+}
+
+// Errors: as apply::plan_flow; invalid_argument where no event could be in the view as it is written, or a column could
 // not be read: SQLite gives no column of a view these names.
-Status check_view(const record::Stream& stream, const sql::CreateView& statement) {
+Status check_view(const CatalogSnapshot& present, const record::Stream& stream, const sql::CreateView& statement) {
     for (const sql::ViewItem& item : statement.items) {
         if (!sql::same_word(item.name, "true") && !sql::same_word(item.name, "false")) continue;
         return Error{Errc::invalid_argument,
@@ -77,8 +82,8 @@ Status check_view(const record::Stream& stream, const sql::CreateView& statement
                          ", which is a value in SQL: give it another name with AS",
                      0, item.position};
     }
-    const apply::ViewPlan plan = TRY(apply::plan_view(stream, statement));
-    Status sound = stream::check_constants(stream.schema, plan.aggregation);
+    const apply::FlowPlan plan = TRY(apply::plan_flow(stream, statement, streams_of(present)));
+    Status sound = stream::check_constants(plan.joins.schema, plan.view.aggregation);
     if (sound) return {};
     Error error = std::move(sound).error();
     error.position = -1;  // in an expression as it was rewritten
@@ -426,14 +431,25 @@ Result<Changed> Local::create(const sql::CreateStream& as_written) {
         const auto present = snapshot();
         if (const auto* taken = present->streams.find(statement.name)) {
             if (statement.if_not_exists) return Changed{false, taken->value->id, shard_->visible()};
+            if (statement.or_replace && taken->name == statement.name && statement.query) {
+                const sql::CreateStream before = TRY(stream_of(*taken->value));
+                statement = TRY(apply::settle_flow(statement, &before, streams_of(*present)));
+            }
             if (statement.or_replace && taken->name == statement.name) return replace(*taken->value, statement);
             return apply::name_taken(log::ObjectKind::stream, taken->name, statement.name);
         }
         if (const auto* taken = present->views.find(statement.name))
             return apply::name_taken(log::ObjectKind::view, taken->name, statement.name);
-        TRY(check_checks(statement));
+        if (statement.query && present->stream(statement.query->stream) == nullptr &&
+            present->view(statement.query->stream))
+            return Error{Errc::invalid_argument, statement.query->stream + " is a view, and FROM needs a stream", 0,
+                         statement.query->stream_position};
+        const sql::CreateStream settled =
+            statement.query ? TRY(apply::settle_flow(statement, nullptr, streams_of(*present))) : statement;
+        TRY(check_checks(settled));
         auto changed =
-            create_object({log::ObjectKind::stream, statement.name, sql::canonical(statement)}, {}, statement.sent);
+            create_object({log::ObjectKind::stream, settled.name, sql::canonical(settled)}, {}, settled.sent);
+        if (changed && settled.query) TRY(wait_built(changed.value().id, settled.name));
         if (changed || !statement.if_not_exists || changed.error().code != Errc::already_exists) return changed;
     }
 }
@@ -503,6 +519,8 @@ Result<Changed> Local::create(const sql::CreateView& as_written) {
     for (;;) {  // as above
         if (statement.if_not_exists) TRY(wait_settled(statement.name));
         const auto present = snapshot();
+        if (const auto* taken = present->streams.find(statement.name))
+            return apply::name_taken(log::ObjectKind::stream, taken->name, statement.name);
         if (const auto* taken = present->views.find(statement.name)) {
             const ViewDefinition& view = *taken->value;
             // OR REPLACE by what is there already, or is being built, leaves it alone.
@@ -516,11 +534,9 @@ Result<Changed> Local::create(const sql::CreateView& as_written) {
             }
             if (!statement.or_replace) return apply::name_taken(log::ObjectKind::view, taken->name, statement.name);
         }
-        if (const auto* taken = present->streams.find(statement.name))
-            return apply::name_taken(log::ObjectKind::stream, taken->name, statement.name);
         const auto stream = present->stream(statement.stream);
         if (stream == nullptr) return no_source(*present, statement);
-        TRY(check_view(*stream, statement));
+        TRY(check_view(*present, *stream, statement));
         auto changed = create_object({log::ObjectKind::view, statement.name, sql::canonical(statement)}, stream->id,
                                      statement.sent);
         if (changed) TRY(wait_built(changed.value().id, statement.name));
@@ -547,19 +563,26 @@ Result<Changed> Local::drop(const sql::DropObject& statement) {
     const auto present = snapshot();
     const auto stream = present->stream(statement.name);
     const auto view = present->view(statement.name);
-    if (statement.is_view ? view == nullptr : stream == nullptr) {
+    const std::string wanted = statement.is_view ? "view" : statement.is_table ? "table" : "stream";
+    const std::string is = stream ? (stream->is_table() ? "table" : "stream") : view ? "view" : "";
+    if (is != wanted) {
         if (statement.if_exists) return Changed{false, {}, shard_->visible()};
-        std::string text =
-            std::string("there is no ") + (statement.is_view ? "view" : "stream") + " named " + statement.name;
-        if (statement.is_view && stream) text += "; it is a stream, so use DROP STREAM " + statement.name;
-        if (!statement.is_view && view) text += "; it is a view, so use DROP MATERIALIZED VIEW " + statement.name;
-        return Error{Errc::not_found, text};
+        const char* const word = is == "view" ? "MATERIALIZED VIEW " : is == "table" ? "TABLE " : "STREAM ";
+        return Error{Errc::not_found,
+                     "there is no " + wanted + " named " + statement.name +
+                         (is.empty() ? "" : "; it is a " + is + ", so use DROP " + word + statement.name)};
     }
     if (!statement.is_view && !statement.cascade) {
         std::vector<std::string> names;
-        for (const auto& other : present->views)
-            if (other.value->stream == stream->id) names.push_back(other.name);
-        if (!names.empty()) return Error{Errc::conflict, sql::depends_text(statement.name, std::move(names))};
+        bool are_all_views = true;
+        for (const auto& other : present->views) {
+            if (std::ranges::count(other.value->sources, stream->id) == 0) continue;
+            names.push_back(other.name);
+            are_all_views = are_all_views && other.value->kind == apply::FlowKind::view;
+        }
+        if (!names.empty())
+            return Error{Errc::conflict,
+                         sql::depends_text(statement.name, std::move(names), statement.is_table, are_all_views)};
     }
     const ObjectId id = statement.is_view ? view->id : stream->id;
     // Which views CASCADE drops the entry decides, where it stands in the log.
@@ -584,7 +607,7 @@ Result<Changed> Local::drop(const sql::DropObject& statement) {
 
 Result<Changed> Local::flush(const sql::FlushView& statement) {
     TRY(may_change());
-    const auto view = snapshot()->view(statement.name);
+    const auto view = snapshot()->flow(statement.name);
     if (view == nullptr) {
         std::string text = "there is no view named " + statement.name;
         if (snapshot()->stream(statement.name)) text += "; it is a stream, and FLUSH needs the name of a view";
@@ -698,16 +721,26 @@ Result<record::StreamPtr> stream_to_be(const CatalogSnapshot& present, std::stri
 std::shared_ptr<const CatalogSnapshot> within(std::shared_ptr<const CatalogSnapshot> all,
                                               const sql::StreamScope& scope) {
     if (!scope.is_limited()) return all;
-    std::vector<NameMap<record::StreamPtr>::Entry> streams;
     std::set<ObjectId> ids;
-    for (const auto& stream : all->streams) {
-        if (!scope.has(stream.name)) continue;
-        streams.push_back(stream);
-        ids.insert(stream.value->id);
-    }
-    std::vector<NameMap<ViewPtr>::Entry> views;
+    for (const auto& stream : all->streams)
+        if (scope.has(stream.name)) ids.insert(stream.value->id);
+    // A derived stream or a table is younger than what it reads, so that has been decided when its turn comes.
+    std::map<ObjectId, const ViewDefinition*> flows;
     for (const auto& view : all->views)
-        if (ids.contains(view.value->stream)) views.push_back(view);
+        if (view.value->kind != apply::FlowKind::view) flows.emplace(view.value->id, view.value.get());
+    const auto sees_sources = [&ids](const ViewDefinition& flow) {
+        return std::ranges::all_of(flow.sources, [&ids](ObjectId source) { return ids.contains(source); });
+    };
+    for (const auto& [id, flow] : flows)
+        if (!sees_sources(*flow)) ids.erase(id);
+    std::vector<NameMap<record::StreamPtr>::Entry> streams;
+    for (const auto& stream : all->streams)
+        if (ids.contains(stream.value->id)) streams.push_back(stream);
+    std::vector<NameMap<ViewPtr>::Entry> views;
+    for (const auto& view : all->views) {
+        const ViewDefinition& flow = *view.value;
+        if (flow.kind == apply::FlowKind::view ? sees_sources(flow) : ids.contains(flow.id)) views.push_back(view);
+    }
     auto visible = std::make_shared<CatalogSnapshot>();
     visible->index = all->index;
     visible->format = all->format;

@@ -42,6 +42,8 @@ struct Column {
     std::shared_ptr<const TimeRule> time_rule = {};  // of FORMAT and ZONE, null where neither stands
     ColumnSource source = ColumnSource::value;       // the others have no `path`
     std::string header = {};                         // its name, if that is the source
+    // ANY, in a derived stream: it is read as JSON is, and SQL sees numbers and text (store/untyped.h).
+    bool is_untyped = false;
 };
 
 // keep: every record is stored, whatever its value is, and what a column cannot read is null.

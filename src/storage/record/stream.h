@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <memory>
 #include <string>
+#include <vector>
 
 namespace weir::record {
 
@@ -20,8 +21,12 @@ struct Stream {
     Schema schema;
     std::int64_t retain_ms = 7LL * 86'400'000;
     std::int64_t retain_bytes = -1;
-    std::string statement;           // canonical CREATE STREAM
-    std::int64_t created_at_ms = 0;  // append time of its definition
+    std::string statement;              // canonical CREATE STREAM
+    std::int64_t created_at_ms = 0;     // append time of its definition
+    bool is_derived = false;            // AS SELECT: nobody can send to it
+    std::vector<int> primary_key = {};  // of a table, whose changes it holds
+
+    bool is_table() const { return !primary_key.empty(); }
 };
 
 using StreamPtr = std::shared_ptr<const Stream>;

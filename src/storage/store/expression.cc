@@ -11,6 +11,7 @@
 #include "store/detail/sqlite.h"
 #include "store/detail/text_functions.h"
 #include "store/functions.h"
+#include "store/untyped.h"
 
 #include <algorithm>
 #include <array>
@@ -76,7 +77,7 @@ int batch_connect(sqlite3* db, void* user_data, int, const char* const*, sqlite3
         if (i > 0) sql += ", ";
         sql += quote_name(source->columns[i].name);
         sql += ' ';
-        sql += declared_type(source->columns[i].type);
+        sql += source->columns[i].is_untyped ? "" : declared_type(source->columns[i].type);
     }
     // A table needs a column; one without a name that anybody would write.
     if (source->columns.empty()) sql += "\"\x01\" INTEGER";
@@ -136,6 +137,12 @@ int batch_column(sqlite3_vtab_cursor* raw, sqlite3_context* context, int index) 
     if (c >= source.batch->columns.size()) return SQLITE_OK;
     const record::ColumnData& column = source.batch->columns[c];
     if (column.present[row] == 0) return SQLITE_OK;  // NULL is what a context begins with
+    if (source.columns[c].is_untyped) {
+        std::string scratch;
+        const Value value = untyped_value(source.batch->text(c, row), scratch);
+        detail::set_result(context, value, scratch.empty());
+        return SQLITE_OK;
+    }
     // STATIC: the batch outlives the evaluation, and nothing stays in the statement after it.
     switch (source.columns[c].type) {
         case record::ColumnType::integer:

@@ -99,7 +99,7 @@ TEST_CASE("ALTER STREAM refuses what would change the events that are there, and
     refuses_change("SET ADD COLUMN b TEXT", "ADD", "without SET");
     CHECK(after("ALTER MATERIALIZED VIEW v AS SELECT 1").find("CREATE OR REPLACE MATERIALIZED VIEW") !=
           std::string::npos);
-    CHECK(after("ALTER TABLE s ADD x TEXT").find("expected STREAM") != std::string::npos);
+    CHECK(after("ALTER INDEX s ADD x TEXT").find("expected STREAM") != std::string::npos);
 }
 
 TEST_CASE("one definition may follow another where the events read alike, their identity stays, and nothing is lost") {

@@ -138,7 +138,8 @@ TEST_CASE("CREATE STREAM: defaults, order of clauses, quotes") {
 }
 
 TEST_CASE("CREATE STREAM: what is wrong, and where") {
-    invalid("CREATE STREM s (a TEXT)", "STREM", "near 'STREM': expected STREAM or MATERIALIZED; did you mean STREAM?");
+    invalid("CREATE STREM s (a TEXT)", "STREM",
+            "near 'STREM': expected STREAM, TABLE, MATERIALIZED; did you mean STREAM?");
     invalid("CREATE STREAM", "", "at the end: expected a name after STREAM");
     invalid("CREATE STREAM 1s (a TEXT)", "1s", "near '1s'");
     invalid("CREATE\u00A0STREAM s (a TEXT)", "CREATE\u00A0STREAM",
@@ -531,12 +532,12 @@ TEST_CASE("CREATE MATERIALIZED VIEW: what is not built is named") {
     unbuilt(start + "sum(DISTINCT a) FROM TUMBLE(s, 1h)", "DISTINCT", "sum(DISTINCT");
     unbuilt(start + "total(a) FROM TUMBLE(s, 1h)", "total", "total()");
     unbuilt(start + "sum(a) OVER () FROM TUMBLE(s, 1h)", "OVER", "OVER");
-    unbuilt(view_of("window_start", "JOIN t USING (a) GROUP BY 1"), "JOIN", "JOIN");
+    unbuilt(view_of("window_start", "JOIN t USING (a) GROUP BY 1"), "USING", "USING");
     unbuilt(view_of("window_start", "GROUP BY 1 EMIT CHANGES EVERY 1s THEN FINAL"), "THEN", "THEN FINAL");
     unbuilt(view_of("window_start", "GROUP BY 1 LATE TO x"), "LATE", "LATE TO");
     unbuilt(view_of("window_start", "GROUP BY 1 ORDER BY 1"), "ORDER", "ORDER BY");
     unbuilt("CREATE VIEW v AS SELECT 1", "VIEW", "CREATE MATERIALIZED VIEW");
-    unbuilt("CREATE TABLE t (a)", "TABLE", "CREATE TABLE");
+    unbuilt("CREATE INDEX i ON t (a)", "INDEX", "CREATE INDEX");
 }
 
 TEST_CASE("DROP, SHOW, queries") {
@@ -551,7 +552,7 @@ TEST_CASE("DROP, SHOW, queries") {
     CHECK(drop("drop stream if exists \"a-b\";") == "stream a-b if");
     CHECK(drop("DROP MATERIALIZED VIEW v") == "view v");
     CHECK(drop("DROP VIEW IF EXISTS v") == "view v if");
-    invalid("DROP TABLE v", "TABLE", "expected STREAM, MATERIALIZED, VIEW");
+    invalid("DROP INDEX v", "INDEX", "expected STREAM, TABLE, MATERIALIZED, VIEW");
     invalid("DROP STREAM", "", "expected a name");
     invalid("DROP STREAM IF a", "a", "expected EXISTS");
     invalid("DROP STREAM a b", "b", "expected the end");

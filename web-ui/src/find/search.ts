@@ -114,10 +114,10 @@ export async function find(search: Search, value: string, age: string, isWhole: 
   }
 
   const streams = (await get<{ streams: { name: string; events: number; dead_lettered: number }[] }>("/v1/streams?limit=10000&sort=events&fields=name,events,dead_lettered", { signal })).streams;
-  const { views } = await get<{ views: { name: string; stream: string; late: number }[] }>("/v1/views", { signal });
+  const { views } = await get<{ views: { name: string; stream: string; late: number; kind: string }[] }>("/v1/views", { signal });
   // Dead letters come first: they are few, and explain most events that are missing. Then the smallest streams.
   const steps = streams.filter((s) => s.dead_lettered > 0).map((s): [Source, (of: Source) => Promise<void>] => [source(s.name, "dead letters"), inLetters]);
-  for (const s of streams.filter((one) => one.events > 0)) {
+  for (const s of streams.filter((one) => one.events > 0 && !views.some((v) => v.name === one.name && v.kind === "table"))) {
     steps.push([source(s.name, "stream"), inStream]);
     for (const v of views.filter((one) => one.stream === s.name && one.late > 0)) steps.push([source(v.name, "late rows"), (of) => inLateRows(of, s.name)]);
   }

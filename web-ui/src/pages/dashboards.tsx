@@ -61,7 +61,7 @@ function All() {
 
 // Where tiles come from.
 function Sources() {
-  const views = useResource(loadViews).data.value ?? [];
+  const views = useResource(loadViews).data.value?.filter((v) => v.kind !== "stream") ?? [];
   return (
     <>
       <p>Open a chart and choose <b>Add to dashboard</b> beside it. {views.length > 0 ? "Start from a view or a query:" : "Start from a query:"}</p>

@@ -105,7 +105,7 @@ function Branches({ g, edges, above }: { g: Graph; edges: Edge[]; above: string[
   return (
     <ul class="flow-branches">
       {edges.filter((e) => !above.includes(e.target)).map(({ source, target, kind }) => {
-        const stream = g.streams.get(target), view = g.views.get(target);
+        const stream = kind === "table" ? undefined : g.streams.get(target), view = g.views.get(target);
         const rate = view ? view.rate : rateOf(target);
         const why = view && slowness(view);
         const lag = view?.lagS ?? (rate ? now("query_lag_seconds") : null);

@@ -8,7 +8,7 @@ import { unquote } from "../json.ts";
 import { useKeys } from "../keys.ts";
 import type { LiveEvent } from "../live.ts";
 import type { PageProps } from "../pages.ts";
-import { go, Link, query, setQuery, streamPath } from "../router.tsx";
+import { go, Link, query, setQuery, streamPath, viewPath } from "../router.tsx";
 import { say } from "../say.ts";
 import { faultsSql, Schema, Settings, type StreamInfo } from "../stream/about.tsx";
 import { layoutOf } from "../stream/cells.ts";
@@ -135,6 +135,9 @@ function Stream({ name, rest, chooser }: PageProps & { name: string; chooser: Co
         <span class="spring" />
         {tab !== "send" && <CopyAs forms={forms} />}
       </div>
+      {(info.data.value?.settings.table || info.data.value?.settings.derived) && (
+        <p class="dim">{info.data.value.settings.table ? "These are the changes of a table." : "This stream is derived from another."} <Link to={viewPath(name)}>{info.data.value.settings.table ? "Show its rows" : "Show its state"}</Link></p>
+      )}
       {info.data.value && (info.data.value.settings.undeclared || info.data.value.settings["cleanup_policy"]) && <Notices key={made} info={info.data.value} />}
       <nav class="tabs" aria-label={`Parts of ${name}`}>
         {tabs.map(([id, title]) => <Link key={id} to={streamPath(name, id)} aria-current={tab === id ? "page" : undefined}>{title}</Link>)}

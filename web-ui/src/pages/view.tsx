@@ -9,7 +9,7 @@ import { Empty, Nowhere, Shown } from "../ui/states.tsx";
 import { Says, Tile, Time } from "../ui/values.tsx";
 import { Rows } from "../view/rows.tsx";
 import { Windows } from "../view/windows.tsx";
-import { about, type Definition, hasFixedWindows, loadStanding, openCount, readDefinition, reason, serverNow, type Standing, standing } from "../views.ts";
+import { about, type Definition, hasFixedWindows, kindOf, loadStanding, openCount, readDefinition, reason, serverNow, type Standing, standing } from "../views.ts";
 
 const tabs = { "": "Rows", windows: "Windows", late: "Late rows", definition: "Definition" } as const;
 
@@ -32,15 +32,15 @@ function forms(name: string, tab: string, hasWindows: boolean) {
 function One({ name, tab }: { name: string; tab: string }) {
   const state = useResource((s) => loadStanding(name, s), 2_000);
   const definition = useResource(async (s) => readDefinition((await rows<{ plan: string }>(explain(name), { signal: s })).map((r) => r.plan)), 10_000);
-  const stream = state.data.value?.view.stream;
+  const view = state.data.value?.view;
   const lateness = definition.data.value?.lateness ?? "";
   return (
     <>
       <div class="page-head">
         <h1>{name}</h1>
-        {stream && <span class="dim below">view over <Link to={streamPath(stream)}>{stream}</Link></span>}
+        {view && <span class="dim below">{kindOf(view)}{view.stream !== name && <> over <Link to={streamPath(view.stream)}>{view.stream}</Link></>}</span>}
         <span class="spring" />
-        <CopyAs forms={() => forms(name, tab, state.data.value?.view.windows !== null)} />
+        <CopyAs forms={() => forms(name, view?.kind === "stream" && !tab ? "definition" : tab, view?.windows !== null)} />
       </div>
       <Shown of={state} what="The view" all="views">
         {(s) => (
@@ -54,6 +54,8 @@ function One({ name, tab }: { name: string; tab: string }) {
             </nav>
             {tab === "windows" ? <Windows s={s} /> : tab === "late" ? <Late s={s} lateness={lateness} /> : tab === "definition" ? (
               <Shown of={definition} what="EXPLAIN VIEW">{(d) => <Made d={d} name={name} />}</Shown>
+            ) : s.view.kind === "stream" ? (
+              <Empty title="Its rows are events" icon="streams"><Link to={streamPath(name)} class="button primary">Open the stream</Link></Empty>
             ) : s.view.state === "building" ? (
               <Empty title="Rows appear when the view has been built" icon="clock"><p>{f.percent(Number(s.view.progress), 1)} of the stream's events have been read.</p></Empty>
             ) : (
@@ -90,8 +92,9 @@ function Numbers({ s }: { s: Standing }) {
   return (
     <div class="tiles many">
       <Tile name="State" value={is.word} note={`${f.full(v.seen, "events")} seen`} tone={is.tone === "ok" ? "" : is.tone} />
-      <Tile name="Rows" value={f.count(v.rows)} note={`from ${f.full(v.windowed, "events")}`} />
+      <Tile name={v.kind === "stream" ? "Events written" : "Rows"} value={f.count(v.rows)} note={`from ${f.full(v.windowed, "events")}`} />
       <Tile name="Filtered out" value={f.count(v.filtered)} note="of the events seen, by WHERE" />
+      {Number(v.unmatched) > 0 && <Tile name="Unmatched" value={f.count(v.unmatched ?? 0)} note="found no row in a joined table" />}
       {v.windows !== null && (
         <>
           <Tile name="Late" value={f.count(v.late)} note={`${f.percent(Number(v.late), Number(v.seen))} of the events seen`} tone={Number(v.late) > 0 ? "warn" : ""} />

@@ -8,7 +8,7 @@ import { cliOf, Copy, CopyAs, curlOf } from "../ui/copy.tsx";
 import { Empty, Shown } from "../ui/states.tsx";
 import { useSteady } from "../ui/steady.ts";
 import { Count, Name, Says, Status, Time } from "../ui/values.tsx";
-import { about, countOpen, hasFixedWindows, loadViews, openCount, serverNow, standing, type ViewInfo } from "../views.ts";
+import { about, countOpen, hasFixedWindows, kindOf, loadViews, openCount, serverNow, standing, type ViewInfo } from "../views.ts";
 
 const marksSql = "SELECT view, min(watermark) AS watermark, count(*) - count(watermark) AS without FROM sys.watermarks GROUP BY view";
 const windowsSql = `SELECT v.name AS view, (${countOpen("v.name")}) AS open FROM sys.views v`;
@@ -86,7 +86,10 @@ function Row({ v }: { v: Looked }) {
     <tr>
       <td class="whole">
         <Link to={viewPath(v.name)} title={v.name} aria-label={v.name}><b><Name of={v.name} /></b></Link>
-        <span class="under">over <Link to={streamPath(v.stream)} title={v.stream} aria-label={v.stream}><Name of={v.stream} /></Link></span>
+        <span class="under">
+          {kindOf(v) !== "view" && `${kindOf(v)} `}
+          {v.stream !== v.name && <>over <Link to={streamPath(v.stream)} title={v.stream} aria-label={v.stream}><Name of={v.stream} /></Link></>}
+        </span>
       </td>
       <td>
         <Status tone={is.tone}>{is.word}</Status>
@@ -106,7 +109,7 @@ function Row({ v }: { v: Looked }) {
         ) : "0"}
       </td>
       <td class="whole" data-name="watermark">
-        {mark === undefined ? <span class="dim">none yet</span> : (
+        {mark === undefined ? <span class="dim">{kindOf(v) === "view" ? "none yet" : "–"}</span> : (
           <>
             <Time at={mark} />
             <span class="under">{serverNow() >= mark ? `${about(serverNow() - mark)} behind the clock` : "ahead of the clock"}</span>

@@ -27,14 +27,14 @@ const asked = new Map<string, Promise<void>>();
 export async function loadCatalog(abort?: AbortSignal): Promise<Catalog> {
   const [streams, views] = await Promise.all([
     get<{ streams: { name: string }[] }>(`/v1/streams?limit=${mostTables}`, { signal: abort }),
-    get<{ views: { name: string; stream: string }[] }>("/v1/views", { signal: abort }),
+    get<{ views: { name: string; stream: string; kind: string }[] }>("/v1/views", { signal: abort }),
   ]);
   const tables: Table[] = [];
   for (const s of streams.streams) {
     tables.push({ name: s.name, about: "stream", group: "Streams" });
     tables.push({ name: `${s.name}_dead_letters`, about: "dead letters", group: "Streams", under: [s.name] });
   }
-  for (const v of views.views.slice(0, mostTables)) {
+  for (const v of views.views.filter((one) => one.kind === "view").slice(0, mostTables)) {
     tables.push({ name: v.name, about: `view of ${v.stream}`, group: "Views" });
     tables.push({ name: `${v.name}_late`, about: "late rows", group: "Views", under: [v.stream, v.name] });
   }

@@ -103,6 +103,8 @@ const words: Record<string, [string, string]> = {
   cleanup_policy: ["Cleanup policy", "records need keys; nothing is compacted yet"],
   schema: ["Schema", "the registry's subject that events must satisfy"],
   undeclared: ["Created by its first event", "no schema was declared"],
+  derived: ["Derived", "its events come from a SELECT"],
+  table: ["Table", "its events are the changes of the rows"],
 };
 
 const Changes = ({ of }: { of: StreamInfo["changes"] }) => (

@@ -33,8 +33,8 @@ export function Palette() {
     const streams = get<{ streams: { name: string }[] }>("/v1/streams?limit=1000").then((a) => {
       for (const s of a.streams) found.push({ label: s.name, about: "stream", to: streamPath(s.name) });
     });
-    const views = get<{ views: { name: string }[] }>("/v1/views").then((a) => {
-      for (const v of a.views) found.push({ label: v.name, about: "view", to: viewPath(v.name) });
+    const views = get<{ views: { name: string; kind: string }[] }>("/v1/views").then((a) => {
+      for (const v of a.views) if (v.kind !== "stream") found.push({ label: v.name, about: v.kind, to: viewPath(v.name) });
     });
     const queries = get<{ queries: { name: string; sql: string }[] }>("/v1/queries").then((a) => {
       for (const q of a.queries) found.push({ label: q.name, about: "saved query", to: sqlPath(q.sql) });

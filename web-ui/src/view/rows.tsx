@@ -35,7 +35,7 @@ export function Rows({ s, d }: { s: Standing; d: Definition }) {
   const ended = useSignal("");
   const asked = useSignal(0);
   const lives = useSignal(0);
-  const windowed = /\bwindow_start\b/i.test(d.statement) || d.statement === "";
+  const windowed = s.view.kind !== "table" && (/\bwindow_start\b/i.test(d.statement) || d.statement === "");
   const page = useResource(async (abort): Promise<Page> => {
     asked.value;
     const q = query.value;

@@ -469,11 +469,18 @@ Result<std::string> Doctor::check_view(ObjectId id, const apply::ViewRecord& vie
     temp_cleaner.watch(spill);
     TRY(take_lock_disk_space(disk_, spill.path() + "/state"));  // where apply/recompute.cc opens one
     const apply::RecomputedView found = TRY(apply::recompute_view(
-        disk_, *database_, {shard_dir_, spill.path(), id, view, stream->second, records_.applied.leaps_followed()}));
+        disk_, *database_,
+        {shard_dir_, spill.path(), id, view, stream->second, records_.applied.leaps_followed(), &records_.streams}));
     if (!found.why_not.empty()) return nothing(found.why_not);
     const auto count = [](std::uint64_t number, const char* noun) {
         return people_count_of(static_cast<std::int64_t>(number), noun);
     };
+    if (view.kind != apply::FlowKind::view) {
+        if (found.differences > 0) return corrupt(parts_listed(found.told));
+        return count(found.rows, view.kind == apply::FlowKind::table ? "row" : "event") + " recomputed from " +
+               count(found.events, "event") +
+               (found.unchecked > 0 ? "; " + count(found.unchecked, "event") + " not compared: they were removed" : "");
+    }
     std::string unchecked;
     if (found.unchecked > 0)
         unchecked = "; " + count(found.unchecked, "row") +
@@ -555,7 +562,11 @@ std::vector<DoctorCheck> Doctor::examine() {
          [this] { return check_tables(); });
     for (const auto& item : records_.views) {
         const std::string name = printable(item.second.name);
-        note("view " + name, "DROP and CREATE it: it is rebuilt from the events that are still retained",
+        const apply::FlowKind kind = item.second.kind;
+        note((kind == apply::FlowKind::stream ? "derived " : "") + (apply::flow_kind_name(kind) + (" " + name)),
+             item.second.stream == item.first
+                 ? "DROP and CREATE it, and send its rows again"
+                 : "DROP and CREATE it: it is rebuilt from the events that are still retained",
              [&] { return check_view(item.first, item.second); });
     }
     return std::move(checks_);

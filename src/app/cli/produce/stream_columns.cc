@@ -21,6 +21,7 @@ Result<record::CsvColumns> parse_stream_columns(std::string_view answer) {
     const Result<Json> parsed = parse_json(answer);
     if (!parsed || !member(parsed.value(), "columns").is_array()) return bad;
     record::CsvColumns columns;
+    if (member(member(parsed.value(), "settings"), "derived") == true) return columns;  // sending says why it fails
     // The first events of an undeclared stream come before it has columns: all are read alike.
     if (member(member(parsed.value(), "settings"), "undeclared") == true) return columns;
     using enum record::ColumnType;

@@ -124,7 +124,8 @@ Problem Shell::read_catalog() {
             fresh.tables.push_back(row.front().text + "_dead_letters");
         }
     }
-    for (const std::string& view : first_column("SELECT name FROM sys.views")) {
+    for (const std::string& view :
+         first_column("SELECT name FROM sys.views WHERE name NOT IN (SELECT name FROM sys.streams)")) {
         fresh.tables.push_back(view);
         fresh.tables.push_back(view + "_late");
     }
@@ -189,8 +190,9 @@ bool Shell::obey(const std::string& words) {
         std::fputs(shell_help, console_.err);
     } else if (word == "\\d" && rest.empty()) {
         run_one(
-            "SELECT name, 'stream' AS kind, events AS rows FROM sys.streams UNION ALL "
-            "SELECT name, 'view of ' || stream, rows FROM sys.views ORDER BY 1");
+            "SELECT name, 'stream' AS kind, events AS rows FROM sys.streams WHERE name NOT IN (SELECT name FROM "
+            "sys.views) "
+            "UNION ALL SELECT name, kind || coalesce(' of ' || stream, ''), rows FROM sys.views ORDER BY 1");
         std::string tables;
         for (const std::string_view table : system_tables)
             tables += (tables.empty() ? "" : ", ") + std::string(table);

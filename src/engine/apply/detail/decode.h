@@ -18,6 +18,6 @@ namespace weir::apply {
 // Errors: corrupt, and what `take` returns.
 using TakePart = std::function<Status(std::size_t first)>;
 Status decode_stored_batch(record::JsonDecoder& decoder, const record::Schema& schema, std::string_view batch,
-                           record::ColumnBatch& columns, const TakePart& take, PartitionNo partition = -1);
+                           record::ColumnBatch& columns, const TakePart& take, PartitionNo partition);
 
 }  // namespace weir::apply

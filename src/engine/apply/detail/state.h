@@ -1,8 +1,11 @@
-// What the applier keeps of a stream and of a view. Private to the room.
+// What the applier keeps of a stream and of a flow. Private to the room.
 #pragma once
 
 #include "apply/applier.h"
 #include "apply/detail/ticks.h"
+#include "apply/flows/deriver.h"
+#include "apply/flows/joins.h"
+#include "apply/flows/table.h"
 #include "record/json.h"
 #include "store/database.h"
 #include "stream/operator.h"
@@ -15,6 +18,13 @@
 #include <vector>
 
 namespace weir::apply {
+
+constexpr std::size_t flush_bytes = 4 * limits::mib;     // queued appends before they are written
+constexpr std::size_t late_bytes_max = 4 * limits::mib;  // late rows before a row commit is forced
+constexpr std::size_t fed_bytes_max = 4 * limits::mib;   // what a flow is fed of a batch at once
+
+// The SQL table for the rows of a view or a table, with an index on the columns `key`.
+std::string rows_table_ddl(ObjectId id, const std::vector<ViewColumn>& columns, const std::vector<std::size_t>& key);
 
 // Runs counted to the buckets of another WITHIN.
 void rebucket(std::vector<std::shared_ptr<const dedup::Run>>& runs, std::int64_t from_ms, std::int64_t to_ms);
@@ -45,7 +55,9 @@ struct Applier::Stream {
     std::vector<dedup::KnownIds::Offsets> known;  // by partition: whose ids the runs hold, past ones included
     std::vector<std::int64_t> checkpoint_ends;    // by partition: up to where those of the checkpoint under way do
     bool ids_told = true;                         // SQLite had this at the start
-    std::vector<View*> views;
+    std::vector<View*> views;                     // the flows that read its events
+    std::vector<View*> joined_by;                 // of a table
+    View* flow = nullptr;                         // of a derived stream or a table: its own
     Arrivals arrivals;
     std::int64_t last_tick_ms = INT64_MIN;
     std::int64_t past_max_future_ms = 0;     // checkpoint.h, for doctor
@@ -106,9 +118,11 @@ struct Applier::Stream {
     }
 };
 
+// A flow: a view, a derived stream or a table.
 struct Applier::View {
     ObjectId id;
-    ObjectId stream;
+    FlowKind kind = FlowKind::view;
+    ObjectId stream;  // the first that it reads; of a declared table: its own
     std::string name;
     std::string statement;
     std::int64_t created_at_ms = 0;
@@ -117,10 +131,18 @@ struct Applier::View {
     std::string engines = store::Database::engine_version();  // likewise
     std::string state = "live";
     ViewPlan plan;
-    std::unique_ptr<stream::Operator> op;  // null: stopped and not loadable
-    bool changed = true;                   // since the last checkpoint
-    bool touched = false;                  // since the last row commit
-    bool state_changed = false;            // `state`, since the last row commit
+    std::unique_ptr<stream::Operator> op;  // of a view
+    std::vector<Stream*> inputs, tables;
+    Stream* output = nullptr;          // null for a view
+    std::unique_ptr<Joins> joins;      // null: it has none
+    std::unique_ptr<Deriver> deriver;  // null for a view and a declared table
+    std::unique_ptr<Table> table;
+    std::map<ObjectId, std::unique_ptr<stream::Timeline>> overlays;  // by table, while it is built
+    std::vector<stream::Timeline*> timelines;                        // of `table` and `overlays`
+    FlowHistory history;
+    bool changed = true;         // since the last checkpoint
+    bool touched = false;        // since the last row commit
+    bool state_changed = false;  // `state`, since the last row commit
     std::unique_ptr<store::Statement> put_row, delete_row, put_late;
     std::shared_ptr<Build> build;                     // until the entry "view live", stopped on the way or not
     std::vector<stream::LateRow> late;                // of the batch that it is being fed
@@ -131,6 +153,19 @@ struct Applier::View {
     View* replacement = nullptr;
     std::string replacement_failure;
     bool stopped() const { return state.starts_with("stopped"); }
+    bool is_plain_view() const { return kind == FlowKind::view && tables.empty(); }
+    std::vector<Stream*> sources() const;  // inputs, then tables
+    std::size_t partitions_read() const;
+    std::size_t chain_length() const;      // of the longest chain of flows that ends in it
+    std::string dependencies_sql() const;  // writes its rows of _flows and _sources
+
+    // As those of stream::Operator, for all its state.
+    void discard_dirty_rows();
+    Status collect_checkpoint(stream::StateChanges& changes);
+    void checkpoint_done();
+    Status spill(stream::StateDrafts& drafts);
+    std::uint64_t dirty_bytes() const;
+
     // What it saw of its stream's.
     Arrivals arrivals(const Stream& of) const {
         Arrivals seen = of.arrivals;

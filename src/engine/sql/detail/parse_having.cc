@@ -1,6 +1,7 @@
 #include "sql/detail/parse_having.h"
 
 #include "base/limits.h"
+#include "sql/detail/parse_flow.h"
 #include "sql/detail/translate.h"
 #include "sql/detail/view_aggregates.h"
 
@@ -55,6 +56,13 @@ class HavingResolver {
             }
             if (!token.is_name() || is_word_of_expression(token)) {
                 i = copy(i, span);
+                continue;
+            }
+            if ((!view_.alias.empty() || !view_.joins.empty()) && is_qualified_name(cursor_, {i, i + 3})) {
+                const int key = key_of({i, i + 3});
+                if (key < 0) return cursor_.error(token, "'" + cursor_.text({i, i + 3}) + "' is not in GROUP BY");
+                add(key, -1, i);
+                i += 3;
                 continue;
             }
             if (cursor_.token(i + 1).is(".") || (i > span.first && cursor_.token(i - 1).is("."))) {

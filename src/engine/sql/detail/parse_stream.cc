@@ -5,6 +5,7 @@
 #include "record/stream.h"
 #include "record/time.h"
 #include "record/time_rule.h"
+#include "sql/detail/parse_flow.h"
 #include "sql/rewrite.h"
 
 #include <algorithm>
@@ -47,9 +48,14 @@ class StreamParser {
   public:
     explicit StreamParser(Cursor& cursor) : cursor_(cursor) {}
 
-    Result<CreateStream> parse() {
-        TRY(parse_new_name(cursor_, "STREAM", stream_.name, stream_.if_not_exists));
-        TRY(cursor_.expect_op("(", "the stream's name"));
+    Result<CreateStream> parse(bool is_table) {
+        stream_.is_table = is_table;
+        TRY(parse_new_name(cursor_, is_table ? "TABLE" : "STREAM", stream_.name, stream_.if_not_exists));
+        if (cursor_.accept({"AS"})) {
+            stream_.query = TRY(parse_flow_query(cursor_, is_table));
+            return std::move(stream_);
+        }
+        TRY(cursor_.expect_op("(", is_table ? "the table's name" : "the stream's name"));
         do {
             TRY(item());
         } while (cursor_.accept_op(","));
@@ -59,12 +65,15 @@ class StreamParser {
         while (true) {
             if (!TRY(clause())) break;
         }
+        if (cursor_.accept({"AS"})) stream_.query = TRY(parse_flow_query(cursor_, is_table));
         TRY(resolve());
+        if (is_table) TRY(resolve_table());
         return std::move(stream_);
     }
 
     Result<AlterStream::NewColumn> one_column() {
         TRY(column());
+        TRY(check_untyped());
         AlterStream::NewColumn made;
         made.column = std::move(schema().columns.back());
         made.default_places = std::move(stream_.default_places.back());
@@ -81,7 +90,14 @@ class StreamParser {
             TRY(clause());
             return {};
         }
-        return column();
+        if (!stream_.is_table || !cursor_.sees({"PRIMARY", "KEY"})) return column();
+        TRY(once(cursor_.peek(), has_primary_key_, "PRIMARY KEY"));
+        TRY(cursor_.expect({"PRIMARY", "KEY"}));
+        TRY(cursor_.expect_op("(", "PRIMARY KEY"));
+        do {
+            primary_key_.push_back(TRY(reference("a column in PRIMARY KEY")));
+        } while (cursor_.accept_op(","));
+        return cursor_.expect_op(")", "the columns of PRIMARY KEY");
     }
 
     Status column() {
@@ -89,7 +105,10 @@ class StreamParser {
         record::Column column;
         column.name = TRY(cursor_.name("a column, EVENT TIME or DEDUP KEY"));
         TRY(check_column_name(where, column.name));
-        column.type = TRY(type(column.name));
+        const std::size_t name_token = cursor_.at() - 1;
+        column.is_untyped = cursor_.accept({"ANY"});
+        if (column.is_untyped) untyped_token_ = name_token + 1;
+        column.type = column.is_untyped ? record::ColumnType::json : TRY(type(column.name));
         bool has_path = false;
         Places check_places, default_places;
         TRY(time_rule(column));
@@ -116,6 +135,11 @@ class StreamParser {
                 const TokenSpan span = TRY(default_value());
                 column.default_sql = cursor_.text(span);
                 default_places = cursor_.places(span);
+            } else if (stream_.is_table && cursor_.accept({"PRIMARY", "KEY"})) {
+                TRY(once(at, has_primary_key_, "PRIMARY KEY"));
+                primary_key_.push_back({column.name, name_token});
+            } else if (stream_.is_table && cursor_.sees({"UNIQUE"})) {
+                return cursor_.unsupported(at, "UNIQUE is not supported: only the PRIMARY KEY identifies a row");
             } else if (cursor_.sees({"PRIMARY"}) || cursor_.sees({"UNIQUE"})) {
                 return cursor_.unsupported(at,
                                            "PRIMARY KEY and UNIQUE: use DEDUP KEY (...) WITHIN d, which drops repeats");
@@ -291,7 +315,7 @@ class StreamParser {
             schema().lenient = true;
             return true;
         }
-        if (where.kind == TokenKind::end || where.is(";")) return false;
+        if (where.kind == TokenKind::end || where.is(";") || where.is_word("AS")) return false;
         return cursor_.unexpected({"EVENT", "DEDUP", "PARTITIONS", "RETAIN", "MAX", "ON ERROR", "SCHEMA", "WITH",
                                    "or the end of the statement"});
     }
@@ -349,8 +373,8 @@ class StreamParser {
     Status follows(const std::vector<std::string_view>& optional) {
         const Token& token = cursor_.peek();
         if (token.kind != TokenKind::word) return {};
-        for (const std::string_view word :
-             {"EVENT", "DEDUP", "PARTITIONS", "RETAIN", "MAX", "ON", "SCHEMA", "WITH", "LENIENT", "DELAY", "IDLE"}) {
+        for (const std::string_view word : {"EVENT", "DEDUP", "PARTITIONS", "RETAIN", "MAX", "ON", "SCHEMA", "WITH",
+                                            "LENIENT", "DELAY", "IDLE", "AS"}) {
             if (token.is_word(word)) return {};
         }
         const std::string_view near = nearest_word(token.text, optional);
@@ -465,7 +489,7 @@ class StreamParser {
                                                                            column.name + " is " +
                                                                            std::string(record::type_name(column.type)));
             }
-        } else if (has_delay_ || has_future_ || has_idle_) {
+        } else if (!stream_.query && (has_delay_ || has_future_ || has_idle_)) {
             return cursor_.error(cursor_.token(time_option_token_),
                                  "DELAY, MAX FUTURE and IDLE AFTER need an event time: add EVENT TIME column");
         }
@@ -489,7 +513,50 @@ class StreamParser {
                                      (has_retain_ ? "" : " (the default)"));
         }
         TRY(check_defaults());
+        TRY(check_untyped());
         if (has_partition_by_) schema().partition_by = TRY(index_of(partition_by_));
+        return {};
+    }
+
+    Status check_untyped() const {
+        if (untyped_token_ == 0 || stream_.query) return {};
+        return cursor_.error(cursor_.token(untyped_token_),
+                             "ANY is the type of a computed column: declare this one as JSON");
+    }
+
+    Status resolve_table() {
+        const Token& end = cursor_.peek();
+        if (primary_key_.empty()) return cursor_.error(end, "a table needs a key: add PRIMARY KEY to a column");
+        const bool is_declared = !stream_.query;
+        if (is_declared && (has_event_time_ || has_dedup_ || has_partition_by_ || schema().lenient ||
+                            (has_partitions_ && schema().partitions > 1) || schema().keeps_all()))
+            return cursor_.error(end,
+                                 "a table has one partition, and cannot have EVENT TIME, DEDUP KEY or ON ERROR KEEP");
+        if (schema().column(deleted_column) >= 0)
+            return cursor_.error(end, "the name _deleted is reserved: it marks a row's deletion");
+        if (schema().columns.size() == limits::columns_max)
+            return cursor_.error(end, "a table has at most 199 columns");
+        if (is_declared) schema().partitions = 1;
+        for (const ColumnReference& key : primary_key_) {
+            const int index = TRY(index_of(key));
+            if (std::ranges::count(stream_.primary_key, index) > 0)
+                return cursor_.error(cursor_.token(key.token), "PRIMARY KEY names " + key.name + " twice");
+            stream_.primary_key.push_back(index);
+        }
+        for (std::size_t c = 0; c < schema().columns.size() && is_declared; ++c) {
+            record::Column& column = schema().columns[c];
+            if (std::ranges::count(stream_.primary_key, static_cast<int>(c)) > 0) {
+                column.not_null = true;
+            } else if (column.not_null && column.default_sql.empty()) {  // a deletion has only the key
+                column.not_null = false;
+                column.check_sql = "_deleted IS TRUE OR " + quoted_if_needed(column.name) + " IS NOT NULL" +
+                                   (column.check_sql.empty() ? "" : " AND (" + column.check_sql + ")");
+                stream_.check_places[c].clear();
+            }
+        }
+        schema().columns.push_back(member_column(std::string(deleted_column), record::ColumnType::boolean));
+        stream_.check_places.emplace_back();
+        stream_.default_places.emplace_back();
         return {};
     }
 
@@ -522,14 +589,26 @@ class StreamParser {
     std::vector<ConfigChange> configs_;
     std::size_t with_token_ = 0;
     ColumnReference event_time_, partition_by_;
-    std::vector<ColumnReference> dedup_key_;
+    std::vector<ColumnReference> dedup_key_, primary_key_;
+    bool has_primary_key_ = false;
+    std::size_t untyped_token_ = 0;  // of an ANY; 0: there is none
     std::size_t within_token_ = 0;
 };
 
 }  // namespace
 
-Result<CreateStream> parse_create_stream(Cursor& cursor) {
-    return StreamParser(cursor).parse();
+Result<CreateStream> parse_create_stream(Cursor& cursor, bool is_table) {
+    return StreamParser(cursor).parse(is_table);
+}
+
+record::Column member_column(const std::string& name, std::optional<record::ColumnType> type) {
+    record::Column column;
+    column.name = name;
+    column.type = type.value_or(record::ColumnType::json);
+    column.is_untyped = !type;
+    column.path = {default_path_step(name)};
+    column.path_text = default_path_text(name);
+    return column;
 }
 
 Result<AlterStream::NewColumn> parse_column(Cursor& cursor) {

@@ -7,8 +7,8 @@
 
 namespace weir::sql {
 
-// The cursor stands behind STREAM. Leaves it at what follows the statement.
-Result<CreateStream> parse_create_stream(Cursor& cursor);
+// The cursor stands behind STREAM or TABLE. Leaves it at what follows the statement.
+Result<CreateStream> parse_create_stream(Cursor& cursor, bool is_table);
 // The cursor stands behind ALTER STREAM.
 Result<AlterStream> parse_alter_stream(Cursor& cursor);
 // A column as CREATE STREAM has it; `if_not_exists` and `position` are the caller's.

@@ -1,4 +1,5 @@
 #include "base/limits.h"
+#include "sql/detail/parse_flow.h"
 #include "sql/detail/parse_having.h"
 #include "sql/detail/parse_stream.h"
 #include "sql/detail/parse_window.h"
@@ -161,6 +162,8 @@ class ViewParser {
         const std::string name = token_value(cursor_.token(term.first));
         for (const Item& item : items_) {
             if (!item.alias.empty() && !item.has_aggregate && same_word(item.alias, name)) return item.span;
+            if (item.alias.empty() && is_joined_name(item.span) && same_word(plain_name(item.span), name))
+                return item.span;
         }
         return term;
     }
@@ -194,6 +197,7 @@ class ViewParser {
         }
         view_.keys.push_back(std::move(key));
         key_texts_.push_back(text);
+        if (is_joined_name(span)) joined_keys_.emplace_back(text, cursor_.key({span.last - 1, span.last}));
     }
 
     Status refuse_clause() {
@@ -306,7 +310,7 @@ class ViewParser {
             if (item.aggregate) out = aggregate_item(cursor_, *item.aggregate);
             out.position = static_cast<std::int64_t>(where.position);
             out.name = !item.alias.empty() ? item.alias : plain_name(item.span);
-            const std::string key = cursor_.key(item.span);
+            const std::string key = key_of_item(item.span);
             // The window's other bound: the one in GROUP BY determines it.
             if (std::ranges::count(key_texts_, key) == 0 && is_window_bound(where, item.span)) add_key(item.span, key);
             if (const auto found = std::ranges::find(key_texts_, key); !item.aggregate && found != key_texts_.end()) {
@@ -354,7 +358,21 @@ class ViewParser {
         return same_word(name, "window_start") || same_word(name, "window_end");
     }
 
+    bool is_joined_name(TokenSpan span) const {
+        return (!view_.alias.empty() || !view_.joins.empty()) && is_qualified_name(cursor_, span);
+    }
+
+    // SELECT kind ... GROUP BY p.kind
+    std::string key_of_item(TokenSpan span) const {
+        std::string key = cursor_.key(span);
+        if (span.last != span.first + 1 || std::ranges::count(key_texts_, key) > 0) return key;
+        const auto ends_in_it = [&key](const auto& term) { return term.second == key; };
+        if (std::ranges::count_if(joined_keys_, ends_in_it) != 1) return key;
+        return std::ranges::find_if(joined_keys_, ends_in_it)->first;
+    }
+
     std::string plain_name(TokenSpan span) const {
+        if (is_joined_name(span)) return token_value(cursor_.token(span.last - 1));
         const Token& token = cursor_.token(span.first);
         return span.last == span.first + 1 && token.is_name() ? token_value(token) : cursor_.text(span);
     }
@@ -362,7 +380,8 @@ class ViewParser {
     Cursor& cursor_;
     CreateView view_;
     std::vector<Item> items_;
-    std::vector<std::string> key_texts_;  // Cursor::key of each of view_.keys
+    std::vector<std::string> key_texts_;                            // Cursor::key of each of view_.keys
+    std::vector<std::pair<std::string, std::string>> joined_keys_;  // of those like p.kind: that, and the key of kind
     TokenSpan having_;
     const Token* semantics_ = nullptr;  // the word, where it is said
     const Token* emit_ = nullptr;       // the same

@@ -1,6 +1,7 @@
 #include "sql/detail/parse_window.h"
 
 #include "record/calendar.h"
+#include "sql/detail/parse_flow.h"
 
 #include <cstdint>
 #include <optional>
@@ -130,17 +131,6 @@ Status parse_zone(Cursor& cursor, ViewWindow& window) {
     return {};
 }
 
-Status refuse_more_sources(const Cursor& cursor) {
-    const Token& where = cursor.peek();
-    if (where.is(",")) return cursor.unsupported(where, "a second source in a view is not built yet");
-    for (const std::string_view word : {"JOIN", "LEFT", "INNER", "CROSS", "NATURAL", "FULL", "RIGHT", "ASOF"}) {
-        if (where.is_word(word))
-            return cursor.unsupported(where, "JOIN in a view is not built yet: join when you query");
-    }
-    if (where.is_word("AS")) return cursor.unsupported(where, "an alias of the source is not built yet: leave it out");
-    return {};
-}
-
 }  // namespace
 
 Status parse_source(Cursor& cursor, CreateView& view) {
@@ -162,7 +152,13 @@ Status parse_source(Cursor& cursor, CreateView& view) {
     }
     if (cursor.sees({"ZONE"})) TRY(parse_zone(cursor, view.window));
     if (cursor.sees({"OFFSET"})) TRY(parse_offset(cursor, view.window));
-    return refuse_more_sources(cursor);
+    TRY(parse_joins(cursor, view.stream, view.alias, view.joins));
+    for (const Join& join : view.joins) {
+        if (join.kind != Join::Kind::each) continue;
+        return Error{Errc::unsupported, "a view cannot have json_each: use it in a derived stream, and read that", 0,
+                     join.position};
+    }
+    return {};
 }
 
 Status parse_offset(Cursor& cursor, ViewWindow& window) {

@@ -342,6 +342,7 @@ void Tails::start_filter(Tail& tail, bool only_check) {
     job.unwanted = tail.unwanted = std::make_shared<std::atomic<bool>>(false);
     query::WhereQuery& query = job.query;
     query.stream = tail.name;
+    query.is_table = parts_.catalog.snapshot()->view(tail.name) != nullptr;
     query.where = tail.where;
     query.scope = client_of(tail).open.streams;
     query.scan_max = tail.scan_max;

@@ -140,6 +140,7 @@ Answer handle_events(const RouteContext& context, const Call& call, const Parame
         query::WhereQuery filter;
         filter.events = query;
         filter.stream = stream->name;
+        filter.is_table = stream->is_table();
         filter.where = *where;
         filter.scope = call.caller.streams;
         filter.scan_max = scan_first;
@@ -178,7 +179,7 @@ Answer handle_events(const RouteContext& context, const Call& call, const Parame
 Answer handle_event(const RouteContext& context, const Call& call, const Parameters& parameters, Reply&) {
     if (auto problem = check_known(parameters, {"partition", "offset", "bytes"})) return answer_of(*problem);
     if (const Status ready = check_ready(context); !ready) return refused(ready.error());
-    const auto stream = context.parts.catalog.snapshot()->stream(call.parameter);
+    const auto stream = catalog::within(context.parts.catalog.snapshot(), call.caller.streams)->stream(call.parameter);
     if (!stream) return refused({Errc::not_found, "there is no stream " + call.parameter});
     const auto number = [&](std::string_view name, std::int64_t max) {
         return parse_unsigned(parameter(parameters, name).value_or(""), max);

@@ -129,6 +129,8 @@ void append_settings(std::string& out, const record::Stream& stream) {
     if (schema.needs_keys()) append_member(out, "cleanup_policy", schema.topic_config("cleanup.policy"));
     if (!schema.subject.empty()) append_member(out, "schema", schema.subject);
     append_flag(out, "undeclared", schema.lenient);
+    if (stream.is_derived) append_flag(out, "derived", true);
+    if (stream.is_table()) append_flag(out, "table", true);
     append_member(out, "statement", stream.statement);
     out += '}';
 }
@@ -140,7 +142,7 @@ void append_columns(std::string& out, const record::Schema& schema) {
         append_comma(out);
         out += '{';
         append_member(out, "name", c.name);
-        append_member(out, "type", record::type_name(c.type));
+        append_member(out, "type", c.is_untyped ? "ANY" : record::type_name(c.type));
         if (c.time_rule != nullptr && !c.time_rule->format().empty())
             append_member(out, "format", c.time_rule->format());
         if (c.time_rule != nullptr && !c.time_rule->zone().empty()) append_member(out, "zone", c.time_rule->zone());

@@ -27,13 +27,24 @@ Code Call::check(Need need) const {
 
 Code Call::check_topic(std::string_view name, Need need) const {
     const bool may = check(need) == Code::none && broker.auth.check_stream(client->caller, name, header.api->name);
-    return may ? Code::none : Code::topic_authorization_failed;
+    if (!may) return Code::topic_authorization_failed;
+    if (!client->caller.streams.is_limited()) return Code::none;
+    // A derived stream also needs all that it is computed from.
+    const auto present = broker.parts.catalog.snapshot();
+    const record::StreamPtr stream = present->stream(name);
+    const bool is_hidden =
+        stream && stream->is_derived && !catalog::within(present, client->caller.streams)->stream(name);
+    return is_hidden ? Code::topic_authorization_failed : Code::none;
 }
 
 FoundTopic Call::find_topic(std::string_view name, Need need) const {
     if (const Code code = check_topic(name, need); code != Code::none) return {code};
-    if (record::StreamPtr stream = broker.parts.catalog.snapshot()->stream(name))
+    const auto present = broker.parts.catalog.snapshot();
+    if (record::StreamPtr stream = present->stream(name)) {
+        const catalog::ViewPtr flow = need == Need::read && stream->is_derived ? present->flow(name) : nullptr;
+        if (flow != nullptr && flow->state == "building") return {Code::leader_not_available};
         return {Code::none, std::move(stream)};
+    }
     return {broker.home().ready() ? Code::unknown_topic_or_partition : Code::leader_not_available};
 }
 

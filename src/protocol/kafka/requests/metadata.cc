@@ -78,7 +78,8 @@ void find_topics(const Call& call, MetadataAsked& asked, Freshness freshness) {
         const auto known = by_id.find(topic.id);
         if (topic.name)
             topic.found = call.find_topic(*topic.name, Need::any);
-        else if (known != by_id.end() && scope.has(known->second->name))
+        else if (known != by_id.end() &&
+                 catalog::within(call.broker.parts.catalog.snapshot(), scope)->stream(known->second->name))
             topic.found.stream = known->second;
         else
             topic.found.code = Code::unknown_topic_id;
@@ -87,9 +88,9 @@ void find_topics(const Call& call, MetadataAsked& asked, Freshness freshness) {
         if (!sql::check_name(topic.name.value_or(""))) topic.found.code = Code::invalid_topic;
     }
     if (!asked.wants_all) return;
-    const auto present = call.broker.parts.catalog.snapshot();
+    const auto present = catalog::within(call.broker.parts.catalog.snapshot(), scope);
     for (const auto& stream : present->streams)
-        if (scope.has(stream.name)) asked.topics.push_back({{}, std::nullopt, {Code::none, stream.value}});
+        asked.topics.push_back({{}, std::nullopt, {Code::none, stream.value}});
 }
 
 bool is_unknown_topic(const TopicAsked& topic) {

@@ -194,6 +194,7 @@ Step Decoder::find_stream(Work& work) {
 Step Decoder::with_stream(Work& work, Result<record::StreamPtr> stream) {
     if (!stream) return end_with(work, std::move(stream).error());
     work.stream = std::move(stream).value();
+    if (work.stream->is_derived) return end_with(work, apply::takes_no_events(*work.stream));
     if (work.stream->schema.lenient) work.warnings = first_warnings(work.stream->name, work.first);
     return decode(work);
 }

@@ -8,6 +8,7 @@
 #include <optional>
 #include <string>
 #include <utility>
+#include <vector>
 
 namespace weir::statement {
 namespace {
@@ -21,6 +22,14 @@ std::optional<Outcome> check_visible(const Run& run, const char* kind, const std
     if (visible->stream(name) != nullptr || visible->view(name) != nullptr) return std::nullopt;
     if (if_exists) return changed(run, catalog::Changed{});
     return Outcome{Error{Errc::not_found, std::string("there is no ") + kind + " named " + name}};
+}
+
+std::optional<Outcome> check_sources(const Run& run, const std::string& stream, const std::vector<sql::Join>& joins) {
+    for (const sql::Join& join : joins) {
+        if (join.kind == sql::Join::Kind::each) continue;
+        if (auto absent = check_visible(run, "table", join.name, false)) return absent;
+    }
+    return check_visible(run, "stream", stream, false);
 }
 
 // Without this check, "the name is taken" would tell which streams exist.
@@ -81,6 +90,8 @@ Outcome changed(const Run& run, const Result<catalog::Changed>& change) {
 }
 
 Outcome perform(const Run& run, const sql::CreateStream& create) {
+    if (create.query)
+        if (auto absent = check_sources(run, create.query->stream, create.query->joins)) return std::move(*absent);
     if (auto refused = check_new_name(run, create.name, false)) return std::move(*refused);
     catalog::Catalog& catalog = run.context.catalog;
     const bool writes = !create.if_not_exists || catalog.snapshot()->streams.find(create.name) == nullptr;
@@ -95,7 +106,7 @@ Outcome perform(const Run& run, const sql::CreateStream& create) {
 }
 
 Outcome perform(const Run& run, const sql::CreateView& create) {
-    if (auto absent = check_visible(run, "stream", create.stream, false)) return std::move(*absent);
+    if (auto absent = check_sources(run, create.stream, create.joins)) return std::move(*absent);
     if (auto refused = check_new_name(run, create.name, true)) return std::move(*refused);
     catalog::Catalog& catalog = run.context.catalog;
     const bool writes = !create.if_not_exists || catalog.snapshot()->views.find(create.name) == nullptr;
@@ -114,7 +125,11 @@ Outcome perform(const Run& run, const sql::AlterStream& alter) {
 }
 
 Outcome perform(const Run& run, const sql::DropObject& drop) {
-    if (auto absent = check_visible(run, drop.is_view ? "view" : "stream", drop.name, drop.if_exists))
+    if (auto absent = check_visible(run,
+                                    drop.is_view    ? "view"
+                                    : drop.is_table ? "table"
+                                                    : "stream",
+                                    drop.name, drop.if_exists))
         return std::move(*absent);
     return changed(run, drop_object(run, drop));
 }

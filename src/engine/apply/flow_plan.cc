@@ -1,0 +1,336 @@
+#include "apply/flow_plan.h"
+
+#include "base/limits.h"
+#include "sql/rewrite.h"
+#include "sql/tokens.h"
+#include "store/expression.h"
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+
+namespace weir::apply {
+namespace {
+
+using sql::Join;
+
+Error refusal_at(std::int64_t position, std::string why) {
+    return {Errc::invalid_argument, std::move(why), 0, position};
+}
+
+Status check_source(const record::Stream& source, std::int64_t position) {
+    if (!source.is_table()) return {};
+    return refusal_at(position, source.name + " is a table, and FROM needs a stream: JOIN the table, or query it");
+}
+
+Result<record::StreamPtr> source_of(const sql::FlowQuery& query, const sql::FindStream& find) {
+    record::StreamPtr source = find(query.stream);
+    if (source == nullptr)
+        return Error{Errc::not_found, "there is no stream named " + query.stream, 0, query.stream_position};
+    TRY(check_source(*source, query.stream_position));
+    return source;
+}
+
+std::string both(const std::string& first, const std::string& second) {
+    if (first.empty() || second.empty()) return first + second;
+    return "(" + first + "\n) AND (" + second + "\n)";
+}
+
+// Plans the expressions of one statement, and notes which columns they read.
+class FlowPlanner {
+  public:
+    FlowPlanner(const sql::JoinedRow& row, FlowPlan& plan)
+        : row_(row), plan_(plan), shape_(sql::stream_shape("", row.schema())) {
+        plan.joins.schema = row.schema();
+        plan.joins.own_columns = row.sources()[0].count;
+        plan.joins.used.resize(row.schema().columns.size());
+    }
+
+    void use(std::string_view bound) {
+        for (const std::size_t column : row_.columns_in(bound))
+            plan_.joins.used[column] = true;
+    }
+
+    Result<std::string> expression(const sql::Placed& bound) {
+        use(bound.sql);
+        sql::Places places;
+        auto rewritten = sql::rewrite_expression(bound.sql, shape_, &places);
+        const Status sound =
+            rewritten ? store::check_constants(row_.schema(), rewritten.value()) : Status(rewritten.error());
+        if (sound) return rewritten;
+        Error error = sound.error();
+        error.position = sql::origin_of(rewritten ? sql::through(places, bound.places) : bound.places, error.position);
+        sql::explain_hidden_column(error);
+        return error;
+    }
+
+    Result<stream::Input> input(const sql::Placed& bound) {
+        use(bound.sql);
+        stream::Input made;
+        made.column = row_.column_of(bound.sql);
+        if (made.column < 0) made.sql = TRY(expression(bound));
+        return made;
+    }
+
+    // Answers the condition that rows without a partner fail; empty: there is no inner join.
+    Result<std::string> plan_joins(const std::vector<Join>& joins) {
+        std::string has_partners;
+        for (std::size_t j = 0; j < joins.size(); ++j) {
+            const Join& join = joins[j];
+            JoinPlan planned{join.kind, row_.sources()[j + 1], {}, join.is_asof};
+            const record::StreamPtr& table = planned.source.stream;
+            if (join.kind == Join::Kind::each) {
+                planned.probes.push_back(TRY(input(TRY(row_.bind(join.on, j + 1)))));
+            } else if (!table->is_table()) {
+                return Error{Errc::unsupported, table->name + " is a stream, and JOIN needs a table: see CREATE TABLE",
+                             0, join.position};
+            } else {
+                TRY(plan_look_up(join, j + 1, planned));
+                if (std::ranges::count(plan_.tables, table) == 0) plan_.tables.push_back(table);
+                const std::size_t partner = planned.source.partner_column();
+                plan_.joins.used[partner] = true;
+                if (join.kind == Join::Kind::inner)
+                    has_partners = both(has_partners, sql::quoted_name(row_.schema().columns[partner].name));
+            }
+            plan_.joins.joins.push_back(std::move(planned));
+        }
+        return has_partners;
+    }
+
+  private:
+    // `table.column op value`, whichever way it is written. The value reads nothing of that table.
+    std::optional<sql::Comparison> key_comparison(const sql::Placed& condition, std::size_t source,
+                                                  std::size_t column) const {
+        std::optional<sql::Comparison> found = sql::comparison(condition);
+        if (found && row_.column_of(found->right.sql) == static_cast<int>(column)) {
+            std::swap(found->left, found->right);
+            if (found->op != "=") found->op[0] = found->op[0] == '<' ? '>' : '<';
+        }
+        if (!found || row_.column_of(found->left.sql) != static_cast<int>(column)) return std::nullopt;
+        return row_.sources_of(found->right.sql) >> source == 0 ? found : std::nullopt;
+    }
+
+    Status plan_look_up(const Join& join, std::size_t source, JoinPlan& planned) {
+        const record::Stream& table = *planned.source.stream;
+        const auto last_key = static_cast<std::size_t>(table.primary_key.back());
+        if (join.is_asof && table.schema.columns[last_key].type != record::ColumnType::timestamp) {
+            return refusal_at(join.position, "ASOF needs a table whose PRIMARY KEY ends in a TIMESTAMP, and that of " +
+                                                 table.name + " ends in " + table.schema.columns[last_key].name);
+        }
+        std::vector<sql::Placed> conditions = sql::conjuncts(TRY(row_.bind(join.on, source + 1)));
+        for (const int key : table.primary_key) {
+            const std::size_t column = planned.source.first + static_cast<std::size_t>(key);
+            const bool is_time = join.is_asof && key == table.primary_key.back();
+            std::optional<sql::Comparison> given;
+            const auto gives = std::ranges::find_if(conditions, [&](const sql::Placed& condition) {
+                given = key_comparison(condition, source, column);
+                return given && given->op[0] == (is_time ? '<' : '=');
+            });
+            if (gives == conditions.end() || !given) {
+                return refusal_at(sql::origin_of(join.on.places, 0),
+                                  "ON must give the whole PRIMARY KEY of " + table.name + ": add " +
+                                      row_.schema().columns[column].name + (is_time ? " <= a time" : " = a value") +
+                                      " from the event, joined by AND");
+            }
+            planned.is_strict = given->op == "<";
+            planned.probes.push_back(TRY(input(given->right)));
+            conditions.erase(gives);
+        }
+        for (const sql::Placed& condition : conditions)
+            planned.rest_sql = both(planned.rest_sql, TRY(expression(condition)));
+        return {};
+    }
+
+    const sql::JoinedRow& row_;
+    FlowPlan& plan_;
+    sql::TableShape shape_;
+};
+
+Status plan_projection(const sql::CreateStream& statement, const sql::JoinedRow& row, FlowPlan& plan) {
+    const sql::FlowQuery& query = *statement.query;
+    FlowPlanner planner(row, plan);
+    ProjectionPlan& projection = plan.projection;
+    projection.where_sql = TRY(planner.plan_joins(query.joins));
+    if (query.lateness_ms)
+        return refusal_at(query.lateness_position, "LATENESS belongs to a join of two streams, or to a view");
+    if (!query.where.sql.empty())
+        projection.where_sql = both(projection.where_sql, TRY(planner.expression(TRY(row.bind(query.where)))));
+    projection.keeps_bytes = query.is_whole_event();
+    if (projection.keeps_bytes) {
+        projection.registered = plan.inputs[0]->schema.registered;
+        return {};
+    }
+    projection.columns = statement.schema.columns;
+    for (const sql::FlowItem& item : query.items)
+        projection.values.push_back(TRY(planner.input(TRY(row.bind(item.value)))));
+    if (statement.is_table) {
+        const std::string deletes =
+            query.delete_when.sql.empty() ? "0" : TRY(planner.expression(TRY(row.bind(query.delete_when))));
+        projection.values.push_back({-1, "(" + deletes + "\n) IS TRUE"});
+    }
+    if (projection.values.size() != projection.columns.size())
+        return refusal_at(-1, "the columns of " + statement.name + " are not those of its SELECT");
+    for (const int key : statement.primary_key) {
+        const sql::Placed bound = TRY(row.bind(query.items.at(static_cast<std::size_t>(key)).value));
+        projection.where_sql = both(projection.where_sql, "(" + TRY(planner.expression(bound)) + "\n) IS NOT NULL");
+    }
+    return {};
+}
+
+// Written out, so that the flow keeps its columns when a source gains one.
+Result<std::vector<sql::FlowItem>> without_stars(const std::vector<sql::FlowItem>& items, const sql::JoinedRow& row) {
+    std::vector<sql::FlowItem> all;
+    for (const sql::FlowItem& item : items) {
+        const std::size_t before = all.size();
+        if (!item.is_star) all.push_back(item);
+        for (const sql::JoinedRow::Source& source : row.sources()) {
+            if (!item.is_star || (!item.name.empty() && !sql::same_word(item.name, source.alias))) continue;
+            for (std::size_t c = source.first; c < source.first + source.count; ++c) {
+                const std::string name(row.own_name(c));
+                const std::string text = sql::quoted_if_needed(source.alias) + "." + sql::quoted_if_needed(name);
+                all.push_back({name, false, {text}, item.position});
+            }
+        }
+        if (all.size() == before) return refusal_at(item.position, "there is no source called " + item.name);
+        if (all.size() >= limits::columns_max) return refusal_at(item.position, "SELECT can have at most 199 columns");
+    }
+    return all;
+}
+
+Status settle_columns(sql::CreateStream& statement, const record::Schema& source, const sql::JoinedRow& row) {
+    sql::FlowQuery& query = *statement.query;
+    record::Schema& schema = statement.schema;
+    query.items = TRY(without_stars(query.items, row));
+    schema = {};
+    schema.partitions = source.partitions;
+    for (const sql::FlowItem& item : query.items) {
+        if (sql::is_hidden_column(item.name) || (statement.is_table && sql::same_word(item.name, sql::deleted_column)))
+            return refusal_at(item.position, "the name " + item.name + " is reserved: give the column another with AS");
+        if (schema.column(item.name) >= 0)
+            return refusal_at(item.position, "two columns are called " + item.name + ": give one another name with AS");
+        const sql::Placed bound = TRY(row.bind(item.value));
+        const int plain = row.column_of(bound.sql);
+        std::optional<record::ColumnType> type;
+        if (plain < 0)
+            type = sql::computed_type(bound.sql, row.schema());
+        else if (const record::Column& from = row.schema().columns[static_cast<std::size_t>(plain)]; !from.is_untyped)
+            type = from.type;
+        // An undeclared stream's event may have another time than its column says.
+        if (plain >= 0 && plain == source.event_time && !source.lenient && schema.event_time < 0)
+            schema.event_time = static_cast<int>(schema.columns.size());
+        schema.columns.push_back(sql::member_column(item.name, type));
+    }
+    if (!statement.is_table) return {};
+    for (const sql::Placed& key : std::exchange(query.primary_key, {})) {
+        const int column = schema.column(key.sql);
+        if (column < 0 || std::ranges::count(statement.primary_key, column) > 0) {
+            return refusal_at(sql::origin_of(key.places, 0),
+                              column < 0 ? "PRIMARY KEY needs a column of the SELECT, and " + key.sql + " is none"
+                                         : "PRIMARY KEY names " + key.sql + " twice");
+        }
+        statement.primary_key.push_back(column);
+    }
+    if (statement.primary_key.empty()) return refusal_at(-1, "a table needs a key: add PRIMARY KEY (column)");
+    schema.columns.push_back(sql::member_column(std::string(sql::deleted_column), record::ColumnType::boolean));
+    return {};
+}
+
+// The source's events were checked and deduplicated when they arrived.
+void take_whole_schema(record::Schema& schema, const record::Schema& source) {
+    schema = source;
+    schema.subject.clear();
+    schema.registered.reset();
+    schema.dedup_key.clear();
+    schema.dedup_within_ms = 0;
+    for (record::Column& column : schema.columns)
+        column.check_sql.clear();
+}
+
+// A definition as the server shows it can be sent again, with its columns.
+Status keep_stated_columns(sql::CreateStream& statement, const record::Schema& stated) {
+    std::vector<record::Column>& columns = statement.schema.columns;
+    const std::size_t count = stated.columns.size();
+    if (statement.query->is_whole_event() && count < columns.size() &&
+        std::max(statement.schema.event_time, statement.schema.partition_by) < static_cast<int>(count))
+        columns.resize(count);
+    const auto is_same = [](const record::Column& a, const record::Column& b) {
+        return a.name == b.name && a.type == b.type && a.is_untyped == b.is_untyped;
+    };
+    if (std::ranges::equal(columns, stated.columns, is_same)) return {};
+    return refusal_at(-1, "the SELECT gives " + statement.name + " its columns: leave the list of columns out");
+}
+
+}  // namespace
+
+Result<FlowPlan> plan_flow(const sql::CreateStream& statement, const sql::FindStream& find) {
+    FlowPlan plan;
+    for (std::size_t c = 0; statement.is_table && c + 1 < statement.schema.columns.size(); ++c) {
+        const record::Column& column = statement.schema.columns[c];
+        plan.view.columns.push_back(
+            {column.name, column.is_untyped ? "" : std::string(record::type_name(column.type)), c});
+    }
+    if (!statement.query) return plan;
+    const sql::FlowQuery& query = *statement.query;
+    plan.inputs.push_back(TRY(source_of(query, find)));
+    const record::Schema& source = plan.inputs[0]->schema;
+    if (source.partitions != statement.schema.partitions)
+        return refusal_at(query.stream_position, statement.name + " must have as many partitions as " + query.stream);
+    const sql::JoinedRow row = TRY(sql::JoinedRow::make(query.stream, source, query.alias, query.joins, find));
+    TRY(plan_projection(statement, row, plan));
+    return plan;
+}
+
+Result<FlowPlan> plan_flow(const record::Stream& source, const sql::CreateView& statement,
+                           const sql::FindStream& find) {
+    TRY(check_source(source, statement.stream_position));
+    const sql::JoinedRow row =
+        TRY(sql::JoinedRow::make(statement.stream, source.schema, statement.alias, statement.joins, find));
+    FlowPlan plan;
+    FlowPlanner planner(row, plan);
+    const std::string has_partners = TRY(planner.plan_joins(statement.joins));
+    const sql::CreateView bound = TRY(row.bind(statement));
+    record::Stream joined = source;
+    joined.schema = row.schema();
+    plan.view = TRY(plan_view(joined, bound));
+    plan.inputs.push_back(std::make_shared<const record::Stream>(source));
+    if (statement.joins.empty()) return plan;
+    plan.view.aggregation.where_sql = both(has_partners, plan.view.aggregation.where_sql);
+    planner.use(bound.where_sql);
+    for (const sql::ViewKey& key : bound.keys)
+        planner.use(key.sql);
+    for (const auto* items : {&bound.items, &bound.inner_aggregates})
+        for (const sql::ViewItem& item : *items)
+            planner.use(item.argument_sql + "\n" + item.second_sql + "\n" + item.filter_sql);
+    return plan;
+}
+
+Result<sql::CreateStream> settle_flow(sql::CreateStream statement, const sql::CreateStream* present,
+                                      const sql::FindStream& find) {
+    const sql::CreateStream sent = statement;
+    sql::FlowQuery& query = *statement.query;
+    const record::StreamPtr source = TRY(source_of(query, find));
+    const sql::JoinedRow row = TRY(sql::JoinedRow::make(query.stream, source->schema, query.alias, query.joins, find));
+    if (query.is_whole_event() && !statement.is_table)
+        take_whole_schema(statement.schema, source->schema);
+    else
+        TRY(settle_columns(statement, source->schema, row));
+    statement.check_places.clear();
+    statement.default_places.clear();
+
+    const bool states_columns = !sent.schema.columns.empty();
+    if (states_columns) TRY(keep_stated_columns(statement, sent.schema));
+    const sql::CreateStream* model = states_columns ? &sent : present;
+    const record::Schema& times = model != nullptr ? model->schema : source->schema;
+    statement.schema.delay_ms = times.delay_ms;
+    statement.schema.idle_after_ms = times.idle_after_ms;
+    statement.schema.max_future_ms = times.max_future_ms;
+    if (model != nullptr && times.event_time < 0) statement.schema.event_time = -1;
+    statement.retain_ms = std::exchange(query.retain_ms, {}).value_or(model ? model->retain_ms : source->retain_ms);
+    statement.retain_bytes = std::exchange(query.retain_bytes, {}).value_or(model ? model->retain_bytes : -1);
+    if (present != nullptr && present->query) query.from_now = present->query->from_now;
+    TRY(plan_flow(statement, find));
+    TRY(sql::check_length(sql::canonical(statement), "with its columns written out"));
+    return statement;
+}
+
+}  // namespace weir::apply

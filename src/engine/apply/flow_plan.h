@@ -1,0 +1,60 @@
+// From the statement of a flow (a view, a derived stream or a table) to what apply needs to run it.
+#pragma once
+
+#include "apply/view_plan.h"
+#include "base/result.h"
+#include "record/stream.h"
+#include "sql/joined_row.h"
+#include "sql/statement.h"
+#include "stream/aggregation.h"
+
+#include <cstddef>
+#include <string>
+#include <vector>
+
+namespace weir::apply {
+
+// Expressions here are over JoinsPlan::schema, and ready for SQLite.
+struct JoinPlan {
+    sql::Join::Kind kind = sql::Join::Kind::inner;
+    sql::JoinedRow::Source source;
+    std::vector<stream::Input> probes;  // a value for each column of the table's key; of json_each: its argument
+    bool is_asof = false;
+    bool is_strict = false;     // ASOF with <
+    std::string rest_sql = {};  // the other conditions of ON; empty: none
+};
+
+struct JoinsPlan {
+    record::Schema schema;
+    std::size_t own_columns = 0;  // the first ones, which are the stream's
+    std::vector<bool> used;       // by column: some expression reads it
+    std::vector<JoinPlan> joins;
+};
+
+struct ProjectionPlan {
+    std::string where_sql;                                        // empty: all
+    bool keeps_bytes = false;                                     // SELECT *
+    std::shared_ptr<const record::RegisteredSchemas> registered;  // with it, an encoded event is kept as its JSON
+    std::vector<stream::Input> values;                            // else one for each of `columns`
+    std::vector<record::Column> columns;
+};
+
+struct FlowPlan {
+    std::vector<record::StreamPtr> inputs;  // the streams whose events it reads; a declared table has none
+    std::vector<record::StreamPtr> tables;  // that it joins, each once
+    JoinsPlan joins;
+    ProjectionPlan projection;  // of a derived stream, and of a table that a stream feeds
+    ViewPlan view;              // of a view; a table has its columns here
+};
+
+// `statement` is settled. Errors: not_found, invalid_argument, forbidden, unsupported; with a position in the text that
+// it was parsed from.
+Result<FlowPlan> plan_flow(const sql::CreateStream& statement, const sql::FindStream& find);
+Result<FlowPlan> plan_flow(const record::Stream& source, const sql::CreateView& statement, const sql::FindStream& find);
+
+// CREATE ... AS SELECT as it was sent, to the definition that is stored: with its columns, and with what it takes over
+// from its source. `present`: the definition that it replaces, or null. Errors: as plan_flow().
+Result<sql::CreateStream> settle_flow(sql::CreateStream statement, const sql::CreateStream* present,
+                                      const sql::FindStream& find);
+
+}  // namespace weir::apply

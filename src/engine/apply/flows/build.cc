@@ -1,0 +1,127 @@
+#include "apply/flows/build.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace weir::apply {
+
+Applier::Build::Build(Applier& applier, View& view, LogIndex cursor)
+    : applier_(applier),
+      view_(view),
+      cursor_(cursor),
+      batches_(applier.disk_, applier.options_.dir, view.partitions_read()) {
+    const auto add = [this](Stream* stream, LogIndex after) {
+        const std::size_t partitions = stream->partitions.size();
+        inputs_.push_back({stream, JournalWalk(stream->dir + "/journal", after),
+                           Arrivals{INT64_MIN, std::vector<std::int64_t>(partitions, INT64_MIN)},
+                           std::vector<std::int64_t>(partitions, 0)});
+    };
+    for (Stream* stream : view.inputs)
+        add(stream, cursor);
+    // An overlay begins with the table as it was when the flow was created.
+    for (Stream* table : view.tables)
+        add(table, std::max(cursor, LogIndex(view.history.created.value - 1)));
+}
+
+std::uint64_t Applier::Build::left() const {
+    std::uint64_t left = 0;
+    for (std::size_t i = 0; i < view_.inputs.size(); i++) {
+        for (std::size_t p = 0; p < inputs_[i].fed_to.size(); p++) {
+            const auto& log = *inputs_[i].stream->partitions[p];
+            left += static_cast<std::uint64_t>(log.end_offset() - std::max(log.start_offset(), inputs_[i].fed_to[p]));
+        }
+    }
+    return left;
+}
+
+bool Applier::Build::is_behind() const {
+    const std::uint64_t now = left();
+    if (left_max_) return now > *left_max_;
+    return now > 0 && now + (fed_ - fed_at_first_) / 2 > left_at_first_;
+}
+
+double Applier::Build::progress() const {
+    const auto to_come = static_cast<double>(left());
+    const auto done = static_cast<double>(fed_);
+    return to_come == 0 ? 1 : done / (done + to_come);
+}
+
+// What a record of events says of times and offsets.
+Status Applier::Build::count(Input& input, const log::JournalRecord& record) {
+    for (const log::JournalBatch& batch : record.batches) {
+        if (batch.partition < 0) continue;
+        const auto p = static_cast<std::size_t>(batch.partition);
+        if (p >= input.fed_to.size()) {
+            return Error{Errc::corrupt, "the journal of " + input.stream->def->name + " names partition " +
+                                            std::to_string(batch.partition)};
+        }
+        input.arrivals.on_records(batch.partition, record.append_time_ms);
+        const std::int64_t from = std::max(batch.base_offset, input.stream->partitions[p]->start_offset());
+        input.fed_to[p] = batch.base_offset + batch.count;
+        if (input.fed_to[p] > from && !input.stream->def->is_table())
+            fed_ += static_cast<std::uint64_t>(input.fed_to[p] - from);
+    }
+    return {};
+}
+
+// After a restart: the records up to the cursor, without reading their batches.
+Status Applier::Build::look_back(Input& input) {
+    const log::JournalState& state = input.stream->journal->state();
+    JournalWalk journal(input.stream->dir + "/journal", LogIndex(0));
+    while (cursor_.value > 0) {
+        const LogIndex index = TRY(journal.next_index(applier_.disk_, state));
+        if (index > cursor_) break;
+        for (const log::JournalRecord& record : TRY(journal.take(applier_.disk_, state, index)))
+            TRY(count(input, record));
+    }
+    return {};
+}
+
+Result<bool> Applier::Build::feed(std::int64_t until_us) {
+    if (view_.stopped()) return true;
+    if (!std::exchange(looked_back_, true)) {
+        for (std::size_t i = 0; i < view_.inputs.size(); i++)
+            TRY(look_back(inputs_[i]));
+        fed_at_first_ = fed_;
+        left_at_first_ = left();
+    }
+    fed_before_ = fed_;
+    for (;;) {
+        LogIndex index = no_more_records;
+        for (Input& input : inputs_)
+            index = std::min(index, TRY(input.journal.next_index(applier_.disk_, input.stream->journal->state())));
+        if (index == no_more_records) return true;
+        TRY(feed_index(index));
+        cursor_ = index;
+        if (view_.stopped()) return true;
+        if (applier_.clock_.monotonic_us() >= until_us) return false;
+    }
+}
+
+Status Applier::Build::feed_index(LogIndex index) {
+    Flows& flows = *applier_.flows_;
+    Flows::Entry entry{.index = index, .stored = &batches_};
+    for (std::size_t i = 0; i < inputs_.size(); i++) {
+        Input& input = inputs_[i];
+        const Stream& stream = *input.stream;
+        for (const log::JournalRecord& record :
+             TRY(input.journal.take(applier_.disk_, stream.journal->state(), index))) {
+            entry.append_ms = record.append_time_ms;
+            if (record.kind == log::JournalKind::data) {
+                TRY(count(input, record));
+                for (const log::JournalBatch& batch : record.batches)
+                    if (batch.partition >= 0) entry.batches[stream.def->id].push_back({.place = batch});
+            } else if (record.kind == log::JournalKind::tick && i < view_.inputs.size()) {
+                input.arrivals.first_ms = stream.arrivals.first_ms;  // retention may have taken the record that it was
+                input.arrivals.leaps = stream.arrivals.leaps;
+                Flows::tick(view_, i, input.arrivals, record.append_time_ms);
+            } else if (record.kind == log::JournalKind::flush && view_.op && !record.batches.empty() &&
+                       record.batches[0].base_offset == static_cast<std::int64_t>(view_.id.packed())) {
+                flush_view(*view_.op, view_.plan.aggregation);
+            }
+        }
+    }
+    return flows.step(view_, entry);
+}
+
+}  // namespace weir::apply

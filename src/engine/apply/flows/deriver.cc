@@ -1,0 +1,146 @@
+#include "apply/flows/deriver.h"
+
+#include "apply/flows/event_json.h"
+#include "os/thread.h"
+#include "record/json_string.h"
+#include "record/registered_schemas.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace weir::apply {
+namespace {
+
+constexpr std::size_t projected_rows_max = 1024;  // at once
+
+// A derived stream that reads one stream, and perhaps tables.
+class RowDeriver final : public Deriver {
+  public:
+    RowDeriver(std::unique_ptr<Projection> projection, Joins* joins)
+        : projection_(std::move(projection)), joins_(joins) {}
+
+    Status process(const InputRows& input, DerivedLog& log, FlowCounts& counts) override {
+        const stream::PartitionRows& events = input.rows;
+        std::size_t passed = 0;
+        if (joins_ == nullptr)
+            passed = TRY(projection_->write(*events.columns, events.rows, {}, input.records, events.partition, log));
+        for (std::size_t from = 0; joins_ != nullptr && from < events.rows.size();) {
+            const Result<std::size_t> joined = joins_->join(*events.columns, events.rows.subspan(from));
+            if (!joined && joined.error().code != Errc::too_large) return joined.error();
+            if (!joined) {
+                TRY(log.add_dead_letter(input.records[from++], joined.error().detail));
+                ++passed;
+                continue;
+            }
+            passed += TRY(projection_->write(joins_->batch(), joins_->rows(), joins_->events(),
+                                             input.records.subspan(from), events.partition, log));
+            counts.unmatched += joins_->unmatched();
+            from += joined.value();
+        }
+        counts.seen += events.rows.size();
+        counts.filtered += events.rows.size() - passed;
+        return {};
+    }
+
+  private:
+    std::unique_ptr<Projection> projection_;
+    Joins* joins_;
+};
+
+}  // namespace
+
+Result<std::unique_ptr<Deriver>> open_deriver(const FlowPlan& plan, Joins* joins) {
+    auto projection = TRY(Projection::open(plan.joins.schema, plan.projection));
+    return std::unique_ptr<Deriver>(std::make_unique<RowDeriver>(std::move(projection), joins));
+}
+
+Result<std::unique_ptr<Projection>> Projection::open(const record::Schema& schema, ProjectionPlan plan) {
+    std::unique_ptr<Projection> made(new Projection(schema, std::move(plan)));
+    TRY(made->where_.compile_condition(made->schema_, made->plan_.where_sql));
+    TRY(made->values_.compile(made->schema_, made->plan_.values));
+    for (const record::Column& column : made->plan_.columns) {
+        std::string member = made->members_.empty() ? "{" : ",";
+        record::append_json_string(column.name, member);
+        made->members_.push_back(member + ":");
+    }
+    return made;
+}
+
+Result<std::size_t> Projection::write(const record::ColumnBatch& batch, std::span<const std::uint32_t> rows,
+                                      std::span<const std::uint32_t> origin_of, std::span<const record::Record> origins,
+                                      PartitionNo partition, DerivedLog& log) {
+    passed_.clear();
+    passed_origins_.clear();
+    TRY(where_.evaluate(batch, rows));
+    for (std::uint32_t i = 0; i < rows.size(); ++i) {
+        if (!where_.empty() && where_.at(i, 0).integer == 0) continue;
+        passed_.push_back(rows[i]);
+        passed_origins_.push_back(origin_of.empty() ? i : origin_of[i]);
+    }
+    std::size_t count = 0;
+    os::Pauses pauses(256);
+    for (std::size_t from = 0, step = projected_rows_max; from < passed_.size();) {
+        const auto some = std::span(passed_).subspan(from, std::min(step, passed_.size() - from));
+        Status evaluated = values_.evaluate(batch, some);
+        if (!evaluated && evaluated.error().code == Errc::overloaded) {
+            step = (some.size() + 1) / 2;
+            continue;
+        }
+        TRY(std::move(evaluated));
+        for (std::size_t i = 0; i < some.size(); ++i, ++from) {
+            pauses.step();
+            const record::Record& origin = origins[passed_origins_[from]];
+            if (!is_too_much_) add_event(batch, i, some[i], origin, partition);
+            if (from + 1 < passed_.size() && passed_origins_[from + 1] == passed_origins_[from]) continue;
+            TRY(end_origin(origin, partition, log));
+            ++count;
+        }
+    }
+    return count;
+}
+
+void Projection::add_event(const record::ColumnBatch& batch, std::size_t i, std::uint32_t row,
+                           const record::Record& origin, PartitionNo partition) {
+    const std::size_t before = events_.size();
+    if (plan_.registered && record::has_schema_id(origin.value) &&
+        plan_.registered->to_json(origin.value, partition, origin.offset, decoded_))
+        events_ += decoded_;
+    for (std::size_t v = 0; v < members_.size() && events_.size() - before <= limits::event_bytes_max; ++v) {
+        events_ += members_[v];
+        const auto from = static_cast<std::size_t>(plan_.values[v].column);
+        // Its token, so that an element which is an object stays one.
+        if (plan_.values[v].column >= 0 && schema_.columns[from].is_untyped && batch.columns[from].present[row] != 0)
+            events_ += batch.text(from, row);
+        else
+            append_json_value(events_, plan_.columns[v], values_.at(i, v));
+    }
+    if (!plan_.keeps_bytes) events_ += '}';
+    ends_.push_back(events_.size());
+    const std::size_t written = events_.size() - before;
+    bytes_ += (written == 0 ? origin.value.size() : written) + origin.key.size() + origin.headers.size();
+    is_too_much_ = ends_.size() > events_max || bytes_ > bytes_max || written > limits::event_bytes_max;
+}
+
+Status Projection::end_origin(const record::Record& origin, PartitionNo partition, DerivedLog& log) {
+    if (is_too_much_) {
+        ends_.clear();
+        TRY(log.add_dead_letter(origin,
+                                "this event would give more than 10000 events, more than 16 MiB, or an event "
+                                "of more than 10 MB"));
+    }
+    std::size_t begin = 0;
+    for (const std::size_t end : ends_) {
+        const std::string_view event = std::string_view(events_).substr(begin, end - begin);
+        TRY(event.empty() ? log.add(partition, origin, origin.value, origin.reader)
+                          : log.add(partition, origin, event, record::ReaderVersion::third));
+        begin = end;
+    }
+    events_.clear();
+    if (events_.capacity() > limits::mib) events_.shrink_to_fit();
+    ends_.clear();
+    bytes_ = 0;
+    is_too_much_ = false;
+    return {};
+}
+
+}  // namespace weir::apply

@@ -1,0 +1,104 @@
+// Runs the flows: views, derived streams and tables. Owner: the apply thread.
+//
+// One step serves a live entry and a build. Ticks and flushes come first. Then the flows that the entry concerns run in
+// the order of their creation, so what one derives is there when the next reads it. Each reads its inputs in order, and
+// then ends the entry: it writes what it has derived, applies that to its table, and checks its limits.
+//
+//   links.cc        creating, replacing and dropping flows, and what they depend on
+//   step.cc         the step, and the turns of builds
+//   build.cc        the entries that a new flow has missed
+#pragma once
+
+#include "apply/applier.h"
+#include "apply/detail/state.h"
+#include "apply/flow_plan.h"
+#include "apply/flows/stored_events.h"
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <set>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace weir::apply {
+
+class Applier::Flows {
+  public:
+    struct Batch {
+        log::JournalBatch place;
+        std::string_view bytes = {};                              // empty: they are read from the segment
+        const std::vector<log::CarriedRows>* carried = nullptr;   // its columns, if they came with the entry
+        std::shared_ptr<const std::string> owned = {};            // the bytes of a derived batch
+        std::shared_ptr<const record::ColumnBatch> decoded = {};  // kept for the next flow that reads it
+    };
+    // The events of one entry, by stream. It grows by what flows derive.
+    struct Entry {
+        LogIndex index;
+        std::int64_t append_ms = 0;
+        StoredBatches* stored = nullptr;
+        std::map<ObjectId, std::vector<Batch>> batches = {};
+        std::size_t kept_bytes = 0;  // owned and decoded
+    };
+
+    explicit Flows(Applier& applier) : self_(applier) {}
+
+    // ---- links.cc. Errors are answers to the statement, except io and disk_full.
+
+    sql::FindStream find_by_name() const;
+    Status check_count() const;  // whether there can be another
+    // Checks what the plan depends on, and opens the flow's state. Nothing knows of the flow until add().
+    Status prepare(View& view, FlowPlan plan);
+    // Null: the statement is that of an ordinary stream.
+    Result<std::unique_ptr<View>> prepare(const record::StreamPtr& def, const sql::CreateStream& create);
+    static bool has_events_to_read(const View& view);
+    Result<View*> add(std::unique_ptr<View> view, bool is_built);
+    void add_stream_rows(View& view);
+    // Before the stream's definition changes: its own flow takes the new SELECT, and those that read it must still fit.
+    Status alter(Stream& stream, const record::StreamPtr& def, const sql::CreateStream& create);
+    void remove(View& view);
+    Status recover(ObjectId id, const ViewRecord& record);
+    static ViewRecord record_of(const View& view);
+    // A flow that is being built reads on from where it is, so these events must stay.
+    static const View* build_that_needs(const Stream& stream);
+
+    // ---- step.cc. Errors end the process.
+
+    void add_batch(const Stream& stream, const log::BatchSection& section, const log::EntryBuffer::Part* part);
+    void make_due(const View& view) { due_.insert(view.id); }
+    Status end_entry(std::int64_t append_ms);  // runs the step of each flow that is due
+    Status step(View& view, Entry& entry);
+    static void tick(View& view, std::size_t input, const Arrivals& arrivals, std::int64_t append_ms);
+    Status fit(View& view);
+    Result<std::int64_t> run_builds();
+    Status make_live(View& view);
+
+  private:
+    Status check_inputs(const View& view, const FlowPlan& plan) const;
+    Status open(View& view, FlowPlan plan);
+    Status link(View& view);
+    static void unlink(View& view);
+    Status begin_build(View& view, LogIndex cursor);
+    void end_build(View& view);
+    stream::Timeline::Options timeline_options(const View& view, const std::string& name) const;
+
+    Status read(Stream& stream, Entry& entry, View& reader, bool wants_records, const OnRows& on_rows);
+    Status decode(Stream& stream, Entry& entry, Batch& batch, std::string_view bytes, BatchParts& parts);
+    Status aggregate(View& view, const stream::PartitionRows& rows);
+    Status feed_operator(View& view, const stream::PartitionRows& rows);
+    Status derive(View& view, Entry& entry);
+    Status append_derived(Stream& stream, Entry& entry, DerivedBatch&& derived, log::JournalRecord& record);
+    Status change_table(View& view, Entry& entry);
+    Status count_fed(std::uint64_t bytes);
+    Status keep_late(View& view, std::string_view batch);
+    Result<bool> feed_build(View& view, std::int64_t until_us);
+
+    Applier& self_;
+    Entry live_;
+    std::set<ObjectId> due_;  // flows, in this entry
+    record::ColumnBatch columns_;
+    std::int64_t next_build_us_ = 0;  // when flows that are being built may go on
+};
+
+}  // namespace weir::apply

@@ -1,0 +1,293 @@
+#include "apply/flows/build.h"
+#include "apply/flows/flows.h"
+#include "apply/tables.h"
+#include "base/limits.h"
+#include "sql/statement.h"
+
+#include <algorithm>
+#include <utility>
+#include <variant>
+
+namespace weir::apply {
+namespace {
+
+constexpr std::size_t chain_flows_max = 8;
+// In the state store, behind the prefix of their flow. Operators use other letters.
+constexpr const char* table_letter = "T";
+constexpr const char* overlay_letter = "O";
+
+Result<sql::CreateStream> stored_stream(const record::Stream& def) {
+    sql::Statement parsed = TRY(sql::parse(def.statement));
+    auto* create = std::get_if<sql::CreateStream>(&parsed);
+    if (create == nullptr) return Error{Errc::corrupt, "the definition of " + def.name + " is not CREATE STREAM"};
+    return std::move(*create);
+}
+
+}  // namespace
+
+sql::FindStream Applier::Flows::find_by_name() const {
+    return [this](std::string_view name) { return self_.present_.stream(name); };
+}
+
+const Applier::View* Applier::Flows::build_that_needs(const Stream& stream) {
+    if (stream.flow != nullptr && stream.flow->build) return stream.flow;
+    for (const auto* readers : {&stream.views, &stream.joined_by})
+        for (const View* view : *readers)
+            if (view->build) return view;
+    return nullptr;
+}
+
+bool Applier::Flows::has_events_to_read(const View& view) {
+    return std::ranges::any_of(view.inputs, [](const Stream* input) {
+        return std::ranges::any_of(input->partitions,
+                                   [](const auto& log) { return log->end_offset() > log->start_offset(); });
+    });
+}
+
+Status Applier::Flows::check_count() const {
+    if (self_.present_.views.size() < limits::views_max) return {};
+    return Error{Errc::too_large, "there are " + std::to_string(limits::views_max) +
+                                      " views, derived streams and tables, which is the limit: drop some first"};
+}
+
+Status Applier::Flows::check_inputs(const View& view, const FlowPlan& plan) const {
+    for (const auto* sources : {&plan.inputs, &plan.tables}) {
+        for (const record::StreamPtr& source : *sources) {
+            const View* feeder = self_.streams_.at(source->id)->flow;
+            if (feeder == nullptr) continue;
+            // How far its build is differs between replicas.
+            if (feeder->build)
+                return Error{Errc::building,
+                             source->name + " is being built: send the statement again when it is live"};
+            if (feeder->stopped()) return Error{Errc::conflict, source->name + " has " + feeder->state};
+            // Flows run in the order of their creation.
+            if (feeder->id >= view.id) {
+                return Error{Errc::conflict, view.name + " cannot read " + source->name +
+                                                 ", which was created after it: drop it and create it again"};
+            }
+            if (feeder->chain_length() < chain_flows_max) continue;
+            return Error{Errc::too_large, source->name +
+                                              " is the end of a chain of 8 flows, which is the limit: "
+                                              "combine some of them"};
+        }
+    }
+    return {};
+}
+
+stream::Timeline::Options Applier::Flows::timeline_options(const View& view, const std::string& name) const {
+    return {object_key('o', view.id) + name, self_.options_.views_cache_bytes, self_.view_cache_};
+}
+
+// Changes nothing of `view` if it fails.
+Status Applier::Flows::open(View& view, FlowPlan plan) {
+    std::unique_ptr<Joins> joins;
+    if (!plan.joins.joins.empty()) joins = TRY(Joins::open(plan.joins));
+    if (view.kind == FlowKind::view) {
+        stream::AggregationPlan& aggregation = plan.view.aggregation;
+        aggregation.groups_max = self_.options_.groups_max;
+        aggregation.shared_cache = self_.view_cache_;
+        aggregation.drafts = &self_.drafts_;
+        view.op =
+            TRY(stream::open_aggregation(plan.joins.schema, aggregation, self_.drafts_, object_key('o', view.id)));
+    } else if (!plan.inputs.empty()) {
+        view.deriver = TRY(open_deriver(plan, joins.get()));
+    }
+    unlink(view);
+    view.joins = std::move(joins);
+    view.plan = std::move(plan.view);
+    view.inputs.clear();
+    view.tables.clear();
+    for (const record::StreamPtr& input : plan.inputs)
+        view.inputs.push_back(self_.streams_.at(input->id).get());
+    for (const record::StreamPtr& table : plan.tables)
+        view.tables.push_back(self_.streams_.at(table->id).get());
+    view.stream = plan.inputs.empty() ? view.id : plan.inputs[0]->id;
+    return {};
+}
+
+Status Applier::Flows::prepare(View& view, FlowPlan plan) {
+    TRY(check_inputs(view, plan));
+    view.history.created = self_.applied_;
+    return open(view, std::move(plan));
+}
+
+Result<std::unique_ptr<Applier::View>> Applier::Flows::prepare(const record::StreamPtr& def,
+                                                               const sql::CreateStream& create) {
+    if (!create.query && !create.is_table) return std::unique_ptr<View>();
+    TRY(check_count());
+    auto view = std::make_unique<View>();
+    view->id = def->id;
+    view->kind = create.is_table ? FlowKind::table : FlowKind::stream;
+    view->name = def->name;
+    view->statement = def->statement;
+    view->created_at_ms = def->created_at_ms;
+    if (create.query && create.query->from_now) view->first_ms = INT64_MAX;
+    TRY(prepare(*view, TRY(plan_flow(create, find_by_name()))));
+    return view;
+}
+
+Status Applier::Flows::link(View& view) {
+    for (Stream* input : view.inputs)
+        if (std::ranges::count(input->views, &view) == 0) input->views.push_back(&view);
+    for (Stream* table : view.tables) {
+        if (table->flow == nullptr || !table->flow->table)
+            return Error{Errc::corrupt, view.name + " joins " + table->def->name + ", which has no rows"};
+        table->joined_by.push_back(&view);
+        view.joins->look_up_in(table->def->id, *table->flow->table, nullptr);
+    }
+    if (view.kind == FlowKind::view || view.output != nullptr) return {};
+    view.output = self_.streams_.at(view.id).get();
+    view.output->flow = &view;
+    if (view.kind != FlowKind::table) return {};
+    view.table = TRY(Table::open(view.output->def, timeline_options(view, table_letter), self_.drafts_));
+    view.timelines = view.table->timelines();
+    return {};
+}
+
+void Applier::Flows::unlink(View& view) {
+    for (Stream* input : view.inputs)
+        std::erase(input->views, &view);
+    for (Stream* table : view.tables)
+        std::erase(table->joined_by, &view);
+}
+
+Status Applier::Flows::begin_build(View& view, LogIndex cursor) {
+    view.build = std::make_shared<Build>(self_, view, cursor);
+    for (const Stream* table : view.tables) {
+        const ObjectId id = table->def->id;
+        auto& overlay = view.overlays[id];
+        overlay = TRY(stream::Timeline::open(timeline_options(view, object_key(*overlay_letter, id)), self_.drafts_));
+        view.timelines.push_back(overlay.get());
+        view.joins->look_up_in(id, *table->flow->table, overlay.get());
+    }
+    return {};
+}
+
+void Applier::Flows::end_build(View& view) {
+    view.build.reset();
+    self_.count_builds();
+    for (Stream* table : view.tables) {
+        std::erase(view.timelines, view.overlays.at(table->def->id).get());
+        view.joins->look_up_in(table->def->id, *table->flow->table, nullptr);
+    }
+    if (!view.overlays.empty())
+        self_.removed_.push_back({object_key('o', view.id) + overlay_letter, std::nullopt, true});
+    view.overlays.clear();
+    for (Stream* stream : view.sources())
+        self_.touch(*stream);
+    if (view.output != nullptr) self_.touch(*view.output);
+}
+
+Result<Applier::View*> Applier::Flows::add(std::unique_ptr<View> made, bool is_built) {
+    View& view = *(self_.views_[made->id] = std::move(made));
+    view.touched = true;
+    TRY(link(view));
+    if (is_built) {
+        view.state = "building";
+        TRY(begin_build(view, LogIndex(0)));
+    }
+    self_.count_builds();
+    for (Stream* stream : view.sources())
+        self_.touch(*stream);
+    if (self_.writes_rows() && !view.is_plain_view())
+        self_.row_changes_.emplace_back([this, sql = view.dependencies_sql()] { return self_.database_->exec(sql); });
+    return &view;
+}
+
+// After add(), and after the row of its stream in _objects.
+void Applier::Flows::add_stream_rows(View& view) {
+    view.state_changed = true;
+    self_.tell_view(view);
+    if (!view.table || !self_.writes_rows()) return;
+    std::vector<std::size_t> key;
+    for (const int column : view.output->def->primary_key)
+        key.push_back(static_cast<std::size_t>(column));
+    self_.row_changes_.emplace_back(
+        [this, sql = rows_table_ddl(view.id, view.plan.columns, key)] { return self_.database_->exec(sql); });
+}
+
+Status Applier::Flows::alter(Stream& stream, const record::StreamPtr& def, const sql::CreateStream& create) {
+    View* const own = stream.flow;
+    if (own != nullptr && own->build)
+        return Error{Errc::building, def->name + " is being built: send the statement again when it is live"};
+    if (own != nullptr && def->schema.partitions != stream.def->schema.partitions)
+        return Error{Errc::conflict, "the partitions of a derived stream or a table cannot be changed"};
+    const sql::FindStream find = [&](std::string_view name) { return name == def->name ? def : find_by_name()(name); };
+    for (const View* reader : stream.views) {
+        if (reader->is_plain_view() || def->schema.columns.size() == stream.def->schema.columns.size()) continue;
+        const Result<FlowPlan> plan = reader->output != nullptr
+                                          ? plan_flow(TRY(stored_stream(*reader->output->def)), find)
+                                          : plan_flow(*def, TRY(sql::stored_view(reader->statement)), find);
+        if (!plan) return Error{Errc::conflict, reader->name + " would no longer work: " + plan.error().detail};
+    }
+    if (own == nullptr) return {};
+    const sql::CreateStream before = TRY(stored_stream(*stream.def));
+    if (create.query && before.query && sql::query_text(*create.query) != sql::query_text(*before.query)) {
+        FlowPlan plan = TRY(plan_flow(create, find));
+        TRY(check_inputs(*own, plan));
+        TRY(open(*own, std::move(plan)));
+        TRY(link(*own));
+        own->history.was_replaced = true;
+        if (self_.writes_rows())
+            self_.row_changes_.emplace_back(
+                [this, sql = own->dependencies_sql()] { return self_.database_->exec(sql); });
+    }
+    own->statement = def->statement;
+    own->changed = own->touched = true;
+    self_.tell_view(*own);
+    return {};
+}
+
+void Applier::Flows::remove(View& view) {
+    unlink(view);
+    if (view.output != nullptr) view.output->flow = nullptr;
+    for (Stream* stream : view.sources())
+        self_.touch(*stream);
+}
+
+// In the order of their ids, so the tables that a flow joins are there.
+Status Applier::Flows::recover(ObjectId id, const ViewRecord& record) {
+    std::vector<ObjectId> needed = record.sources;
+    needed.push_back(record.stream);
+    if (record.kind != FlowKind::view) needed.push_back(id);
+    if (!std::ranges::all_of(needed, [this](ObjectId stream) { return self_.streams_.contains(stream); }))
+        return Error{Errc::corrupt, "the checkpoint lacks a stream that it needs"};
+    const sql::FindStream find = [&](std::string_view name) -> record::StreamPtr {
+        for (const ObjectId stream : needed)
+            if (const auto& def = self_.streams_.at(stream)->def; def->name == name) return def;
+        return nullptr;
+    };
+    View& view = *(self_.views_[id] = std::make_unique<View>());
+    view.id = id;
+    view.kind = record.kind;
+    view.name = record.name;
+    view.statement = record.statement;
+    view.created_at_ms = record.created_at_ms;
+    view.has_one_delay = record.has_one_delay;
+    view.first_ms = record.first_ms;
+    view.state = record.state;
+    view.history = record.history;
+    TRY(open(view,
+             TRY(record.kind == FlowKind::view
+                     ? plan_flow(*self_.streams_.at(record.stream)->def, TRY(sql::stored_view(record.statement)), find)
+                     : plan_flow(TRY(stored_stream(*self_.streams_.at(id)->def)), find))));
+    TRY(link(view));
+    const bool is_built = record.state == "building" || record.built_up_to.value != 0 || record.is_replacement;
+    return is_built ? begin_build(view, record.built_up_to) : Status();
+}
+
+ViewRecord Applier::Flows::record_of(const View& view) {
+    ViewRecord record{view.stream,        view.name,
+                      view.statement,     view.created_at_ms,
+                      view.state,         view.build ? view.build->cursor() : LogIndex(0),
+                      view.has_one_delay, view.first_ms,
+                      view.engines,       view.replaces != nullptr};
+    if (view.is_plain_view()) return record;
+    record.kind = view.kind;
+    record.history = view.history;
+    for (const Stream* source : view.sources())
+        record.sources.push_back(source->def->id);
+    return record;
+}
+
+}  // namespace weir::apply

@@ -1,0 +1,60 @@
+// The stored inputs of a flow, read again offline: for doctor. A joined table is made anew from its first change, so
+// this shares neither overlays nor the step with a build, and a mistake in those shows.
+#pragma once
+
+#include "apply/flow_plan.h"
+#include "apply/flows/joins.h"
+#include "apply/flows/stored_events.h"
+#include "apply/flows/table.h"
+#include "apply/recompute.h"
+#include "record/json.h"
+#include "stream/state_drafts.h"
+
+#include <memory>
+#include <string>
+#include <vector>
+
+namespace weir::apply {
+
+class Replay {
+  public:
+    // All outlive it.
+    Replay(os::Disk& disk, const RecomputeInput& input, stream::StateDrafts& drafts)
+        : disk_(disk), input_(input), drafts_(drafts), batches_(disk, input.shard_dir, limits::partitions_max) {}
+
+    // Errors, here and below: corrupt, io, disk_full.
+    Status open(const FlowPlan& plan);
+    // Why the events or the changes of tables that the flow has read are not all there; empty: they are.
+    std::string missing(const std::vector<record::StreamPtr>& sources) const;
+    Joins* joins() const { return joins_.get(); }  // null: it has none
+    // Brings the joined tables to where an event of this index saw them.
+    Status advance_tables(LogIndex index);
+    // With all of its changes.
+    Result<Table*> whole_table(const record::StreamPtr& changes);
+    Status read(const record::Stream& stream, const log::JournalRecord& record, bool wants_records,
+                const OnRows& on_rows);
+
+  private:
+    struct History {
+        record::StreamPtr changes;
+        std::unique_ptr<Table> table;
+        JournalWalk journal;
+    };
+    Result<History*> add_table(const record::StreamPtr& changes);
+    Status advance(History& history, LogIndex through);
+
+    os::Disk& disk_;
+    const RecomputeInput& input_;
+    stream::StateDrafts& drafts_;
+    StoredBatches batches_;
+    std::vector<History> tables_;
+    std::unique_ptr<Joins> joins_;
+    record::JsonDecoder decoder_;
+    record::ColumnBatch columns_;
+};
+
+// recompute_view() of a derived stream or a table.
+Result<RecomputedView> recompute_derived(os::Disk& disk, store::Database& view_db, const RecomputeInput& input,
+                                         const RecordedPlan& recorded, stream::StateDrafts& drafts);
+
+}  // namespace weir::apply

@@ -1,0 +1,369 @@
+#include "apply/detail/decode.h"
+#include "apply/flows/build.h"
+#include "apply/flows/flows.h"
+#include "base/limits.h"
+#include "obs/log.h"
+
+#include <algorithm>
+#include <cerrno>
+#include <utility>
+
+namespace weir::apply {
+namespace {
+
+constexpr std::size_t entry_kept_bytes_max = 8 * limits::mib;  // beyond it batches are read and decoded again
+constexpr std::size_t changes_a_step = 1024;                   // of a table, between two looks at memory
+
+}  // namespace
+
+void Applier::Flows::add_batch(const Stream& stream, const log::BatchSection& section,
+                               const log::EntryBuffer::Part* part) {
+    if (stream.views.empty() && stream.flow == nullptr) return;
+    Batch batch{.place = {section.partition, section.count, section.base_offset}, .bytes = section.batch};
+    // What was validated under an earlier definition has other columns: replay reads them from the bytes, and so it is
+    // done here.
+    if (part != nullptr && !part->carried.empty() && section.version == stream.def->version)
+        batch.carried = &part->carried;
+    std::vector<Batch>& batches = live_.batches[section.stream];
+    batches.push_back(std::move(batch));
+    if (batches.size() > 1) return;
+    if (stream.flow != nullptr) make_due(*stream.flow);
+    for (const View* view : stream.views)
+        make_due(*view);
+}
+
+Status Applier::Flows::end_entry(std::int64_t append_ms) {
+    if (due_.empty()) return {};
+    StoredBatches stored(self_.disk_, self_.options_.dir, limits::partitions_max);
+    Entry entry = std::exchange(live_, {});
+    entry.index = self_.applied_;
+    entry.append_ms = append_ms;
+    entry.stored = &stored;
+    // Ends: a step makes only later flows due.
+    while (!due_.empty()) {
+        const auto view = self_.views_.find(due_.extract(due_.begin()).value());
+        if (view == self_.views_.end() || view->second->build) continue;  // a build reads it from the log
+        TRY(step(*view->second, entry));
+    }
+    return {};
+}
+
+void Applier::Flows::tick(View& view, std::size_t input, const Arrivals& arrivals, std::int64_t append_ms) {
+    if (!view.op) return;
+    tick_view(*view.op, view.plan.aggregation, arrivals, view.inputs[input]->def->schema.idle_after_ms, append_ms);
+}
+
+Status Applier::Flows::step(View& view, Entry& entry) {
+    if (view.stopped()) return {};
+    view.changed = view.touched = true;
+    for (Stream* table : view.tables) {
+        const LogIndex stopped_at = table->flow->history.stopped;
+        if (stopped_at.value != 0 && stopped_at <= entry.index) {
+            view.history.stopped = entry.index;
+            self_.stop_view(view, "table " + table->def->name + ", which it joins, has stopped");
+            return {};
+        }
+        if (!view.build) continue;
+        stream::Timeline& overlay = *view.overlays.at(table->def->id);
+        TRY(read(*table, entry, view, false, [&](const stream::PartitionRows& rows, auto) -> Status {
+            TRY(table->flow->table->apply_to_overlay(rows, overlay));
+            return count_fed(rows.columns->bytes.size() + 256 * rows.rows.size());
+        }));
+    }
+    if (view.op) {
+        TRY(read(*view.inputs[0], entry, view, false,
+                 [&](const stream::PartitionRows& rows, auto) { return aggregate(view, rows); }));
+        return fit(view);
+    }
+    if (view.deriver) TRY(derive(view, entry));
+    return view.table ? change_table(view, entry) : Status();
+}
+
+// The entry's events of this stream, in order.
+Status Applier::Flows::read(Stream& stream, Entry& entry, View& reader, bool wants_records, const OnRows& on_rows) {
+    const auto found = entry.batches.find(stream.def->id);
+    if (found == entry.batches.end()) return {};
+    for (Batch& batch : found->second) {
+        const log::PartitionLog& log = stream.partition(batch.place.partition);
+        if (batch.place.base_offset + batch.place.count <= log.start_offset()) continue;
+        std::string_view bytes = batch.bytes;
+        if (bytes.empty()) {
+            if (log.state().end_offset <= batch.place.base_offset) TRY(self_.flush_logs());
+            bytes = TRY(entry.stored->at(*stream.def, batch.place.partition, log.state(), batch.place.base_offset));
+        }
+        const stream::PartitionRows place{batch.place.partition, batch.place.base_offset, nullptr, {}, entry.append_ms};
+        BatchParts parts(place, log.start_offset(), bytes, wants_records, on_rows);
+        if (batch.carried != nullptr) {
+            for (const log::CarriedRows& carried : *batch.carried)
+                TRY(parts.add(carried.events->columns, carried.rows));
+        } else if (batch.decoded) {
+            TRY(parts.add(*batch.decoded));
+        } else {
+            TRY(decode(stream, entry, batch, bytes, parts));
+        }
+        TRY(keep_late(reader, bytes));
+    }
+    return {};
+}
+
+Status Applier::Flows::decode(Stream& stream, Entry& entry, Batch& batch, std::string_view bytes, BatchParts& parts) {
+    if (!batch.bytes.empty() && !batch.owned)
+        self_.counters_.decoded_again.fetch_add(batch.place.count, std::memory_order_relaxed);
+    const auto take = [&](std::size_t) -> Status {
+        TRY(parts.add(columns_));
+        const std::size_t size = columns_.bytes.size() + 9 * columns_.rows * (columns_.columns.size() + 1);
+        if (batch.bytes.empty() || stream.views.size() < 2 || columns_.rows != batch.place.count ||
+            entry.kept_bytes + size > entry_kept_bytes_max)
+            return {};
+        entry.kept_bytes += size;
+        batch.decoded = std::make_shared<const record::ColumnBatch>(std::exchange(columns_, {}));
+        return {};
+    };
+    return decode_stored_batch(stream.decoder, stream.def->schema, bytes, columns_, take, batch.place.partition);
+}
+
+Status Applier::Flows::aggregate(View& view, const stream::PartitionRows& rows) {
+    if (view.first_ms == INT64_MAX) view.first_ms = rows.append_time_ms;
+    if (!view.joins) return feed_operator(view, rows);
+    for (std::size_t from = 0; from < rows.rows.size();) {
+        const std::size_t count = TRY(view.joins->join(*rows.columns, rows.rows.subspan(from)));
+        view.history.counts.unmatched += view.joins->unmatched();
+        TRY(feed_operator(view, {rows.partition, rows.base_offset + static_cast<std::int64_t>(from),
+                                 &view.joins->batch(), view.joins->rows(), rows.append_time_ms}));
+        from += count;
+    }
+    return {};
+}
+
+Status Applier::Flows::feed_operator(View& view, const stream::PartitionRows& rows) {
+    // A new group has its keys and aggregates, each about as long as the event; expressions may make more of it.
+    const std::size_t texts = view.plan.aggregation.keys.size() + view.plan.aggregation.aggregates.size();
+    const std::size_t event_bytes = rows.columns->bytes.size() / std::max<std::size_t>(rows.columns->rows, 1);
+    const std::size_t group_bytes = (256 + view.op->group_bytes() + texts * event_bytes) *
+                                    static_cast<std::size_t>(view.plan.aggregation.windows.per_event_max());
+    std::size_t rows_a_step = std::max<std::size_t>(fed_bytes_max / group_bytes, 1);
+    for (std::size_t from = 0; from < rows.rows.size();) {
+        const std::uint64_t dirty_before = view.op->dirty_bytes();
+        stream::PartitionRows input = rows;
+        input.base_offset += static_cast<std::int64_t>(from);
+        input.rows = rows.rows.subspan(from, std::min(rows_a_step, rows.rows.size() - from));
+        const auto done = view.op->process(input, view.late);
+        if (!done && done.error().code == Errc::overloaded) {
+            rows_a_step = (input.rows.size() + 1) / 2;
+            continue;
+        }
+        view.changed = view.touched = true;
+        TRY(done);
+        const std::uint64_t dirty = view.op->dirty_bytes();
+        TRY(count_fed(std::max<std::uint64_t>(input.rows.size() * group_bytes, dirty - std::min(dirty, dirty_before))));
+        from += input.rows.size();
+    }
+    return {};
+}
+
+// `bytes`: what the state may have grown by.
+Status Applier::Flows::count_fed(std::uint64_t bytes) {
+    self_.fed_bytes_ += bytes;
+    return self_.fed_bytes_ >= fed_bytes_max ? self_.spill_views() : Status();
+}
+
+// After an index was fed whole, so that a view closes windows at the same place live, in a replay and in a build.
+Status Applier::Flows::fit(View& view) {
+    if (view.stopped()) return {};
+    view.touched = true;
+    const auto had = view.op->fit();
+    if (!had && had.error().code != Errc::too_large) return had.error();
+    if (!had) self_.stop_view(view, had.error().detail + "; DROP it and CREATE it with fewer groups");
+    if (!had || had.value().empty() || std::exchange(view.is_at_limit, true)) return {};
+    obs::log(obs::Level::warning, "view_at_limit",
+             {{"view", view.name},
+              {"has", "more than " + had.value()},
+              {"what", "its oldest windows close, and later events for them are late"},
+              {"try", "CREATE OR REPLACE it with LATENESS, KEEP or fewer groups"}});
+    return {};
+}
+
+// Late rows are rare: once the view has been fed a batch, their bytes are looked up there.
+Status Applier::Flows::keep_late(View& view, std::string_view bytes) {
+    const std::vector<stream::LateRow> late = std::exchange(view.late, {});
+    if (late.empty() || !self_.writes_rows()) return {};
+    self_.counters_.late.fetch_add(late.size(), std::memory_order_relaxed);
+    const auto batch = TRY(record::read_batch(bytes));
+    auto records = TRY(record::RecordIterator::open(batch, limits::batch_bytes_max));
+    record::Record record;
+    std::size_t next = 0;
+    while (next < late.size() && TRY(records.next(record))) {
+        if (late[next].offset != record.offset) continue;
+        const stream::LateRow& missed = late[next++];
+        std::int64_t start_ms = missed.window_start_ms;
+        for (std::uint32_t i = 0; i < missed.windows;
+             i++, start_ms = view.plan.aggregation.windows.next_start_ms(start_ms)) {
+            self_.late_.push_back(
+                {&view, missed.partition, record.offset, start_ms, missed.event_time_ms, std::string(record.value)});
+            self_.late_bytes_ += record.value.size() + sizeof(PendingLate);
+            // There may be any number of them: they go to SQLite's open transaction, not to memory.
+            if (self_.late_bytes_ >= late_bytes_max) TRY(self_.spill_late());
+        }
+    }
+    if (next != late.size()) return Error{Errc::corrupt, "a late record is not in its batch"};
+    return {};
+}
+
+// Derived events have the index and append time of the entry that caused them, also in a build.
+Status Applier::Flows::derive(View& view, Entry& entry) {
+    Stream& output = *view.output;
+    log::JournalRecord written{entry.index, entry.append_ms, output.def->version, log::JournalKind::data, {}};
+    DerivedLog log(
+        entry.append_ms, [&output](PartitionNo partition) { return output.partition(partition).end_offset(); },
+        [&](DerivedBatch&& derived) { return append_derived(output, entry, std::move(derived), written); });
+    for (std::size_t i = 0; i < view.inputs.size(); i++) {
+        TRY(read(*view.inputs[i], entry, view, true,
+                 [&](const stream::PartitionRows& rows, std::span<const record::Record> records) {
+                     return view.deriver->process({i, rows, records}, log, view.history.counts);
+                 }));
+    }
+    TRY(view.deriver->end_entry(log, view.history.counts));
+    TRY(log.end_batches());
+    view.touched = true;
+    if (written.batches.empty()) return {};
+    for (const View* reader : output.views)
+        make_due(*reader);
+    self_.touch(output);
+    return output.journal->append(written);
+}
+
+Status Applier::Flows::append_derived(Stream& stream, Entry& entry, DerivedBatch&& derived,
+                                      log::JournalRecord& record) {
+    const auto bytes = std::make_shared<std::string>(std::move(derived.bytes));
+    const log::JournalBatch place{derived.partition, static_cast<std::uint32_t>(derived.count), derived.base_offset};
+    TRY(stream.partition(place.partition)
+            .append(*bytes, place.base_offset, derived.count, derived.min_time_ms, derived.max_time_ms,
+                    entry.append_ms));
+    self_.held_strings_.push_back(bytes);
+    self_.held_bytes_ += bytes->size();
+    self_.log_bytes_ += bytes->size();
+    self_.touch(stream);
+    stream.touched_partitions.insert(place.partition);
+    record.batches.push_back(place);
+    if (place.partition == dead_letter_partition) {
+        stream.counters.dead_lettered += place.count;
+    } else {
+        stream.counters.stored += place.count;
+        stream.arrivals.on_records(place.partition, entry.append_ms);
+        Batch& batch = entry.batches[stream.def->id].emplace_back(Batch{.place = place});
+        if ((!stream.views.empty() || stream.def->is_table()) && entry.kept_bytes < entry_kept_bytes_max) {
+            entry.kept_bytes += bytes->size();
+            batch.bytes = *bytes;
+            batch.owned = bytes;
+        }
+    }
+    return self_.held_bytes_ >= flush_bytes ? self_.flush_logs() : Status();
+}
+
+Status Applier::Flows::change_table(View& view, Entry& entry) {
+    Stream& changes = *view.output;
+    if (!entry.batches.contains(changes.def->id)) return {};
+    std::vector<stream::Timeline*> overlays;
+    for (View* reader : changes.joined_by) {
+        if (!reader->build) continue;
+        overlays.push_back(reader->overlays.at(changes.def->id).get());
+        reader->changed = true;
+    }
+    TRY(read(changes, entry, view, false, [&](const stream::PartitionRows& rows, auto) -> Status {
+        if (!view.deriver) view.history.counts.seen += rows.rows.size();
+        const std::size_t change_bytes = 512 + rows.columns->bytes.size() / rows.columns->rows;
+        const std::size_t step = std::clamp<std::size_t>(fed_bytes_max / change_bytes, 1, changes_a_step);
+        for (std::size_t from = 0; from < rows.rows.size(); from += step) {
+            stream::PartitionRows some = rows;
+            some.base_offset += static_cast<std::int64_t>(from);
+            some.rows = rows.rows.subspan(from, std::min(step, rows.rows.size() - from));
+            TRY(view.table->apply(some, overlays));
+            view.touched = true;
+            TRY(count_fed(some.rows.size() * change_bytes * (1 + overlays.size())));
+        }
+        return {};
+    }));
+    view.touched = true;
+    Status ended = view.table->end_entry(entry.append_ms, self_.options_.groups_max);
+    if (ended || ended.error().code != Errc::too_large) return ended;
+    view.history.stopped = entry.index;
+    self_.stop_view(view, ended.error().detail);
+    for (const View* reader : changes.joined_by)
+        make_due(*reader);
+    return {};
+}
+
+// A slice of the builds. Beside ingest they get a quarter of the thread's time, alone all of it. Where more comes in
+// than that is enough for, a build would never end, and RETAIN and MAX, which wait for it, would let the disk fill. So
+// one that is behind (Build::is_behind) has a slice at once, and entries wait until it is not: apply lags then, and
+// admission holds the intake back. Returns when the next slice is due; INT64_MAX: nothing is left to feed.
+Result<std::int64_t> Applier::Flows::run_builds() {
+    constexpr std::int64_t slice_us = 3'000;
+    const std::int64_t begin_us = self_.clock_.monotonic_us();
+    if (self_.is_full()) return begin_us + slice_us;
+    const bool is_paused = self_.paused_;
+    const bool is_turn = !is_paused && begin_us >= next_build_us_;
+    bool others_wait = false;
+    const auto is_behind = [is_paused](const View& view) {
+        return !view.stopped() && (!is_paused || view.build->has_caught_up()) && view.build->is_behind();
+    };
+    std::vector<View*> due;
+    for (auto& [id, view] : self_.views_) {
+        if (!view->build) continue;
+        if (is_behind(*view) || (is_turn && !view->build->has_caught_up()))
+            due.push_back(view.get());
+        else if (!is_paused && !view->build->has_caught_up())
+            others_wait = true;
+    }
+    self_.build_is_behind_ = false;
+    if (due.empty()) return others_wait ? next_build_us_ : INT64_MAX;
+    TRY(self_.flush_logs());
+    for (View* view : due) {
+        Build& build = *view->build;
+        const std::int64_t share_us = slice_us / static_cast<std::int64_t>(due.size());
+        const bool all = TRY(feed_build(*view, self_.clock_.monotonic_us() + share_us));
+        view->changed = view->touched = view->state_changed = true;
+        self_.unsettled_ = self_.changed_beside_log_ = true;
+        // What is left is fed when the entry comes, in one go: some slices' worth, however long an event takes.
+        const std::uint64_t left_max = std::min<std::uint64_t>(16'000, 8 * build.just_fed());
+        if (!build.has_caught_up() && (view->stopped() || all || build.left() <= left_max)) {
+            build.caught_up(left_max);
+            if (self_.outputs_.view_caught_up) self_.outputs_.view_caught_up(view->id);
+        }
+        self_.build_is_behind_ = self_.build_is_behind_ || is_behind(*view);
+        if (self_.late_bytes_ >= late_bytes_max) TRY(self_.spill_late());
+    }
+    const std::int64_t end_us = self_.clock_.monotonic_us();
+    if (is_turn) {
+        next_build_us_ = self_.busy_ ? end_us + (end_us - begin_us) * 3 : end_us;
+        self_.busy_ = false;
+    }
+    return self_.build_is_behind_ ? end_us : next_build_us_;
+}
+
+// Build::feed(). Damage in old events ends the flow that needs them, and not the node: it would end each start, too.
+Result<bool> Applier::Flows::feed_build(View& view, std::int64_t until_us) {
+    auto all = view.build->feed(until_us);
+    if (all || (all.error().code != Errc::corrupt && all.error().os_errno != EIO)) return all;
+    if (self_.options_.can_get_copy) return Error{Errc::corrupt, all.error().detail};
+    self_.stop_view(view,
+                    all.error().detail + "; DROP it, and CREATE it again with FROM NOW or after the file is restored");
+    return true;
+}
+
+// Up to the entry before this one from the log; from this one on as the entries come.
+Status Applier::Flows::make_live(View& view) {
+    if (!view.build) return {};
+    TRY(self_.flush_logs());
+    while (!TRY(feed_build(view, INT64_MAX))) {
+    }
+    if (view.op) view.op->release_rows();  // what it was made from is shown at once
+    view.changed = view.touched = view.state_changed = true;
+    end_build(view);
+    if (!view.stopped()) view.state = "live";
+    if (view.replaces != nullptr) return self_.finish_replacement(view);
+    self_.tell_view(view);
+    return {};
+}
+
+}  // namespace weir::apply

@@ -1,0 +1,326 @@
+#include "apply/flows/table.h"
+
+#include "apply/flows/event_json.h"
+#include "apply/flows/terms.h"
+#include "apply/table_key.h"
+#include "base/limits.h"
+#include "base/wire.h"
+#include "record/json_look_up.h"
+#include "record/time.h"
+
+#include <bit>
+#include <cmath>
+#include <cstring>
+#include <optional>
+#include <tuple>
+#include <utility>
+
+namespace weir::apply {
+namespace {
+
+using record::ColumnType;
+using stream::Timeline;
+
+constexpr char row_item = 'r', deleted_item = 'd';
+constexpr std::string_view no_item = "n";
+constexpr std::size_t item_head_bytes = 29;
+constexpr std::string_view deletions_queue = "q";  // the other keys of that Timeline begin with deleted_item
+constexpr std::uint64_t key_sign_bit = std::uint64_t{1} << 63;
+
+struct ChangePlace {
+    std::int64_t time_ms = 0;
+    std::int32_t partition = 0;
+    std::int64_t offset = 0, append_ms = 0;
+};
+
+ChangePlace place_of_item(std::string_view item) {
+    WireReader in(item.substr(1));
+    return {in.i64(), in.i32(), in.i64(), in.i64()};
+}
+
+std::string_view cells_of(const std::optional<Timeline::Item>& item) {
+    const bool is_row = item && item->value.size() > item_head_bytes && item->value[0] == row_item;
+    return is_row ? item->value.substr(item_head_bytes) : std::string_view();
+}
+
+Result<std::optional<Timeline::Item>> item_at(Timeline& timeline, std::string_view key, stream::Moment moment) {
+    auto found = timeline.at_or_before(key, moment);
+    if (found && found.value() && found.value()->moment != moment) return std::optional<Timeline::Item>();
+    return found;
+}
+
+// Sorts as the numbers do.
+void append_key_integer(std::string& out, std::int64_t value) {
+    out += bytes_of(beu64(static_cast<std::uint64_t>(value) ^ key_sign_bit));
+}
+
+std::string whole_key(const TableKey& key) {
+    std::string whole = key.bytes;
+    append_key_integer(whole, key.moment.time_ms);
+    return whole;
+}
+
+TableKey split_key(std::string_view whole) {
+    beu64 time;
+    std::memcpy(&time, whole.data() + whole.size() - sizeof time, sizeof time);
+    return {std::string(whole.substr(0, whole.size() - sizeof time)),
+            {static_cast<std::int64_t>(time ^ key_sign_bit), 0}};
+}
+
+// NULL: it is none.
+store::Value key_number(const store::Value& value, ColumnType type) {
+    if (value.type == store::ValueType::integer || value.type == store::ValueType::real) return value;
+    if (value.type != store::ValueType::text) return {};
+    if (type == ColumnType::timestamp) {
+        const auto ms = record::parse_time(value.text);
+        return ms ? store::Value::of(*ms) : store::Value();
+    }
+    const auto number = record::number_of_text(value.text);
+    if (!number) return {};
+    return number->is_integer ? store::Value::of(number->integer) : store::Value::of(number->real);
+}
+
+Error malformed_row() {
+    return {Errc::corrupt, "a row in the state of a table is malformed"};
+}
+
+}  // namespace
+
+bool table_key_values(const record::Stream& table, std::string_view key, std::vector<store::Value>& values,
+                      std::deque<std::string>& scratch) {
+    values.clear();
+    for (const int column : table.primary_key) {
+        const ColumnType type = table.schema.columns[static_cast<std::size_t>(column)].type;
+        if (!record::is_sliced(type)) {
+            if (key.size() < sizeof(beu64)) return false;
+            const std::int64_t number = split_key(key.substr(0, sizeof(beu64))).moment.time_ms;
+            values.push_back(type == ColumnType::real ? store::Value::of(std::bit_cast<double>(number))
+                                                      : store::Value::of(number));
+            key.remove_prefix(sizeof(beu64));
+            continue;
+        }
+        std::string& text = scratch.emplace_back();
+        for (bool goes_on = true; goes_on;) {
+            const std::size_t zero = key.find('\0');
+            if (zero == std::string_view::npos || zero + 1 == key.size()) return false;
+            goes_on = key[zero + 1] != '\0';
+            text += key.substr(0, zero + (goes_on ? 1 : 0));
+            key.remove_prefix(zero + 2);
+        }
+        values.push_back(type == ColumnType::blob ? store::Value::of_blob(text)
+                                                  : store::Value::of(std::string_view(text)));
+    }
+    return true;
+}
+
+Result<std::unique_ptr<Table>> Table::open(record::StreamPtr changes, Timeline::Options options,
+                                           stream::StateReader& state) {
+    std::unique_ptr<Table> table(new Table(std::move(changes)));
+    options.prefix += row_item;
+    table->rows_ = TRY(Timeline::open(options, state));
+    options.prefix.back() = deleted_item;
+    table->deleted_ = TRY(Timeline::open(options, state));
+    return table;
+}
+
+bool Table::add_to_key(TableKey& key, std::size_t part, const store::Value& value) const {
+    if (part == 0) {
+        key.bytes.clear();
+        key.moment = {};
+    }
+    const ColumnType type = changes_->schema.columns[static_cast<std::size_t>(changes_->primary_key[part])].type;
+    if (value.type == store::ValueType::null) return false;
+    if (value.type == store::ValueType::real && !std::isfinite(value.real)) return false;
+    if (record::is_sliced(type)) {
+        if (value.type == store::ValueType::integer || value.type == store::ValueType::real)
+            append_json_number(key.bytes, value);
+        // A zero byte is 00 FF, and 00 00 ends the text.
+        std::string_view text = value.text;
+        for (std::size_t zero = text.find('\0'); zero != std::string_view::npos; zero = text.find('\0')) {
+            key.bytes.append(text.substr(0, zero + 1)).push_back('\xff');
+            text.remove_prefix(zero + 1);
+        }
+        key.bytes.append(text).append(2, '\0');
+        return true;
+    }
+    store::Value number = key_number(value, type);
+    if (number.type == store::ValueType::null) return false;
+    if (type == ColumnType::real) {
+        const double real = number.type == store::ValueType::real ? number.real : static_cast<double>(number.integer);
+        append_key_integer(key.bytes, std::bit_cast<std::int64_t>(real == 0 ? 0.0 : real));
+        return true;
+    }
+    if (number.type == store::ValueType::real) {
+        if (number.real != std::floor(number.real) || std::abs(number.real) >= 9.2e18) return false;
+        number.integer = static_cast<std::int64_t>(number.real);
+    }
+    if (type == ColumnType::timestamp && part + 1 == changes_->primary_key.size())
+        key.moment.time_ms = number.integer;
+    else
+        append_key_integer(key.bytes, number.integer);
+    return true;
+}
+
+// Into key_ and item_. False: its key is NULL.
+bool Table::read_change(const stream::PartitionRows& changes, std::size_t i) {
+    const record::ColumnBatch& batch = *changes.columns;
+    const std::vector<record::Column>& columns = changes_->schema.columns;
+    const std::uint32_t row = changes.rows[i];
+    for (std::size_t part = 0; part < changes_->primary_key.size(); ++part) {
+        const auto c = static_cast<std::size_t>(changes_->primary_key[part]);
+        if (!add_to_key(key_, part, cell_value(columns[c], batch, c, row, scratch_))) return false;
+    }
+    const record::ColumnData& deleted = batch.columns[width()];
+    const bool deletes = deleted.present[row] != 0 && deleted.number[row] != 0;
+    item_.assign(1, deletes ? deleted_item : row_item);
+    WireWriter out(item_);
+    out.i64(changes_->is_derived ? batch.event_time_ms[row] : changes.append_time_ms);
+    out.i32(changes.partition);
+    out.i64(changes.base_offset + static_cast<std::int64_t>(i));
+    out.i64(changes.append_time_ms);
+    for (std::size_t c = 0; c < width() && !deletes; ++c) {
+        out.u8(batch.columns[c].present[row]);
+        if (batch.columns[c].present[row] == 0) continue;
+        if (record::is_sliced(columns[c].type))
+            out.bytes(batch.text(c, row));
+        else
+            out.i64(batch.columns[c].number[row]);
+    }
+    return true;
+}
+
+Result<std::string_view> Table::item_of_change() {
+    auto found = TRY(item_at(*rows_, key_.bytes, key_.moment));
+    if (!found && deleted_->items() > 0) found = TRY(item_at(*deleted_, deleted_item + key_.bytes, key_.moment));
+    return found ? found->value : no_item;
+}
+
+// It does not matter whether end_entry() has already forgotten a key that was deleted too long ago.
+bool Table::wins_over(std::string_view old) const {
+    if (!changes_->is_derived || old == no_item) return true;
+    const ChangePlace now = place_of_item(item_), before = place_of_item(old);
+    if (old[0] == deleted_item && now.append_ms - before.append_ms > deleted_key_ms) return true;
+    return std::tie(now.time_ms, now.partition, now.offset) >=
+           std::tie(before.time_ms, before.partition, before.offset);
+}
+
+Status Table::store_change(bool was_deleted) {
+    dirty_.insert(whole_key(key_));
+    if (item_[0] == row_item) {
+        if (was_deleted) TRY(deleted_->erase(deleted_item + key_.bytes, key_.moment));
+        TRY(rows_->put(key_.bytes, key_.moment, item_));
+        return {};
+    }
+    TRY(rows_->erase(key_.bytes, key_.moment));
+    if (!changes_->is_derived) return {};  // its changes come in order
+    TRY(deleted_->put(deleted_item + key_.bytes, key_.moment, item_));
+    const ChangePlace place = place_of_item(item_);
+    const std::uint64_t tie =
+        static_cast<std::uint64_t>(place.partition) << 48 | static_cast<std::uint64_t>(place.offset);
+    TRY(deleted_->put(deletions_queue, {place.append_ms, tie}, whole_key(key_)));
+    return {};
+}
+
+Status Table::apply(const stream::PartitionRows& changes, std::span<Timeline* const> overlays) {
+    for (std::size_t i = 0; i < changes.rows.size(); ++i) {
+        if (!read_change(changes, i)) continue;
+        const std::string_view old = TRY(item_of_change());
+        for (Timeline* overlay : overlays)
+            if (!TRY(item_at(*overlay, key_.bytes, key_.moment))) TRY(overlay->put(key_.bytes, key_.moment, old));
+        if (wins_over(old)) TRY(store_change(old[0] == deleted_item));
+    }
+    return {};
+}
+
+Status Table::apply_to_overlay(const stream::PartitionRows& changes, Timeline& overlay) {
+    for (std::size_t i = 0; i < changes.rows.size(); ++i) {
+        if (!read_change(changes, i)) continue;
+        const auto old = TRY(item_at(overlay, key_.bytes, key_.moment));
+        if (old && wins_over(old->value)) TRY(overlay.put(key_.bytes, key_.moment, item_));
+    }
+    return {};
+}
+
+Status Table::end_entry(std::int64_t append_ms, std::uint64_t keys_max) {
+    // Ends: each turn takes one from the queue.
+    while (deleted_->items() > 0) {
+        const auto oldest = TRY(deleted_->at_or_after(deletions_queue, stream::first_moment));
+        if (!oldest || append_ms - oldest->moment.time_ms <= deleted_key_ms) break;
+        if (oldest->value.size() < sizeof(beu64)) return malformed_row();
+        const TableKey key = split_key(oldest->value);
+        TRY(deleted_->erase(deletions_queue, oldest->moment));
+        const auto deletion = TRY(item_at(*deleted_, deleted_item + key.bytes, key.moment));
+        if (deletion && append_ms - place_of_item(deletion->value).append_ms > deleted_key_ms)
+            TRY(deleted_->erase(deleted_item + key.bytes, key.moment));
+    }
+    const std::string advice = ": DROP it, and CREATE it with fewer keys";
+    if (rows_->items() + deleted_->items() / 2 > keys_max)
+        return Error{Errc::too_large, "it has more than " + std::to_string(keys_max) + " keys" + advice};
+    if (rows_->bytes() + deleted_->bytes() > limits::view_state_bytes_max)
+        return Error{Errc::too_large, "its rows have more than 4 GiB" + advice};
+    return {};
+}
+
+Result<std::string_view> Table::find(const TableKey& key, bool is_asof, Timeline* overlay) {
+    if (overlay != nullptr && overlay->items() > 0) return find_in_overlay(key, is_asof, *overlay);
+    return cells_of(TRY(is_asof ? rows_->at_or_before(key.bytes, key.moment) : item_at(*rows_, key.bytes, key.moment)));
+}
+
+Result<std::string_view> Table::find_in_overlay(const TableKey& key, bool is_asof, Timeline& overlay) {
+    // Ends: each turn goes back to an earlier item.
+    for (stream::Moment until = key.moment;;) {
+        const auto copied = TRY(overlay.at_or_before(key.bytes, until));
+        const auto live = TRY(rows_->at_or_before(key.bytes, until));
+        const auto& latest = copied && (!live || copied->moment >= live->moment) ? copied : live;
+        if (!latest || (!is_asof && latest->moment != key.moment)) return std::string_view();
+        const std::string_view cells = cells_of(latest);
+        if (!cells.empty() || !is_asof || latest->moment.time_ms == INT64_MIN) return cells;
+        until = {latest->moment.time_ms - 1, 0};
+    }
+}
+
+Status Table::append_cells(std::string_view cells, record::ColumnBatch& batch, std::size_t first,
+                           const std::vector<bool>& used) const {
+    WireReader in(cells);
+    for (std::size_t c = 0; c < width(); ++c) {
+        const bool is_present = !cells.empty() && in.u8() != 0;
+        const bool is_sliced = record::is_sliced(changes_->schema.columns[c].type);
+        const std::string_view text = is_present && is_sliced ? in.bytes() : std::string_view();
+        const std::int64_t number = is_present && !is_sliced ? in.i64() : 0;
+        if (!used[first + c]) continue;
+        record::ColumnData& column = batch.columns[first + c];
+        column.present.push_back(is_present ? 1 : 0);
+        if (!is_sliced) {
+            column.number.push_back(number);
+            continue;
+        }
+        column.slice.push_back(
+            {static_cast<std::uint32_t>(batch.bytes.size()), static_cast<std::uint32_t>(text.size())});
+        batch.bytes += text;
+    }
+    return in.ok() ? Status() : malformed_row();
+}
+
+Status Table::take_dirty_rows(const stream::OnRow& on_row, const stream::OnGone& on_gone) {
+    std::vector<store::Value> values(width());
+    std::vector<std::string> texts(width());
+    for (const std::string& whole : dirty_) {
+        const std::string_view cells = TRY(find(split_key(whole), false, nullptr));
+        WireReader in(cells);
+        for (std::size_t c = 0; c < width() && !cells.empty(); ++c) {
+            const record::Column& column = changes_->schema.columns[c];
+            if (in.u8() == 0)
+                values[c] = store::Value::null();
+            else if (record::is_sliced(column.type))
+                values[c] = cell_value(column, 0, in.bytes(), texts[c]);
+            else
+                values[c] = cell_value(column, in.i64(), {}, texts[c]);
+        }
+        if (!in.ok()) return malformed_row();
+        TRY(cells.empty() ? on_gone(whole) : on_row(whole, values));
+    }
+    dirty_.clear();
+    return {};
+}
+
+}  // namespace weir::apply

@@ -1,0 +1,83 @@
+// The latest row of each key of a table, made from its stream of changes. Owner: the apply thread.
+//
+// Rows are items of a Timeline. If the key ends in a TIMESTAMP, that is the item's time, so that ASOF is one seek.
+// A table that a stream feeds also remembers deleted keys, in a second Timeline with a queue to forget them by.
+//
+//   item   kind u8: 'r' row, 'd' deleted, 'n' none | event time i64 | partition i32 | offset i64 | append time i64 |
+//   cells cell   present u8 | if so: i64, or length u32 and bytes, as a ColumnBatch has them
+//
+// An overlay is a Timeline that shows the table to a build as it was at the build's place in the log. Before the table
+// first looks at a change of a key, it copies that key's item there. The build repeats the changes on those copies.
+#pragma once
+
+#include "base/result.h"
+#include "record/columns.h"
+#include "record/stream.h"
+#include "store/value.h"
+#include "stream/operator.h"
+#include "stream/timeline.h"
+
+#include <cstdint>
+#include <memory>
+#include <set>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace weir::apply {
+
+constexpr std::int64_t deleted_key_ms = 7LL * 86'400'000;  // of append time
+
+struct TableKey {
+    std::string bytes;
+    stream::Moment moment;
+};
+
+class Table {
+  public:
+    // `state` outlives it. Errors, here and below: corrupt, io.
+    static Result<std::unique_ptr<Table>> open(record::StreamPtr changes, stream::Timeline::Options options,
+                                               stream::StateReader& state);
+
+    Status apply(const stream::PartitionRows& changes, std::span<stream::Timeline* const> overlays);
+    Status apply_to_overlay(const stream::PartitionRows& changes, stream::Timeline& overlay);
+    // After an entry with changes. Errors: also too_large (the table stops).
+    Status end_entry(std::int64_t append_ms, std::uint64_t keys_max);
+
+    // Adds the value for the key's column number `part`, in that column's type. False: no row can have it.
+    bool add_to_key(TableKey& key, std::size_t part, const store::Value& value) const;
+    // The row's cells, valid until the next call; empty: there is none. `is_asof`: the latest up to the key's time.
+    // `overlay` null: as the table is now.
+    Result<std::string_view> find(const TableKey& key, bool is_asof, stream::Timeline* overlay);
+    // Appends what find() gave, or NULLs, to those of the batch's columns from `first` on that are `used`.
+    Status append_cells(std::string_view cells, record::ColumnBatch& batch, std::size_t first,
+                        const std::vector<bool>& used) const;
+
+    // As those of stream::Operator.
+    bool has_dirty_rows() const { return !dirty_.empty(); }
+    Status take_dirty_rows(const stream::OnRow& on_row, const stream::OnGone& on_gone);
+    void discard_dirty_rows() { dirty_.clear(); }
+    void make_dirty(std::string_view row_key) { dirty_.emplace(row_key); }  // at least 8 bytes
+
+    std::uint64_t rows() const { return rows_->items(); }
+    std::vector<stream::Timeline*> timelines() const { return {rows_.get(), deleted_.get()}; }
+
+  private:
+    explicit Table(record::StreamPtr changes) : changes_(std::move(changes)) {}
+    std::size_t width() const { return changes_->schema.columns.size() - 1; }  // without _deleted
+    bool read_change(const stream::PartitionRows& changes, std::size_t i);
+    Result<std::string_view> item_of_change();
+    bool wins_over(std::string_view old) const;
+    Status store_change(bool was_deleted);
+    Result<std::string_view> find_in_overlay(const TableKey& key, bool is_asof, stream::Timeline& overlay);
+
+    record::StreamPtr changes_;
+    std::unique_ptr<stream::Timeline> rows_, deleted_;
+    std::set<std::string> dirty_;  // keys of the SQL table: TableKey::bytes, then the time
+    // The change that is being applied.
+    TableKey key_;
+    std::string item_, scratch_;
+};
+
+}  // namespace weir::apply

@@ -1,0 +1,65 @@
+// EXPLAIN VIEW of a derived stream or a table, and what it says of the joins of any flow.
+#include "query/catalog_reader.h"
+#include "sql/statement.h"
+
+#include <variant>
+
+namespace weir::query {
+
+Status CatalogReader::explain_joins(ObjectId id, const std::vector<sql::Join>& joins, std::vector<std::string>& lines) {
+    bool looks_up = false;
+    for (const sql::Join& join : joins) {
+        if (join.kind == sql::Join::Kind::each) {
+            lines.push_back("one row for each element of " + join.on.sql);
+            continue;
+        }
+        looks_up = true;
+        lines.push_back("joins " + join.name + (join.is_asof ? " (its latest row up to the given time)" : "") +
+                        "; an event without a partner " +
+                        (join.kind == sql::Join::Kind::left ? "gets NULLs" : "is filtered"));
+    }
+    if (!looks_up) return {};
+    return reader_.query_internal("SELECT unmatched FROM main._flows WHERE id = " + std::to_string(id.packed()),
+                                  [&](const std::vector<store::Value>& row) {
+                                      lines.push_back("unmatched: " + std::to_string(row[0].integer) +
+                                                      "; later changes of a table do not alter results");
+                                  });
+}
+
+Result<std::vector<std::string>> CatalogReader::explain_flow(const Table& table) {
+    const Object& flow = table.object;
+    const sql::Statement parsed = TRY(sql::parse(flow.statement));
+    const auto* create = std::get_if<sql::CreateStream>(&parsed);
+    if (create == nullptr) return Error{Errc::corrupt, "the definition of " + flow.name + " is not readable"};
+    std::string head = flow.name + ": " + flow.state;
+    if (flow.state == "building") head += " (" + std::to_string(static_cast<int>(flow.progress * 100)) + " %)";
+    head += create->is_table ? ", a table" : ", a derived stream";
+    std::vector<std::string> lines{head + (create->query ? " over stream " + create->query->stream : ""),
+                                   flow.statement};
+    if (create->is_table) {
+        std::string key;
+        for (const int column : create->primary_key)
+            key += (key.empty() ? "" : ", ") + create->schema.columns[static_cast<std::size_t>(column)].name;
+        lines.push_back("one row for each (" + key + "): " +
+                        (create->query ? "the change with the latest event time wins" : "the last row that was sent"));
+    } else if (create->query) {
+        lines.emplace_back(create->query->is_whole_event() ? "events keep their bytes"
+                                                           : "events are JSON objects of the columns");
+    }
+    TRY(reader_.query_internal(
+        "SELECT row_count, seen, filtered, coalesce(dead_lettered, 0) FROM main._views LEFT JOIN main._counters ON "
+        "stream = view WHERE view = " +
+            std::to_string(flow.id.packed()),
+        [&](const std::vector<store::Value>& row) {
+            lines.push_back((create->is_table ? "rows: " : "events written: ") + std::to_string(row[0].integer) +
+                            "; seen " + std::to_string(row[1].integer) + ", filtered " +
+                            std::to_string(row[2].integer));
+            if (row[3].integer > 0)
+                lines.push_back("dead letters: " + std::to_string(row[3].integer) + ", in " + flow.name +
+                                "_dead_letters");
+        }));
+    if (create->query) TRY(explain_joins(flow.id, create->query->joins, lines));
+    return lines;
+}
+
+}  // namespace weir::query

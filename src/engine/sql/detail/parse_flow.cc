@@ -1,0 +1,254 @@
+#include "sql/detail/parse_flow.h"
+
+#include "base/limits.h"
+#include "record/stream.h"
+#include "sql/detail/parse_stream.h"
+#include "sql/detail/view_aggregates.h"
+
+#include <algorithm>
+#include <array>
+#include <utility>
+
+namespace weir::sql {
+namespace {
+
+// What may follow a source or its ON. They are aliases only in quotes or after AS.
+constexpr std::array<std::string_view, 29> after_source_words = {
+    "where", "group", "having", "join",     "left",      "inner",  "cross", "natural", "full",  "right",
+    "asof",  "on",    "using",  "lateness", "keep",      "emit",   "from",  "offset",  "zone",  "order",
+    "limit", "union", "window", "late",     "semantics", "retain", "max",   "primary", "delete"};
+
+bool ends_source(const Token& token) {
+    return token.kind == TokenKind::end || token.is(";") || token.is(",") || token.is_one_of(after_source_words);
+}
+
+Placed placed_span(const Cursor& cursor, TokenSpan span) {
+    return {cursor.text(span), cursor.places(span)};
+}
+
+// Empty: none. A word that something unexpected follows is a misspelt clause, and left to be reported as one.
+Result<std::string> parse_alias(Cursor& cursor) {
+    if (cursor.accept({"AS"})) return cursor.name("a name after AS");
+    if (!cursor.peek().is_name() || ends_source(cursor.peek()) || !ends_source(cursor.peek(1))) return std::string();
+    return cursor.name("an alias");
+}
+
+Result<std::string> parse_source_name(Cursor& cursor, std::string_view what) {
+    if (cursor.peek().is("(")) return cursor.unsupported(cursor.peek(), "a subquery cannot be a source: name a stream");
+    std::string name = TRY(cursor.name(what));
+    if (!cursor.peek().is("-") && !cursor.peek().is(".")) return name;
+    return cursor.error(cursor.peek(),
+                        place_of(cursor.peek()) + ": a name that contains '-' or '.' needs double quotes");
+}
+
+// Unlike other expressions it may contain durations: p.ts BETWEEN o.ts - 5s AND o.ts + 1h.
+Result<TokenSpan> parse_on_condition(Cursor& cursor) {
+    const std::size_t first = cursor.at();
+    for (;;) {
+        const Result<TokenSpan> part = cursor.expression("the condition after ON");
+        if (cursor.peek().kind != TokenKind::duration) {
+            if (!part) return part.error();
+            break;
+        }
+        cursor.advance();
+        if (!cursor.accept({"AND"})) break;
+    }
+    return TokenSpan{first, cursor.at()};
+}
+
+Status parse_each(Cursor& cursor, Join& join) {
+    join.kind = Join::Kind::each;
+    join.name = "json_each";
+    cursor.advance();
+    TRY(cursor.expect_op("(", "json_each"));
+    const TokenSpan span = TRY(cursor.expression("the array or object in json_each"));
+    if (cursor.peek().is(","))
+        return cursor.error(cursor.peek(), "json_each takes one argument here: write json_each(x -> '$.path')");
+    TRY(refuse_aggregates(cursor, span));
+    join.on = placed_span(cursor, span);
+    return cursor.expect_op(")", "the argument of json_each");
+}
+
+// False: no join stands here.
+Result<bool> parse_join(Cursor& cursor, Join& join) {
+    const Token& where = cursor.peek();
+    for (const std::string_view word : {"RIGHT", "FULL", "NATURAL"}) {
+        if (where.is_word(word))
+            return cursor.unsupported(where,
+                                      std::string(word) + " JOIN is not supported: use JOIN or LEFT JOIN with ON");
+    }
+    const bool is_cross = cursor.accept_op(",") || cursor.accept({"CROSS", "JOIN"});
+    if (!is_cross) {
+        const std::size_t before = cursor.at();
+        join.is_asof = cursor.accept({"ASOF"});
+        if (cursor.accept({"LEFT", "OUTER"}) || cursor.accept({"LEFT"}))
+            join.kind = Join::Kind::left;
+        else
+            cursor.accept({"INNER"});
+        if (cursor.at() == before && !cursor.sees({"JOIN"})) return false;
+        TRY(cursor.expect({"JOIN"}));
+    }
+    join.position = static_cast<std::int64_t>(cursor.peek().position);
+    if (cursor.sees({"json_each"}) && cursor.peek(1).is("(")) {
+        if (join.is_asof || join.kind == Join::Kind::left)
+            return cursor.unsupported(where, "json_each follows a comma: FROM stream, json_each(x)");
+        TRY(parse_each(cursor, join));
+    } else if (is_cross) {
+        return cursor.error(where, "a second source needs JOIN ... ON; only json_each can follow a comma");
+    } else {
+        join.name = TRY(parse_source_name(cursor, "a table after JOIN"));
+    }
+    join.alias = TRY(parse_alias(cursor));
+    if (join.alias.empty()) join.alias = join.name;
+    if (join.kind == Join::Kind::each) return true;
+    if (cursor.sees({"USING"})) return cursor.unsupported(cursor.peek(), "USING is not supported: write ON a.x = b.x");
+    TRY(cursor.expect({"ON"}));
+    const TokenSpan on = TRY(parse_on_condition(cursor));
+    TRY(refuse_aggregates(cursor, on));
+    join.on = placed_span(cursor, on);
+    return true;
+}
+
+class FlowParser {
+  public:
+    FlowParser(Cursor& cursor, bool is_table) : cursor_(cursor), is_table_(is_table) {}
+
+    Result<FlowQuery> parse() {
+        if (cursor_.sees({"WITH"})) return refuse("WITH", "derive one stream from another");
+        TRY(cursor_.expect({"SELECT"}));
+        if (cursor_.sees({"DISTINCT"})) return refuse("DISTINCT", "use a materialized view with GROUP BY");
+        do {
+            TRY(item());
+        } while (cursor_.accept_op(","));
+        if (!cursor_.accept({"FROM"})) return cursor_.unexpected({"FROM", "','"});
+        if (cursor_.peek(1).is("(")) return refuse("a window", "use CREATE MATERIALIZED VIEW");
+        query_.stream_position = static_cast<std::int64_t>(cursor_.peek().position);
+        query_.stream = TRY(parse_source_name(cursor_, "a stream after FROM"));
+        TRY(parse_joins(cursor_, query_.stream, query_.alias, query_.joins));
+        if (cursor_.accept({"WHERE"})) query_.where = TRY(expression("the condition after WHERE"));
+        while (cursor_.peek().kind != TokenKind::end && !cursor_.peek().is(";")) {
+            const Token& word = cursor_.peek();
+            const std::string name = lower_ascii(word.text);
+            if (std::ranges::count(said_, name) > 0)
+                return cursor_.error(word, std::string(word.text) + " is given twice");
+            said_.push_back(name);
+            TRY(clause());
+        }
+        return std::move(query_);
+    }
+
+  private:
+    Error refuse(const std::string& what, const std::string& instead) const {
+        return cursor_.unsupported(cursor_.peek(), std::string(is_table_ ? "a table" : "a derived stream") +
+                                                       " cannot have " + what + ": " + instead);
+    }
+
+    Result<TokenSpan> span_without_aggregates(std::string_view what) {
+        const TokenSpan span = TRY(cursor_.expression(what));
+        for (std::size_t at = span.first; at < span.last; ++at) {
+            if (!TRY(aggregate_at(cursor_, at))) continue;
+            cursor_.back_to(at);
+            return refuse("an aggregate", "use CREATE MATERIALIZED VIEW");
+        }
+        return span;
+    }
+
+    Result<Placed> expression(std::string_view what) {
+        return placed_span(cursor_, TRY(span_without_aggregates(what)));
+    }
+
+    Status item() {
+        const Token& where = cursor_.peek();
+        if (query_.items.size() == limits::columns_max) return cursor_.error(where, "a stream has at most 200 columns");
+        FlowItem& added = query_.items.emplace_back();
+        added.position = static_cast<std::int64_t>(where.position);
+        if (where.is_name() && cursor_.peek(1).is(".") && cursor_.peek(2).is("*")) {
+            added.name = TRY(cursor_.name("an alias"));
+            cursor_.advance();
+        }
+        added.is_star = cursor_.accept_op("*");
+        if (added.is_star) return {};
+        const TokenSpan span = TRY(span_without_aggregates("an expression after SELECT"));
+        added.value = placed_span(cursor_, span);
+        const Token& last = cursor_.token(span.last - 1);
+        if (cursor_.sees({"OVER"})) return refuse("OVER", "use it when you query");
+        const bool is_followed = cursor_.peek(1).is(",") || cursor_.peek(1).is_word("FROM");
+        if (cursor_.accept({"AS"}) || (cursor_.peek().is_name() && !cursor_.sees({"FROM"}) && is_followed))
+            added.name = TRY(cursor_.name("a name after AS"));
+        else if (last.is_name() && (span.last == span.first + 1 || is_qualified_name(cursor_, span)))
+            added.name = token_value(last);
+        if (added.name.empty()) return cursor_.error(where, "this column needs a name: add AS name");
+        if (added.name.size() > limits::name_bytes_max)
+            return cursor_.error(where, "a column's name has at most 249 bytes");
+        return {};
+    }
+
+    Status primary_key() {
+        TRY(cursor_.expect_op("(", "PRIMARY KEY"));
+        do {
+            const std::size_t position = cursor_.peek().position;
+            query_.primary_key.push_back({TRY(cursor_.name("a column in PRIMARY KEY")), {{0, position}}});
+        } while (cursor_.accept_op(","));
+        return cursor_.expect_op(")", "the columns of PRIMARY KEY");
+    }
+
+    Status clause() {
+        const Token& where = cursor_.peek();
+        if (!is_table_ && (cursor_.sees({"PRIMARY"}) || cursor_.sees({"DELETE"})))
+            return refuse("PRIMARY KEY or DELETE WHEN", "use CREATE TABLE");
+        if (cursor_.accept({"PRIMARY", "KEY"})) return primary_key();
+        if (cursor_.accept({"DELETE", "WHEN"})) {
+            query_.delete_when = TRY(expression("the condition after DELETE WHEN"));
+        } else if (cursor_.accept({"LATENESS"})) {
+            query_.lateness_position = static_cast<std::int64_t>(where.position);
+            query_.lateness_ms = TRY(cursor_.duration("LATENESS"));
+        } else if (cursor_.accept({"RETAIN"})) {
+            query_.retain_ms =
+                cursor_.accept({"FOREVER"}) ? record::retain_forever_ms : TRY(cursor_.duration("RETAIN"));
+            if (query_.retain_ms == 0) return cursor_.error(where, "RETAIN 0 would keep nothing");
+        } else if (cursor_.accept({"MAX"})) {
+            query_.retain_bytes = TRY(parse_size(cursor_));
+        } else if (cursor_.accept({"FROM", "NOW"})) {
+            query_.from_now = true;
+        } else if (cursor_.accept({"SEMANTICS"})) {
+            TRY(cursor_.integer("SEMANTICS", 3, 3));
+        } else if (cursor_.sees({"GROUP"}) || cursor_.sees({"HAVING"}) || cursor_.sees({"EMIT"})) {
+            return refuse("GROUP BY, HAVING or EMIT", "use CREATE MATERIALIZED VIEW");
+        } else if (cursor_.sees({"ORDER"}) || cursor_.sees({"LIMIT"}) || cursor_.sees({"UNION"})) {
+            return refuse("ORDER BY, LIMIT or UNION", "use them when you query");
+        } else if (cursor_.sees({"PARTITIONS"})) {
+            return refuse("PARTITIONS", "its events keep the partitions of their source");
+        } else {
+            return cursor_.unexpected({"WHERE", "RETAIN", "MAX", "FROM NOW", "or the end of the statement"});
+        }
+        return {};
+    }
+
+    Cursor& cursor_;
+    const bool is_table_;
+    FlowQuery query_;
+    std::vector<std::string> said_;  // the first words of the clauses so far
+};
+
+}  // namespace
+
+Status parse_joins(Cursor& cursor, const std::string& stream, std::string& alias, std::vector<Join>& joins) {
+    alias = TRY(parse_alias(cursor));
+    for (Join join; TRY(parse_join(cursor, join)); join = {}) {
+        const auto has_alias = [&join](const Join& other) { return same_word(other.alias, join.alias); };
+        if (same_word(join.alias, alias.empty() ? stream : alias) || std::ranges::any_of(joins, has_alias)) {
+            return Error{Errc::invalid_argument, "two sources are called " + join.alias + ": give one an alias", 0,
+                         join.position};
+        }
+        if (joins.size() == joins_max)
+            return Error{Errc::invalid_argument, "a statement has at most 8 joins", 0, join.position};
+        joins.push_back(join);
+    }
+    return {};
+}
+
+Result<FlowQuery> parse_flow_query(Cursor& cursor, bool is_table) {
+    return FlowParser(cursor, is_table).parse();
+}
+
+}  // namespace weir::sql

@@ -1,0 +1,66 @@
+// What follows AS SELECT in a derived stream or a table, and the joins that views have too, as plain values.
+#pragma once
+
+#include "sql/places.h"
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace weir::sql {
+
+// An expression, and where it stands in the statement that was parsed.
+struct Placed {
+    std::string sql;
+    Places places = {};
+};
+
+constexpr std::size_t joins_max = 8;
+
+// The last column of a table's stream of changes. It is no column of the table's rows.
+constexpr std::string_view deleted_column = "_deleted";
+
+struct Join {
+    enum class Kind : std::uint8_t { inner, left, each } kind = Kind::inner;
+    bool is_asof = false;
+    std::string name;   // of the table or stream; "json_each"
+    std::string alias;  // the name, where none is given
+    Placed on;          // of json_each: its argument
+    std::int64_t position = -1;
+};
+
+struct FlowItem {
+    std::string name;  // of a star: the alias before it, or empty
+    bool is_star = false;
+    Placed value = {};
+    std::int64_t position = -1;
+};
+
+struct FlowQuery {
+    std::vector<FlowItem> items;
+    std::string stream;
+    std::string alias;  // empty: none
+    std::int64_t stream_position = -1;
+    std::vector<Join> joins;
+    Placed where;        // empty: all
+    Placed delete_when;  // of a table; empty: never
+    std::optional<std::int64_t> lateness_ms;
+    std::int64_t lateness_position = -1;
+    bool from_now = false;
+    // As they were sent behind the SELECT. A stored definition has them with its columns.
+    std::vector<Placed> primary_key;
+    std::optional<std::int64_t> retain_ms, retain_bytes;
+
+    // SELECT * of the first stream, and nothing else: events keep their bytes.
+    bool is_whole_event() const;
+};
+
+// " o LEFT JOIN products p ON ...": what follows the first source.
+std::string joins_text(const std::string& alias, const std::vector<Join>& joins);
+// " AS SELECT ...", canonical.
+std::string query_text(const FlowQuery& query);
+
+}  // namespace weir::sql
