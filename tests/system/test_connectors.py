@@ -76,6 +76,23 @@ def test_connectors_postgres_gets_types_names_and_kept_rows():
         wait_for(lambda: not workers_of(server.pid()), "the processes end")
 
 
+def test_connectors_write_tables_and_derived_streams():
+    with Redis() as redis, Server(env=settings(None, cache=redis.url)) as server:
+        for statement in [STREAM, "CREATE STREAM big AS SELECT n FROM s WHERE n > 2",
+                          "CREATE TABLE prices (shop TEXT, sku INTEGER, price REAL, PRIMARY KEY (shop, sku))",
+                          "CREATE SINK a FROM big INTO cache('events')", "CREATE SINK b FROM prices INTO cache('p')"]:
+            server.sql(statement)
+
+        def prices():
+            return {key: redis.ask("HGET", key, "price") for key in redis.ask("KEYS", "p:*")}
+        server.post("s", events(range(5)))
+        server.post("prices", '{"shop":"a:b","sku":-1,"price":1.5}\n{"shop":"c","sku":2,"price":2}')
+        becomes(redis.numbers, [3, 4], "the derived stream")
+        becomes(prices, {"p:a\\:b:-1": "1.5", "p:c:2": "2.0"}, "the table")
+        server.post("prices", '{"shop":"a:b","sku":-1,"_deleted":true}\n{"shop":"c","sku":2,"price":3}')
+        becomes(prices, {"p:c:2": "3.0"}, "a deletion and a change")
+
+
 def test_connectors_a_webhook_repeats_its_batch_and_a_restore_stops_it():
     class Slow(Receiver):
         gate = threading.Event()

@@ -70,7 +70,10 @@ Status bind_relation(const Parts& parts, Kind kind, Definition& definition) {
     if (const auto* stream = present->streams.find(said.relation)) {
         said.relation = stream->name;
         definition.relation_id = stream->value->id.packed();
-        definition.is_keyed = false;
+        definition.is_keyed = stream->value->is_table() && !said.is_source;
+        if (said.is_source && stream->value->is_derived) return apply::takes_no_events(*stream->value);
+        if (definition.is_keyed && has_files(kind))
+            return invalid_connector("rows in files cannot change, so the table " + stream->name + " cannot go there");
         for (const record::Column& column : stream->value->schema.columns)
             columns.push_back(column.name);
     } else if (const auto* view = present->views.find(said.relation); view != nullptr && !said.is_source) {

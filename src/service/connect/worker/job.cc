@@ -95,10 +95,15 @@ Status Job::refuse(Refusal refusal) {
     return save(errors_part, encode_refusals(refusals_));
 }
 
-Result<record::StreamPtr> Job::stream() {
+Result<record::StreamPtr> Job::find_stream() {
     TRY(catalog_->begin());
     record::StreamPtr found = catalog_->stream_named(definition.said.relation);
     TRY(Status(catalog_->status()));
+    return found;
+}
+
+Result<record::StreamPtr> Job::stream() {
+    record::StreamPtr found = TRY(find_stream());
     if (found != nullptr && found->id.packed() == definition.relation_id) return found;
     return Error{Errc::unsupported, "stream " + definition.said.relation + " was dropped. " +
                                         (definition.said.is_source ? "Drop this source"

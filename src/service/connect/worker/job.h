@@ -48,6 +48,7 @@ class Job {
     }
     // Inside a snapshot: the stream as it is defined there. Errors: unsupported (it was dropped).
     Result<record::StreamPtr> stream();
+    Result<record::StreamPtr> find_stream();  // whichever has the name now, or the one that the view reads; null: none
 
     const connection::Connection connection;
     const Definition definition;

@@ -1,5 +1,6 @@
-// Reads a view for a sink. A row's key is the start of its window and its group. Terms of GROUP BY that the view does
-// not select become columns too, because the target needs the whole key.
+// Reads a view or table for a sink. The key of a view's row is the start of its window and its group. Terms of GROUP BY
+// that the view does not select become columns too, because the target needs the whole key.
+#include "apply/table_key.h"
 #include "apply/tables.h"
 #include "connect/detail/statements.h"
 #include "connect/worker/readers.h"
@@ -13,6 +14,7 @@
 #include "target/values.h"
 
 #include <algorithm>
+#include <deque>
 #include <functional>
 #include <numeric>
 #include <optional>
@@ -145,6 +147,12 @@ class ShardViewReader final : public ViewReader {
     }
 
     Status find_key() {
+        table_ = TRY(job_.in_snapshot([this] { return job_.find_stream(); }));
+        if (table_ && table_->id == shape_.id) {
+            relation_.key.assign(table_->primary_key.begin(), table_->primary_key.end());
+            return is_keyed_ ? Status() : Error{Errc::unsupported, "a table cannot be written to files"};
+        }
+        table_ = nullptr;
         std::string statement;
         TRY(select("SELECT statement FROM main._objects WHERE id = ?1",
                    [&statement](const Values& row) { statement = row[0].text; }));
@@ -219,7 +227,9 @@ class ShardViewReader final : public ViewReader {
         Value* const cells = out.cells.data() + first;
         if (values != nullptr) std::ranges::copy(*values, cells);
         target::Row& row = out.rows.emplace_back();
-        has_bad_key_ |= !stream::row_key_values(key, group_, group_texts_);
+        table_texts_.clear();
+        has_bad_key_ |= table_ ? !apply::table_key_values(*table_, key, group_, table_texts_)
+                               : !stream::row_key_values(key, group_, group_texts_);
         if (relation_.time_column) {
             row.time_ms = stream::row_window_start(key).value_or(0);
             group_.insert(group_.begin(), Value::of(row.time_ms));
@@ -254,6 +264,7 @@ class ShardViewReader final : public ViewReader {
     const bool is_keyed_;
     std::unique_ptr<query::ViewRows> rows_;
     query::ViewShape shape_;
+    record::StreamPtr table_;  // null: it is a view
     target::Relation relation_;
     std::vector<std::size_t> all_columns_;
     bool has_keep_ = false, has_bad_key_ = false;
@@ -262,6 +273,7 @@ class ShardViewReader final : public ViewReader {
     std::vector<std::string_view> keys_;  // of the last read, in its Rows
     Values group_;
     std::vector<std::string> group_texts_;
+    std::deque<std::string> table_texts_;
     std::string json_;
 };
 
