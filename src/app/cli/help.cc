@@ -320,8 +320,8 @@ std::vector<OptionInfo> options_of_parts(const std::vector<CommandInfo>& command
 
 std::string command_list(const std::vector<CommandInfo>& commands) {
     // These share a line, so that the list stays short.
-    constexpr auto minor =
-        std::to_array<std::string_view>({"bench", "inspect", "completion", "man", "version", "help"});
+    constexpr auto minor = std::to_array<std::string_view>(
+        {"dead-letters", "dashboard", "bench", "inspect", "completion", "man", "version", "help"});
     std::vector<Line> lines;
     std::string others;
     for (const CommandInfo& command : commands) {
