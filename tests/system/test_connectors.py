@@ -11,8 +11,8 @@ import threading
 from harness import Server, problem, wait_for
 from kafka_port import KafkaServer
 from neighbours import certificate
-from targets import (STREAM, Folder, PostgresTarget, Receiver, Redis, becomes, events, settings, survives_faults,
-                     workers_of)
+from targets import (STREAM, VIEW, Folder, PostgresTarget, Receiver, Redis, becomes, events, settings,
+                     survives_faults, workers_of)
 from three_nodes import PATIENCE, Cluster
 
 
