@@ -60,10 +60,9 @@ std::string check_batch(const log::BatchSection& section, std::int64_t append_ms
 // Rows of one statement of Applier::digest(): the integers of their columns.
 std::vector<std::vector<std::int64_t>> rows_of(std::string_view digest, std::string_view sql) {
     std::vector<std::vector<std::int64_t>> rows;
-    const auto head = std::string(sql) + "\n";
-    auto at = digest.find(head);
+    auto at = digest.find(sql);  // how the query begins
     if (at == std::string_view::npos) return rows;
-    digest.remove_prefix(at + head.size());
+    digest.remove_prefix(digest.find('\n', at) + 1);
     while (!digest.empty() && !digest.starts_with("SELECT ")) {
         const auto line = digest.substr(0, digest.find('\n'));
         digest.remove_prefix(std::min(digest.size(), line.size() + 1));
@@ -191,14 +190,14 @@ std::string check_client(const Client& client, const Model& model) {
 }
 
 std::string check_files(Node& node, const std::string& tables, const Model& model, std::uint64_t& retained) {
-    const auto ends = rows_of(tables, "SELECT * FROM _ends ORDER BY stream, partition");
+    const auto ends = rows_of(tables, "SELECT * FROM _ends ");
     if (ends.size() != partitions_count + 1) return "not every partition has its ends";
     for (const auto& row : ends) {
         auto wrong = check_partition(node.world, node.stream()->id, static_cast<PartitionNo>(row.at(1)), row.at(2),
                                      row.at(3), model, retained);
         if (!wrong.empty()) return wrong;
     }
-    const auto counters = rows_of(tables, "SELECT * FROM _counters ORDER BY stream");
+    const auto counters = rows_of(tables, "SELECT * FROM _counters ");
     if (counters.size() != 1 || counters[0].at(1) != static_cast<std::int64_t>(model.stored()) ||
         counters[0].at(3) != static_cast<std::int64_t>(model.dead_letters()))
         return "the counters are not those of the entries";

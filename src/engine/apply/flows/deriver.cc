@@ -42,6 +42,8 @@ class RowDeriver final : public Deriver {
         return {};
     }
 
+    void set_schemas(const record::Schema& source) override { projection_->set_schemas(source); }
+
   private:
     std::unique_ptr<Projection> projection_;
     Joins* joins_;

@@ -32,6 +32,8 @@ class Deriver {
     virtual Status process(const InputRows& input, DerivedLog& log, FlowCounts& counts) = 0;
     // Once an entry of the log was fed whole.
     virtual Status end_entry(DerivedLog&, FlowCounts&) { return {}; }
+    // An input has a new definition, perhaps with more versions of its subject.
+    virtual void set_schemas(const record::Schema&) {}
 };
 
 // `joins` outlives it; null: the plan has none. Errors: as store::Expression::compile().
@@ -51,6 +53,10 @@ class Projection {
     Result<std::size_t> write(const record::ColumnBatch& batch, std::span<const std::uint32_t> rows,
                               std::span<const std::uint32_t> origin_of, std::span<const record::Record> origins,
                               PartitionNo partition, DerivedLog& log);
+
+    void set_schemas(const record::Schema& source) {
+        if (plan_.keeps_bytes) plan_.registered = source.registered;
+    }
 
   private:
     Projection(record::Schema schema, ProjectionPlan plan) : schema_(std::move(schema)), plan_(std::move(plan)) {}
