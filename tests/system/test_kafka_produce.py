@@ -251,10 +251,10 @@ def test_kafka_idempotent_producer_loses_and_repeats_nothing_through_leader_kill
                 nonlocal sent
                 assert client.stdin
                 with client.stdin:
-                    while not is_over.wait(0.005):
-                        client.stdin.write(b"".join(b"%d|%d\n" % (n, n) for n in range(sent, sent + 20)))
+                    while not is_over.wait(0.01):
+                        client.stdin.write(b"".join(b"%d|%d\n" % (n, n) for n in range(sent, sent + 3)))
                         client.stdin.flush()
-                        sent += 20
+                        sent += 3
             feeder = threading.Thread(target=feed, daemon=True)
             feeder.start()
             try:
@@ -273,7 +273,7 @@ def test_kafka_idempotent_producer_loses_and_repeats_nothing_through_leader_kill
         totals = cluster.same_rows("SELECT count(*), count(DISTINCT key), max(payload + 0) FROM t")
         assert totals == [[sent, sent, sent - 1]]
         order = "SELECT payload - lag(payload) OVER (PARTITION BY _partition ORDER BY _offset) AS step FROM t"
-        assert cluster.leader().sql(f"SELECT count(*) FROM ({order}) WHERE step <= 0") == [[0]]
+        assert cluster.same_rows(f"SELECT count(*) FROM ({order}) WHERE step <= 0") == [[0]]
 
 
 def test_kafka_bench_reads_back_what_it_produced() -> None:

@@ -68,7 +68,7 @@ TEST_CASE("producers: one whose topic was dropped and created again goes on") {
 
 TEST_CASE("producers: a checkpoint has what changed, and gives the same table back") {
     std::map<std::string, std::string> stored;
-    const auto store = [&stored](const std::string& key, std::optional<std::string> value) {
+    const auto store = [&stored](const std::string& key, const std::optional<std::string>& value) {
         if (value) stored[key] = *value;
         if (!value) stored.erase(key);
         return Status();
