@@ -60,7 +60,7 @@ test("a name that is taken is said before it is replaced; a bad one is refused i
   assert.equal((await stored("mine")).sql, "SELECT 2");
   await page.getByRole("button", { name: "Save", exact: true }).click();
   await page.getByRole("dialog", { name: "Save the query" }).waitFor();
-  await page.keyboard.type("9bad");
+  await page.keyboard.type("-bad");
   await page.keyboard.press("Enter");
   await page.getByRole("dialog").getByRole("alert").waitFor();
   noFaults(page);

@@ -51,6 +51,8 @@ Status Applier::trim(const log::Trim& trim, std::int64_t append_ms) {
 Status Applier::add_partitions(Stream& stream, const record::Stream& next) {
     const auto count = static_cast<std::size_t>(next.schema.partitions);
     if (count == stream.partitions.size()) return {};
+    if (next.is_derived || next.is_table())
+        return Error{Errc::conflict, "the partitions of a derived stream or a table cannot be changed"};
     if (!stream.views.empty()) {
         return Error{Errc::conflict, stream.views[0]->name + " depends on the partitions of " + next.name +
                                          ": drop it, add the partitions, and create it again"};

@@ -81,7 +81,7 @@ TEST_CASE("Events in, outcome out") {
     f(post("clicks", zstded(""), "application/json", "Content-Encoding: zstd\r\n"), 200, "\"accepted\":0");
     f(post("clicks", "{}", "application/json", "Content-Encoding: br\r\n"), 415, "gzip, zstd");
     f(post("checked", R"([{"n":1},{"n":-1}])"), 200, "\"check_failed\"");
-    f(post("2bad", "{}"), 400, "invalid_argument");
+    f(post("-bad", "{}"), 400, "invalid_argument");
     f(post("a%2Fb", "{}"), 400, "invalid_argument");
     f("POST /v1/streams/clicks/events HTTP/1.1\r\nHost: localhost\r\nTransfer-Encoding: chunked\r\n\r\n"
       "10\r\n{\"event_id\":\"a\"}\r\n0\r\n\r\n",
@@ -538,7 +538,7 @@ TEST_CASE("A dry run makes no stream, keeps no answer, and stores nothing of any
     f("fresh?dry_run=true", ndjson, "\n", 200, "\"dry_run\":true,\"verdicts\":[]");
     f("clicks?dry_run=true", ndjson, "", 200, "\"dry_run\":true,\"verdicts\":[]");
     f("CLICKS?dry_run=true", json, "{}", 409, "differs only in case");
-    f("2bad?dry_run=true", json, "{}", 400, "invalid_argument");
+    f("-bad?dry_run=true", json, "{}", 400, "invalid_argument");
     CHECK(door.catalog.ensured.load() == 0);
 
     // What is nearly a dry run must not store anything.

@@ -79,11 +79,11 @@ TEST_CASE("What a request to save or drop a query may say") {
     f(put(R"({"sql":"SELEKT 1"})"), 400, "SELEKT");
     CHECK(door.catalog.saved.size() == 2);
     f(put(R"({"sql":"SHOW STREAMS; EXPLAIN SELECT 1;"})"), 200, "0:25");
-    f(request("PUT", "/v1/queries/2bad", json_type_field + "Content-Length: 2\r\n", "") + "{}", 400,
+    f(request("PUT", "/v1/queries/-bad", json_type_field + "Content-Length: 2\r\n", "") + "{}", 400,
       "invalid_argument");
     f(request("DELETE", "/v1/queries/q"), 200, "{\"name\":\"q\",\"applied_index\":\"0:26\"}");
     f(request("DELETE", "/v1/queries/absent"), 404, "not_found");
-    f(request("DELETE", "/v1/queries/2bad"), 404, "there is no saved query 2bad");
+    f(request("DELETE", "/v1/queries/-bad"), 404, "there is no saved query -bad");
     door.catalog.shard.is_disk_full = true;
     f(put(R"({"sql":"SELECT 1"})"), 503, "\"code\":\"disk_full\"");
     f(request("DELETE", "/v1/queries/q"), 200, "0:26");
