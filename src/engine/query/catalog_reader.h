@@ -66,6 +66,9 @@ class CatalogReader {
     bool met_damaged_column_file() const { return met_damage_; }      // since begin()
     Result<StreamTableParts> parts_of_stream(std::string_view name);  // Errors: not_found, corrupt, io
 
+    // Where the query joins a stream on a JSON member, behind add_tables(): a text that looks the member up. If that
+    // text fails, the query's own can still be run.
+    Result<std::optional<std::string>> look_up_members(const std::string& query);
     // Behind add_tables(), for the text that will run: views in which a join looks rows up without an index keep them
     // for it. Errors: corrupt, io.
     Status keep_joined_views(const std::string& sql, const std::vector<store::Value>& parameters);

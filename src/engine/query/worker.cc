@@ -353,8 +353,12 @@ class QueryWorker {
         std::vector<store::Value> parameters;
         for (const OwnedValue& value : request.parameters)
             parameters.push_back(borrow(value));
-        const std::optional<sql::Pushdown> pushed = TRY(catalog_->push_down(query, parameters));
-        const std::string& first_sql = pushed ? pushed->sql : query.sql;
+        // A join that scans once for each row costs more than any pushdown saves.
+        const std::optional<std::string> by_members = TRY(catalog_->look_up_members(query.sql));
+        std::optional<sql::Pushdown> pushed;
+        if (!by_members) pushed = TRY(catalog_->push_down(query, parameters));
+        const std::string& first_sql = by_members ? *by_members : pushed ? pushed->sql : query.sql;
+        const bool is_changed = by_members || pushed;
         std::vector<store::Value> first_parameters = parameters;
         if (pushed) first_parameters.resize(sql::parameter_count(first_sql));
         TRY(catalog_->keep_joined_views(first_sql, first_parameters));
@@ -371,14 +375,14 @@ class QueryWorker {
         if (explain) {
             read_limits.deadline_us = std::min(deadline_us, clock_.monotonic_us() + explain_us_max);
             auto lines = explain_query(*reader_, first_sql, first_parameters, read_limits, notes);
-            if (!lines && pushed) lines = explain_query(*reader_, query.sql, parameters, read_limits, notes);
+            if (!lines && is_changed) lines = explain_query(*reader_, query.sql, parameters, read_limits, notes);
             if (!lines) return in_users_text(std::move(lines).error());
             return answer_lines(lines.value());
         }
         auto ran = reader_->run(first_sql, first_parameters, read_limits, sink);
         // Only the user's own statement says whether it fails, and where. After SQLite ran out of memory its temporary
         // tables are gone.
-        if (!ran && pushed && (pushed->keeps_order || !sink.has_rows()) && ran.error().code != Errc::deadline &&
+        if (!ran && is_changed && ((pushed && pushed->keeps_order) || !sink.has_rows()) && ran.error().code != Errc::deadline &&
             ran.error().code != Errc::too_large)
             ran = reader_->run(query.sql, parameters, read_limits, sink);
         if (!ran) return in_users_text(std::move(ran).error());
