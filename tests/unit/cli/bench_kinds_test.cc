@@ -198,8 +198,8 @@ TEST_CASE("bench wal measures each size beside the bare disk, and leaves nothing
 }
 
 // Answers every query with its oracle, but for `lies_about`, whose last row it leaves out.
-test::FakeServer::Handler nexmark_model(const std::vector<NexmarkBid>& bids, const std::string& lies_about) {
-    return [&bids, lies_about, intake = Intake(1'000'000)](const test::FakeRequest& request) mutable {
+test::FakeServer::Handler nexmark_model(const NexmarkLoad& made, const std::string& lies_about) {
+    return [&made, lies_about, intake = Intake(1'000'000), flow = static_cast<const NexmarkQuery*>(nullptr)](const test::FakeRequest& request) mutable {
         test::FakeReply reply;
         if (request.target != "/v1/sql") {
             reply.body = intake.answer(request.body);
@@ -208,13 +208,15 @@ test::FakeServer::Handler nexmark_model(const std::vector<NexmarkBid>& bids, con
         reply.body = answer_of({"1 "});
         const auto answer = [&](const NexmarkQuery& query, const std::string& sql) {
             if (!asks(request, sql)) return;
-            NexmarkRows rows = query.oracle(bids);
+            NexmarkRows rows = query.oracle(made);
             const std::string first = rows.empty() ? "1 " : rows[0];
             if (query.name == lies_about) rows.pop_back();
             reply.body = answer_of(rows, static_cast<std::size_t>(std::ranges::count(first, ' ')));
         };
-        for (const NexmarkQuery& query : nexmark_views())
-            answer(query, std::string("SELECT * FROM nexmark_") + query.name);
+        for (const NexmarkQuery& query : nexmark_views()) {
+            if (request.body.find(std::string(" result AS ") + query.sql) != std::string::npos) flow = &query;
+        }
+        if (flow != nullptr) answer(*flow, flow->answer);
         for (const NexmarkQuery& query : nexmark_scans())
             answer(query, query.sql);
         return reply;
@@ -226,14 +228,14 @@ TEST_CASE("bench nexmark compares each view and each scan with the oracle") {
     options.kind = BenchKind::nexmark;
     options.load = {.events = 2'000, .batch = 500, .duplicates_percent = 0, .seed = 3};
     const NexmarkLoad made = make_nexmark(options.load);
-    const RanBench right = ran_bench(nexmark_model(made.bids, ""), options);
+    const RanBench right = ran_bench(nexmark_model(made, ""), options);
     CHECK(right.exit == Exit::ok);
     CHECK(right.left_behind == 0);
     has(right, {"\"bench\":\"nexmark\"", "\"ok\":true", "\"events_per_s\":", "\"mb_per_s\":", "\"p50_ms\":",
                 "\"p99_ms\":", "\"cpu_ns_per_event\":", "\"rss_mb\":", "\"query\":\"q18\"",
                 "\"visible_events_per_s\":", "\"rows_per_s\":", "\"rewritten\":", "\"conditions\":{", "\"bound_by\":"});
     for (const char* lie : {"q12", "q2"}) {
-        const RanBench wrong = ran_bench(nexmark_model(made.bids, lie), options);
+        const RanBench wrong = ran_bench(nexmark_model(made, lie), options);
         CHECK(wrong.exit == Exit::failed);
         CHECK(wrong.err.find("error: " + std::string(lie) + ": ") != std::string::npos);
     }

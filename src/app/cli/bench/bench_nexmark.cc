@@ -19,6 +19,7 @@ constexpr double behind_share = 1.1;  // a view that takes so much longer than t
 
 struct ViewFigures {
     const NexmarkQuery* query = nullptr;
+    std::int64_t events = 0;  // that the flow read
     std::size_t rows = 0;
     double acknowledged_s = 0;
     double visible_s = 0;          // until the view held everything
@@ -78,19 +79,20 @@ class NexmarkBench {
         choice.address = server.address();
         Client client(choice);
         client.set_read_timeout_ms(build_deadline_ms + 10'000);
-        TRY(bench_query(client, nexmark_stream_sql(), ""));
+        for (const std::string& statement : nexmark_streams_sql())
+            TRY(bench_query(client, statement, ""));
         return House{std::move(server), choice, std::move(client)};
     }
 
-    Result<LoadRunResult> send(const House& house) {
+    Result<LoadRunResult> send(const House& house, const char* stream, const Load& load) {
         LoadRunOptions to_send;
-        to_send.stream = "bid";
+        to_send.stream = stream;
         to_send.connections = options_.connections;
         to_send.stop_fd = options_.stop_fd;
-        LoadRunResult sent = TRY(run_load(house.choice, made_.load, to_send, *console_.clock));
-        if (sent.accepted != made_.load.events)
+        LoadRunResult sent = TRY(run_load(house.choice, load, to_send, *console_.clock));
+        if (sent.accepted != load.events)
             figures_.differences.push_back("accepted: " + people_count(sent.accepted) + " instead of " +
-                                           people_count(made_.load.events));
+                                           people_count(load.events));
         return sent;
     }
 
@@ -111,18 +113,41 @@ class NexmarkBench {
         return {};
     }
 
+    Status create_flow(House& house, const NexmarkQuery& query) {
+        const bool joins_table = query.reads == NexmarkQuery::Reads::bids_and_table;
+        if (joins_table) {
+            TRY(bench_query(house.client, "CREATE TABLE side_input (id INTEGER PRIMARY KEY, label TEXT)", ""));
+            TRY(send(house, "side_input", made_.side_input_load));
+        }
+        const std::string kind = query.reads == NexmarkQuery::Reads::bids ? "MATERIALIZED VIEW" : "STREAM";
+        TRY(bench_query(house.client, "CREATE " + kind + " result AS " + query.sql + (joins_table ? "" : " LATENESS 1h"), ""));
+        return {};
+    }
+
+    // Of two streams the auctions come first, all of them.
+    Result<LoadRunResult> send_inputs(const House& house, const NexmarkQuery& query) {
+        const bool reads_persons = query.reads == NexmarkQuery::Reads::persons_and_auctions;
+        LoadRunResult first;
+        if (reads_persons || query.reads == NexmarkQuery::Reads::bids_and_auctions)
+            first = TRY(send(house, "auction", made_.auction_load));
+        LoadRunResult sent = TRY(reads_persons ? send(house, "person", made_.person_load) : send(house, "bid", made_.load));
+        sent.accepted += first.accepted;
+        sent.seconds += first.seconds;
+        sent.ack_ms.insert(sent.ack_ms.end(), first.ack_ms.begin(), first.ack_ms.end());
+        return sent;
+    }
+
     Status measure_view(const NexmarkQuery& query) {
         House house = TRY(open_house());
-        const std::string view = std::string("nexmark_") + query.name;
-        TRY(bench_query(house.client,
-                        "CREATE MATERIALIZED VIEW " + view + " AS " + query.sql + " LATENESS 1h EMIT CHANGES", ""));
-        TRY(bench_query(house.client, "SELECT count(*) FROM " + view, ""));  // the query worker starts now
+        TRY(create_flow(house, query));
+        TRY(bench_query(house.client, "SELECT count(*) FROM result", ""));  // the query worker starts now
         const std::vector<ProcessUse> before = processes_of(house.server.pid());
         const std::int64_t own_before = own_cpu_ns();
         const std::int64_t begin_us = console_.clock->monotonic_us();
-        LoadRunResult sent = TRY(send(house));
+        LoadRunResult sent = TRY(send_inputs(house, query));
         TRY(wait_visible(house.client, sent.applied_index));
         ViewFigures seen{&query};
+        seen.events = sent.accepted;
         seen.acknowledged_s = sent.seconds;
         seen.visible_s = static_cast<double>(console_.clock->monotonic_us() - begin_us) / 1e6;
         std::vector<ProcessUse> processes = processes_of(house.server.pid());
@@ -133,25 +158,25 @@ class NexmarkBench {
             server_ns += static_cast<double>(use.cpu_ns);
             seen.rss_peak_mb += static_cast<double>(use.rss_peak_bytes) / 1e6;
         }
-        seen.cpu_ns = server_ns / static_cast<double>(made_.load.events);
+        seen.cpu_ns = server_ns / static_cast<double>(seen.events);
         seen.cpu_share = (server_ns + own_ns) / (seen.visible_s * 1e9) / static_cast<double>(core_count());
         seen.rss_mb = resident_mb(processes);
         seen.ack_ms = std::move(sent.ack_ms);
         std::ranges::sort(seen.ack_ms);
         const RowSet answer =
-            TRY(parse_sql_answer(TRY(bench_query(house.client, "SELECT * FROM " + view, sent.applied_index))));
+            TRY(parse_sql_answer(TRY(bench_query(house.client, query.answer, sent.applied_index))));
         seen.rows = answer.rows.size();
-        TRY(compare(query, answer, query.oracle(made_.bids)));
+        TRY(compare(query, answer, query.oracle(made_)));
         figures_.views.push_back(std::move(seen));
         return {};
     }
 
     Status measure_scans() {
         House house = TRY(open_house());
-        const LoadRunResult sent = TRY(send(house));
+        const LoadRunResult sent = TRY(send(house, "bid", made_.load));
         TRY(wait_visible(house.client, sent.applied_index));
         for (const NexmarkQuery& query : nexmark_scans()) {
-            const NexmarkRows want = query.oracle(made_.bids);
+            const NexmarkRows want = query.oracle(made_);
             ScanFigures scan{&query};
             for (int i = 0; i < nexmark_scan_samples; ++i) {
                 const std::int64_t begin_us = console_.clock->monotonic_us();
@@ -178,6 +203,10 @@ double per_second(const NexmarkLoad& made, double seconds) {
     return static_cast<double>(made.load.events) / std::max(seconds, 1e-9);
 }
 
+double per_second(const ViewFigures& view, double seconds) {
+    return static_cast<double>(view.events) / std::max(seconds, 1e-9);
+}
+
 double median_of(const NexmarkFigures& figures, double (*of)(const ViewFigures&)) {
     std::vector<double> values;
     for (const ViewFigures& view : figures.views)
@@ -192,12 +221,13 @@ const char* bound_by(const NexmarkFigures& figures, const ViewFigures& view) {
     return percentile(view.ack_ms, 0.5) < flushes_max * figures.fdatasync_ms ? "fdatasync" : "latency";
 }
 
-Json view_document(const NexmarkLoad& made, const NexmarkFigures& figures, const ViewFigures& view) {
+Json view_document(const NexmarkFigures& figures, const ViewFigures& view) {
     Json entry = Json::object();
     entry["query"] = view.query->name;
     entry["rewritten"] = view.query->rewritten;
-    entry["events_per_s"] = std::llround(per_second(made, view.acknowledged_s));
-    entry["visible_events_per_s"] = std::llround(per_second(made, view.visible_s));
+    entry["events"] = view.events;
+    entry["events_per_s"] = std::llround(per_second(view, view.acknowledged_s));
+    entry["visible_events_per_s"] = std::llround(per_second(view, view.visible_s));
     entry["view_caught_up_ms"] = rounded((view.visible_s - view.acknowledged_s) * 1000);
     entry["p50_ms"] = rounded(percentile(view.ack_ms, 0.5));
     entry["p99_ms"] = rounded(percentile(view.ack_ms, 0.99));
@@ -224,7 +254,7 @@ std::string document(const BenchOptions& options, const NexmarkLoad& made, const
     out["rss_mb"] = rounded(median_of(figures, [](const ViewFigures& view) { return view.rss_mb; }));
     Json views = Json::array();
     for (const ViewFigures& view : figures.views)
-        views.push_back(view_document(made, figures, view));
+        views.push_back(view_document(figures, view));
     out["views"] = std::move(views);
     Json scans = Json::array();
     for (const ScanFigures& scan : figures.scans) {
@@ -264,12 +294,12 @@ std::string table(const BenchOptions& options, const NexmarkLoad& made, const Ne
     views.names = {"view", "acknowledged ev/s", "visible ev/s", "cpu ns/event", "rss MB", "rows", "bound by"};
     for (const ViewFigures& view : figures.views) {
         views.rows.push_back(
-            {text(view.query->name), number(people_count(std::llround(per_second(made, view.acknowledged_s)))),
-             number(people_count(std::llround(per_second(made, view.visible_s)))),
+            {text(view.query->name), number(people_count(std::llround(per_second(view, view.acknowledged_s)))),
+             number(people_count(std::llround(per_second(view, view.visible_s)))),
              number(people_count(std::llround(view.cpu_ns))), number(milliseconds(view.rss_mb)),
              number(people_count(static_cast<std::int64_t>(view.rows))), text(bound_by(figures, view))});
     }
-    out += format_table(views, 0) + "\nvisible: until the view held every bid\n\n";
+    out += format_table(views, 0) + "\nvisible: until the view or stream held every event\n\n";
     RowSet scans;
     scans.names = {"scan", "rows/s", "p50 ms", "max ms"};
     for (const ScanFigures& scan : figures.scans) {

@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <array>
 #include <cmath>
+#include <utility>
 
 namespace weir::cli {
 namespace {
@@ -19,6 +20,8 @@ constexpr std::int64_t active_people = 1'000;
 constexpr std::int64_t auctions_in_flight = 100;
 constexpr std::int64_t id_lead = 10;     // a bid may name a person or an auction that comes a little later
 constexpr std::int64_t hot_every = 100;  // the hot one changes with every so many
+constexpr std::int64_t first_category = 10, categories = 5;
+constexpr std::int64_t auction_ms_max = 333;  // twice as long as it takes to make those in flight
 constexpr std::uint64_t small_channels = 10'000;
 constexpr std::array<const char*, 4> large_channels{"Google", "Facebook", "Baidu", "Apple"};
 
@@ -75,6 +78,74 @@ void append_bid(std::string& out, const NexmarkBid& bid) {
     out += "\"}\n";
 }
 
+Draws draws_of(std::uint64_t number, std::uint64_t seed) {
+    return Draws(seed == 0 ? number : mix64(seed) + number);
+}
+
+std::int64_t time_of(std::uint64_t number) {
+    return nexmark_first_event_ms + static_cast<std::int64_t>(number * event_gap_us / 1000);
+}
+
+// One of those who were active lately, or are about to be. Without first_id.
+std::int64_t any_person(std::int64_t last, Draws& draws) {
+    const std::int64_t active = std::min(last + 1, active_people);
+    return last + 1 - active + draws.below(active + id_lead);
+}
+
+std::int64_t price_of(Draws& draws) {
+    return std::llround(std::pow(10.0, draws.unit() * 6) * 100);
+}
+
+std::string word_of(Draws& draws, std::int64_t letters) {
+    std::string word;
+    append_word(word, draws, letters);
+    return word;
+}
+
+void append_line(Load& load, const std::string& line, std::int64_t batch) {
+    if (load.events % batch == 0) load.at.push_back(load.bodies.size());
+    load.bodies += line;
+    load.distinct = ++load.events;
+}
+
+// About 200 bytes of values.
+void add_person(std::uint64_t number, const LoadOptions& options, NexmarkLoad& made) {
+    Draws draws = draws_of(number, options.seed);
+    NexmarkPerson person{first_id + last_person(number), word_of(draws, 12), time_of(number)};
+    std::string line = "{\"id\":" + std::to_string(person.id) + ",\"name\":\"" + person.name;
+    line += "\",\"email_address\":\"" + word_of(draws, 7) + "@mail.example";
+    line += "\",\"credit_card\":\"" + word_of(draws, 19);
+    line += "\",\"city\":\"" + word_of(draws, 8);
+    line += "\",\"state\":\"" + word_of(draws, 2);
+    line += "\",\"date_time\":\"" + record::format_rfc3339(person.time_ms);
+    line += "\",\"extra\":\"" + word_of(draws, 100 + draws.below(50)) + "\"}\n";
+    append_line(made.person_load, line, options.batch);
+    made.persons.push_back(std::move(person));
+}
+
+// About 500 bytes of values.
+void add_auction(std::uint64_t number, const LoadOptions& options, NexmarkLoad& made) {
+    Draws draws = draws_of(number, options.seed);
+    NexmarkAuction auction;
+    auction.id = first_id + static_cast<std::int64_t>(made.auctions.size());
+    auction.item_name = word_of(draws, 3 + draws.below(17));
+    const std::int64_t person = last_person(number);
+    auction.seller = first_id + (draws.is_hot(4) ? person / hot_every * hot_every : any_person(person, draws));
+    auction.category = first_category + draws.below(categories);
+    auction.time_ms = time_of(number);
+    const std::int64_t initial_bid = price_of(draws);
+    std::string line = "{\"id\":" + std::to_string(auction.id) + ",\"item_name\":\"" + auction.item_name;
+    line += "\",\"description\":\"" + word_of(draws, 3 + draws.below(97));
+    line += "\",\"initial_bid\":" + std::to_string(initial_bid);
+    line += ",\"reserve\":" + std::to_string(initial_bid + price_of(draws));
+    line += ",\"date_time\":\"" + record::format_rfc3339(auction.time_ms);
+    line += "\",\"expires\":\"" + record::format_rfc3339(auction.time_ms + 1 + draws.below(auction_ms_max));
+    line += "\",\"seller\":" + std::to_string(auction.seller) + ",\"category\":" + std::to_string(auction.category);
+    line += ",\"extra\":\"" + word_of(draws, 310 + draws.below(160)) + "\"}\n";
+    append_line(made.auction_load, line, options.batch);
+    made.auctions.push_back(std::move(auction));
+}
+
 }  // namespace
 
 NexmarkKind nexmark_kind(std::uint64_t number) {
@@ -85,9 +156,9 @@ NexmarkKind nexmark_kind(std::uint64_t number) {
 
 NexmarkBid nexmark_bid(std::uint64_t number, std::uint64_t seed) {
     DCHECK(nexmark_kind(number) == NexmarkKind::bid);
-    Draws draws(seed == 0 ? number : mix64(seed) + number);
+    Draws draws = draws_of(number, seed);
     NexmarkBid bid;
-    bid.time_ms = nexmark_first_event_ms + static_cast<std::int64_t>(number * event_gap_us / 1000);
+    bid.time_ms = time_of(number);
     const std::int64_t auction = last_auction(number);
     if (draws.is_hot(2)) {
         bid.auction = auction / hot_every * hot_every;
@@ -99,12 +170,11 @@ NexmarkBid nexmark_bid(std::uint64_t number, std::uint64_t seed) {
     if (draws.is_hot(4)) {
         bid.bidder = person / hot_every * hot_every + 1;
     } else {
-        const std::int64_t active = std::min(person + 1, active_people);
-        bid.bidder = person + 1 - active + draws.below(active + id_lead);
+        bid.bidder = any_person(person, draws);
     }
     bid.auction += first_id;
     bid.bidder += first_id;
-    bid.price = std::llround(std::pow(10.0, draws.unit() * 6) * 100);
+    bid.price = price_of(draws);
     bid.channel = static_cast<std::int32_t>(draws.is_hot(2) ? draws.below(4) : 4 + draws.below(small_channels));
     bid.rest = draws.state();
     return bid;
@@ -148,6 +218,8 @@ NexmarkLoad make_nexmark(const LoadOptions& options) {
     std::int64_t in_request = 0;
     for (std::uint64_t number = 0; static_cast<std::int64_t>(made.bids.size()) < options.events; ++number) {
         if (number % stop_looked_at_every == 0 && is_stopped(options.stop_fd)) break;
+        if (nexmark_kind(number) == NexmarkKind::person) add_person(number, options, made);
+        if (nexmark_kind(number) == NexmarkKind::auction) add_auction(number, options, made);
         if (nexmark_kind(number) != NexmarkKind::bid) continue;
         const NexmarkBid bid = nexmark_bid(number, options.seed);
         if (in_request >= options.batch && made.bids.back().time_ms != bid.time_ms) {
@@ -158,16 +230,31 @@ NexmarkLoad make_nexmark(const LoadOptions& options) {
         made.bids.push_back(bid);
         ++in_request;
     }
-    load.at.push_back(load.bodies.size());
+    for (std::int64_t key = 0; key < nexmark_side_input_rows; ++key) {
+        const std::string text = std::to_string(key);
+        append_line(made.side_input_load, "{\"id\":" + text + ",\"label\":\"" + text + "\"}\n", options.batch);
+    }
+    for (Load* each : {&load, &made.person_load, &made.auction_load, &made.side_input_load})
+        each->at.push_back(each->bodies.size());
     return made;
 }
 
-std::string nexmark_stream_sql() {
-    return "CREATE STREAM bid (\n"
+std::vector<std::string> nexmark_streams_sql() {
+    return {"CREATE STREAM bid (\n"
            "  auction INTEGER NOT NULL, bidder INTEGER NOT NULL, price INTEGER NOT NULL, channel TEXT, url TEXT,\n"
            "  date_time TIMESTAMP, extra TEXT,\n"
            "  EVENT TIME date_time DELAY 4s\n"
-           ") PARTITIONS 4 BY auction";
+           ") PARTITIONS 4 BY auction",
+            "CREATE STREAM person (\n"
+            "  id INTEGER NOT NULL, name TEXT, email_address TEXT, credit_card TEXT, city TEXT, state TEXT,\n"
+            "  date_time TIMESTAMP, extra TEXT,\n"
+            "  EVENT TIME date_time DELAY 4s\n"
+            ") PARTITIONS 4 BY id",
+            "CREATE STREAM auction (\n"
+            "  id INTEGER NOT NULL, item_name TEXT, description TEXT, initial_bid INTEGER, reserve INTEGER,\n"
+            "  date_time TIMESTAMP, expires TIMESTAMP, seller INTEGER, category INTEGER, extra TEXT,\n"
+            "  EVENT TIME date_time DELAY 4s\n"
+            ") PARTITIONS 4 BY id"};
 }
 
 }  // namespace weir::cli

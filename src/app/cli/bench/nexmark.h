@@ -1,9 +1,8 @@
-// Bids of an auction house, as the Nexmark benchmark makes them (Tucker, Tufte, Papadimos, Maier 2008; the generator of
+// Persons, auctions and bids of an auction house, as the Nexmark benchmark makes them (Tucker, Tufte, Papadimos, Maier 2008; the generator of
 // nexmark/nexmark), from a seed: the same options give the same bytes on every machine.
 //
 // Event number n is a person, an auction or a bid (1 : 3 : 46 of 50). What is drawn for a bid follows from its number
 // alone: splitmix64 that begins at n. Seed 0 is the sequence whose counts and checksum stand in the test.
-// No query that runs today reads persons or auctions, so only bids are written out.
 #pragma once
 
 #include "cli/bench/load.h"
@@ -23,6 +22,20 @@ struct NexmarkBid {
     std::uint64_t rest = 0;    // the generator's state behind these: what "extra" is drawn from
 };
 
+struct NexmarkPerson {
+    std::int64_t id = 0;
+    std::string name;
+    std::int64_t time_ms = 0;
+};
+
+struct NexmarkAuction {
+    std::int64_t id = 0;
+    std::string item_name;
+    std::int64_t seller = 0;
+    std::int64_t category = 0;
+    std::int64_t time_ms = 0;
+};
+
 enum class NexmarkKind : std::uint8_t { person, auction, bid };
 NexmarkKind nexmark_kind(std::uint64_t number);
 // `number` is that of a bid.
@@ -33,13 +46,19 @@ std::string nexmark_url(std::int32_t channel);
 std::string nexmark_extra(std::uint64_t rest);
 
 struct NexmarkLoad {
-    Load load;  // groups stay empty; all events are distinct
+    Load load;  // of the bids. Groups stay empty; all events are distinct
+    Load person_load, auction_load;
+    Load side_input_load;  // the table of q13: each key with itself as text
     std::vector<NexmarkBid> bids;
+    std::vector<NexmarkPerson> persons;
+    std::vector<NexmarkAuction> auctions;
 };
-// `options.events` bids. A request ends where a millisecond does, so it may hold a few more than `options.batch`:
+constexpr std::int64_t nexmark_side_input_rows = 10'000;
+// `options.events` bids, and the persons and auctions between them. A request ends where a millisecond does, so it may hold a few more than `options.batch`:
 // whatever the order of requests, bids of one millisecond have their order in the log.
 NexmarkLoad make_nexmark(const LoadOptions& options);
 
-std::string nexmark_stream_sql();
+// Creates bid, person and auction.
+std::vector<std::string> nexmark_streams_sql();
 
 }  // namespace weir::cli

@@ -19,7 +19,7 @@ namespace {
 
 constexpr std::int64_t ten_seconds_ms = 10'000;
 constexpr std::int64_t window_day_ms = 86'400'000;
-constexpr std::int64_t hot_item_bids = 20;
+constexpr std::int64_t hot_slide_ms = 2'000;
 
 std::string real_text(double value) {
     std::array<char, 40> text{};
@@ -76,18 +76,96 @@ std::int64_t bidder_of(const NexmarkBid& bid) {
     return bid.bidder;
 }
 
-NexmarkRows hot_items(const std::vector<NexmarkBid>& bids) {
-    return grouped<std::int64_t>(
-        bids, ten_seconds_ms, auction_of, [](std::int64_t& count, const NexmarkBid&) { ++count; },
-        [](Row& row, std::int64_t auction, std::int64_t count) {
-            row.add(auction).add(count);
-            return count >= hot_item_bids;
-        });
+NexmarkRows hot_items(const NexmarkLoad& made) {
+    std::map<std::int64_t, std::unordered_map<std::int64_t, std::int64_t>> windows;
+    for (const NexmarkBid& bid : made.bids) {
+        for (std::int64_t start = window_of(bid, hot_slide_ms); start > bid.time_ms - ten_seconds_ms; start -= hot_slide_ms)
+            ++windows[start][bid.auction];
+    }
+    NexmarkRows rows;
+    for (const auto& [start, counts] : windows) {
+        std::int64_t most = 0;
+        for (const auto& count : counts)
+            most = std::max(most, count.second);
+        for (const auto& [auction, count] : counts)
+            if (count == most) rows.push_back(Row().time(start).add(auction).add(count).text());
+    }
+    std::ranges::sort(rows);
+    return rows;
 }
 
-NexmarkRows highest_bids(const std::vector<NexmarkBid>& bids) {
+NexmarkRows new_sellers(const NexmarkLoad& made) {
+    std::set<std::pair<std::int64_t, std::int64_t>> sellers;  // with their window
+    for (const NexmarkAuction& auction : made.auctions)
+        sellers.emplace(auction.seller, auction.time_ms / ten_seconds_ms);
+    NexmarkRows rows;
+    for (const NexmarkPerson& person : made.persons) {
+        const std::int64_t window = person.time_ms / ten_seconds_ms;
+        if (sellers.contains({person.id, window}))
+            rows.push_back(Row().add(person.id).add(person.name).time(window * ten_seconds_ms).text());
+    }
+    std::ranges::sort(rows);
+    return rows;
+}
+
+NexmarkRows sessions_of_bidders(const NexmarkLoad& made) {
+    struct Session {
+        std::int64_t start_ms = 0, end_ms = 0, bids = 0;
+    };
+    std::unordered_map<std::int64_t, std::vector<Session>> bidders;
+    for (const NexmarkBid& bid : made.bids) {  // in the order of time
+        std::vector<Session>& sessions = bidders[bid.bidder];
+        if (sessions.empty() || bid.time_ms > sessions.back().end_ms) sessions.push_back({bid.time_ms, 0, 0});
+        sessions.back().end_ms = bid.time_ms + ten_seconds_ms;
+        ++sessions.back().bids;
+    }
+    NexmarkRows rows;
+    for (const auto& [bidder, sessions] : bidders) {
+        for (const Session& session : sessions)
+            rows.push_back(Row().add(bidder).add(session.bids).time(session.start_ms).time(session.end_ms).text());
+    }
+    std::ranges::sort(rows);
+    return rows;
+}
+
+struct BidSum {
+    std::int64_t bids = 0, price = 0;
+};
+
+NexmarkRows rows_of_sums(const std::map<std::string, BidSum>& sums) {
+    NexmarkRows rows;
+    for (const auto& [key, sum] : sums)
+        rows.push_back(key + Row().add(sum.bids).add(sum.price).text());
+    std::ranges::sort(rows);
+    return rows;
+}
+
+NexmarkRows labelled_bids(const NexmarkLoad& made) {
+    std::map<std::string, BidSum> sums;
+    for (const NexmarkBid& bid : made.bids) {
+        BidSum& sum = sums[Row().add(bid.auction % nexmark_side_input_rows).text()];
+        sum = {sum.bids + 1, sum.price + bid.price};
+    }
+    return rows_of_sums(sums);
+}
+
+NexmarkRows bids_with_auctions(const NexmarkLoad& made) {
+    std::unordered_map<std::int64_t, const NexmarkAuction*> auctions;
+    for (const NexmarkAuction& auction : made.auctions)
+        if (auction.category == 10) auctions[auction.id] = &auction;
+    std::map<std::string, BidSum> sums;
+    for (const NexmarkBid& bid : made.bids) {
+        const auto found = auctions.find(bid.auction);
+        if (found == auctions.end()) continue;
+        BidSum& sum = sums[Row().add(bid.auction).add(found->second->item_name).add(found->second->seller).text()];
+        sum = {sum.bids + 1, sum.price + bid.price};
+    }
+    return rows_of_sums(sums);
+}
+
+NexmarkRows highest_bids(const NexmarkLoad& made) {
     return grouped<std::int64_t>(
-        bids, ten_seconds_ms, [](const NexmarkBid&) { return std::int64_t{0}; },
+        made.bids, ten_seconds_ms, [](const NexmarkBid&) { return std::int64_t{0}; },
         [](std::int64_t& highest, const NexmarkBid& bid) { highest = std::max(highest, bid.price); },
         [](Row& row, std::int64_t, std::int64_t highest) {
             row.add(highest);
@@ -95,9 +173,9 @@ NexmarkRows highest_bids(const std::vector<NexmarkBid>& bids) {
         });
 }
 
-NexmarkRows bids_of_bidders(const std::vector<NexmarkBid>& bids) {
+NexmarkRows bids_of_bidders(const NexmarkLoad& made) {
     return grouped<std::int64_t>(
-        bids, ten_seconds_ms, bidder_of, [](std::int64_t& count, const NexmarkBid&) { ++count; },
+        made.bids, ten_seconds_ms, bidder_of, [](std::int64_t& count, const NexmarkBid&) { ++count; },
         [](Row& row, std::int64_t bidder, std::int64_t count) {
             row.add(bidder).add(count);
             return true;
@@ -129,9 +207,9 @@ struct Ranks {
     }
 };
 
-NexmarkRows statistics_of_days(const std::vector<NexmarkBid>& bids) {
+NexmarkRows statistics_of_days(const NexmarkLoad& made) {
     return grouped<Ranks>(
-        bids, window_day_ms, [](const NexmarkBid&) { return std::int64_t{0}; },
+        made.bids, window_day_ms, [](const NexmarkBid&) { return std::int64_t{0}; },
         [](Ranks& ranks, const NexmarkBid& bid) { ranks.add(bid); },
         [](Row& row, std::int64_t, const Ranks& ranks) {
             ranks.show(row);
@@ -139,9 +217,9 @@ NexmarkRows statistics_of_days(const std::vector<NexmarkBid>& bids) {
         });
 }
 
-NexmarkRows statistics_of_channels(const std::vector<NexmarkBid>& bids) {
+NexmarkRows statistics_of_channels(const NexmarkLoad& made) {
     return grouped<Ranks>(
-        bids, window_day_ms, [](const NexmarkBid& bid) { return static_cast<std::int64_t>(bid.channel); },
+        made.bids, window_day_ms, [](const NexmarkBid& bid) { return static_cast<std::int64_t>(bid.channel); },
         [](Ranks& ranks, const NexmarkBid& bid) { ranks.add(bid); },
         [](Row& row, std::int64_t channel, const Ranks& ranks) {
             row.add(nexmark_channel(static_cast<std::int32_t>(channel))).time(ranks.last_ms);
@@ -163,9 +241,9 @@ struct Prices {
     }
 };
 
-NexmarkRows statistics_of_auctions(const std::vector<NexmarkBid>& bids) {
+NexmarkRows statistics_of_auctions(const NexmarkLoad& made) {
     return grouped<Prices>(
-        bids, window_day_ms, auction_of, [](Prices& prices, const NexmarkBid& bid) { prices.add(bid); },
+        made.bids, window_day_ms, auction_of, [](Prices& prices, const NexmarkBid& bid) { prices.add(bid); },
         [](Row& row, std::int64_t auction, const Prices& prices) {
             const std::int64_t count = prices.bids[0] + prices.bids[1] + prices.bids[2];
             row.add(auction).add(count).add(prices.bids[0]).add(prices.bids[1]).add(prices.bids[2]);
@@ -175,10 +253,10 @@ NexmarkRows statistics_of_auctions(const std::vector<NexmarkBid>& bids) {
         });
 }
 
-NexmarkRows last_bids(const std::vector<NexmarkBid>& bids) {
+NexmarkRows last_bids(const NexmarkLoad& made) {
     // The generator's time never goes back, so the later in the vector is the later bid.
     std::map<std::pair<std::int64_t, std::int64_t>, const NexmarkBid*> last;
-    for (const NexmarkBid& bid : bids)
+    for (const NexmarkBid& bid : made.bids)
         last[{bid.bidder, bid.auction}] = &bid;
     NexmarkRows rows;
     rows.reserve(last.size());
@@ -191,25 +269,25 @@ NexmarkRows last_bids(const std::vector<NexmarkBid>& bids) {
     return rows;
 }
 
-NexmarkRows prices_in_euro(const std::vector<NexmarkBid>& bids) {
+NexmarkRows prices_in_euro(const NexmarkLoad& made) {
     std::int64_t sum = 0;
-    for (const NexmarkBid& bid : bids)
+    for (const NexmarkBid& bid : made.bids)
         sum += static_cast<std::int64_t>(0.908 * static_cast<double>(bid.price));
-    return {Row().add(static_cast<std::int64_t>(bids.size())).add(sum).text()};
+    return {Row().add(static_cast<std::int64_t>(made.bids.size())).add(sum).text()};
 }
 
-NexmarkRows some_auctions(const std::vector<NexmarkBid>& bids) {
+NexmarkRows some_auctions(const NexmarkLoad& made) {
     NexmarkRows rows;
-    for (const NexmarkBid& bid : bids) {
+    for (const NexmarkBid& bid : made.bids) {
         if (bid.auction % 123 == 0) rows.push_back(Row().add(bid.auction).add(bid.price).text());
     }
     std::ranges::sort(rows);
     return rows;
 }
 
-NexmarkRows middle_prices(const std::vector<NexmarkBid>& bids) {
+NexmarkRows middle_prices(const NexmarkLoad& made) {
     std::int64_t count = 0, letters = 0;
-    for (const NexmarkBid& bid : bids) {
+    for (const NexmarkBid& bid : made.bids) {
         const double euro = 0.908 * static_cast<double>(bid.price);
         if (euro <= 1e6 || euro >= 5e7) continue;
         ++count;
@@ -228,9 +306,9 @@ std::int64_t channel_id(const NexmarkBid& bid) {
     return at == std::string::npos ? -1 : std::strtoll(url.c_str() + at + 11, nullptr, 10);
 }
 
-NexmarkRows channel_ids(const std::vector<NexmarkBid>& bids) {
+NexmarkRows channel_ids(const NexmarkLoad& made) {
     std::int64_t count = 0, sum = 0;
-    for (const NexmarkBid& bid : bids) {
+    for (const NexmarkBid& bid : made.bids) {
         const std::int64_t id = channel_id(bid);
         if (id < 0) continue;
         ++count;
@@ -239,9 +317,9 @@ NexmarkRows channel_ids(const std::vector<NexmarkBid>& bids) {
     return {Row().add(count).add(sum).text()};
 }
 
-NexmarkRows folders_of_urls(const std::vector<NexmarkBid>& bids) {
+NexmarkRows folders_of_urls(const NexmarkLoad& made) {
     std::map<std::string, std::int64_t> folders;
-    for (const NexmarkBid& bid : bids) {
+    for (const NexmarkBid& bid : made.bids) {
         const std::string url = nexmark_url(bid.channel);
         ++folders[url.substr(24, 1)];
     }
@@ -251,56 +329,75 @@ NexmarkRows folders_of_urls(const std::vector<NexmarkBid>& bids) {
     return rows;
 }
 
-constexpr const char* no_filter = "CASE WHEN in place of FILTER";
-
 }  // namespace
 
 const std::vector<NexmarkQuery>& nexmark_views() {
+    using Reads = NexmarkQuery::Reads;
     static const std::vector<NexmarkQuery> views{
-        {"q5", "auctions with many bids in 10 s", "tumbling, not hopping by 2 s; HAVING a count, not the top one",
-         "SELECT window_start, auction, count(*) AS bids FROM TUMBLE(bid, 10s) GROUP BY window_start, auction "
-         "HAVING count(*) >= 20",
-         hot_items},
+        {"q5", "the auctions with the most bids in 10 s, every 2 s", "the view counts, and a query picks the top ones",
+         "SELECT window_start, auction, count(*) AS bids FROM HOP(bid, 10s, 2s) GROUP BY window_start, auction",
+         hot_items, Reads::bids,
+         "SELECT window_start, auction, bids FROM (SELECT *, max(bids) OVER (PARTITION BY window_start) AS most "
+         "FROM result) WHERE bids = most"},
         {"q7", "the highest price in 10 s", "the price alone, without the bids that reach it",
          "SELECT window_start, max(price) AS price FROM TUMBLE(bid, 10s) GROUP BY window_start", highest_bids},
+        {"q8", "persons who opened an auction in their first 10 s window", "a row for each auction, and a query makes them distinct",
+         "SELECT p.id, p.name, p.date_time FROM person p JOIN auction a ON a.seller = p.id "
+         "AND a.date_time BETWEEN p.date_time - 10s AND p.date_time + 10s "
+         "AND bucket(a.date_time, '10s') = bucket(p.date_time, '10s')",
+         new_sellers, Reads::persons_and_auctions, "SELECT DISTINCT id, name, bucket(date_time, '10s') FROM result"},
+        {"q11", "bids in each session of a bidder", "",
+         "SELECT bidder, count(*) AS bids, window_start, window_end FROM SESSION(bid, 10s) GROUP BY bidder, window_start",
+         sessions_of_bidders},
         {"q12", "bids of each bidder in 10 s", "event time in place of processing time",
          "SELECT window_start, bidder, count(*) AS bids FROM TUMBLE(bid, 10s) GROUP BY window_start, bidder",
          bids_of_bidders},
-        {"q15", "bids, bidders and auctions of a day, by price", no_filter,
-         "SELECT window_start, count(*) AS bids, count(CASE WHEN price < 10000 THEN 1 END) AS bids1, "
-         "count(CASE WHEN price >= 10000 AND price < 1000000 THEN 1 END) AS bids2, "
-         "count(CASE WHEN price >= 1000000 THEN 1 END) AS bids3, count(DISTINCT bidder) AS bidders, "
-         "count(DISTINCT CASE WHEN price < 10000 THEN bidder END) AS bidders1, "
-         "count(DISTINCT CASE WHEN price >= 10000 AND price < 1000000 THEN bidder END) AS bidders2, "
-         "count(DISTINCT CASE WHEN price >= 1000000 THEN bidder END) AS bidders3, count(DISTINCT auction) AS auctions, "
-         "count(DISTINCT CASE WHEN price < 10000 THEN auction END) AS auctions1, "
-         "count(DISTINCT CASE WHEN price >= 10000 AND price < 1000000 THEN auction END) AS auctions2, "
-         "count(DISTINCT CASE WHEN price >= 1000000 THEN auction END) AS auctions3 "
+        {"q13", "bids with a value from a table", "",
+         "SELECT b.auction, b.bidder, b.price, b.date_time, s.label FROM bid b "
+         "JOIN side_input s ON s.id = b.auction % 10000",
+         labelled_bids, Reads::bids_and_table, "SELECT label, count(*), sum(price) FROM result GROUP BY 1"},
+        {"q15", "bids, bidders and auctions of a day, by price", "",
+         "SELECT window_start, count(*) AS bids, count(*) FILTER (WHERE price < 10000) AS bids1, "
+         "count(*) FILTER (WHERE price >= 10000 AND price < 1000000) AS bids2, "
+         "count(*) FILTER (WHERE price >= 1000000) AS bids3, count(DISTINCT bidder) AS bidders, "
+         "count(DISTINCT bidder) FILTER (WHERE price < 10000) AS bidders1, "
+         "count(DISTINCT bidder) FILTER (WHERE price >= 10000 AND price < 1000000) AS bidders2, "
+         "count(DISTINCT bidder) FILTER (WHERE price >= 1000000) AS bidders3, count(DISTINCT auction) AS auctions, "
+         "count(DISTINCT auction) FILTER (WHERE price < 10000) AS auctions1, "
+         "count(DISTINCT auction) FILTER (WHERE price >= 10000 AND price < 1000000) AS auctions2, "
+         "count(DISTINCT auction) FILTER (WHERE price >= 1000000) AS auctions3 "
          "FROM TUMBLE(bid, 1d) GROUP BY window_start",
          statistics_of_days},
-        {"q16", "the same of each channel", "CASE WHEN in place of FILTER; the last time whole, not its minute",
+        {"q16", "the same of each channel", "the last time whole, not its minute",
          "SELECT window_start, channel, max(date_time) AS last_time, count(*) AS bids, "
-         "count(CASE WHEN price < 10000 THEN 1 END) AS bids1, "
-         "count(CASE WHEN price >= 10000 AND price < 1000000 THEN 1 END) AS bids2, "
-         "count(CASE WHEN price >= 1000000 THEN 1 END) AS bids3, count(DISTINCT bidder) AS bidders, "
-         "count(DISTINCT CASE WHEN price < 10000 THEN bidder END) AS bidders1, "
-         "count(DISTINCT CASE WHEN price >= 10000 AND price < 1000000 THEN bidder END) AS bidders2, "
-         "count(DISTINCT CASE WHEN price >= 1000000 THEN bidder END) AS bidders3, count(DISTINCT auction) AS auctions, "
-         "count(DISTINCT CASE WHEN price < 10000 THEN auction END) AS auctions1, "
-         "count(DISTINCT CASE WHEN price >= 10000 AND price < 1000000 THEN auction END) AS auctions2, "
-         "count(DISTINCT CASE WHEN price >= 1000000 THEN auction END) AS auctions3 "
+         "count(*) FILTER (WHERE price < 10000) AS bids1, "
+         "count(*) FILTER (WHERE price >= 10000 AND price < 1000000) AS bids2, "
+         "count(*) FILTER (WHERE price >= 1000000) AS bids3, count(DISTINCT bidder) AS bidders, "
+         "count(DISTINCT bidder) FILTER (WHERE price < 10000) AS bidders1, "
+         "count(DISTINCT bidder) FILTER (WHERE price >= 10000 AND price < 1000000) AS bidders2, "
+         "count(DISTINCT bidder) FILTER (WHERE price >= 1000000) AS bidders3, count(DISTINCT auction) AS auctions, "
+         "count(DISTINCT auction) FILTER (WHERE price < 10000) AS auctions1, "
+         "count(DISTINCT auction) FILTER (WHERE price >= 10000 AND price < 1000000) AS auctions2, "
+         "count(DISTINCT auction) FILTER (WHERE price >= 1000000) AS auctions3 "
          "FROM TUMBLE(bid, 1d) GROUP BY window_start, channel",
          statistics_of_channels},
-        {"q17", "prices of each auction of a day", no_filter,
-         "SELECT window_start, auction, count(*) AS bids, count(CASE WHEN price < 10000 THEN 1 END) AS bids1, "
-         "count(CASE WHEN price >= 10000 AND price < 1000000 THEN 1 END) AS bids2, "
-         "count(CASE WHEN price >= 1000000 THEN 1 END) AS bids3, min(price) AS lowest, max(price) AS highest, "
+        {"q17", "prices of each auction of a day", "",
+         "SELECT window_start, auction, count(*) AS bids, count(*) FILTER (WHERE price < 10000) AS bids1, "
+         "count(*) FILTER (WHERE price >= 10000 AND price < 1000000) AS bids2, "
+         "count(*) FILTER (WHERE price >= 1000000) AS bids3, min(price) AS lowest, max(price) AS highest, "
          "avg(price) AS average, sum(price) AS total FROM TUMBLE(bid, 1d) GROUP BY window_start, auction",
          statistics_of_auctions},
         {"q18", "the last bid of each bidder on each auction", "of a day; last(x) of each column, not ROW_NUMBER()",
          "SELECT window_start, bidder, auction, last(price) AS price, last(channel) AS channel, "
          "max(date_time) AS last_time FROM TUMBLE(bid, 1d) GROUP BY window_start, bidder, auction",
          last_bids},
+        {"q20", "bids with their auctions, of one category", "the two are at most a minute apart, which all are",
+         "SELECT b.auction, b.bidder, b.price, b.channel, b.url, b.date_time, b.extra, a.item_name, a.description, "
+         "a.initial_bid, a.reserve, a.date_time AS opened, a.expires, a.seller, a.category, a.extra AS auction_extra "
+         "FROM bid b JOIN auction a ON a.id = b.auction "
+         "AND a.date_time BETWEEN b.date_time - 1m AND b.date_time + 1m WHERE a.category = 10",
+         bids_with_auctions, Reads::bids_and_auctions,
+         "SELECT auction, item_name, seller, count(*), sum(price) FROM result GROUP BY 1, 2, 3"},
     };
     return views;
 }

@@ -1,13 +1,14 @@
 // Those queries of Nexmark that this dialect can run, each beside what it must answer.
 //
-// What differs from the original stands in `rewritten`, and every figure is shown with it: hopping windows, joins,
-// processing time and FILTER are not there. The oracle is written once more in C++, over the generator's bids.
+// What differs from the original stands in `rewritten`, and every figure is shown with it. The oracle is written once
+// more in C++, over the generator's events.
 #pragma once
 
 #include "base/result.h"
 #include "cli/bench/nexmark.h"
 #include "cli/client/rows.h"
 
+#include <cstdint>
 #include <string>
 #include <vector>
 
@@ -21,8 +22,12 @@ struct NexmarkQuery {
     const char* name;       // "q12"
     const char* asks;       // for people
     const char* rewritten;  // "" as it is in the original
-    const char* sql;        // a view's SELECT ... EMIT; or a query over the stream
-    NexmarkRows (*oracle)(const std::vector<NexmarkBid>& bids);
+    const char* sql;        // the SELECT of its flow, or a query over the stream
+    NexmarkRows (*oracle)(const NexmarkLoad& made);
+    // A flow over bids alone is a view, and a join is a derived stream.
+    enum class Reads : std::uint8_t { bids, bids_and_table, bids_and_auctions, persons_and_auctions };
+    Reads reads = Reads::bids;
+    const char* answer = "SELECT * FROM result";  // reads the flow, which has this name
 };
 
 const std::vector<NexmarkQuery>& nexmark_views();

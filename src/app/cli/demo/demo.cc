@@ -161,6 +161,8 @@ Result<Exit> Demo::prepare() {
     }
     for (const std::string& statement : demo_statements())
         TRY(ask(statement));
+    if (TRY(ask("SELECT 1 FROM countries LIMIT 1")).rows.empty()) TRY(send("countries", demo_countries()));
+    counts_ = {};  // of the traffic alone
     const RowSet counters = TRY(ask("SELECT received FROM sys.counters WHERE stream = 'requests'"));
     if (!counters.rows.empty()) {
         traffic_ = DemoTraffic(options_.seed, std::strtoull(counters.rows[0][0].text.c_str(), nullptr, 10));
@@ -182,7 +184,9 @@ void Demo::print_banner(const std::string& url, std::size_t leader) const {
         brokers += (i == 0 ? "" : ",") + nodes_[i].kafka_address();
     console_.say("  Page       " + first_screen(url) + "\n  HTTP       " + url +
                  "/v1/streams/requests/events\n  Kafka      " + brokers + "\n  Streams    requests, orders\n" +
-                 "  Views      requests_1m, paths_10m, revenue_1m\n\n  Try, in another terminal:");
+                 "  Table      countries\n"
+                 "  Views      requests_1m, paths_10m, revenue_1m, regions_1m (joins countries), visits (sessions)\n\n"
+                 "  Try, in another terminal:");
     for (const Question& question : questions)
         console_.say("    weir sql" + server + " \"" + question.sql + "\"");
     console_.say("    weir tail requests -f" + server + " --where 'status >= 500'\n    weir status" + server);

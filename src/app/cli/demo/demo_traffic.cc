@@ -32,7 +32,17 @@ constexpr std::array<Route, 9> routes{{{220, "GET", "/", 12, 18'000},
                                        {30, "POST", "/login", 80, 400},
                                        {40, "POST", "/checkout", 140, 700},
                                        {20, "GET", "/wp-login.php", 3, 200}}};
-constexpr std::array<std::string_view, 8> countries{"DE", "US", "FR", "BR", "JP", "PL", "IN", "CA"};
+struct Country {
+    std::string_view code, name, region;
+};
+constexpr std::array<Country, 8> countries{{{"DE", "Germany", "Europe"},
+                                            {"US", "United States", "Americas"},
+                                            {"FR", "France", "Europe"},
+                                            {"BR", "Brazil", "Americas"},
+                                            {"JP", "Japan", "Asia"},
+                                            {"PL", "Poland", "Europe"},
+                                            {"IN", "India", "Asia"},
+                                            {"CA", "Canada", "Americas"}}};
 constexpr std::array<std::string_view, 5> agents{"Mozilla/5.0 (X11; Linux x86_64)", "Mozilla/5.0 (iPhone)",
                                                  "Mozilla/5.0 (Windows NT 10.0)", "curl/8.5.0", "FeedBot/2.1"};
 
@@ -163,7 +173,7 @@ void DemoTraffic::append(std::int64_t now_ms, DemoLines& lines) {
                                 (late ? 10 * minute_ms + static_cast<std::int64_t>(chance.below(600'000)) : 0);
     visit.time = record::format_rfc3339(now_ms - age_ms);
     visit.visitor = "v" + std::to_string(who);
-    visit.country = countries[std::min(mix64(who) % countries.size(), mix64(who + 1) % countries.size())];
+    visit.country = countries[std::min(mix64(who) % countries.size(), mix64(who + 1) % countries.size())].code;
     visit.route = &route_of(chance.below(1000));
     visit.status = status_of(chance, *visit.route, incident);
     std::string line = request_line(chance, visit, incident);
@@ -179,6 +189,16 @@ void DemoTraffic::append(std::int64_t now_ms, DemoLines& lines) {
         lines.orders += order_line(chance, visit);
         lines.order_count += 1;
     }
+}
+
+std::string demo_countries() {
+    std::string rows;
+    for (const Country& country : countries) {
+        rows += "{" + quoted("code", country.code) + quoted("name", country.name) + quoted("region", country.region);
+        rows.back() = '}';
+        rows += '\n';
+    }
+    return rows;
 }
 
 std::vector<std::string> demo_statements() {
@@ -207,7 +227,15 @@ std::vector<std::string> demo_statements() {
   FROM TUMBLE(requests, 10m) GROUP BY window_start, path LATENESS 1h)",
         R"(CREATE MATERIALIZED VIEW IF NOT EXISTS revenue_1m AS
   SELECT window_start, country, count(*) AS orders, sum(total_cents) AS cents
-  FROM TUMBLE(orders, 1m) GROUP BY window_start, country LATENESS 1h)"};
+  FROM TUMBLE(orders, 1m) GROUP BY window_start, country LATENESS 1h)",
+        R"(CREATE MATERIALIZED VIEW IF NOT EXISTS visits AS
+  SELECT window_start, window_end, visitor, count(*) AS n, first(path) AS entry_path, last(path) AS exit_path
+  FROM SESSION(requests, 1m) GROUP BY window_start, visitor LATENESS 30m KEEP 1h)",
+        "CREATE TABLE IF NOT EXISTS countries (code TEXT PRIMARY KEY, name TEXT, region TEXT)",
+        R"(CREATE MATERIALIZED VIEW IF NOT EXISTS regions_1m AS
+  SELECT window_start, c.region AS region, count(*) AS orders, sum(total_cents) AS cents
+  FROM TUMBLE(orders, 1m) o LEFT JOIN countries c ON c.code = o.country
+  GROUP BY window_start, c.region LATENESS 1h)"};
 }
 
 }  // namespace weir::cli
