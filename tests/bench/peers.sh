@@ -7,6 +7,7 @@
 #   Redis Streams       Debian's redis-server, appendfsync always; redis-benchmark sends XADD
 #   NATS JetStream      sync_interval always; peers/nats.go sends
 #   Kafka               flush.messages=1; peers/Kafka.java sends, and Kafka Streams (exactly_once_v2) holds the hourly view
+#   Kafka Streams       peers/Flows.java runs the hopping view and the join of flows.py
 #
 # Peers come from their registries with the registries' usual clients, into a scratch folder that is removed at the end (go
 # and mvn keep their caches where they always do). What cannot be had is SKIPPED, with the reason. No process outlives
@@ -172,7 +173,7 @@ kafka_and_streams() { # NODES
     if [ ! -f kafka/classes/Kafka.class ]; then
         mkdir -p kafka && cp "$here/peers/pom.xml" kafka/
         (cd kafka && within 120 mvn -q -B dependency:copy-dependencies -DoutputDirectory=libs &&
-            within 60 javac -cp 'libs/*' -d classes "$here/peers/Kafka.java") > kafka.log 2>&1 ||
+            within 60 javac -cp 'libs/*' -d classes "$here"/peers/*.java) > kafka.log 2>&1 ||
             { skipped Kafka "mvn or javac: $(grep -m 1 -E 'ERROR|error|not ready' kafka.log | cut -c 1-160)"; return; }
     fi
     local i ports brokers="" voters=""
@@ -215,6 +216,13 @@ P
         if kafka_run 90 kafka-view.json view 8 $((bulk / 4)) "$scratch/kafka-streams"; then
             row "Kafka Streams" "hourly view holds everything" bulk.json kafka-view.json view
         else skipped "Kafka Streams" "$(last_line kafka.err)"; fi
+        local flow
+        for flow in hop join; do
+            if within 240 "$here/flows.py" "$weir" --events $((bulk / 2)) --json $flow > $flow.json 2> kafka.err &&
+                within 300 java -Xmx1G -cp 'kafka/classes:kafka/libs/*' Flows "$brokers" $flow "$scratch/kafka-$flow" > kafka-$flow.json 2> kafka.err; then
+                row "Kafka Streams" "$flow holds everything" $flow.json kafka-$flow.json
+            else skipped "Kafka Streams" "$flow: $(last_line kafka.err)"; fi
+        done
     fi
     end_started
 }
