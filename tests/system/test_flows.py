@@ -281,7 +281,7 @@ def test_a_statement_that_cannot_work_is_refused_with_its_position() -> None:
                 ("CREATE STREAM x AS SELECT * FROM ^products", "is a table"),
                 ("CREATE TABLE x AS SELECT id FROM orders PRIMARY KEY (^sku)", "sku is none"),
                 ("CREATE TABLE x (a TEXT)^", "needs a key"),
-                (join + "JOIN ^nope n ON n.id = o.id", "no table named nope"),
+                (join + "JOIN ^nope n ON n.id = o.id", "no table or stream named nope"),
                 (join + "JOIN prices p ON ^p.sku = o.sku", "add p.since = a value"),
                 (join + "JOIN products p ON ^p.sku = o.sku OR p.kind = 'toy'", "whole PRIMARY KEY"),
                 (join + "JOIN products p ON p.sku = ^sku", "ambiguous"),

@@ -357,3 +357,20 @@ def test_memory_ids_beyond_their_budget_are_still_found_and_the_log_names_the_si
         wait_for(lambda: "set limits.dedup_memory to" in open(server.log.name).read(), "the warning", 60)
         assert server.metric("weir_dedup_memory_needed_bytes") > 4 << 20
         assert [server.post("t", ids(part))[1]["duplicates"] for part in (0, 45, 89)] == [10_000] * 3
+
+
+def test_memory_sessions_and_joins_may_hold_more_than_it():
+    events = 15_000
+    with Server() as server:
+        server.sql("CREATE STREAM t (u TEXT, a TEXT, ts TIMESTAMP, EVENT TIME ts DELAY 0) PARTITIONS 1")
+        server.sql("CREATE MATERIALIZED VIEW v AS SELECT u, length(min(a) || max(a) || first(a) || last(a)) AS n FROM SESSION(t, 1m) GROUP BY window_start, u LATENESS 0 EMIT FINAL")
+        for i in range(3):
+            server.sql(f"CREATE STREAM j{i} AS SELECT l.u, l.a = r.a AS same FROM t l JOIN t r ON r.u = l.u AND r.ts BETWEEN l.ts AND l.ts + 1m LATENESS 0")
+        body = "\n".join('{"u":"user-%d","a":"%05d%s","ts":"2024-01-01T00:00:00Z"}' % (i, i, "x" * 3995) for i in range(events))
+        assert server.post("t", body)[1]["accepted"] == events
+        assert server.post("t", '{"ts":"2024-01-02T00:00:00Z"}')[1]["accepted"] == 1  # closes them all at once
+        wait_for(lambda: server.sql("SELECT min(seen) FROM sys.views") == [[events + 1]], "all events are counted", 300)
+        assert server.sql("SELECT count(*), min(n) FROM v") == [[events, 16_000]]
+        assert server.sql("SELECT sum(same) FROM j2") == [[events]]
+        peak = peak_memory(server.pid())
+        assert peak < LIMIT, f"{peak >> 20} MiB"

@@ -242,7 +242,7 @@ Status Applier::spill_views() {
     checkpoint_wanted_ = true;
     if (writes_rows()) TRY(begin_rows());
     for (auto& [id, view] : views_) {
-        if (!view->op && view->timelines.empty()) continue;
+        if (!view->op && !view->stream_join && view->timelines.empty()) continue;
         if (writes_rows()) {
             if (view->touched) TRY(write_view_rows(*view));
         } else if (!view->build || view->table) {
@@ -299,7 +299,7 @@ void Applier::pass_leap(std::int64_t append_ms) {
 }
 
 Status Applier::apply_flush(View& view) {
-    if (!view.op) return Error{Errc::conflict, view.name + " has no windows, so there is nothing to FLUSH"};
+    if (!view.op && !view.stream_join) return Error{Errc::conflict, view.name + " has no windows, so there is nothing to FLUSH"};
     if (view.build) {
         return Error{Errc::building, "view " + view.name + " is being built; FLUSH it when it is live"};
     }
@@ -310,7 +310,8 @@ Status Applier::apply_flush(View& view) {
         for (const log::SegmentState& segment : partition->state().segments)
             highest_ms = std::max(highest_ms, segment.max_time_ms);
     }
-    flush_view(*view.op, view.plan.aggregation, highest_ms);
+    if (view.op) flush_view(*view.op, view.plan.aggregation, highest_ms);
+    if (view.stream_join) flush_join(*view.stream_join, view.inputs[0]->def->schema, view.inputs[1]->def->schema);
     flows_->make_due(view);
     touch(stream);
     return {};
@@ -322,7 +323,12 @@ void Applier::tell_needs(Stream& stream) {
     std::int64_t due_ms = INT64_MAX;
     const bool keep = Flows::build_that_needs(stream) != nullptr;
     for (const auto* view : stream.views) {
-        if (!view->op || view->build || view->stopped()) continue;
+        if (view->build || view->stopped()) continue;
+        for (std::size_t input = 0; view->stream_join && input < view->inputs.size(); input++) {
+            if (view->inputs[input] != &stream) continue;
+            due_ms = std::min(due_ms, join_tick_due_ms(view->stream_join->watermarks(input), stream.def->schema, view->arrivals(stream)));
+        }
+        if (!view->op) continue;
         due_ms = std::min(due_ms, tick_due_ms(*view->op, view->plan.aggregation, view->arrivals(stream),
                                               stream.def->schema.idle_after_ms));
     }
@@ -396,14 +402,17 @@ void Applier::drop_late_rows(const Stream& stream, PartitionNo partition, std::i
         return;
     }
     for (const auto* view : stream.views) {
+        // A join's rows say which of its streams they are of.
+        const bool is_of_one = view->stream_join && view->inputs[0] != view->inputs[1];
+        const std::int64_t input = view->inputs[0] == &stream ? 0 : 1;
         std::erase_if(late_, [&](const auto& row) {
-            return row.view == view && row.partition == partition && row.offset < start_offset;
+            return row.view == view && row.partition == partition && row.offset < start_offset &&
+                   (!is_of_one || row.window_start_ms == input);
         });
-        if (!writes_rows() || !view->op) continue;
-        row_changes_.push_back([this, table = late_table(view->id), partition, start_offset]() -> Status {
-            return database_->exec("DELETE FROM " + store::quote_name(table) + " WHERE partition = " +
-                                   std::to_string(partition) + " AND \"offset\" < " + std::to_string(start_offset));
-        });
+        if (!writes_rows() || (!view->op && !view->stream_join)) continue;
+        row_changes_.emplace_back([this, sql = "DELETE FROM " + store::quote_name(late_table(view->id)) + " WHERE partition = " +
+                                   std::to_string(partition) + " AND \"offset\" < " + std::to_string(start_offset) +
+                                   (is_of_one ? " AND input = " + std::to_string(input) : "")] { return database_->exec(sql); });
     }
 }
 

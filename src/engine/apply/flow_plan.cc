@@ -1,5 +1,6 @@
 #include "apply/flow_plan.h"
 
+#include "apply/flows/join_plan.h"
 #include "base/limits.h"
 #include "sql/rewrite.h"
 #include "sql/tokens.h"
@@ -82,8 +83,7 @@ class FlowPlanner {
             if (join.kind == Join::Kind::each) {
                 planned.probes.push_back(TRY(input(TRY(row_.bind(join.on, j + 1)))));
             } else if (!table->is_table()) {
-                return Error{Errc::unsupported, table->name + " is a stream, and JOIN needs a table: see CREATE TABLE",
-                             0, join.position};
+                return refusal_at(join.position, table->name + " is a stream, and JOIN needs a table here: only a derived stream can join two streams, and then it joins nothing else");
             } else {
                 TRY(plan_look_up(join, j + 1, planned));
                 if (std::ranges::count(plan_.tables, table) == 0) plan_.tables.push_back(table);
@@ -150,8 +150,15 @@ Status plan_projection(const sql::CreateStream& statement, const sql::JoinedRow&
     const sql::FlowQuery& query = *statement.query;
     FlowPlanner planner(row, plan);
     ProjectionPlan& projection = plan.projection;
-    projection.where_sql = TRY(planner.plan_joins(query.joins));
-    if (query.lateness_ms)
+    const record::StreamPtr joined = query.joins.empty() ? nullptr : row.sources()[1].stream;
+    if (joined != nullptr && !joined->is_table() && !statement.is_table) {
+        plan.stream_join = TRY(plan_stream_join(query, plan.inputs[0]->schema, row,
+                                                [&planner](const sql::Placed& bound) { return planner.expression(bound); }));
+        plan.inputs.push_back(joined);
+    } else {
+        projection.where_sql = TRY(planner.plan_joins(query.joins));
+    }
+    if (query.lateness_ms && !plan.stream_join)
         return refusal_at(query.lateness_position, "LATENESS belongs to a join of two streams, or to a view");
     if (!query.where.sql.empty())
         projection.where_sql = both(projection.where_sql, TRY(planner.expression(TRY(row.bind(query.where)))));
@@ -277,6 +284,7 @@ Result<FlowPlan> plan_flow(const sql::CreateStream& statement, const sql::FindSt
         return refusal_at(query.stream_position, statement.name + " must have as many partitions as " + query.stream);
     const sql::JoinedRow row = TRY(sql::JoinedRow::make(query.stream, source, query.alias, query.joins, find));
     TRY(plan_projection(statement, row, plan));
+    if (plan.stream_join) TRY(keep_columns(*plan.stream_join, row, plan.projection));
     return plan;
 }
 

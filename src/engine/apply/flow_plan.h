@@ -7,8 +7,10 @@
 #include "sql/joined_row.h"
 #include "sql/statement.h"
 #include "stream/aggregation.h"
+#include "stream/interval_join.h"
 
 #include <cstddef>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -43,6 +45,7 @@ struct FlowPlan {
     std::vector<record::StreamPtr> inputs;  // the streams whose events it reads; a declared table has none
     std::vector<record::StreamPtr> tables;  // that it joins, each once
     JoinsPlan joins;
+    std::optional<stream::IntervalJoinPlan> stream_join;  // of its two inputs; then `joins` has only the schema
     ProjectionPlan projection;  // of a derived stream, and of a table that a stream feeds
     ViewPlan view;              // of a view; a table has its columns here
 };

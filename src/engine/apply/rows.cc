@@ -253,9 +253,10 @@ Status Applier::write_flow_counts(View& view) {
     put_view_->bind(2, number(view.table ? view.table->rows() : view.output->counters.stored));
     put_view_->bind(3, number(counts.seen));
     put_view_->bind(4, number(counts.filtered));
-    put_view_->bind(5, number(counts.seen - counts.filtered));
-    put_view_->bind(6, number(std::int64_t{0}));
-    put_view_->bind(7, number(std::int64_t{0}));
+    const std::uint64_t late = view.stream_join ? view.stream_join->counts().late : 0;
+    put_view_->bind(5, number(counts.seen - counts.filtered - late));
+    put_view_->bind(6, number(late));
+    put_view_->bind(7, number(view.stream_join ? view.stream_join->waiting() : 0));
     TRY(put_view_->step());
     return {};
 }
@@ -349,9 +350,9 @@ Result<std::string> Applier::digest() {
                 crc = crc32c(crc, *batch);
             all += "segments of " + view->name + ": " + std::to_string(crc) + "\n";
         }
+        if (view->op || view->stream_join) TRY(add_table("SELECT * FROM " + store::quote_name(late_table(id)) + " ORDER BY 1, 2, 3"));
         if (view->kind == FlowKind::stream) continue;
         TRY(add_table("SELECT * FROM " + store::quote_name(view_table(id)) + " ORDER BY _k"));
-        if (view->op) TRY(add_table("SELECT * FROM " + store::quote_name(late_table(id)) + " ORDER BY 1, 2, 3"));
     }
     return all;
 }

@@ -139,8 +139,9 @@ class Applier::Sections {
     Status operator()(const log::Flush& flush) {
         View* view = find_view(flush.view);
         if (view == nullptr) return answer(Error{Errc::not_found, "the view was dropped"});
-        TRY(self_.flush_logs());                         // their segments tell the highest event time
-        const bool is_built = !view->build && view->op;  // else it is refused, and the build must not find it
+        TRY(self_.flush_logs());             // their segments tell the highest event time
+        // Else it is refused, and the build must not find it.
+        const bool is_built = !view->build && (view->op || view->stream_join);
         Status flushed = self_.apply_flush(*view);
         if (is_built) {  // stopped or not: look_ahead() may have stopped it, and a replay does not
             add_record(find_stream(view->stream), log::JournalKind::flush)

@@ -65,6 +65,13 @@ inline std::string late_table(ObjectId id) {
     return "l" + id.file_text();
 }
 
+// The late events of a join of two streams. `input`: 0 for the left stream, 1 for the right one.
+inline std::string join_late_ddl(ObjectId id) {
+    return "CREATE TABLE IF NOT EXISTS \"" + late_table(id) +
+           "\"(partition INTEGER NOT NULL, \"offset\" INTEGER NOT NULL, input INTEGER NOT NULL, "
+           "event_time TIMESTAMP NOT NULL, raw TEXT, PRIMARY KEY (partition, \"offset\", input)) WITHOUT ROWID";
+}
+
 // What _objects calls a view that CREATE OR REPLACE is building, while the old view has the name.
 inline std::string replacement_name(std::string_view name) {
     return sql::lower_ascii(name) + " (replacement)";

@@ -223,9 +223,14 @@ class Comparison {
             if (stream == records_.streams.end()) continue;  // the view's own check says so
             if (view.kind != FlowKind::view) {
                 const FlowCounts& counts = view.history.counts;
-                views.rows[{field(id)}] = {
-                    any_value, field(counts.seen), field(counts.filtered), field(counts.seen - counts.filtered), "0",
-                    "0"};
+                std::uint64_t late = 0, waiting = 0;
+                if (const auto joined = TRY(recorded_plan(id, view, records_.streams)).flow.stream_join) {
+                    const auto join = TRY(stream::IntervalJoin::open(*joined, state_, object_key('o', id)));
+                    late = join->counts().late;
+                    waiting = join->waiting();
+                }
+                views.rows[{field(id)}] = {any_value, field(counts.seen), field(counts.filtered),
+                                           field(counts.seen - counts.filtered - late), field(late), field(waiting)};
                 if (is_building(view)) views.rows[{field(id)}].assign(6, any_value);
                 continue;
             }

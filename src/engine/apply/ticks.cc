@@ -52,7 +52,9 @@ std::int64_t idle_from_ms(const Arrivals& arrivals, PartitionNo partition, std::
 
 namespace {
 
-void raise_watermarks(stream::Operator& view, const stream::AggregationPlan& plan, const Arrivals& arrivals,
+// `view`: an Operator, or one side of a join.
+template <class Watermarked>
+void raise_watermarks(Watermarked& view, std::int64_t delay_ms, const Arrivals& arrivals,
                       std::int64_t idle_after_ms, std::int64_t append_ms) {
     const auto& partitions = view.partitions();
     const auto count = static_cast<PartitionNo>(partitions.size());
@@ -66,7 +68,7 @@ void raise_watermarks(stream::Operator& view, const stream::AggregationPlan& pla
             // Behind an event that was ahead of its time, quiet waits until time is there: else all that comes next,
             // which is right, would be late for as long as the partition is ahead.
             const std::int64_t event_time_ms = std::min(plus(partition.max_event_time_ms, quiet_ms), append_ms);
-            view.raise_watermark(p, minus(event_time_ms, plan.delay_ms));
+            view.raise_watermark(p, minus(event_time_ms, delay_ms));
         }
         least_ms = std::min(least_ms, view.watermark_ms(p));
     }
@@ -83,22 +85,45 @@ void raise_watermarks(stream::Operator& view, const stream::AggregationPlan& pla
 void tick_view(stream::Operator& view, const stream::AggregationPlan& plan, const Arrivals& arrivals,
                std::int64_t idle_after_ms, std::int64_t append_ms) {
     (void)view.on_append_time(append_ms);
-    raise_watermarks(view, plan, arrivals, idle_after_ms, append_ms);
+    raise_watermarks(view, plan.delay_ms, arrivals, idle_after_ms, append_ms);
     const std::int64_t least_ms = view.least_watermark_ms();
     if (plan.keep_ms < 0 || least_ms == INT64_MIN) return;
     // The first window that did not end more than KEEP before.
     view.remove_before(plan.windows.first_start_ms(minus(minus(least_ms, plan.keep_ms), 1)));
 }
 
-void flush_view(stream::Operator& view, const stream::AggregationPlan& plan, std::int64_t stream_highest_ms) {
-    const auto& partitions = view.partitions();
-    std::int64_t highest_ms = stream_highest_ms;
+void tick_join(stream::JoinWatermarks& side, const record::Schema& schema, const Arrivals& arrivals, std::int64_t append_ms) {
+    raise_watermarks(side, schema.delay_ms, arrivals, schema.idle_after_ms, append_ms);
+}
+
+namespace {
+
+std::int64_t highest_event_ms(const std::vector<stream::PartitionWatermark>& partitions) {
+    std::int64_t highest_ms = INT64_MIN;
     for (const auto& partition : partitions) {
         if (partition.any) highest_ms = std::max(highest_ms, partition.max_event_time_ms);
     }
+    return highest_ms;
+}
+
+template <class Watermarked>
+void flush_to(Watermarked& view, std::int64_t highest_ms, std::int64_t delay_ms) {
     if (highest_ms == INT64_MIN) return;
-    for (PartitionNo p = 0; p < static_cast<PartitionNo>(partitions.size()); p++)
-        view.raise_watermark(p, minus(highest_ms, plan.delay_ms));
+    for (PartitionNo p = 0; p < static_cast<PartitionNo>(view.partitions().size()); p++)
+        view.raise_watermark(p, minus(highest_ms, delay_ms));
+}
+
+}  // namespace
+
+void flush_view(stream::Operator& view, const stream::AggregationPlan& plan, std::int64_t stream_highest_ms) {
+    flush_to(view, std::max(stream_highest_ms, highest_event_ms(view.partitions())), plan.delay_ms);
+}
+
+void flush_join(stream::IntervalJoin& join, const record::Schema& left, const record::Schema& right) {
+    const std::int64_t highest_ms = std::max(highest_event_ms(join.watermarks(stream::left_side).partitions()),
+                                             highest_event_ms(join.watermarks(stream::right_side).partitions()));
+    flush_to(join.watermarks(stream::left_side), highest_ms, left.delay_ms);
+    flush_to(join.watermarks(stream::right_side), highest_ms, right.delay_ms);
 }
 
 namespace {
@@ -111,16 +136,12 @@ std::int64_t removes_at_ms(const stream::Operator& view, const stream::Aggregati
                 plus(plan.keep_ms, 1));
 }
 
-// Of watermarks: the earliest append time at which they would close or remove something.
-std::int64_t watermarks_due_ms(const stream::Operator& view, const stream::AggregationPlan& plan,
-                               const Arrivals& arrivals, std::int64_t idle_after_ms) {
-    if (plan.windows.is_all_time()) return INT64_MAX;
-    const std::int64_t removes_ms = removes_at_ms(view, plan);
-    if ((view.open_groups() == 0 && removes_ms == INT64_MAX) || arrivals.first_ms == INT64_MIN) return INT64_MAX;
-    const std::int64_t least_ms = view.least_watermark_ms();
-    if (least_ms != INT64_MIN && least_ms >= removes_ms) return std::ranges::max(arrivals.last_ms);  // at once
+// The earliest append time at which a tick would bring the least watermark to `target_ms`.
+template <class Watermarked>
+std::int64_t reaches_at_ms(const Watermarked& view, std::int64_t target_ms, std::int64_t delay_ms, const Arrivals& arrivals,
+                           std::int64_t idle_after_ms) {
     // Minus infinity: any watermark is news.
-    const std::int64_t target_ms = least_ms == INT64_MIN ? INT64_MIN + 1 : std::min(view.next_close_ms(), removes_ms);
+    if (view.least_watermark_ms() == INT64_MIN) target_ms = INT64_MIN + 1;
     std::int64_t due_ms = INT64_MIN;
     bool any = false;
     const auto& partitions = view.partitions();
@@ -134,7 +155,7 @@ std::int64_t watermarks_due_ms(const stream::Operator& view, const stream::Aggre
             continue;
         }
         if (idle_after_ms < 0 || arrivals.last_ms[p] == INT64_MIN) return INT64_MAX;
-        const std::int64_t event_time_ms = plus(target_ms, plan.delay_ms);
+        const std::int64_t event_time_ms = plus(target_ms, delay_ms);
         const std::int64_t missing_ms = minus(event_time_ms, partition.max_event_time_ms);
         due_ms = std::max(
             {due_ms, event_time_ms, silent_at_ms(arrivals, arrivals.last_ms[p], plus(idle_after_ms, missing_ms))});
@@ -142,11 +163,27 @@ std::int64_t watermarks_due_ms(const stream::Operator& view, const stream::Aggre
     return any && due_ms != INT64_MIN ? due_ms : INT64_MAX;
 }
 
+// Of watermarks: the earliest append time at which they would close or remove something.
+std::int64_t watermarks_due_ms(const stream::Operator& view, const stream::AggregationPlan& plan,
+                               const Arrivals& arrivals, std::int64_t idle_after_ms) {
+    if (plan.windows.is_all_time()) return INT64_MAX;
+    const std::int64_t removes_ms = removes_at_ms(view, plan);
+    if ((view.open_groups() == 0 && removes_ms == INT64_MAX) || arrivals.first_ms == INT64_MIN) return INT64_MAX;
+    const std::int64_t least_ms = view.least_watermark_ms();
+    if (least_ms != INT64_MIN && least_ms >= removes_ms) return std::ranges::max(arrivals.last_ms);  // at once
+    return reaches_at_ms(view, std::min(view.next_close_ms(), removes_ms), plan.delay_ms, arrivals, idle_after_ms);
+}
+
 }  // namespace
 
 std::int64_t tick_due_ms(const stream::Operator& view, const stream::AggregationPlan& plan, const Arrivals& arrivals,
                          std::int64_t idle_after_ms) {
     return std::min(view.rows_due_at_ms(), watermarks_due_ms(view, plan, arrivals, idle_after_ms));
+}
+
+std::int64_t join_tick_due_ms(const stream::JoinWatermarks& side, const record::Schema& schema, const Arrivals& arrivals) {
+    if (side.next_close_ms() == INT64_MAX || arrivals.first_ms == INT64_MIN) return INT64_MAX;
+    return reaches_at_ms(side, side.next_close_ms(), schema.delay_ms, arrivals, schema.idle_after_ms);
 }
 
 }  // namespace weir::apply

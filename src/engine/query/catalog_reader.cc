@@ -233,6 +233,14 @@ ObjectId id_of(const Value& value) {
     return ObjectId::from_packed(static_cast<std::uint64_t>(value.integer));
 }
 
+// The two streams that a derived stream with this definition joins; nothing: it is no such stream.
+std::optional<std::pair<std::string, std::string>> joined_streams(const std::string& statement) {
+    const auto parsed = sql::parse(statement);
+    const auto* create = parsed ? std::get_if<sql::CreateStream>(&parsed.value()) : nullptr;
+    if (create == nullptr || !create->query || !create->query->lateness_ms) return std::nullopt;
+    return std::pair(create->query->stream, create->query->joins.at(0).name);
+}
+
 // "access" for "access_late"; empty: another kind of name.
 std::string_view stem(std::string_view name, std::string_view suffix) {
     if (name.size() <= suffix.size()) return {};
@@ -323,7 +331,7 @@ Result<std::optional<CatalogReader::Table>> CatalogReader::look_up(std::string_v
     }
     if (const std::string_view view = stem(name, late_suffix); !view.empty()) {
         auto object = TRY(visible_object(view));
-        if (!object || !object->is_view) return std::optional<Table>();
+        if (!object) return std::optional<Table>();
         Table table;
         table.kind = Kind::late;
         table.shape = {object->name + std::string(late_suffix),
@@ -332,6 +340,10 @@ Result<std::optional<CatalogReader::Table>> CatalogReader::look_up(std::string_v
                         {"window_start", "TIMESTAMP"},
                         {"event_time", "TIMESTAMP"},
                         {"raw", "TEXT"}}};
+        if (!object->is_view) {
+            if (!joined_streams(object->statement)) return std::optional<Table>();
+            table.shape.columns[2] = {"stream", "TEXT"};
+        }
         table.object = std::move(*object);
         return std::optional<Table>(std::move(table));
     }
@@ -650,8 +662,10 @@ Status CatalogReader::add_dead_letters(const Table& table) {
 Status CatalogReader::add_view(const Table& table) {
     const Object& view = table.object;
     if (table.kind == Kind::late) {
+        const auto joined = view.is_view ? std::nullopt : joined_streams(view.statement);
+        const std::string third = joined ? "iif(input = 0, " + store::quote_text(joined->first) + ", " + store::quote_text(joined->second) + ") AS stream" : "window_start";
         return reader_.add_view(table.shape.name,
-                                "SELECT partition, \"offset\", window_start, event_time, raw FROM main." +
+                                "SELECT partition, \"offset\", " + third + ", event_time, raw FROM main." +
                                     store::quote_name(apply::late_table(view.id)));
     }
     std::string select = "SELECT ";

@@ -1,10 +1,29 @@
 // EXPLAIN VIEW of a derived stream or a table, and what it says of the joins of any flow.
 #include "query/catalog_reader.h"
+#include "record/time.h"
 #include "sql/statement.h"
+#include "sql/tokens.h"
 
 #include <variant>
 
 namespace weir::query {
+namespace {
+
+// `counts`: of events that wait, that were late, and that had no partner.
+void explain_stream_join(const std::string& name, const sql::FlowQuery& query, const std::vector<store::Value>& counts,
+                         std::vector<std::string>& lines) {
+    const bool is_left = query.joins[0].kind == sql::Join::Kind::left;
+    lines.push_back("joins stream " + query.joins[0].name + "; a pair is written when its second event arrives" +
+                    (is_left ? ", and an event without a partner when it is forgotten" : ""));
+    lines.push_back("state: " + std::to_string(counts[0].integer) + " events wait for partners; late " +
+                    std::to_string(counts[1].integer) + " (in " + name + "_late)" +
+                    (is_left ? ", unmatched " + std::to_string(counts[2].integer) : ""));
+    lines.push_back("an event is forgotten when every partition of the other stream has passed its last possible "
+                    "partner by DELAY plus LATENESS " + record::format_duration(query.lateness_ms.value_or(0)));
+    lines.push_back("a quiet stream makes it wait: give that stream IDLE AFTER, or use FLUSH " + sql::quoted_if_needed(name));
+}
+
+}  // namespace
 
 Status CatalogReader::explain_joins(ObjectId id, const std::vector<sql::Join>& joins, std::vector<std::string>& lines) {
     bool looks_up = false;
@@ -58,6 +77,11 @@ Result<std::vector<std::string>> CatalogReader::explain_flow(const Table& table)
                 lines.push_back("dead letters: " + std::to_string(row[3].integer) + ", in " + flow.name +
                                 "_dead_letters");
         }));
+    if (create->query && create->query->lateness_ms) {
+        TRY(reader_.query_internal("SELECT open_groups, late, unmatched FROM main._views JOIN main._flows ON id = view WHERE id = " + std::to_string(flow.id.packed()),
+                                   [&](const std::vector<store::Value>& row) { explain_stream_join(flow.name, *create->query, row, lines); }));
+        return lines;
+    }
     if (create->query) TRY(explain_joins(flow.id, create->query->joins, lines));
     return lines;
 }

@@ -108,7 +108,7 @@ Result<JoinedRow> JoinedRow::make(const std::string& stream, const record::Schem
         } else {
             source.stream = find(join.name);
             if (source.stream == nullptr)
-                return Error{Errc::not_found, "there is no table named " + join.name, 0, join.position};
+                return Error{Errc::not_found, "there is no table or stream named " + join.name, 0, join.position};
             source.count = source.stream->schema.columns.size() - (source.stream->is_table() ? 1 : 0);
             for (std::size_t c = 0; c < source.count; ++c) {
                 const record::Column& column = source.stream->schema.columns[c];

@@ -116,10 +116,10 @@ class TimelineJoin final : public IntervalJoin {
         return stored ? decode_meta(*stored) : Status();
     }
 
-    Status process(const JoinInput& input, JoinRejects& rejects, const OnJoined& on_joined) override {
+    Status process(const JoinInput& input, std::vector<LateRow>& late, const OnJoined& on_joined) override {
         JoinSide& side = sides_.at(input.side);
         ViewCounts counted;
-        TRY(side.picked.pick(input.rows, side.marks, side.marks.at(input.rows.partition), counted, rejects.late));
+        TRY(side.picked.pick(input.rows, side.marks, side.marks.at(input.rows.partition), counted, late));
         counts_.seen += counted.seen;
         counts_.late += counted.late;
         const std::span<const std::uint32_t> rows = side.picked.rows;
@@ -132,7 +132,7 @@ class TimelineJoin final : public IntervalJoin {
             }
             TRY(std::move(evaluated));
             for (std::size_t i = 0; i < some.size(); ++i, ++from)
-                TRY(add_event(input, from, key_of(input, some[i], i), rejects, on_joined));
+                TRY(add_event(input, from, key_of(input, some[i], i), on_joined));
         }
         return write_pairs(on_joined);
     }
@@ -214,22 +214,22 @@ class TimelineJoin final : public IntervalJoin {
     }
 
     // The side's picked row `at`.
-    Status add_event(const JoinInput& input, std::size_t at, std::string_view key, JoinRejects& rejects,
+    Status add_event(const JoinInput& input, std::size_t at, std::string_view key,
                      const OnJoined& on_joined) {
         JoinSide& side = sides_[input.side];
         const bool is_left = input.side == left_side;
         const bool may_be_unmatched = is_left && plan_.is_left_join;
         if (key.empty() && !may_be_unmatched) return {};
         const std::int64_t offset = side.picked.offsets[at];
+        const auto i = static_cast<std::size_t>(offset - input.rows.base_offset);
         const Moment moment = moment_of(side.picked.times_ms[at], input.rows.partition, offset);
         if (!TRY(find_partners(side, key, moment.time_ms))) {
-            rejects.over_limit.push_back(offset);
             ++counts_.over_limit;
-            return {};
+            TRY(write_pairs(on_joined));
+            return input.on_over_limit(i);
         }
         envelope_.clear();
-        if (is_left && input.write_envelope)
-            input.write_envelope(static_cast<std::size_t>(offset - input.rows.base_offset), envelope_);
+        if (is_left) input.write_envelope(i, envelope_);
         event_.clear();
         WireWriter(event_).bytes(envelope_);
         batch_.encode(input.side, *input.rows.columns, side.picked.rows[at], event_);

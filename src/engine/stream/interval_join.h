@@ -75,12 +75,8 @@ struct JoinInput {
     PartitionRows rows;
     // Appends what the caller wants back with each row of the left event rows.rows[i], such as its key and headers.
     std::function<void(std::size_t i, std::string& out)> write_envelope;
-};
-
-// Events that take no part. They are appended to.
-struct JoinRejects {
-    std::vector<LateRow> late;
-    std::vector<std::int64_t> over_limit;  // offsets of events with too many partners
+    // The event has too many partners, and takes no part. Called after the pairs of the events before it.
+    std::function<Status(std::size_t i)> on_over_limit;
 };
 
 // seen = late + over_limit + those that took part
@@ -108,8 +104,8 @@ class IntervalJoin {
     static Result<std::unique_ptr<IntervalJoin>> open(IntervalJoinPlan plan, StateReader& state, std::string prefix);
     virtual ~IntervalJoin() = default;
 
-    // Errors: corrupt, io, and those of on_joined.
-    virtual Status process(const JoinInput& input, JoinRejects& rejects, const OnJoined& on_joined) = 0;
+    // Late rows are appended to `late`. Errors: corrupt, io, and those of the callbacks.
+    virtual Status process(const JoinInput& input, std::vector<LateRow>& late, const OnJoined& on_joined) = 0;
     // As Operator::fit(). Forgets events, and writes the unmatched ones by (time, partition, offset). Above a limit it
     // forgets the oldest: their possible partners are late from then on. Answers what it had too much of, else nothing.
     virtual Result<std::string> end_entry(const OnJoined& on_joined) = 0;

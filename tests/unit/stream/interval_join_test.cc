@@ -76,7 +76,11 @@ struct JoinRun {
         const auto envelope = [&](std::size_t i, std::string& out) {
             out += std::to_string(events[i].values[1].integer) + "@" + std::to_string(partition);
         };
-        REQUIRE(join->process({side, {partition, offset, &batch, all, 0}, envelope}, rejects, collect));
+        const auto on_over_limit = [&](std::size_t i) -> Status {
+            rows.push_back(std::to_string(events[i].values[1].integer) + "!");
+            return {};
+        };
+        REQUIRE(join->process({side, {partition, offset, &batch, all, 0}, envelope, on_over_limit}, late, collect));
         offset += static_cast<std::int64_t>(events.size());
         had = join->end_entry(collect).value();
         std::string written;
@@ -90,7 +94,7 @@ struct JoinRun {
     std::unique_ptr<StateDrafts> drafts;
     std::unique_ptr<IntervalJoin> join;
     std::int64_t offset = 0;
-    JoinRejects rejects;
+    std::vector<LateRow> late;
     std::vector<std::string> rows;
     std::string had;
 };
@@ -125,8 +129,7 @@ TEST_CASE("interval join: an event with too many partners takes no part") {
     plan.partners_max = 2;
     JoinRun run(plan);
     run.send(right_side, {at(100, 7, 1), at(101, 7, 2), at(102, 7, 3)});
-    CHECK(run.send(left_side, {at(100, 7, 4), at(106, 7, 5)}) == "5-2 5-3");
-    CHECK(run.rejects.over_limit == std::vector<std::int64_t>{3});
+    CHECK(run.send(left_side, {at(100, 7, 4), at(106, 7, 5)}) == "4! 5-2 5-3");
     CHECK(run.send(right_side, {at(1000, 1, 6)}).empty());
 }
 
@@ -138,7 +141,7 @@ TEST_CASE("interval join: at a limit the oldest are forgotten, and their possibl
     CHECK(run.had == "2 waiting events");
     run.restart();
     CHECK(run.send(right_side, {at(110, 7, 4), at(111, 7, 5)}) == "2-5");
-    CHECK(run.rejects.late.size() == 1);
+    CHECK(run.late.size() == 1);
 }
 
 // With the condition of the random test.

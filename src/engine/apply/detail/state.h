@@ -135,6 +135,7 @@ struct Applier::View {
     std::vector<Stream*> inputs, tables;
     Stream* output = nullptr;          // null for a view
     std::unique_ptr<Joins> joins;      // null: it has none
+    std::unique_ptr<stream::IntervalJoin> stream_join;  // of two inputs, else null
     std::unique_ptr<Deriver> deriver;  // null for a view and a declared table
     std::unique_ptr<Table> table;
     std::map<ObjectId, std::unique_ptr<stream::Timeline>> overlays;  // by table, while it is built
@@ -157,6 +158,7 @@ struct Applier::View {
     std::vector<Stream*> sources() const;  // inputs, then tables
     std::size_t partitions_read() const;
     std::size_t chain_length() const;      // of the longest chain of flows that ends in it
+    bool is_out_of_order() const;          // its events come from a join of two streams
     std::string dependencies_sql() const;  // writes its rows of _flows and _sources
 
     // As those of stream::Operator, for all its state.

@@ -104,13 +104,13 @@ Status Applier::Build::feed_index(LogIndex index) {
     for (std::size_t i = 0; i < inputs_.size(); i++) {
         Input& input = inputs_[i];
         const Stream& stream = *input.stream;
-        for (const log::JournalRecord& record :
-             TRY(input.journal.take(applier_.disk_, stream.journal->state(), index))) {
+        const bool is_repeated = i > 0 && input.stream == inputs_[0].stream;  // a stream that is joined with itself
+        for (const log::JournalRecord& record : TRY(input.journal.take(applier_.disk_, stream.journal->state(), index))) {
             entry.append_ms = record.append_time_ms;
             if (record.kind == log::JournalKind::data) {
                 TRY(count(input, record));
                 for (const log::JournalBatch& batch : record.batches)
-                    if (batch.partition >= 0) entry.batches[stream.def->id].push_back({.place = batch});
+                    if (batch.partition >= 0 && !is_repeated) entry.batches[stream.def->id].push_back({.place = batch});
             } else if (record.kind == log::JournalKind::tick && i < view_.inputs.size()) {
                 input.arrivals.first_ms = stream.arrivals.first_ms;  // retention may have taken the record that it was
                 input.arrivals.leaps = stream.arrivals.leaps;

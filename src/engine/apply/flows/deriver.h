@@ -15,6 +15,7 @@
 #include <memory>
 #include <span>
 #include <string>
+#include <string_view>
 #include <vector>
 
 namespace weir::apply {
@@ -34,6 +35,8 @@ class Deriver {
     virtual Status end_entry(DerivedLog&, FlowCounts&) { return {}; }
     // An input has a new definition, perhaps with more versions of its subject.
     virtual void set_schemas(const record::Schema&) {}
+    // What its state had too much of at the end of the last entry; empty: nothing.
+    virtual std::string_view excess() const { return {}; }
 };
 
 // `joins` outlives it; null: the plan has none. Errors: as store::Expression::compile().

@@ -1,5 +1,6 @@
 #include "apply/flows/build.h"
 #include "apply/flows/flows.h"
+#include "apply/flows/join_deriver.h"
 #include "apply/tables.h"
 #include "base/limits.h"
 #include "sql/statement.h"
@@ -60,6 +61,10 @@ Status Applier::Flows::check_inputs(const View& view, const FlowPlan& plan) cons
                 return Error{Errc::building,
                              source->name + " is being built: send the statement again when it is live"};
             if (feeder->stopped()) return Error{Errc::conflict, source->name + " has " + feeder->state};
+            const bool has_lateness = plan.stream_join || (view.kind == FlowKind::view && plan.view.aggregation.lateness_ms != stream::never_late_ms);
+            if (has_lateness && !source->is_table() && feeder->is_out_of_order()) {
+                return Error{Errc::conflict, "the events of " + source->name + " come from a join of two streams and are out of order, so what reads them cannot have LATENESS or EMIT FINAL"};
+            }
             // Flows run in the order of their creation.
             if (feeder->id >= view.id) {
                 return Error{Errc::conflict, view.name + " cannot read " + source->name +
@@ -87,8 +92,13 @@ Status Applier::Flows::open(View& view, FlowPlan plan) {
         aggregation.groups_max = self_.options_.groups_max;
         aggregation.shared_cache = self_.view_cache_;
         aggregation.drafts = &self_.drafts_;
-        view.op =
-            TRY(stream::open_aggregation(plan.joins.schema, aggregation, self_.drafts_, object_key('o', view.id)));
+        view.op = TRY(stream::open_aggregation(plan.joins.schema, aggregation, self_.drafts_, object_key('o', view.id)));
+    } else if (plan.stream_join) {
+        plan.stream_join->waiting_max = self_.options_.groups_max;
+        plan.stream_join->shared_cache = self_.view_cache_;
+        plan.stream_join->drafts = &self_.drafts_;
+        view.stream_join = TRY(stream::IntervalJoin::open(*plan.stream_join, self_.drafts_, object_key('o', view.id)));
+        view.deriver = TRY(open_join_deriver(plan, *view.stream_join, view.late));
     } else if (!plan.inputs.empty()) {
         view.deriver = TRY(open_deriver(plan, joins.get()));
     }
@@ -198,6 +208,8 @@ Result<Applier::View*> Applier::Flows::add(std::unique_ptr<View> made, bool is_b
 void Applier::Flows::add_stream_rows(View& view) {
     view.state_changed = true;
     self_.tell_view(view);
+    if (view.stream_join && self_.writes_rows())
+        self_.row_changes_.emplace_back([this, id = view.id] { return self_.database_->exec(join_late_ddl(id)); });
     if (!view.table || !self_.writes_rows()) return;
     std::vector<std::size_t> key;
     for (const int column : view.output->def->primary_key)
@@ -226,6 +238,9 @@ Status Applier::Flows::alter(Stream& stream, const record::StreamPtr& def, const
     const sql::CreateStream before = TRY(stored_stream(*stream.def));
     if (create.query && before.query && sql::query_text(*create.query) != sql::query_text(*before.query)) {
         FlowPlan plan = TRY(plan_flow(create, find));
+        if (own->stream_join || plan.stream_join) {
+            return Error{Errc::conflict, "a join of two streams cannot be replaced, or replace another SELECT: drop " + def->name + " and create it again"};
+        }
         TRY(check_inputs(*own, plan));
         TRY(open(*own, std::move(plan)));
         TRY(link(*own));

@@ -1,11 +1,14 @@
 #include "apply/flows/replay.h"
 
 #include "apply/detail/decode.h"
+#include "apply/detail/ticks.h"
 #include "apply/flows/deriver.h"
+#include "apply/flows/join_deriver.h"
 #include "apply/tables.h"
 
 #include <algorithm>
 #include <map>
+#include <optional>
 #include <utility>
 
 namespace weir::apply {
@@ -17,14 +20,45 @@ void note_difference(RecomputedView& found, const std::string& what) {
     if (found.differences++ < differences_told_max) found.told.push_back(what);
 }
 
+// A stream that a derived stream reads.
+struct ReplayedInput {
+    const record::Stream* stream = nullptr;
+    const StreamRecord* stored = nullptr;
+    JournalWalk journal;
+    Arrivals arrivals;
+    std::vector<log::JournalRecord> records = {};  // of the index that is being replayed
+};
+
+// The ticks and flushes of an index, which come before its events.
+void move_watermarks(stream::IntervalJoin& join, ObjectId id, std::vector<ReplayedInput>& inputs) {
+    for (std::size_t side = 0; side < inputs.size(); ++side) {
+        ReplayedInput& from = inputs[side];
+        for (const log::JournalRecord& record : from.records) {
+            if (record.kind == log::JournalKind::tick)
+                tick_join(join.watermarks(side), from.stream->schema, from.arrivals, record.append_time_ms);
+            for (const log::JournalBatch& batch : record.batches) {
+                if (batch.partition >= 0) from.arrivals.on_records(batch.partition, record.append_time_ms);
+                if (record.kind == log::JournalKind::flush && batch.base_offset == static_cast<std::int64_t>(id.packed()))
+                    flush_join(join, inputs[0].stream->schema, inputs[1].stream->schema);
+            }
+        }
+    }
+}
+
 // Batch by batch, as they are derived again.
 Status compare_events(os::Disk& disk, const RecomputeInput& input, const RecordedPlan& recorded, Replay& replay,
-                      RecomputedView& found) {
+                      stream::StateDrafts& drafts, RecomputedView& found) {
     const StreamRecord& own = input.streams->at(input.view_id);
     const auto state_of = [&own](PartitionNo p) -> const log::PartitionState& {
         return p == dead_letter_partition ? own.dead : own.partitions.at(static_cast<std::size_t>(p));
     };
-    const std::unique_ptr<Deriver> deriver = TRY(open_deriver(recorded.flow, replay.joins()));
+    std::unique_ptr<stream::IntervalJoin> join;
+    std::vector<stream::LateRow> late;
+    if (std::optional<stream::IntervalJoinPlan> plan = recorded.flow.stream_join) {
+        plan->drafts = &drafts;
+        join = TRY(stream::IntervalJoin::open(std::move(*plan), drafts, "j"));
+    }
+    const std::unique_ptr<Deriver> deriver = TRY(join ? open_join_deriver(recorded.flow, *join, late) : open_deriver(recorded.flow, replay.joins()));
     StoredBatches stored(disk, input.shard_dir, own.partitions.size());
     std::map<PartitionNo, std::int64_t> ends;
     const auto compare = [&](DerivedBatch&& derived) -> Status {
@@ -41,17 +75,32 @@ Status compare_events(os::Disk& disk, const RecomputeInput& input, const Recorde
         return {};
     };
     FlowCounts counts;
-    const record::Stream& source = *recorded.flow.inputs[0];
-    JournalWalk journal(stream_dir(input.shard_dir, source.id) + "/journal", LogIndex(0));
-    for (LogIndex index; (index = TRY(journal.next_index(disk, input.stream.journal))) != no_more_records;) {
+    std::vector<ReplayedInput> inputs;
+    for (const record::StreamPtr& source : recorded.flow.inputs) {
+        const StreamRecord& record = input.streams->at(source->id);
+        inputs.push_back({source.get(), &record, JournalWalk(stream_dir(input.shard_dir, source->id) + "/journal", LogIndex(0)),
+                          {record.first_arrival_ms, std::vector<std::int64_t>(record.partitions.size(), INT64_MIN), input.leaps}});
+    }
+    for (;;) {
+        LogIndex index = no_more_records;
+        for (ReplayedInput& from : inputs)
+            index = std::min(index, TRY(from.journal.next_index(disk, from.stored->journal)));
+        if (index == no_more_records) break;
         TRY(replay.advance_tables(index));
-        const std::vector<log::JournalRecord> records = TRY(journal.take(disk, input.stream.journal, index));
-        DerivedLog log(
-            records.at(0).append_time_ms, [&ends](PartitionNo p) { return ends[p]; }, compare);
-        for (const log::JournalRecord& record : records) {
-            TRY(replay.read(source, record, true, [&](const stream::PartitionRows& rows, auto events) {
-                return deriver->process({0, rows, events}, log, counts);
-            }));
+        std::int64_t append_ms = 0;
+        for (ReplayedInput& from : inputs) {
+            from.records = TRY(from.journal.take(disk, from.stored->journal, index));
+            if (!from.records.empty()) append_ms = from.records[0].append_time_ms;
+        }
+        if (join) move_watermarks(*join, input.view_id, inputs);
+        DerivedLog log(append_ms, [&ends](PartitionNo p) { return ends[p]; }, compare);
+        for (std::size_t i = 0; i < inputs.size(); ++i) {
+            for (const log::JournalRecord& record : inputs[i].records) {
+                TRY(replay.read(*inputs[i].stream, record, true, [&](const stream::PartitionRows& rows, auto events) {
+                    late.clear();
+                    return deriver->process({i, rows, events}, log, counts);
+                }));
+            }
         }
         TRY(deriver->end_entry(log, counts));
         TRY(log.end_batches());
@@ -183,9 +232,11 @@ Result<RecomputedView> recompute_derived(os::Disk& disk, store::Database& view_d
     if (recorded.own->is_table()) needed.push_back(recorded.own);
     found.why_not = input.view.history.was_replaced ? "it was replaced: earlier events came from another SELECT"
                                                     : replay.missing(needed);
+    if (plan.stream_join && !input.view.has_one_delay)
+        found.why_not = "one of its streams was altered: the DELAY that applied to each event is unknown";
     if (!found.why_not.empty()) return found;
     TRY(replay.open(plan));
-    if (!plan.inputs.empty()) TRY(compare_events(disk, input, recorded, replay, found));
+    if (!plan.inputs.empty()) TRY(compare_events(disk, input, recorded, replay, drafts, found));
     if (!recorded.own->is_table()) return found;
     if (plan.inputs.empty()) found.events = input.stream.counters.stored;
     TRY(compare_rows(view_db, input.view_id, *TRY(replay.whole_table(recorded.own)), found));

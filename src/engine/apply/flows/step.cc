@@ -49,6 +49,7 @@ Status Applier::Flows::end_entry(std::int64_t append_ms) {
 }
 
 void Applier::Flows::tick(View& view, std::size_t input, const Arrivals& arrivals, std::int64_t append_ms) {
+    if (view.stream_join) tick_join(view.stream_join->watermarks(input), view.inputs[input]->def->schema, arrivals, append_ms);
     if (!view.op) return;
     tick_view(*view.op, view.plan.aggregation, arrivals, view.inputs[input]->def->schema.idle_after_ms, append_ms);
 }
@@ -196,8 +197,8 @@ Status Applier::Flows::keep_late(View& view, std::string_view bytes) {
         if (late[next].offset != record.offset) continue;
         const stream::LateRow& missed = late[next++];
         std::int64_t start_ms = missed.window_start_ms;
-        for (std::uint32_t i = 0; i < missed.windows;
-             i++, start_ms = view.plan.aggregation.windows.next_start_ms(start_ms)) {
+        for (std::uint32_t i = 0; i < missed.windows; i++) {
+            if (i > 0) start_ms = view.plan.aggregation.windows.next_start_ms(start_ms);
             self_.late_.push_back(
                 {&view, missed.partition, record.offset, start_ms, missed.event_time_ms, std::string(record.value)});
             self_.late_bytes_ += record.value.size() + sizeof(PendingLate);
@@ -224,7 +225,18 @@ Status Applier::Flows::derive(View& view, Entry& entry) {
     }
     TRY(view.deriver->end_entry(log, view.history.counts));
     TRY(log.end_batches());
+    if (view.stream_join && view.first_ms == INT64_MAX) view.first_ms = entry.append_ms;
+    if (!view.deriver->excess().empty() && !std::exchange(view.is_at_limit, true)) {
+        obs::log(obs::Level::warning, "view_at_limit",
+                 {{"view", view.name},
+                  {"has", "more than " + std::string(view.deriver->excess())},
+                  {"what", "its oldest events are forgotten, and their possible partners are late"},
+                  {"try", "a shorter interval or LATENESS, or IDLE AFTER on a quiet stream"}});
+    }
     view.touched = true;
+    // What waits on one side decides when the other needs a tick.
+    for (Stream* input : view.inputs)
+        if (view.stream_join) self_.touch(*input);
     if (written.batches.empty()) return {};
     for (const View* reader : output.views)
         make_due(*reader);

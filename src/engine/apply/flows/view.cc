@@ -44,6 +44,13 @@ std::size_t Applier::View::chain_length() const {
     return length;
 }
 
+bool Applier::View::is_out_of_order() const {
+    const View* flow = this;
+    while (flow != nullptr && !flow->stream_join)
+        flow = flow->inputs.empty() ? nullptr : flow->inputs[0]->flow;
+    return flow != nullptr;
+}
+
 std::string Applier::View::dependencies_sql() const {
     const std::string own = std::to_string(id.packed());
     std::string sql = "INSERT OR REPLACE INTO _flows VALUES (" + own + ", '" + flow_kind_name(kind) + "', " +
@@ -63,23 +70,26 @@ void Applier::View::discard_dirty_rows() {
 Status Applier::View::collect_checkpoint(stream::StateChanges& changes) {
     for (stream::Timeline* timeline : timelines)
         TRY(timeline->collect_checkpoint(changes));
+    if (stream_join) TRY(stream_join->collect_checkpoint(changes));
     return op ? op->collect_checkpoint(changes) : Status();
 }
 
 void Applier::View::checkpoint_done() {
     for (stream::Timeline* timeline : timelines)
         timeline->checkpoint_done();
+    if (stream_join) stream_join->checkpoint_done();
     if (op) op->checkpoint_done();
 }
 
 Status Applier::View::spill(stream::StateDrafts& drafts) {
     for (stream::Timeline* timeline : timelines)
         TRY(timeline->spill(drafts));
+    if (stream_join) TRY(stream_join->spill(drafts));
     return op ? op->spill(drafts) : Status();
 }
 
 std::uint64_t Applier::View::dirty_bytes() const {
-    std::uint64_t bytes = op ? op->dirty_bytes() : 0;
+    std::uint64_t bytes = op ? op->dirty_bytes() : stream_join ? stream_join->dirty_bytes() : 0;
     for (const stream::Timeline* timeline : timelines)
         bytes += timeline->dirty_bytes();
     return bytes;

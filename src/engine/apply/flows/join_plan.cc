@@ -1,0 +1,227 @@
+#include "apply/flows/join_plan.h"
+
+#include "sql/rewrite.h"
+#include "sql/tokens.h"
+#include "store/expression.h"
+
+#include <algorithm>
+#include <array>
+#include <charconv>
+#include <optional>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+namespace weir::apply {
+namespace {
+
+using record::ColumnType;
+
+constexpr std::int64_t interval_ms_max = 36'500LL * 86'400'000;  // a century, as for every duration
+
+// An event time plus a constant.
+struct ShiftedTime {
+    std::size_t side = 0;
+    std::int64_t by_ms = 0;
+};
+
+std::optional<std::int64_t> constant_ms(const std::string& text) {
+    const auto rewritten = sql::rewrite_expression(text, {});
+    const auto literal = rewritten ? store::constant_literal(rewritten.value()) : rewritten;
+    if (!literal) return std::nullopt;
+    std::int64_t ms = 0;
+    const char* const end = literal.value().data() + literal.value().size();
+    const auto [read_to, failed] = std::from_chars(literal.value().data(), end, ms);
+    const bool is_whole = failed == std::errc() && read_to == end;
+    return is_whole && ms >= -interval_ms_max && ms <= interval_ms_max ? std::optional(ms) : std::nullopt;
+}
+
+bool is_number_type(ColumnType type) {
+    return !record::is_sliced(type);
+}
+
+class StreamJoinPlanner {
+  public:
+    StreamJoinPlanner(const sql::FlowQuery& query, const record::Schema& left, const sql::JoinedRow& row,
+                      const PlanExpression& expression)
+        : query_(query), join_(query.joins[0]), row_(row), right_(row.sources()[1]), expression_(expression) {
+        plan_.sides[stream::left_side].schema = left;
+        record::Schema& right = plan_.sides[stream::right_side].schema = right_.stream->schema;
+        for (std::size_t c = 0; c < right_.count; ++c)
+            right.columns[c].name = row.schema().columns[right_.first + c].name;
+        plan_.joined = row.schema();
+        plan_.is_left_join = join_.kind == sql::Join::Kind::left;
+    }
+
+    Result<stream::IntervalJoinPlan> plan() {
+        TRY(check_sources());
+        for (const sql::Placed& condition : sql::conjuncts(TRY(row_.bind(join_.on)))) {
+            if (take_interval(condition) || TRY(take_key(condition))) continue;
+            plan_.condition_sql += (plan_.condition_sql.empty() ? "(" : " AND (") + TRY(expression_(condition)) + "\n)";
+        }
+        const std::int64_t on = sql::origin_of(join_.on.places, 0);
+        if (plan_.sides[stream::left_side].keys.empty())
+            return refusal(on, "a join of two streams needs an equality of a value of each, such as " + right_.alias +
+                                   ".id = " + row_.sources()[0].alias + ".id, joined to the rest of ON by AND");
+        if (!lower_ms_ || !upper_ms_) {
+            return refusal(on, "a join of two streams must limit how long an event waits: add AND " + time_name(1) +
+                                   " BETWEEN " + time_name(0) + " - 5s AND " + time_name(0) + " + 1h");
+        }
+        if (*lower_ms_ > *upper_ms_) return refusal(on, "no two times are within this interval: put its start first");
+        if (!query_.lateness_ms) {
+            return refusal(join_.position, "a join of two streams needs LATENESS, such as LATENESS 10m at the end: how "
+                                           "far behind its stream an event may be and still find its partners");
+        }
+        plan_.lower_ms = *lower_ms_;
+        plan_.upper_ms = *upper_ms_;
+        plan_.lateness_ms = *query_.lateness_ms;
+        return std::move(plan_);
+    }
+
+  private:
+    static Error refusal(std::int64_t position, std::string why) {
+        return {Errc::invalid_argument, std::move(why), 0, position};
+    }
+
+    Status check_sources() const {
+        if (query_.joins.size() > 1)
+            return refusal(query_.joins[1].position, "a join of two streams joins nothing else: use a second derived stream");
+        if (join_.is_asof) return refusal(join_.position, join_.name + " is a stream, and ASOF needs a table");
+        for (const std::size_t side : {stream::left_side, stream::right_side}) {
+            if (plan_.sides[side].schema.event_time >= 0) continue;
+            const bool is_left = side == stream::left_side;
+            return refusal(is_left ? query_.stream_position : join_.position,
+                           "a join of two streams compares their event times, and " +
+                               (is_left ? query_.stream : join_.name) + " has no EVENT TIME");
+        }
+        return {};
+    }
+
+    int time_column(std::size_t side) const {
+        return static_cast<int>(row_.sources()[side].first) + plan_.sides[side].schema.event_time;
+    }
+    std::string time_name(std::size_t side) const {
+        return row_.sources()[side].alias + "." + std::string(row_.own_name(static_cast<std::size_t>(time_column(side))));
+    }
+
+    // `time`, `time + 5s` or `time - INTERVAL '1 hour'`.
+    std::optional<ShiftedTime> shifted_time(std::string_view text) const {
+        const sql::Token name = sql::next_token(text, 0);
+        const int column = row_.column_of(name.text);
+        if (column != time_column(stream::left_side) && column != time_column(stream::right_side)) return std::nullopt;
+        const std::size_t side = column == time_column(stream::left_side) ? stream::left_side : stream::right_side;
+        const sql::Token sign = sql::next_token(text, name.end());
+        if (sign.kind == sql::TokenKind::end) return ShiftedTime{side, 0};
+        const sql::Token length = sql::next_token(text, sign.end());
+        const bool is_alone = sql::next_token(text, length.end()).kind == sql::TokenKind::end;
+        if ((!sign.is("+") && !sign.is("-")) || (!is_alone && !length.is_word("INTERVAL"))) return std::nullopt;
+        const std::optional<std::int64_t> ms = constant_ms("0 " + std::string(text.substr(sign.position)));
+        return ms && constant_ms(std::string(text.substr(sign.end()))) ? std::optional(ShiftedTime{side, *ms}) : std::nullopt;
+    }
+
+    // Narrows the interval by `a <= b`, or by `a < b`.
+    void narrow(ShiftedTime a, ShiftedTime b, bool is_strict) {
+        const std::int64_t most_ms = b.by_ms - a.by_ms - (is_strict ? 1 : 0);  // of a's time minus b's
+        if (a.side == stream::right_side) {
+            upper_ms_ = std::min(upper_ms_.value_or(most_ms), most_ms);
+        } else {
+            lower_ms_ = std::max(lower_ms_.value_or(-most_ms), -most_ms);
+        }
+    }
+
+    // True: the condition is a BETWEEN or an inequality of the two event times.
+    bool take_interval(const sql::Placed& condition) {
+        if (const std::optional<sql::Comparison> compared = sql::comparison(condition)) {
+            const auto a = shifted_time(compared->left.sql), b = shifted_time(compared->right.sql);
+            if (!a || !b || a->side == b->side || compared->op == "=") return false;
+            narrow(compared->op[0] == '<' ? *a : *b, compared->op[0] == '<' ? *b : *a, compared->op.size() == 1);
+            return true;
+        }
+        const std::string_view text = condition.sql;
+        std::vector<std::optional<ShiftedTime>> times;
+        std::size_t from = 0;
+        for (sql::Token token = sql::next_token(text, 0); times.size() < 2; token = sql::next_token(text, token.end())) {
+            if (token.kind == sql::TokenKind::end) return false;
+            if (!token.is_word(times.empty() ? "BETWEEN" : "AND")) continue;
+            times.push_back(shifted_time(text.substr(from, token.position - from)));
+            from = token.end();
+        }
+        const auto time = times[0], first = times[1], last = shifted_time(text.substr(from));
+        if (!time || !first || !last || first->side == time->side || last->side == time->side) return false;
+        narrow(*first, *time, false);
+        narrow(*time, *last, false);
+        return true;
+    }
+
+    // Nothing: an expression or an untyped column decides row by row.
+    std::optional<ColumnType> type_of(const sql::Placed& value) const {
+        const int column = row_.column_of(value.sql);
+        if (column < 0) return sql::computed_type(value.sql, row_.schema());
+        const record::Column& plain = row_.schema().columns[static_cast<std::size_t>(column)];
+        return plain.is_untyped ? std::nullopt : std::optional(plain.type);
+    }
+
+    // Adds a key where the condition is an equality of a value of each side. True: the key says all of it.
+    Result<bool> take_key(const sql::Placed& condition) {
+        const std::optional<sql::Comparison> compared = sql::comparison(condition);
+        if (!compared || compared->op != "=") return false;
+        std::array<sql::Placed, 2> values{compared->left, compared->right};
+        if (row_.sources_of(values[0].sql) == 2) std::swap(values[0], values[1]);
+        if (row_.sources_of(values[0].sql) != 1 || row_.sources_of(values[1].sql) != 2) return false;
+        if (sql::lower_ascii(condition.sql).find(" collate ") != std::string::npos) return false;
+        const std::optional<ColumnType> a = type_of(values[0]), b = type_of(values[1]);
+        const bool are_alike = a && b && (is_number_type(*a) ? is_number_type(*b) : a == b);
+        for (const ColumnType type : {ColumnType::timestamp, ColumnType::boolean}) {
+            if (are_alike || (a != type && b != type)) continue;
+            return refusal(sql::origin_of(condition.places, 0), "one side of this equality is a " + std::string(record::type_name(type)) + ": CAST the other to that type");
+        }
+        for (const std::size_t side : {stream::left_side, stream::right_side}) {
+            stream::Input& key = plan_.sides[side].keys.emplace_back();
+            const int column = row_.column_of(values[side].sql);
+            if (are_alike && column >= 0) {
+                key.column = column - static_cast<int>(row_.sources()[side].first);
+                continue;
+            }
+            key.sql = "(" + TRY(expression_(values[side])) + "\n)";
+            // SQL may take a text for the number that it says. So does the key, and the condition decides.
+            const std::string number = "CAST(" + key.sql + " AS weir_numeric)";
+            if (!are_alike) key.sql = "CASE WHEN " + number + " = " + key.sql + " THEN " + number + " ELSE " + key.sql + " END";
+        }
+        return are_alike;
+    }
+
+    const sql::FlowQuery& query_;
+    const sql::Join& join_;
+    const sql::JoinedRow& row_;
+    const sql::JoinedRow::Source& right_;
+    const PlanExpression& expression_;
+    stream::IntervalJoinPlan plan_;
+    std::optional<std::int64_t> lower_ms_, upper_ms_;
+};
+
+}  // namespace
+
+Result<stream::IntervalJoinPlan> plan_stream_join(const sql::FlowQuery& query, const record::Schema& left,
+                                                  const sql::JoinedRow& row, const PlanExpression& expression) {
+    return StreamJoinPlanner(query, left, row, expression).plan();
+}
+
+// SQLite says which they are, so a column that a source gains later cannot change how events are stored.
+Status keep_columns(stream::IntervalJoinPlan& join, const sql::JoinedRow& row, const ProjectionPlan& projection) {
+    std::vector<std::string> expressions{"1", join.condition_sql, projection.where_sql};
+    for (const stream::Input& value : projection.values)
+        expressions.push_back(value.sql);
+    std::erase(expressions, std::string());
+    std::vector<bool> used = TRY(store::Expression::compile(join.joined, expressions))->columns_used();
+    for (const stream::Input& value : projection.values)
+        if (value.column >= 0) used[static_cast<std::size_t>(value.column)] = true;
+    join.columns.resize(join.joined.columns.size());
+    for (const std::size_t side : {stream::left_side, stream::right_side}) {
+        const sql::JoinedRow::Source& source = row.sources()[side];
+        for (std::size_t c = 0; c < source.count; ++c)
+            if (used[source.first + c]) join.columns[source.first + c] = {side, static_cast<int>(c)};
+    }
+    return {};
+}
+
+}  // namespace weir::apply
