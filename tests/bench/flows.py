@@ -18,6 +18,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(
 import harness  # noqa: E402
 
 BATCH, CONNECTIONS, PRODUCTS = 1000, 4, 100_000
+OVERTAKING = 8  # requests that may pass an earlier one. Each holds a second of events, so none is late
 START_MS = 1_763_672_400_000
 STREAMS = [
     "CREATE STREAM orders (id INTEGER, sku TEXT, visitor INTEGER, kind INTEGER, cents INTEGER, ts TIMESTAMP, "
@@ -40,12 +41,12 @@ FLOWS = {
     "no-window": Flow(0.9, view("orders", "kind")),
     "calendar": Flow(0.9, view("TUMBLE(orders, 1d) ZONE 'Europe/Berlin'")),
     "hop": Flow(0.6, view("HOP(orders, 10m, 1m)"), 10),
-    "sessions": Flow(0.5, view("SESSION(orders, 30s)", "window_start, visitor") + " LATENESS 10m"),
+    "sessions": Flow(0.5, view("SESSION(orders, 30s)", "window_start, visitor") + " LATENESS 10s"),
     "filter": Flow(0.8, "CREATE STREAM result AS SELECT * FROM orders WHERE kind = 0", 0.1),
     "map": Flow(0.5, "CREATE STREAM result AS SELECT id, sku, cents * 2 AS doubled, ts FROM orders"),
     "lookup": Flow(0.6, view("TUMBLE(orders, 1m) o JOIN products p ON p.sku = o.sku", "window_start, p.shelf")),
     "join": Flow(0.3, "CREATE STREAM result AS SELECT o.id, p.cents FROM orders o JOIN payments p "
-                      "ON p.id = o.id AND p.ts BETWEEN o.ts AND o.ts + 10s LATENESS 10m"),
+                      "ON p.id = o.id AND p.ts BETWEEN o.ts AND o.ts + 10s LATENESS 10s"),
 }
 
 
@@ -74,7 +75,13 @@ def send(server: harness.Server, events: dict[str, list[str]], streams: list[str
 
     began, ticks = time.monotonic(), harness.cpu_ticks(server.pid())
     with concurrent.futures.ThreadPoolExecutor(CONNECTIONS) as pool:
-        list(pool.map(lambda request: post(*request), bodies))
+        sent = []
+        for request in bodies:
+            sent.append(pool.submit(post, *request))
+            if len(sent) > OVERTAKING:
+                sent.pop(0).result()
+        for request in sent:
+            request.result()
     stored = f"SELECT min(stored) FROM sys.counters WHERE stream IN ({', '.join(map(repr, streams))})"
     harness.wait_for(lambda: server.sql(stored) == [[len(events[streams[0]])]], "all events are visible", 600)
     return time.monotonic() - began, harness.cpu_ticks(server.pid()) - ticks

@@ -299,7 +299,8 @@ void Applier::pass_leap(std::int64_t append_ms) {
 }
 
 Status Applier::apply_flush(View& view) {
-    if (!view.op && !view.stream_join) return Error{Errc::conflict, view.name + " has no windows, so there is nothing to FLUSH"};
+    if (!view.op && !view.stream_join)
+        return Error{Errc::conflict, view.name + " has no windows, so there is nothing to FLUSH"};
     if (view.build) {
         return Error{Errc::building, "view " + view.name + " is being built; FLUSH it when it is live"};
     }
@@ -326,7 +327,8 @@ void Applier::tell_needs(Stream& stream) {
         if (view->build || view->stopped()) continue;
         for (std::size_t input = 0; view->stream_join && input < view->inputs.size(); input++) {
             if (view->inputs[input] != &stream) continue;
-            due_ms = std::min(due_ms, join_tick_due_ms(view->stream_join->watermarks(input), stream.def->schema, view->arrivals(stream)));
+            due_ms = std::min(due_ms, join_tick_due_ms(view->stream_join->watermarks(input), stream.def->schema,
+                                                       view->arrivals(stream)));
         }
         if (!view->op) continue;
         due_ms = std::min(due_ms, tick_due_ms(*view->op, view->plan.aggregation, view->arrivals(stream),
@@ -410,9 +412,10 @@ void Applier::drop_late_rows(const Stream& stream, PartitionNo partition, std::i
                    (!is_of_one || row.window_start_ms == input);
         });
         if (!writes_rows() || (!view->op && !view->stream_join)) continue;
-        row_changes_.emplace_back([this, sql = "DELETE FROM " + store::quote_name(late_table(view->id)) + " WHERE partition = " +
-                                   std::to_string(partition) + " AND \"offset\" < " + std::to_string(start_offset) +
-                                   (is_of_one ? " AND input = " + std::to_string(input) : "")] { return database_->exec(sql); });
+        row_changes_.emplace_back(
+            [this, sql = "DELETE FROM " + store::quote_name(late_table(view->id)) + " WHERE partition = " +
+                         std::to_string(partition) + " AND \"offset\" < " + std::to_string(start_offset) +
+                         (is_of_one ? " AND input = " + std::to_string(input) : "")] { return database_->exec(sql); });
     }
 }
 

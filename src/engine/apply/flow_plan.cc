@@ -83,7 +83,9 @@ class FlowPlanner {
             if (join.kind == Join::Kind::each) {
                 planned.probes.push_back(TRY(input(TRY(row_.bind(join.on, j + 1)))));
             } else if (!table->is_table()) {
-                return refusal_at(join.position, table->name + " is a stream, and JOIN needs a table here: only a derived stream can join two streams, and then it joins nothing else");
+                return refusal_at(join.position, table->name +
+                                                     " is a stream, and JOIN needs a table here: only a derived stream "
+                                                     "can join two streams, and then it joins nothing else");
             } else {
                 TRY(plan_look_up(join, j + 1, planned));
                 if (std::ranges::count(plan_.tables, table) == 0) plan_.tables.push_back(table);
@@ -152,8 +154,9 @@ Status plan_projection(const sql::CreateStream& statement, const sql::JoinedRow&
     ProjectionPlan& projection = plan.projection;
     const record::StreamPtr joined = query.joins.empty() ? nullptr : row.sources()[1].stream;
     if (joined != nullptr && !joined->is_table() && !statement.is_table) {
-        plan.stream_join = TRY(plan_stream_join(query, plan.inputs[0]->schema, row,
-                                                [&planner](const sql::Placed& bound) { return planner.expression(bound); }));
+        plan.stream_join =
+            TRY(plan_stream_join(query, plan.inputs[0]->schema, row,
+                                 [&planner](const sql::Placed& bound) { return planner.expression(bound); }));
         plan.inputs.push_back(joined);
     } else {
         projection.where_sql = TRY(planner.plan_joins(query.joins));

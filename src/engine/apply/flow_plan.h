@@ -46,8 +46,8 @@ struct FlowPlan {
     std::vector<record::StreamPtr> tables;  // that it joins, each once
     JoinsPlan joins;
     std::optional<stream::IntervalJoinPlan> stream_join;  // of its two inputs; then `joins` has only the schema
-    ProjectionPlan projection;  // of a derived stream, and of a table that a stream feeds
-    ViewPlan view;              // of a view; a table has its columns here
+    ProjectionPlan projection;                            // of a derived stream, and of a table that a stream feeds
+    ViewPlan view;                                        // of a view; a table has its columns here
 };
 
 // `statement` is settled. Errors: not_found, invalid_argument, forbidden, unsupported; with a position in the text that

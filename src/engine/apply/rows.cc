@@ -350,7 +350,8 @@ Result<std::string> Applier::digest() {
                 crc = crc32c(crc, *batch);
             all += "segments of " + view->name + ": " + std::to_string(crc) + "\n";
         }
-        if (view->op || view->stream_join) TRY(add_table("SELECT * FROM " + store::quote_name(late_table(id)) + " ORDER BY 1, 2, 3"));
+        if (view->op || view->stream_join)
+            TRY(add_table("SELECT * FROM " + store::quote_name(late_table(id)) + " ORDER BY 1, 2, 3"));
         if (view->kind == FlowKind::stream) continue;
         TRY(add_table("SELECT * FROM " + store::quote_name(view_table(id)) + " ORDER BY _k"));
     }

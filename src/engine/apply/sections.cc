@@ -139,7 +139,7 @@ class Applier::Sections {
     Status operator()(const log::Flush& flush) {
         View* view = find_view(flush.view);
         if (view == nullptr) return answer(Error{Errc::not_found, "the view was dropped"});
-        TRY(self_.flush_logs());             // their segments tell the highest event time
+        TRY(self_.flush_logs());  // their segments tell the highest event time
         // Else it is refused, and the build must not find it.
         const bool is_built = !view->build && (view->op || view->stream_join);
         Status flushed = self_.apply_flush(*view);

@@ -229,8 +229,12 @@ class Comparison {
                     late = join->counts().late;
                     waiting = join->waiting();
                 }
-                views.rows[{field(id)}] = {any_value, field(counts.seen), field(counts.filtered),
-                                           field(counts.seen - counts.filtered - late), field(late), field(waiting)};
+                views.rows[{field(id)}] = {any_value,
+                                           field(counts.seen),
+                                           field(counts.filtered),
+                                           field(counts.seen - counts.filtered - late),
+                                           field(late),
+                                           field(waiting)};
                 if (is_building(view)) views.rows[{field(id)}].assign(6, any_value);
                 continue;
             }

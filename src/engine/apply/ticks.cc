@@ -54,8 +54,8 @@ namespace {
 
 // `view`: an Operator, or one side of a join.
 template <class Watermarked>
-void raise_watermarks(Watermarked& view, std::int64_t delay_ms, const Arrivals& arrivals,
-                      std::int64_t idle_after_ms, std::int64_t append_ms) {
+void raise_watermarks(Watermarked& view, std::int64_t delay_ms, const Arrivals& arrivals, std::int64_t idle_after_ms,
+                      std::int64_t append_ms) {
     const auto& partitions = view.partitions();
     const auto count = static_cast<PartitionNo>(partitions.size());
     std::int64_t least_ms = INT64_MAX;
@@ -92,7 +92,8 @@ void tick_view(stream::Operator& view, const stream::AggregationPlan& plan, cons
     view.remove_before(plan.windows.first_start_ms(minus(minus(least_ms, plan.keep_ms), 1)));
 }
 
-void tick_join(stream::JoinWatermarks& side, const record::Schema& schema, const Arrivals& arrivals, std::int64_t append_ms) {
+void tick_join(stream::JoinWatermarks& side, const record::Schema& schema, const Arrivals& arrivals,
+               std::int64_t append_ms) {
     raise_watermarks(side, schema.delay_ms, arrivals, schema.idle_after_ms, append_ms);
 }
 
@@ -138,8 +139,8 @@ std::int64_t removes_at_ms(const stream::Operator& view, const stream::Aggregati
 
 // The earliest append time at which a tick would bring the least watermark to `target_ms`.
 template <class Watermarked>
-std::int64_t reaches_at_ms(const Watermarked& view, std::int64_t target_ms, std::int64_t delay_ms, const Arrivals& arrivals,
-                           std::int64_t idle_after_ms) {
+std::int64_t reaches_at_ms(const Watermarked& view, std::int64_t target_ms, std::int64_t delay_ms,
+                           const Arrivals& arrivals, std::int64_t idle_after_ms) {
     // Minus infinity: any watermark is news.
     if (view.least_watermark_ms() == INT64_MIN) target_ms = INT64_MIN + 1;
     std::int64_t due_ms = INT64_MIN;
@@ -181,7 +182,8 @@ std::int64_t tick_due_ms(const stream::Operator& view, const stream::Aggregation
     return std::min(view.rows_due_at_ms(), watermarks_due_ms(view, plan, arrivals, idle_after_ms));
 }
 
-std::int64_t join_tick_due_ms(const stream::JoinWatermarks& side, const record::Schema& schema, const Arrivals& arrivals) {
+std::int64_t join_tick_due_ms(const stream::JoinWatermarks& side, const record::Schema& schema,
+                              const Arrivals& arrivals) {
     if (side.next_close_ms() == INT64_MAX || arrivals.first_ms == INT64_MIN) return INT64_MAX;
     return reaches_at_ms(side, side.next_close_ms(), schema.delay_ms, arrivals, schema.idle_after_ms);
 }

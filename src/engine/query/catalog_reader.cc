@@ -663,10 +663,12 @@ Status CatalogReader::add_view(const Table& table) {
     const Object& view = table.object;
     if (table.kind == Kind::late) {
         const auto joined = view.is_view ? std::nullopt : joined_streams(view.statement);
-        const std::string third = joined ? "iif(input = 0, " + store::quote_text(joined->first) + ", " + store::quote_text(joined->second) + ") AS stream" : "window_start";
-        return reader_.add_view(table.shape.name,
-                                "SELECT partition, \"offset\", " + third + ", event_time, raw FROM main." +
-                                    store::quote_name(apply::late_table(view.id)));
+        const std::string third = joined ? "iif(input = 0, " + store::quote_text(joined->first) + ", " +
+                                               store::quote_text(joined->second) + ") AS stream"
+                                         : "window_start";
+        return reader_.add_view(table.shape.name, "SELECT partition, \"offset\", " + third +
+                                                      ", event_time, raw FROM main." +
+                                                      store::quote_name(apply::late_table(view.id)));
     }
     std::string select = "SELECT ";
     for (std::size_t i = 0; i < table.shape.columns.size(); ++i) {

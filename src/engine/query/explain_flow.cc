@@ -18,9 +18,12 @@ void explain_stream_join(const std::string& name, const sql::FlowQuery& query, c
     lines.push_back("state: " + std::to_string(counts[0].integer) + " events wait for partners; late " +
                     std::to_string(counts[1].integer) + " (in " + name + "_late)" +
                     (is_left ? ", unmatched " + std::to_string(counts[2].integer) : ""));
-    lines.push_back("an event is forgotten when every partition of the other stream has passed its last possible "
-                    "partner by DELAY plus LATENESS " + record::format_duration(query.lateness_ms.value_or(0)));
-    lines.push_back("a quiet stream makes it wait: give that stream IDLE AFTER, or use FLUSH " + sql::quoted_if_needed(name));
+    lines.push_back(
+        "an event is forgotten when every partition of the other stream has passed its last possible "
+        "partner by DELAY plus LATENESS " +
+        record::format_duration(query.lateness_ms.value_or(0)));
+    lines.push_back("a quiet stream makes it wait: give that stream IDLE AFTER, or use FLUSH " +
+                    sql::quoted_if_needed(name));
 }
 
 }  // namespace
@@ -78,8 +81,10 @@ Result<std::vector<std::string>> CatalogReader::explain_flow(const Table& table)
                                 "_dead_letters");
         }));
     if (create->query && create->query->lateness_ms) {
-        TRY(reader_.query_internal("SELECT open_groups, late, unmatched FROM main._views JOIN main._flows ON id = view WHERE id = " + std::to_string(flow.id.packed()),
-                                   [&](const std::vector<store::Value>& row) { explain_stream_join(flow.name, *create->query, row, lines); }));
+        TRY(reader_.query_internal(
+            "SELECT open_groups, late, unmatched FROM main._views JOIN main._flows ON id = view WHERE id = " +
+                std::to_string(flow.id.packed()),
+            [&](const std::vector<store::Value>& row) { explain_stream_join(flow.name, *create->query, row, lines); }));
         return lines;
     }
     if (create->query) TRY(explain_joins(flow.id, create->query->joins, lines));

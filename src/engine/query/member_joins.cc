@@ -129,9 +129,10 @@ std::vector<TokenRun> conditions_of_on(TokenRun rest) {
         if (depth > 0 && token.kind != TokenKind::end) continue;
         if (is_any_word(token, {"OR", "CASE"})) return {};
         if (token.is_word("BETWEEN")) ++betweens;
-        const bool is_end = token.kind == TokenKind::end || token.is(")") || token.is(",") ||
-                            is_any_word(token, {"JOIN", "LEFT", "RIGHT", "FULL", "INNER", "CROSS", "NATURAL", "WHERE",
-                                                "GROUP", "HAVING", "WINDOW", "ORDER", "LIMIT", "UNION", "INTERSECT", "EXCEPT"});
+        const bool is_end =
+            token.kind == TokenKind::end || token.is(")") || token.is(",") ||
+            is_any_word(token, {"JOIN", "LEFT", "RIGHT", "FULL", "INNER", "CROSS", "NATURAL", "WHERE", "GROUP",
+                                "HAVING", "WINDOW", "ORDER", "LIMIT", "UNION", "INTERSECT", "EXCEPT"});
         if (is_end && rest[i - 1].is(".")) return {};  // a column of that name
         if (!is_end && !token.is_word("AND")) continue;
         if (!is_end && betweens > 0) {
@@ -164,7 +165,8 @@ std::optional<std::size_t> equals_sign_of(TokenRun condition) {
 }
 
 bool is_qualifier(TokenRun run, std::size_t i, const std::string& alias) {
-    return i + 1 < run.size() && run[i + 1].is(".") && run[i].is_name() && sql::same_word(sql::token_value(run[i]), alias);
+    return i + 1 < run.size() && run[i + 1].is(".") && run[i].is_name() &&
+           sql::same_word(sql::token_value(run[i]), alias);
 }
 
 std::string text_of_run(TokenRun run, const std::string& left_out = {}) {
@@ -189,7 +191,8 @@ std::string member_condition(TokenRun on, const std::string& alias, MemberSource
             if (std::ranges::none_of(sides[s], [](const Token& token) { return token.is("->>"); })) continue;
             const std::string column = source.add_member(text_of_run(sides[s], alias));
             if (column.empty()) continue;
-            return " " + sql::quoted_name(alias) + "." + sql::quoted_name(column) + " = (" + text_of_run(sides[1 - s]) + ") AND ";
+            return " " + sql::quoted_name(alias) + "." + sql::quoted_name(column) + " = (" + text_of_run(sides[1 - s]) +
+                   ") AND ";
         }
     }
     return {};

@@ -382,8 +382,8 @@ class QueryWorker {
         auto ran = reader_->run(first_sql, first_parameters, read_limits, sink);
         // Only the user's own statement says whether it fails, and where. After SQLite ran out of memory its temporary
         // tables are gone.
-        if (!ran && is_changed && ((pushed && pushed->keeps_order) || !sink.has_rows()) && ran.error().code != Errc::deadline &&
-            ran.error().code != Errc::too_large)
+        if (!ran && is_changed && ((pushed && pushed->keeps_order) || !sink.has_rows()) &&
+            ran.error().code != Errc::deadline && ran.error().code != Errc::too_large)
             ran = reader_->run(query.sql, parameters, read_limits, sink);
         if (!ran) return in_users_text(std::move(ran).error());
         if (!sink.fault().empty()) return Error{Errc::too_large, sink.fault()};

@@ -214,8 +214,7 @@ class TimelineJoin final : public IntervalJoin {
     }
 
     // The side's picked row `at`.
-    Status add_event(const JoinInput& input, std::size_t at, std::string_view key,
-                     const OnJoined& on_joined) {
+    Status add_event(const JoinInput& input, std::size_t at, std::string_view key, const OnJoined& on_joined) {
         JoinSide& side = sides_[input.side];
         const bool is_left = input.side == left_side;
         const bool may_be_unmatched = is_left && plan_.is_left_join;

@@ -199,7 +199,8 @@ TEST_CASE("bench wal measures each size beside the bare disk, and leaves nothing
 
 // Answers every query with its oracle, but for `lies_about`, whose last row it leaves out.
 test::FakeServer::Handler nexmark_model(const NexmarkLoad& made, const std::string& lies_about) {
-    return [&made, lies_about, intake = Intake(1'000'000), flow = static_cast<const NexmarkQuery*>(nullptr)](const test::FakeRequest& request) mutable {
+    return [&made, lies_about, intake = Intake(1'000'000),
+            flow = static_cast<const NexmarkQuery*>(nullptr)](const test::FakeRequest& request) mutable {
         test::FakeReply reply;
         if (request.target != "/v1/sql") {
             reply.body = intake.answer(request.body);

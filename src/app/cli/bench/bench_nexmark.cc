@@ -120,7 +120,8 @@ class NexmarkBench {
             TRY(send(house, "side_input", made_.side_input_load));
         }
         const std::string kind = query.reads == NexmarkQuery::Reads::bids ? "MATERIALIZED VIEW" : "STREAM";
-        TRY(bench_query(house.client, "CREATE " + kind + " result AS " + query.sql + (joins_table ? "" : " LATENESS 1h"), ""));
+        TRY(bench_query(house.client,
+                        "CREATE " + kind + " result AS " + query.sql + (joins_table ? "" : " LATENESS 1h"), ""));
         return {};
     }
 
@@ -130,7 +131,8 @@ class NexmarkBench {
         LoadRunResult first;
         if (reads_persons || query.reads == NexmarkQuery::Reads::bids_and_auctions)
             first = TRY(send(house, "auction", made_.auction_load));
-        LoadRunResult sent = TRY(reads_persons ? send(house, "person", made_.person_load) : send(house, "bid", made_.load));
+        LoadRunResult sent =
+            TRY(reads_persons ? send(house, "person", made_.person_load) : send(house, "bid", made_.load));
         sent.accepted += first.accepted;
         sent.seconds += first.seconds;
         sent.ack_ms.insert(sent.ack_ms.end(), first.ack_ms.begin(), first.ack_ms.end());
@@ -163,8 +165,7 @@ class NexmarkBench {
         seen.rss_mb = resident_mb(processes);
         seen.ack_ms = std::move(sent.ack_ms);
         std::ranges::sort(seen.ack_ms);
-        const RowSet answer =
-            TRY(parse_sql_answer(TRY(bench_query(house.client, query.answer, sent.applied_index))));
+        const RowSet answer = TRY(parse_sql_answer(TRY(bench_query(house.client, query.answer, sent.applied_index))));
         seen.rows = answer.rows.size();
         TRY(compare(query, answer, query.oracle(made_)));
         figures_.views.push_back(std::move(seen));

@@ -240,21 +240,22 @@ NexmarkLoad make_nexmark(const LoadOptions& options) {
 }
 
 std::vector<std::string> nexmark_streams_sql() {
-    return {"CREATE STREAM bid (\n"
-           "  auction INTEGER NOT NULL, bidder INTEGER NOT NULL, price INTEGER NOT NULL, channel TEXT, url TEXT,\n"
-           "  date_time TIMESTAMP, extra TEXT,\n"
-           "  EVENT TIME date_time DELAY 4s\n"
-           ") PARTITIONS 4 BY auction",
-            "CREATE STREAM person (\n"
-            "  id INTEGER NOT NULL, name TEXT, email_address TEXT, credit_card TEXT, city TEXT, state TEXT,\n"
-            "  date_time TIMESTAMP, extra TEXT,\n"
-            "  EVENT TIME date_time DELAY 4s\n"
-            ") PARTITIONS 4 BY id",
-            "CREATE STREAM auction (\n"
-            "  id INTEGER NOT NULL, item_name TEXT, description TEXT, initial_bid INTEGER, reserve INTEGER,\n"
-            "  date_time TIMESTAMP, expires TIMESTAMP, seller INTEGER, category INTEGER, extra TEXT,\n"
-            "  EVENT TIME date_time DELAY 4s\n"
-            ") PARTITIONS 4 BY id"};
+    return {
+        "CREATE STREAM bid (\n"
+        "  auction INTEGER NOT NULL, bidder INTEGER NOT NULL, price INTEGER NOT NULL, channel TEXT, url TEXT,\n"
+        "  date_time TIMESTAMP, extra TEXT,\n"
+        "  EVENT TIME date_time DELAY 4s\n"
+        ") PARTITIONS 4 BY auction",
+        "CREATE STREAM person (\n"
+        "  id INTEGER NOT NULL, name TEXT, email_address TEXT, credit_card TEXT, city TEXT, state TEXT,\n"
+        "  date_time TIMESTAMP, extra TEXT,\n"
+        "  EVENT TIME date_time DELAY 4s\n"
+        ") PARTITIONS 4 BY id",
+        "CREATE STREAM auction (\n"
+        "  id INTEGER NOT NULL, item_name TEXT, description TEXT, initial_bid INTEGER, reserve INTEGER,\n"
+        "  date_time TIMESTAMP, expires TIMESTAMP, seller INTEGER, category INTEGER, extra TEXT,\n"
+        "  EVENT TIME date_time DELAY 4s\n"
+        ") PARTITIONS 4 BY id"};
 }
 
 }  // namespace weir::cli

@@ -1,5 +1,5 @@
-// Persons, auctions and bids of an auction house, as the Nexmark benchmark makes them (Tucker, Tufte, Papadimos, Maier 2008; the generator of
-// nexmark/nexmark), from a seed: the same options give the same bytes on every machine.
+// Persons, auctions and bids of an auction house, as the Nexmark benchmark makes them (Tucker, Tufte, Papadimos, Maier
+// 2008; the generator of nexmark/nexmark), from a seed: the same options give the same bytes on every machine.
 //
 // Event number n is a person, an auction or a bid (1 : 3 : 46 of 50). What is drawn for a bid follows from its number
 // alone: splitmix64 that begins at n. Seed 0 is the sequence whose counts and checksum stand in the test.
@@ -54,8 +54,9 @@ struct NexmarkLoad {
     std::vector<NexmarkAuction> auctions;
 };
 constexpr std::int64_t nexmark_side_input_rows = 10'000;
-// `options.events` bids, and the persons and auctions between them. A request ends where a millisecond does, so it may hold a few more than `options.batch`:
-// whatever the order of requests, bids of one millisecond have their order in the log.
+// `options.events` bids, and the persons and auctions between them. A request ends where a millisecond does, so it may
+// hold a few more than `options.batch`: whatever the order of requests, bids of one millisecond have their order in the
+// log.
 NexmarkLoad make_nexmark(const LoadOptions& options);
 
 // Creates bid, person and auction.

@@ -79,7 +79,8 @@ std::int64_t bidder_of(const NexmarkBid& bid) {
 NexmarkRows hot_items(const NexmarkLoad& made) {
     std::map<std::int64_t, std::unordered_map<std::int64_t, std::int64_t>> windows;
     for (const NexmarkBid& bid : made.bids) {
-        for (std::int64_t start = window_of(bid, hot_slide_ms); start > bid.time_ms - ten_seconds_ms; start -= hot_slide_ms)
+        for (std::int64_t start = window_of(bid, hot_slide_ms); start > bid.time_ms - ten_seconds_ms;
+             start -= hot_slide_ms)
             ++windows[start][bid.auction];
     }
     NexmarkRows rows;
@@ -341,13 +342,15 @@ const std::vector<NexmarkQuery>& nexmark_views() {
          "FROM result) WHERE bids = most"},
         {"q7", "the highest price in 10 s", "the price alone, without the bids that reach it",
          "SELECT window_start, max(price) AS price FROM TUMBLE(bid, 10s) GROUP BY window_start", highest_bids},
-        {"q8", "persons who opened an auction in their first 10 s window", "a row for each auction, and a query makes them distinct",
+        {"q8", "persons who opened an auction in their first 10 s window",
+         "a row for each auction, and a query makes them distinct",
          "SELECT p.id, p.name, p.date_time FROM person p JOIN auction a ON a.seller = p.id "
          "AND a.date_time BETWEEN p.date_time - 10s AND p.date_time + 10s "
          "AND bucket(a.date_time, '10s') = bucket(p.date_time, '10s')",
          new_sellers, Reads::persons_and_auctions, "SELECT DISTINCT id, name, bucket(date_time, '10s') FROM result"},
         {"q11", "bids in each session of a bidder", "",
-         "SELECT bidder, count(*) AS bids, window_start, window_end FROM SESSION(bid, 10s) GROUP BY bidder, window_start",
+         "SELECT bidder, count(*) AS bids, window_start, window_end FROM SESSION(bid, 10s) GROUP BY bidder, "
+         "window_start",
          sessions_of_bidders},
         {"q12", "bids of each bidder in 10 s", "event time in place of processing time",
          "SELECT window_start, bidder, count(*) AS bids FROM TUMBLE(bid, 10s) GROUP BY window_start, bidder",

@@ -133,10 +133,10 @@ struct Applier::View {
     ViewPlan plan;
     std::unique_ptr<stream::Operator> op;  // of a view
     std::vector<Stream*> inputs, tables;
-    Stream* output = nullptr;          // null for a view
-    std::unique_ptr<Joins> joins;      // null: it has none
+    Stream* output = nullptr;                           // null for a view
+    std::unique_ptr<Joins> joins;                       // null: it has none
     std::unique_ptr<stream::IntervalJoin> stream_join;  // of two inputs, else null
-    std::unique_ptr<Deriver> deriver;  // null for a view and a declared table
+    std::unique_ptr<Deriver> deriver;                   // null for a view and a declared table
     std::unique_ptr<Table> table;
     std::map<ObjectId, std::unique_ptr<stream::Timeline>> overlays;  // by table, while it is built
     std::vector<stream::Timeline*> timelines;                        // of `table` and `overlays`

@@ -48,9 +48,11 @@ std::int64_t tick_due_ms(const stream::Operator& view, const stream::Aggregation
 
 // The same for one side of a join, whose stream has this schema. FLUSH moves both sides to the highest event time of
 // either, so that it also ends the wait for a stream that is quiet as a whole.
-void tick_join(stream::JoinWatermarks& side, const record::Schema& schema, const Arrivals& arrivals, std::int64_t append_ms);
+void tick_join(stream::JoinWatermarks& side, const record::Schema& schema, const Arrivals& arrivals,
+               std::int64_t append_ms);
 void flush_join(stream::IntervalJoin& join, const record::Schema& left, const record::Schema& right);
-std::int64_t join_tick_due_ms(const stream::JoinWatermarks& side, const record::Schema& schema, const Arrivals& arrivals);
+std::int64_t join_tick_due_ms(const stream::JoinWatermarks& side, const record::Schema& schema,
+                              const Arrivals& arrivals);
 
 // The append time from which on a tick counts the partition as idle, unless a record comes; 0: none does.
 std::int64_t idle_from_ms(const Arrivals& arrivals, PartitionNo partition, std::int64_t idle_after_ms);

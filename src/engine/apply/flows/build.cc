@@ -105,7 +105,8 @@ Status Applier::Build::feed_index(LogIndex index) {
         Input& input = inputs_[i];
         const Stream& stream = *input.stream;
         const bool is_repeated = i > 0 && input.stream == inputs_[0].stream;  // a stream that is joined with itself
-        for (const log::JournalRecord& record : TRY(input.journal.take(applier_.disk_, stream.journal->state(), index))) {
+        for (const log::JournalRecord& record :
+             TRY(input.journal.take(applier_.disk_, stream.journal->state(), index))) {
             entry.append_ms = record.append_time_ms;
             if (record.kind == log::JournalKind::data) {
                 TRY(count(input, record));

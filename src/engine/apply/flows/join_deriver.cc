@@ -21,7 +21,8 @@ class JoinDeriver final : public Deriver {
     Status process(const InputRows& input, DerivedLog& log, FlowCounts& counts) override {
         const auto write_envelope = [this, &input](std::size_t i, std::string& out) { encode(input.records[i], out); };
         const auto on_over_limit = [&input, &log](std::size_t i) {
-            return log.add_dead_letter(input.records[i], "this event has more than 10000 possible partners, or 16 MiB of them");
+            return log.add_dead_letter(input.records[i],
+                                       "this event has more than 10000 possible partners, or 16 MiB of them");
         };
         const std::size_t late_before = late_.size();
         TRY(join_.process({input.input, input.rows, write_envelope, on_over_limit}, late_, writer(log)));

@@ -69,8 +69,9 @@ class StreamJoinPlanner {
         }
         if (*lower_ms_ > *upper_ms_) return refusal(on, "no two times are within this interval: put its start first");
         if (!query_.lateness_ms) {
-            return refusal(join_.position, "a join of two streams needs LATENESS, such as LATENESS 10m at the end: how "
-                                           "far behind its stream an event may be and still find its partners");
+            return refusal(join_.position,
+                           "a join of two streams needs LATENESS, such as LATENESS 10m at the end: how "
+                           "far behind its stream an event may be and still find its partners");
         }
         plan_.lower_ms = *lower_ms_;
         plan_.upper_ms = *upper_ms_;
@@ -85,7 +86,8 @@ class StreamJoinPlanner {
 
     Status check_sources() const {
         if (query_.joins.size() > 1)
-            return refusal(query_.joins[1].position, "a join of two streams joins nothing else: use a second derived stream");
+            return refusal(query_.joins[1].position,
+                           "a join of two streams joins nothing else: use a second derived stream");
         if (join_.is_asof) return refusal(join_.position, join_.name + " is a stream, and ASOF needs a table");
         for (const std::size_t side : {stream::left_side, stream::right_side}) {
             if (plan_.sides[side].schema.event_time >= 0) continue;
@@ -101,7 +103,8 @@ class StreamJoinPlanner {
         return static_cast<int>(row_.sources()[side].first) + plan_.sides[side].schema.event_time;
     }
     std::string time_name(std::size_t side) const {
-        return row_.sources()[side].alias + "." + std::string(row_.own_name(static_cast<std::size_t>(time_column(side))));
+        return row_.sources()[side].alias + "." +
+               std::string(row_.own_name(static_cast<std::size_t>(time_column(side))));
     }
 
     // `time`, `time + 5s` or `time - INTERVAL '1 hour'`.
@@ -116,7 +119,8 @@ class StreamJoinPlanner {
         const bool is_alone = sql::next_token(text, length.end()).kind == sql::TokenKind::end;
         if ((!sign.is("+") && !sign.is("-")) || (!is_alone && !length.is_word("INTERVAL"))) return std::nullopt;
         const std::optional<std::int64_t> ms = constant_ms("0 " + std::string(text.substr(sign.position)));
-        return ms && constant_ms(std::string(text.substr(sign.end()))) ? std::optional(ShiftedTime{side, *ms}) : std::nullopt;
+        return ms && constant_ms(std::string(text.substr(sign.end()))) ? std::optional(ShiftedTime{side, *ms})
+                                                                       : std::nullopt;
     }
 
     // Narrows the interval by `a <= b`, or by `a < b`.
@@ -140,7 +144,8 @@ class StreamJoinPlanner {
         const std::string_view text = condition.sql;
         std::vector<std::optional<ShiftedTime>> times;
         std::size_t from = 0;
-        for (sql::Token token = sql::next_token(text, 0); times.size() < 2; token = sql::next_token(text, token.end())) {
+        for (sql::Token token = sql::next_token(text, 0); times.size() < 2;
+             token = sql::next_token(text, token.end())) {
             if (token.kind == sql::TokenKind::end) return false;
             if (!token.is_word(times.empty() ? "BETWEEN" : "AND")) continue;
             times.push_back(shifted_time(text.substr(from, token.position - from)));
@@ -173,7 +178,9 @@ class StreamJoinPlanner {
         const bool are_alike = a && b && (is_number_type(*a) ? is_number_type(*b) : a == b);
         for (const ColumnType type : {ColumnType::timestamp, ColumnType::boolean}) {
             if (are_alike || (a != type && b != type)) continue;
-            return refusal(sql::origin_of(condition.places, 0), "one side of this equality is a " + std::string(record::type_name(type)) + ": CAST the other to that type");
+            return refusal(sql::origin_of(condition.places, 0), "one side of this equality is a " +
+                                                                    std::string(record::type_name(type)) +
+                                                                    ": CAST the other to that type");
         }
         for (const std::size_t side : {stream::left_side, stream::right_side}) {
             stream::Input& key = plan_.sides[side].keys.emplace_back();
@@ -185,7 +192,8 @@ class StreamJoinPlanner {
             key.sql = "(" + TRY(expression_(values[side])) + "\n)";
             // SQL may take a text for the number that it says. So does the key, and the condition decides.
             const std::string number = "CAST(" + key.sql + " AS weir_numeric)";
-            if (!are_alike) key.sql = "CASE WHEN " + number + " = " + key.sql + " THEN " + number + " ELSE " + key.sql + " END";
+            if (!are_alike)
+                key.sql = "CASE WHEN " + number + " = " + key.sql + " THEN " + number + " ELSE " + key.sql + " END";
         }
         return are_alike;
     }

@@ -61,9 +61,12 @@ Status Applier::Flows::check_inputs(const View& view, const FlowPlan& plan) cons
                 return Error{Errc::building,
                              source->name + " is being built: send the statement again when it is live"};
             if (feeder->stopped()) return Error{Errc::conflict, source->name + " has " + feeder->state};
-            const bool has_lateness = plan.stream_join || (view.kind == FlowKind::view && plan.view.aggregation.lateness_ms != stream::never_late_ms);
+            const bool has_lateness = plan.stream_join || (view.kind == FlowKind::view &&
+                                                           plan.view.aggregation.lateness_ms != stream::never_late_ms);
             if (has_lateness && !source->is_table() && feeder->is_out_of_order()) {
-                return Error{Errc::conflict, "the events of " + source->name + " come from a join of two streams and are out of order, so what reads them cannot have LATENESS or EMIT FINAL"};
+                return Error{Errc::conflict, "the events of " + source->name +
+                                                 " come from a join of two streams and are out of order, so what reads "
+                                                 "them cannot have LATENESS or EMIT FINAL"};
             }
             // Flows run in the order of their creation.
             if (feeder->id >= view.id) {
@@ -92,7 +95,8 @@ Status Applier::Flows::open(View& view, FlowPlan plan) {
         aggregation.groups_max = self_.options_.groups_max;
         aggregation.shared_cache = self_.view_cache_;
         aggregation.drafts = &self_.drafts_;
-        view.op = TRY(stream::open_aggregation(plan.joins.schema, aggregation, self_.drafts_, object_key('o', view.id)));
+        view.op =
+            TRY(stream::open_aggregation(plan.joins.schema, aggregation, self_.drafts_, object_key('o', view.id)));
     } else if (plan.stream_join) {
         plan.stream_join->waiting_max = self_.options_.groups_max;
         plan.stream_join->shared_cache = self_.view_cache_;
@@ -239,7 +243,8 @@ Status Applier::Flows::alter(Stream& stream, const record::StreamPtr& def, const
     if (create.query && before.query && sql::query_text(*create.query) != sql::query_text(*before.query)) {
         FlowPlan plan = TRY(plan_flow(create, find));
         if (own->stream_join || plan.stream_join) {
-            return Error{Errc::conflict, "a join of two streams cannot be replaced, or replace another SELECT: drop " + def->name + " and create it again"};
+            return Error{Errc::conflict, "a join of two streams cannot be replaced, or replace another SELECT: drop " +
+                                             def->name + " and create it again"};
         }
         TRY(check_inputs(*own, plan));
         TRY(open(*own, std::move(plan)));

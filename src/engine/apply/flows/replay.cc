@@ -38,7 +38,8 @@ void move_watermarks(stream::IntervalJoin& join, ObjectId id, std::vector<Replay
                 tick_join(join.watermarks(side), from.stream->schema, from.arrivals, record.append_time_ms);
             for (const log::JournalBatch& batch : record.batches) {
                 if (batch.partition >= 0) from.arrivals.on_records(batch.partition, record.append_time_ms);
-                if (record.kind == log::JournalKind::flush && batch.base_offset == static_cast<std::int64_t>(id.packed()))
+                if (record.kind == log::JournalKind::flush &&
+                    batch.base_offset == static_cast<std::int64_t>(id.packed()))
                     flush_join(join, inputs[0].stream->schema, inputs[1].stream->schema);
             }
         }
@@ -58,7 +59,8 @@ Status compare_events(os::Disk& disk, const RecomputeInput& input, const Recorde
         plan->drafts = &drafts;
         join = TRY(stream::IntervalJoin::open(std::move(*plan), drafts, "j"));
     }
-    const std::unique_ptr<Deriver> deriver = TRY(join ? open_join_deriver(recorded.flow, *join, late) : open_deriver(recorded.flow, replay.joins()));
+    const std::unique_ptr<Deriver> deriver =
+        TRY(join ? open_join_deriver(recorded.flow, *join, late) : open_deriver(recorded.flow, replay.joins()));
     StoredBatches stored(disk, input.shard_dir, own.partitions.size());
     std::map<PartitionNo, std::int64_t> ends;
     const auto compare = [&](DerivedBatch&& derived) -> Status {
@@ -78,8 +80,11 @@ Status compare_events(os::Disk& disk, const RecomputeInput& input, const Recorde
     std::vector<ReplayedInput> inputs;
     for (const record::StreamPtr& source : recorded.flow.inputs) {
         const StreamRecord& record = input.streams->at(source->id);
-        inputs.push_back({source.get(), &record, JournalWalk(stream_dir(input.shard_dir, source->id) + "/journal", LogIndex(0)),
-                          {record.first_arrival_ms, std::vector<std::int64_t>(record.partitions.size(), INT64_MIN), input.leaps}});
+        inputs.push_back(
+            {source.get(),
+             &record,
+             JournalWalk(stream_dir(input.shard_dir, source->id) + "/journal", LogIndex(0)),
+             {record.first_arrival_ms, std::vector<std::int64_t>(record.partitions.size(), INT64_MIN), input.leaps}});
     }
     for (;;) {
         LogIndex index = no_more_records;
@@ -93,7 +98,8 @@ Status compare_events(os::Disk& disk, const RecomputeInput& input, const Recorde
             if (!from.records.empty()) append_ms = from.records[0].append_time_ms;
         }
         if (join) move_watermarks(*join, input.view_id, inputs);
-        DerivedLog log(append_ms, [&ends](PartitionNo p) { return ends[p]; }, compare);
+        DerivedLog log(
+            append_ms, [&ends](PartitionNo p) { return ends[p]; }, compare);
         for (std::size_t i = 0; i < inputs.size(); ++i) {
             for (const log::JournalRecord& record : inputs[i].records) {
                 TRY(replay.read(*inputs[i].stream, record, true, [&](const stream::PartitionRows& rows, auto events) {
