@@ -1,6 +1,8 @@
 // A left event waits with an envelope of what its derived events take over:
 //
-//   time i64 | reader version u8 | has a key u8 | key | headers | with SELECT *: its bytes    (each: length u32, bytes)
+//   time i64 | offset i64 | reader version u8 | has a key u8 | key | headers | with SELECT *: its bytes
+//
+// Each of the last three is a length (u32) and bytes.
 #include "apply/flows/join_deriver.h"
 
 #include "base/wire.h"
@@ -38,12 +40,14 @@ class JoinDeriver final : public Deriver {
         return {};
     }
 
+    void set_schemas(const record::Schema& source) override { projection_->set_schemas(source); }
     std::string_view excess() const override { return excess_; }
 
   private:
     void encode(const record::Record& event, std::string& out) const {
         WireWriter bytes(out);
         bytes.i64(event.timestamp_ms);
+        bytes.i64(event.offset);
         bytes.u8(static_cast<std::uint8_t>(event.reader));
         bytes.u8(event.has_key ? 1 : 0);
         bytes.bytes(event.key);
@@ -54,6 +58,7 @@ class JoinDeriver final : public Deriver {
     static Status decode(std::string_view envelope, record::Record& event) {
         WireReader bytes(envelope);
         event.timestamp_ms = bytes.i64();
+        event.offset = bytes.i64();
         event.reader = static_cast<record::ReaderVersion>(bytes.u8());
         event.has_key = bytes.u8() != 0;
         event.key = bytes.bytes();

@@ -237,7 +237,7 @@ Status Applier::Flows::alter(Stream& stream, const record::StreamPtr& def, const
         if (!plan) return Error{Errc::conflict, reader->name + " would no longer work: " + plan.error().detail};
     }
     for (const View* reader : stream.views)
-        if (reader->deriver) reader->deriver->set_schemas(def->schema);
+        if (reader->deriver && reader->inputs[0] == &stream) reader->deriver->set_schemas(def->schema);
     if (own == nullptr) return {};
     const sql::CreateStream before = TRY(stored_stream(*stream.def));
     if (create.query && before.query && sql::query_text(*create.query) != sql::query_text(*before.query)) {
