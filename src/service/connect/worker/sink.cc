@@ -158,7 +158,7 @@ class SinkRun {
             const Status written = target_->write(batch);
             if (!written) {
                 const Errc code = written.error().code;
-                if (code != Errc::invalid_argument && code != Errc::too_large) return written;
+                if (code != Errc::invalid_argument && code != Errc::too_large) return written.error();
                 if (const std::size_t middle = (first + end) / 2; middle > first) {
                     ranges.insert(ranges.end(), {{middle, end}, {first, middle}});
                     continue;
