@@ -21,15 +21,18 @@ def with_numbers(server: Server, batches: int = 3) -> None:
         assert server.post("s", "\n".join(map(json.dumps, events)))[0] == 200
 
 
-def test_kafka_kcat_reads_http_events_byte_for_byte() -> None:
+def test_kafka_kcat_reads_http_events_and_derived_streams_byte_for_byte() -> None:
     lines = example_lines()[:2000]
     with KafkaServer() as server:
         server.sql("CREATE STREAM access (event_id TEXT) PARTITIONS 3")
+        server.sql("CREATE STREAM derived AS SELECT * FROM access")
         stored = [line for line in lines if line.startswith(b"{") and line.endswith(b"}")]
         assert server.post("access", b"\n".join(stored))[1]["accepted"] == len(stored)
         assert b'topic "access" with 3 partitions' in kcat(server.kafka, "-L")
-        read = kcat(server.kafka, "-C", "-t", "access", "-e", "-q", "-X", "check.crcs=true")
-        assert sorted(read.splitlines()) == sorted(stored)
+        wait_for(lambda: server.sql("SELECT count(*) FROM derived") == [[len(stored)]], "the derived stream", 60)
+        for topic in "access", "derived":
+            read = kcat(server.kafka, "-C", "-t", topic, "-e", "-q", "-X", "check.crcs=true")
+            assert sorted(read.splitlines()) == sorted(stored)
 
 
 def test_kafka_api_versions_of_the_future_get_the_table_in_version_0() -> None:
