@@ -437,7 +437,7 @@ TEST_CASE("CREATE MATERIALIZED VIEW: HAVING can only use GROUP BY terms, items a
     wrong("sum(a, b) > 1", "a, b", "one argument");
     wrong("n > 1 HAVING n > 2", "HAVING n > 2", "twice");
     invalid(view_of("window_start", "HAVING 1 GROUP BY 1"), "HAVING", "HAVING must come after GROUP BY");
-    unbuilt(view_of(items, "GROUP BY window_start, status, lower(path) HAVING median(n) > 1"), "median", "median()");
+    invalid(view_of(items, "GROUP BY window_start, status, lower(path) HAVING median(n) > 1"), "median", "median()");
     wrong("sum(count(*)) > 1", "count(*)) >", "inside another aggregate");
 }
 
