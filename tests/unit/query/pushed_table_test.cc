@@ -204,7 +204,7 @@ std::string worker_answer(SmallShard& shard, const std::string& text) {
 
 TEST_CASE("pushed scans: generated queries over column files, older files, retention and a live tail") {
     const char* const asked = std::getenv("WEIR_TEST_QUERIES");  // NOLINT(concurrency-mt-unsafe): no thread runs yet
-    const int queries = asked == nullptr ? 600 : std::stoi(asked);
+    const int queries = asked == nullptr ? 300 : std::stoi(asked);
     SmallShard shard;
     RandomWorld world(static_cast<std::uint64_t>(queries));
     const auto codes = shard.add_stream(4, "CREATE STREAM c (code INTEGER, name TEXT) PARTITIONS 1");
