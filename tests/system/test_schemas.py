@@ -117,3 +117,16 @@ def test_schemas_kafka_records_are_validated_or_kept_and_doctor_agrees():
         assert server.stop() == 0
         doctor = server.cli("doctor", "--data", os.path.join(server.data, "d"))
         assert doctor.returncode == 0, doctor
+
+
+def test_schemas_a_field_that_would_break_a_join_is_decoded_without_a_column():
+    with KafkaServer() as server:
+        register(server, "t-value", avro(("n", "int")))
+        assert Wire(server.kafka).create("t") == 0
+        server.sql("CREATE TABLE names (id INTEGER PRIMARY KEY, name TEXT)")
+        server.sql("CREATE STREAM named AS SELECT n, name FROM t LEFT JOIN names ON id = n")
+        second = register(server, "t-value", avro(("n", "int"), ("name", "string", "")))
+        send(server.kafka, "t", [framed(second, varint(7) + string("a"))])
+        assert server.sql("SELECT n, payload->>'$.name' FROM t") == [[7, "a"]]
+        assert server.sql("SELECT n, name FROM named") == [[7, None]]
+        assert server.sql("SELECT count(*) FROM sys.changes WHERE statement LIKE '%got no columns%'") == [[1]]

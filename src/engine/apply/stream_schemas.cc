@@ -111,12 +111,18 @@ Status Applier::bind_schemas(Stream& stream, std::int64_t append_ms) {
     TRY(change_objects(objects_.put({name.first, name.second, binding.body()}, append_ms)));
 
     log::DefineStream define{def->id, def->version + 1, def->name, def->statement};
-    const std::string with_columns = sql::definition(std::move(next));
-    if (!clauses.empty() && check_definition_bytes(with_columns.size(), def->statement.size())) {
-        define.statement = with_columns;
-        define.author.text = cut_utf8(
+    if (!clauses.empty()) {
+        log::DefineStream wider = define;
+        wider.statement = sql::definition(std::move(next));
+        wider.author.text = cut_utf8(
             "ALTER STREAM " + sql::quoted_if_needed(def->name) + clauses + " -- fields of subject " + binding.subject,
             log::Author::text_bytes_max);
+        // A new column can make a name in a join ambiguous. The stream must get its versions all the same.
+        Status widened = alter_stream(stream, wider);
+        if (widened || stream.def != def) return widened;
+        define.author.text =
+            cut_utf8("-- the new fields of subject " + binding.subject + " got no columns: " + widened.error().detail,
+                     log::Author::text_bytes_max);
     }
     return alter_stream(stream, define);
 }
