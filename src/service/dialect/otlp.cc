@@ -74,8 +74,24 @@ bool each_message(const Fields& fields, std::uint32_t number, Visit visit) {
     return fields.ok;
 }
 
+// Takes this field from the front of `rest` if it is there and has fewer than 128 bytes. Most keys and values do, and
+// this is quicker than a Reader.
+bool take_short(std::string_view& rest, std::uint32_t number, std::string_view& bytes) {
+    const char* const at = rest.data();
+    const std::size_t left = rest.size();
+    if (left < 2 || at[0] != static_cast<char>(tag(number, Type::bytes))) return false;
+    const std::size_t size = static_cast<unsigned char>(at[1]);
+    if (size >= 128 || size > left - 2) return false;
+    bytes = std::string_view(at + 2, size);
+    rest = std::string_view(at + 2 + size, left - 2 - size);
+    return true;
+}
+
 bool split_key_value(std::string_view key_value, std::string_view& key, std::string_view& value) {
     key = value = {};
+    const bool has_key = take_short(key_value, 1, key);
+    if (take_short(key_value, 2, value) && !has_key) take_short(key_value, 1, key);
+    if (key_value.empty()) return true;
     Reader in(key_value);
     for (Field field; in.next(field);) {
         if (field.number == 1) key = field.bytes;
@@ -200,6 +216,10 @@ class MessageWriter {
 
     // Writes a scalar, or opens a level.
     bool begin_any(std::string_view any_value) {
+        if (std::string_view rest = any_value, text; take_short(rest, 1, text) && rest.empty()) {
+            out.text(text);
+            return true;
+        }
         Reader in(any_value);
         Field value;
         for (Field field; in.next(field);)
@@ -392,7 +412,9 @@ Result<record::Translated> read_request(std::string_view body, Signal signal, Ot
                                         std::size_t bytes_max) {
     std::string transcoded;
     if (encoding == OtlpEncoding::json) body = transcoded = TRY(protobuf_of_json(body, request_of(signal)));
-    return RequestReader(signal, bytes_max, 3 * body.size() + 256).read(body);
+    // All of this is zeroed first. A log record is mostly text, so it grows less than spans and points do.
+    const std::size_t bytes_expected = (signal == Signal::logs ? 2U : 3U) * body.size() + 256;
+    return RequestReader(signal, bytes_max, bytes_expected).read(body);
 }
 
 }  // namespace

@@ -72,6 +72,18 @@ TEST_CASE("otlp: values of every type") {
     f(R"({"kvlistValue":{"values":[{"value":{"intValue":1},"key":"a"},{"key":"b"}]}})", R"({"a":1,"b":null})");
 }
 
+TEST_CASE("otlp: keys and values whose sizes take one byte or two, in both orders") {
+    for (const std::size_t size : {0U, 125U, 126U, 127U, 128U}) {
+        const std::string text(size, 'x');
+        const std::string key = otlp_field(1, text), value = otlp_field(2, otlp_field(1, text));
+        const std::string want = R"({"attributes":{")" + text + R"(":")" + text + R"("},"scope")";
+        for (const std::string& pair : {key + value, value + key}) {
+            const std::string body = protobuf_logs(otlp_field(2, otlp_field(6, pair)));
+            CHECK(otlp_events(body, Signal::logs, OtlpEncoding::protobuf).starts_with(want));
+        }
+    }
+}
+
 TEST_CASE("otlp: a span") {
     CHECK(otlp_events(R"({"resourceSpans":[{"scopeSpans":[{"spans":[{"traceId":"AB01","spanId":"02","parentSpanId":"",
         "name":"GET /","kind":2,"startTimeUnixNano":"1000000000","endTimeUnixNano":1002500000,"flags":null,
