@@ -78,7 +78,7 @@ def test_senders_elasticsearch():
         for method, path in (("HEAD", "_index_template/filebeat-9.1.0"), ("GET", "_ilm/policy/filebeat"),
                              ("GET", "_nodes/http"), ("PUT", "_ingest/pipeline/p"), ("PUT", "logs")):
             assert server.request(method, "/es/" + path)[0] == 200, path
-        for method, path in (("GET", "logs/_search"), ("POST", "logs/_update/1"), ("DELETE", "logs")):
+        for method, path in (("GET", "logs/_search"), ("POST", "logs/_update/1"), ("POST", "logs"), ("DELETE", "logs")):
             status, headers, _ = server.request(method, "/es/" + path)
             assert (status, headers["content-type"]) == (400, "application/json"), path
 
@@ -91,6 +91,11 @@ def test_senders_elasticsearch():
         assert query(server, "SELECT event_time FROM audit") == [[START]]
         assert query(server, "SELECT count(*) FROM logs_dead_letters") == [[2]]
         assert server.request("POST", "/es/_bulk", "nonsense\n", JSON)[0] == 400
+
+        # A stream that a deletion creates also reads @timestamp.
+        assert bulk(server, [{"delete": {"_id": "a"}}], "/es/emptied/_bulk") == [400]
+        assert bulk(server, [{"index": {}}, other], "/es/emptied/_bulk") == [201]
+        assert query(server, "SELECT event_time FROM emptied") == [[START]]
 
         statuses = [server.request("PUT", "/es/logs/_doc/b%2Fc", body, JSON)[0] for body in ("{\n}", "{\n}", "[")]
         assert statuses == [201, 200, 400]

@@ -57,7 +57,7 @@ struct BulkProgress {
 // Whether only this stream's items have failed, and sending them again cannot help.
 bool is_fault_of_stream(const Error& error) {
     return error.code == Errc::not_found || error.code == Errc::conflict || error.code == Errc::invalid_argument ||
-           error.code == Errc::already_exists;
+           error.code == Errc::already_exists || error.code == Errc::unsupported;
 }
 
 void append_elastic_error(std::string& out, int status, std::string_view reason) {
@@ -124,11 +124,16 @@ class ElasticRequest final : public ForeignRequest {
             return std::nullopt;
         }
         if (reads) handshake_ = description_of(path, access.rules.elasticsearch_version);
-        const bool is_setup = !path.empty() && (std::ranges::count(elastic_setup, path[0]) > 0 ||
-                                                (has_index && path.size() == 1) || path.back() == "_refresh");
+        // PUT creates an index. A POST to it brings a document, which must not be acknowledged and dropped.
+        const bool is_index = has_index && path.size() == 1 && head.method != "POST";
+        const bool is_setup =
+            is_index ||
+            (!path.empty() && (std::ranges::count(elastic_setup, path[0]) > 0 || path.back() == "_refresh"));
         if (is_setup && (reads || writes)) handshake_ = reads ? "{}" : R"({"acknowledged":true})";
         if (!handshake_.empty()) return std::nullopt;
-        return Problem{.detail = "Weirhouse only adds documents under /es; to read them, send SQL to /v1/sql"};
+        return Problem{.detail =
+                           "Weirhouse only adds documents, at /es/_bulk and /es/INDEX/_doc; to read them, send "
+                           "SQL to /v1/sql"};
     }
 
     // Empty: nothing is known at this path.

@@ -140,9 +140,11 @@ FirstEvent look_at_first_event(record::BodyShape shape, std::string_view body, s
 void prefer_document_members(std::string_view body, FirstEvent& first) {
     first.id = "_id";
     body = body.substr(0, first_events_bytes_max);
+    // lacks_time is not set if the body has no readable document, such as one with only a deletion.
+    const bool has_no_time = first.lacks_time || (first.time.empty() && body.find("\"timestamp\"") == body.npos);
     if (body.find("\"@timestamp\"") != body.npos)
         first.time = "@timestamp";
-    else if (first.lacks_time)  // rsyslog has its own name
+    else if (has_no_time)  // rsyslog has its own name
         first.time = body.find("\"timereported\"") != body.npos ? "timereported" : "@timestamp";
 }
 
