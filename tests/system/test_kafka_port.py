@@ -3,9 +3,11 @@ import hashlib
 import json
 import os
 import resource
+import subprocess
 import tempfile
 from concurrent.futures import ThreadPoolExecutor
 
+import harness
 import kafka_port as kafka
 from harness import Server, Skip, example_lines, forget_peak_memory, peak_memory, resident_bytes, wait_for
 from kafka_port import KafkaServer, Wire, kcat, pack
@@ -33,6 +35,16 @@ def test_kafka_kcat_reads_http_events_and_derived_streams_byte_for_byte() -> Non
         for topic in "access", "derived":
             read = kcat(server.kafka, "-C", "-t", topic, "-e", "-q", "-X", "check.crcs=true")
             assert sorted(read.splitlines()) == sorted(stored)
+
+
+def test_kafka_settings_are_checked() -> None:
+    for variables, want in (({"LISTEN": "0.0.0.0:9092"}, "other machines can reach this address"),
+                            ({"LISTEN": "127.0.0.1:9092", "TLS": "true"}, "needs tls.cert_file"),
+                            ({"ADVERTISE": "0.0.0.0:9092"}, "an address that clients can reach"),
+                            ({"PARTITIONS": "257"}, "a number from 1 to 256")):
+        env = {"WEIR_KAFKA_" + name: value for name, value in variables.items()}
+        done = subprocess.run([harness.WEIR, "config", "check"], env=env, capture_output=True, text=True)
+        assert done.returncode != 0 and want in done.stderr, done
 
 
 def test_kafka_api_versions_of_the_future_get_the_table_in_version_0() -> None:

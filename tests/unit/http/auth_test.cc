@@ -222,10 +222,11 @@ TEST_CASE("a sender and a limited admin get only the routes that are listed for 
     Authenticator auth({key("s", Role::sender, "sender"), limited}, metrics, clock);
     const std::set<RouteId> of_a_stream{RouteId::ingest, RouteId::resend,    RouteId::stream, RouteId::events,
                                         RouteId::event,  RouteId::histogram, RouteId::tail};
-    const std::set<RouteId> filtered{RouteId::sql,        RouteId::streams,   RouteId::views,   RouteId::view_tail,
-                                     RouteId::socket,     RouteId::queries,   RouteId::query,   RouteId::cluster,
-                                     RouteId::dashboards, RouteId::dashboard, RouteId::get_sql, RouteId::otlp,
-                                     RouteId::elastic,    RouteId::influx};
+    const std::set<RouteId> filtered{RouteId::sql,         RouteId::streams,   RouteId::views,   RouteId::view_tail,
+                                     RouteId::socket,      RouteId::queries,   RouteId::query,   RouteId::cluster,
+                                     RouteId::dashboards,  RouteId::dashboard, RouteId::get_sql, RouteId::otlp,
+                                     RouteId::elastic,     RouteId::influx,    RouteId::groups,  RouteId::group,
+                                     RouteId::reset_group, RouteId::drop_group};
     for (const Route& route : routes) {
         if (route.needs == Permission::open || route.needs == Permission::any_key) continue;
         const auto status = [&](const std::string& secret, const char* name) {
