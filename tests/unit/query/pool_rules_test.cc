@@ -104,7 +104,7 @@ TEST_CASE("rule: user SQL runs in worker processes: the kernel holds them, whate
     REQUIRE(worker.size() == 1);
     std::istringstream cpu(limit_of(worker[0], "Max cpu time").substr(12));
     int seconds = 0;
-    CHECK((cpu >> seconds && seconds >= 60 && seconds < 70));  // the query's 60 s, and a little
+    CHECK((cpu >> seconds && seconds >= 240 && seconds < 260));  // 60 s on each of four threads, and a little
     if (sanitized) return;
     CHECK(proc(worker[0], "status").find("Seccomp:\t2") != std::string::npos);
     CHECK(proc(worker[0], "status").find("NoNewPrivs:\t1") != std::string::npos);
