@@ -145,9 +145,10 @@ class Model:
 
 def check_doctor(server: Any, compared: int) -> None:
     server.stop()
-    doctor = server.cli("doctor", "--data", server.data + "/d", "--format", "json")
-    assert doctor.returncode == 0, doctor.stdout + doctor.stderr
+    doctor = server.cli("doctor", "--data", server.data + "/d", "-o", "json")
+    assert doctor.stdout, doctor.stderr
     checks = json.loads(doctor.stdout)["checks"]
+    assert doctor.returncode == 0, [check for check in checks if check["result"] not in ("ok", "skipped")]
     assert sum("recomputed" in check["found"] for check in checks) == compared, checks
 
 
@@ -207,6 +208,7 @@ def test_columns_keep_their_types_and_too_much_output_is_a_dead_letter() -> None
         event = {"t": "12", "r": 1.5, "b": True, "at": "2026-03-06T08:15:00.000Z",
                  "j": {"a": [1], "b\"": "x,:]"}, "x": "AP8="}
         send(server, [("s", [event, {"j": list(range(10_001))}, {"j": [None, 2.5]}, {"j": list(range(100_001))}])])
+        wait_for(lambda: server.sql("SELECT count(*) FROM s") == [[4]], "the events are applied")
         assert events_of(server, "typed")[0] == {**event, "n": 12, "twice": 3.0, "a": [1], "made": {"k": "12"},
                                                  "day": "2026-03-06T00:00:00.000Z", "quoted": '12"'}
         answer = json.loads(server.sql_answer("SELECT * FROM typed LIMIT 1")[2])
@@ -235,7 +237,7 @@ def test_a_derived_stream_is_followed_replaced_and_dropped_with_what_reads_it() 
         events.until_live()
         assert "second" in str(rows.until_live())
         send(server, [("s", [{"k": "a", "n": 2, "ts": T0}]), ("t", [{"k": "b", "_deleted": True}])])
-        assert '"n": 2' in json.dumps(events.next()) and rows.next()[0] == "delete"
+        assert '"n": 2' in json.dumps(events.next()) and rows.next()[1]["row"] is None
         wait_for(lambda: server.sql("SELECT epoch_ms(window_start), c FROM v") == [[T0, 1]], "a tick closes the window")
         assert server.sql('SELECT _offset, k FROM "t (changes)" WHERE _deleted') == [[2, "b"]]
         assert b"second" in server.request("GET", "/v1/streams/t/events?from=beginning&where=t.k='b'")[2]

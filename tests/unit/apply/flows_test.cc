@@ -60,7 +60,7 @@ TEST_CASE("flows: a build sees a table as it was at each event, however far the 
         b.create(keyed_stream_sql);
         b.create("CREATE TABLE t (k INTEGER, since TIMESTAMP, n INTEGER, PRIMARY KEY (k, since))");
         const auto version = [](int day, const std::string& rest) {
-            return "{\"k\":1,\"since\":\"2023-01-0" + std::to_string(day) + "\"," + rest + "}";
+            return "{\"k\":1,\"since\":\"2023-01-0" + std::to_string(day) + "T00:00:00Z\"," + rest + "}";
         };
         b.send("s", {keyed(1, 0)});
         b.send("t", {version(1, "\"n\":10"), version(3, "\"n\":30")});
@@ -93,7 +93,7 @@ TEST_CASE("flows: a build sees a table as it was at each event, however far the 
 TEST_CASE("flows: the key of a table's row reads as its values") {
     FlowBench b;
     b.create("CREATE TABLE t (a TEXT, r REAL, n INTEGER, at TIMESTAMP, PRIMARY KEY (n, a, r, at))");
-    b.send("t", {R"({"a":"x\u0000y","r":-1.5,"n":-7,"at":"1970-01-02"})"});
+    b.send("t", {R"({"a":"x\u0000y","r":-1.5,"n":-7,"at":"1970-01-02T00:00:00Z"})"});
     b.settle();
     std::vector<store::Value> values;
     std::deque<std::string> scratch;

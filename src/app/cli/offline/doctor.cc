@@ -422,7 +422,11 @@ Result<std::string> Doctor::check_tables() {
     std::int64_t rows = 0;
     std::vector<std::pair<std::int64_t, std::int64_t>> views;
     {
-        const std::unique_ptr<store::Statement> list = TRY(database_->prepare("SELECT view, row_count FROM _views"));
+        // A derived stream has no table. An earlier version's view.db has no _flows.
+        std::string select = "SELECT view, row_count FROM _views";
+        if (TRY(number_of("SELECT count(*) FROM sqlite_master WHERE name = '_flows'")) > 0)
+            select += " WHERE view NOT IN (SELECT id FROM _flows WHERE kind = 'stream')";
+        const std::unique_ptr<store::Statement> list = TRY(database_->prepare(select));
         while (TRY(list->step()))
             views.emplace_back(list->column(0).integer, list->column(1).integer);
     }
