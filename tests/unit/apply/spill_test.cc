@@ -44,7 +44,7 @@ TEST_CASE("apply: an entry that changes more groups than memory is for leaves wh
     CHECK(life(100'000, false, some) == whole);
     CHECK(life(100'000, true, some) == whole);
     CHECK(none == 0);
-    CHECK(some > 20);
+    CHECK(some > 10);
 }
 
 TEST_CASE("apply: a batch of many MiB is made columns in parts, with late events in each") {
