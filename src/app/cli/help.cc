@@ -39,7 +39,6 @@ constexpr std::array command_words{
     CommandWords{
         "config", "check | print | schema | reload",
         "  weir config check --config /etc/weir.toml\n"
-        "  weir config print --origin                  show where each value comes from\n"
         "  weir config reload                          apply new API keys without a restart\n",
         "check and print read the same settings as `weir serve`. Errors are listed with their line; exit code 2.\n"
         "reload, like SIGHUP, applies [auth], [ui], [connections], http.hosts and http.origins to a running server.\n"},
@@ -88,7 +87,7 @@ constexpr std::array command_words{
         "  weir query save top -f top.sql --description 'the busiest paths'\n"
         "  weir query show top > top.sql\n",
         "Saved queries are read-only. They are stored on the server, so the web UI and all users see the same ones.\n"},
-    CommandWords{"schema", "ls [SUBJECT] | get SUBJECT [VERSION] | register SUBJECT FILE | check SUBJECT FILE",
+    CommandWords{"schema", "ls | get | register | check",
                  "  weir schema register orders-value order.avsc\n"
                  "  weir schema check orders-value order.avsc   in CI: exit code 6 if it is incompatible\n"
                  "  weir schema get orders-value 1 > order.avsc\n",
@@ -211,8 +210,8 @@ const CommandWords& words_of(std::string_view name) {
 // What `text` lists, where an option wants one of a few known words.
 std::vector<std::string> choices_in(std::string_view text) {
     constexpr auto known =
-        std::to_array<std::string_view>({"table", "json", "ndjson", "csv", "toml", "raw", "pretty", "bash", "zsh",
-                                         "fish", "exit-codes", "reader", "writer", "admin"});
+        std::to_array<std::string_view>({"table", "json", "ndjson", "csv", "excel", "parquet", "toml", "raw", "pretty",
+                                         "bash", "zsh", "fish", "exit-codes", "reader", "writer", "admin"});
     std::vector<std::string> choices;
     for (std::size_t at = 0; at < text.size();) {
         const std::size_t end = std::min(text.find_first_not_of("abcdefghijklmnopqrstuvwxyz-", at), text.size());

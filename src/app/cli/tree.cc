@@ -337,7 +337,7 @@ void plant_client_commands(Tree& tree, Words& words) {
 }
 
 void plant_group_commands(Tree& tree, Words& words) {
-    CLI::App* group = tree.app.add_subcommand("group", "list Kafka consumer groups with their lag, and reset them");
+    CLI::App* group = tree.app.add_subcommand("group", "list and reset Kafka consumer groups");
     group->require_subcommand(1);
     tree.group_ls = group->add_subcommand("ls", "list the groups with their lag");
     tree.group_info = group->add_subcommand("info", "show a group's offset, lag and member for each partition");
