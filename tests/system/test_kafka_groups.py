@@ -152,7 +152,7 @@ def test_kafka_a_failover_causes_no_rebalance() -> None:
             wait_for(lambda: follower.create("s") in (0, 36), "a topic that a follower creates", PATIENCE)
             wait_for(lambda: set(follower.metadata()["brokers"].values()) == set(ports.values()), "brokers", PATIENCE)
             assert leader.post("s", '{"n": 1}')[0] == 200
-            wait_for(lambda: wire.commit(group, "s", 0) != 14, "a coordinator", PATIENCE)
+            wait_for(lambda: wire.commit(group, "s", 0) not in (14, 15, 16), "a coordinator", PATIENCE)
             said = follower.metadata("s")
             assert said["brokers"].get(said["controller"]) == ports[leader]
             assert [follower.fetch("s", 0)[0], follower.commit(group, "s", 1), follower.groups()] == [6, 16, []]
@@ -164,7 +164,7 @@ def test_kafka_a_failover_causes_no_rebalance() -> None:
 
         def go_on(leader: Node) -> None:
             wire = Wire(ports[leader])
-            wait_for(lambda: wire.heartbeat(group, member) != 14, "a new coordinator", PATIENCE)
+            wait_for(lambda: wire.heartbeat(group, member) not in (14, 16), "a new coordinator", PATIENCE)
             assert wire.heartbeat(group, member) == 0
             assert wire.committed(group) == {"s": (1, "")} and wire.fetch("s", 0)[2][0] == range(1)
             after = wire.metadata("s")
