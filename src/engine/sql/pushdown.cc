@@ -221,11 +221,31 @@ class ScanPlanner {
         return are_all;
     }
 
+    bool has_bare_column(std::size_t node) {
+        if (node == none || terms_[node].is_aggregate || is_grouped(node)) return false;
+        return terms_[node].column != none ||
+               std::ranges::any_of(at(node).children, [this](std::size_t child) { return has_bare_column(child); });
+    }
+    // Beside min() or max(), a column that is not grouped comes from the first row with that value. Parts do not know
+    // which of them has that row.
+    bool picks_a_row() {
+        bool has_extreme = false, has_bare = has_bare_column(tree_.having);
+        for (std::size_t node = 0; node < tree_.nodes.size(); ++node)
+            has_extreme =
+                has_extreme || (terms_[node].is_aggregate && (at(node).name == "min" || at(node).name == "max"));
+        for (const SelectTree::Item& item : tree_.items)
+            has_bare = has_bare || has_bare_column(item.node);
+        for (const SelectTree::Sort& sort : tree_.order_by)
+            has_bare = has_bare || has_bare_column(sort.node);
+        return has_extreme && has_bare;
+    }
+
     bool plan_parts() {
         const bool stops_early = tree_.limit != none && tree_.order_by.empty();
         if (!can_group() || (!aggregates() && (!tree_.is_distinct || stops_early || has_node(Kind::window))))
             return false;
         (void)add_grouped();
+        if (picks_a_row()) return false;
         if (!std::ranges::all_of(left_to_sqlite(), [this](std::size_t node) { return rewrite(node); })) return false;
         // min() of an outer SELECT's column would be that SELECT's aggregate.
         if (terms_.has_other_names() && tree_.group_by.empty() && !has_partial_sums_) return false;

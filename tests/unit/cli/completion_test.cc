@@ -60,8 +60,9 @@ TEST_CASE("every command and option of the help is in each completion and in the
 }
 
 TEST_CASE("what an option may be is completed too") {
-    CHECK(script("bash").find("'sql -o'|'sql --output') COMPREPLY=($(compgen -W 'table json ndjson csv'") !=
-          std::string::npos);
+    CHECK(
+        script("bash").find("'sql -o'|'sql --output') COMPREPLY=($(compgen -W 'table json ndjson csv excel parquet'") !=
+        std::string::npos);
     CHECK(script("bash").find("'serve --config') COMPREPLY=($(compgen -f") != std::string::npos);
     CHECK(script("bash").find("'help') words='exit-codes serve") != std::string::npos);
     CHECK(script("zsh").find("'tail -o'|'tail --output') compadd -- raw pretty table json ndjson csv; return") !=

@@ -61,7 +61,8 @@ TEST_CASE("pushdown: finished groups replace GROUP BY") {
 TEST_CASE("pushdown: parts are for what SQLite must still join, filter or group") {
     is_scanned_as("SELECT name, sum(n) AS k FROM s JOIN c ON code = n GROUP BY 1", "parts",
                   R"(SELECT name, weir_sum("weir 0 0") AS k FROM "weir 0" AS "s" JOIN c ON code = n GROUP BY 1)");
-    is_scanned_as("SELECT path, max(n) FROM s", "parts");
+    is_scanned_as("SELECT path, sum(n) FROM s", "parts");
+    is_scanned_as("SELECT path, max(n) FROM s", "rows");  // the path of the first row with that n
     is_scanned_as("SELECT count(*) FROM s GROUP BY path COLLATE NOCASE", "parts");
     is_scanned_as("SELECT DISTINCT path FROM s", "parts");
     is_scanned_as("SELECT rank() OVER (ORDER BY count(*)) FROM s GROUP BY n", "parts");
