@@ -8,7 +8,7 @@ import urllib.parse
 
 from harness import Server, wait_for
 from test_tcp import connect, listeners
-from three_nodes import Cluster
+from three_nodes import PATIENCE, Cluster
 
 COUNT = {"type": "object", "properties": {"n": {"type": "integer", "minimum": 0}}, "additionalProperties": False}
 
@@ -24,11 +24,14 @@ def json_schema(schema):
 
 
 def registry(server, method, path, body=None, key=None):
-    """The answer, or the error code."""
+    """The answer, or the error code. An election makes it ask again."""
     headers = {"Content-Type": "application/vnd.schemaregistry.v1+json"}
     if key:
         headers["Authorization"] = "Basic " + base64.b64encode(f"{key}:{key}".encode()).decode()
-    status, _, answer = server.request(method, "/registry/" + path, None if body is None else json.dumps(body), headers)
+    text, answers = None if body is None else json.dumps(body), []
+    wait_for(lambda: answers.append(server.request(method, "/registry/" + path, text, headers))
+             or answers[-1][0] not in (503, 504), "an answer of the registry", PATIENCE)
+    status, _, answer = answers[-1]
     return json.loads(answer) if status == 200 else json.loads(answer).get("error_code", status)
 
 

@@ -11,6 +11,8 @@ from test_kafka_produce import batch, new_producer, produce, retried, varint
 from test_registry import COUNT, avro, json_schema, register, registry
 from three_nodes import Cluster
 
+TOPIC_EXISTS = 36
+
 
 def string(text):
     return varint(len(text.encode())) + text.encode()
@@ -70,7 +72,8 @@ def test_schemas_a_producer_goes_from_version_1_to_3_across_a_change_of_leader()
             assert register(follower, "orders-value", schema) == number
             sent.append(framed(number, body))
             if number == 1:
-                assert Wire(kafka_address(leader.output())).create("orders") == 0
+                wait_for(lambda: Wire(kafka_address(leader.output())).create("orders") in (0, TOPIC_EXISTS),
+                         "the topic", PATIENCE)
                 follower.sql("CREATE MATERIALIZED VIEW totals AS SELECT shop, sum(amount) AS total "
                              "FROM orders GROUP BY 1")
             # With a producer id, a retry after an unplanned election stores nothing twice.

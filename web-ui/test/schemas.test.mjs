@@ -22,8 +22,10 @@ test("subjects are listed, versions are compared, and a stream shows a field tha
   await page.locator("del").waitFor({ state: "detached" });
 
   await node.send("clicks", [{ amount: 1 }]);
-  await node.send("clicks", [{ amount: "1.50" }]);
   await page.goto(`${node.url}/s/clicks/schema`);
+  await page.getByRole("region", { name: "Fields" }).getByText("$.amount").waitFor();
+  await node.send("clicks", [{ amount: "1.50" }]);
+  await page.reload();
   await page.getByRole("region", { name: "Fields" }).getByText("was number").waitFor();
   await looks(page, "stream-fields");
   noFaults(page);

@@ -15,6 +15,7 @@ constexpr std::int64_t sample_tokens_max = 1'000;
 constexpr std::size_t sample_token_bytes = 64 * limits::kib;
 // A stream gets 20 tokens a second, and all streams together 1,000.
 constexpr std::int64_t sample_token_ms_min = 50;
+constexpr std::int64_t sample_fade_events = 5'000;  // weights are then halved, so that shares follow recent events
 constexpr std::int64_t sample_pause_ms_max = 30'000;
 constexpr std::size_t sampled_event_bytes_max = 256 * limits::kib;
 constexpr std::size_t sampled_fields_max = 500, sampled_depth_max = 4, sampled_path_bytes_max = 200;
@@ -22,8 +23,8 @@ constexpr std::size_t sampled_fields_max = 500, sampled_depth_max = 4, sampled_p
 }  // namespace
 
 void FieldSampler::sample(const record::Stream& stream, const log::BatchSection& section, std::int64_t append_ms) {
-    std::int64_t& full_at_ms = full_at_ms_[stream.id];
-    const std::int64_t token_ms = std::max(sample_token_ms_min, static_cast<std::int64_t>(full_at_ms_.size()));
+    std::int64_t& full_at_ms = buckets_[stream.id].full_at_ms;
+    const std::int64_t token_ms = std::max(sample_token_ms_min, static_cast<std::int64_t>(buckets_.size()));
     full_at_ms = std::max(full_at_ms, append_ms);
     const std::int64_t tokens = sample_tokens_max - (full_at_ms - append_ms + token_ms - 1) / token_ms;
     if (tokens <= 0) return;
@@ -71,7 +72,7 @@ void FieldSampler::note(const schemas::JsonNode& object, const std::string& path
 }
 
 void FieldSampler::forget(ObjectId stream) {
-    full_at_ms_.erase(stream);
+    buckets_.erase(stream);
     unwritten_.erase(stream);
 }
 
@@ -81,15 +82,12 @@ Status FieldSampler::write(store::Database& database) {
         add_ =
             TRY(database.prepare("INSERT INTO _fields VALUES (?1, ?2, ?3, ?4, ?5, ?6) ON CONFLICT DO UPDATE SET "
                                  "weight = weight + ?4, last_seen = ?6"));
-        // So that shares follow the last 10,000 sampled events or so.
-        fade_ =
-            TRY(database.prepare("UPDATE _fields SET weight = weight / 2 WHERE stream = ?1 AND (SELECT weight FROM "
-                                 "_fields WHERE stream = ?1 AND field = '$') > 10000"));
+        fade_ = TRY(database.prepare("UPDATE _fields SET weight = weight / 2 WHERE stream = ?1"));
+        // Debian's SQLite is built with ORDER BY and LIMIT for DELETE.
         trim_ =
-            TRY(database.prepare("DELETE FROM _fields WHERE stream = ?1 AND (field, type) IN (SELECT field, type "
-                                 "FROM _fields WHERE stream = ?1 AND field <> '$' ORDER BY last_seen DESC, weight "
-                                 "DESC LIMIT -1 OFFSET " +
-                                 std::to_string(sampled_fields_max) + ")"));
+            TRY(database.prepare("DELETE FROM _fields WHERE stream = ?1 AND field <> '$' ORDER BY last_seen DESC, "
+                                 "weight DESC LIMIT -1 OFFSET " +
+                                 std::to_string(sampled_fields_max)));
     }
     for (const auto& [stream, fields] : std::exchange(unwritten_, {})) {
         const store::Value id = store::Value::of(static_cast<std::int64_t>(stream.packed()));
@@ -102,10 +100,14 @@ Status FieldSampler::write(store::Database& database) {
             add_->bind(6, store::Value::of(seen.last_ms));
             TRY(add_->step());
         }
-        for (store::Statement* statement : {fade_.get(), trim_.get()}) {
-            statement->bind(1, id);
-            TRY(statement->step());
-        }
+        trim_->bind(1, id);
+        TRY(trim_->step());
+        std::int64_t& unfaded = buckets_[stream].unfaded;
+        unfaded += fields.at({"$", ""}).events;
+        if (unfaded < sample_fade_events) continue;
+        unfaded = 0;
+        fade_->bind(1, id);
+        TRY(fade_->step());
     }
     return {};
 }

@@ -37,6 +37,10 @@ class FieldSampler {
     Status write(store::Database& database);  // in the open transaction
 
   private:
+    struct Bucket {
+        std::int64_t full_at_ms = 0;  // a token bucket, kept as the append time at which it is full again
+        std::int64_t unfaded = 0;     // sampled events since the weights were last halved
+    };
     struct Seen {
         std::int64_t events = 0, first_ms = 0, last_ms = 0;
     };
@@ -45,8 +49,7 @@ class FieldSampler {
     void note(const schemas::JsonNode& object, const std::string& path, std::size_t depth, std::int64_t append_ms,
               Fields& fields);
 
-    // A token bucket for each stream, kept as the append time at which it is full again.
-    std::unordered_map<ObjectId, std::int64_t> full_at_ms_;
+    std::unordered_map<ObjectId, Bucket> buckets_;
     std::map<ObjectId, Fields> unwritten_;
     std::unique_ptr<store::Statement> add_, fade_, trim_;
 };

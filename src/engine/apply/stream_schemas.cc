@@ -91,6 +91,7 @@ Status Applier::bind_schemas(Stream& stream, std::int64_t append_ms) {
     sql::CreateStream next = std::get<sql::CreateStream>(parsed.value());
     std::string clauses;
     std::vector<std::int64_t> ends;
+    ends.reserve(stream.partitions.size());
     for (const auto& partition : stream.partitions)
         ends.push_back(partition->end_offset());
     while (!ends.empty() && ends.back() == 0)

@@ -184,7 +184,7 @@ Result<SubjectVersion> Registry::look_up(const std::string& name, const SentSche
 
 std::string Registry::in_force(const Subject& own, RegistrySetting which) const {
     if (!(own.*member_of(which)).empty()) return own.*member_of(which);
-    const std::string of_all = stored_subject("").*member_of(which);
+    std::string of_all = stored_subject("").*member_of(which);
     if (!of_all.empty()) return of_all;
     return std::string(which == RegistrySetting::compatibility ? compatibility_levels[0] : registry_modes[0]);
 }

@@ -158,7 +158,7 @@ class AvroParser {
 
     Result<std::string> define(const JsonNode& node, std::string_view space, std::size_t index) {
         const JsonNode* own_space = node.find("namespace");
-        const std::string name = full_name(node.text_of("name"), own_space ? node.text_of("namespace") : space);
+        std::string name = full_name(node.text_of("name"), own_space ? node.text_of("namespace") : space);
         if (!is_avro_name(without_namespace(name)) || name.size() > limits::kib)
             return wrong("a record, enum or fixed needs a name of letters, digits and _, not " + shown(name));
         if (!named_.emplace(name, index).second) return wrong("the type " + shown(name) + " is defined twice");
