@@ -622,9 +622,6 @@ Result<std::optional<sql::Pushdown>> CatalogReader::push_down(const sql::Rewritt
     const auto stream = [this](const std::string& name) -> std::optional<sql::PushdownCatalog::Stream> {
         const auto rows = stream_rows_.find(name);
         if (rows == stream_rows_.end() || rows->second->estimated_rows() < scan_options_.rows_min) return std::nullopt;
-        // A pushed scan needs one type for each column.
-        if (std::ranges::any_of(rows->second->columns(), [](const auto& column) { return column.sql_type.empty(); }))
-            return std::nullopt;
         return {{rows->second->estimated_rows(), rows->second->key()}};
     };
     if (std::ranges::none_of(query.tables, [&](const std::string& name) { return stream(name).has_value(); }))

@@ -194,7 +194,6 @@ class ShardCompactor final : public Compactor {
     }
 
     Status update_column_files(Visit& present, const StreamTableParts& parts, const PartitionBound& of) {
-        if (std::ranges::any_of(parts.stream->schema.columns, &record::Column::is_untyped)) return {};
         const std::string dir = columns_dir(options_.shard_dir, parts.stream->id, of.partition);
         std::vector<ColumnFileName> files = list_column_files(disk_, dir);
         // First, because what follows waits while the disk is nearly full.
