@@ -124,6 +124,28 @@ def test_stream_joins_with_a_quiet_stream_wait_for_flush_or_idle_after():
         wait_for(lambda: server.sql("SELECT id FROM unpaid") == [[1], [2]], "time goes on in the quiet stream", 60)
 
 
+def test_stream_joins_across_partitions_and_with_itself_equal_the_query():
+    events = random_events(5)
+    selects = [f"SELECT o.id AS a, p.id AS b FROM orders o LEFT JOIN {right} p ON {ON}"
+               for right in ("payments", "orders")]
+    with Server() as server:
+        for statement, partitions in zip(STREAMS, ("3 BY id", "2 BY id")):
+            server.sql(statement.replace("PARTITIONS 1", "PARTITIONS " + partitions))
+        server.sql(f"CREATE STREAM j0 AS {selects[0]} LATENESS 1m")
+        for stream in events:
+            send(server, stream, events[stream])
+        server.sql(f"CREATE STREAM j1 AS {selects[1]} LATENESS 1m")
+        wait_for(lambda: server.sql("SELECT DISTINCT state FROM sys.views") == [["live"]], "the join is live", 60)
+        send(server, "orders", [{"id": 1000, "ts": START + 3_600_000}])
+        for i, select in enumerate(selects):
+            server.sql(f"FLUSH j{i}")
+            assert server.sql(f"SELECT * FROM j{i} ORDER BY 1, 2") == \
+                server.sql(f"{select} WHERE o.id < 1000 ORDER BY 1, 2")
+        server.stop()
+        doctor = server.cli("doctor", "--data", server.data + "/d")
+        assert doctor.returncode == 0 and b"not compared" not in doctor.stdout, doctor.stdout + doctor.stderr
+
+
 def test_stream_joins_that_cannot_work_are_refused_with_the_reason():
     interval = "p.ts BETWEEN o.ts AND o.ts + 1h"
     start = "CREATE STREAM j AS SELECT o.id FROM orders o "
