@@ -110,13 +110,15 @@ def test_schemas_kafka_records_are_validated_or_kept_and_doctor_agrees():
 
         # The id is not a version of the topic's subject until the second record has arrived.
         assert Wire(server.kafka).create("t") == 0
+        server.sql("CREATE STREAM copy AS SELECT * FROM t")
         send(server.kafka, "t", [good, cut])
         assert register(server, "t-value", registry(server, "GET", f"schemas/ids/{proto}")) == proto
         send(server.kafka, "t", [good, cut])
         server.sql("CREATE MATERIALIZED VIEW v AS SELECT window_start, sum(n) AS total FROM TUMBLE(t, 1d) GROUP BY 1")
-        wait_for(lambda: server.sql("SELECT state FROM sys.views") == [["live"]], "the view is live", PATIENCE)
+        wait_for(lambda: server.sql("SELECT state FROM sys.views") == [["live"]] * 2, "the view is live", PATIENCE)
         assert server.sql("SELECT n FROM t ORDER BY _offset") == [[None], [None], [7], [None]]
         assert server.sql("SELECT sum(total) FROM v") == [[7]]
+        assert server.sql("SELECT _value FROM copy WHERE _offset = 2") == [['{"n":7}']]
         assert server.stop() == 0
         doctor = server.cli("doctor", "--data", os.path.join(server.data, "d"))
         assert doctor.returncode == 0, doctor

@@ -84,7 +84,7 @@ test("derived streams and tables are listed with the views, and lead to their ro
   await page.getByText("found no row in a joined table").waitFor();
   await page.getByRole("link", { name: "Open the stream" }).click();
   await page.getByText("This stream is derived from another.").waitFor();
-  await page.goto(`${node.url}/streams/goods`);
+  await page.goto(`${node.url}/s/goods`);
   await page.getByRole("link", { name: "Show its rows" }).click();
   await page.getByRole("cell", { name: "hammer" }).waitFor();
   await page.context().close();
