@@ -91,6 +91,9 @@ def test_connectors_write_tables_and_derived_streams():
         becomes(prices, {"p:a\\:b:-1": "1.5", "p:c:2": "2.0"}, "the table")
         server.post("prices", '{"shop":"a:b","sku":-1,"_deleted":true}\n{"shop":"c","sku":2,"price":3}')
         becomes(prices, {"p:c:2": "3.0"}, "a deletion and a change")
+        server.sql("DROP TABLE prices")
+        becomes(lambda: state_of(server, "b"), ["retrying", "prices was dropped. Create it again, or drop this sink"],
+                "a dropped table")
 
 
 def test_connectors_a_webhook_repeats_its_batch_and_a_restore_stops_it():

@@ -28,6 +28,7 @@ int worker_main(int socket, ReadFile read_file) {
     // A terminal sends these to the server too, which then decides.
     for (const int number : {SIGINT, SIGHUP})
         std::signal(number, SIG_IGN);
+    std::signal(SIGPIPE, SIG_IGN);  // a peer that closes its socket must give an error that says so
     const Channel channel(socket, [] { return false; });
     const Result<std::string> outcome = work(channel, read_file);
     Message end{Message::Kind::end, {"", outcome ? outcome.value() : outcome.error().detail}};

@@ -133,7 +133,9 @@ Error Runner::run_once() {
                     definition_.said.name + " FROM NOW, FROM BEGINNING or FROM 'time'"};
     // A view is followed by its name, through CREATE OR REPLACE.
     const apply::ViewPtr view = parts_.catalog.snapshot()->view(definition_.said.relation);
-    const ObjectId id = view ? view->id : ObjectId::from_packed(definition_.relation_id);
+    if (definition_.is_keyed && !view)
+        return {Errc::not_found, definition_.said.relation + " was dropped. Create it again, or drop this sink"};
+    const ObjectId id = definition_.is_keyed ? view->id : ObjectId::from_packed(definition_.relation_id);
     log::Watch watch;
     if (definition_.is_keyed) watch.views = {id};
     watch.told = [news, id, bell = bell_](log::Changes&& changes) {
@@ -158,7 +160,7 @@ Error Runner::serve(News& news, ObjectId watched) {
     if (!child) return child.error();
     const Channel channel(child.value().socket(), [&] {
         const apply::ViewPtr view = parts_.catalog.snapshot()->view(definition_.said.relation);
-        return is_stopping_ || (definition_.is_keyed && view && view->id != watched);
+        return is_stopping_ || (definition_.is_keyed && (!view || view->id != watched));
     });
     Message reply{Message::Kind::run,
                   {connection_->url, connection_->secret, connection_->ca_file, encode_definition(definition_),

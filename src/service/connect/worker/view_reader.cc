@@ -191,6 +191,7 @@ class ShardViewReader final : public ViewReader {
         TRY(read(sampled_rows, 1 << 20, sample));
         if (sample.rows.empty() && job_.progress.position.written == 0) {
             if (!job_.progress.start) job_.progress.start = job_.progress.position = TRY(start());
+            job_.mark_healthy();
             TRY(job_.save_progress());
             while (sample.rows.empty()) {
                 TRY(job_.wait(1000));

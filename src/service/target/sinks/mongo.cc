@@ -1,4 +1,5 @@
-// MongoDB, without transactions. An event's _id names its place in the log, so writing it again changes nothing.
+// MongoDB, without transactions. An event's _id names its place in the log, so writing it again changes nothing. It
+// also names the sink: another Weirhouse has the same places, and its events must not pass for duplicates.
 //
 // A document of a view carries its version in `_weir`, and no write replaces that of a later run. A deleted document
 // has no version, so for the first minutes of a run a deletion leaves a mark: an older run may still have a write on
@@ -251,11 +252,11 @@ class MongoTarget final : public Target {
     }
 
     Status insert(std::span<const Row> rows) {
+        const std::string prefix = sink_.id + '-' + sink_.origin + '-';
         Bson change = command("insert", sink_.target);
         change.boolean("ordered", false).array("documents");
         for (const Row& row : rows) {
-            change.object("").text(
-                "_id", sink_.origin + '-' + std::to_string(row.partition) + '-' + std::to_string(row.offset));
+            change.object("").text("_id", prefix + std::to_string(row.partition) + '-' + std::to_string(row.offset));
             change.date("_time", row.time_ms);
             TRY(JsonToBson::add(change, "value", row.json, true));
             change.end();
