@@ -62,7 +62,8 @@ class Page:
                         PATH=os.path.dirname(harness.WEIR) + os.pathsep + os.environ["PATH"])
 
     def run(self, line, how, text):
-        text = re.sub(r"127\.0\.0\.1:(8080|808[1-4]|740[1-4]|909[1-3])", lambda found: self.addresses[found.group(1)], text)
+        ports = r"127\.0\.0\.1:(8080|808[1-4]|740[1-4]|909[1-3])"
+        text = re.sub(ports, lambda found: self.addresses[found.group(1)], text)
         where = f"{os.path.relpath(self.path, ROOT)}:{line}"
         if how == "sh keeps running":
             return self.start(where, text)
