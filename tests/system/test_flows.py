@@ -287,6 +287,7 @@ def test_a_statement_that_cannot_work_is_refused_with_its_position() -> None:
                 (join + "JOIN prices p ON ^p.sku = o.sku", "add p.since = a value"),
                 (join + "JOIN products p ON ^p.sku = o.sku OR p.kind = 'toy'", "whole PRIMARY KEY"),
                 (join + "JOIN products p ON p.sku = ^sku", "ambiguous"),
+                (join + "JOIN products p ON p.sku = o.sku ^COLLATE NOCASE", "compared exactly"),
                 (join + "JOIN products p ON p.sku = ^o.nope", "no such column: o.nope"),
                 (join + "ASOF JOIN ^products p ON p.sku = o.sku", "ends in a TIMESTAMP"),
                 (join + "^RIGHT JOIN products p ON p.sku = o.sku", "not supported"),
@@ -315,6 +316,10 @@ def test_a_limited_key_reads_a_flow_only_if_it_reads_all_its_inputs() -> None:
         assert shop.sql("SELECT target FROM sys.lineage ORDER BY 1") == [["shop_own"], ["shop_s"]]
         assert shop.sql("SELECT name FROM sys.views") == [["shop_own"]]
         assert [stream["name"] for stream in shop.get("/v1/streams")["streams"]] == ["shop_own", "shop_s"]
+        ops.sql("CREATE STREAM secret_copy AS SELECT * FROM shop_own FROM NOW")
+        for statement in ("DROP STREAM shop_s CASCADE", "DROP STREAM shop_own CASCADE", "DROP STREAM shop_own"):
+            status, answer = shop.attempt(statement)
+            assert status == 403 and "secret" not in answer and "shop_j" not in answer, (statement, answer)
         for name in ("shop_d", "shop_chain", "shop_t", "shop_v", "shop_j"):
             assert ops.attempt(f"SELECT * FROM {name}")[0] == 200
             for statement in ("SELECT * FROM %", "SELECT * FROM %_dead_letters", "EXPLAIN VIEW %", "DROP STREAM %",

@@ -37,6 +37,18 @@ std::string both(const std::string& first, const std::string& second) {
     return "(" + first + "\n) AND (" + second + "\n)";
 }
 
+// A table finds a key by its bytes, so a collation would be ignored.
+Status refuse_collation(const sql::Placed& value) {
+    for (sql::Token token = sql::next_token(value.sql, 0); token.kind != sql::TokenKind::end;
+         token = sql::next_token(value.sql, token.end())) {
+        if (!token.is_word("COLLATE")) continue;
+        return refusal_at(sql::origin_of(value.places, static_cast<std::int64_t>(token.position)),
+                          "the key of a table is compared exactly, so COLLATE cannot apply: store the keys in lower "
+                          "case, and join on lower(x)");
+    }
+    return {};
+}
+
 // Plans the expressions of one statement, and notes which columns they read.
 class FlowPlanner {
   public:
@@ -134,6 +146,7 @@ class FlowPlanner {
                                       row_.schema().columns[column].name + (is_time ? " <= a time" : " = a value") +
                                       " from the event, joined by AND");
             }
+            TRY(refuse_collation(given->right));
             planned.is_strict = given->op == "<";
             planned.probes.push_back(TRY(input(given->right)));
             conditions.erase(gives);

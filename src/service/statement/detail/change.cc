@@ -4,6 +4,7 @@
 #include "statement/detail/run.h"
 #include "statement/freshness.h"
 
+#include <algorithm>
 #include <memory>
 #include <optional>
 #include <string>
@@ -42,6 +43,27 @@ std::optional<Outcome> check_new_name(const Run& run, const std::string& name, b
         return Outcome{run.context.auth.check_unlimited(run.caller, "the name " + name).error(), Cause::access};
     if (all->views.find(name) != nullptr && visible->views.find(name) == nullptr)
         return Outcome{Error{Errc::already_exists, "the name " + name + " is taken; choose another"}};
+    return std::nullopt;
+}
+
+// CASCADE would drop flows that the key does not see, with their events and rows, and the refusal would name them.
+std::optional<Outcome> check_dependents(const Run& run, const std::string& name) {
+    if (!run.caller.streams.is_limited()) return std::nullopt;
+    const Snapshot all = run.context.catalog.snapshot();
+    const Snapshot visible = catalog::within(all, run.caller.streams);
+    const record::StreamPtr stream = all->stream(name);
+    if (stream == nullptr) return std::nullopt;
+    std::vector<ObjectId> dropped{stream->id};
+    for (std::size_t i = 0; i < dropped.size(); ++i) {
+        for (const auto& flow : all->views) {
+            if (std::ranges::count(flow.value->sources, dropped[i]) == 0) continue;
+            if (visible->views.find(flow.name) == nullptr) {
+                const std::string what = "dropping " + name + " with flows that the key does not see";
+                return Outcome{run.context.auth.check_unlimited(run.caller, what).error(), Cause::access};
+            }
+            if (std::ranges::count(dropped, flow.value->id) == 0) dropped.push_back(flow.value->id);
+        }
+    }
     return std::nullopt;
 }
 
@@ -131,6 +153,8 @@ Outcome perform(const Run& run, const sql::DropObject& drop) {
                                                     : "stream",
                                     drop.name, drop.if_exists))
         return std::move(*absent);
+    if (!drop.is_view)
+        if (auto refused = check_dependents(run, drop.name)) return std::move(*refused);
     return changed(run, drop_object(run, drop));
 }
 
