@@ -153,6 +153,15 @@ void SegmentedLog::Tail::close_index_range(std::uint64_t end) {
     open_index.position = end;
 }
 
+// A build that stopped can seal a segment between two checkpoints of one index. If a crash leads back to the first, the
+// last segment may be compressed, and must be written to again.
+Status restore_plain_segment(os::Disk& disk, const std::string& path, std::uint64_t bytes) {
+    std::string plain(static_cast<std::size_t>(bytes), '\0');
+    plain.resize(TRY(TRY(open_segment(disk, path))->read_at(0, plain)));
+    TRY(os::replace_file(disk, path, plain));
+    return disk.remove(path + std::string(compressed_suffix));
+}
+
 Status SegmentedLog::make_real() {
     std::set<std::int64_t> compressed;
     // Names first, so that a file that a crash brought back is never taken for one that is listed.
@@ -176,7 +185,9 @@ Status SegmentedLog::make_real() {
     }
     for (SegmentState& segment : state_.segments) {
         const std::string path = segment_path(dir_, segment.base_offset);
-        if (!compressed.contains(segment.base_offset) || &segment == &state_.segments.back())
+        if (&segment == &state_.segments.back() && compressed.erase(segment.base_offset) > 0)
+            TRY(restore_plain_segment(disk_, path, segment.log_bytes));
+        if (!compressed.contains(segment.base_offset))
             TRY(detail::cut_file(disk_, path, segment.log_bytes, unsynced_));
         else if (const std::uint64_t has = TRY(TRY(open_segment(disk_, path))->size()); has != segment.log_bytes)
             return detail::corrupt_at(path + std::string(compressed_suffix), has,

@@ -83,6 +83,20 @@ TEST_CASE("a start keeps the plain form of a segment that has both, and removes 
         CHECK_FALSE(name.ends_with(".zst"));
 }
 
+TEST_CASE("a start can append to a segment that was sealed and compressed after its checkpoint") {
+    SealedPartition p;
+    test::ok(p.compress(2));
+    const auto partition = test::ok(log::PartitionLog::open(p.disk, p.dir, p.state, p.options));
+    CHECK_FALSE(test::ok(p.disk.exists(p.path(2) + ".zst")));
+    record::BatchBuilder builder;
+    builder.add(130, std::nullopt, "next");
+    p.batches.emplace_back(builder.finish(130, 1));
+    test::ok(partition->append(p.batches.back(), 130, 1, 130, 130, 0));
+    test::ok(partition->flush());
+    p.state = partition->state();
+    CHECK(test::ok(p.reads_back()));
+}
+
 TEST_CASE("compression that is stopped, or that retention overtakes, leaves nothing behind") {
     SealedPartition p;
     CHECK(p.compress(0, [] { return Status(Error{Errc::cancelled, ""}); }).error().code == Errc::cancelled);
