@@ -124,6 +124,26 @@ def test_schemas_kafka_records_are_validated_or_kept_and_doctor_agrees():
         assert doctor.returncode == 0, doctor
 
 
+def test_schemas_set_schema_refuses_the_ids_of_the_former_subject():
+    with KafkaServer() as server:
+        old, new = register(server, "old", avro(("n", "int"))), register(server, "new", avro(("n", "long")))
+        server.sql("CREATE STREAM s (n INTEGER) PARTITIONS 1 SCHEMA 'old'")
+        send(server.kafka, "s", [framed(old, varint(1))])
+        server.sql("ALTER STREAM s SET SCHEMA 'new'")
+        send(server.kafka, "s", [framed(old, varint(2)), framed(new, varint(3))])
+        assert server.sql("SELECT n FROM s ORDER BY _offset") == [[1], [3]]
+        assert server.sql("SELECT message FROM s_dead_letters") == [["schema id 1 is not a version of subject new"]]
+
+
+def test_schemas_a_deleted_schema_that_is_registered_again_gives_columns():
+    with KafkaServer() as server:
+        register(server, "t-value", avro(("n", "int")))
+        assert registry(server, "DELETE", "subjects/t-value") == [1]
+        assert Wire(server.kafka).create("t") == 0
+        send(server.kafka, "t", [framed(register(server, "t-value", avro(("n", "int"))), varint(7))])
+        assert server.sql("SELECT n FROM t") == [[7]]
+
+
 def test_schemas_a_field_that_would_break_a_join_is_decoded_without_a_column():
     with KafkaServer() as server:
         register(server, "t-value", avro(("n", "int")))

@@ -1,7 +1,7 @@
 // Lists are members of the objects, as JSON arrays of arrays:
 //   versions                [[version, id, created_at, deleted], ...]
 //   references, imports     [[name, subject, version, id], ...]
-//   ids                     [[id, offset of partition 0, ...], ...]
+//   ids                     [[id, retired, offset of partition 0, ...], ...]
 #include "apply/registry.h"
 
 #include "apply/kinds/kinds.h"
@@ -186,9 +186,10 @@ ObjectName StreamBinding::name_of(ObjectId stream) {
 StreamBinding StreamBinding::of(const CatalogObject* object) {
     if (object == nullptr) return {};
     StreamBinding binding{object->body[0], number_in<std::int32_t>(object->body[1]), {}};
-    for (const ListRow& row : read_list(object->body[2], 1)) {
+    for (const ListRow& row : read_list(object->body[2], 2)) {
         Version& version = binding.versions.emplace_back(Version{number_in<std::int32_t>(row[0]), {}});
-        for (std::size_t i = 1; i < row.size(); ++i)
+        version.is_retired = row[1] == "1";
+        for (std::size_t i = 2; i < row.size(); ++i)
             version.from.push_back(number_in<std::int64_t>(row[i]));
     }
     return binding;
@@ -197,7 +198,7 @@ StreamBinding StreamBinding::of(const CatalogObject* object) {
 ObjectBody StreamBinding::body() const {
     std::string list;
     for (const Version& version : versions) {
-        std::string cells = std::to_string(version.id);
+        std::string cells = std::to_string(version.id) + (version.is_retired ? ",1" : ",0");
         for (const std::int64_t offset : version.from)
             cells += "," + std::to_string(offset);
         append_list_row(list, cells);
@@ -219,7 +220,7 @@ Result<std::shared_ptr<const record::RegisteredSchemas>> schemas_of_stream(const
     for (StreamBinding::Version& version : binding.versions) {
         const StoredSchema stored = TRY(StoredSchema::load(find_once, version.id));
         schemas::Source source = TRY(stored.source(find_once));
-        versions.push_back({version.id, std::move(source), std::move(version.from)});
+        versions.push_back({version.id, std::move(source), std::move(version.from), version.is_retired});
     }
     return schemas::make_stream_schemas(std::move(binding.subject), binding.latest, std::move(versions));
 }

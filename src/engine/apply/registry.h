@@ -89,6 +89,7 @@ struct StreamBinding {
     struct Version {
         std::int32_t id = 0;
         std::vector<std::int64_t> from;  // schemas::StreamVersion::from
+        bool is_retired = false;         // schemas::StreamVersion::is_retired
     };
     std::string subject;
     std::int32_t latest = 0;

@@ -96,17 +96,21 @@ Status Applier::bind_schemas(Stream& stream, std::int64_t append_ms) {
         ends.push_back(partition->end_offset());
     while (!ends.empty() && ends.back() == 0)
         ends.pop_back();
-    std::set<std::int32_t> known;
+    std::set<std::int32_t> known, listed;
     for (const StreamBinding::Version& version : binding.versions)
         known.insert(version.id);
     for (const SubjectVersion& version : subject.versions) {
-        if (!known.insert(version.id).second) continue;
-        binding.versions.push_back({version.id, ends});
-        if (version.is_deleted || !def->schema.keeps_all()) continue;
+        const bool is_new = !known.contains(version.id);
+        if (listed.insert(version.id).second && is_new) binding.versions.push_back({version.id, ends});
+        // A schema that is registered again has its old id, and got no columns if it was deleted at the time.
+        const bool is_back = &version == subject.latest() && version.id != binding.latest;
+        if (version.is_deleted || !def->schema.keeps_all() || (!is_new && !is_back)) continue;
         const StoredSchema stored = TRY(StoredSchema::load(find, version.id));
         if (const auto schema = schemas::Schema::compile(TRY(stored.source(find))))
             add_columns(next, *schema.value(), version.version, clauses);
     }
+    for (StreamBinding::Version& version : binding.versions)
+        version.is_retired = !listed.contains(version.id);
     binding.latest = subject.latest() != nullptr ? subject.latest()->id : 0;
     if (before != nullptr && before->body == binding.body()) return {};
     TRY(change_objects(objects_.put({name.first, name.second, binding.body()}, append_ms)));

@@ -26,8 +26,7 @@ class StreamSchemas final : public record::RegisteredSchemas {
         const auto at = versions_.find(id_of(value));
         const auto p = static_cast<std::size_t>(partition);
         if (at == versions_.end() || (p < at->second.stored.from.size() && offset < at->second.stored.from[p]))
-            return Error{Errc::not_found,
-                         "schema id " + std::to_string(id_of(value)) + " is not a version of subject " + subject_};
+            return Error{Errc::not_found, not_a_version(id_of(value))};
         TRY(TRY(at->second.compiled())->to_json(value.substr(1 + sizeof(be32)), json));
         json.reserve(json.size() + record::JsonDecoder::padding_bytes);
         return {};
@@ -39,6 +38,7 @@ class StreamSchemas final : public record::RegisteredSchemas {
         const auto at = versions_.find(has_id ? id_of(value) : latest_);
         if (at == versions_.end())
             return Error{Errc::invalid_argument, "subject " + subject_ + " has no version; register one"};
+        if (at->second.stored.is_retired) return Error{Errc::invalid_argument, not_a_version(at->first)};
         return TRY(at->second.compiled())->validate(json);
     }
 
@@ -62,6 +62,10 @@ class StreamSchemas final : public record::RegisteredSchemas {
             return schema.value().get();
         }
     };
+
+    std::string not_a_version(std::int32_t id) const {
+        return "schema id " + std::to_string(id) + " is not a version of subject " + subject_;
+    }
 
     static std::int32_t id_of(std::string_view value) {
         be32 id;

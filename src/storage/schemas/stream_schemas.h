@@ -16,6 +16,7 @@ struct StreamVersion {
     Source source;
     // By partition: the first offset that it applies to. Partitions beyond the list begin at 0.
     std::vector<std::int64_t> from = {};
+    bool is_retired = false;  // the stream's subject no longer has it: it decodes records, but none is valid by it
 };
 
 // `latest`: the id that validates events which name none; 0: all versions were deleted.

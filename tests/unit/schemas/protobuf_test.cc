@@ -45,6 +45,12 @@ TEST_CASE("Protobuf: values become JSON") {
     f("string a = 1;", "\x0A\x05x", "$: the message is cut off, or is not Protobuf");
 }
 
+TEST_CASE("Protobuf: an enum of a file that serializers do not register is a number") {
+    const auto schema =
+        compiled(Type::protobuf, proto3("google.type.DayOfWeek day = 1;", R"(import "google/type/dayofweek.proto";)"));
+    CHECK(decoded(*schema, "\0\x08\x02"s) == R"({"day":2})");
+}
+
 TEST_CASE("Protobuf: the message index selects the type") {
     const auto schema =
         compiled(Type::protobuf, proto3("", "message N { message Inner { int32 i = 1; } bool n = 1; }"));

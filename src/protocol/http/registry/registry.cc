@@ -242,6 +242,9 @@ Status Registry::check_writable(const std::string& name, const Subject& own) {
 Status Registry::put(const char* kind, const std::string& name, apply::ObjectBody body) {
     const auto changed = catalog_.put_object(*apply::find_catalog_kind(kind), name, std::move(body));
     if (changed) return {};
+    if (changed.error().code == Errc::too_large && std::string_view(kind) == apply::schema_kind_name)
+        return refuse(RegistryCode::too_large,
+                      "the registry is limited to 10,000 distinct schemas with 16 MiB together, deleted ones included");
     return changed.error().code == Errc::too_large ? refuse(RegistryCode::too_large, changed.error().detail)
                                                    : changed.error();
 }

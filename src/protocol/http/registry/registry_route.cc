@@ -6,6 +6,7 @@
 #include "http/detail/json_text.h"
 #include "http/detail/read_wait.h"
 #include "http/registry/registry.h"
+#include "statement/freshness.h"
 
 #include <algorithm>
 #include <initializer_list>
@@ -300,13 +301,19 @@ Answer registry_refusal(const Error& error, RegistryCode code) {
 Answer handle_registry(const RouteContext& context, const Call& call, const Parameters& parameters, Reply&) {
     if (const Status ready = check_ready(context); !ready) return registry_refusal(ready.error(), RegistryCode::none);
     catalog::Catalog& names = context.parts.catalog;
-    [[maybe_unused]] const bool seen = wait_visible(context, names.home(), call.committed, own_writes_wait_ms);
+    const bool seen = wait_visible(context, names.home(), call.committed, own_writes_wait_ms);
     for (int attempt = 1;; ++attempt) {
         Registry registry(names, call.caller.streams);
         Result<std::string> body = RegistryCall(context, call, parameters, registry).run();
         if (body) return {.content_type = registry_content_type, .body = std::move(body).value()};
+        // Deserializers give up at a 404, so only a node that is up to date may say that something is missing.
+        const RegistryCode code = registry.code();
+        const bool is_missing =
+            code == RegistryCode::no_subject || code == RegistryCode::no_version || code == RegistryCode::no_schema;
+        if (is_missing && (!seen || !statement::catch_up_with_leader(context.statements).is_current()))
+            return registry_refusal({Errc::overloaded, "this node is behind the log; try again"}, RegistryCode::none);
         if (body.error().code != Errc::conflict || attempt == registry_attempts_max)
-            return registry_refusal(body.error(), registry.code());
+            return registry_refusal(body.error(), code);
         (void)catch_up_with_leader(context);
     }
 }

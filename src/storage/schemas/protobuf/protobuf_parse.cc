@@ -188,7 +188,11 @@ class ProtobufTables {
         field.has_presence = from.has_presence();
         if (field.kind == ProtobufKind::enumeration) field.type = index_of(from.enum_type());
         if (field.kind == ProtobufKind::message && from.message_type()->file()->is_placeholder()) {
-            field.kind = ProtobufKind::bytes;  // of a file that nobody has registered
+            // Nobody has registered its file, so only the name can tell that it is one of Google's common enums.
+            const std::string& name = from.message_type()->full_name();
+            const bool is_enum =
+                name == "google.type.DayOfWeek" || name == "google.type.Month" || name == "google.type.CalendarPeriod";
+            field.kind = is_enum ? ProtobufKind::int32 : ProtobufKind::bytes;
         } else if (field.kind == ProtobufKind::message) {
             field.type = index_of(from.message_type());
             field.type_name = field.is_map ? "map" : from.message_type()->full_name();
