@@ -19,7 +19,7 @@ void* client_function(const char* name);
 #else
 #define CLIENT(name)                                                                                           \
     ([] {                                                                                                      \
-        static const auto found = reinterpret_cast<decltype(&::name)>(::weir::target::client_function(#name)); \
-        return found;                                                                                          \
+        static const auto client_symbol = reinterpret_cast<decltype(&::name)>(::weir::target::client_function(#name)); \
+        return client_symbol;                                                                                        \
     }())
 #endif
