@@ -17,9 +17,9 @@ void* client_function(const char* name);
 #ifdef WEIR_LINKS_CLIENTS
 #define CLIENT(name) (::name)
 #else
-#define CLIENT(name)                                                                                           \
-    ([] {                                                                                                      \
+#define CLIENT(name)                                                                                                   \
+    ([] {                                                                                                              \
         static const auto client_symbol = reinterpret_cast<decltype(&::name)>(::weir::target::client_function(#name)); \
-        return client_symbol;                                                                                        \
+        return client_symbol;                                                                                          \
     }())
 #endif
