@@ -332,7 +332,7 @@ def test_memory_a_view_of_wide_rows_beside_everything_else():
                     try:
                         while raw.recv(1 << 20):
                             pass
-                    except TimeoutError:
+                    except (TimeoutError, ConnectionResetError):  # a slow reader is closed while others wait for memory
                         pass
             return seen
 
