@@ -198,6 +198,7 @@ Status Applier::alter_stream(Stream& stream, const log::DefineStream& define) {
     }
     TRY(check_definition_bytes(define.statement.size(), old.statement.size()));
     const auto def = stream_of(define, create, old.created_at_ms);
+    TRY(flush_logs());  // segment boundaries depend on the definition in force at append time
     TRY(flows_->alter(stream, def, create));
     TRY(add_partitions(stream, *def));
     stream.past_max_future_ms = std::max(stream.past_max_future_ms, old.schema.max_future_ms);

@@ -94,8 +94,6 @@ class Applier::Sections {
     }
 
     Status operator()(const log::DefineStream& define) {
-        // Segment boundaries depend on the definition in force at append time.
-        if (self_.streams_.contains(define.id)) TRY(self_.flush_logs());
         Status defined = self_.define_stream(define, append_ms_);
         Stream* stream = find_stream(define.id);
         return answer(defined && stream != nullptr ? self_.bind_schemas(*stream, append_ms_) : std::move(defined));

@@ -96,6 +96,19 @@ TEST_CASE("a record that came before its schema stays undecoded: live, in a buil
     CHECK(b.rows("SELECT count(*) FROM _fields") == "0");
 }
 
+TEST_CASE("a replay meets a new version while the batch before it is not written yet") {
+    Bench b;
+    REQUIRE(b.add({log::RaiseFormat{}}));
+    const ObjectId topic = b.make(log::ObjectKind::stream, "t", schema_topic_sql);
+    REQUIRE(b.add({b.batch_of(topic, 0, 0, {{t0, "{}"}})}));
+    register_fields(b, R"({"name":"n","type":"int"})");
+    b.open(LogIndex(b.entries.size()));
+    for (std::uint64_t index = 1; index <= b.entries.size(); index++)
+        REQUIRE(b.apply_bytes(index, b.entries[index - 1], false).has_value());
+    b.settle();
+    CHECK(topic_columns(b) == "key TEXT, payload JSON, n INTEGER");
+}
+
 TEST_CASE("the sample of fields is bounded, and still finds a new member") {
     Bench b;
     const ObjectId stream = b.make(log::ObjectKind::stream, "t", "CREATE STREAM t (a TEXT) PARTITIONS 1");
