@@ -100,12 +100,11 @@ TEST_CASE("apply: a view over events that are there has the rows of one from the
         }
         b.settle();
         const auto text = b.digest();
-        // The rows of the view and of its late table, which hold no ids.
-        return text.substr(text.find("SELECT * FROM \"v"))
-            .substr(text.substr(text.find("SELECT * FROM \"v")).find('\n'));
+        // The rows of the late table and of its view, which hold no ids.
+        return text.substr(text.find('\n', text.find("SELECT * FROM \"l")));
     };
     auto strip = [](std::string text) {
-        const auto at = text.find("SELECT * FROM \"l");
+        const auto at = text.find("SELECT * FROM \"v");
         const auto end = text.find('\n', at);
         return text.erase(at, end - at);
     };
