@@ -83,8 +83,10 @@ struct Bench {
         auto definitions = std::make_shared<apply::Definitions>();
         for (auto& stream : streams)
             definitions->streams.put(stream->name, stream);
-        for (auto& view : views)
+        for (auto& view : views) {
+            view.sources = {view.stream};
             definitions->views.put(view.name, std::make_shared<ViewDefinition>(view));
+        }
         definitions->loose = std::move(loose);
         catalog->on_definitions(std::move(definitions));
     }
