@@ -106,7 +106,7 @@ def test_the_portable_program_finds_hosts_and_certificates_on_another_distributi
                      "an answer over HTTPS")
 
 
-def test_both_programs_contain_every_client_library():
+def test_the_package_and_the_portable_program_contain_every_client_library():
     with tempfile.TemporaryDirectory() as folder, three_nodes.reserve_port() as closed:
         output("tar", "-xzf", package("*.tar.gz"), "-C", folder, "--strip-components=1", "--wildcards", "*/weir")
         output("dpkg-deb", "-x", package("*.deb"), folder)

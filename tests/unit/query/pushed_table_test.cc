@@ -172,6 +172,7 @@ void answers_alike(BothPaths& both, const std::string& text, const std::vector<s
 record::StreamPtr counted_stream(SmallShard& shard, int count, std::size_t text_bytes = 1) {
     auto stream = shard.add_stream(5, "CREATE STREAM s (a INTEGER, b INTEGER, text TEXT) PARTITIONS 2");
     std::vector<TestEvent> events;
+    events.reserve(static_cast<std::size_t>(count));
     for (int i = 0; i < count; ++i)
         events.push_back({i, "{\"a\":" + std::to_string(i) + ",\"b\":" + std::to_string(i % 100) + ",\"text\":\"" +
                                  std::string(text_bytes, 'x') + "\"}"});

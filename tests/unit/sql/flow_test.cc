@@ -28,7 +28,7 @@ JoinedRow row_with_table() {
     const auto stream = [](const char* text) {
         return std::make_shared<const record::Stream>(stream_of(std::get<CreateStream>(parse(text).value()), text));
     };
-    const auto table = stream("CREATE TABLE p (k TEXT PRIMARY KEY, day INTEGER, \"end\" TEXT, text TEXT)");
+    auto table = stream("CREATE TABLE p (k TEXT PRIMARY KEY, day INTEGER, \"end\" TEXT, text TEXT)");
     return JoinedRow::make("s", stream("CREATE STREAM s (k TEXT, j JSON, ts TIMESTAMP)")->schema, "o",
                            {{Join::Kind::left, false, "p", "p", {}}}, [&table](auto) { return table; })
         .value();
