@@ -3,17 +3,20 @@
 #
 #   tests/run.sh            every functional test, on one build: unit, simulation, system and page
 #   tests/run.sh --deep     also the linters, sanitizers, fuzzers, clang-tidy and the packages
+#   tests/run.sh --threads  like --deep, with ThreadSanitizer also above the platform: ten minutes more
 #
 # What is absent is SKIPPED and says why; it never counts as passed.
 set -uo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
 deep=0
+threads=(os_test tls_test net_test obs_test)
 for argument in "$@"; do
   case "$argument" in
     --deep) deep=1 ;;
+    --threads) deep=1; threads+=(query_test cluster_test shard_test intake_test feed_test tcp_test http_test) ;;
     --quick) ;;  # the default, under its earlier name
-    *) echo "usage: tests/run.sh [--deep]" >&2; exit 2 ;;
+    *) echo "usage: tests/run.sh [--deep | --threads]" >&2; exit 2 ;;
   esac
 done
 
@@ -120,7 +123,6 @@ sanitizers() {
   build fuzz all && ctest_run fuzz && script "fuzz" python3 tests/fuzz/run.py build/fuzz --seconds 4 --runs 30000
   # Where threads meet; the other rooms have none of their own. The preset leaves out tests that are [one-thread], or [large]:
   # megabytes take minutes there, and smaller tests go the same ways.
-  local threads=(os_test tls_test net_test obs_test query_test cluster_test shard_test intake_test feed_test tcp_test http_test)
   build tsan "${threads[@]}" && ctest_run tsan -R "^($(IFS='|'; echo "${threads[*]}"))\$"
 }
 
