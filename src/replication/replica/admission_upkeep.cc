@@ -1,0 +1,111 @@
+// What admission does by the clock: retention, ticks of quiet streams, and each stream's share of dedup memory.
+#include "base/check.h"
+#include "base/limits.h"
+#include "obs/log.h"
+#include "replica/admission.h"
+#include "replica/detail/admission_state.h"
+
+#include <algorithm>
+#include <numeric>
+#include <utility>
+
+namespace weir::replica {
+
+void Admission::expire() {
+    const std::int64_t clock_ms = clock_.now_ms();  // also what ends the pause on a quiet node
+    // What expires joins the pending entry where there is one, so that entry's append time decides, which may be older:
+    // else an event of the same entry could be stored again within WITHIN.
+    const std::int64_t now_ms = pending_ ? pending_->append_ms : clock_ms;
+    const bool paused = clock_.expiry_paused();
+    if (paused != expiry_paused_) {
+        expiry_paused_ = paused;
+        obs::log(
+            obs::Level::warning, paused ? "expiry_paused" : "expiry_resumed",
+            {{"why", "the wall clock is an hour ahead of the log's, or the last append was more than 30 days ago"}});
+    }
+    if (paused) return;
+    for (auto& [id, state] : streams_) {
+        log::Retain retain;
+        retain.stream = id;
+        retain.version = state->stream->version;
+        bool any = false;
+        const std::int64_t before_ms = clock_.older_than(state->stream->retain_ms, now_ms);
+        if (!state->keep_log && state->oldest_append_ms < before_ms &&
+            state->asked_before_ms < state->oldest_append_ms) {
+            retain.appended_before_ms = state->asked_before_ms = before_ms;
+            any = true;
+        }
+        if (!state->keep_log && state->stream->retain_bytes >= 0 && state->bytes > state->stream->retain_bytes &&
+            !state->bytes_asked) {
+            retain.bytes_kept = state->stream->retain_bytes;
+            state->bytes_asked = any = true;
+        }
+        if (state->index) {
+            const std::int64_t within_ms = state->stream->schema.dedup_within_ms;
+            // A bucket is forgotten when its youngest id is older than WITHIN.
+            const std::int64_t bucket = dedup::bucket_of(clock_.older_than(within_ms, now_ms), within_ms) - 1;
+            if (state->oldest_bucket <= bucket && state->asked_bucket < bucket) {
+                retain.dedup_bucket = state->asked_bucket = bucket;
+                state->index->expire_through(bucket);
+                any = true;
+            }
+        }
+        if (any) controls_.push_back(control_of(retain));
+    }
+}
+
+// Apply says when a tick would do something; here it becomes an entry, as the append clock is the leader's.
+void Admission::tick() {
+    // As in expire(): the entry's append time decides, not the clock. A tick before its time closes nothing, and apply,
+    // whose need has not changed by it, would not ask again.
+    const std::int64_t now_ms = pending_ ? pending_->append_ms : clock_.now_ms();
+    if (now_ms < next_tick_ms_) return;
+    next_tick_ms_ = INT64_MAX;
+    for (auto& [id, state] : streams_) {
+        if (state->tick_due_ms > now_ms) {
+            next_tick_ms_ = std::min(next_tick_ms_, state->tick_due_ms);
+            continue;
+        }
+        state->tick_due_ms = INT64_MAX;  // until apply tells the next, which it does after the tick
+        controls_.push_back(control_of(log::Tick{id}));
+    }
+}
+
+// Ids whose filter is not in memory cost a read from disk for every event.
+void Admission::note_dedup_memory_needed(std::size_t wanted_bytes) {
+    const std::size_t needed = wanted_bytes * limits::kib / dedup::run_memory(limits::kib).kept_bytes;
+    counters_.dedup_memory_needed_bytes = needed;
+    if (needed <= std::max(options_.dedup_memory, warned_dedup_memory_)) return;
+    warned_dedup_memory_ = (needed + needed / 2 + limits::mib) / limits::mib * limits::mib;
+    const auto in_mib = [](std::size_t bytes) {
+        return std::to_string((bytes + limits::mib - 1) / limits::mib) + "MiB";
+    };
+    obs::log(obs::Level::warning, "dedup_memory_too_small",
+             {{"what",
+               "the ids of DEDUP WITHIN no longer fit into memory: duplicates are still found, but ingest is slower"},
+              {"dedup_memory", in_mib(options_.dedup_memory)},
+              {"needed_now", in_mib(needed)},
+              {"try", "set limits.dedup_memory to " + in_mib(warned_dedup_memory_) + ", or shorten WITHIN"}});
+}
+
+void Admission::share_dedup_memory() {
+    std::size_t bytes = 0;
+    std::uint64_t ids = 0;
+    std::vector<std::size_t> wants;
+    for (auto& [id, state] : streams_) {
+        if (!state->index) continue;
+        bytes += state->index->memory_bytes();
+        ids += state->index->table_count();
+        wants.push_back(state->index->wanted_bytes());
+    }
+    note_dedup_memory_needed(std::accumulate(wants.begin(), wants.end(), std::size_t{0}));
+    const std::size_t level =
+        dedup::run_memory_level(dedup::run_memory(options_.dedup_memory).kept_bytes, std::move(wants));
+    for (auto& [id, state] : streams_) {
+        if (state->index) state->index->set_memory_budget(level);
+    }
+    counters_.dedup_memory_bytes = bytes;
+    counters_.dedup_table_ids = ids;
+}
+
+}  // namespace weir::replica

@@ -1,0 +1,91 @@
+// What the files of Admission share: the state of a stream, and the entry that is being made.
+#pragma once
+
+#include "replica/admission.h"
+
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace weir::replica {
+
+constexpr std::size_t dead_letter_bytes = 96;  // of its record and headers, beside the texts
+// What an entry has beside the texts, at most: of a record its lengths, times and fingerprint, of a batch its heads.
+constexpr std::size_t record_bytes_beside = 44;
+constexpr std::size_t batch_bytes_beside = 160;
+
+// What the rejected of a request take as dead letters, at most.
+inline std::size_t dead_letter_bytes_of(const record::Schema& schema, const record::DecodedEvents& events,
+                                        std::string_view content_type) {
+    if (schema.on_error == record::OnError::reject) return 0;
+    std::size_t bytes = 0;
+    for (const auto& rejection : events.rejected) {
+        bytes += rejection.raw.size + rejection.message.size() + content_type.size() + dead_letter_bytes;
+        if (rejection.column >= 0) bytes += schema.columns[static_cast<std::size_t>(rejection.column)].name.size();
+    }
+    return bytes;
+}
+
+// What this node decides by itself: nobody waits for an answer.
+inline message::Control control_of(const log::Section& section) {
+    return {log::encode_section(section), [](LogIndex, const Status&) {}};
+}
+
+// A batch that takes no more records.
+struct ClosedBatch {
+    std::string bytes;
+    std::int64_t base_offset = 0;
+    std::uint32_t count = 0;
+    std::int64_t min_time_ms = 0, max_time_ms = 0;
+};
+
+// A partition's records in the pending entry.
+struct Admission::PartitionTail {
+    std::int64_t next_offset = 0;  // of the next record, what is in flight counted
+    std::vector<ClosedBatch> closed;
+    record::BatchBuilder builder;                   // the records after those
+    std::vector<record::Fingerprint> fingerprints;  // of both, and so is `carried`
+    std::vector<log::CarriedRows> carried;
+    bool is_read_again = false;  // by apply: columns of some of it are not carried
+};
+
+struct Admission::StreamState {
+    record::StreamPtr stream;
+    std::vector<PartitionTail> partitions;
+    PartitionTail dead;
+    std::unique_ptr<dedup::Index> index;                      // null: no DEDUP
+    std::unique_ptr<FormerIds> former_ids;                    // null: it has none
+    std::int64_t former_until_ms = INT64_MIN;                 // append time; INT64_MIN: nobody has asked for them yet
+    std::int32_t next_partition = 0;                          // for streams with neither BY nor DEDUP KEY
+    std::uint64_t duplicate = 0, refused = 0, bad_times = 0;  // since the last entry that told
+    std::uint32_t version = UINT32_MAX;                       // the oldest one that what is pending was validated under
+    LogIndex bucket_begun;                                    // the entry for which the index knows the bucket
+    record::ReaderVersion reader = record::ReaderVersion::second;  // of what is pending: a batch names only one
+    std::uint8_t follows = 0;                                      // record::Record::follows of the next event
+    bool touched = false;
+    bool batch_partition_chosen = false;  // in the pending entry
+    std::int64_t oldest_append_ms = INT64_MAX, oldest_bucket = INT64_MAX;
+    std::int64_t asked_before_ms = INT64_MIN, asked_bucket = INT64_MIN;  // what a Retain entry in flight already says
+    std::int64_t bytes = 0;
+    bool bytes_asked = false;
+    std::int64_t tick_due_ms = INT64_MAX;
+    bool keep_log = false;
+    bool told_unreadable = false;  // its ids, since it has these runs
+};
+
+struct Admission::Pending {
+    std::int64_t append_ms = 0;
+    std::vector<Waiter> waiters;
+    std::vector<std::string> control_sections;
+    std::vector<log::ControlDone> controls;
+    std::vector<log::Produced> produced;
+    std::size_t bytes = 0;      // estimate
+    std::size_t bytes_max = 0;  // of the entry, at most
+    std::size_t carried_bytes = 0;
+    bool closed = false;  // nothing more may join (a catalog entry)
+};
+
+}  // namespace weir::replica
