@@ -321,21 +321,6 @@ bool Index::insert_if_new(const Fingerprint& id, Place place, LogIndex entry, Fo
     return true;
 }
 
-void Index::forget_from(LogIndex from) {
-    CHECK(from.value > 0);
-    for (auto& generation : state_->generations) {
-        if (generation->count == 0 || generation->greatest_entry < from.value) continue;
-        generation->retain([&](const Slot& slot) { return slot.entry < from.value; });
-        generation->greatest_entry = from.value - 1;
-    }
-    // What comes in their stead is at least as new as the newest bucket that was begun; a bucket too new only keeps
-    // longer.
-    for (auto& mark : state_->marks)
-        mark.first_entry = std::min(mark.first_entry, from.value);
-    CHECK(from.value > state_->covered);  // what a checkpoint covers is committed
-    state_->dead_through = std::min(state_->dead_through, from.value - 1);
-}
-
 void Index::adopt(std::vector<std::shared_ptr<const Run>> runs, LogIndex covered) {
     auto& generations = state_->generations;
     state_->covered = std::max(state_->covered, covered.value);

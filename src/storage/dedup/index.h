@@ -59,10 +59,8 @@ class Index {
     // run without filter. Errors (corrupt, io): nothing is known of any id, the caller must refuse them all.
     Status look_up(const std::vector<record::Fingerprint>& ids, std::vector<Found>& out);
     // Adds an id that look_up did not find; false (and `found` set) when an earlier insert of this block has it.
-    // `entry` never goes down, save after forget_from(). No call costs more than growing 1/256 of the table.
+    // `entry` never goes down. No call costs more than growing 1/256 of the table.
     bool insert_if_new(const record::Fingerprint& id, Place place, LogIndex entry, Found& found);
-    // An entry was truncated before it was committed (a leader lost its term): ids of entries >= `from` leave.
-    void forget_from(LogIndex from);
 
     // The checkpoint at `covered` has these runs: they replace the former list; table entries of indexes <= covered
     // leave. Filters beyond the memory budget are dropped, oldest first. The memory of a large closed generation comes

@@ -112,27 +112,6 @@ TEST_CASE("an event without a key is never a duplicate") {
     CHECK(out.empty());
 }
 
-TEST_CASE(
-    "rule: a new leader answers when the index is whole: what a truncated entry carried is forgotten, what came before "
-    "it is not",
-    "[rule]") {
-    Index index(window_ms);
-    for (std::uint64_t n = 0; n < 1000; n++)
-        insert(index, n, 1 + n / 10);
-    index.begin_generation();
-    for (std::uint64_t n = 1000; n < 2000; n++)
-        insert(index, n, 1 + n / 10);
-    index.forget_from(LogIndex(51));  // in the older generation
-    CHECK(index.table_count() == 500);
-    for (std::uint64_t n = 0; n < 2000; n++)
-        REQUIRE(look_up(index, n).duplicate == (n < 500));
-    CHECK(insert(index, 700, 51));
-    CHECK(look_up(index, 700).in_flight == LogIndex(51));
-    index.forget_from(LogIndex(1));
-    CHECK(index.table_count() == 0);
-    CHECK(!look_up(index, 0).duplicate);
-}
-
 TEST_CASE("rule: time buckets of sorted runs: a checkpoint's runs take over from the tables", "[rule]") {
     Folder folder;
     Index index(window_ms);
@@ -151,11 +130,6 @@ TEST_CASE("rule: time buckets of sorted runs: a checkpoint's runs take over from
         if (n < 1200) REQUIRE(found.in_flight.value == (n < 800 ? 0 : n < 1000 ? 1 + n / 100 : 11));
         if (n < 1200) REQUIRE(found.place.offset() == static_cast<std::int64_t>(n));
     }
-    index.forget_from(LogIndex(10));
-    CHECK(index.table_count() == 100);
-    CHECK(look_up(index, 899).duplicate);
-    CHECK(!look_up(index, 900).duplicate);
-    CHECK(!look_up(index, 1100).duplicate);
 }
 
 TEST_CASE("adopting without a closed generation covers the same") {
@@ -213,19 +187,6 @@ TEST_CASE("ids that are still in the tables expire with their bucket") {
     CHECK(!look_up(index, 4).duplicate);
     CHECK(insert(index, 4, 10));
     CHECK(look_up(index, 4).duplicate);
-}
-
-TEST_CASE("after a truncation no id expires before its bucket") {
-    Index index(window_ms);
-    index.begin_bucket(1, LogIndex(1));
-    insert(index, 1, 1);
-    index.begin_bucket(2, LogIndex(10));
-    insert(index, 2, 10);
-    index.forget_from(LogIndex(5));
-    insert(index, 3, 5);  // of bucket 2 at least
-    index.expire_through(1);
-    CHECK(!look_up(index, 1).duplicate);
-    CHECK(look_up(index, 3).duplicate);
 }
 
 TEST_CASE("rule: time buckets of sorted runs: beyond the memory filters narrow, then go, and no answer changes",
@@ -309,7 +270,7 @@ TEST_CASE("dedup memory: the tables have their half, and who wants little of the
 
 TEST_CASE("a large generation is swept while look-ups go on, and every answer is right meanwhile") {
     constexpr std::uint64_t count = 200'000, covered = 190'000, later = 200'500;
-    for (int variant = 0; variant < 3; variant++) {
+    for (int variant = 0; variant < 2; variant++) {
         Folder folder;
         Index index(window_ms);
         for (std::uint64_t n = 0; n < count; n++)
@@ -320,11 +281,9 @@ TEST_CASE("a large generation is swept while look-ups go on, and every answer is
         index.adopt({folder.run(entries(0, covered), 0)}, LogIndex(covered));
         CHECK(index.memory_bytes() > count * 32);
         CHECK(index.table_count() == later - count);
-        std::uint64_t end = later;
         Prng prng(static_cast<std::uint64_t>(variant));
         for (int block = 0; block < 400; block++) {
-            if (variant == 1 && block == 100) index.forget_from(LogIndex(1 + (end = 195'000)));
-            if (variant == 2 && block == 100) index.begin_generation();
+            if (variant == 1 && block == 100) index.begin_generation();
             std::vector<Fingerprint> ids;
             std::vector<std::uint64_t> numbers;
             for (int i = 0; i < 64; i++) {
@@ -334,11 +293,12 @@ TEST_CASE("a large generation is swept while look-ups go on, and every answer is
             std::vector<Index::Found> found;
             ok(index.look_up(ids, found));
             for (std::size_t i = 0; i < ids.size(); i++) {
-                REQUIRE(found[i].duplicate == (numbers[i] < end));
-                if (numbers[i] < end) REQUIRE(found[i].in_flight.value == (numbers[i] < covered ? 0 : 1 + numbers[i]));
+                REQUIRE(found[i].duplicate == (numbers[i] < later));
+                if (numbers[i] < later)
+                    REQUIRE(found[i].in_flight.value == (numbers[i] < covered ? 0 : 1 + numbers[i]));
             }
         }
-        CHECK(index.table_count() == end - covered);
+        CHECK(index.table_count() == later - covered);
         CHECK(index.memory_bytes() < count * 10);
     }
 }
@@ -365,7 +325,7 @@ TEST_CASE("damage in a run refuses the whole look-up") {
     CHECK(result.error().code == Errc::corrupt);
 }
 
-// Everything at once against a plain map: bursts of events, checkpoints that finish later, merges, expiry, truncation.
+// Everything at once against a plain map: bursts of events, checkpoints that finish later, merges, expiry.
 TEST_CASE("the index answers as a plain map does") {
     for (std::uint64_t seed = 1; seed <= 12; seed++) {
         INFO("seed " << seed);
@@ -422,14 +382,8 @@ TEST_CASE("the index answers as a plain map does") {
                         known[events[i]] = {entry, next_place++, bucket};
                     }
                 }
-            } else if (what < 15) {
+            } else if (what < 17) {
                 committed += prng.below(entry - committed + 1);
-            } else if (what < 17) {  // truncation, only of what is not committed
-                const std::uint64_t from = committed + 1 + prng.below(entry - committed + 1);
-                index.forget_from(LogIndex(from));
-                // Ids of a truncated entry keep the newest bucket: the test's map does as the index may.
-                std::erase_if(known, [&](const auto& item) { return item.second.entry >= from; });
-                entry = std::min(entry, from - 1);
             } else if (what < 18) {
                 if (bucket - 4 > expired) {
                     expired = bucket - 4;
