@@ -1,5 +1,6 @@
 #include "server/root_key.h"
 
+#include "base/ascii.h"
 #include "base/text.h"
 #include "os/digest.h"
 #include "server/setting_values.h"

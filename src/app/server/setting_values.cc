@@ -1,5 +1,6 @@
 #include "server/setting_values.h"
 
+#include "base/ascii.h"
 #include "os/address.h"
 
 #include <algorithm>
@@ -21,15 +22,6 @@ bool is_ipv6(std::string_view text) {
 }
 
 }  // namespace
-
-std::string_view trimmed(std::string_view text) {
-    const auto is_space = [](char c) { return c == ' ' || c == '\t'; };
-    while (!text.empty() && is_space(text.front()))
-        text.remove_prefix(1);
-    while (!text.empty() && is_space(text.back()))
-        text.remove_suffix(1);
-    return text;
-}
 
 Result<bool> parse_bool(std::string_view text) {
     if (text == "true" || text == "yes" || text == "on" || text == "1") return true;

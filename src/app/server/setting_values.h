@@ -19,7 +19,6 @@ Result<bool> parse_bool(std::string_view text);
 // Cut at commas and line ends, trimmed; empty items are left out.
 std::vector<std::string> parse_list(std::string_view text);
 std::string list_text(const std::vector<std::string>& items);  // "a, b"
-std::string_view trimmed(std::string_view text);               // of spaces and tabs
 
 // Of a node or an API key: 1 to 64 letters, digits, '-', '_' and '.'.
 bool is_name(std::string_view text);

@@ -1,7 +1,7 @@
 // A run of the dedup index that is damaged or lost, made again from the stream's events, which hold every id.
 //
 // Meanwhile the old one stays in its place: requests that need what cannot be read of it are refused
-// (replica/admission.cc), and all else goes on. So it may take its time, on a thread of its own: it reads what was
+// (replica/admission.h), and all else goes on. So it may take its time, on a thread of its own: it reads what was
 // appended in the run's bucket of time, a sixteenth of WITHIN. Other runs may hold some of these ids as well, which
 // harms nobody; so how many ids a run held tells nothing about the log. Those of the same bucket are replaced, too.
 // What RETAIN took of that time is older than WITHIN, and so are ids that are not made again for it. Where MAX took

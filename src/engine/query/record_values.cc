@@ -1,6 +1,6 @@
 #include "query/record_values.h"
 
-#include "base/base64.h"
+#include "base/encodings.h"
 #include "query/dead_letter_table.h"
 #include "record/batch.h"
 #include "record/json.h"

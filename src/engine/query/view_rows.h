@@ -1,8 +1,8 @@
 // Rows of materialized views by key, for tails of views: page by page in key order, or those of some keys. In the
 // server, beside the flow; statements of our own over view.db only.
 //
-// A row's key is the view's `_k`: what GROUP BY made of it, encoded (stream/group_key.h). It is the row's identity and
-// nothing else to readers.
+// A row's key is the view's `_k`: what GROUP BY made of it, encoded (stream/detail/group_key.h). It is the row's
+// identity and nothing else to readers.
 #pragma once
 
 #include "base/ids.h"

@@ -1,5 +1,6 @@
 #include "sql/joined_row.h"
 
+#include "base/ascii.h"
 #include "sql/detail/cursor.h"
 #include "sql/detail/edits.h"
 #include "sql/detail/translate.h"

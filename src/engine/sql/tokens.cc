@@ -1,5 +1,7 @@
 #include "sql/tokens.h"
 
+#include "base/ascii.h"
+#include "base/encodings.h"
 #include "base/limits.h"
 #include "base/name_map.h"
 #include "record/calendar.h"
@@ -11,11 +13,8 @@
 namespace weir::sql {
 namespace {
 
-bool is_digit(char c) {
-    return c >= '0' && c <= '9';
-}
 bool is_hex(char c) {
-    return is_digit(c) || (c >= 'a' && c <= 'f') || (c >= 'A' && c <= 'F');
+    return hex_value(c) >= 0;
 }
 bool is_space(char c) {
     return c == ' ' || c == '\t' || c == '\n' || c == '\f' || c == '\r';
@@ -26,9 +25,6 @@ bool begins_word(char c) {
 }
 bool continues_word(char c) {
     return begins_word(c) || is_digit(c) || c == '$';
-}
-char lower(char c) {
-    return c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
 }
 
 // The first byte that is neither white space nor comment.
@@ -84,7 +80,7 @@ Token number_token(std::string_view text, std::size_t from) {
         while (at < text.size() && is_digit(text[at]))
             ++at;
     };
-    if (text[at] == '0' && at + 2 < text.size() && lower(text[at + 1]) == 'x' && is_hex(text[at + 2])) {
+    if (text[at] == '0' && at + 2 < text.size() && lower_letter(text[at + 1]) == 'x' && is_hex(text[at + 2])) {
         at += 2;
         while (at < text.size() && is_hex(text[at]))
             ++at;
@@ -94,7 +90,7 @@ Token number_token(std::string_view text, std::size_t from) {
             ++at;
             digits();
         }
-        if (at < text.size() && lower(text[at]) == 'e') {
+        if (at < text.size() && lower_letter(text[at]) == 'e') {
             std::size_t exponent = at + 1;
             if (exponent < text.size() && (text[exponent] == '+' || text[exponent] == '-')) ++exponent;
             if (exponent < text.size() && is_digit(text[exponent])) {
@@ -156,16 +152,6 @@ constexpr std::array<std::string_view, 95> reserved_words = {
     "true",   "union",        "unique",     "update",     "using",        "values",       "view",
     "when",   "where",        "window",     "with"};
 
-// SQL doubles a quote that stands within.
-std::string in_quotes(std::string_view text, char quote) {
-    std::string out(1, quote);
-    for (const char c : text) {
-        out.push_back(c);
-        if (c == quote) out.push_back(c);
-    }
-    return out + quote;
-}
-
 }  // namespace
 
 bool run_together(char left, char right) {
@@ -174,12 +160,6 @@ bool run_together(char left, char right) {
 
 bool same_word(std::string_view a, std::string_view b) {
     return compare_names(a, b) == 0;
-}
-
-std::string lower_ascii(std::string_view text) {
-    std::string out(text);
-    std::ranges::transform(out, out.begin(), lower);
-    return out;
 }
 
 bool Token::is_word(std::string_view word) const {
@@ -196,7 +176,7 @@ Token next_token(std::string_view text, std::size_t position) {
     const char c = text[from];
     if (is_digit(c) || (c == '.' && from + 1 < text.size() && is_digit(text[from + 1])))
         return number_token(text, from);
-    if (lower(c) == 'x' && from + 1 < text.size() && text[from + 1] == '\'') {
+    if (lower_letter(c) == 'x' && from + 1 < text.size() && text[from + 1] == '\'') {
         Token blob = quoted_token(text, from, from + 1, '\'', TokenKind::blob);
         if (blob.kind == TokenKind::blob && !all_hex(blob.text.substr(2, blob.text.size() - 3)))
             blob.kind = TokenKind::bad;
@@ -237,15 +217,14 @@ std::string bad_token_reason(const Token& token) {
     if (c == '\'') return "the string that begins here has no closing '";
     if (c == '"' || c == '`') return std::string("the name that begins here has no closing ") + c;
     if (c == '[') return "the name that begins here has no closing ]";
-    if (lower(c) == 'x') return "a blob is an even number of hexadecimal digits: x'00ff'";
+    if (lower_letter(c) == 'x') return "a blob is an even number of hexadecimal digits: x'00ff'";
     if (is_digit(c) || c == '.') {
         return "'" + std::string(token.text.substr(0, 40)) +
                "' is neither a number nor a duration (ms s m h d w) nor a size (B KB KiB MB MiB GB GiB TB TiB)";
     }
     const auto byte = static_cast<unsigned char>(c);
     if (byte >= 0x20 && byte < 0x7f) return std::string("unexpected '") + c + "'";
-    constexpr std::string_view hex = "0123456789abcdef";
-    return std::string("unexpected byte 0x") + hex[byte >> 4] + hex[byte & 15];
+    return "unexpected byte 0x" + to_hex({&c, 1});
 }
 
 Result<std::vector<Token>> tokenize(std::string_view text) {
@@ -310,7 +289,7 @@ std::string format_size(std::int64_t bytes) {
 }
 
 std::string quoted_name(std::string_view name) {
-    return in_quotes(name, '"');
+    return in_sql_quotes(name, '"');
 }
 
 std::string quoted_if_needed(std::string_view name) {
@@ -324,7 +303,7 @@ std::string quoted_if_needed(std::string_view name) {
 }
 
 std::string quote_string(std::string_view text) {
-    return in_quotes(text, '\'');
+    return in_sql_quotes(text, '\'');
 }
 
 }  // namespace weir::sql

@@ -60,7 +60,6 @@ std::string format_size(std::int64_t bytes);  // the largest unit that divides: 
 bool run_together(char left, char right);
 
 bool same_word(std::string_view a, std::string_view b);  // ASCII case-insensitive
-std::string lower_ascii(std::string_view text);
 
 std::string quoted_name(std::string_view name);  // "my ""x"""
 // As SQL wants a name: bare where that is safe, else in double quotes.

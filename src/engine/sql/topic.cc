@@ -1,12 +1,12 @@
 #include "sql/topic.h"
 
+#include "base/number_text.h"
 #include "base/utf8.h"
 #include "sql/detail/parse_stream.h"
 #include "sql/tokens.h"
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 #include <optional>
 #include <utility>
 
@@ -80,11 +80,7 @@ std::string_view without_spaces(std::string_view text) {
 
 template <class Number>
 std::optional<Number> config_number(std::string_view text) {
-    text = without_spaces(text);
-    Number number = 0;
-    const auto read = std::from_chars(text.data(), text.data() + text.size(), number);
-    if (read.ec != std::errc() || read.ptr != text.data() + text.size()) return std::nullopt;
-    return number;
+    return number_from<Number>(without_spaces(text));
 }
 
 std::vector<std::string_view> config_items(std::string_view list) {

@@ -6,6 +6,7 @@
 // decides how deep to go. Groups (types 3 and 4) are refused.
 #pragma once
 
+#include "base/varint.h"
 #include "base/wire.h"
 
 #include <bit>
@@ -24,14 +25,6 @@ inline constexpr std::uint32_t field_number_max = (1U << 29) - 1;
 // Number and type in one value, to switch on. A field of an unexpected type then counts as unknown.
 constexpr std::uint32_t tag(std::uint32_t number, Type type) {
     return number << 3 | static_cast<std::uint32_t>(type);
-}
-
-// sint32 and sint64.
-constexpr std::uint64_t to_zigzag(std::int64_t value) {
-    return static_cast<std::uint64_t>(value) << 1 ^ static_cast<std::uint64_t>(value >> 63);
-}
-constexpr std::int64_t from_zigzag(std::uint64_t value) {
-    return static_cast<std::int64_t>(value >> 1 ^ (0 - (value & 1)));
 }
 
 struct Field {
@@ -127,40 +120,34 @@ class Writer {
     explicit Writer(std::string& out) : out_(out) {}
 
     void varint(std::uint32_t number, std::uint64_t value) {
-        bare_varint(tag(number, Type::varint));
-        bare_varint(value);
+        append_varint(out_, tag(number, Type::varint));
+        append_varint(out_, value);
     }
     void fixed64(std::uint32_t number, std::uint64_t value) {
-        bare_varint(tag(number, Type::fixed64));
+        append_varint(out_, tag(number, Type::fixed64));
         out_.append(bytes_of(le64(value)));
     }
     void fixed32(std::uint32_t number, std::uint32_t value) {
-        bare_varint(tag(number, Type::fixed32));
+        append_varint(out_, tag(number, Type::fixed32));
         out_.append(bytes_of(le32(value)));
     }
     void real(std::uint32_t number, double value) { fixed64(number, std::bit_cast<std::uint64_t>(value)); }
     void bytes(std::uint32_t number, std::string_view value) {
-        bare_varint(tag(number, Type::bytes));
-        bare_varint(value.size());
+        append_varint(out_, tag(number, Type::bytes));
+        append_varint(out_, value.size());
         out_.append(value);
     }
 
     // A nested message or a packed field: open(), its content, then close() with what open() returned.
     std::size_t open(std::uint32_t number) {
-        bare_varint(tag(number, Type::bytes));
+        append_varint(out_, tag(number, Type::bytes));
         out_ += '\0';
         return out_.size();
     }
     void close(std::size_t opened) {
         std::string length;
-        Writer(length).bare_varint(out_.size() - opened);
+        append_varint(length, out_.size() - opened);
         out_.replace(opened - 1, 1, length);
-    }
-
-    void bare_varint(std::uint64_t value) {
-        for (; value >= 0x80; value >>= 7)
-            out_ += static_cast<char>(value | 0x80);
-        out_ += static_cast<char>(value);
     }
 
   private:

@@ -1,21 +1,14 @@
 #include "os/digest.h"
 
+#include "base/ascii.h"
 #include "base/check.h"
+#include "base/encodings.h"
+#include "base/wire.h"
 
 #include <openssl/crypto.h>
 #include <openssl/evp.h>
 
 namespace weir::os {
-namespace {
-
-int hex_value(char c) {
-    if (c >= '0' && c <= '9') return c - '0';
-    if (c >= 'a' && c <= 'f') return c - 'a' + 10;
-    if (c >= 'A' && c <= 'F') return c - 'A' + 10;
-    return -1;
-}
-
-}  // namespace
 
 struct Sha256::State {
     std::unique_ptr<EVP_MD, decltype(&EVP_MD_free)> algorithm{EVP_MD_fetch(nullptr, "SHA256", nullptr), EVP_MD_free};
@@ -58,13 +51,7 @@ void wipe(std::string& secret) {
 }
 
 std::string hex_of(const Digest& digest) {
-    constexpr std::string_view digits = "0123456789abcdef";
-    std::string text;
-    for (const std::uint8_t byte : digest) {
-        text += digits[byte >> 4];
-        text += digits[byte & 15];
-    }
-    return text;
+    return to_hex(bytes_of(digest));
 }
 
 std::optional<Digest> parse_digest(std::string_view hex) {

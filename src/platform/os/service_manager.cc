@@ -1,6 +1,7 @@
 #include "os/service_manager.h"
 
-#include <charconv>
+#include "base/number_text.h"
+
 #include <cstddef>
 #include <sys/socket.h>
 #include <sys/un.h>
@@ -8,21 +9,12 @@
 #include <utility>
 
 namespace weir::os {
-namespace {
-
-std::int64_t number_in(std::string_view text) {
-    std::int64_t value = 0;
-    const auto [end, failure] = std::from_chars(text.data(), text.data() + text.size(), value);
-    return failure == std::errc() && end == text.data() + text.size() ? value : 0;
-}
-
-}  // namespace
 
 ServiceManager::ServiceManager(std::string notify_socket, std::string_view watchdog_us, std::string_view watchdog_pid)
     : notify_socket_(std::move(notify_socket)) {
     // A process that inherited the variables from the one that is watched has nothing to say.
-    const bool is_for_us = watchdog_pid.empty() || number_in(watchdog_pid) == ::getpid();
-    if (!notify_socket_.empty() && is_for_us) watchdog_ms_ = number_in(watchdog_us) / 1000;
+    const bool is_for_us = watchdog_pid.empty() || number_from<std::int64_t>(watchdog_pid).value_or(0) == ::getpid();
+    if (!notify_socket_.empty() && is_for_us) watchdog_ms_ = number_from<std::int64_t>(watchdog_us).value_or(0) / 1000;
 }
 
 bool ServiceManager::tell(std::string_view lines) const {

@@ -203,10 +203,6 @@ void Session::close() {
     if (SSL_shutdown(state.openssl.get()) < 0) ERR_clear_error();
 }
 
-bool Session::has_output() const {
-    return !state_->buffers.output.empty();
-}
-
 std::string Session::take_output() {
     return std::exchange(state_->buffers.output, {});
 }

@@ -54,7 +54,6 @@ class Session {
     Status write(std::string_view plaintext);
     void close();  // tells the other end that nothing more will be written
 
-    bool has_output() const;
     std::string take_output();
 
   private:

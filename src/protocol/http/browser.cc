@@ -1,5 +1,6 @@
 #include "http/detail/browser.h"
 
+#include "base/ascii.h"
 #include "http/detail/media_type.h"
 
 #include <algorithm>

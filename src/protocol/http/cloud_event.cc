@@ -1,5 +1,7 @@
 #include "http/detail/cloud_event.h"
 
+#include "base/ascii.h"
+#include "base/encodings.h"
 #include "base/limits.h"
 #include "base/utf8.h"
 #include "http/detail/json_text.h"
@@ -35,17 +37,6 @@ bool unquote(std::string_view value, std::string& out) {
         out += c;
     }
     return !quoted;
-}
-
-std::string percent_decoded(std::string_view text) {
-    std::string out;
-    for (std::size_t i = 0; i < text.size(); ++i) {
-        const int hi = text[i] == '%' && i + 2 < text.size() ? hex_value(text[i + 1]) : -1;
-        const int lo = hi >= 0 ? hex_value(text[i + 2]) : -1;
-        out += lo >= 0 ? static_cast<char>(hi << 4 | lo) : text[i];
-        i += lo >= 0 ? 2 : 0;
-    }
-    return out;
 }
 
 // C0, DEL and C1 (the latter as UTF-8): no attribute's value may hold one (CloudEvents, 2).

@@ -1,5 +1,6 @@
 #include "http/detail/ingest_plan.h"
 
+#include "base/ascii.h"
 #include "dialect/envelope.h"
 #include "http/detail/call.h"
 
@@ -85,7 +86,7 @@ Result<bool> wants_dry_run(const Parameters& parameters) {
     for (const auto& [name, value] : parameters) {
         std::string letters;
         for (const char c : name)
-            if (c != '_' && c != '-') letters += static_cast<char>(c >= 'A' && c <= 'Z' ? c - 'A' + 'a' : c);
+            if (c != '_' && c != '-') letters += lower_letter(c);
         if (letters != "dryrun") continue;
         const bool yes = value == "true" || value == "1", no = value == "false" || value == "0";
         if (name != "dry_run" || !(yes || no) || wanted)

@@ -1,8 +1,9 @@
 #include "http/detail/json_text.h"
 
+#include "base/number_text.h"
+
 #include <algorithm>
 #include <array>
-#include <charconv>
 #include <cmath>
 #include <cstddef>
 
@@ -95,23 +96,13 @@ void append_json_text(std::string& out, std::string_view text) {
     flush();
 }
 
-void append_integer(std::string& out, std::int64_t value) {
-    std::array<char, 24> text;
-    const auto end = std::to_chars(text.data(), text.data() + text.size(), value).ptr;
-    out.append(text.data(), end);
-}
-
 void append_json_real(std::string& out, double value) {
     if (!std::isfinite(value)) {
         // What SQLite writes for a number beyond all others, and what every reader takes for one.
         out += std::isnan(value) ? "null" : value > 0 ? "9.0e+999" : "-9.0e+999";
         return;
     }
-    std::array<char, 32> text;
-    const auto end = std::to_chars(text.data(), text.data() + text.size(), value).ptr;
-    const std::string_view shortest(text.data(), static_cast<std::size_t>(end - text.data()));
-    out += shortest;
-    if (shortest.find_first_of(".e") == std::string_view::npos) out += ".0";
+    append_real(out, value);
 }
 
 void append_comma(std::string& out) {

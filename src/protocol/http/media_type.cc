@@ -1,15 +1,13 @@
 #include "http/detail/media_type.h"
 
+#include "base/ascii.h"
+
 #include <algorithm>
 #include <array>
 #include <utility>
 
 namespace weir::http {
 namespace {
-
-char lower(char c) {
-    return c >= 'A' && c <= 'Z' ? static_cast<char>(c + 32) : c;
-}
 
 bool ends_with_text(std::string_view text, std::string_view suffix) {
     return text.size() >= suffix.size() && same_text(text.substr(text.size() - suffix.size()), suffix);
@@ -34,18 +32,6 @@ std::string take_value(std::string_view& rest) {
 }
 
 }  // namespace
-
-std::string_view trimmed(std::string_view text) {
-    while (!text.empty() && (text.front() == ' ' || text.front() == '\t'))
-        text.remove_prefix(1);
-    while (!text.empty() && (text.back() == ' ' || text.back() == '\t'))
-        text.remove_suffix(1);
-    return text;
-}
-
-bool same_text(std::string_view a, std::string_view b) {
-    return std::equal(a.begin(), a.end(), b.begin(), b.end(), [](char x, char y) { return lower(x) == lower(y); });
-}
 
 bool starts_with_text(std::string_view text, std::string_view prefix) {
     return same_text(text.substr(0, prefix.size()), prefix);
@@ -81,7 +67,7 @@ MediaType media_type_of(std::string_view field) {
         std::string value = take_value(rest);
         if (type.charset.empty() && same_text(parameter, "charset")) type.charset = value;
         std::string& known_as = type.parameters.emplace_back(parameter, std::move(value)).first;
-        std::ranges::transform(known_as, known_as.begin(), lower);
+        std::ranges::transform(known_as, known_as.begin(), lower_letter);
     }
     return type;
 }

@@ -1,5 +1,7 @@
 #include "http/detail/parquet_result.h"
 
+#include "base/ascii.h"
+#include "base/encodings.h"
 #include "base/limits.h"
 #include "http/detail/json_text.h"
 #include "http/detail/result_writer.h"
@@ -55,7 +57,7 @@ void ParquetResult::write_first_rows() {
     for (std::size_t c = 0; c < columns_.size(); ++c) {
         std::string name;
         append_utf8(name, columns_[c].name);
-        while (!taken.insert(sql::lower_ascii(name)).second)
+        while (!taken.insert(lower_ascii(name)).second)
             name += "_" + std::to_string(c + 1);
         types_.push_back(type_of(c));
         fields.push_back({name, types_.back()});

@@ -1,6 +1,7 @@
 #include "http/detail/problem.h"
 
 #include "base/check.h"
+#include "base/number_text.h"
 #include "http/detail/json_text.h"
 
 #include <algorithm>

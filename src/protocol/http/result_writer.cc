@@ -1,7 +1,9 @@
 #include "http/detail/result_writer.h"
 
 #include "base/check.h"
+#include "base/encodings.h"
 #include "base/limits.h"
+#include "base/number_text.h"
 #include "http/detail/json_text.h"
 #include "record/json.h"
 #include "record/json_syntax.h"

@@ -1,5 +1,6 @@
 #include "http/detail/sql_request.h"
 
+#include "base/ascii.h"
 #include "http/detail/json_object.h"
 #include "http/detail/media_type.h"
 #include "record/json.h"
@@ -105,8 +106,7 @@ Result<SqlRequest> read_sql_request(std::string_view content_type, std::string_v
     std::string type(content_type.substr(0, content_type.find(';')));
     while (!type.empty() && type.back() == ' ')
         type.pop_back();
-    std::transform(type.begin(), type.end(), type.begin(),
-                   [](char c) { return c >= 'A' && c <= 'Z' ? static_cast<char>(c + 32) : c; });
+    type = lower_ascii(type);
     const auto in_url = body.empty() ? parameter(url, "query") : std::nullopt;
     if (in_url) {
         body = *in_url;

@@ -38,8 +38,6 @@ class CoreEntries {
     explicit CoreEntries(const std::vector<WireEntry>& from);
     const raft_core_entry* data() const { return entries_.data(); }
     unsigned size() const { return static_cast<unsigned>(entries_.size()); }
-    // The membership after all these entries; nullptr if none changes it.
-    const Membership* last_membership() const { return memberships_.empty() ? nullptr : &memberships_.back(); }
 
   private:
     std::vector<Membership> memberships_;

@@ -1,7 +1,8 @@
 #include "connection/connection.h"
 
+#include "base/ascii.h"
+#include "base/encodings.h"
 #include "base/text.h"
-#include "connection/encodings.h"
 
 #include <array>
 #include <initializer_list>
@@ -92,9 +93,7 @@ Status check_parts(const Url& url, Kind kind) {
         case Kind::mongodb: {
             if (url.path.size() < 2) return bad_url("has no database: mongodb://host/shop");
             // That mechanism asks the machine's metadata service.
-            std::string query = percent_decoded(url.query);
-            for (char& c : query)
-                c = c >= 'a' && c <= 'z' ? static_cast<char>(c - 'a' + 'A') : c;
+            const std::string query = upper_ascii(percent_decoded(url.query));
             return query.find("MONGODB-AWS") == std::string::npos ? Status() : bad_url("cannot use MONGODB-AWS");
         }
         case Kind::redis:

@@ -1,18 +1,38 @@
 #include "connection/webhook.h"
 
 #include "base/check.h"
+#include "base/encodings.h"
 #include "base/text.h"
-#include "connection/encodings.h"
 #include "os/hmac.h"
 
 #include <optional>
 #include <utility>
 
 namespace weir::connection {
+namespace {
+
+// Unlike bytes_of_base64(), it takes only the standard alphabet, and ignores bits that are left over.
+std::optional<std::string> decoded_secret(std::string_view text) {
+    constexpr std::string_view alphabet = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
+    std::string out;
+    std::size_t bits = 0, count = 0;
+    for (const char c : text.substr(0, text.find_last_not_of('=') + 1)) {
+        const std::size_t digit = alphabet.find(c);
+        if (digit == std::string_view::npos) return std::nullopt;
+        bits = bits << 6 | digit;
+        count += 6;
+        if (count < 8) continue;
+        count -= 8;
+        out += static_cast<char>(bits >> count & 255);
+    }
+    return out;
+}
+
+}  // namespace
 
 std::string webhook_signature(std::string_view secret, const WebhookMessage& message, std::int64_t timestamp_s) {
     constexpr std::string_view prefix = "whsec_";
-    const auto decoded = secret.starts_with(prefix) ? from_base64(secret.substr(prefix.size())) : std::nullopt;
+    const auto decoded = secret.starts_with(prefix) ? decoded_secret(secret.substr(prefix.size())) : std::nullopt;
     const os::Digest digest = os::hmac_sha256(decoded.value_or(std::string(secret)),
                                               message.id + '.' + std::to_string(timestamp_s) + '.' + message.body);
     return "v1," + to_base64(std::string(digest.begin(), digest.end()));

@@ -1,7 +1,7 @@
 #include "dialect/influx.h"
 
+#include "base/number_text.h"
 #include "dialect/detail/line_writer.h"
-#include "dialect/detail/number.h"
 
 #include <algorithm>
 #include <array>
@@ -88,7 +88,7 @@ class PointReader {
         out_.put('}');
         skip_spaces();
         if (peek() != '\n') {
-            const auto units = number_of<std::int64_t>(take_token());
+            const auto units = number_from<std::int64_t>(take_token());
             std::int64_t time_ns = 0;
             if (!units) return "the timestamp must be an integer of 64 bits";
             if (__builtin_mul_overflow(*units, unit_ns_, &time_ns))
@@ -127,11 +127,11 @@ class PointReader {
         if (token.empty()) return "a field has no value";
         const std::string_view digits = token.substr(0, token.size() - 1);
         if (token.back() == 'i') {
-            const auto value = number_of<std::int64_t>(digits);
+            const auto value = number_from<std::int64_t>(digits);
             if (!value) return "a value that ends in i must be an integer of 64 bits";
             out_.integer(*value);
         } else if (token.back() == 'u') {
-            const auto value = number_of<std::uint64_t>(digits);
+            const auto value = number_from<std::uint64_t>(digits);
             if (!value) return "a value that ends in u must be an unsigned integer of 64 bits";
             out_.count(*value);
         } else if (is_plain_decimal(token)) {
@@ -141,7 +141,7 @@ class PointReader {
         } else if (token == "f" || token == "F" || token == "false" || token == "False" || token == "FALSE") {
             out_.raw("false");
         } else {
-            const auto value = number_of<double>(token);
+            const auto value = number_from<double>(token);
             if (!value || !std::isfinite(*value)) return "a field must be a number, a boolean or a string in quotes";
             out_.real(*value);
         }

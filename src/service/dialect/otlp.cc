@@ -1,8 +1,9 @@
 #include "dialect/otlp.h"
 
-#include "base/base64.h"
+#include "base/encodings.h"
 #include "base/limits.h"
 #include "base/protobuf.h"
+#include "base/varint.h"
 #include "dialect/detail/line_writer.h"
 #include "dialect/detail/otlp_json.h"
 #include "dialect/detail/otlp_schema.h"
@@ -189,7 +190,7 @@ class MessageWriter {
                 out.integer(static_cast<std::int64_t>(field.value));
                 return true;
             case Kind::zigzag:
-                out.integer(protobuf::from_zigzag(field.value));
+                out.integer(from_zigzag(field.value));
                 return true;
             case Kind::time:
                 out.time(static_cast<std::int64_t>(field.value));

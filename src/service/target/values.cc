@@ -1,28 +1,20 @@
 #include "target/values.h"
 
-#include "connection/encodings.h"
+#include "base/encodings.h"
+#include "base/number_text.h"
 #include "record/json_string.h"
 #include "record/json_syntax.h"
 #include "record/time.h"
 
 #include <array>
-#include <charconv>
 #include <cmath>
 #include <string_view>
 
 namespace weir::target {
 
-void append_number(std::string& out, std::int64_t number) {
-    std::array<char, 24> digits{};
-    out.append(digits.data(), std::to_chars(digits.data(), digits.data() + digits.size(), number).ptr);
-}
-
 void append_plain(std::string& out, Type type, const store::Value& value) {
     if (value.type == store::ValueType::real) {
-        std::array<char, 32> digits{};
-        const std::size_t begin = out.size();
-        out.append(digits.data(), std::to_chars(digits.data(), digits.data() + digits.size(), value.real).ptr);
-        if (out.find_first_of(".en", begin) == std::string::npos) out += ".0";  // 1.0 and 1 are different keys
+        append_real(out, value.real);  // 1.0 and 1 are different keys
     } else if (value.type != store::ValueType::integer) {
         out += value.text;
     } else if (type == Type::timestamp) {
@@ -30,7 +22,7 @@ void append_plain(std::string& out, Type type, const store::Value& value) {
     } else if (type == Type::boolean) {
         out += value.integer != 0 ? "true" : "false";
     } else {
-        append_number(out, value.integer);
+        append_integer(out, value.integer);
     }
 }
 
@@ -47,7 +39,7 @@ void append_json(std::string& out, Type type, const store::Value& value) {
             out += std::isnan(value.real) ? "null" : value.real < 0 ? "-9.0e+999" : "9.0e+999";
             return;
         case store::ValueType::blob:
-            return record::append_json_string(connection::to_base64(value.text), out);
+            return record::append_json_string(to_base64(value.text), out);
         case store::ValueType::text:
             if (type != Type::json || !record::is_json(value.text)) return record::append_json_string(value.text, out);
             for (const char c : value.text)

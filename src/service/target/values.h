@@ -9,7 +9,6 @@
 
 namespace weir::target {
 
-void append_number(std::string& out, std::int64_t number);
 // A TIMESTAMP as RFC 3339, a BOOLEAN as true or false, other numbers with all their digits, text and blobs as they
 // are. NULL appends nothing.
 void append_plain(std::string& out, Type type, const store::Value& value);

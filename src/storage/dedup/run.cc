@@ -4,6 +4,7 @@
 #include "base/check.h"
 #include "base/crc32c.h"
 #include "base/limits.h"
+#include "base/number_text.h"
 #include "base/wire.h"
 #include "dedup/detail/huge_array.h"
 #include "os/thread.h"
@@ -12,7 +13,6 @@
 #include <atomic>
 #include <bit>
 #include <cerrno>
-#include <charconv>
 #include <cstring>
 #include <map>
 #include <numeric>
@@ -764,8 +764,7 @@ Status remove_unlisted_runs(os::Disk& disk, const std::string& dir, const std::v
     if (!names) return names.error();
     for (const std::string& name : names.value()) {
         if (!name.starts_with("run") || !name.ends_with(".dd")) continue;
-        std::uint64_t number = 0;
-        std::from_chars(name.data() + 3, name.data() + name.size(), number);
+        const auto number = leading_number<std::uint64_t>(std::string_view(name).substr(3));
         if (name != run_name(number)) continue;  // not a name that we make
         if (std::ranges::find(listed, number, &RunState::number) != listed.end()) continue;
         TRY(disk.remove(dir + "/" + name));

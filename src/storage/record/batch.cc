@@ -4,6 +4,7 @@
 #include "base/check.h"
 #include "base/crc32c.h"
 #include "base/limits.h"
+#include "base/varint.h"
 #include "record/compress.h"
 
 #include <algorithm>
@@ -28,10 +29,6 @@ constexpr int control_bit = 0x20;
 constexpr int delete_horizon_bit = 0x40;  // KIP-534: the base timestamp means something else; only brokers set it
 constexpr std::size_t varint_bytes_max = 10;
 
-constexpr std::uint64_t zigzag(std::int64_t v) {
-    return static_cast<std::uint64_t>(v) << 1 ^ static_cast<std::uint64_t>(v >> 63);
-}
-
 constexpr std::size_t varint_bytes(std::uint64_t v) {
     return (static_cast<std::size_t>(std::bit_width(v | 1)) + 6) / 7;
 }
@@ -46,7 +43,7 @@ char* put_varint(char* at, std::uint64_t v) {
 }
 
 char* put_signed(char* at, std::int64_t v) {
-    return put_varint(at, zigzag(v));
+    return put_varint(at, to_zigzag(v));
 }
 
 // A length as Kafka writes it: -1 for null.
@@ -58,7 +55,7 @@ std::int64_t length_or_null(std::string_view v) {
 bool take_varlong(std::string_view& at, std::int64_t& out) {
     if (!at.empty() && static_cast<unsigned char>(at[0]) < 0x80) {  // nearly all of them
         const std::uint64_t raw = static_cast<unsigned char>(at[0]);
-        out = static_cast<std::int64_t>(raw >> 1 ^ (0 - (raw & 1)));
+        out = from_zigzag(raw);
         at.remove_prefix(1);
         return true;
     }
@@ -69,7 +66,7 @@ bool take_varlong(std::string_view& at, std::int64_t& out) {
         if (i == varint_bytes_max - 1 && byte > 1) return false;  // beyond 64 bits
         raw |= static_cast<std::uint64_t>(byte & 0x7f) << (7 * i);
         if (byte < 0x80) {
-            out = static_cast<std::int64_t>(raw >> 1 ^ (0 - (raw & 1)));
+            out = from_zigzag(raw);
             at.remove_prefix(i + 1);
             return true;
         }
@@ -139,13 +136,13 @@ void BatchBuilder::begin_record(std::int64_t timestamp_ms, std::optional<std::st
         base_ms_ = min_ms_ = max_ms_ = timestamp_ms;
     }
     // Wraps like the reader's addition, so that any pair of timestamps comes back.
-    const std::uint64_t delta_ms = zigzag(
+    const std::uint64_t delta_ms = to_zigzag(
         static_cast<std::int64_t>(static_cast<std::uint64_t>(timestamp_ms) - static_cast<std::uint64_t>(base_ms_)));
     const std::int64_t key_length = key ? static_cast<std::int64_t>(key->size()) : -1;
     const std::size_t key_bytes = key ? key->size() : 0;
-    const std::size_t body = 1 + varint_bytes(delta_ms) + varint_bytes(zigzag(count_)) +
-                             varint_bytes(zigzag(key_length)) + key_bytes +
-                             varint_bytes(zigzag(length_or_null(value))) + value.size() + headers_bytes;
+    const std::size_t body = 1 + varint_bytes(delta_ms) + varint_bytes(to_zigzag(count_)) +
+                             varint_bytes(to_zigzag(key_length)) + key_bytes +
+                             varint_bytes(to_zigzag(length_or_null(value))) + value.size() + headers_bytes;
 
     const std::size_t end = out_.size() + varint_bytes_max + body;
     CHECK(end <= static_cast<std::size_t>(std::numeric_limits<std::int32_t>::max()));  // callers stop at limits
@@ -170,10 +167,10 @@ void BatchBuilder::begin_record(std::int64_t timestamp_ms, std::optional<std::st
 
 void BatchBuilder::add(std::int64_t timestamp_ms, std::optional<std::string_view> key, std::string_view value,
                        std::span<const Header> headers, std::uint8_t follows) {
-    std::size_t headers_bytes = varint_bytes(zigzag(static_cast<std::int64_t>(headers.size())));
+    std::size_t headers_bytes = varint_bytes(to_zigzag(static_cast<std::int64_t>(headers.size())));
     for (const Header& h : headers)
-        headers_bytes += varint_bytes(zigzag(static_cast<std::int64_t>(h.key.size()))) + h.key.size() +
-                         varint_bytes(zigzag(length_or_null(h.value))) + h.value.size();
+        headers_bytes += varint_bytes(to_zigzag(static_cast<std::int64_t>(h.key.size()))) + h.key.size() +
+                         varint_bytes(to_zigzag(length_or_null(h.value))) + h.value.size();
     begin_record(timestamp_ms, key, value, headers_bytes, follows);
     char lead[varint_bytes_max];
     char* at = put_signed(lead, static_cast<std::int64_t>(headers.size()));

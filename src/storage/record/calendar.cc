@@ -1,11 +1,11 @@
 #include "record/calendar.h"
 
+#include "base/number_text.h"
 #include "record/detail/civil.h"
 #include "record/detail/zone.h"
 #include "record/time_rule.h"
 
 #include <algorithm>
-#include <charconv>
 #include <utility>
 
 namespace weir::record {
@@ -67,10 +67,7 @@ std::int64_t Calendar::start_of(std::int64_t number) const {
 std::optional<std::int64_t> parse_months(std::string_view text) {
     if (!text.ends_with("mo") || text.starts_with('-')) return std::nullopt;
     text.remove_suffix(2);
-    std::int64_t months = 0;
-    const auto [end, problem] = std::from_chars(text.data(), text.data() + text.size(), months);
-    if (problem != std::errc() || end != text.data() + text.size()) return std::nullopt;
-    return months;
+    return number_from<std::int64_t>(text);
 }
 
 }  // namespace weir::record

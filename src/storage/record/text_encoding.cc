@@ -1,6 +1,8 @@
 #include "record/text_encoding.h"
 
+#include "base/ascii.h"
 #include "base/limits.h"
+#include "base/utf8.h"
 #include "record/detail/code_page.h"
 #include "record/detail/western_text.h"
 #include "record/json.h"
@@ -26,24 +28,8 @@ const CodePage& code_page_of(TextEncoding encoding) {
 std::string folded_encoding_name(std::string_view name) {
     std::string out;
     for (const char c : name)
-        if (c != '-' && c != '_' && c != ' ') out += c >= 'A' && c <= 'Z' ? static_cast<char>(c + 32) : c;
+        if (c != '-' && c != '_' && c != ' ') out += lower_letter(c);
     return out;
-}
-
-void append_utf8(char32_t c, std::string& out) {
-    const auto add = [&](char32_t byte) { out += static_cast<char>(static_cast<unsigned char>(byte)); };
-    if (c < 0x80) return add(c);
-    if (c < 0x800) {
-        add(0xC0 | c >> 6);
-    } else if (c < 0x10000) {
-        add(0xE0 | c >> 12);
-        add(0x80 | (c >> 6 & 0x3F));
-    } else {
-        add(0xF0 | c >> 18);
-        add(0x80 | (c >> 12 & 0x3F));
-        add(0x80 | (c >> 6 & 0x3F));
-    }
-    add(0x80 | (c & 0x3F));
 }
 
 bool is_ascii(char c) {
@@ -216,7 +202,7 @@ Status TextDecoder::take_code_page(std::string& text) {
         if (c.bytes == 0) break;
         if (c.code == 0 && rest[0] != '\0')
             return Error{Errc::corrupt, "the text is not valid " + page.names().front() + "; is that its encoding?"};
-        append_utf8(c.code, text);
+        append_code_point(text, c.code);
         rest.remove_prefix(c.bytes);
     }
     pending_.erase(0, pending_.size() - rest.size());
@@ -243,7 +229,7 @@ Status TextDecoder::take_utf16(std::string& text) {
         } else if (is_within(c, 0xDC00)) {
             return Error{Errc::corrupt, "the text is not valid UTF-16"};
         }
-        append_utf8(c, text);
+        append_code_point(text, c);
     }
     pending_.erase(0, at);
     return {};

@@ -1,12 +1,13 @@
 #include "record/time_math.h"
 
+#include "base/ascii.h"
+#include "base/number_text.h"
 #include "base/utf8.h"
 #include "record/detail/civil.h"
 #include "record/detail/zone.h"
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 #include <cmath>
 #include <utility>
 
@@ -54,17 +55,10 @@ constexpr std::array<std::string_view, 12> english_months = {"January",   "Febru
                                                              "May",       "June",     "July",     "August",
                                                              "September", "October",  "November", "December"};
 
-std::string in_lower_case(std::string_view text) {
-    std::string out(text);
-    std::ranges::transform(out, out.begin(),
-                           [](char c) { return c >= 'A' && c <= 'Z' ? static_cast<char>(c + 32) : c; });
-    return out;
-}
-
 template <class Table>
 auto named_in(const Table& table, std::string_view name) -> std::optional<typename Table::value_type::second_type> {
     if (name.find(' ') != std::string_view::npos) return std::nullopt;
-    const std::string word = " " + in_lower_case(name) + " ";
+    const std::string word = " " + lower_ascii(name) + " ";
     for (const auto& [names, value] : table)
         if (names.find(word) != std::string_view::npos) return value;
     return std::nullopt;
@@ -82,11 +76,7 @@ std::string_view take_run(std::string_view& text, std::string_view characters) {
 }
 
 std::optional<double> take_count(std::string_view& text) {
-    const std::string_view digits = take_run(text, "0123456789.");
-    double count = 0;
-    const auto [end, problem] = std::from_chars(digits.data(), digits.data() + digits.size(), count);
-    if (problem != std::errc() || end != digits.data() + digits.size()) return std::nullopt;
-    return count;
+    return number_from<double>(take_run(text, "0123456789."));
 }
 
 struct BrokenDown {
@@ -166,7 +156,7 @@ std::optional<Interval> interval_of_unit(std::string_view unit) {
 }
 
 std::optional<Interval> parse_interval(std::string_view text) {
-    const std::string folded = in_lower_case(text);
+    const std::string folded = lower_ascii(text);
     std::string_view rest = folded;
     const bool is_ago = rest.ends_with(" ago");
     if (is_ago) rest.remove_suffix(4);
@@ -289,7 +279,7 @@ Result<std::string> format_time(std::string_view format, std::int64_t ms) {
 }
 
 Result<std::string> date_modifier(std::string_view text) {
-    std::string folded = in_lower_case(text);
+    std::string folded = lower_ascii(text);
     for (const std::string_view known :
          {"start of day", "start of month", "start of year", "unixepoch", "julianday", "auto", "localtime", "utc"})
         if (folded == known) return folded;

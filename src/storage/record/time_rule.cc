@@ -1,5 +1,6 @@
 #include "record/time_rule.h"
 
+#include "base/ascii.h"
 #include "base/name_map.h"
 #include "record/detail/civil.h"
 #include "record/detail/decimal.h"
@@ -102,7 +103,7 @@ class Reader {
 
     bool is_within_digits() const {
         const std::size_t at = text_.size() - rest_.size();
-        return at > 0 && !rest_.empty() && detail::is_digit(text_[at - 1]) && detail::is_digit(rest_[0]);
+        return at > 0 && !rest_.empty() && is_digit(text_[at - 1]) && is_digit(rest_[0]);
     }
 
     bool number(std::size_t digits_max, int& out) {

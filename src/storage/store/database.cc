@@ -1,6 +1,7 @@
 #include "store/database.h"
 
 #include "base/check.h"
+#include "base/encodings.h"
 #include "store/detail/patient_vfs.h"
 #include "store/detail/sqlite.h"
 #include "store/functions.h"
@@ -216,25 +217,11 @@ std::string Database::engine_version() {
     return sqlite3_libversion();
 }
 
-namespace {
-
-std::string quoted(std::string_view text, char quote) {
-    std::string out(1, quote);
-    for (const char c : text) {
-        if (c == quote) out.push_back(quote);
-        out.push_back(c);
-    }
-    out.push_back(quote);
-    return out;
-}
-
-}  // namespace
-
 std::string quote_name(std::string_view name) {
-    return quoted(name, '"');
+    return in_sql_quotes(name, '"');
 }
 std::string quote_text(std::string_view text) {
-    return quoted(text, '\'');
+    return in_sql_quotes(text, '\'');
 }
 
 }  // namespace weir::store

@@ -1,5 +1,7 @@
 #include "store/functions.h"
 
+#include "base/ascii.h"
+#include "base/encodings.h"
 #include "base/utf8.h"
 #include "record/time.h"
 #include "record/time_math.h"
@@ -111,15 +113,7 @@ void quote_value(sqlite3_context* context, int, sqlite3_value** arguments) {
     if (value.type == ValueType::integer) text = std::to_string(value.integer);
     if (value.type == ValueType::real) text = real_literal(value.real);
     if (value.type == ValueType::text) text = quote_text(value.text.substr(0, value.text.find('\0')));
-    if (value.type == ValueType::blob) {
-        constexpr std::string_view hex = "0123456789ABCDEF";
-        text = "X'";
-        for (const char c : value.text) {
-            text += hex[static_cast<unsigned char>(c) >> 4];
-            text += hex[static_cast<unsigned char>(c) & 15];
-        }
-        text += "'";
-    }
+    if (value.type == ValueType::blob) text = "X'" + upper_ascii(to_hex(value.text)) + "'";
     set_result(context, Value::of(std::string_view(text)), false);
 }
 

@@ -1,10 +1,11 @@
 #include "store/detail/guards.h"
 
+#include "base/ascii.h"
+#include "base/number_text.h"
 #include "store/detail/known_functions.h"
 #include "store/detail/lexer.h"
 
 #include <algorithm>
-#include <charconv>
 #include <cstdint>
 #include <tuple>
 #include <utility>
@@ -380,9 +381,7 @@ class Walk {
             if (text.find_first_of("+-.") != std::string_view::npos) return unknown();
             return result;
         }
-        std::int64_t value = 0;
-        const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
-        result.may_be_real = error != std::errc() || end != text.data() + text.size();
+        result.may_be_real = !number_from<std::int64_t>(text);
         return result;
     }
 

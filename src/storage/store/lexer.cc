@@ -1,5 +1,6 @@
 #include "store/detail/lexer.h"
 
+#include "base/ascii.h"
 #include "base/name_map.h"
 
 namespace weir::store::detail {
@@ -8,9 +9,6 @@ namespace {
 
 bool is_blank(char c) {
     return c == ' ' || c == '\t' || c == '\n' || c == '\r' || c == '\f';
-}
-bool is_digit(char c) {
-    return c >= '0' && c <= '9';
 }
 bool is_name_char(char c) {
     return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || is_digit(c) || c == '_' || c == '$' ||
@@ -93,14 +91,6 @@ std::string unquote(const Token& token) {
     for (std::size_t i = 1; i + 1 < token.text.size(); ++i) {
         out.push_back(token.text[i]);
         if (token.text[i] == close) ++i;  // the second of a doubled quote
-    }
-    return out;
-}
-
-std::string lower_ascii(std::string_view text) {
-    std::string out(text);
-    for (char& c : out) {
-        if (c >= 'A' && c <= 'Z') c = static_cast<char>(c - 'A' + 'a');
     }
     return out;
 }

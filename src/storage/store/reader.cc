@@ -1,5 +1,7 @@
 #include "store/reader.h"
 
+#include "base/ascii.h"
+#include "base/encodings.h"
 #include "base/limits.h"
 #include "store/database.h"
 #include "store/detail/function_table.h"
@@ -21,7 +23,6 @@ namespace weir::store {
 namespace {
 
 using detail::Connection;
-using detail::lower_ascii;
 using detail::Prepared;
 
 constexpr int value_bytes_max = 16 << 20;  // above the largest event, so that _value can be read
@@ -507,15 +508,9 @@ class SqliteReader final : public Reader {
     }
 
     static std::string random_name() {
-        unsigned char bytes[16];
+        char bytes[16];
         sqlite3_randomness(sizeof bytes, bytes);
-        std::string name = "w_";
-        constexpr char hex[] = "0123456789abcdef";
-        for (const unsigned char b : bytes) {
-            name.push_back(hex[b >> 4]);
-            name.push_back(hex[b & 15]);
-        }
-        return name;
+        return "w_" + to_hex({bytes, sizeof bytes});
     }
 
     // The names of the internal tables, read again when the schema has changed.

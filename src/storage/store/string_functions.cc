@@ -1,5 +1,6 @@
 // The text functions of PostgreSQL that SQLite lacks, and lower() and upper() for all of Unicode (SEMANTICS 3).
 // Positions and lengths count characters.
+#include "base/utf8.h"
 #include "store/detail/function_table.h"
 #include "store/detail/letter_case.h"
 #include "store/detail/pattern.h"
@@ -29,13 +30,6 @@ std::size_t front_bytes(std::string_view text, std::int64_t count) {
     return at;
 }
 
-void append_utf8(std::string& out, char32_t c) {
-    const int more = c < 0x80 ? 0 : c < 0x800 ? 1 : c < 0x10000 ? 2 : 3;
-    out += static_cast<char>(more == 0 ? c : (0xff80U >> more) | c >> (6 * more));
-    for (int i = more - 1; i >= 0; --i)
-        out += static_cast<char>(0x80 | (c >> (6 * i) & 0x3f));
-}
-
 // Bytes that are not UTF-8 stay as they are.
 template <char32_t (*change)(char32_t)>
 void change_case(sqlite3_context* context, int count, sqlite3_value** arguments) {
@@ -50,7 +44,7 @@ void change_case(sqlite3_context* context, int count, sqlite3_value** arguments)
         if (changed == c)
             out.append(from, at);
         else
-            append_utf8(out, changed);
+            append_code_point(out, changed);
     }
     give_string(context, out);
 }

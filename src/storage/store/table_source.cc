@@ -2,6 +2,7 @@
 // SQLite check all of them again.
 #include "store/table_source.h"
 
+#include "base/ascii.h"
 #include "store/database.h"
 #include "store/detail/kept_rows.h"
 #include "store/detail/lexer.h"

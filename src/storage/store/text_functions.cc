@@ -1,5 +1,6 @@
 #include "store/detail/text_functions.h"
 
+#include "store/detail/function_table.h"
 #include "store/detail/pattern.h"
 
 #include <algorithm>
@@ -13,21 +14,9 @@
 namespace weir::store::detail {
 namespace {
 
-// Of numbers the text that SQLite writes, of blobs their bytes.
-std::string_view text_of(sqlite3_value* value) {
-    const bool is_blob = sqlite3_value_type(value) == SQLITE_BLOB;
-    const void* bytes = is_blob ? sqlite3_value_blob(value) : sqlite3_value_text(value);
-    const auto size = static_cast<std::size_t>(sqlite3_value_bytes(value));
-    return bytes == nullptr ? std::string_view("") : std::string_view(static_cast<const char*>(bytes), size);
-}
-
 // SQLite ends patterns, escapes and what to trim at their first zero byte; so do we.
 std::string_view before_nul(std::string_view text) {
     return text.substr(0, text.find('\0'));
-}
-
-bool any_is_null(int count, sqlite3_value** arguments) {
-    return std::any_of(arguments, arguments + count, [](auto* a) { return sqlite3_value_type(a) == SQLITE_NULL; });
 }
 
 bool continues(char c) {  // a character that began before
@@ -57,10 +46,10 @@ std::vector<std::string_view> characters_of(std::string_view text) {
 }
 
 void trim(sqlite3_context* context, int count, sqlite3_value** arguments, bool left, bool right) {
-    if (any_is_null(count, arguments)) return;
-    std::string_view text = text_of(arguments[0]);
+    if (has_null(count, arguments)) return;
+    std::string_view text = argument_text(arguments[0]);
     const std::vector<std::string_view> characters =
-        characters_of(count == 1 ? " " : before_nul(text_of(arguments[1])));
+        characters_of(count == 1 ? " " : before_nul(argument_text(arguments[1])));
     const auto is_cut = [&](std::string_view c) { return std::ranges::binary_search(characters, c); };
     while (left && !text.empty()) {
         std::size_t end = 1;
@@ -80,8 +69,8 @@ void trim(sqlite3_context* context, int count, sqlite3_value** arguments, bool l
 }
 
 void find_text(sqlite3_context* context, int count, sqlite3_value** arguments) {
-    if (any_is_null(count, arguments)) return;
-    const std::string_view text = text_of(arguments[0]), part = text_of(arguments[1]);
+    if (has_null(count, arguments)) return;
+    const std::string_view text = argument_text(arguments[0]), part = argument_text(arguments[1]);
     const bool counts_bytes =
         sqlite3_value_type(arguments[0]) == SQLITE_BLOB && sqlite3_value_type(arguments[1]) == SQLITE_BLOB;
     std::size_t at = part.empty() ? 0 : place_of(part, text, 0);
@@ -97,15 +86,15 @@ void find_text(sqlite3_context* context, int count, sqlite3_value** arguments) {
 }
 
 void replace_text(sqlite3_context* context, int count, sqlite3_value** arguments) {
-    if (any_is_null(2, arguments)) return;
-    const std::string_view text = text_of(arguments[0]), part = text_of(arguments[1]);
+    if (has_null(2, arguments)) return;
+    const std::string_view text = argument_text(arguments[0]), part = argument_text(arguments[1]);
     if (part.empty() || part[0] == '\0') {
         (void)sqlite3_value_text(arguments[0]);  // of a blob it makes a text
         sqlite3_result_value(context, arguments[0]);
         return;
     }
-    if (any_is_null(count, arguments)) return;
-    const std::string_view by = text_of(arguments[2]);
+    if (has_null(count, arguments)) return;
+    const std::string_view by = argument_text(arguments[2]);
     const auto most =
         static_cast<std::size_t>(sqlite3_limit(sqlite3_context_db_handle(context), SQLITE_LIMIT_LENGTH, -1));
     std::string out;
@@ -149,15 +138,15 @@ std::int64_t length_of(std::string_view text) {
 void count_characters(sqlite3_context* context, int, sqlite3_value** arguments) {
     const int type = sqlite3_value_type(arguments[0]);
     if (type == SQLITE_NULL) return;
-    const std::string_view text = text_of(arguments[0]);
+    const std::string_view text = argument_text(arguments[0]);
     sqlite3_result_int64(context, type == SQLITE_BLOB ? static_cast<std::int64_t>(text.size()) : length_of(text));
 }
 
 // substr(text, first, count): a negative first one counts from the end, a negative count goes to the front from there.
 void cut_text(sqlite3_context* context, int count, sqlite3_value** arguments) {
-    if (any_is_null(count, arguments)) return;
+    if (has_null(count, arguments)) return;
     const bool is_blob = sqlite3_value_type(arguments[0]) == SQLITE_BLOB;
-    const std::string_view text = text_of(arguments[0]);
+    const std::string_view text = argument_text(arguments[0]);
     if (is_blob && text.empty()) return;      // NULL, as SQLite has it
     constexpr std::int64_t most = INT32_MAX;  // beyond every text, so that no sum overflows
     const auto number = [&](int i) { return std::clamp<std::int64_t>(sqlite3_value_int64(arguments[i]), -most, most); };
@@ -210,22 +199,22 @@ void match_pattern(sqlite3_context* context, int count, sqlite3_value** argument
     static const bool matches_blobs = sqlite3_compileoption_used("LIKE_DOESNT_MATCH_BLOBS") == 0;  // Debian's does not
     const auto is_blob = [](auto* argument) { return sqlite3_value_type(argument) == SQLITE_BLOB; };
     if (!matches_blobs && std::any_of(arguments, arguments + 2, is_blob)) return sqlite3_result_int(context, 0);
-    const std::string_view text = text_of(arguments[0]);
+    const std::string_view text = argument_text(arguments[0]);
     if (text.size() > Pattern::bytes_max) return sqlite3_result_error(context, "LIKE or GLOB pattern too complex", -1);
     char32_t escape = 0;
     if (count == 3) {
-        if (any_is_null(1, arguments + 2)) return;
-        escape = read_escape(text_of(arguments[2]));
+        if (has_null(1, arguments + 2)) return;
+        escape = read_escape(argument_text(arguments[2]));
         if (escape == 0) return sqlite3_result_error(context, "ESCAPE expression must be a single character", -1);
     }
-    if (any_is_null(2, arguments)) return;
+    if (has_null(2, arguments)) return;
     const auto* known = static_cast<const Known*>(sqlite3_get_auxdata(context, 0));
     std::unique_ptr<Known> made;
     if (known == nullptr || known->escape != escape) {
         made = std::make_unique<Known>(Known{escape, Pattern(kind, text, escape)});
         known = made.get();
     }
-    const std::string_view searched = text_of(arguments[1]);
+    const std::string_view searched = argument_text(arguments[1]);
     sqlite3_result_int(context, known->pattern.matches(ends_at_zero ? before_nul(searched) : searched) ? 1 : 0);
     if (made != nullptr)
         sqlite3_set_auxdata(context, 0, made.release(), [](void* old) { delete static_cast<Known*>(old); });

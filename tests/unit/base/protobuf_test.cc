@@ -1,5 +1,7 @@
 #include "base/protobuf.h"
 
+#include "base/varint.h"
+
 #include <catch2/catch_test_macros.hpp>
 
 #include <cstdint>
@@ -60,8 +62,8 @@ TEST_CASE("protobuf: broken messages end the reader") {
 }
 
 TEST_CASE("protobuf: zigzag") {
-    CHECK(protobuf::to_zigzag(-1) == 1);
-    CHECK(protobuf::to_zigzag(1) == 2);
-    CHECK(protobuf::from_zigzag(protobuf::to_zigzag(INT64_MIN)) == INT64_MIN);
-    CHECK(protobuf::from_zigzag(protobuf::to_zigzag(INT64_MAX)) == INT64_MAX);
+    CHECK(to_zigzag(-1) == 1);
+    CHECK(to_zigzag(1) == 2);
+    CHECK(from_zigzag(to_zigzag(INT64_MIN)) == INT64_MIN);
+    CHECK(from_zigzag(to_zigzag(INT64_MAX)) == INT64_MAX);
 }

@@ -147,10 +147,5 @@ TEST_CASE("one client reads answers of every framing, and connects again after t
     }
 }
 
-TEST_CASE("escaping in URLs") {
-    CHECK(url_escape("a-b._~9") == "a-b._~9");
-    CHECK(url_escape("a b/é:+") == "a%20b%2F%C3%A9%3A%2B");
-}
-
 }  // namespace
 }  // namespace weir::cli

@@ -1,6 +1,5 @@
 #include "connection/connection.h"
 
-#include "connection/encodings.h"
 #include "connection/webhook.h"
 #include "support/ok.h"
 
@@ -55,22 +54,6 @@ TEST_CASE("secrets are taken out of other programs' texts") {
     Connection hook = test::ok(make_connection("c", "https://hooks.example/T0/token?key=1"));
     hook.secret = "hid";
     CHECK(hook.without_secrets("no /T0/token?key=1 for hid, hid") == "no (hidden)?(hidden) for (hidden), (hidden)");
-}
-
-TEST_CASE("encodings go both ways") {
-    CHECK(to_base64("f") == "Zg==");
-    CHECK(to_base64("fooba") == "Zm9vYmE=");
-    CHECK(percent_encoded("a b/+~\xc3\xa4", "/") == "a%20b/%2B~%C3%A4");
-    CHECK(percent_decoded("%zz%41%4") == "%zzA%4");
-    CHECK_FALSE(from_base64("a b"));
-    CHECK_FALSE(from_hex("0g"));
-    std::string bytes;
-    for (int byte = 255; byte >= 0; byte--) {
-        bytes += static_cast<char>(byte);
-        REQUIRE(from_base64(to_base64(bytes)) == bytes);
-        REQUIRE(from_hex(to_hex(bytes)) == bytes);
-        REQUIRE(percent_decoded(percent_encoded(bytes)) == bytes);
-    }
 }
 
 TEST_CASE("a webhook's signature is the one that openssl computes") {

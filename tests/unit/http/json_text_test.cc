@@ -1,5 +1,7 @@
 #include "http/detail/json_text.h"
 
+#include "base/encodings.h"
+
 #include <catch2/catch_test_macros.hpp>
 
 #include <limits>

@@ -1,5 +1,7 @@
 #include "server/setting_values.h"
 
+#include "base/ascii.h"
+
 #include <catch2/catch_test_macros.hpp>
 
 namespace weir::server {

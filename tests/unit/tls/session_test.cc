@@ -63,7 +63,7 @@ TEST_CASE("plaintext arrives unchanged, however the ciphertext is cut") {
     pair.shake();
     REQUIRE(ok(pair.at_server));
     REQUIRE(ok(pair.at_client));
-    CHECK_FALSE(pair.server->has_output());
+    CHECK(pair.server->take_output().empty());
     std::string text;
     for (int i = 0; i < 10'000; ++i)
         text += "line " + std::to_string(i) + '\n';

@@ -1,6 +1,8 @@
 #include "cli/bench/load_run.h"
 
+#include "base/encodings.h"
 #include "base/limits.h"
+#include "base/number_text.h"
 #include "cli/client/pipe.h"
 
 #include <algorithm>
@@ -25,9 +27,7 @@ constexpr std::int64_t last_sample_us_max = 10'000'000;
 
 std::int64_t integer_behind(std::string_view body, std::string_view key) {
     const std::size_t at = body.find(key);
-    std::int64_t value = 0;
-    if (at != std::string_view::npos) std::from_chars(body.data() + at + key.size(), body.data() + body.size(), value);
-    return value;
+    return at == std::string_view::npos ? 0 : leading_number<std::int64_t>(body.substr(at + key.size()));
 }
 
 std::string text_behind(std::string_view body, std::string_view key) {
@@ -116,7 +116,7 @@ Status Runner::watch(int fd, std::uint64_t tag, bool wants_out, bool is_new) con
 Status Runner::open() {
     epoll_ = epoll_create1(EPOLL_CLOEXEC);
     if (epoll_ < 0) return Error{Errc::io, "epoll_create1", errno};
-    const std::string path = "/v1/streams/" + url_escape(options_.stream) + "/events";
+    const std::string path = "/v1/streams/" + percent_encoded(options_.stream) + "/events";
     for (std::size_t i = 0; i < load_.requests(); ++i) {
         heads_.push_back(request_head(server_, path, "application/x-ndjson", load_.body(i).size()));
     }

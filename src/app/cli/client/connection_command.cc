@@ -1,5 +1,6 @@
 #include "cli/client/connection_command.h"
 
+#include "base/encodings.h"
 #include "base/limits.h"
 #include "cli/detail/json.h"
 #include "cli/produce/event_input.h"
@@ -38,7 +39,8 @@ Exit run_connection_list(const Console& console, Client& client, OutputFormat fo
 }
 
 Exit run_connection_test(const Console& console, Client& client, const std::string& name) {
-    const Client::Outcome answer = client.post("/v1/connections/" + url_escape(name) + "/test", "application/json", "");
+    const Client::Outcome answer =
+        client.post("/v1/connections/" + percent_encoded(name) + "/test", "application/json", "");
     if (!answer.ok()) return report(console, answer.problem);
     const Result<Json> parsed = parse_json(answer.answer.body);
     console.write(printable(name + " works: " + (parsed ? string_of(member(parsed.value(), "found")) : "")) + '\n');

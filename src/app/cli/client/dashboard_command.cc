@@ -1,5 +1,6 @@
 #include "cli/client/dashboard_command.h"
 
+#include "base/encodings.h"
 #include "cli/detail/json.h"
 #include "cli/shell/sql_command.h"
 
@@ -9,7 +10,7 @@ namespace weir::cli {
 namespace {
 
 std::string dashboard_path(const std::string& name) {
-    return "/v1/dashboards/" + url_escape(name);
+    return "/v1/dashboards/" + percent_encoded(name);
 }
 
 }  // namespace

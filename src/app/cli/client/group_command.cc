@@ -1,5 +1,6 @@
 #include "cli/client/group_command.h"
 
+#include "base/encodings.h"
 #include "base/text.h"
 #include "cli/detail/json.h"
 
@@ -11,7 +12,7 @@ namespace weir::cli {
 namespace {
 
 std::string group_path(const std::string& name) {
-    return "/v1/groups/" + url_escape(name);
+    return "/v1/groups/" + percent_encoded(name);
 }
 
 // A row for each object of the answer's member `list`.
@@ -52,12 +53,16 @@ Exit run_group_info(const Console& console, Client& client, const std::string& n
 }
 
 Exit run_group_reset(const Console& console, Client& client, const GroupReset& reset, OutputFormat format) {
+    if (reset.to.empty() == reset.offset.empty()) {
+        console.error("give either --to or --offset", "weir group --help");
+        return Exit::usage;
+    }
     std::string path = group_path(reset.name) + "/reset?dry_run=" + (reset.dry_run ? "true" : "false");
     for (const auto& [name, value] : {std::pair{"to", &reset.to},
                                       {"offset", &reset.offset},
                                       {"stream", &reset.stream},
                                       {"partition", &reset.partition}})
-        if (!value->empty()) path += std::string("&") + name + '=' + url_escape(*value);
+        if (!value->empty()) path += std::string("&") + name + '=' + percent_encoded(*value);
     const Exit exit = print_group_rows(console, client, client.post(path, "application/json", ""), "offsets",
                                        {"stream", "partition", "before", "committed", "lag"}, format);
     if (exit == Exit::ok && reset.dry_run) console.say("dry run: nothing was changed");

@@ -1,5 +1,6 @@
 #include "cli/client/histogram.h"
 
+#include "base/encodings.h"
 #include "cli/detail/json.h"
 #include "record/time.h"
 
@@ -55,9 +56,9 @@ Result<RowSet> parse_buckets(const Json& answer) {
 
 Exit run_histogram(const Console& console, Client& client, const HistogramOptions& options) {
     std::string path =
-        "/v1/streams/" + url_escape(options.stream) + "/histogram?buckets=" + std::to_string(options.buckets);
-    if (!options.from.empty()) path += "&from=" + url_escape(options.from);
-    if (!options.to.empty()) path += "&to=" + url_escape(options.to);
+        "/v1/streams/" + percent_encoded(options.stream) + "/histogram?buckets=" + std::to_string(options.buckets);
+    if (!options.from.empty()) path += "&from=" + percent_encoded(options.from);
+    if (!options.to.empty()) path += "&to=" + percent_encoded(options.to);
     const Client::Outcome answer = client.get(path);
     if (!answer.ok()) return report(console, answer.problem);
     if (options.format == OutputFormat::json) {

@@ -1,5 +1,6 @@
 #include "cli/client/pipe.h"
 
+#include "base/ascii.h"
 #include "base/check.h"
 #include "base/limits.h"
 #include "os/address.h"
@@ -32,11 +33,6 @@ Error not_http(const char* what) {
 
 Error lost(const char* what, int number) {
     return Error{Errc::io, std::string(what) + ": " + std::strerror(number), number};
-}
-
-bool equals_ignoring_case(std::string_view a, std::string_view b) {
-    const auto lower = [](char c) { return c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c; };
-    return std::ranges::equal(a, b, [&](char x, char y) { return lower(x) == lower(y); });
 }
 
 std::string_view trimmed_field(std::string_view text) {
@@ -127,15 +123,15 @@ Result<bool> AnswerParser::take_head(PipeAnswer& /*out*/) {
         if (colon == std::string_view::npos) return not_http("a header without a colon");
         const std::string_view name = line.substr(0, colon);
         const std::string_view value = trimmed_field(line.substr(colon + 1));
-        if (equals_ignoring_case(name, "content-length")) {
+        if (same_text(name, "content-length")) {
             if (!parse_number(value, body_bytes_)) return not_http("Content-Length");
             has_length = true;
-        } else if (equals_ignoring_case(name, "transfer-encoding")) {
-            if (!equals_ignoring_case(value, "chunked")) return not_http("Transfer-Encoding");
+        } else if (same_text(name, "transfer-encoding")) {
+            if (!same_text(value, "chunked")) return not_http("Transfer-Encoding");
             is_chunked_ = true;
-        } else if (equals_ignoring_case(name, "connection")) {
-            if (equals_ignoring_case(value, "close")) head_.closes = true;
-        } else if (equals_ignoring_case(name, "retry-after")) {
+        } else if (same_text(name, "connection")) {
+            if (same_text(value, "close")) head_.closes = true;
+        } else if (same_text(name, "retry-after")) {
             parse_number(value, head_.retry_after_s);
         }
     }

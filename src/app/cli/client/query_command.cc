@@ -1,5 +1,6 @@
 #include "cli/client/query_command.h"
 
+#include "base/encodings.h"
 #include "base/utf8.h"
 #include "cli/detail/json.h"
 #include "sql/statement.h"
@@ -13,7 +14,7 @@ namespace {
 constexpr std::size_t sql_shown_bytes = 60;  // of one line, in a table
 
 std::string path_of(const std::string& name) {
-    return "/v1/queries/" + url_escape(name);
+    return "/v1/queries/" + percent_encoded(name);
 }
 
 Exit not_understood(const Console& console) {

@@ -1,5 +1,6 @@
 #include "cli/client/resend_command.h"
 
+#include "base/encodings.h"
 #include "base/text.h"
 #include "cli/detail/json.h"
 
@@ -36,7 +37,7 @@ Exit run_resend(const Console& console, Client& client, const ResendOptions& opt
         return Exit::usage;
     }
     Json totals = {{"stored", 0}, {"duplicate", 0}, {"already_resent", 0}, {"invalid", 0}};
-    const std::string path = "/v1/streams/" + url_escape(options.stream) + "/dead-letters/resend";
+    const std::string path = "/v1/streams/" + percent_encoded(options.stream) + "/dead-letters/resend";
     for (std::string after; true;) {  // each page begins at a later id
         const Client::Outcome answer = client.post(path, "application/json", "{" + members.value() + after + "}");
         if (!answer.ok()) {

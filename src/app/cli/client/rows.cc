@@ -1,5 +1,6 @@
 #include "cli/client/rows.h"
 
+#include "base/encodings.h"
 #include "cli/client/raw_json.h"
 #include "cli/console.h"
 #include "cli/detail/json.h"
@@ -356,11 +357,7 @@ std::string sql_name(std::string_view name) {
     const bool plain = std::ranges::all_of(name, [](char c) {
         return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '_';
     });
-    if (plain) return std::string(name);
-    std::string out = "\"";
-    for (const char c : name)
-        out += c == '"' ? std::string("\"\"") : std::string(1, c);
-    return out + "\"";
+    return plain ? std::string(name) : in_sql_quotes(name, '"');
 }
 
 }  // namespace weir::cli

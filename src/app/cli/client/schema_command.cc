@@ -1,5 +1,7 @@
 #include "cli/client/schema_command.h"
 
+#include "base/ascii.h"
+#include "base/encodings.h"
 #include "base/text.h"
 #include "cli/detail/json.h"
 #include "cli/shell/sql_command.h"
@@ -11,11 +13,11 @@ namespace weir::cli {
 namespace {
 
 std::string versions_path(const std::string& subject) {
-    return "subjects/" + url_escape(subject) + "/versions";
+    return "subjects/" + percent_encoded(subject) + "/versions";
 }
 
 Result<std::string> schema_type_of(const SchemaWords& words) {
-    const std::string type = sql::lower_ascii(words.type);
+    const std::string type = lower_ascii(words.type);
     const auto is = [&](const char* name, const char* ending) {
         return type.empty() ? words.file.ends_with(ending) : type == name;
     };
@@ -67,7 +69,7 @@ Exit run_schema_list(const Console& console, Client& client, const std::string& 
 
 Exit run_schema_get(const Console& console, Client& client, const SchemaWords& words) {
     const Client::Outcome answer =
-        client.get("/registry/" + versions_path(words.subject) + "/" + url_escape(words.version));
+        client.get("/registry/" + versions_path(words.subject) + "/" + percent_encoded(words.version));
     if (!answer.ok()) return report(console, answer.problem);
     const Result<Json> parsed = parse_json(answer.answer.body);
     std::string text = parsed ? string_of(member(parsed.value(), "schema")) : "";
@@ -88,7 +90,7 @@ Result<Exit> run_schema_register(const Console& console, Client& client, const S
     const std::string request = TRY(schema_request(words));
     Client::Outcome answer = client.post("/registry/" + versions_path(words.subject), "application/json", request);
     if (answer.ok())
-        answer = client.post("/registry/subjects/" + url_escape(words.subject), "application/json", request);
+        answer = client.post("/registry/subjects/" + percent_encoded(words.subject), "application/json", request);
     if (!answer.ok()) return report(console, answer.problem);
     const Json found = TRY(parse_json(answer.answer.body));
     console.write(printable(words.subject) + ": version " + std::to_string(integer_of(member(found, "version"))) +

@@ -1,5 +1,6 @@
 #include "cli/client/status.h"
 
+#include "base/encodings.h"
 #include "cli/client/node_command.h"
 #include "cli/detail/json.h"
 
@@ -120,7 +121,7 @@ Result<RowSet> parse_stream_list(std::string_view body) {
 
 Exit run_stream_list(const Console& console, Client& client, const std::string& prefix, OutputFormat format) {
     std::string path = streams_path;
-    if (!prefix.empty()) path += "&prefix=" + url_escape(prefix);
+    if (!prefix.empty()) path += "&prefix=" + percent_encoded(prefix);
     const Client::Outcome answer = client.get(path);
     if (!answer.ok()) return report(console, answer.problem);
     if (format == OutputFormat::json) {
@@ -148,7 +149,7 @@ Exit run_stream_list(const Console& console, Client& client, const std::string& 
 }
 
 Exit run_stream_info(const Console& console, Client& client, const std::string& name, OutputFormat format) {
-    const Client::Outcome answer = client.get("/v1/streams/" + url_escape(name));
+    const Client::Outcome answer = client.get("/v1/streams/" + percent_encoded(name));
     if (!answer.ok()) return report(console, answer.problem);
     const Result<Json> parsed = parse_json(answer.answer.body);
     if (format == OutputFormat::csv && parsed) {
@@ -202,9 +203,9 @@ Exit run_stream_info(const Console& console, Client& client, const std::string& 
 Exit run_stream_event(const Console& console, Client& client, const std::string& name, std::string_view place) {
     const std::size_t colon = std::min(place.find(':'), place.size());
     const std::string_view offset = place.substr(std::min(colon + 1, place.size()));
-    const Client::Outcome answer =
-        client.get("/v1/streams/" + url_escape(name) + "/event?partition=" + url_escape(place.substr(0, colon)) +
-                   "&offset=" + url_escape(offset));
+    const Client::Outcome answer = client.get("/v1/streams/" + percent_encoded(name) +
+                                              "/event?partition=" + percent_encoded(place.substr(0, colon)) +
+                                              "&offset=" + percent_encoded(offset));
     if (!answer.ok()) return report(console, answer.problem);
     console.write(answer.answer.body);
     if (console.out_is_terminal) console.write("\n");

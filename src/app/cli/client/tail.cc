@@ -1,5 +1,6 @@
 #include "cli/client/tail.h"
 
+#include "base/encodings.h"
 #include "cli/client/event_stream.h"
 #include "cli/client/rows.h"
 #include "cli/detail/json.h"
@@ -117,7 +118,7 @@ class TailRun {
           is_bounded_(bound_of(options) >= 0 && !(only_last_ && options.follow)) {
         for (const std::string& stream : options.streams) {
             sources_.push_back({.stream = stream,
-                                .path = "/v1/streams/" + url_escape(stream),
+                                .path = "/v1/streams/" + percent_encoded(stream),
                                 .from = resolve_from(options.from, console.clock->wall_ms()),
                                 .left = bound_of(options)});
             if (options.streams.size() > 1) name_width_ = std::max(name_width_, stream.size());
@@ -209,7 +210,7 @@ class TailRun {
         const std::int64_t page = source.asks_last ? tail_last_max : page_events;
         const std::int64_t limit = is_bounded_ || source.asks_last ? std::min(source.left, page) : page;
         std::string query = "limit=" + std::to_string(std::max<std::int64_t>(limit, 1));
-        query += source.asks_last ? "&last=" + std::to_string(limit) : "&from=" + url_escape(source.from);
+        query += source.asks_last ? "&last=" + std::to_string(limit) : "&from=" + percent_encoded(source.from);
         TailPage got;
         if (const std::optional<Exit> failed = ask(source, std::move(query), got)) return failed;
         if (got.is_skipped) say_skipped(source, got.skipped);
@@ -224,7 +225,7 @@ class TailRun {
     }
 
     std::optional<Exit> ask(const Source& source, std::string query, TailPage& page) {
-        if (!options_.where.empty()) query += "&where=" + url_escape(options_.where);
+        if (!options_.where.empty()) query += "&where=" + percent_encoded(options_.where);
         const Client::Outcome outcome = client_.get(source.path + "/events?" + query);
         if (!outcome.ok()) return refused(source, outcome.problem);
         Result<TailPage> answered = parse_tail_page(outcome.answer.body);
@@ -243,7 +244,8 @@ class TailRun {
             source.from = is_all ? "beginning" : record::format_rfc3339(wall_ms - age_ms);
             source.page.clear();
             for (TailPage got; !got.at_end;) {
-                const std::string query = "limit=" + std::to_string(page_events) + "&from=" + url_escape(source.from);
+                const std::string query =
+                    "limit=" + std::to_string(page_events) + "&from=" + percent_encoded(source.from);
                 if (const std::optional<Exit> failed = ask(source, query, got)) return failed;
                 for (TailEvent& event : got.events) {
                     source.page.push_back(std::move(event));
@@ -280,8 +282,8 @@ class TailRun {
 
     // nullopt: it stands, or is tried again later.
     std::optional<Exit> connect(Source& source) {
-        std::string path = source.path + "/tail?from=" + url_escape(source.from);
-        if (!options_.where.empty()) path += "&where=" + url_escape(options_.where);
+        std::string path = source.path + "/tail?from=" + percent_encoded(source.from);
+        if (!options_.where.empty()) path += "&where=" + percent_encoded(options_.where);
         std::optional<Problem> problem;
         auto stream =
             EventStream::open(client_.choice(), path, source.last_id, options_.stop_fd, page_timeout_ms, problem);

@@ -1,5 +1,6 @@
 #include "cli/produce/access_log.h"
 
+#include "base/ascii.h"
 #include "record/json.h"
 #include "record/json_string.h"
 
@@ -7,17 +8,6 @@
 
 namespace weir::cli {
 namespace {
-
-bool is_digits(std::string_view text) {
-    return !text.empty() && text.find_first_not_of("0123456789") == std::string_view::npos;
-}
-
-int hex_digit(char c) {
-    if (c >= '0' && c <= '9') return c - '0';
-    if (c >= 'a' && c <= 'f') return c - 'a' + 10;
-    if (c >= 'A' && c <= 'F') return c - 'A' + 10;
-    return -1;
-}
 
 // Servers write a quote as \" or \x22, and what is not ASCII as \xC3\xBC. Control bytes stay escaped, as they are
 // easier to read so, and so does what would be no UTF-8.
@@ -30,8 +20,8 @@ std::string without_escapes(std::string_view text) {
             ++i;
             continue;
         }
-        const int high = next == 'x' && i + 3 < text.size() ? hex_digit(text[i + 2]) : -1;
-        const int low = high >= 2 ? hex_digit(text[i + 3]) : -1;
+        const int high = next == 'x' && i + 3 < text.size() ? hex_value(text[i + 2]) : -1;
+        const int low = high >= 2 ? hex_value(text[i + 3]) : -1;
         if (low >= 0) {
             out += static_cast<char>(high * 16 + low);
             i += 3;

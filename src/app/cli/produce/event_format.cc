@@ -1,5 +1,6 @@
 #include "cli/produce/event_format.h"
 
+#include "base/ascii.h"
 #include "cli/console.h"
 #include "cli/produce/access_log.h"
 #include "record/json_string.h"
@@ -44,8 +45,7 @@ Result<EventFormat> parse_event_format(std::string_view text) {
 
 EventFormat event_format_of(const std::vector<std::string>& paths) {
     const auto is_table = [](std::string path) {
-        for (char& c : path)
-            c = c >= 'A' && c <= 'Z' ? static_cast<char>(c + 32) : c;
+        path = lower_ascii(path);
         if (path.ends_with(".gz") || path.ends_with(".zst")) path.resize(path.rfind('.'));
         return path.ends_with(".csv") || path.ends_with(".tsv");
     };

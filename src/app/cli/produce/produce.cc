@@ -1,5 +1,6 @@
 #include "cli/produce/produce.h"
 
+#include "base/encodings.h"
 #include "cli/client/pipe.h"
 #include "cli/detail/json.h"
 
@@ -42,7 +43,7 @@ class Producer {
   public:
     Producer(const Console& console, ServerChoice server, EventInput input, const ProduceOptions& options)
         : console_(console), server_(std::move(server)), options_(options), input_(std::move(input)) {
-        path_ = "/v1/streams/" + url_escape(options.stream) + "/events" + (options.dry_run ? "?dry_run=true" : "");
+        path_ = "/v1/streams/" + percent_encoded(options.stream) + "/events" + (options.dry_run ? "?dry_run=true" : "");
         // Over lines that somebody types it would only be in the way.
         shows_progress_ = console.err_is_terminal && isatty(input_.fd()) == 0;
         batch_lines_ = options.batch_lines;

@@ -1,5 +1,6 @@
 #include "cli/produce/stream_columns.h"
 
+#include "base/encodings.h"
 #include "cli/console.h"
 #include "cli/detail/json.h"
 #include "record/path.h"
@@ -43,7 +44,7 @@ std::optional<record::CsvColumns> stream_columns(const Console& console, Client&
                                                  std::int64_t patience_ms, Problem& problem) {
     const std::int64_t until_us = console.clock->monotonic_us() + patience_ms * 1000;
     while (true) {
-        const std::string path = "/v1/streams/" + url_escape(stream);
+        const std::string path = "/v1/streams/" + percent_encoded(stream);
         Client::Outcome outcome = client.get(path);
         if (outcome.answer.status == 403) {  // a key that may only send
             outcome = client.post(path + "/events?dry_run=true", "text/csv", "");

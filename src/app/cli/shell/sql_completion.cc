@@ -1,5 +1,6 @@
 #include "cli/shell/sql_completion.h"
 
+#include "base/ascii.h"
 #include "sql/tokens.h"
 
 #include <algorithm>
@@ -145,7 +146,7 @@ SqlCompletion complete_sql(std::string_view text, const SqlCatalog& catalog) {
     std::vector<std::string>& candidates = completion.candidates;
     const auto offer = [&](std::string_view candidate, bool is_keyword) {
         if (quoted || !begins_like(candidate, word)) return;
-        candidates.push_back(is_keyword && in_lower ? sql::lower_ascii(candidate) : std::string(candidate));
+        candidates.push_back(is_keyword && in_lower ? lower_ascii(candidate) : std::string(candidate));
     };
     // In quotes where it needs them, found by what it is.
     const auto offer_name = [&](const std::string& name) {

@@ -1,32 +1,17 @@
 #include "apply/flows/event_json.h"
 
+#include "base/encodings.h"
+#include "base/number_text.h"
 #include "record/json.h"
 #include "record/json_string.h"
 #include "record/json_syntax.h"
 #include "record/time.h"
 
-#include <algorithm>
-#include <array>
-#include <charconv>
 #include <cmath>
 #include <string_view>
 
 namespace weir::apply {
 namespace {
-
-void append_quoted_base64(std::string& out, std::string_view bytes) {
-    constexpr std::string_view alphabet = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
-    out += '"';
-    for (std::size_t at = 0; at < bytes.size(); at += 3) {
-        const std::size_t count = std::min<std::size_t>(3, bytes.size() - at);
-        std::uint32_t bits = 0;
-        for (std::size_t i = 0; i < 3; ++i)
-            bits = bits << 8 | (i < count ? static_cast<unsigned char>(bytes[at + i]) : 0u);
-        for (std::size_t i = 0; i < 4; ++i)
-            out += i <= count ? alphabet[bits >> (18 - 6 * i) & 63] : '=';
-    }
-    out += '"';
-}
 
 // As a member it is one level deeper, and the whole event must stay readable.
 bool is_member_json(std::string_view text) {
@@ -37,13 +22,8 @@ bool is_member_json(std::string_view text) {
 }  // namespace
 
 void append_json_number(std::string& out, const store::Value& value) {
-    std::array<char, 32> digits{};
-    const bool is_real = value.type == store::ValueType::real;
-    char* const end = is_real ? std::to_chars(digits.begin(), digits.end(), value.real).ptr
-                              : std::to_chars(digits.begin(), digits.end(), value.integer).ptr;
-    const std::string_view text(digits.data(), static_cast<std::size_t>(end - digits.data()));
-    out += text;
-    if (is_real && text.find_first_of(".e") == std::string_view::npos) out += ".0";
+    if (value.type == store::ValueType::real) return append_real(out, value.real);
+    append_integer(out, value.integer);
 }
 
 void append_json_value(std::string& out, const record::Column& column, const store::Value& value) {
@@ -69,7 +49,10 @@ void append_json_value(std::string& out, const record::Column& column, const sto
                 record::append_json_string(value.text, out);
             return;
         case store::ValueType::blob:
-            return append_quoted_base64(out, value.text);
+            out += '"';
+            append_base64(out, value.text);
+            out += '"';
+            return;
     }
     out += "null";
 }

@@ -1,12 +1,13 @@
 #include "apply/flows/join_plan.h"
 
+#include "base/ascii.h"
+#include "base/number_text.h"
 #include "sql/rewrite.h"
 #include "sql/tokens.h"
 #include "store/expression.h"
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 #include <optional>
 #include <string_view>
 #include <utility>
@@ -29,11 +30,8 @@ std::optional<std::int64_t> constant_ms(const std::string& text) {
     const auto rewritten = sql::rewrite_expression(text, {});
     const auto literal = rewritten ? store::constant_literal(rewritten.value()) : rewritten;
     if (!literal) return std::nullopt;
-    std::int64_t ms = 0;
-    const char* const end = literal.value().data() + literal.value().size();
-    const auto [read_to, failed] = std::from_chars(literal.value().data(), end, ms);
-    const bool is_whole = failed == std::errc() && read_to == end;
-    return is_whole && ms >= -interval_ms_max && ms <= interval_ms_max ? std::optional(ms) : std::nullopt;
+    const std::optional<std::int64_t> ms = number_from<std::int64_t>(literal.value());
+    return ms && *ms >= -interval_ms_max && *ms <= interval_ms_max ? ms : std::nullopt;
 }
 
 bool is_number_type(ColumnType type) {
@@ -173,7 +171,7 @@ class StreamJoinPlanner {
         std::array<sql::Placed, 2> values{compared->left, compared->right};
         if (row_.sources_of(values[0].sql) == 2) std::swap(values[0], values[1]);
         if (row_.sources_of(values[0].sql) != 1 || row_.sources_of(values[1].sql) != 2) return false;
-        if (sql::lower_ascii(condition.sql).find(" collate ") != std::string::npos) return false;
+        if (lower_ascii(condition.sql).find(" collate ") != std::string::npos) return false;
         const std::optional<ColumnType> a = type_of(values[0]), b = type_of(values[1]);
         const bool are_alike = a && b && (is_number_type(*a) ? is_number_type(*b) : a == b);
         for (const ColumnType type : {ColumnType::timestamp, ColumnType::boolean}) {

@@ -1,5 +1,6 @@
 #include "sql/detail/comparisons.h"
 
+#include "base/ascii.h"
 #include "record/json_look_up.h"
 #include "record/time.h"
 #include "record/time_math.h"

@@ -1,5 +1,6 @@
 #include "sql/detail/parse_connector.h"
 
+#include "base/ascii.h"
 #include "record/time.h"
 #include "sql/detail/parse_stream.h"
 

@@ -1,5 +1,6 @@
 #include "sql/detail/parse_flow.h"
 
+#include "base/ascii.h"
 #include "base/limits.h"
 #include "record/stream.h"
 #include "sql/detail/parse_stream.h"

@@ -1,5 +1,6 @@
 #include "sql/detail/scan_terms.h"
 
+#include "base/ascii.h"
 #include "record/json_look_up.h"
 #include "record/time.h"
 #include "sql/tokens.h"

@@ -1,5 +1,6 @@
 #include "sql/detail/scopes.h"
 
+#include "base/ascii.h"
 #include "base/check.h"
 #include "sql/detail/operands.h"
 #include "sql/rewrite.h"

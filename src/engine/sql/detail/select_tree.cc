@@ -1,5 +1,6 @@
 #include "sql/detail/select_tree.h"
 
+#include "base/ascii.h"
 #include "sql/tokens.h"
 
 #include <algorithm>

@@ -1,5 +1,6 @@
 #include "sql/detail/translate.h"
 
+#include "base/ascii.h"
 #include "record/time.h"
 #include "record/time_math.h"
 #include "sql/detail/operands.h"

@@ -2,8 +2,6 @@
 // Pure functions; any thread.
 #pragma once
 
-#include "base/base64.h"
-
 #include <cstdint>
 #include <string>
 #include <string_view>
@@ -15,7 +13,6 @@ void append_utf8(std::string& out, std::string_view text);
 // A quoted JSON string of that. Control bytes are escaped.
 void append_json_string(std::string& out, std::string_view text);
 void append_json_text(std::string& out, std::string_view text);  // what stands between the quotes
-void append_integer(std::string& out, std::int64_t value);
 // Shortest text that reads back as the same double, with a '.' or an exponent so that it stays a REAL; infinities are
 // 9.0e+999, which reads back as such, and NaN is null.
 void append_json_real(std::string& out, double value);

@@ -11,11 +11,7 @@
 
 namespace weir::http {
 
-// Without spaces and tabs at both ends.
-std::string_view trimmed(std::string_view text);
-// Equal but for the case of ASCII letters.
-bool same_text(std::string_view a, std::string_view b);
-bool starts_with_text(std::string_view text, std::string_view prefix);  // likewise
+bool starts_with_text(std::string_view text, std::string_view prefix);  // ignores the case of ASCII letters
 
 // Whether a list such as Accept's has an element of that name, and not with q=0. Wildcards are names as others.
 bool is_accepted(std::string_view list, std::string_view name);

@@ -1,6 +1,7 @@
 // InfluxDB's write API: /api/v2/write, /write, and what senders ask before it (/ping, /health, CREATE DATABASE).
 #include "dialect/influx.h"
 
+#include "base/ascii.h"
 #include "http/detail/json_text.h"
 #include "http/detail/media_type.h"
 #include "http/foreign/request.h"

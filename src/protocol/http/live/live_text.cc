@@ -1,5 +1,6 @@
 #include "http/live/live_text.h"
 
+#include "base/encodings.h"
 #include "http/detail/json_text.h"
 #include "http/detail/result_writer.h"
 #include "record/json.h"
@@ -77,13 +78,8 @@ std::size_t room_for(const std::vector<query::Event>& events) {
 
 void append_view_row(std::string& out, const std::vector<query::QueryColumn>& columns, std::string_view key,
                      const std::vector<store::Value>* values) {
-    constexpr std::string_view hex = "0123456789abcdef";
     out += "{\"key\":\"";
-    for (const char c : key) {
-        const auto byte = static_cast<unsigned char>(c);
-        out += hex[byte >> 4];
-        out += hex[byte & 15];
-    }
+    append_hex(out, key);
     out += "\",\"row\":";
     if (values == nullptr) {
         out += "null}";

@@ -1,5 +1,7 @@
 #include "http/live/ws_handshake.h"
 
+#include "base/ascii.h"
+#include "base/encodings.h"
 #include "http/detail/json_text.h"
 #include "http/detail/media_type.h"
 #include "os/digest.h"

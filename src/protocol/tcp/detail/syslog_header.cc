@@ -1,5 +1,6 @@
 #include "tcp/detail/syslog_header.h"
 
+#include "base/ascii.h"
 #include "record/time.h"
 
 #include <algorithm>
@@ -40,10 +41,6 @@ std::string_view take_all_of(std::string_view& text, std::string_view characters
     const std::string_view taken = text.substr(0, text.find_first_not_of(characters));
     text.remove_prefix(taken.size());
     return taken;
-}
-
-bool is_digit(char c) {
-    return c >= '0' && c <= '9';
 }
 
 bool is_letter(char c) {

@@ -1,10 +1,10 @@
 #include "connect/detail/channel.h"
 
 #include "base/limits.h"
+#include "base/number_text.h"
 #include "base/wire.h"
 
 #include <cerrno>
-#include <charconv>
 #include <poll.h>
 #include <sys/socket.h>
 
@@ -20,10 +20,7 @@ Error channel_closed() {
 }  // namespace
 
 std::int64_t Message::number(std::size_t at) const {
-    const std::string digits = text(at);
-    std::int64_t value = 0;
-    std::from_chars(digits.data(), digits.data() + digits.size(), value);
-    return value;
+    return leading_number<std::int64_t>(text(at));
 }
 
 Status Channel::wait_for(short event) const {

@@ -1,8 +1,8 @@
 #include "connect/detail/statements.h"
 
+#include "base/encodings.h"
 #include "base/wire.h"
 #include "connect/detail/model.h"
-#include "connection/encodings.h"
 #include "os/clock.h"
 #include "record/json.h"
 #include "target/file_store.h"
@@ -26,7 +26,7 @@ Error invalid_connector(std::string why) {
 }
 
 std::string random_id() {
-    return connection::to_hex(bytes_of(le64(os::random_u64())));
+    return to_hex(bytes_of(le64(os::random_u64())));
 }
 
 bool has_files(Kind kind) {

@@ -1,9 +1,9 @@
 // Reads a stream for a sink. The journal gives the order, the segments the records.
 #include "apply/tables.h"
+#include "base/encodings.h"
 #include "base/limits.h"
 #include "base/text.h"
 #include "connect/worker/readers.h"
-#include "connection/encodings.h"
 #include "log/partition.h"
 #include "query/events.h"
 #include "query/log_snapshot.h"
@@ -213,7 +213,7 @@ class StreamReader final : public RowReader {
             value = out.keep(text_);
         }
         if ((schema.keeps_all() || schema.registered) && !(record::is_utf8(value) && record::is_json(value))) {
-            if (!record::is_utf8(value)) return out.keep(R"({"base64":")" + connection::to_base64(value) + "\"}");
+            if (!record::is_utf8(value)) return out.keep(R"({"base64":")" + to_base64(value) + "\"}");
             text_.clear();
             record::append_json_string(value, text_);
             return out.keep(text_);

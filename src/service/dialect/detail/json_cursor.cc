@@ -1,5 +1,7 @@
 #include "dialect/detail/json_cursor.h"
 
+#include "base/utf8.h"
+
 #include <charconv>
 #include <cstdint>
 #include <cstring>
@@ -14,13 +16,6 @@ std::optional<std::uint32_t> take_code_unit(std::string_view& rest) {
     if (std::from_chars(rest.data() + 2, rest.data() + 6, unit, 16).ptr != rest.data() + 6) return std::nullopt;
     rest.remove_prefix(6);
     return unit;
-}
-
-void append_code_point(std::string& out, std::uint32_t point) {
-    const unsigned tails = point < 0x80 ? 0 : point < 0x800 ? 1 : point < 0x10000 ? 2 : 3;
-    out += static_cast<char>((tails == 0 ? 0 : 0xFF80U >> tails) | point >> 6 * tails);
-    for (unsigned tail = tails; tail > 0; --tail)
-        out += static_cast<char>(0x80 | (point >> 6 * (tail - 1) & 0x3F));
 }
 
 // Whether one of these eight bytes is a quote or a backslash.

@@ -1,10 +1,12 @@
 #include "dialect/detail/otlp_json.h"
 
-#include "base/base64.h"
+#include "base/ascii.h"
+#include "base/encodings.h"
 #include "base/limits.h"
+#include "base/number_text.h"
+#include "base/varint.h"
 #include "dialect/detail/json_cursor.h"
 #include "dialect/detail/line_writer.h"
-#include "dialect/detail/number.h"
 
 #include <algorithm>
 #include <bit>
@@ -29,14 +31,11 @@ const Member* member_named(const Message& message, std::string_view name) {
 }
 
 bool bytes_of_hex(std::string_view hex, std::string& out) {
-    const auto digit = [](char c) {
-        return c >= '0' && c <= '9' ? c - '0' : (c | 0x20) >= 'a' && (c | 0x20) <= 'f' ? (c | 0x20) - 'a' + 10 : 256;
-    };
     out.resize(hex.size() / 2);
     for (std::size_t at = 0; at < out.size(); ++at) {
-        const int byte = digit(hex[2 * at]) * 16 + digit(hex[2 * at + 1]);
-        if (byte > 255) return false;
-        out[at] = static_cast<char>(byte);
+        const int high = hex_value(hex[2 * at]), low = hex_value(hex[2 * at + 1]);
+        if (high < 0 || low < 0) return false;
+        out[at] = static_cast<char>(high << 4 | low);
     }
     return hex.size() % 2 == 0;
 }
@@ -46,14 +45,14 @@ std::optional<std::uint64_t> wire_number(Kind kind, std::string_view token) {
     if (kind == Kind::boolean) {
         if (token == "true" || token == "false") return token == "true" ? 1 : 0;
     } else if (kind == Kind::real) {
-        if (const auto value = number_of<double>(token)) return std::bit_cast<std::uint64_t>(*value);
+        if (const auto value = number_from<double>(token)) return std::bit_cast<std::uint64_t>(*value);
     } else if (kind == Kind::integer || kind == Kind::fixed_integer || kind == Kind::zigzag) {
-        if (const auto value = number_of<std::int64_t>(token))
-            return kind == Kind::zigzag ? protobuf::to_zigzag(*value) : static_cast<std::uint64_t>(*value);
+        if (const auto value = number_from<std::int64_t>(token))
+            return kind == Kind::zigzag ? to_zigzag(*value) : static_cast<std::uint64_t>(*value);
     } else if (kind == Kind::flags) {
-        return number_of<std::uint32_t>(token);
+        return number_from<std::uint32_t>(token);
     } else {
-        return number_of<std::uint64_t>(token);
+        return number_from<std::uint64_t>(token);
     }
     return std::nullopt;
 }

@@ -1,5 +1,5 @@
 // A folder as a file store. The folder itself is never created: if it is missing, a disk is probably not mounted.
-#include "connection/encodings.h"
+#include "base/encodings.h"
 #include "os/clock.h"
 #include "target/file_store.h"
 #include "target/files/descriptor.h"
@@ -37,8 +37,7 @@ StoredFile stored_file(std::string path, const struct stat& facts) {
 
 class FolderStore final : public FileStore {
   public:
-    explicit FolderStore(const connection::Connection& connection)
-        : root_(connection::percent_decoded(connection.parts.path)) {
+    explicit FolderStore(const connection::Connection& connection) : root_(percent_decoded(connection.parts.path)) {
         if (!root_.ends_with('/')) root_ += '/';
     }
 

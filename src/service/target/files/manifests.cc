@@ -1,5 +1,6 @@
 #include "target/files/manifests.h"
 
+#include "base/varint.h"
 #include "base/wire.h"
 
 #include <algorithm>
@@ -71,10 +72,7 @@ std::string manifest_list_schema() {
 
 struct AvroOut {
     AvroOut& number(std::int64_t value) {
-        auto bits = static_cast<std::uint64_t>(value) << 1 ^ static_cast<std::uint64_t>(value >> 63);
-        for (; bits >= 0x80; bits >>= 7)
-            out += static_cast<char>(bits | 0x80);
-        out += static_cast<char>(bits);
+        append_zigzag(out, value);
         return *this;
     }
     AvroOut& bytes(std::string_view value) {
@@ -87,15 +85,7 @@ struct AvroOut {
 };
 
 struct AvroIn {
-    std::int64_t number() {
-        std::uint64_t bits = 0;
-        for (int shift = 0; shift < 64; shift += 7) {
-            const std::uint8_t byte = in.u8();
-            bits |= std::uint64_t{byte & 0x7fU} << shift;
-            if (byte < 0x80) break;
-        }
-        return static_cast<std::int64_t>(bits >> 1) ^ -static_cast<std::int64_t>(bits & 1);
-    }
+    std::int64_t number() { return read_zigzag(in); }
     std::string_view bytes() { return in.take(static_cast<std::size_t>(number())); }
 
     WireReader in;

@@ -1,7 +1,7 @@
 // An S3 bucket as a file store, with requests signed by AWS Signature Version 4. The keys come from the settings or
 // from AWS_* variables; no metadata service is asked.
+#include "base/encodings.h"
 #include "base/limits.h"
-#include "connection/encodings.h"
 #include "connection/http_client.h"
 #include "os/clock.h"
 #include "os/digest.h"
@@ -21,8 +21,6 @@
 
 namespace weir::target {
 namespace {
-
-using connection::percent_encoded;
 
 constexpr std::size_t s3_read_bytes_max = 64 * limits::mib;  // of a listing's page, or a file that is read into memory
 constexpr std::uint64_t scratch_reserve_bytes = 1ull << 30;  // a download leaves this much of the disk to the log
@@ -70,7 +68,7 @@ class S3Store final : public FileStore {
   public:
     explicit S3Store(const connection::Connection& connection)
         : bucket_(connection.parts.hosts),
-          prefix_(connection::percent_decoded(connection.parts.path)),
+          prefix_(percent_decoded(connection.parts.path)),
           key_id_(first_of(connection.parts.user, "AWS_ACCESS_KEY_ID")),
           secret_(first_of(connection.secret, "AWS_SECRET_ACCESS_KEY")),
           token_(connection.secret.empty() ? first_of("", "AWS_SESSION_TOKEN") : ""),
@@ -198,7 +196,7 @@ class S3Store final : public FileStore {
             key.assign(digest.begin(), digest.end());
         }
         request.headers["authorization"] = "AWS4-HMAC-SHA256 Credential=" + key_id_ + '/' + scope +
-                                           ", SignedHeaders=" + names + ", Signature=" + connection::to_hex(key);
+                                           ", SignedHeaders=" + names + ", Signature=" + to_hex(key);
     }
 
     const std::string bucket_;

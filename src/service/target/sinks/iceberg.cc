@@ -6,8 +6,9 @@
 //
 // The position is part of the commit, so each row is in the table once. Old metadata files are removed oldest first,
 // and only after a day: a run that wakes up late finds either the next name taken, or its own version gone.
+#include "base/encodings.h"
+#include "base/number_text.h"
 #include "base/wire.h"
-#include "connection/encodings.h"
 #include "os/clock.h"
 #include "target/file_store.h"
 #include "target/files/data_file.h"
@@ -17,7 +18,6 @@
 #include <nlohmann/json.hpp>
 
 #include <algorithm>
-#include <charconv>
 #include <utility>
 
 namespace weir::target {
@@ -49,18 +49,12 @@ std::string random_uuid() {
     std::string bytes;
     WireWriter(bytes).u64(os::random_u64());
     WireWriter(bytes).u64(os::random_u64());
-    std::string uuid = connection::to_hex(bytes);
+    std::string uuid = to_hex(bytes);
     uuid[12] = '4';
     uuid[16] = '8';
     for (const std::size_t at : {20U, 16U, 12U, 8U})
         uuid.insert(at, "-");
     return uuid;
-}
-
-std::int64_t leading_number(std::string_view text) {
-    std::int64_t number = 0;
-    std::from_chars(text.data(), text.data() + text.size(), number);
-    return number;
 }
 
 class IcebergTarget final : public Target {
@@ -107,7 +101,8 @@ class IcebergTarget final : public Target {
 
     Status open_table() {
         TRY(store_->list(folder_ + 'v', [this](const StoredFile& file) {
-            const std::int64_t version = leading_number(std::string_view(file.path).substr(folder_.size() + 1));
+            const std::int64_t version =
+                leading_number<std::int64_t>(std::string_view(file.path).substr(folder_.size() + 1));
             if (file.path != version_path(version)) return Status();
             version_ = std::max(version_, version);
             oldest_ = std::min(oldest_, version);

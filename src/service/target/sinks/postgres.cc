@@ -2,8 +2,9 @@
 // expects. So every row arrives once, and a run that was replaced changes nothing.
 //
 // Events go straight into the table by COPY. Keyed rows are copied into a temporary table, and merged from there.
+#include "base/encodings.h"
 #include "base/limits.h"
-#include "connection/encodings.h"
+#include "base/number_text.h"
 #include "record/time.h"
 #include "target/detail/client_library.h"
 #include "target/sinks/sinks.h"
@@ -101,10 +102,7 @@ class Postgres {
 };
 
 std::string sql_name(std::string_view name) {
-    std::string out = "\"";
-    for (const char c : name)
-        out.append(c == '"' ? 2 : 1, c);
-    return out + '"';
+    return in_sql_quotes(name, '"');
 }
 
 const char* postgres_type(Type type) {
@@ -319,7 +317,7 @@ class PostgresTarget final : public Target {
     void append_cell(std::string& out, const Row& row, std::size_t column) const {
         if (const std::size_t own = sink_.relation.columns.size(); column >= own) {
             if (is_keyed_) return append_copy_text(out, row.key.value_or(""));
-            return append_number(out, column == own ? row.partition : row.offset);
+            return append_integer(out, column == own ? row.partition : row.offset);
         }
         const store::Value& value = row.values[column];
         const Type type = columns_[column].type;
@@ -330,7 +328,7 @@ class PostgresTarget final : public Target {
             append_json(json, type, value);
             append_copy_text(out, json);
         } else if (value.type == store::ValueType::blob) {
-            out += "\\\\x" + connection::to_hex(value.text);
+            out += "\\\\x" + to_hex(value.text);
         } else if (value.type == store::ValueType::text) {
             append_copy_text(out, value.text);
         } else {

@@ -1,6 +1,7 @@
 #include "parquet/detail/pages.h"
 
 #include "base/limits.h"
+#include "base/varint.h"
 #include "base/wire.h"
 #include "parquet/detail/thrift.h"
 #include "record/zstd_frame.h"
@@ -93,17 +94,17 @@ bool fits_deltas(const Chunk& chunk) {
 }
 
 void put_deltas(std::string& out, const Chunk& chunk, std::span<const Code> codes) {
-    put_varint(out, block_values);
-    put_varint(out, miniblocks);
-    put_varint(out, codes.size());
-    put_zigzag(out, chunk.entries[codes[0]]);
+    append_varint(out, block_values);
+    append_varint(out, miniblocks);
+    append_varint(out, codes.size());
+    append_zigzag(out, chunk.entries[codes[0]]);
     std::vector<std::int64_t> deltas;
     for (std::size_t first = 1; first < codes.size(); first += block_values) {
         deltas.clear();
         for (std::size_t i = first; i < std::min(first + block_values, codes.size()); ++i)
             deltas.push_back(chunk.entries[codes[i]] - chunk.entries[codes[i - 1]]);
         const std::int64_t least = std::ranges::min(deltas);
-        put_zigzag(out, least);
+        append_zigzag(out, least);
         const std::size_t widths_at = out.size();
         out.append(miniblocks, '\0');
         for (std::size_t from = 0; from < deltas.size(); from += miniblock_values) {
@@ -120,10 +121,10 @@ void put_levels(std::string& out, const Chunk& chunk, std::size_t values) {
     const std::size_t rows = chunk.codes.size();
     std::string run;
     if (values == rows || values == 0) {
-        put_varint(run, rows << 1);
+        append_varint(run, rows << 1);
         run.push_back(values > 0 ? '\1' : '\0');
     } else {
-        put_varint(run, (rows + 7) / 8 << 1 | 1);
+        append_varint(run, (rows + 7) / 8 << 1 | 1);
         pack(run, rows, 8, 1, [&](std::size_t row) { return chunk.codes[row] != 0; });
     }
     WireWriter(out).bytes(run);
@@ -201,13 +202,13 @@ void get_plain(WireReader& in, const Page& page, Physical type, std::size_t coun
 }
 
 Status get_deltas(WireReader& in, std::size_t count, Chunk& chunk) {
-    if (get_varint(in) != block_values || get_varint(in) != miniblocks || get_varint(in) != count || count == 0)
+    if (read_varint(in) != block_values || read_varint(in) != miniblocks || read_varint(in) != count || count == 0)
         return broken_page("unknown deltas");
     chunk.entries.resize(count + 1);
     std::int64_t* out = chunk.entries.data() + 1;
-    auto value = static_cast<std::uint64_t>(*out++ = get_zigzag(in));
+    auto value = static_cast<std::uint64_t>(*out++ = read_zigzag(in));
     for (std::size_t left = count - 1; left > 0;) {
-        const auto least = static_cast<std::uint64_t>(get_zigzag(in));
+        const auto least = static_cast<std::uint64_t>(read_zigzag(in));
         const std::string_view widths = in.take(miniblocks);
         if (!in.ok()) return broken_page("too few deltas");
         for (std::size_t m = 0; m < miniblocks && left > 0; ++m) {
@@ -226,7 +227,7 @@ Status get_deltas(WireReader& in, std::size_t count, Chunk& chunk) {
 Status get_codes(WireReader& in, std::size_t count, Chunk& chunk) {
     constexpr auto unpackers = code_unpackers(std::make_integer_sequence<unsigned, 16>());
     const std::size_t width = in.u8(), groups = (count + 7) / 8;
-    const bool is_one_run = get_varint(in) == (groups << 1 | 1);
+    const bool is_one_run = read_varint(in) == (groups << 1 | 1);
     const char* bits = in.take(groups * width).data();
     if (!in.ok() || !is_one_run || width >= unpackers.size()) return broken_page("unknown codes");
     chunk.codes.resize(groups * 8);
@@ -248,7 +249,7 @@ struct Levels {
 
 Result<Levels> get_levels(WireReader& in, std::size_t rows) {
     WireReader run(in.bytes());
-    const std::uint64_t head = get_varint(run);
+    const std::uint64_t head = read_varint(run);
     if (head == rows << 1) return Levels{run.u8() != 0 ? rows : 0};
     Levels levels{0, run.take((rows + 7) / 8).data()};
     if (!run.ok() || head != ((rows + 7) / 8 << 1 | 1)) return broken_page("unknown definition levels");
@@ -285,7 +286,7 @@ WrittenPages append_pages(const Chunk& chunk, const Field& field, Layout layout,
         written.encoding = Encoding::dictionary;
         const unsigned width = std::max(width_of(entries - 1), 1U);
         body.push_back(static_cast<char>(width));
-        put_varint(body, (codes.size() + 7) / 8 << 1 | 1);
+        append_varint(body, (codes.size() + 7) / 8 << 1 | 1);
         pack(body, codes.size(), 8, width, [&](std::size_t i) { return codes[i] - 1U; });
     } else if (layout == Layout::checked && type == Physical::int64 && !codes.empty() && fits_deltas(chunk)) {
         written.encoding = Encoding::delta;

@@ -1,6 +1,7 @@
 // Thrift's compact protocol, as far as Parquet's footers and page headers need it. Private to parquet/.
 #pragma once
 
+#include "base/varint.h"
 #include "base/wire.h"
 
 #include <cstddef>
@@ -13,28 +14,6 @@ namespace weir::parquet::detail {
 
 enum class Wire : std::uint8_t { stop = 0, yes = 1, no = 2, i32 = 5, i64 = 6, binary = 8, list = 9, structure = 12 };
 
-inline void put_varint(std::string& out, std::uint64_t number) {
-    for (; number >= 0x80; number >>= 7)
-        out.push_back(static_cast<char>(number | 0x80));
-    out.push_back(static_cast<char>(number));
-}
-inline void put_zigzag(std::string& out, std::int64_t number) {
-    put_varint(out, static_cast<std::uint64_t>(number) << 1 ^ static_cast<std::uint64_t>(number >> 63));
-}
-inline std::uint64_t get_varint(WireReader& in) {
-    std::uint64_t number = 0;
-    for (unsigned shift = 0; shift < 64; shift += 7) {
-        const std::uint8_t byte = in.u8();
-        number |= std::uint64_t{byte & 0x7fU} << shift;
-        if (byte < 0x80) break;
-    }
-    return number;
-}
-inline std::int64_t get_zigzag(WireReader& in) {
-    const std::uint64_t number = get_varint(in);
-    return static_cast<std::int64_t>(number >> 1 ^ (0 - (number & 1)));
-}
-
 // Writes one struct, which the last end() closes. Field ids ascend by at most 15.
 class ThriftWriter {
   public:
@@ -43,11 +22,11 @@ class ThriftWriter {
     void flag(int id, bool value) { field(id, value ? Wire::yes : Wire::no); }
     void i32(int id, std::int64_t value) {
         field(id, Wire::i32);
-        put_zigzag(out_, value);
+        append_zigzag(out_, value);
     }
     void i64(int id, std::int64_t value) {
         field(id, Wire::i64);
-        put_zigzag(out_, value);
+        append_zigzag(out_, value);
     }
     void binary(int id, std::string_view value) {
         field(id, Wire::binary);
@@ -69,12 +48,12 @@ class ThriftWriter {
     void list(int id, Wire items, std::size_t count) {
         field(id, Wire::list);
         out_.push_back(static_cast<char>((count < 15 ? count : 15) << 4 | static_cast<std::size_t>(items)));
-        if (count >= 15) put_varint(out_, count);
+        if (count >= 15) append_varint(out_, count);
     }
     void begin_item() { last_ids_.push_back(0); }
-    void number_item(std::int64_t value) { put_zigzag(out_, value); }
+    void number_item(std::int64_t value) { append_zigzag(out_, value); }
     void binary_item(std::string_view value) {
-        put_varint(out_, value.size());
+        append_varint(out_, value.size());
         out_ += value;
     }
 
@@ -108,13 +87,13 @@ class ThriftReader {
         for (std::uint64_t left = list_size(in_.u8()); left > 0 && in_.ok(); --left)
             take();
     }
-    std::int64_t number() { return get_zigzag(in_); }
-    std::string_view binary() { return in_.take(static_cast<std::size_t>(get_varint(in_))); }
+    std::int64_t number() { return read_zigzag(in_); }
+    std::string_view binary() { return in_.take(static_cast<std::size_t>(read_varint(in_))); }
 
   private:
     static constexpr int depth_max = 8;
 
-    std::uint64_t list_size(std::uint8_t head) { return head >> 4 == 15 ? get_varint(in_) : std::uint64_t{head} >> 4; }
+    std::uint64_t list_size(std::uint8_t head) { return head >> 4 == 15 ? read_varint(in_) : std::uint64_t{head} >> 4; }
 
     void skip(Wire type, int depth) {
         if (depth < depth_max && type == Wire::structure) {

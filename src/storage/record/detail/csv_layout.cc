@@ -1,5 +1,6 @@
 #include "record/detail/csv_layout.h"
 
+#include "base/ascii.h"
 #include "record/detail/csv_number.h"
 #include "record/detail/decimal.h"
 
@@ -79,7 +80,7 @@ bool is_below_titles(const std::vector<SampleRow>& rows, std::size_t at) {
 // Whether the row has several names and nothing else, unlike "from,2026-03-01", "Author:,Ann" and a comment.
 bool has_only_names(const SampleRow& row) {
     const auto is_other = [](const std::string& field) {
-        return !field.empty() && (detail::is_digit(field[0]) || field[0] == '#' || field.back() == ':');
+        return !field.empty() && (is_digit(field[0]) || field[0] == '#' || field.back() == ':');
     };
     return width_of(row) > 0 && std::ranges::none_of(row.fields, is_other);
 }

@@ -1,5 +1,6 @@
 #include "record/detail/csv_number.h"
 
+#include "base/ascii.h"
 #include "record/json_syntax.h"
 
 #include <algorithm>
@@ -14,10 +15,6 @@ namespace {
 constexpr std::size_t number_bytes_max = 40;
 constexpr std::size_t group_digits = 3;
 constexpr char space_mark = ' ';
-
-bool is_digit(char c) {
-    return c >= '0' && c <= '9';
-}
 
 std::size_t digits_at(std::string_view text, std::size_t at) {
     std::size_t end = at;

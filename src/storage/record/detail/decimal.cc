@@ -30,7 +30,6 @@ std::optional<Decimal> Decimal::parse(std::string_view text) {
     }
     number.point_ = static_cast<std::int64_t>(number.whole_.size());
     if (text.starts_with('e') || text.starts_with('E')) {
-        number.has_exponent_ = true;
         text.remove_prefix(1);
         const bool is_down = text.starts_with('-');
         if (is_down || text.starts_with('+')) text.remove_prefix(1);

@@ -7,9 +7,6 @@
 
 namespace weir::record::detail {
 
-inline bool is_digit(char c) {
-    return c >= '0' && c <= '9';
-}
 // How many digits stand at the front.
 std::size_t digits_at(std::string_view text);
 // Of at most nine digits.
@@ -22,7 +19,6 @@ class Decimal {
     static std::optional<Decimal> parse(std::string_view text);
 
     bool is_negative() const { return is_negative_; }
-    bool has_exponent() const { return has_exponent_; }
     std::string_view whole_digits() const { return whole_; }  // before the point as it is written
     // The digit at `place`, counted from the first one written.
     int digit(std::int64_t place) const;
@@ -35,7 +31,7 @@ class Decimal {
   private:
     std::string_view whole_, fraction_;
     std::int64_t point_ = 0;
-    bool is_negative_ = false, has_exponent_ = false;
+    bool is_negative_ = false;
 };
 
 // The integer that a number is, however it is written (7001.0, 7e3). nullopt: it has a fraction, or is not in int64.

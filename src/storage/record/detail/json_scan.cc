@@ -1,20 +1,16 @@
 #include "record/detail/json_scan.h"
 
+#include "base/ascii.h"
+#include "base/utf8.h"
+
 namespace weir::record::detail {
 namespace {
-
-int hex_digit(char c) {
-    if (c >= '0' && c <= '9') return c - '0';
-    if (c >= 'a' && c <= 'f') return c - 'a' + 10;
-    if (c >= 'A' && c <= 'F') return c - 'A' + 10;
-    return -1;
-}
 
 // Four hexadecimal digits as a code unit, or -1.
 int code_unit(const char* at) {
     int unit = 0;
     for (int i = 0; i < 4; ++i) {
-        const int digit = hex_digit(at[i]);
+        const int digit = hex_value(at[i]);
         if (digit < 0) return -1;
         unit = unit << 4 | digit;
     }
@@ -26,25 +22,6 @@ bool is_high_surrogate(int unit) {
 }
 bool is_low_surrogate(int unit) {
     return unit >= 0xDC00 && unit <= 0xDFFF;
-}
-
-void append_utf8(std::string& out, std::uint32_t code) {
-    const auto put = [&out](std::uint32_t byte) { out.push_back(static_cast<char>(byte)); };
-    if (code < 0x80) {
-        put(code);
-    } else if (code < 0x800) {
-        put(0xC0 | code >> 6);
-        put(0x80 | (code & 0x3F));
-    } else if (code < 0x10000) {
-        put(0xE0 | code >> 12);
-        put(0x80 | (code >> 6 & 0x3F));
-        put(0x80 | (code & 0x3F));
-    } else {
-        put(0xF0 | code >> 18);
-        put(0x80 | (code >> 12 & 0x3F));
-        put(0x80 | (code >> 6 & 0x3F));
-        put(0x80 | (code & 0x3F));
-    }
 }
 
 }  // namespace
@@ -105,7 +82,7 @@ void unescape(std::string_view inside, std::string& out) {
                     code = 0x10000 + ((code - 0xD800) << 10) + static_cast<std::uint32_t>(code_unit(at + 8)) - 0xDC00;
                     used = 12;
                 }
-                append_utf8(out, code);
+                append_code_point(out, code);
                 break;
             }
             default:

@@ -1,5 +1,6 @@
 #include "record/detail/time_forms.h"
 
+#include "base/ascii.h"
 #include "base/name_map.h"
 #include "record/detail/civil.h"
 #include "record/detail/decimal.h"

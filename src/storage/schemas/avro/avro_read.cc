@@ -1,6 +1,7 @@
 // Avro's binary encoding to JSON, by the schema that wrote it. Every value adds to the output, so the output's bound
 // also bounds the time.
 #include "base/protobuf.h"
+#include "base/varint.h"
 #include "base/wire.h"
 #include "schemas/avro/avro.h"
 
@@ -25,7 +26,7 @@ class AvroReader {
     // A long is a zigzag varint, as in Protobuf.
     bool integer(std::int64_t& number) {
         protobuf::Reader in(rest_);
-        number = protobuf::from_zigzag(in.varint());
+        number = from_zigzag(in.varint());
         rest_ = in.rest();
         return in.ok() || ends_early();
     }

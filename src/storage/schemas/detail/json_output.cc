@@ -1,6 +1,6 @@
 #include "schemas/detail/json_output.h"
 
-#include "base/base64.h"
+#include "base/encodings.h"
 #include "base/utf8.h"
 #include "record/json.h"
 #include "record/json_string.h"

@@ -1,5 +1,5 @@
 // The only file that uses libprotobuf: .proto text and descriptors to a ProtobufSchema, and to each other.
-#include "base/base64.h"
+#include "base/encodings.h"
 #include "base/utf8.h"
 #include "schemas/protobuf/protobuf_schema.h"
 

@@ -1,6 +1,7 @@
 // A Protobuf message to JSON. Its fields may come in any order and several times, so those of one message are first
 // collected and sorted. The last scalar wins, messages are merged, and unknown fields are skipped.
 #include "base/protobuf.h"
+#include "base/varint.h"
 #include "schemas/protobuf/protobuf_schema.h"
 
 #include <algorithm>
@@ -35,7 +36,7 @@ class ProtobufReader {
         const std::vector<std::size_t>* choices = &schema_.top;
         std::size_t type = 0;
         for (std::uint64_t i = 0; i < std::max<std::uint64_t>(count, 1); ++i) {
-            const auto index = static_cast<std::size_t>(count == 0 ? 0 : protobuf::from_zigzag(in.varint()));
+            const auto index = static_cast<std::size_t>(count == 0 ? 0 : from_zigzag(in.varint()));
             if (!in.ok() || index >= choices->size())
                 return out_.fault.set("the message index names no message of the schema");
             type = (*choices)[index];
@@ -219,7 +220,7 @@ class ProtobufReader {
         else if (kind == float32)
             out_.real(wire.as_float());
         else if (kind == sint32 || kind == sint64)
-            out_.number(protobuf::from_zigzag(kind == sint32 ? low : wire.value));
+            out_.number(from_zigzag(kind == sint32 ? low : wire.value));
         else if (kind == int64 || kind == sfixed64)
             out_.number(static_cast<std::int64_t>(wire.value));
         else if (kind == uint64 || kind == fixed64)

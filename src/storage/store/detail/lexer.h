@@ -32,6 +32,5 @@ std::string unquote(const Token& token);
 
 // ASCII case is ignored, as SQLite does for names and keywords.
 bool same_name(std::string_view a, std::string_view b);
-std::string lower_ascii(std::string_view text);
 
 }  // namespace weir::store::detail

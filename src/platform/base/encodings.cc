@@ -1,0 +1,117 @@
+#include "base/encodings.h"
+
+#include "base/ascii.h"
+
+#include <array>
+#include <cstddef>
+#include <cstdint>
+
+namespace weir {
+
+void append_hex(std::string& out, std::string_view bytes) {
+    constexpr std::string_view digits = "0123456789abcdef";
+    for (const char c : bytes) {
+        out += digits[static_cast<unsigned char>(c) >> 4];
+        out += digits[static_cast<unsigned char>(c) & 15];
+    }
+}
+
+std::string to_hex(std::string_view bytes) {
+    std::string out;
+    append_hex(out, bytes);
+    return out;
+}
+
+std::optional<std::string> from_hex(std::string_view text) {
+    if (text.size() % 2 != 0) return std::nullopt;
+    std::string out;
+    for (std::size_t at = 0; at < text.size(); at += 2) {
+        const int high = hex_value(text[at]), low = hex_value(text[at + 1]);
+        if (high < 0 || low < 0) return std::nullopt;
+        out += static_cast<char>(high << 4 | low);
+    }
+    return out;
+}
+
+void append_base64(std::string& out, std::string_view bytes) {
+    constexpr const char* alphabet = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
+    std::size_t i = 0;
+    auto byte = [&](std::size_t k) { return static_cast<std::uint32_t>(static_cast<unsigned char>(bytes[k])); };
+    for (; i + 2 < bytes.size(); i += 3) {
+        const std::uint32_t v = byte(i) << 16 | byte(i + 1) << 8 | byte(i + 2);
+        const std::array<char, 4> four{alphabet[v >> 18], alphabet[v >> 12 & 63], alphabet[v >> 6 & 63],
+                                       alphabet[v & 63]};
+        out.append(four.data(), 4);
+    }
+    const std::size_t left = bytes.size() - i;
+    if (left == 0) return;
+    const std::uint32_t v = byte(i) << 16 | (left == 2 ? byte(i + 1) << 8 : 0u);
+    out += alphabet[v >> 18];
+    out += alphabet[v >> 12 & 63];
+    out += left == 2 ? alphabet[v >> 6 & 63] : '=';
+    out += '=';
+}
+
+std::string to_base64(std::string_view bytes) {
+    std::string out;
+    append_base64(out, bytes);
+    return out;
+}
+
+std::optional<std::string> bytes_of_base64(std::string_view text) {
+    const auto sextet = [](char c) {
+        if (c >= 'A' && c <= 'Z') return c - 'A';
+        if (c >= 'a' && c <= 'z') return c - 'a' + 26;
+        if (c >= '0' && c <= '9') return c - '0' + 52;
+        return c == '-' || c == '+' ? 62 : c == '_' || c == '/' ? 63 : -1;
+    };
+    if (text.size() % 4 == 0 && text.ends_with('=')) text.remove_suffix(text.ends_with("==") ? 2 : 1);
+    std::string out;
+    unsigned bits = 0;
+    int have = 0;
+    for (const char c : text) {
+        const int value = sextet(c);
+        if (value < 0) return std::nullopt;
+        bits = bits << 6 | static_cast<unsigned>(value);
+        have += 6;
+        if (have < 8) continue;
+        have -= 8;
+        out.push_back(static_cast<char>(bits >> have & 0xffU));
+    }
+    if (have >= 6 || (bits & ((1U << have) - 1)) != 0) return std::nullopt;
+    return out;
+}
+
+std::string percent_encoded(std::string_view bytes, std::string_view kept) {
+    std::string out;
+    for (const char c : bytes) {
+        const bool is_letter = lower_letter(c) >= 'a' && lower_letter(c) <= 'z';
+        if (is_letter || is_digit(c) || c == '-' || c == '.' || c == '_' || c == '~' ||
+            kept.find(c) != std::string_view::npos)
+            out += c;
+        else
+            out += '%' + upper_ascii(to_hex({&c, 1}));
+    }
+    return out;
+}
+
+std::string percent_decoded(std::string_view text) {
+    std::string out;
+    for (std::size_t at = 0; at < text.size(); at++) {
+        const auto byte = text[at] == '%' && at + 2 < text.size() ? from_hex(text.substr(at + 1, 2)) : std::nullopt;
+        out += byte ? byte->front() : text[at];
+        if (byte) at += 2;
+    }
+    return out;
+}
+
+std::string in_sql_quotes(std::string_view text, char quote) {
+    std::string out(1, quote);
+    for (const char c : text) {
+        out.push_back(c);
+        if (c == quote) out.push_back(c);
+    }
+    return out + quote;
+}
+
+}  // namespace weir
