@@ -1,6 +1,7 @@
 // Log lines: our own escaping and limits, spdlog for the time, the sink and its lock.
 #include "obs/log.h"
 
+#include "base/encodings.h"
 #include "base/utf8.h"
 
 #include <algorithm>
@@ -14,6 +15,7 @@ namespace weir::obs {
 namespace {
 
 std::atomic<Level> least_level = Level::info;
+std::atomic<bool> is_json_log = false;
 
 constexpr std::size_t time_and_level_bytes = 33;  // "2015-05-17T10:05:04.123Z warning "
 constexpr std::size_t text_bytes_max = log_line_bytes_max - time_and_level_bytes - 1;
@@ -84,6 +86,34 @@ void cut(std::string& out) {
     out.append(mark);
 }
 
+// False: the limit was reached, and the string ends early. Bytes that are not UTF-8 become U+FFFD.
+bool append_json_text(std::string& out, std::string_view text) {
+    constexpr std::size_t bytes_max = log_line_bytes_max - 128;  // leaves room for time, level and the mark
+    out.push_back('"');
+    while (!text.empty() && out.size() < bytes_max) {
+        const auto byte = static_cast<unsigned char>(text.front());
+        const std::size_t taken = showable(text);
+        if (byte == '"' || byte == '\\') out.push_back('\\');
+        if (taken > 0) {
+            out.append(text.substr(0, taken));
+        } else if (byte < 0x80) {
+            out.append("\\u00");
+            append_hex(out, text.substr(0, 1));
+        } else {
+            out.append("\\ufffd");
+        }
+        text.remove_prefix(std::max<std::size_t>(taken, 1));
+    }
+    out.push_back('"');
+    return text.empty();
+}
+
+std::unique_ptr<spdlog::formatter> line_formatter(bool is_json) {
+    return std::make_unique<spdlog::pattern_formatter>(
+        is_json ? R"({"time":"%Y-%m-%dT%H:%M:%S.%eZ","level":"%l",%v})" : "%Y-%m-%dT%H:%M:%S.%eZ %l %v",
+        spdlog::pattern_time_type::utc, "\n");
+}
+
 spdlog::level::level_enum spdlog_level(Level level) {
     switch (level) {
         case Level::debug:
@@ -103,8 +133,7 @@ spdlog::logger& logger() {
     static spdlog::logger* const made = [] {
         auto* fresh = new spdlog::logger("weir", std::make_shared<spdlog::sinks::stderr_sink_mt>());
         fresh->set_level(spdlog::level::trace);
-        fresh->set_formatter(std::make_unique<spdlog::pattern_formatter>("%Y-%m-%dT%H:%M:%S.%eZ %l %v",
-                                                                         spdlog::pattern_time_type::utc, "\n"));
+        fresh->set_formatter(line_formatter(false));
         fresh->set_error_handler([](const std::string&) {});  // stderr is gone: there is nobody left to tell
         return fresh;
     }();
@@ -128,13 +157,35 @@ std::string format_fields(std::string_view event, std::initializer_list<Field> f
     return out;
 }
 
+std::string format_json_fields(std::string_view event, std::initializer_list<Field> fields) {
+    std::string out = "\"event\":";
+    bool whole = append_json_text(out, event);
+    for (const Field& field : fields) {
+        if (!whole) break;
+        out.push_back(',');
+        whole = append_json_text(out, field.key);
+        out.push_back(':');
+        whole = append_json_text(out, field.value) && whole;
+    }
+    if (!whole) out += R"(,"truncated":"true")";
+    return out;
+}
+
+void set_log_json(bool on) {
+    if (is_json_log.exchange(on) != on) logger().set_formatter(line_formatter(on));
+}
+
+bool logs_json() {
+    return is_json_log.load(std::memory_order_relaxed);
+}
+
 void set_log_level(Level least) {
     least_level.store(least, std::memory_order_relaxed);
 }
 
 void log(Level level, std::string_view event, std::initializer_list<Field> fields) {
     if (level < least_level.load(std::memory_order_relaxed)) return;
-    const std::string text = format_fields(event, fields);
+    const std::string text = logs_json() ? format_json_fields(event, fields) : format_fields(event, fields);
     // The overload without format arguments: braces in the text mean nothing.
     logger().log(spdlog_level(level), spdlog::string_view_t(text.data(), text.size()));
 }

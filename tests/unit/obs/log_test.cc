@@ -158,3 +158,12 @@ TEST_CASE("lines of several threads do not mix") {
         CHECK(value == std::string(200, value[0]));
     }
 }
+
+TEST_CASE("a line of JSON stays valid whatever a value holds") {
+    using weir::obs::format_json_fields;
+    CHECK(format_json_fields("e", {{"k", "a\"\\\n\x1b\xff\xc3\xa4"}}) ==
+          R"("event":"e","k":"a\"\\\u000a\u001b\ufffdä")");
+    const std::string cut = format_json_fields("e", {{"k", std::string(5000, '"')}, {"next", "1"}});
+    CHECK(cut.ends_with(R"(\"","truncated":"true")"));
+    CHECK(cut.size() < weir::obs::log_line_bytes_max - 60);
+}
