@@ -2,6 +2,7 @@
 // reveals a key.
 #pragma once
 
+#include "auth/meter.h"
 #include "os/digest.h"
 #include "sql/stream_scope.h"
 
@@ -30,6 +31,7 @@ struct ApiKey {
     Role role = Role::reader;
     sql::StreamScope streams = {};
     sql::StreamScope groups = {};  // the consumer groups that it may use
+    RateLimit limit = {};
     bool operator==(const ApiKey&) const = default;
 };
 

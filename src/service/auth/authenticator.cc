@@ -1,5 +1,6 @@
 #include "auth/authenticator.h"
 
+#include "auth/activity.h"
 #include "base/utf8.h"
 #include "obs/log.h"
 
@@ -19,11 +20,23 @@ std::string limit_text(const Caller& caller) {
 
 }  // namespace
 
-Authenticator::Authenticator(std::vector<ApiKey> keys, obs::Metrics& metrics, Clock& clock)
-    : keys_(std::move(keys)), clock_(clock) {
+Authenticator::Authenticator(std::vector<ApiKey> keys, obs::Metrics& metrics, Clock& clock, Activity* shared)
+    : clock_(clock),
+      own_activity_(shared == nullptr ? std::make_unique<Activity>(clock) : nullptr),
+      activity_(shared == nullptr ? *own_activity_ : *shared) {
+    change(std::move(keys));
     for (std::size_t i = 0; i < failures_.size(); ++i)
         failures_[i] = metrics.counter("weir_auth_failures_total", "Requests refused for want of a key or a role",
                                        {{"reason", failure_names[i]}});
+}
+
+Authenticator::~Authenticator() = default;
+
+void Authenticator::change(std::vector<ApiKey> keys) {
+    keys_ = std::move(keys);
+    meters_.clear();
+    for (const ApiKey& key : keys_)
+        meters_.emplace_back(&activity_.meter(key.name))->set_limit(key.limit);
 }
 
 Status Authenticator::identify(std::string_view secret, std::string_view what, Caller& caller) {
@@ -33,9 +46,11 @@ Status Authenticator::identify(std::string_view secret, std::string_view what, C
         caller.role = key->role;
         caller.streams = key->streams;
         caller.groups = key->groups;
+        caller.meter = meters_[static_cast<std::size_t>(key - keys_.data())];
         return {};
     }
     caller.name.clear();
+    caller.meter = nullptr;
     caller.role = has_keys() ? Role::reader : Role::admin;
     caller.streams = caller.groups = {};
     if (!has_keys()) return {};
@@ -92,6 +107,7 @@ const ApiKey* Authenticator::find(std::string_view secret) {
 
 void Authenticator::note(Failure reason, const Caller& caller, std::string_view what) {
     failures_[static_cast<std::size_t>(reason)].add();
+    activity_.note_refusal(caller, what, failure_names[static_cast<std::size_t>(reason)]);
     const std::int64_t now = clock_.monotonic_us();
     std::int64_t due = next_line_us_.load();
     if (now < due || !next_line_us_.compare_exchange_strong(due, now + log_every_us)) {
@@ -108,7 +124,11 @@ void Authenticator::note(Failure reason, const Caller& caller, std::string_view 
 
 bool is_still_valid(const std::string& name, const std::vector<ApiKey>& before, const std::vector<ApiKey>& now) {
     const auto key = std::ranges::find(now, name, &ApiKey::name);
-    return now.empty() || (key != now.end() && std::ranges::count(before, *key) > 0);
+    const auto old = std::ranges::find(before, name, &ApiKey::name);
+    if (key == now.end() || old == before.end()) return now.empty();
+    ApiKey same = *old;
+    same.limit = key->limit;
+    return same == *key;
 }
 
 }  // namespace weir::auth

@@ -1,5 +1,5 @@
 // Finds the API key that a client presents, and checks its role and scope. How a secret travels is the protocol's
-// business. Failures are counted, and logged at most once a second, with the peer and never with the secret.
+// business. Failures are counted, audited, and logged at most once a second, with the peer and never with the secret.
 //
 // Owner: each server has its own. change() and identify() are for its loop; the checks are for any thread.
 #pragma once
@@ -13,6 +13,7 @@
 #include <atomic>
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -33,15 +34,20 @@ struct Caller {
     sql::StreamScope streams = {};
     bool only_reads = false;  // a read-only page: it changes nothing, whatever its key may do
     sql::StreamScope groups = {};
+    Meter* meter = nullptr;  // of its key; null: it has none
 };
+
+class Activity;
 
 // `what` names the action in errors and in the log.
 class Authenticator {
   public:
-    // `metrics` and `clock` outlive this object.
-    Authenticator(std::vector<ApiKey> keys, obs::Metrics& metrics, Clock& clock);
+    // `metrics`, `clock` and `shared` outlive this object. Without `shared` it has an Activity of its own.
+    Authenticator(std::vector<ApiKey> keys, obs::Metrics& metrics, Clock& clock, Activity* shared = nullptr);
+    ~Authenticator();
 
-    void change(std::vector<ApiKey> keys) { keys_ = std::move(keys); }
+    void change(std::vector<ApiKey> keys);
+    Activity& activity() const { return activity_; }
     bool has_keys() const { return !keys_.empty(); }
     // Sets the name, role and scope of `caller`. Without keys everybody is an admin. Takes as long for a wrong secret
     // as for a right one. Errors: unauthorised.
@@ -62,7 +68,10 @@ class Authenticator {
     const ApiKey* find(std::string_view secret);
 
     std::vector<ApiKey> keys_;
+    std::vector<Meter*> meters_;  // of `keys_`
     Clock& clock_;
+    const std::unique_ptr<Activity> own_activity_;
+    Activity& activity_;
     os::Sha256 sha256_;
     std::array<obs::Counter, 4> failures_;  // by Failure
     std::atomic<std::int64_t> next_line_us_{0};

@@ -1,0 +1,63 @@
+// What callers do on this node, in memory: the meter of each key, and the audit rows that wait for the log. All doors
+// share it, and server/activity_writer.h stores it.
+//
+// Thread-safe, except where noted.
+#pragma once
+
+#include "auth/authenticator.h"
+#include "auth/meter.h"
+#include "base/activity.h"
+#include "base/clock.h"
+#include "obs/audit_buffer.h"
+
+#include <atomic>
+#include <functional>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+namespace weir::auth {
+
+class Activity {
+  public:
+    explicit Activity(Clock& clock) : clock_(clock) {}
+    ~Activity();
+
+    // Made at the first call. It lives as long as this object, so only names from the settings may be asked for.
+    Meter& meter(const std::string& name);
+    std::vector<UsageRow> totals() const;  // of all meters, since the node's start
+
+    // Lists a change. A thread that may block then calls store(), before it answers.
+    void note_change(const Caller& caller, std::string_view action, std::string_view object, std::string_view detail);
+    void store() const {
+        if (store_) store_();
+    }
+    // These two are summed.
+    void note_refusal(const Caller& caller, std::string_view what, std::string_view reason);
+    void note_read(const Caller& caller, std::string_view action, std::string_view object);  // if audits_reads()
+    bool audits_reads() const { return audits_reads_.load(std::memory_order_relaxed); }
+    void set_audits_reads(bool on) { audits_reads_ = on; }
+
+    // For the writer. `store` waits briefly until the changes so far are in the log; set it before any door opens.
+    void set_store(std::function<void()> store) { store_ = std::move(store); }
+    std::vector<AuditRow> take_audit(bool with_sums) { return audit_.take(with_sums); }
+
+  private:
+    // The meters are a list that grows at its end, so that doors can add to it without a lock.
+    struct Named {
+        std::string name;
+        Meter meter = {};
+        std::atomic<Named*> next{nullptr};
+    };
+    void note(AuditKind kind, const Caller& caller, std::string_view action, std::string_view object,
+              std::string_view detail);
+
+    Clock& clock_;
+    std::atomic<Named*> first_{nullptr};
+    obs::AuditBuffer audit_;
+    std::atomic<bool> audits_reads_{false};
+    std::function<void()> store_;
+};
+
+}  // namespace weir::auth
