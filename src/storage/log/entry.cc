@@ -41,11 +41,13 @@ enum class SectionType : std::uint8_t {
     produced = 60,
     new_producer = 61,
     trim = 62,
+    claimed_object_put = 20,
+    activity = 70,
 };
 
 // Whether format 2 can say it. Those sections are used whenever they can, so the encoder need not know the format.
 bool fits_format2(const ObjectPut& put) {
-    return put.kind == saved_query_kind_name && put.body.size() >= saved_query_members &&
+    return put.claim_epoch == 0 && put.kind == saved_query_kind_name && put.body.size() >= saved_query_members &&
            std::all_of(put.body.begin() + saved_query_members, put.body.end(),
                        [](const std::string& member) { return member.empty(); });
 }
@@ -68,6 +70,7 @@ SectionType type_of(const Section& section) {
         SectionType operator()(const Flush&) const { return SectionType::flush; }
         SectionType operator()(const ViewLive&) const { return SectionType::view_live; }
         SectionType operator()(const ObjectPut& s) const {
+            if (s.claim_epoch != 0) return SectionType::claimed_object_put;
             return fits_format2(s) ? SectionType::save_query : SectionType::object_put;
         }
         SectionType operator()(const ObjectDrop& s) const {
@@ -79,6 +82,7 @@ SectionType type_of(const Section& section) {
         SectionType operator()(const GroupGeneration&) const { return SectionType::group_generation; }
         SectionType operator()(const GroupCommit&) const { return SectionType::group_commit; }
         SectionType operator()(const GroupDrop&) const { return SectionType::group_drop; }
+        SectionType operator()(const ActivityRows&) const { return SectionType::activity; }
         SectionType operator()(const Leap&) const { return SectionType::leap; }
         SectionType operator()(const Relayed&) const { return SectionType::relayed; }
         SectionType operator()(const RaiseFormat&) const { return SectionType::raise_format; }
@@ -110,6 +114,38 @@ Result<Author> read_author(WireReader& in) {
     return author;
 }
 
+void write_activity_rows(WireWriter& out, const ActivityRows& s) {
+    out.bytes(s.node);
+    out.u64(s.run);
+    out.u64(s.number);
+    out.u32(static_cast<std::uint32_t>(s.audit.size()));
+    for (const AuditRow& row : s.audit) {
+        out.u8(static_cast<std::uint8_t>(row.kind));
+        out.i64(row.time_ms);
+        for (const std::string* text : {&row.action, &row.key, &row.address, &row.object, &row.detail})
+            out.bytes(*text);
+        out.i64(row.count);
+    }
+    for (const auto& [key, usage] : s.usage) {
+        out.bytes(key);
+        for (const std::uint64_t sum : {usage.events, usage.bytes, usage.queries, usage.query_us, usage.throttled})
+            out.u64(sum);
+    }
+}
+
+Result<ActivityRows> read_activity_rows(WireReader& in) {
+    const auto text = [&in] { return std::string(in.bytes()); };
+    ActivityRows s{text(), in.u64(), in.u64(), {}, {}};
+    for (std::uint32_t left = in.u32(); left > 0 && in.ok(); --left) {
+        const std::uint8_t kind = in.u8();
+        if (kind >= audit_kinds) return Error{Errc::corrupt, "an entry has an audit row of an unknown kind"};
+        s.audit.push_back({static_cast<AuditKind>(kind), in.i64(), text(), text(), text(), text(), text(), in.i64()});
+    }
+    while (in.ok() && !in.at_end())
+        s.usage.push_back({text(), {in.u64(), in.u64(), in.u64(), in.u64(), in.u64()}});
+    return s;
+}
+
 void write_body(WireWriter& out, const Section& section) {
     struct Visitor {
         WireWriter& out;
@@ -124,6 +160,7 @@ void write_body(WireWriter& out, const Section& section) {
             out.u8(static_cast<std::uint8_t>(s.kind));
             out.bytes(s.name);
             out.bytes(s.statement);
+            if (s.claim_epoch != 0) out.u64(s.claim_epoch);
         }
         void operator()(const CatalogDrop& s) const { out.u64(s.id.packed()); }
         void operator()(const DefineStream& s) const {
@@ -160,6 +197,7 @@ void write_body(WireWriter& out, const Section& section) {
         void operator()(const ViewLive& s) const { out.u64(s.view.packed()); }
         void operator()(const ObjectPut& s) const {
             const bool is_short = fits_format2(s);
+            if (s.claim_epoch != 0) out.u64(s.claim_epoch);
             if (!is_short) out.bytes(s.kind);
             out.bytes(s.name);
             for (std::size_t i = 0; i < (is_short ? saved_query_members : s.body.size()); i++)
@@ -187,6 +225,7 @@ void write_body(WireWriter& out, const Section& section) {
         void operator()(const GroupGeneration& s) const { write_group_section(out, s); }
         void operator()(const GroupCommit& s) const { write_group_section(out, s); }
         void operator()(const GroupDrop& s) const { write_group_section(out, s); }
+        void operator()(const ActivityRows& s) const { write_activity_rows(out, s); }
         void operator()(const Leap& s) const {
             out.i64(s.to_ms);
             out.i64(s.by_ms);
@@ -256,6 +295,8 @@ Result<Section> read_body(SectionType type, std::string_view body) {
             s.kind = static_cast<ObjectKind>(kind);
             s.name = std::string(in.bytes());
             s.statement = std::string(in.bytes());
+            if (in.ok() && !in.at_end() && (s.claim_epoch = in.u64()) == 0)
+                return Error{Errc::corrupt, "an entry has a claim without an epoch"};
             return whole(std::move(s));
         }
         case SectionType::catalog_drop:
@@ -309,8 +350,10 @@ Result<Section> read_body(SectionType type, std::string_view body) {
                 saved_query_kind_name, std::string(in.bytes()), {std::string(in.bytes()), std::string(in.bytes())}});
         case SectionType::drop_query:
             return whole(ObjectDrop{saved_query_kind_name, std::string(in.bytes())});
+        case SectionType::claimed_object_put:
         case SectionType::object_put: {
-            ObjectPut s{std::string(in.bytes()), std::string(in.bytes()), {}};
+            const std::uint64_t epoch = type == SectionType::object_put ? 0 : in.u64();
+            ObjectPut s{std::string(in.bytes()), std::string(in.bytes()), {}, epoch};
             while (in.ok() && !in.at_end())
                 s.body.emplace_back(in.bytes());
             return whole(std::move(s));
@@ -330,6 +373,8 @@ Result<Section> read_body(SectionType type, std::string_view body) {
             return whole(read_group_commit(in));
         case SectionType::group_drop:
             return whole(read_group_drop(in));
+        case SectionType::activity:
+            return whole(TRY(read_activity_rows(in)));
         case SectionType::leap: {
             Leap s;
             s.to_ms = in.i64();

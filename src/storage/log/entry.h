@@ -8,6 +8,7 @@
 //   counts:   stream u64 | duplicate u64 | refused u64          since the entry before
 //             | bad times u64 (none where it is 0, and in entries of before it was counted)
 //   catalog put:   kind u8 | name | statement                   (strings: u32 length, bytes); gives the id shard:index
+//                  | claim epoch u64 (none where it is 0)
 //   catalog drop:  id u64
 //   define stream: id u64 | version u32 | name | statement | author
 //   define view:   id u64 | stream u64 | name | statement | author
@@ -20,6 +21,7 @@
 //   flush:         view u64       its watermarks move to the highest event time seen minus DELAY
 //   view live:     view u64       a view that was being built is read from here on
 //   object put:    kind | name | member...     of the catalog (shard 0); replaces the one of that kind and name
+//   claimed object put:   claim epoch u64 | the same
 //   object drop:   kind | name
 //   save query, drop query:    the same without the kind, for a saved query that has only the members of format 2
 //   leap:          to i64 | by i64     append time went on there, that much further than time had passed
@@ -29,12 +31,15 @@
 //   new producer:  nothing; the entry's index becomes its id (log/producers.h)
 //   trim:          stream u64 | partition i32 | offset i64     the partition begins there from now on
 //   group generation, group commit, group drop: see log/groups.h
+//   activity:      node | run u64 | number u64 | count u32 | {kind u8 | time i64 | action | key | address | object |
+//                  detail | count i64}... | {key | events, bytes, queries, query us, throttled u64}...
 //   raise format:  format u32     the entries after this one may use it (base/format.h)
 //
 // All little-endian. A section of an unknown type makes the entry unreadable: replicas must not guess.
 // A fingerprint without a key (lo = 0) stands for a record that has no dedup identity.
 #pragma once
 
+#include "base/activity.h"
 #include "base/format.h"
 #include "base/ids.h"
 #include "base/result.h"
@@ -84,6 +89,7 @@ struct CatalogPut {
     ObjectKind kind = ObjectKind::stream;
     std::string name;
     std::string statement;
+    std::uint64_t claim_epoch = 0;  // see apply/claims.h; 0: this shard needs no claims
 };
 struct CatalogDrop {
     ObjectId id;
@@ -140,6 +146,7 @@ struct ObjectPut {
     std::string kind;
     std::string name;
     std::vector<std::string> body;
+    std::uint64_t claim_epoch = 0;  // as that of CatalogPut
 };
 struct ObjectDrop {
     std::string kind;
@@ -183,6 +190,15 @@ struct Trim {
     std::int64_t offset = 0;
 };
 
+// What one node adds to sys.audit and sys.usage.
+struct ActivityRows {
+    std::string node;
+    std::uint64_t run = 0;     // random, for each start of that node
+    std::uint64_t number = 0;  // within the run. A section that comes again is ignored
+    std::vector<AuditRow> audit;
+    std::vector<UsageRow> usage;
+};
+
 struct RaiseFormat {
     Format to = format_newest;
 };
@@ -204,7 +220,7 @@ inline Leaps followed(std::vector<Leap> leaps, std::int64_t append_ms) {
 
 using Section = std::variant<BatchSection, CountsSection, CatalogPut, CatalogDrop, DefineStream, DefineView, DropStream,
                              DropView, Retain, Tick, Flush, ViewLive, ObjectPut, ObjectDrop, Leap, Relayed, Produced,
-                             NewProducer, Trim, RaiseFormat, GroupGeneration, GroupCommit, GroupDrop>;
+                             NewProducer, Trim, RaiseFormat, GroupGeneration, GroupCommit, GroupDrop, ActivityRows>;
 
 struct Entry {
     std::int64_t append_time_ms = 0;

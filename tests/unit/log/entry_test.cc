@@ -119,6 +119,17 @@ TEST_CASE("a catalog object has the sections of format 2 where those can hold it
     CHECK(std::get<ObjectDrop>(entry.sections.at(1)).kind == "k");
 }
 
+TEST_CASE("audit rows and usage are read back whole") {
+    const ActivityRows rows{"n1", 1, 2, {{AuditKind::read, 3, "a", "k", "h", "o", "d", 4}}, {{"k", {5, 6, 7, 8, 9}}}};
+    std::string bytes = entry_of({rows});
+    const auto read = std::get<ActivityRows>(decode_entry(bytes).value().sections.at(0));
+    CHECK(read.audit == rows.audit);
+    CHECK(read.usage == rows.usage);
+    CHECK(encode_section(read) == encode_section(rows));
+    bytes.at(16 + 8 + 6 + 16 + 4) = audit_kinds;
+    CHECK(decode_entry(bytes).error().code == Errc::corrupt);
+}
+
 TEST_CASE("the sections of consumer groups are read back whole") {
     using namespace std::string_literals;
     const GroupPartition at{{ShardId(0), LogIndex(5)}, 2};
