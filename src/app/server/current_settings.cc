@@ -67,9 +67,12 @@ Result<http::Reloaded> CurrentSettings::take(const LoadedSettings& read, std::in
     } else {
         now.door.tls = old_tls;
     }
+    now.log_level = read.settings.log_level;
+    now.audits_reads = read.settings.audits_reads;
     now.auth_mode = read.settings.auth_mode;
     now.auth_keys = read.settings.auth_keys;
     now.connections = read.settings.connections;
+    now.alerts = read.settings.alerts;
     now.root_key_file = read.settings.root_key_file;
     now_.set(std::move(next));
     return out;

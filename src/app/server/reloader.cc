@@ -4,8 +4,10 @@
 #include "os/clock.h"
 #include "os/thread.h"
 #include "server/certificate_watch.h"
+#include "server/monitor_settings.h"
 #include "server/setting_values.h"
 
+#include <algorithm>
 #include <chrono>
 #include <string>
 #include <utility>
@@ -19,8 +21,9 @@ constexpr std::chrono::seconds certificate_look{1};
 
 }  // namespace
 
-Reloader::Reloader(CurrentSettings& settings, ReadSettings read_again, std::function<void(http::AccessRules)> change)
+Reloader::Reloader(CurrentSettings& settings, auth::Activity& activity, ReadSettings read_again, std::function<void(http::AccessRules)> change)
     : settings_(settings),
+      activity_(activity),
       read_again_(std::move(read_again)),
       change_(std::move(change)),
       thread_(os::start_thread("weir-settings", [this] { run(); })) {}
@@ -55,6 +58,12 @@ void Reloader::run() {
         // A later request gets a later reading, because the files may have changed in between.
         const Result<http::Reloaded> done = reload_settings(settings_, read_again_);
         if (done) change_(settings_.now()->settings.door);
+        activity_.set_audits_reads(settings_.now()->settings.audits_reads);
+        if (done && std::ranges::count(asked, nullptr) > 0) {  // the door audits those who wait for an answer
+            activity_.note_change({.peer = {}, .name = {}, .role = auth::Role::admin}, "reload", {},
+                                  "SIGHUP; changed: " + list_text(done.value().changed));
+            activity_.store();
+        }
         for (const auto& answer : asked)
             if (answer != nullptr) answer->post(Result<http::Reloaded>(done));
         asked.clear();
@@ -70,6 +79,7 @@ Result<http::Reloaded> reload_settings(CurrentSettings& settings, const ReadSett
         obs::log(obs::Level::warning, "settings_not_reloaded", {{"why", done.error().detail}});
         return done;
     }
+    use_log_level(read.value().settings);
     for (const std::string& warning : read.value().warnings)
         obs::log(obs::Level::warning, "settings", {{"warning", warning}});
     // A terminal shows warnings alone.

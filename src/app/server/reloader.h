@@ -2,6 +2,7 @@
 // The same thread notices a renewed certificate.
 #pragma once
 
+#include "auth/activity.h"
 #include "os/inbox.h"
 #include "server/current_settings.h"
 
@@ -17,8 +18,8 @@ Result<http::Reloaded> reload_settings(CurrentSettings& settings, const ReadSett
 
 class Reloader {
   public:
-    // `change` is told the door's new rules, on that thread. `settings` outlives this object.
-    Reloader(CurrentSettings& settings, ReadSettings read_again, std::function<void(http::AccessRules)> change);
+    // `change` is told the door's new rules, on that thread. `settings` and `activity` outlive this object.
+    Reloader(CurrentSettings& settings, auth::Activity& activity, ReadSettings read_again, std::function<void(http::AccessRules)> change);
     ~Reloader();  // whoever waits is answered first
 
     void ask() { asked_.post(nullptr); }  // the log tells what came of it. Any thread
@@ -30,6 +31,7 @@ class Reloader {
     void run();
 
     CurrentSettings& settings_;
+    auth::Activity& activity_;
     const ReadSettings read_again_;
     const std::function<void(http::AccessRules)> change_;
     os::Inbox<std::shared_ptr<Answer>> asked_{0};  // null: nobody waits. As many as there are threads of the door

@@ -14,7 +14,8 @@ namespace weir::server {
 // Null if there are no listeners. Takes its connections out of `http.connections_max`, because both doors share the
 // process's limit of open files. Errors: those of tcp::Server::open().
 Result<std::unique_ptr<tcp::Server>> open_tcp_server(const Settings& settings, http::ServerOptions& http,
-                                                     const intake::Parts& parts, intake::Ledger& ledger);
+                                                     const intake::Parts& parts, intake::Ledger& ledger,
+                                                     auth::Activity& activity);
 
 std::string tcp_banner(const tcp::Server* door);  // a line for each listener
 

@@ -1,6 +1,7 @@
 #include "server/tcp_settings.h"
 
 #include "base/text.h"
+#include "server/monitor_settings.h"
 #include "sql/statement.h"
 
 #include <algorithm>
@@ -38,12 +39,19 @@ Status read_networks(const FileField& field, std::vector<tcp::Network>& out) {
 Status read_listener_field(const FileField& field, tcp::Listener& listener) {
     const std::string& text = field.value.text;
     if (field.key == "from") return read_networks(field, listener.from);
+    if (is_rate_name(field.key)) {
+        auth::RateLimit limit{listener.events_per_second, listener.bytes_per_second};
+        TRY(read_rate(field.key, text, limit));
+        listener.events_per_second = limit.events_per_second;
+        listener.bytes_per_second = limit.bytes_per_second;
+        return {};
+    }
     if (field.key == "tls" || field.key == "proxy_protocol") {
         (field.key == "tls" ? listener.uses_tls : listener.proxy_protocol) = text == "true";
         return expect_kind(field, FileKind::boolean);
     }
     if (field.key != "address" && field.key != "stream" && field.key != "format") {
-        const std::string meant = nearest(field.key, {"address", "stream", "format", "from", "tls", "proxy_protocol"});
+        const std::string meant = nearest(field.key, {"address", "stream", "format", "from", "tls", "proxy_protocol", "events_per_second", "bytes_per_second"});
         return bad_listener("unknown key " + printable(field.key) +
                             (meant.empty() ? "" : "; did you mean " + meant + "?"));
     }
@@ -115,6 +123,7 @@ std::string listeners_text(const std::vector<tcp::Listener>& listeners) {
         for (const tcp::Network& network : listener.from)
             text += (&network == listener.from.data() ? ", from = [\"" : ", \"") + network.text() + '"';
         if (!listener.from.empty()) text += ']';
+        text += rates_text({listener.events_per_second, listener.bytes_per_second}, ", ", " = ");
         if (listener.proxy_protocol) text += ", proxy_protocol = true";
         text += listener.uses_tls ? ", tls = true }" : " }";
     }

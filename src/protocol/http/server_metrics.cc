@@ -16,7 +16,7 @@ std::string route_name(RouteId id) {
 constexpr std::array<const char*, refusals> refusal_names{
     "connections", "bad_request",   "header_time",  "body_time", "write_time", "idle_time", "body_memory",
     "head_memory", "answer_memory", "pool_queue",   "too_large", "media_type", "method",    "route",
-    "host",        "cross_origin",  "unauthorised", "forbidden", "tls"};
+    "host",        "cross_origin",  "unauthorised", "forbidden", "tls", "rate_limit"};
 
 constexpr const char* requests_name = "weir_http_requests_total";
 constexpr const char* requests_help = "HTTP requests completed, by route and status code.";
@@ -35,6 +35,7 @@ ServerMetrics::ServerMetrics(obs::Metrics& metrics) : metrics_(metrics) {
         refused_[i] =
             metrics.counter("weir_http_refused_total", "Requests and connections refused or closed, by reason.",
                             {{"reason", refusal_names[i]}});
+    passed_ = metrics.counter("weir_http_passed_total", "Requests and subscriptions for another shard.");
     connections_ = metrics.gauge("weir_http_connections", "Open HTTP connections.");
     in_flight_ = metrics.gauge("weir_http_body_bytes_in_flight",
                                "Bytes of request bodies that are being received or processed.");

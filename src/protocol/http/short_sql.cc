@@ -1,5 +1,6 @@
 #include "http/detail/short_sql.h"
 
+#include "auth/activity.h"
 #include "base/limits.h"
 #include "http/detail/read_wait.h"
 #include "http/detail/result_writer.h"
@@ -53,12 +54,14 @@ std::optional<Answer> ShortSql::answer(const Call& call) {
     const std::int64_t took_us = parts_.clock.monotonic_us() - began_us;
     const bool in_vain = !answer && answer.error().code != Errc::unsupported;
     credit_us_ -= in_vain ? took_us * in_vain_factor : took_us;
+    if (answer && call.caller.meter != nullptr) call.caller.meter->count_query(took_us);
     return answer ? std::optional(std::move(answer).value()) : std::nullopt;
 }
 
 Result<Answer> ShortSql::read(const Call& call) {
     const Error not_here{Errc::unsupported, "for a worker"};
     if (call.caller.streams.is_limited()) return not_here;  // only workers know scopes
+    if (parts_.activity != nullptr && parts_.activity->audits_reads()) return not_here;
     const auto parameters = parse_query(call.query);
     if (!parameters) return not_here;
     auto parsed = read_sql_request(call.content_type, call.body, parameters.value());

@@ -39,6 +39,7 @@ struct Listener {
     std::vector<Network> from;  // empty: everybody who can reach the address
     bool uses_tls = false;
     bool proxy_protocol = false;  // connections begin with a PROXY header, and `from` names the proxies
+    std::uint64_t events_per_second = 0, bytes_per_second = 0;  // of all its senders together; 0: no limit
 
     bool allows(const os::SocketAddress& sender) const;
     // A listener with TLS does not, or its senders could go around it.

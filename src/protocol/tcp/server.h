@@ -19,6 +19,10 @@
 #include <thread>
 #include <vector>
 
+namespace weir::auth {
+class Activity;
+}
+
 namespace weir::tcp {
 
 inline constexpr std::size_t connections_max = 2'048;
@@ -29,6 +33,7 @@ struct Options {
     bool undeclared_streams = true;
     intake::Limits memory;
     std::size_t connections_max = tcp::connections_max;  // above: accepted and closed
+    auth::Activity* activity = nullptr;  // outlives the door; needed if a listener has a rate limit
 };
 
 class Loop;

@@ -33,14 +33,16 @@ enum class Refusal : std::uint8_t {
     unauthorised,
     forbidden,
     tls,
+    rate_limit,
 };
-inline constexpr std::size_t refusals = 19;
+inline constexpr std::size_t refusals = 20;
 
 class ServerMetrics {
   public:
     explicit ServerMetrics(obs::Metrics& metrics);
     void answered(RouteId route, int status, double seconds);
     void refused(Refusal reason) { refused_[static_cast<std::size_t>(reason)].add(); }
+    void passed() { passed_.add(); }
     void connections(std::size_t now) { connections_.set(static_cast<double>(now)); }
     void body_bytes_in_flight(std::size_t now) { in_flight_.set(static_cast<double>(now)); }
     void certificate_expires(std::int64_t at_ms);  // only a server with TLS has this metric
@@ -53,6 +55,7 @@ class ServerMetrics {
     std::array<std::array<std::optional<obs::Counter>, status_count>, route_count> answered_;
     std::array<obs::Histogram, route_count> seconds_;
     std::array<obs::Counter, refusals> refused_;
+    obs::Counter passed_;
     obs::Gauge connections_, in_flight_;
 };
 

@@ -1,6 +1,8 @@
 #include "kafka/detail/call.h"
 
+#include "auth/activity.h"
 #include "base/check.h"
+#include "base/text.h"
 #include "kafka/detail/broker.h"
 #include "log/groups.h"
 
@@ -12,6 +14,25 @@ void Call::drop_body() {
     header.client_id = {};
     std::string().swap(body);
     memory.resize(0);
+}
+
+std::shared_ptr<const catalog::CatalogSnapshot> Call::names() const {
+    return survey ? survey->names : broker.parts.catalog.snapshot();
+}
+
+std::map<ShardId, Brokers> Call::brokers_by_shard() const {
+    std::map<ShardId, Brokers> all{{broker.home().id(), broker.brokers(*client)}};
+    if (!survey) return all;
+    const auto states = broker.options.shards->states();
+    for (const auto& [id, shard] : survey->shards) {
+        const auto state = std::ranges::find(*states, id, &cluster::ShardState::id);
+        all.emplace(id, state == states->end() ? Brokers() : broker.brokers(*client, state->cluster, shard.leadership));
+    }
+    return all;
+}
+
+void Call::survey_again() {
+    if (survey) survey = take_survey(broker, survey);
 }
 
 Code Call::check(Need need) const {
@@ -30,7 +51,7 @@ Code Call::check_topic(std::string_view name, Need need) const {
     if (!may) return Code::topic_authorization_failed;
     if (!client->caller.streams.is_limited()) return Code::none;
     // A derived stream also needs all that it is computed from.
-    const auto present = broker.parts.catalog.snapshot();
+    const auto present = names();
     const record::StreamPtr stream = present->stream(name);
     const bool is_hidden =
         stream && stream->is_derived && !catalog::within(present, client->caller.streams)->stream(name);
@@ -39,11 +60,17 @@ Code Call::check_topic(std::string_view name, Need need) const {
 
 FoundTopic Call::find_topic(std::string_view name, Need need) const {
     if (const Code code = check_topic(name, need); code != Code::none) return {code};
-    const auto present = broker.parts.catalog.snapshot();
+    const auto present = names();
     if (record::StreamPtr stream = present->stream(name)) {
         const catalog::ViewPtr flow = need == Need::read && stream->is_derived ? present->flow(name) : nullptr;
         if (flow != nullptr && flow->state == "building") return {Code::leader_not_available};
         return {Code::none, std::move(stream)};
+    }
+    if (cluster::is_sharded(broker.options.shards)) {
+        const auto directory = broker.options.shards->directory();
+        const auto* owner = directory->owner(name);
+        if (owner != nullptr && !survey && owner->shard != broker.home().id()) return {Code::not_leader_or_follower};
+        if (owner != nullptr && survey && survey->is_silent(owner->shard)) return {Code::leader_not_available};
     }
     return {broker.home().ready() ? Code::unknown_topic_or_partition : Code::leader_not_available};
 }
@@ -52,6 +79,11 @@ Code Call::check_group(std::string_view name) const {
     if (check(Need::read) != Code::none || !broker.auth.check_group(client->caller, name, header.api->name))
         return Code::group_authorization_failed;
     return log::check_group_name(name) ? Code::none : Code::invalid_group_id;
+}
+
+void Call::audit(std::string_view action, std::string_view object, std::string_view detail) const {
+    broker.auth.activity().note_change(client->caller, action, printable(object),
+                                       detail.empty() ? std::string("Kafka ") + header.api->name : std::string(detail));
 }
 
 Writer Call::response() const {

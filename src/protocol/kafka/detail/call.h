@@ -5,6 +5,7 @@
 
 #include "auth/authenticator.h"
 #include "intake/ledger.h"
+#include "kafka/detail/survey.h"
 #include "kafka/requests.h"
 #include "os/address.h"
 #include "record/stream.h"
@@ -12,6 +13,7 @@
 #include <atomic>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -20,6 +22,7 @@
 namespace weir::kafka {
 
 class Broker;
+struct Brokers;
 
 // What a request wants of its caller's role.
 enum class Need : std::uint8_t {
@@ -79,6 +82,12 @@ class Call {
     // For throttle_time_ms. The connection begins no other request for as long after the response.
     std::int32_t throttle_ms = 0;
     std::atomic<bool> is_abandoned{false};  // the client has closed its side, or the server stops
+    SurveyPtr survey;  // null: there is one shard, or the request is only for this one
+
+    // The streams that the request can name: with a survey, those of all shards.
+    std::shared_ptr<const catalog::CatalogSnapshot> names() const;
+    std::map<ShardId, Brokers> brokers_by_shard() const;  // without a survey, only this node's
+    void survey_again();  // after it has created a topic. Blocks
 
     void drop_body();  // before a long wait, once no view is needed
 
@@ -87,6 +96,9 @@ class Call {
     Code check_topic(std::string_view name, Need need) const;
     FoundTopic find_topic(std::string_view name, Need need) const;
     Code check_group(std::string_view name) const;  // also invalid_group_id
+
+    // Lists a change in sys.audit, with the request's name. Does not wait until that is stored.
+    void audit(std::string_view action, std::string_view object, std::string_view detail = {}) const;
 
     Writer response() const;  // with its header
     // Exactly one of these three ends the call. Any thread.

@@ -83,6 +83,10 @@ void Connections::change_keys(const std::vector<auth::ApiKey>& keys) {
         if (peer.login->is_done && !auth::is_still_valid(peer.login->client->caller.name, keys_, keys))
             close(peer, Cause::login, "its API key was revoked or changed");
     }
+    // A higher rate limit must not leave clients waiting under the old one.
+    if (keys != keys_)
+        for (auto& [id, peer] : peers_)
+            peer.muted_until_us = 0;
     keys_ = keys;
     broker_->auth.change(keys);
 }
@@ -234,13 +238,28 @@ void Connections::advance(Peer& peer) {
 
 bool Connections::may_begin(const Peer& peer) const {
     if (peer.waiting.empty() || peer.connection.unsent_bytes() > unsent_bytes_max) return false;
-    if (peer.muted_until_us != 0 && parts_.clock.monotonic_us() < peer.muted_until_us) return false;
+    if (is_muted(peer)) return false;
     return peer.running.empty() ||
            (peer.running.size() < overlapping_max && peer.running.back().call->header.api->key == Key::produce &&
             key_of_frame(peer.waiting.front()) == Key::produce);
 }
 
+bool Connections::is_muted(const Peer& peer) const {
+    return peer.muted_until_us != 0 && !peer.has_ended && parts_.clock.monotonic_us() < peer.muted_until_us;
+}
+
+bool Connections::mute_for_debt(Peer& peer) {
+    const auth::Meter* meter = peer.login->client->caller.meter;
+    if (meter == nullptr || !meter->is_limited()) return false;
+    const std::int64_t now_us = parts_.clock.monotonic_us();
+    peer.muted_until_us = now_us + meter->wait_us(now_us);
+    return peer.muted_until_us > now_us;
+}
+
 void Connections::begin(Peer& peer) {
+    const bool is_produce = peer.login->is_done && key_of_frame(peer.waiting.front()) == Key::produce;
+    // A new connection must not be a way around the limit.
+    if (is_produce && !std::exchange(peer.has_produced, true) && mute_for_debt(peer)) return;
     std::string frame = std::move(peer.waiting.front());
     peer.waiting.pop_front();
     if (peer.login->next == Login::Step::bare_token) {
@@ -266,7 +285,15 @@ void Connections::begin(Peer& peer) {
     call->header = request.value().header;
     requests_[static_cast<std::size_t>(call->header.api - apis().data())].add();
     const std::size_t bytes = call->body.size();
-    request.value().action(call);
+    if (cluster::is_sharded(broker_->options.shards) && needs_survey(call->header.api->key)) {
+        broker_->survey([call, action = request.value().action](SurveyPtr survey) {
+            call->survey = std::move(survey);
+            action(call);
+        });
+    } else {
+        request.value().action(call);
+    }
+    if (is_produce) mute_for_debt(peer);  // before the response, because the next requests would overlap
     // The events of a Produce are somewhere in memory until its response, whatever has become of its body.
     const std::size_t held = call->header.api->key == Key::produce ? bytes : call->memory.bytes();
     hold(peer, held, bytes);
@@ -286,7 +313,7 @@ void Connections::on_response(std::uint64_t id, std::uint64_t number, Response r
 }
 
 bool Connections::may_read(const Peer& peer, bool has_room) {
-    if (peer.has_ended || !peer.waiting.empty()) return false;
+    if (peer.has_ended || !peer.waiting.empty() || is_muted(peer)) return false;
     if (has_room || peer.held_bytes < small_request_bytes) return true;
     // Unfinished requests may hold all of the memory, so one of them must be able to finish.
     if (!peer.running.empty()) return false;

@@ -58,7 +58,7 @@ class Connections final : private net::Protocol {
         std::uint64_t first_running = 0;  // its number
         std::size_t held_bytes = 0;       // of `frame`, `waiting` and `running`
         intake::Lease input, unsent, answers, session;
-        bool is_reading = false, has_ended = false;
+        bool is_reading = false, has_ended = false, has_produced = false;
         std::int64_t muted_until_us = 0;
         // How long each has lasted, in ticks. A frame counts only while it is read.
         int anonymous_ticks = 0, frame_ticks = 0, unsent_ticks = 0, ended_ticks = 0;
@@ -80,6 +80,8 @@ class Connections final : private net::Protocol {
     bool begin_frame(Peer& peer);
     void advance(Peer& peer);
     bool may_begin(const Peer& peer) const;
+    bool is_muted(const Peer& peer) const;
+    bool mute_for_debt(Peer& peer);  // of its key's rate limit. False: there is none
     void begin(Peer& peer);
     void on_response(std::uint64_t id, std::uint64_t number, Response response);
     bool may_read(const Peer& peer, bool has_room);

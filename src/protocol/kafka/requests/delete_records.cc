@@ -31,6 +31,9 @@ using TrimmingPtr = std::shared_ptr<Trimming>;
 
 void end_trim(const TrimmingPtr& trimming) {
     if (--trimming->open > 0) return;
+    for (const Topic<TrimmedPartition>& topic : trimming->topics)
+        if (std::ranges::count(topic.partitions, Code::none, &TrimmedPartition::code) > 0)
+            trimming->call->audit("delete_records", topic.name);
     trimming->call->broker.read([trimming](Tables& tables) {
         Writer out = trimming->call->response();
         out.i32(trimming->call->throttle_ms);

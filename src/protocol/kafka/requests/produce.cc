@@ -2,7 +2,10 @@
 // connection.
 #include "kafka/detail/broker.h"
 #include "kafka/requests/readers.h"
+#include "record/batch.h"
 
+#include <algorithm>
+#include <cstring>
 #include <memory>
 #include <string>
 #include <utility>
@@ -57,8 +60,23 @@ void note_outcome(SentBatch& batch, replica::IngestOutcome&& outcome) {
     if (batch.code == Code::invalid_record) batch.bad_records = std::move(outcome.errors);
 }
 
+// The count is the batch's own claim. If that is wrong, the batch is refused later.
+void charge_batch(const Call& call, std::string_view batch) {
+    constexpr std::int32_t records_max = limits::events_per_request_max;
+    auth::Meter* meter = call.client->caller.meter;
+    if (meter == nullptr) return;
+    record::BatchHeader header{};
+    if (batch.size() >= sizeof header) std::memcpy(&header, batch.data(), sizeof header);
+    const std::int32_t count = std::clamp<std::int32_t>(header.count, 0, records_max);
+    meter->charge(static_cast<std::uint64_t>(count), batch.size(), call.broker.parts.clock.monotonic_us());
+}
+
 void answer_produce(const Producing& producing) {
     Call& call = *producing.call;
+    if (auth::Meter* meter = call.client->caller.meter) {
+        call.throttle_ms = static_cast<std::int32_t>(meter->wait_us(call.broker.parts.clock.monotonic_us()) / 1000);
+        if (call.throttle_ms > 0) meter->count_throttled();
+    }
     if (producing.acks == 0) {
         for (const Topic<SentBatch>& topic : producing.topics)
             for (const SentBatch& batch : topic.partitions)
@@ -95,6 +113,7 @@ void store_batches(const std::shared_ptr<Producing>& producing, Code refusal) {
             batch.code = found.code_at(batch.partition);
             if (batch.code != Code::none) continue;
             ++producing->open;
+            charge_batch(call, batch.bytes);
             call.broker.batches.store(topic.name, batch.partition, batch.bytes,
                                       [producing, &batch](replica::IngestOutcome&& outcome) {
                                           note_outcome(batch, std::move(outcome));

@@ -1,5 +1,6 @@
 #include "tcp/detail/loop.h"
 
+#include "auth/activity.h"
 #include "net/proxy_header.h"
 #include "obs/log.h"
 #include "record/time.h"
@@ -77,6 +78,10 @@ Status Loop::open_port(Listener& listener) {
     port.datagrams.id = ports_.size();
     port.datagrams.port = &port;
     port.datagrams.memory = budget_.lease(intake::Account::bodies);
+    if (const auth::RateLimit limit{listener.events_per_second, listener.bytes_per_second}; limit != auth::RateLimit()) {
+        port.meter = &options_.activity->meter("tcp:" + listener.address.text());
+        port.meter->set_limit(limit);
+    }
     const obs::Labels labels{{"listener", listener.address.text()}};
     port.received =
         parts_.metrics.counter("weir_tcp_lines_total", "Lines and syslog messages that reached their stream.", labels);
@@ -109,6 +114,12 @@ void Loop::on_datagram(std::size_t port_index, std::string_view bytes, const os:
         address = source_text(header.value().client.value_or(from));
         bytes.remove_prefix(header.value().size);
     }
+    if (is_over_limit(port)) {
+        port.dropped.add();
+        port.meter->count_throttled();
+        return warn(port, "tcp_dropped", "UDP messages arrive faster than the listener's rate limit");
+    }
+    charge(port, "\n", bytes.size());
     Source& source = port.datagrams;
     if (source.backlog.size() >= (account(source, 0) ? udp_backlog_bytes_max : net::read_bytes_max)) {
         port.dropped.add();
@@ -152,6 +163,7 @@ void Loop::store(Source& source) {
     plan.stream = source.port->listener->stream;
     plan.content_type = "application/x-ndjson";
     plan.shape = record::BodyShape::ndjson;
+    plan.may_pass = true;
     source.ticket =
         intake_.submit(source.id, std::move(plan), source.backlog.take_batch(), budget_.lease(intake::Account::bodies));
 }
@@ -199,6 +211,17 @@ bool Loop::account(Source& source, std::size_t other_bytes) {
     const std::size_t bytes = source.backlog.memory_bytes() + other_bytes;
     held_bytes_ = held_bytes_ - source.memory.bytes() + bytes;
     return budget_.hold_body(source.memory, bytes) && held_bytes_ <= share_bytes;
+}
+
+void Loop::charge(Port& port, std::string_view lines, std::size_t received_bytes) {
+    if (port.meter == nullptr) return;
+    port.meter->charge(static_cast<std::uint64_t>(std::ranges::count(lines, '\n')), received_bytes,
+                       parts_.clock.monotonic_us());
+}
+
+// What has arrived when the server stops is stored whatever the limit says.
+bool Loop::is_over_limit(const Port& port) const {
+    return port.meter != nullptr && !is_draining_ && port.meter->wait_us(parts_.clock.monotonic_us()) > 0;
 }
 
 // `logger` connects once for each message. While its stream is stuck, those connections would use up the limit, which

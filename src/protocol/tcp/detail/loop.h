@@ -25,6 +25,10 @@
 #include <unordered_map>
 #include <vector>
 
+namespace weir::auth {
+class Meter;
+}
+
 namespace weir::tcp {
 
 // The door's part of the budget for bodies, so that senders whose stream is stuck leave the rest to HTTP. Above it, or
@@ -49,6 +53,7 @@ struct Port {
     Source datagrams;  // also the messages that ended syslog connections have left behind
     obs::Counter received, dropped, retries, resets;
     std::int64_t next_warning_us = 0;
+    auth::Meter* meter = nullptr;  // null: it has no rate limit
 };
 
 enum class SenderState : std::uint8_t { opening, reading, storing, closing };
@@ -91,6 +96,8 @@ class Loop final : private net::Protocol {
     Status settle(Source& source, const Status& outcome);   // an error: the sender has to be told
     void store(Source& source);                             // submits a batch if one is due
     bool account(Source& source, std::size_t other_bytes);  // false: memory is short
+    void charge(Port& port, std::string_view lines, std::size_t received_bytes);
+    bool is_over_limit(const Port& port) const;
     void leave_to_port(Sender& sender);
     void give_up(Source& source);
     void warn(Port& port, std::string_view event, const std::string& why);

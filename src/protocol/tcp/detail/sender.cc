@@ -1,4 +1,5 @@
 // One connection: reading at the pace of the intake, acknowledging, closing.
+#include "auth/meter.h"
 #include "net/proxy_header.h"
 #include "record/json_string.h"
 #include "record/time.h"
@@ -71,6 +72,8 @@ void Loop::on_bytes(net::Connection& connection, std::string_view bytes) {
     const std::size_t before = sender.backlog.size();
     const bool is_new_line = sender.framer.unfinished_bytes() == 0;
     sender.framer.put(bytes, {sender.address, record::format_rfc3339(parts_.clock.wall_ms())}, sender.backlog.lines());
+    charge(*sender.port, std::string_view(sender.backlog.lines()).substr(before), bytes.size());
+    if (is_over_limit(*sender.port)) sender.port->meter->count_throttled();
     if (!is_new_line && sender.backlog.size() == before) return;
     sender.since_us = parts_.clock.monotonic_us();
     if (favoured_ == sender.id) favoured_ = 0;
@@ -135,7 +138,7 @@ void Loop::advance(Sender& sender) {
 }
 
 bool Loop::may_read(const Sender& sender, bool has_room) {
-    if (sender.backlog.size() >= backlog_bytes_max) return false;
+    if (sender.backlog.size() >= backlog_bytes_max || is_over_limit(*sender.port)) return false;
     if (has_room) return true;
     const std::size_t unfinished = sender.framer.unfinished_bytes();
     if (sender.backlog.size() + unfinished < small_bytes) return held_bytes_ <= 2 * share_bytes;

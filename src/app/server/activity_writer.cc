@@ -1,0 +1,107 @@
+#include "server/activity_writer.h"
+
+#include "log/entry.h"
+#include "os/clock.h"
+#include "os/thread.h"
+
+#include <algorithm>
+#include <chrono>
+#include <cstddef>
+#include <future>
+#include <memory>
+#include <utility>
+
+namespace weir::server {
+namespace {
+
+constexpr std::int64_t sums_every_us = 10'000'000;
+constexpr std::chrono::milliseconds store_wait_max{5'000}, end_look_every{50};
+
+Usage usage_since(const Usage& before, const Usage& now) {
+    return {now.events - before.events, now.bytes - before.bytes, now.queries - before.queries,
+            now.query_us - before.query_us, now.throttled - before.throttled};
+}
+
+}  // namespace
+
+ActivityWriter::ActivityWriter(auth::Activity& activity, catalog::Catalog& catalog, Clock& clock, std::string node)
+    : activity_(activity), catalog_(catalog), clock_(clock), node_(std::move(node)), run_(os::random_u64()) {
+    activity_.set_store([this] { store(); });
+    thread_ = os::start_thread("weir-activity", [this] { run(); });
+}
+
+void ActivityWriter::stop() {
+    if (is_ending_.exchange(true)) return;
+    store();
+    has_ended_ = true;
+    asked_.advance(UINT64_MAX);
+    served_.advance(UINT64_MAX);
+    thread_.join();
+}
+
+void ActivityWriter::store() {
+    const std::uint64_t number = ++requests_;
+    asked_.advance(number);
+    served_.wait_for(number, store_wait_max);
+}
+
+void ActivityWriter::run() {
+    std::int64_t sums_at_us = clock_.monotonic_us() + sums_every_us;
+    for (std::uint64_t number = 0; number != UINT64_MAX;) {
+        const std::int64_t left_ms = std::max<std::int64_t>(sums_at_us - clock_.monotonic_us(), 0) / 1000;
+        asked_.wait_for(number + 1, std::chrono::milliseconds(left_ms + 1));
+        number = asked_.value();
+        const bool is_due = clock_.monotonic_us() >= sums_at_us;
+        if (is_due) sums_at_us = clock_.monotonic_us() + sums_every_us;
+        if (!has_ended_) write(is_due || is_ending_);
+        served_.advance(number);
+    }
+}
+
+void ActivityWriter::write(bool with_sums) {
+    if (catalog_.snapshot()->format < Format::v3 || !catalog_.home().serves_writes() || !send_unsent()) return;
+    log::ActivityRows section{node_, run_, last_number_ + 1, activity_.take_audit(with_sums), {}};
+    if (with_sums) {
+        std::vector<UsageRow> totals = activity_.totals();  // new meters come last
+        written_.resize(totals.size());
+        for (std::size_t i = 0; i < totals.size(); ++i)
+            if (totals[i].usage != written_[i].usage)
+                section.usage.push_back({totals[i].key, usage_since(written_[i].usage, totals[i].usage)});
+        written_ = std::move(totals);
+    }
+    if (section.audit.empty() && section.usage.empty()) return;
+    ++last_number_;
+    unsent_ = log::encode_section(section);
+    send_unsent();
+}
+
+// False: it has to be sent again. Apply takes each number once.
+bool ActivityWriter::send_unsent() {
+    if (unsent_.empty()) return true;
+    const auto applied = std::make_shared<std::promise<bool>>();
+    std::future<bool> is_stored = applied->get_future();
+    const auto tell = [applied](LogIndex, const Status& status) { applied->set_value(status.has_value()); };
+    if (!catalog_.home().propose({unsent_, tell})) return false;
+    while (is_stored.wait_for(end_look_every) != std::future_status::ready)
+        if (has_ended_) return false;
+    if (!is_stored.get()) return false;
+    std::string().swap(unsent_);
+    return true;
+}
+
+void register_key_metrics(obs::Metrics& metrics, const auth::Activity& activity) {
+    const auto add = [&](const char* name, const char* help, std::uint64_t Usage::*member, double unit) {
+        metrics.on_scrape(name, help, true, [&activity, member, unit] {
+            std::vector<obs::Metrics::Sample> samples;
+            for (const UsageRow& row : activity.totals())
+                samples.push_back({{{"key", row.key}}, static_cast<double>(row.usage.*member) * unit});
+            return samples;
+        });
+    };
+    add("weir_key_events_total", "Events that an API key has sent to this node.", &Usage::events, 1);
+    add("weir_key_bytes_total", "Bytes of events that an API key has sent to this node.", &Usage::bytes, 1);
+    add("weir_key_query_seconds_total", "Time that an API key's queries have taken.", &Usage::query_us, 1e-6);
+    add("weir_key_throttled_total", "Times that a rate limit has refused or delayed an API key.", &Usage::throttled, 1);
+}
+
+}  // namespace weir::server

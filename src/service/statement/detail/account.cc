@@ -1,0 +1,59 @@
+// What a statement leaves in sys.audit and sys.usage.
+#include "auth/activity.h"
+#include "sql/rewrite.h"
+#include "statement/detail/run.h"
+
+#include <set>
+#include <string>
+#include <string_view>
+#include <variant>
+
+namespace weir::statement {
+namespace {
+
+// The streams and views that a query names. Dead letters and late rows are listed under their own names.
+void note_tables(const Run& run, auth::Activity& activity) {
+    const auto present = catalog::within(run.context.catalog.snapshot(), run.caller.streams);
+    std::set<std::string> names;
+    sql::TableShape shape;
+    const auto find = [&](std::string_view name) -> const sql::TableShape* {
+        for (const std::string_view suffix : {"", "_dead_letters", "_late"}) {
+            if (name.size() <= suffix.size() || !sql::same_word(name.substr(name.size() - suffix.size()), suffix))
+                continue;
+            const std::string_view stem = name.substr(0, name.size() - suffix.size());
+            const auto* stream = present->streams.find(stem);
+            const auto* view = present->views.find(stem);
+            if (stream == nullptr && view == nullptr) continue;
+            shape.name = std::string(stream != nullptr ? stream->name : view->name).append(suffix);
+            names.insert(shape.name);
+            return &shape;
+        }
+        return nullptr;
+    };
+    // `find` is also asked for the first parts of names with a dot.
+    if (const auto query = sql::rewrite_query(run.request.text, find))
+        names = {query.value().tables.begin(), query.value().tables.end()};
+    for (const std::string& name : names)
+        activity.note_read(run.caller, "query", name);
+}
+
+}  // namespace
+
+void account(const Run& run, const sql::Statement& statement, const Outcome& outcome, std::int64_t began_us) {
+    auth::Activity& activity = run.context.auth.activity();
+    if (std::holds_alternative<sql::Select>(statement)) {
+        if (run.caller.meter != nullptr) run.caller.meter->count_query(run.context.clock.monotonic_us() - began_us);
+        if (activity.audits_reads()) note_tables(run, activity);
+    }
+    const bool is_unknown = !outcome.summary && outcome.summary.error().code == Errc::timed_out;
+    if (sql::is_read(statement) || (!outcome.has_changed && !is_unknown)) return;
+    const auto name_of = [](const auto& one) -> std::string_view {
+        if constexpr (requires { one.name; }) return one.name;
+        return {};
+    };
+    activity.note_change(run.caller, "statement", std::visit(name_of, statement),
+                         (is_unknown ? "outcome unknown: " : "") + run.request.text);
+    if (!is_unknown) activity.store();
+}
+
+}  // namespace weir::statement

@@ -1,0 +1,126 @@
+// What each key has used, and the audit trail.
+import { rows, useResource } from "../api.ts";
+import * as f from "../format.ts";
+import { Link, query, setQuery } from "../router.tsx";
+import { Choice, plainly } from "../ui/choice.tsx";
+import { cliOf, CopyAs, curlOf } from "../ui/copy.tsx";
+import { Shown } from "../ui/states.tsx";
+import { Count, Time, Wide } from "../ui/values.tsx";
+
+interface Used {
+  key: string;
+  events: number;
+  bytes: number;
+  queries: number;
+  query_ms: number;
+  throttled: number;
+}
+
+interface Audited {
+  time: string;
+  action: string;
+  key: string | null;
+  address: string | null;
+  object: string | null;
+  detail: string | null;
+  count: number;
+}
+
+const spans = [["1d", "Today"], ["7d", "7 days"], ["30d", "30 days"]] as const;
+const reads = "'query', 'tail', 'read', 'fetch'";
+const kinds = [["Changes", `action NOT IN ('refused', ${reads})`], ["Refusals", "action = 'refused'"], ["Reads", `action IN (${reads})`]] as const;
+
+export default function Activity() {
+  const span = spans.find(([value]) => value === query.value.get("span")) ?? spans[0];
+  const kind = kinds.find(([name]) => name === query.value.get("show")) ?? kinds[0];
+  const usage = "SELECT key, sum(events) AS events, sum(bytes) AS bytes, sum(queries) AS queries, sum(query_ms) AS query_ms, " +
+    `sum(throttled) AS throttled FROM sys.usage WHERE day > ago(${span[0]}) GROUP BY key ORDER BY events DESC, key`;
+  const audit = `SELECT time, action, key, address, object, detail, count FROM sys.audit WHERE ${kind[1]} ORDER BY time DESC LIMIT 200`;
+  return (
+    <>
+      <div class="page-head">
+        <h1>Activity</h1>
+        <span class="spring" />
+        <CopyAs forms={() => ({ curl: curlOf("/v1/sql", { sql: usage }), cli: cliOf(`sql '${usage}'`), sql: usage })} />
+      </div>
+      <section class="panel">
+        <div class="panel-head">
+          <h2>Usage by key</h2>
+          <span class="dim">days in UTC, up to ten seconds behind</span>
+          <span class="spring" />
+          <Choice name="Days" of={spans} now={span[0]} set={(value) => setQuery({ span: value })} />
+        </div>
+        <Usage key={usage} statement={usage} />
+      </section>
+      <section class="panel">
+        <div class="panel-head">
+          <h2>Audit trail</h2>
+          <span class="dim">the newest 200 rows of sys.audit</span>
+          <span class="spring" />
+          <Choice name="Rows" of={plainly(kinds.map(([name]) => name))} now={kind[0]} set={(value) => setQuery({ show: value })} />
+        </div>
+        <Audit key={audit} statement={audit} none={kind === kinds[2] ? "No reads. They are counted only with audit.reads = true." : `No ${kind[0].toLowerCase()} yet.`} />
+      </section>
+    </>
+  );
+}
+
+function Usage({ statement }: { statement: string }) {
+  const used = useResource((signal) => rows<Used>(statement, { signal }), 5_000);
+  return (
+    <Shown of={used} what="The usage">{(all) => all.length === 0
+      ? <p class="dim pad">Nothing yet. Usage is counted for each <Link to="/manual/keys">API key</Link>.</p>
+      : (
+        <Wide name="Usage by key">
+          <table class="table">
+            <thead>
+              <tr><th>Key</th>{["Events", "Bytes", "Queries", "Query time", "Throttled"].map((name) => <th key={name} class="right">{name}</th>)}</tr>
+            </thead>
+            <tbody>
+              {all.map((row) => (
+                <tr key={row.key}>
+                  <td>{row.key}</td>
+                  <td class="right"><Count of={row.events} /></td>
+                  <td class="right num">{f.bytes(row.bytes)}</td>
+                  <td class="right"><Count of={row.queries} /></td>
+                  <td class="right num">{f.seconds(Number(row.query_ms) / 1000)}</td>
+                  <td class="right"><Count of={row.throttled} /></td>
+                </tr>
+              ))}
+            </tbody>
+          </table>
+        </Wide>
+      )}
+    </Shown>
+  );
+}
+
+function Audit({ statement, none }: { statement: string; none: string }) {
+  const trail = useResource((signal) => rows<Audited>(statement, { signal }), 5_000);
+  return (
+    <Shown of={trail} what="The audit trail">{(all) => all.length === 0
+      ? <p class="dim pad">{none}</p>
+      : (
+        <Wide name="Audit trail">
+          <table class="table audit-trail">
+            <thead>
+              <tr><th>Time ({f.zoneName()})</th><th>Action</th><th>Who</th><th>Object</th><th>Detail</th><th class="right">Count</th></tr>
+            </thead>
+            <tbody>
+              {all.map((row, i) => (
+                <tr key={i}>
+                  <td><Time at={row.time} /></td>
+                  <td>{row.action.replaceAll("_", " ")}</td>
+                  <td>{row.key} <span class="dim">{row.address}</span></td>
+                  <td>{row.object}</td>
+                  <td class="audit-detail"><code title={row.detail ?? ""}>{row.detail}</code></td>
+                  <td class="right"><Count of={row.count} /></td>
+                </tr>
+              ))}
+            </tbody>
+          </table>
+        </Wide>
+      )}
+    </Shown>
+  );
+}
