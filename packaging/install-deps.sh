@@ -13,7 +13,7 @@ run_packages=(curl jq)
 test_packages=(clang-14 lld-14 clang-format-14 clang-tidy-14 libclang-rt-14-dev libhttp-parser-dev python3 strace
   flake8 mypy shellcheck git openssl kcat python3-confluent-kafka python3-psycopg python3-avro)
 # Servers that some tests run next to Weirhouse. Debian also starts them as services, so they are only installed on request.
-neighbour_packages=(nginx-light rsyslog rsyslog-elasticsearch rsyslog-openssl bsdutils postgresql redis-server)
+neighbour_packages=(nginx-light rsyslog rsyslog-elasticsearch rsyslog-openssl bsdutils postgresql redis-server prometheus)
 test_backports_packages=(catch2)
 package_packages=(dpkg-dev git python3)
 

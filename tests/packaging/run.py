@@ -126,6 +126,11 @@ def test_the_portable_archive_has_a_unit_for_the_place_that_the_manual_names():
     assert "\nExecStart=/usr/local/bin/weir serve " in unit, unit
 
 
+def test_both_packages_have_the_prometheus_rules_and_the_dashboard():
+    for listed in output("tar", "-tzf", package("*.tar.gz")), output("dpkg-deb", "-c", package("*.deb")):
+        assert "/prometheus-rules.yml" in listed and "/grafana-dashboard.json" in listed, listed
+
+
 class Machine:
     """A fresh Debian that boots in a container of systemd-nspawn, without a network."""
 

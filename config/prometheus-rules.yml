@@ -1,0 +1,173 @@
+# Alerting rules for Prometheus: list this file under `rule_files`. WeirNodeDown expects the scrape job to be named weir.
+groups:
+  - name: weirhouse
+    rules:
+      - alert: WeirNodeDown
+        expr: up{job="weir"} == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "Prometheus cannot scrape {{ $labels.instance }}."
+          description: "Run `weir status`, and read that node's log."
+
+      - alert: WeirNoLeader
+        expr: weir_cluster_has_leader == 0
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} knows no leader, so it takes no writes."
+          description: "Run `weir status`, and bring back a majority of the nodes."
+
+      - alert: WeirNodeUnreachable
+        expr: weir_cluster_node_up == 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot reach {{ $labels.node }}."
+          description: "Check that node and the network between the two."
+
+      - alert: WeirNodeLags
+        expr: max by (job, node) (weir_cluster_node_lag_seconds) > 60
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.node }} is {{ $value | humanizeDuration }} behind the leader."
+          description: "Check its disk, CPU and network."
+
+      - alert: WeirFrequentElections
+        expr: max by (job) (increase(weir_cluster_elections_total[15m])) > 5
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "The leader has changed more than five times in 15 minutes."
+          description: "The Cluster screen gives the reason for each election."
+
+      - alert: WeirDiskFull
+        expr: weir_disk_full == 1
+        labels: {severity: critical}
+        annotations:
+          summary: "The disk of {{ $labels.instance }} is full, and events are refused."
+          description: "Free space, or lower RETAIN or MAX of the largest streams in sys.streams."
+
+      - alert: WeirDiskFilling
+        expr: predict_linear(weir_disk_free_bytes[6h], 24 * 3600) < 0 and weir_disk_free_bytes offset 1h
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: "The disk of {{ $labels.instance }} will be full within a day."
+          description: "Add space, or lower RETAIN or MAX of the largest streams in sys.streams."
+
+      - alert: WeirOverloaded
+        expr: rate(weir_requests_turned_away_total[2m]) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} keeps refusing events with 503."
+          description: "Find the busiest key in sys.usage, and give it a rate limit."
+
+      - alert: WeirQueriesLag
+        expr: histogram_quantile(0.99, rate(weir_query_lag_seconds_bucket[5m])) > 2
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "On {{ $labels.instance }}, events take {{ $value | humanizeDuration }} to reach queries."
+          description: "Look for a slow view with SHOW VIEWS."
+
+      - alert: WeirDeadLetters
+        expr: |
+          max by (job, stream) (rate(weir_stream_events_total{result="dead_lettered"}[5m]))
+            / max by (job, stream) (sum without (result) (rate(weir_stream_events_total[5m]))) > 0.01
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "Stream {{ $labels.stream }} rejects {{ $value | humanizePercentage }} of its events."
+          description: "The Dead letters screen gives the reasons."
+
+      - alert: WeirLateEvents
+        expr: max by (job) (rate(weir_late_events_total[5m])) > 0
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: "Events keep arriving too late for their windows."
+          description: "Find the view in sys.views, and raise its LATENESS or the stream's DELAY."
+
+      - alert: WeirConsumerLags
+        expr: |
+          max by (job, group, stream) (weir_group_lag_events) > 10000
+            and max by (job, group, stream) (deriv(weir_group_lag_events[10m])) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "Group {{ $labels.group }} is {{ $value | humanize }} events behind on {{ $labels.stream }}, and falling further."
+          description: "Run `weir group info {{ $labels.group }}`."
+
+      - alert: WeirSinkDown
+        expr: max by (job, sink) (weir_sink_up) == 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Sink {{ $labels.sink }} is not running."
+          description: "sys.sinks has its error."
+
+      - alert: WeirSourceDown
+        expr: max by (job, source) (weir_source_up) == 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Source {{ $labels.source }} is not running."
+          description: "sys.sources has its error."
+
+      - alert: WeirSinkWillMissEvents
+        expr: max by (job, sink) (weir_sink_retain_used_ratio) > 0.5
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "The backlog of sink {{ $labels.sink }} has used {{ $value | humanizePercentage }} of its stream's retention."
+          description: "Repair the sink, or raise RETAIN or MAX."
+
+      - alert: WeirSyslogDropped
+        expr: increase(weir_tcp_dropped_total[5m]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "Listener {{ $labels.listener }} of {{ $labels.instance }} drops messages."
+          description: "The log line tcp_dropped says why."
+
+      - alert: WeirKeyThrottled
+        expr: sum by (job, key) (rate(weir_key_throttled_total[2m])) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "Key {{ $labels.key }} keeps reaching its rate limit."
+          description: "Check the sender, or raise the limit."
+
+      - alert: WeirKeysRefused
+        expr: sum by (job) (rate(weir_auth_failures_total[5m])) > 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "More than one request a second is refused for its key."
+          description: "sys.audit has the addresses."
+
+      - alert: WeirCertificateExpires
+        expr: weir_tls_certificate_expiry_timestamp_seconds - time() < 7 * 86400
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "The certificate of {{ $labels.instance }} expires in less than a week."
+          description: "Replace its files; the server notices them."
+
+      - alert: WeirClockJumped
+        expr: weir_append_clock_alert == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The clock of {{ $labels.instance }} has jumped, so nothing expires."
+          description: "Check its time service."
+
+      - alert: WeirAlertsUndelivered
+        expr: max by (job) (weir_alert_messages_waiting) > 0
+        for: 10m
+        labels: {severity: critical}
+        annotations:
+          summary: "Messages of Weirhouse's own alerts do not reach their webhook."
+          description: "SHOW ALERTS has the delivery error."
