@@ -1,5 +1,5 @@
 set(sql_sources
-    alter.cc tokens.cc detail/cursor.cc detail/parse_connector.cc detail/edits.cc detail/parse_stream.cc detail/parse_view.cc detail/parse_window.cc detail/parse_having.cc
+    alter.cc tokens.cc detail/cursor.cc detail/parse_alert.cc detail/parse_connector.cc detail/edits.cc detail/parse_stream.cc detail/parse_view.cc detail/parse_window.cc detail/parse_having.cc
     detail/view_aggregates.cc detail/operands.cc detail/scopes.cc detail/comparisons.cc parse.cc canonical.cc
     detail/meanings.cc detail/spellings.cc detail/translate.cc places.cc flow.cc joined_row.cc detail/parse_flow.cc rewrite.cc detail/scan_terms.cc detail/select_tree.cc pushdown.cc stream_scope.cc topic.cc)
 room(sql LEVEL 4

@@ -1,5 +1,6 @@
 #include "base/limits.h"
 #include "sql/detail/cursor.h"
+#include "sql/detail/parse_alert.h"
 #include "sql/detail/parse_connector.h"
 #include "sql/detail/parse_stream.h"
 #include "sql/rewrite.h"
@@ -42,8 +43,8 @@ constexpr std::array<Refused, 17> refused = {{
     {"SET", "SET: there are no session settings; options are part of each statement"},
 }};
 
-constexpr std::array<std::string_view, 10> created_elsewhere = {"VIEW", "ALERT",  "INDEX", "TRIGGER", "TOPIC",
-                                                                "USER", "SCHEMA", "TEMP",  "VIRTUAL", "UNIQUE"};
+constexpr std::array<std::string_view, 9> created_elsewhere = {"VIEW",   "INDEX", "TRIGGER", "TOPIC", "USER",
+                                                               "SCHEMA", "TEMP",  "VIRTUAL", "UNIQUE"};
 
 Result<Statement> parse_create(Cursor& cursor) {
     const bool or_replace = cursor.accept({"OR", "REPLACE"});
@@ -121,7 +122,8 @@ Result<Statement> parse_show(Cursor& cursor) {
     if (cursor.accept({"QUERIES"})) return Statement(Show{Show::What::queries});
     if (cursor.accept({"SINKS"})) return Statement(Show{Show::What::sinks});
     if (cursor.accept({"SOURCES"})) return Statement(Show{Show::What::sources});
-    return cursor.unexpected({"STREAMS", "VIEWS", "WATERMARKS", "QUERIES", "SINKS", "SOURCES"});
+    if (cursor.accept({"ALERTS"})) return Statement(Show{Show::What::alerts});
+    return cursor.unexpected({"STREAMS", "VIEWS", "WATERMARKS", "QUERIES", "SINKS", "SOURCES", "ALERTS"});
 }
 
 Result<Statement> parse_cancel(Cursor& cursor) {
@@ -163,6 +165,7 @@ Result<Statement> parse_query(Cursor& cursor, std::string_view text) {
 Result<Statement> parse_first(Cursor& cursor, std::string_view text) {
     const Token& first = cursor.peek();
     if (first.kind == TokenKind::end) return cursor.error(first, "the statement is empty");
+    if (begins_alert(cursor)) return Statement(TRY(parse_alert(cursor, text)));
     if (begins_connector(cursor)) return Statement(TRY(parse_connector(cursor)));
     if (cursor.accept({"CREATE"})) return parse_create(cursor);
     if (cursor.accept({"ALTER"})) return parse_alter(cursor);
@@ -202,6 +205,7 @@ struct IsRead {
     bool operator()(const FlushView&) const { return false; }
     bool operator()(const CancelQuery&) const { return false; }
     bool operator()(const ChangeConnector&) const { return false; }
+    bool operator()(const ChangeAlert&) const { return false; }
 };
 
 }  // namespace
@@ -264,12 +268,17 @@ std::string show_sql(const Show& statement) {
             return "SELECT * FROM sys.streams ORDER BY name";
         case Show::What::views:
             return "SELECT * FROM sys.views ORDER BY name";
-        case Show::What::watermarks:
-            return "SELECT * FROM sys.watermarks ORDER BY view, partition";
+        case Show::What::watermarks:  // clients rely on these five columns, so a join's streams go into the first
+            return "SELECT iif(view IN (SELECT name FROM sys.views WHERE kind = 'view'), view, view || ' (' || stream "
+                   "|| "
+                   "')') AS view, partition, watermark, max_event_time, idle FROM sys.watermarks ORDER BY 1, 2";
         case Show::What::sinks:
             return "SELECT * FROM sys.sinks ORDER BY name";
         case Show::What::sources:
             return "SELECT * FROM sys.sources ORDER BY name";
+        case Show::What::alerts:
+            return "SELECT name, object, state, since, message, connection, silenced_until, undelivered, "
+                   "delivery_error FROM sys.alerts ORDER BY state = 'ok', name LIKE 'sys.%', name, object";
         case Show::What::queries:
             return "SELECT * FROM sys.query_log ORDER BY state <> 'running', id DESC";
     }
@@ -313,22 +322,47 @@ Status check_name(std::string_view name) {
     return {};
 }
 
+namespace {
+
+// Functions and LIKE are what SEMANTICS 3 can change without a trace in the rewritten text.
+bool calls_function(std::string_view text) {
+    constexpr auto patterns = std::to_array<std::string_view>({"like", "glob", "regexp"});
+    constexpr auto operators = std::to_array<std::string_view>({"in", "and", "or", "not"});
+    for (Token token = next_token(text, 0); token.kind != TokenKind::end;) {
+        const Token next = next_token(text, token.end());
+        if (token.is_one_of(patterns) || (token.is_name() && next.is("(") && !token.is_one_of(operators))) return true;
+        token = next;
+    }
+    return false;
+}
+
+}  // namespace
+
 Status rewrite_checks(CreateStream& stream, std::size_t first) {
     TableShape shape;
+    stream.check_places.resize(stream.schema.columns.size());
+    stream.written_check_places.resize(stream.schema.columns.size());
     for (std::size_t c = first; c < stream.schema.columns.size(); ++c) {
-        std::string& check = stream.schema.columns[c].check_sql;
-        if (check.empty()) continue;
+        record::Column& column = stream.schema.columns[c];
+        if (column.check_sql.empty()) continue;
         if (shape.columns.empty()) shape = stream_shape(stream.name, stream.schema);
-        Places& places = stream.check_places[c];
+        Places& places = stream.written_check_places[c];
+        if (column.check_as_written.empty()) {
+            column.check_as_written = column.check_sql;
+            places = stream.check_places[c];
+        }
         Places rewritten_places;
-        auto rewritten = rewrite_expression(check, shape, &rewritten_places, 2);
+        auto rewritten = rewrite_expression(column.check_as_written, shape, &rewritten_places, column.check_semantics);
         if (!rewritten) {
             Error error = std::move(rewritten).error();
             error.position = origin_of(places, error.position);
             return error;
         }
-        check = std::move(rewritten).value();
-        places = through(rewritten_places, places);
+        column.check_sql = std::move(rewritten).value();
+        stream.check_places[c] = through(rewritten_places, places);
+        if (column.check_semantics < 3 || calls_function(column.check_as_written)) continue;
+        const auto older = rewrite_expression(column.check_as_written, shape, nullptr, 2);
+        if (older && older.value() == column.check_sql) column.check_semantics = 2;
     }
     return {};
 }

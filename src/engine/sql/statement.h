@@ -41,6 +41,10 @@ struct CreateStream {
     std::vector<int> primary_key = {};
     // AS SELECT. As it was sent, such a statement has no columns yet (apply/flow_plan.h).
     std::optional<FlowQuery> query = {};
+    std::vector<Places> written_check_places = {};  // as check_places, of Column::check_as_written
+    // SHARD n and SHARD OF name. They only choose where it is created, so canonical() leaves them out.
+    std::int32_t shard = -1;  // -1: not said
+    std::string shard_of = {};
 };
 
 // The stream that a stored definition makes, without its id, version and time.
@@ -65,6 +69,8 @@ enum class AggregateKind : std::uint8_t {
     var_pop,
     stddev_samp,
     stddev_pop,
+    percentile_cont,  // also median(x)
+    percentile_disc,
 };
 
 // A piece of HAVING or of a computed column: text, or what stands for a value of the row.
@@ -89,7 +95,7 @@ struct ViewItem {
     AggregateKind aggregate = AggregateKind::count_star;
     std::string argument_sql;  // of the aggregate
     Places places;             // of argument_sql
-    std::string second_sql;    // y of arg_max(x, y) and arg_min(x, y), q of approx_quantile(x, q); else empty
+    std::string second_sql;    // y of arg_max(x, y) and arg_min(x, y), q of a percentile; else empty
     Places second_places;
     double quantile = 0;     // what q says
     std::string filter_sql;  // FILTER (WHERE ...) of the aggregate; empty: none
@@ -217,8 +223,22 @@ struct ChangeConnector {
     std::int64_t from_ms = 0;
 };
 
+// CREATE, DROP or SILENCE of an alert, or TEST of a connection for alerts.
+struct ChangeAlert {
+    enum class Verb : std::uint8_t { create, drop, silence, test } verb = Verb::create;
+    bool is_optional = false;  // IF EXISTS, IF NOT EXISTS
+    bool or_replace = false;
+    std::string name;
+    std::string query;
+    std::int64_t query_position = 0;  // in the statement that was parsed
+    std::int64_t every_ms = 10'000;
+    std::int64_t for_ms = 0;
+    std::string connection;  // empty: not said
+    std::string object;      // of SILENCE ... ON; empty: all
+};
+
 struct Show {
-    enum class What : std::uint8_t { streams, views, watermarks, queries, sinks, sources } what = What::streams;
+    enum class What : std::uint8_t { streams, views, watermarks, queries, sinks, sources, alerts } what = What::streams;
 };
 
 struct CancelQuery {
@@ -230,7 +250,7 @@ struct Select {
 };
 
 using Statement = std::variant<CreateStream, CreateView, AlterStream, DropObject, FlushView, Show, Select, CancelQuery,
-                               ChangeConnector>;
+                               ChangeConnector, ChangeAlert>;
 
 // One statement, a trailing ';' allowed. Errors: invalid_argument with position and what was expected; unsupported for
 // statements that are understood and not built, named.

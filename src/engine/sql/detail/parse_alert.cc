@@ -1,0 +1,95 @@
+#include "sql/detail/parse_alert.h"
+
+#include "record/json.h"
+#include "sql/detail/parse_stream.h"
+
+#include <cstddef>
+#include <cstdint>
+#include <string>
+
+namespace weir::sql {
+namespace {
+
+constexpr std::size_t alert_query_bytes_max = 16 << 10, alert_object_bytes_max = 1024;
+constexpr std::int64_t alert_every_ms_min = 100;
+
+// EVERY and FOR can also be names in a query, but then no duration follows. TO is reserved.
+bool ends_alert_query(const Cursor& cursor) {
+    const Token &word = cursor.peek(), &next = cursor.peek(1);
+    if (word.kind == TokenKind::end || word.is(";") || word.is_word("TO")) return true;
+    const bool is_amount =
+        next.kind == TokenKind::duration || next.kind == TokenKind::string || next.kind == TokenKind::number;
+    return is_amount && (word.is_word("EVERY") || word.is_word("FOR"));
+}
+
+Status parse_alert_definition(Cursor& cursor, std::string_view text, ChangeAlert& alert) {
+    if (alert.or_replace && cursor.sees({"IF"}))
+        return cursor.error(cursor.peek(), "OR REPLACE and IF NOT EXISTS cannot be combined");
+    TRY(parse_new_name(cursor, "ALERT", alert.name, alert.is_optional));
+    TRY(cursor.expect({"AS"}));
+    const Token& first = cursor.peek();
+    if (!cursor.sees({"SELECT"}) && !cursor.sees({"WITH"})) return cursor.unexpected({"SELECT", "WITH"});
+    for (; !ends_alert_query(cursor); cursor.advance()) {
+        if (cursor.peek().kind == TokenKind::parameter)
+            return cursor.error(cursor.peek(), place_of(cursor.peek()) + ": the query of an alert has no parameters");
+    }
+    alert.query = text.substr(first.position, cursor.token(cursor.at() - 1).end() - first.position);
+    alert.query_position = static_cast<std::int64_t>(first.position);
+    if (alert.query.size() > alert_query_bytes_max || !record::is_utf8(alert.query))
+        return cursor.error(first, "the query of an alert must be UTF-8, and is limited to 16 KiB");
+    const Token& every = cursor.peek();
+    if (cursor.accept({"EVERY"})) alert.every_ms = TRY(cursor.duration("EVERY"));
+    if (alert.every_ms < alert_every_ms_min) return cursor.error(every, "EVERY of an alert must be at least 100ms");
+    if (cursor.accept({"FOR"})) alert.for_ms = TRY(cursor.duration("FOR"));
+    if (cursor.accept({"TO"})) alert.connection = TRY(cursor.name("the name of a connection after TO"));
+    if (cursor.sees({"EVERY"}) || cursor.sees({"FOR"}))
+        return cursor.error(cursor.peek(), place_of(cursor.peek()) + ": the order of the clauses is EVERY, FOR, TO");
+    return {};
+}
+
+// Behind the name.
+Status parse_silence(Cursor& cursor, ChangeAlert& alert) {
+    if (cursor.accept({"ON"})) {
+        const Token& object = cursor.peek();
+        if (object.kind == TokenKind::string) alert.object = token_value(object);
+        if (alert.object.empty() || alert.object.size() > alert_object_bytes_max)
+            return cursor.error(object, place_of(object) + ": expected an object of sys.alerts in single quotes");
+        cursor.advance();
+    }
+    TRY(cursor.expect({"FOR"}));
+    alert.for_ms = TRY(cursor.duration("FOR"));
+    return {};
+}
+
+}  // namespace
+
+bool begins_alert(const Cursor& cursor) {
+    return cursor.sees({"CREATE", "ALERT"}) || cursor.sees({"CREATE", "OR", "REPLACE", "ALERT"}) ||
+           cursor.sees({"DROP", "ALERT"}) || cursor.sees({"SILENCE"}) || cursor.sees({"TEST", "ALERT"});
+}
+
+Result<ChangeAlert> parse_alert(Cursor& cursor, std::string_view text) {
+    using Verb = ChangeAlert::Verb;
+    ChangeAlert alert;
+    alert.verb = cursor.sees({"CREATE"}) ? Verb::create
+                 : cursor.sees({"DROP"}) ? Verb::drop
+                 : cursor.sees({"TEST"}) ? Verb::test
+                                         : Verb::silence;
+    cursor.advance();
+    alert.or_replace = alert.verb == Verb::create && cursor.accept({"OR", "REPLACE"});
+    TRY(cursor.expect({"ALERT"}));
+    if (alert.verb == Verb::create) {
+        TRY(parse_alert_definition(cursor, text, alert));
+    } else if (alert.verb == Verb::test) {
+        TRY(cursor.expect({"TO"}));
+        alert.connection = TRY(cursor.name("the name of a connection after TO"));
+    } else {
+        alert.is_optional = alert.verb == Verb::drop && cursor.accept({"IF", "EXISTS"});
+        alert.name = TRY(cursor.name("the name of an alert"));
+        if (cursor.accept_op(".")) alert.name += '.' + TRY(cursor.name("the name of a built-in alert"));
+        if (alert.verb == Verb::silence) TRY(parse_silence(cursor, alert));
+    }
+    return alert;
+}
+
+}  // namespace weir::sql
