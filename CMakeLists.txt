@@ -1,6 +1,6 @@
 # Weirhouse: one binary, `weir`. Each folder src/GROUP/NAME is a room (see src/README.md); room() below refuses a wrong edge.
 cmake_minimum_required(VERSION 3.25)
-project(weirhouse VERSION 0.1.0 LANGUAGES C CXX ASM)
+project(weirhouse VERSION 0.2.0 LANGUAGES C CXX ASM)
 
 set(CMAKE_CXX_STANDARD 20)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
@@ -191,7 +191,7 @@ foreach(dir IN ITEMS
     storage/record storage/schemas storage/parquet storage/log storage/dedup storage/store
     engine/sql engine/stream engine/apply engine/query
     replication/consensus replication/replica replication/shard replication/cluster
-    service/dialect service/auth service/connection service/catalog service/feed service/intake service/statement service/target service/connect
+    service/dialect service/auth service/connection service/catalog service/feed service/intake service/statement service/target service/connect service/alert
     protocol/page protocol/http protocol/tcp protocol/kafka
     app/server app/cli)
   add_subdirectory(src/${dir})

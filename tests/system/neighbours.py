@@ -17,11 +17,11 @@ def program(name, package):
     return path
 
 
-def certificate(folder, name="server", host=HOST):
+def certificate(folder, name="server", host=HOST, days=2):
     """Paths of a new self-signed certificate for `host` and 127.0.0.1, and of its key."""
     cert, key = (os.path.join(folder, name + end) for end in (".crt", ".key"))
     subprocess.run([program("openssl", "openssl"), "req", "-x509", "-newkey", "ec", "-pkeyopt",
-                    "ec_paramgen_curve:P-256", "-nodes", "-days", "2", "-subj", f"/CN={host}", "-addext",
+                    "ec_paramgen_curve:P-256", "-nodes", "-days", str(days), "-subj", f"/CN={host}", "-addext",
                     f"subjectAltName=DNS:{host},IP:127.0.0.1", "-out", cert, "-keyout", key],
                    check=True, capture_output=True)
     return cert, key

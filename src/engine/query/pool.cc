@@ -60,11 +60,10 @@ class WorkerPool final : public Pool {
             bytes += value.text.size() + 16;
         if (bytes > request_bytes_max) return Error{Errc::too_large, "statement and parameters have more than 16 MiB"};
         QueryRequest bounded = request;
-        for (TableRows& table : mentioned_tables(options_.server_tables, request.sql)) {
-            if (request.scope.is_limited()) table.rows.clear();
+        const std::size_t brought_bytes = size_of(request.tables);  // the caller limits these
+        for (TableRows& table : mentioned_tables(options_.server_tables, request.sql, request.scope))
             bounded.tables.push_back(std::move(table));
-        }
-        if (size_of(bounded.tables) > request_bytes_max)
+        if (size_of(bounded.tables) - brought_bytes > request_bytes_max)
             return Error{Errc::too_large, "the rows of the system tables have more than 16 MiB"};
         bounded.timeout_ms = std::clamp<std::int64_t>(request.timeout_ms, 1, timeout_ms_max);
         const std::int64_t deadline_us = now_us() + bounded.timeout_ms * 1000;

@@ -25,13 +25,19 @@ std::vector<std::string> names_in(std::string_view text) {
 
 }  // namespace
 
-std::vector<TableRows> mentioned_tables(const std::vector<ServerTable>& tables, std::string_view sql) {
+std::vector<TableRows> mentioned_tables(const std::vector<ServerTable>& tables, std::string_view sql,
+                                        const sql::StreamScope& scope) {
     std::vector<TableRows> mentioned;
     if (tables.empty()) return mentioned;
     const std::vector<std::string> names = names_in(sql);
     for (const ServerTable& table : tables) {
         const auto same = [&](const std::string& name) { return sql::same_word(name, table.name); };
-        if (std::ranges::any_of(names, same)) mentioned.push_back({table.name, table.columns, table.rows()});
+        if (std::ranges::none_of(names, same)) continue;
+        mentioned.push_back({table.name, table.columns, {}});
+        if (!scope.is_limited())
+            mentioned.back().rows = table.rows();
+        else if (table.rows_within)
+            mentioned.back().rows = table.rows_within(scope);
     }
     return mentioned;
 }

@@ -1,6 +1,7 @@
 // Tables whose rows only the server's process knows, as values.
 #pragma once
 
+#include "sql/stream_scope.h"
 #include "store/value.h"
 
 #include <cstdint>
@@ -29,6 +30,8 @@ struct ServerTable {
     // A value a column. Called on the thread of each query that names the table: thread-safe, does not wait for
     // queries.
     std::function<std::vector<std::vector<OwnedValue>>()> rows;
+    // The rows for a limited key, if it is to see some.
+    std::function<std::vector<std::vector<OwnedValue>>(const sql::StreamScope&)> rows_within = {};
 };
 
 // The same on its way to a worker.

@@ -1,8 +1,8 @@
 // Sinks and sources, and what they have done so far. connect/ reads and writes the text; here it is opaque.
 #include "apply/kinds/kinds.h"
 #include "base/limits.h"
+#include "base/number_text.h"
 
-#include <charconv>
 #include <cstdint>
 
 namespace weir::apply {
@@ -12,10 +12,11 @@ namespace {
 // that was replaced cannot move its successor's position.
 bool is_next_revision(const ObjectBody* present, const ObjectBody& next) {
     if (present == nullptr) return next[0] == "1";
-    std::uint64_t revision = 0;
-    std::from_chars((*present)[0].data(), (*present)[0].data() + (*present)[0].size(), revision);
+    const auto revision = leading_number<std::uint64_t>((*present)[0]);
     return next[0] == std::to_string(revision + 1) && next[1] == (*present)[1];
 }
+
+}  // namespace
 
 CatalogKind revised_kind(const char* name, const char* noun, const char* nouns, std::size_t count_max) {
     return {.name = name,
@@ -30,10 +31,10 @@ CatalogKind revised_kind(const char* name, const char* noun, const char* nouns, 
             .may_follow = is_next_revision};
 }
 
-}  // namespace
-
 CatalogKind connector_kind() {
-    return revised_kind("connector", "sink or source", "sinks and sources", 100);
+    CatalogKind kind = revised_kind("connector", "sink or source", "sinks and sources", 100);
+    kind.is_claimed = true;
+    return kind;
 }
 
 CatalogKind connector_state_kind() {

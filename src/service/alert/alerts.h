@@ -1,0 +1,84 @@
+// The alerts of one node: those that users define as queries, and the built-in ones. Both kinds produce findings, and
+// the same code turns findings into states and webhook messages (detail/transitions.h).
+//
+//   weir-alerts       owns the states, reads the node's health, and writes states to the log (detail/watcher.h)
+//   weir-alert-sql    runs one query
+//   weir-alert-post   sends one message; at most one for each connection
+//
+// Thread-safe.
+#pragma once
+
+#include "auth/authenticator.h"
+#include "base/result.h"
+#include "catalog/catalog.h"
+#include "cluster/state.h"
+#include "connection/connection.h"
+#include "feed/feed.h"
+#include "obs/metrics.h"
+#include "os/disk.h"
+#include "query/pool.h"
+#include "query/tables.h"
+#include "shard/handle.h"
+#include "sql/statement.h"
+#include "statement/context.h"
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+namespace weir::alert {
+
+// The section [alerts] of the settings.
+struct Settings {
+    std::string to;                  // the connection of built-in alerts; "": none
+    std::int64_t every_ms = 10'000;  // between checks of built-in alerts
+    std::int64_t lag_ms = 300'000;
+    std::int64_t silent_after_ms = 600'000;
+};
+
+// What a reload can change.
+struct Reloadable {
+    Settings settings;
+    std::shared_ptr<const connection::Connections> connections;
+    std::string label = {};  // tells installations apart in a message's text
+    std::optional<std::int64_t> certificate_expires_ms = std::nullopt;
+};
+
+// All of them outlive the alerts.
+struct Parts {
+    const statement::Context& statements;
+    query::Pool& slot;         // for nothing but the queries of alerts
+    shard::Handle& own_shard;  // does not forward to another node: it is ready() while this node leads
+    feed::Feed& feed;
+    obs::Metrics& metrics;
+    os::Disk& disk;
+    std::string node;  // this one's name
+    cluster::ReadState cluster;
+    std::function<Reloadable()> reloadable;
+    std::vector<query::ServerTable> connector_tables;  // sys.sinks and sys.sources are among them
+};
+
+class Watcher;
+
+class Alerts {
+  public:
+    explicit Alerts(Parts parts);
+    ~Alerts();
+    void stop();
+
+    // sys.alerts. `alerts` is called for each query that names it.
+    static query::ServerTable table(const std::function<const Alerts&()>& alerts);
+
+    // For an admin. Blocks until the change is applied, or the test message is answered. Errors: invalid_argument,
+    // not_found, already_exists, forbidden, conflict, those of the query and those of Catalog::put_object().
+    Result<catalog::Changed> change(const sql::ChangeAlert& statement, const auth::Caller& caller);
+
+  private:
+    const Parts parts_;
+    const std::unique_ptr<Watcher> watcher_;
+};
+
+}  // namespace weir::alert

@@ -1,0 +1,287 @@
+#include "alert/detail/built_in.h"
+
+#include "base/text.h"
+#include "base/utf8.h"
+#include "record/time.h"
+#include "sql/tokens.h"
+
+#include <algorithm>
+#include <array>
+#include <numeric>
+#include <string>
+#include <utility>
+#include <vector>
+
+namespace weir::alert {
+namespace {
+
+using Found = std::vector<Finding>;
+
+constexpr double free_bytes_min = 512 << 20;
+constexpr double full_within_ms = 4 * 3'600'000;
+constexpr std::int64_t certificate_within_ms = 7 * std::int64_t{86'400'000};
+constexpr std::int64_t bad_events_min = 10;  // and one in a hundred
+constexpr std::int64_t hot_factor = 4;       // times the average of the other partitions, and one event a millisecond
+constexpr double retain_used_max = 0.5;
+
+std::string duration_words(std::int64_t ms) {
+    return people_duration_ms(static_cast<double>(ms));
+}
+
+// Names of groups and members, and errors of other systems, can be anything.
+std::string foreign(std::string_view text) {
+    return printable(cut_utf8(text, 300));
+}
+
+Findings check_nodes(const Health& health, const State&) {
+    Found found;
+    const auto add = [&found](const cluster::ClusterState& shard) {
+        for (const cluster::NodeState& node : shard.nodes) {
+            if (node.role != "away") continue;
+            found.push_back({node.name, "Node " + node.name + " is down: " + foreign(node.problem) + ". " +
+                                            shard.outlook + " Start it again, or run `weir node replace " + node.name +
+                                            "` if its data is lost."});
+        }
+    };
+    add(health.cluster);
+    std::ranges::for_each(health.leaderless, add);
+    return found;
+}
+
+Findings check_majority(const Health& health, const State&) {
+    if (!health.cluster.leader.empty()) return Found();
+    std::string away;
+    for (const cluster::NodeState& node : health.cluster.nodes)
+        if (node.role == "away") away += (away.empty() ? " It cannot reach " : ", ") + node.name;
+    return Found{{health.node, "Node " + health.node + " has no majority, and refuses writes." +
+                                   (away.empty() ? "" : away + ".") +
+                                   " Start the missing nodes or repair the network; `weir status` has the details."}};
+}
+
+// One large file is no trend, so both halves of the span must predict it. Once it is found, it stays until the
+// prediction for the whole span has doubled.
+Findings check_disk(const Health& health, const State& state) {
+    const auto& samples = health.free_bytes;
+    if (samples.empty()) return std::nullopt;
+    const double left = samples.back().second;
+    const auto finding = [&](const std::string& more) {
+        return Found{{health.node, "The disk of " + health.node + " has " + people_bytes(left) + " free" + more +
+                                       ". Ingest stops when it is full: add space, or lower RETAIN or MAX of the "
+                                       "largest streams in sys.streams."}};
+    };
+    if (left < free_bytes_min) return finding("");
+    if (samples.size() <= trend_checks) return std::nullopt;
+    const auto full_in_ms = [&](std::size_t from, std::size_t to) {
+        const double used = std::max(samples[from].second - samples[to].second, 1.0);
+        return left / used * static_cast<double>(samples[to].first - samples[from].first);
+    };
+    const std::size_t middle = trend_checks / 2;
+    const bool fills = state.instances.empty()
+                           ? std::max(full_in_ms(0, middle), full_in_ms(middle, trend_checks)) < full_within_ms
+                           : full_in_ms(0, trend_checks) < 2 * full_within_ms;
+    return fills ? finding(", and will be full in " + people_duration_ms(full_in_ms(0, trend_checks))) : Found();
+}
+
+Findings check_certificate(const Health& health, const State&) {
+    const auto& expires_ms = health.reloadable.certificate_expires_ms;
+    if (!expires_ms || *expires_ms - health.now_ms > certificate_within_ms) return Found();
+    return Found{{health.node, "The TLS certificate of " + health.node + " is only valid until " +
+                                   record::format_rfc3339(*expires_ms) +
+                                   ". Renew the files of tls.cert_file and tls.key_file; no restart is needed."}};
+}
+
+Findings check_query_lag(const Health& health, const State&) {
+    if (health.query_lag_ms <= health.reloadable.settings.lag_ms) return Found();
+    return Found{{health.node, "Views and queries on " + health.node + " are " + duration_words(health.query_lag_ms) +
+                                   " behind the stored events. Check its CPU and disk, and drop costly views."}};
+}
+
+// A single upload is not regular, and a stream with long pauses gets more time.
+Findings check_silence(const Health& health, const State& state) {
+    const std::int64_t limit_ms = health.reloadable.settings.silent_after_ms;
+    Found found;
+    for (const auto& [id, stream] : health.counts.back().streams) {
+        const Health::Activity& run = health.activity.at(id);
+        const std::int64_t quiet_ms = health.now_ms - run.last_ms;
+        const bool was_regular = run.last_ms - run.first_ms >= limit_ms && quiet_ms > 3 * run.longest_gap_ms;
+        // The activity is forgotten at a restart, and the state is not.
+        const auto known = state.instances.find(stream.name);
+        const bool goes_on = known != state.instances.end() && run.last_ms > 0 && run.last_ms < known->second.since_ms;
+        if (!goes_on && (!was_regular || quiet_ms <= limit_ms)) continue;
+        found.push_back({stream.name,
+                         "Stream " + stream.name + " has had no event for " + duration_words(quiet_ms) +
+                             ". Check its senders. If that is expected: SILENCE ALERT sys.stream_silent ON " +
+                             sql::quote_string(stream.name) + " FOR 7d",
+                         stream.name});
+    }
+    return found;
+}
+
+// Calls `compare(before, now)` for each stream or view, with its counts of rate_checks ago. A new one had none.
+template <class Object, class Compare>
+Findings compare_counts(const Health& health, const std::map<std::int64_t, Object> Counts::*objects, Compare compare) {
+    if (health.counts.size() <= rate_checks) return std::nullopt;
+    const auto& earlier = health.counts.front().*objects;
+    Found found;
+    for (const auto& [id, now] : health.counts.back().*objects) {
+        const auto before = earlier.find(id);
+        std::string text = compare(before == earlier.end() ? Object() : before->second, now);
+        if (!text.empty()) found.push_back({now.name, std::move(text), now.name});
+    }
+    return found;
+}
+
+// "12 of the last 300 events"; empty: too few to tell anybody.
+std::string bad_share(std::int64_t bad, std::int64_t all) {
+    if (bad < bad_events_min || bad * 100 <= all) return {};
+    return people_count(bad) + " of the last " + people_count(all) + " events";
+}
+
+Findings check_dead_letters(const Health& health, const State&) {
+    return compare_counts(health, &Counts::streams, [](const Counts::Stream& before, const Counts::Stream& now) {
+        const std::string share = bad_share(now.dead_lettered - before.dead_lettered, now.received - before.received);
+        if (share.empty()) return std::string();
+        return "Stream " + now.name + " rejected " + share + ". See why: SELECT reason, message FROM " +
+               sql::quoted_if_needed(now.name + "_dead_letters") + " ORDER BY id DESC LIMIT 10";
+    });
+}
+
+Findings check_late_events(const Health& health, const State&) {
+    return compare_counts(health, &Counts::views, [](const Counts::View& before, const Counts::View& now) {
+        const std::string share = bad_share(now.late - before.late, now.seen - before.seen);
+        if (share.empty()) return std::string();
+        return share + " came too late for " + now.name + ". They are in " + now.name +
+               "_late. Check the senders' clocks, or raise LATENESS or the stream's DELAY.";
+    });
+}
+
+Findings check_partitions(const Health& health, const State&) {
+    const std::int64_t events_min = static_cast<std::int64_t>(rate_checks) * health.reloadable.settings.every_ms;
+    return compare_counts(health, &Counts::streams, [=](const Counts::Stream& before, const Counts::Stream& now) {
+        std::vector<std::int64_t> added = now.end_offsets;
+        if (added.size() < 2) return std::string();
+        for (std::size_t i = 0; i < std::min(added.size(), before.end_offsets.size()); ++i)
+            added[i] -= before.end_offsets[i];
+        const auto most = std::ranges::max_element(added);
+        const std::int64_t all = std::accumulate(added.begin(), added.end(), std::int64_t{0});
+        if (*most < events_min || *most * (std::ssize(added) - 1) <= hot_factor * (all - *most)) return std::string();
+        return "Partition " + std::to_string(most - added.begin()) + " of stream " + now.name + " got " +
+               people_count(*most) + " of the last " + people_count(all) +
+               " events. Find the most frequent value of its partition key, and use a key with more values.";
+    });
+}
+
+Findings check_types(const Health& health, const State&) {
+    Found found;
+    for (const TypeChange& change : health.type_changes) {
+        found.push_back({change.stream + '.' + foreign(change.field),
+                         "In stream " + change.stream + ", the field " + foreign(change.field) + " has changed from " +
+                             change.from + " to " + change.to + ". Check the senders; sys.fields shows since when.",
+                         change.stream});
+    }
+    return found;
+}
+
+Findings check_stopped_views(const Health& health, const State&) {
+    Found found;
+    for (const auto& [id, view] : health.counts.back().views) {
+        if (!view.state.starts_with("stopped")) continue;
+        found.push_back({view.name,
+                         view.name + " has " + foreign(view.state) +
+                             ". It misses all new events: change its definition and create it again.",
+                         view.name});
+    }
+    return found;
+}
+
+Findings check_view_lag(const Health& health, const State&) {
+    Found found;
+    for (const auto& [id, view] : health.counts.back().views) {
+        if (view.withheld_ms <= health.reloadable.settings.lag_ms) continue;
+        found.push_back({view.name,
+                         "View " + view.name + " withholds its rows, because one partition is " +
+                             duration_words(view.withheld_ms) +
+                             " behind the others; sys.watermarks names it. Check its senders, or set IDLE AFTER on "
+                             "the stream.",
+                         view.name});
+    }
+    return found;
+}
+
+Finding consumer_finding(const Consumer& consumer, const std::string& problem) {
+    if (consumer.kind == Consumer::Kind::group) {
+        return {foreign(consumer.name) + '/' + consumer.relation,
+                "Consumer group " + foreign(consumer.name) + problem +
+                    " Start more consumers, or delete the group if it is no longer used.",
+                consumer.relation};
+    }
+    const bool is_sink = consumer.kind == Consumer::Kind::sink;
+    return {consumer.name, (is_sink ? "Sink " : "Source ") + consumer.name + problem +
+                               " Check the other system, and the state in " +
+                               (is_sink ? "SHOW SINKS." : "SHOW SOURCES.")};
+}
+
+template <Consumer::Kind kind>
+Findings check_lag(const Health& health, const State&) {
+    Found found;
+    for (const Consumer& one : health.consumers) {
+        if (one.kind == kind && one.lag_ms > health.reloadable.settings.lag_ms)
+            found.push_back(
+                consumer_finding(one, " is " + duration_words(one.lag_ms) + " behind " + one.relation + "."));
+    }
+    return found;
+}
+
+template <Consumer::Kind kind>
+Findings check_retention(const Health& health, const State&) {
+    Found found;
+    for (const Consumer& one : health.consumers) {
+        if (one.kind != kind || one.retain_used <= retain_used_max) continue;
+        const std::string percent = std::to_string(static_cast<int>(std::min(one.retain_used, 1.0) * 100));
+        found.push_back(consumer_finding(one, " is about to miss events: its backlog is " + percent + " % of what " +
+                                                  one.relation + " keeps. Raise RETAIN or MAX to gain time."));
+    }
+    return found;
+}
+
+Findings check_connectors(const Health& health, const State&) {
+    Found found;
+    for (const Consumer& one : health.consumers)
+        if (!one.error.empty()) found.push_back(consumer_finding(one, " is " + foreign(one.error) + "."));
+    return found;
+}
+
+constexpr std::array all_built_in{
+    BuiltIn{"sys.node_down", "A node is down", Subject::server, check_nodes},
+    BuiltIn{"sys.no_majority", "A node has no majority", Subject::own_node, check_majority},
+    BuiltIn{"sys.disk_space", "A disk will be full", Subject::own_node, check_disk},
+    BuiltIn{"sys.certificate", "A certificate expires", Subject::own_node, check_certificate},
+    BuiltIn{"sys.query_lag", "Views and queries lag behind ingest", Subject::own_node, check_query_lag},
+    BuiltIn{"sys.stream_silent", "A stream went silent", Subject::relation, check_silence},
+    BuiltIn{"sys.dead_letters", "Dead letters rise", Subject::relation, check_dead_letters},
+    BuiltIn{"sys.late_events", "Late events rise", Subject::relation, check_late_events},
+    BuiltIn{"sys.field_type", "A field changed its type", Subject::relation, check_types},
+    BuiltIn{"sys.hot_partition", "One partition gets most events", Subject::relation, check_partitions},
+    BuiltIn{"sys.view_stopped", "A view has stopped", Subject::relation, check_stopped_views},
+    BuiltIn{"sys.view_lag", "A view waits for a partition", Subject::relation, check_view_lag},
+    BuiltIn{"sys.group_lag", "A consumer group lags", Subject::relation, check_lag<Consumer::Kind::group>},
+    BuiltIn{"sys.group_retention", "A consumer group is about to miss events", Subject::relation,
+            check_retention<Consumer::Kind::group>},
+    BuiltIn{"sys.sink_lag", "A sink lags", Subject::server, check_lag<Consumer::Kind::sink>},
+    BuiltIn{"sys.sink_retention", "A sink is about to miss events", Subject::server,
+            check_retention<Consumer::Kind::sink>},
+    BuiltIn{"sys.connector_failing", "A sink or source fails", Subject::server, check_connectors},
+};
+
+}  // namespace
+
+std::span<const BuiltIn> built_in_alerts() {
+    return all_built_in;
+}
+
+const BuiltIn* find_built_in(std::string_view name) {
+    const auto at = std::ranges::find(all_built_in, name, &BuiltIn::name);
+    return at == all_built_in.end() ? nullptr : &*at;
+}
+
+}  // namespace weir::alert

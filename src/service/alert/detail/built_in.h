@@ -1,0 +1,34 @@
+// The built-in alerts. Each finding names its object and the next step. No I/O.
+#pragma once
+
+#include "alert/detail/health.h"
+#include "alert/detail/model.h"
+#include "alert/detail/query_check.h"
+
+#include <cstdint>
+#include <span>
+#include <string_view>
+
+namespace weir::alert {
+
+// A built-in alert fires when it has had a finding for so many checks.
+inline constexpr std::int64_t pending_checks = 3;
+
+// What the objects of an alert are.
+enum class Subject : std::uint8_t {
+    own_node,  // each node checks it for itself, and sends its messages even if nothing can be written to the log
+    server,    // other nodes, sinks and sources, which limited keys do not see
+    relation,  // streams, views, and what belongs to one
+};
+
+struct BuiltIn {
+    const char* name;
+    const char* about;
+    Subject subject;
+    Findings (*check)(const Health& health, const State& state);
+};
+
+std::span<const BuiltIn> built_in_alerts();
+const BuiltIn* find_built_in(std::string_view name);  // null: there is none
+
+}  // namespace weir::alert

@@ -1,0 +1,189 @@
+#include "alert/detail/health.h"
+
+#include "cluster/shards.h"
+#include "query/groups.h"
+#include "statement/groups.h"
+#include "store/reader.h"
+
+#include <algorithm>
+#include <variant>
+
+namespace weir::alert {
+namespace {
+
+using Row = std::vector<store::Value>;
+
+constexpr std::size_t unapplied_max = 1000;
+// A new type counts for this many checks, and then it is the normal one.
+constexpr std::int64_t new_type_checks = 360;
+
+Result<Counts> read_counts(store::Reader& reader, std::int64_t now_ms) {
+    Counts counts;
+    TRY(reader.query_internal(
+        "SELECT o.id, o.name, c.stored + c.duplicate + c.dead_lettered + c.refused, c.dead_lettered, "
+        "iif(f.id IS NULL, l.append_time, 0) FROM _objects o LEFT JOIN _counters c ON c.stream = o.id LEFT JOIN "
+        "_last_events l ON l.stream = o.id LEFT JOIN _flows f ON f.id = o.id WHERE o.kind = 'stream'",
+        [&](const Row& row) {
+            counts.streams[row[0].integer] = {std::string(row[1].text), row[2].integer, row[3].integer, row[4].integer};
+        }));
+    TRY(reader.query_internal("SELECT stream, end_offset FROM _ends WHERE partition >= 0 ORDER BY stream, partition",
+                              [&](const Row& row) {
+                                  const auto stream = counts.streams.find(row[0].integer);
+                                  if (stream != counts.streams.end())
+                                      stream->second.end_offsets.push_back(row[1].integer);
+                              }));
+    // A partition that never had an event has been waited for since the view was created.
+    TRY(reader.query_internal(
+        "SELECT o.id, o.name, o.state, v.seen, v.late, (SELECT max(watermark) - min(coalesce(watermark, o.created_at)) "
+        "FROM _watermarks WHERE view = o.id AND NOT idle BETWEEN 1 AND ?1 AND o.state = 'live' AND instr(o.statement, "
+        "'EMIT FINAL')) FROM _objects o LEFT JOIN _views v ON v.view = o.id WHERE o.kind = 'view' OR (o.kind = "
+        "'stream' AND o.id IN (SELECT id FROM _flows))",
+        [&](const Row& row) {
+            counts.views[row[0].integer] = {std::string(row[1].text), std::string(row[2].text), row[3].integer,
+                                            row[4].integer, row[5].integer};
+        },
+        {store::Value::of(now_ms)}));
+    return counts;
+}
+
+// A member that had several types from the start has not changed.
+Result<std::vector<TypeChange>> read_type_changes(store::Reader& reader, std::int64_t now_ms, std::int64_t every_ms) {
+    std::vector<TypeChange> changes;
+    const auto span = [every_ms](auto checks) {
+        return store::Value::of(static_cast<std::int64_t>(checks) * every_ms);
+    };
+    TRY(reader.query_internal(
+        "SELECT o.name, ltrim(f.field, '$.'), p.type, f.type, max(p.weight) FROM _fields f JOIN _objects o ON o.id = "
+        "f.stream JOIN "
+        "_fields p ON p.stream = f.stream AND p.field = f.field WHERE f.first_seen > ?1 - ?2 AND f.last_seen > ?1 - ?3 "
+        "AND p.first_seen < f.first_seen - ?4 AND 'null' NOT IN (p.type, f.type) GROUP BY 1, 2 LIMIT 1000",
+        [&](const Row& row) {
+            changes.push_back({std::string(row[0].text), std::string(row[1].text), std::string(row[2].text),
+                               std::string(row[3].text)});
+        },
+        {store::Value::of(now_ms), span(new_type_checks), span(trend_checks), span(rate_checks)}));
+    return changes;
+}
+
+double share_of(std::int64_t part, std::int64_t whole) {
+    return whole <= 0 ? 0 : static_cast<double>(part) / static_cast<double>(whole);
+}
+
+// Each group is as far behind as its slowest partition.
+Status add_groups(const Parts& parts, store::Reader& reader, std::int64_t now_ms, std::vector<Consumer>& consumers) {
+    std::vector<query::GroupPosition> positions = TRY(query::read_commits(reader, std::nullopt));
+    // Shard 0 has the groups. While it is down, their lag is unknown.
+    if (parts.own_shard.id() != ShardId() && parts.statements.shards != nullptr)
+        if (auto commits = statement::group_commits(parts.statements, std::nullopt))
+            positions = std::move(commits).value();
+    TRY(query::add_streams(reader, {}, positions));
+    TRY(query::add_lag_times(reader, parts.disk, parts.own_shard.data_dir(), {now_ms}, positions));
+    const auto present = parts.statements.catalog.snapshot();
+    for (const query::GroupPosition& position : positions) {
+        const record::StreamPtr stream = present->stream(position.stream);
+        if (stream == nullptr || position.lag.value_or(0) == 0) continue;
+        if (consumers.empty() || consumers.back().name != position.group || consumers.back().relation != stream->name)
+            consumers.push_back({Consumer::Kind::group, position.group, stream->name});
+        Consumer& group = consumers.back();
+        group.lag_ms = std::max(group.lag_ms, position.lag_ms.value_or(0));
+        group.retain_used = std::max(group.retain_used, share_of(group.lag_ms, stream->retain_ms));
+        if (stream->retain_bytes <= 0) continue;
+        TRY(reader.query_internal(
+            "SELECT sum(bytes), sum(iif(partition = ?2, end_offset - start_offset, 0)) FROM _ends WHERE stream = ?1 "
+            "AND partition >= 0",
+            [&](const Row& row) {
+                const double used = share_of(row[0].integer, stream->retain_bytes);
+                group.retain_used = std::max(group.retain_used, used * share_of(*position.lag, row[1].integer));
+            },
+            {store::Value::of(static_cast<std::int64_t>(stream->id.packed())),
+             store::Value::of(std::int64_t{position.at.partition})}));
+    }
+    return {};
+}
+
+void add_connectors(const query::ServerTable& table, Consumer::Kind kind, std::vector<Consumer>& consumers) {
+    for (const std::vector<query::OwnedValue>& row : table.rows()) {
+        const auto cell = [&](const char* name) {
+            const auto at = std::ranges::find(table.columns, name, &query::TableColumns::value_type::first);
+            return at == table.columns.end() ? query::OwnedValue()
+                                             : row[static_cast<std::size_t>(at - table.columns.begin())];
+        };
+        Consumer connector{kind, cell("name").text, cell("relation").text, cell("lag_ms").integer,
+                           cell("retain_used").real};
+        // A sink of files waits for its EVERY on purpose.
+        const Result<sql::Statement> parsed = sql::parse(cell("statement").text);
+        if (const auto* said = parsed ? std::get_if<sql::ChangeConnector>(&parsed.value()) : nullptr)
+            connector.lag_ms -= said->every_ms;
+        const std::string state = cell("state").text;
+        if (state == "retrying" || state == "stopped") connector.error = state + ": " + cell("error").text;
+        consumers.push_back(std::move(connector));
+    }
+}
+
+// Nobody else would report the nodes of a shard that is down altogether.
+std::vector<cluster::ClusterState> leaderless_shards(const cluster::Shards* shards) {
+    std::vector<cluster::ClusterState> found;
+    if (shards == nullptr || !shards->is_sharded()) return found;
+    const auto states = shards->states();
+    for (const cluster::ShardState& other : *states) {
+        if (other.id == shards->own() || other.state == "forming") continue;
+        if (other.cluster.leader.empty())
+            found.push_back(other.cluster);
+        else if (other.id.value < shards->own().value)
+            return {};
+    }
+    return found;
+}
+
+}  // namespace
+
+void Health::add(Counts next) {
+    std::erase_if(activity, [&next](const auto& item) { return !next.streams.contains(item.first); });
+    for (const auto& [id, stream] : next.streams) {
+        Activity& run = activity[id];
+        const std::int64_t gap_ms = stream.last_event_ms - run.last_ms;
+        if (gap_ms > reloadable.settings.silent_after_ms)
+            run = {stream.last_event_ms, stream.last_event_ms, 0};
+        else
+            run = {run.first_ms, stream.last_event_ms, std::max(run.longest_gap_ms, gap_ms)};
+    }
+    counts.push_back(std::move(next));
+    if (counts.size() > rate_checks + 1) counts.pop_front();
+}
+
+void read_node_health(const Parts& parts, Health& health) {
+    Clock& clock = parts.statements.clock;
+    const std::int64_t monotonic_ms = clock.monotonic_us() / 1000;
+    health.now_ms = clock.wall_ms();
+    health.node = parts.node;
+    health.reloadable = parts.reloadable();
+    health.cluster = parts.cluster();
+    health.leaderless = leaderless_shards(parts.statements.shards);
+    if (const auto free_bytes = parts.disk.free_bytes(parts.own_shard.data_dir()))
+        health.free_bytes.emplace_back(monotonic_ms, static_cast<double>(free_bytes.value()));
+    if (health.free_bytes.size() > trend_checks + 1) health.free_bytes.pop_front();
+    auto& unapplied = health.unapplied;
+    if (unapplied.size() < unapplied_max) unapplied.emplace_back(monotonic_ms, parts.own_shard.committed());
+    while (!unapplied.empty() && unapplied.front().second <= parts.own_shard.visible())
+        unapplied.pop_front();
+    health.query_lag_ms = unapplied.empty() ? 0 : monotonic_ms - unapplied.front().first;
+}
+
+Status read_shard_health(const Parts& parts, bool leads, Health& health) {
+    const auto reader =
+        TRY(store::Reader::open(parts.own_shard.data_dir() + "/view.db", [] { return std::int64_t{0}; }));
+    TRY(reader->begin_snapshot());
+    health.add(TRY(read_counts(*reader, health.now_ms)));
+    health.consumers.clear();
+    if (!leads) return {};
+    health.type_changes = TRY(read_type_changes(*reader, health.now_ms, health.reloadable.settings.every_ms));
+    TRY(add_groups(parts, *reader, health.now_ms, health.consumers));
+    reader->end_snapshot();
+    for (const query::ServerTable& table : parts.connector_tables) {
+        if (table.name == "sys.sinks") add_connectors(table, Consumer::Kind::sink, health.consumers);
+        if (table.name == "sys.sources") add_connectors(table, Consumer::Kind::source, health.consumers);
+    }
+    return {};
+}
+
+}  // namespace weir::alert

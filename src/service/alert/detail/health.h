@@ -1,0 +1,83 @@
+// What built-in alerts look at. It is read in the server's own process, so an idle server needs no query worker.
+// Followers read it too, so that a new leader already has the recent past.
+#pragma once
+
+#include "alert/alerts.h"
+#include "base/ids.h"
+#include "base/result.h"
+#include "cluster/state.h"
+
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <map>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+namespace weir::alert {
+
+// In checks.
+inline constexpr std::size_t rate_checks = 6;    // the span over which shares of events are measured
+inline constexpr std::size_t trend_checks = 30;  // the span of the disk's trend
+
+// The counts of one check.
+struct Counts {
+    struct Stream {
+        std::string name;
+        std::int64_t received = 0, dead_lettered = 0;
+        std::int64_t last_event_ms = 0;              // 0: there was none, or senders do not decide it
+        std::vector<std::int64_t> end_offsets = {};  // by partition
+    };
+    struct View {
+        std::string name, state;
+        std::int64_t seen = 0, late = 0;
+        std::int64_t withheld_ms = 0;  // with EMIT FINAL: how far the slowest partition is behind the fastest
+    };
+    std::map<std::int64_t, Stream> streams;  // by id
+    std::map<std::int64_t, View> views;
+};
+
+struct TypeChange {
+    std::string stream, field, from, to;
+};
+
+// A consumer group on one stream, a sink or a source.
+struct Consumer {
+    enum class Kind : std::uint8_t { group, sink, source } kind = Kind::group;
+    std::string name, relation;
+    std::int64_t lag_ms = 0;
+    double retain_used = 0;  // share of RETAIN or MAX
+    std::string error = {};  // why a connector is retrying or stopped
+};
+
+struct Health {
+    std::int64_t now_ms = 0;
+    std::string node;
+    Reloadable reloadable;
+    cluster::ClusterState cluster;
+    std::vector<cluster::ClusterState> leaderless;           // other shards, if this is the first one that has a leader
+    std::deque<std::pair<std::int64_t, double>> free_bytes;  // with their monotonic ms; oldest first
+    std::deque<std::pair<std::int64_t, LogIndex>> unapplied;  // what was committed at these times, and is not visible
+    std::int64_t query_lag_ms = 0;
+
+    // The events of a stream since its last silence.
+    struct Activity {
+        std::int64_t first_ms = 0, last_ms = 0, longest_gap_ms = 0;
+    };
+    std::map<std::int64_t, Activity> activity;
+    std::deque<Counts> counts;  // oldest first
+
+    // Only on the leader.
+    std::vector<TypeChange> type_changes;
+    std::vector<Consumer> consumers;
+
+    void add(Counts next);
+};
+
+void read_node_health(const Parts& parts, Health& health);
+// Errors: those of reading view.db and the journals.
+Status read_shard_health(const Parts& parts, bool leads, Health& health);
+
+}  // namespace weir::alert

@@ -1,0 +1,70 @@
+// Work that blocks, on a thread of its own.
+#pragma once
+
+#include "alert/detail/model.h"
+#include "base/result.h"
+#include "connection/webhook.h"
+#include "os/bell.h"
+#include "os/thread.h"
+
+#include <atomic>
+#include <chrono>
+#include <cstdint>
+#include <functional>
+#include <string>
+#include <thread>
+#include <utility>
+
+namespace weir::alert {
+
+// Rings `bell` when it is done. The destructor waits for that.
+template <class T>
+class Job {
+  public:
+    Job(const char* thread_name, os::Bell& bell, std::function<T()> work)
+        : thread_(os::start_thread(thread_name, [this, &bell, run = std::move(work)] {
+              result_ = run();
+              is_done_ = true;
+              bell.ring();
+          })) {}
+
+    const T* result() const { return is_done_ ? &result_ : nullptr; }
+
+  private:
+    T result_;
+    std::atomic<bool> is_done_{false};
+    std::jthread thread_;
+};
+
+// One attempt to send a message. The destructor cancels it.
+class Delivery {
+  public:
+    Delivery(const connection::Connection& webhook, const Message& message, std::int64_t now_ms, os::Bell& bell)
+        : sender_(webhook), job_("weir-alert-post", bell, [this, message, now_ms] {
+              return sender_.send({message.id, message.body}, now_ms);
+          }) {}
+
+    ~Delivery() {
+        // More than once, because a cancel before the request has begun has no effect.
+        for (; result() == nullptr; os::Bell().wait_for(std::chrono::milliseconds(5)))
+            sender_.cancel();
+    }
+
+    const Status* result() const { return job_.result(); }
+
+  private:
+    connection::WebhookSender sender_;
+    Job<Status> job_;
+};
+
+// Errors: not_found, invalid_argument.
+inline Result<connection::Connection> find_webhook(const connection::Connections& connections,
+                                                   const std::string& name) {
+    const connection::Connection* const found = connections.find(name);
+    if (found == nullptr) return connection::no_connection(name);
+    if (found->kind == connection::Kind::webhook) return *found;
+    return Error{Errc::invalid_argument,
+                 "alerts go to a webhook, but the connection " + name + " is " + connection::kind_name(found->kind)};
+}
+
+}  // namespace weir::alert

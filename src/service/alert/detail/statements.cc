@@ -1,0 +1,140 @@
+#include "alert/detail/statements.h"
+
+#include "alert/detail/built_in.h"
+#include "alert/detail/job.h"
+#include "alert/detail/model.h"
+#include "alert/detail/query_check.h"
+#include "alert/detail/transitions.h"
+#include "apply/tables.h"
+#include "base/ascii.h"
+#include "sql/rewrite.h"
+
+#include <algorithm>
+#include <array>
+#include <chrono>
+#include <cstddef>
+#include <optional>
+#include <set>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+namespace weir::alert {
+namespace {
+
+using Changed = Result<catalog::Changed>;
+
+constexpr std::chrono::seconds leader_patience{5};
+constexpr std::size_t silences_max = 100;
+
+// The stream or view of this shard that a table belongs to; otherwise the table's own name.
+std::string relation_of(const catalog::CatalogSnapshot& present, std::string_view table) {
+    for (const std::string_view suffix :
+         std::array<std::string_view, 4>{"", "_dead_letters", "_late", apply::changes_suffix}) {
+        if (!lower_ascii(table).ends_with(suffix)) continue;
+        const std::string_view stem = table.substr(0, table.size() - suffix.size());
+        if (const auto* stream = present.streams.find(stem)) return stream->name;
+        if (const auto* view = present.views.find(stem)) return view->name;
+    }
+    return std::string(table);
+}
+
+// Every name is taken to exist, because it may be in another shard. If the rewriter gives up, the list may lack
+// some, and gets a name that no limited key sees.
+std::vector<std::string> relations_read(const catalog::CatalogSnapshot& present, const std::string& query) {
+    std::vector<std::string> asked{"sys"};
+    sql::TableShape shape;
+    const auto rewritten = sql::rewrite_query(query, [&](std::string_view table) {
+        shape.name = asked.emplace_back(table);
+        return &shape;
+    });
+    std::set<std::string> names;
+    for (const std::string& table : rewritten ? rewritten.value().tables : asked)
+        names.insert(relation_of(present, table));
+    return {names.begin(), names.end()};
+}
+
+Changed put_next(const Parts& parts, const char* kind, const std::string& name, const Stored& present,
+                 std::string text) {
+    return parts.statements.catalog.put_object(*apply::find_catalog_kind(kind), name,
+                                               present.followed_by(std::move(text)));
+}
+
+// `visible`: the alert of that name, if the caller sees it.
+Changed create_alert(const Parts& parts, const sql::ChangeAlert& said, const auth::Caller& caller,
+                     const Stored& present, const std::optional<Definition>& visible) {
+    // Otherwise "already exists" would tell a limited key which alerts others have.
+    if (!visible && !caller.streams.has(said.name))
+        TRY(parts.statements.auth.check_unlimited(caller, "the name " + said.name));
+    if (visible && said.is_optional) return catalog::Changed{};
+    if (present.revision > 0 && !(visible && said.or_replace))
+        return Error{Errc::already_exists, "alert " + said.name + " already exists"};
+    if (!said.connection.empty()) TRY(find_webhook(*parts.reloadable().connections, said.connection));
+    Definition definition{said, new_id(), caller.name, caller.streams, {}};
+    TRY(compile_query(parts, definition));
+    definition.reads = relations_read(*parts.statements.catalog.snapshot(), said.query);
+    // The state has values of events, so it only passes to a replacement that the same keys see.
+    if (visible && visible->scope == definition.scope && visible->reads == definition.reads)
+        definition.id = visible->id;
+    return put_next(parts, definition_kind, said.name, present, encode_definition(definition));
+}
+
+Changed silence_alert(const Parts& parts, const sql::ChangeAlert& said, const std::string& id) {
+    const Stored present = find_stored(*parts.statements.catalog.snapshot()->objects, silence_kind, id);
+    const std::int64_t now_ms = parts.statements.clock.wall_ms();
+    Silences silences = decode_silences(present.text);
+    silences[said.object] = now_ms + said.for_ms;
+    std::erase_if(silences, [now_ms](const auto& silence) { return silence.second <= now_ms; });
+    if (silences.size() > silences_max)
+        return Error{Errc::too_large, "an alert can have " + std::to_string(silences_max) +
+                                          " silences: end one with FOR 0, or silence the whole alert"};
+    return put_next(parts, silence_kind, id, present, encode_silences(silences));
+}
+
+Changed send_test(const Parts& parts, const std::string& connection, const std::atomic<bool>& is_stopping) {
+    const Reloadable now = parts.reloadable();
+    const Moment moment{parts.statements.clock.wall_ms(), parts.node, now.label};
+    const connection::Connection webhook = TRY(find_webhook(*now.connections, connection));
+    os::Bell bell;
+    const Delivery delivery(webhook, test_message(moment), moment.now_ms, bell);
+    while (delivery.result() == nullptr) {
+        if (is_stopping) return Error{Errc::shutting_down, "this node is stopping"};
+        bell.wait_for(std::chrono::milliseconds(100));
+    }
+    const Status& sent = *delivery.result();
+    if (sent) return catalog::Changed{};
+    return Error{Errc::conflict, "connection " + connection + " does not work: " + sent.error().detail};
+}
+
+}  // namespace
+
+Changed change_alert(const Parts& parts, const sql::ChangeAlert& statement, const auth::Caller& caller,
+                     const std::atomic<bool>& is_stopping) {
+    using Verb = sql::ChangeAlert::Verb;
+    if (statement.verb == Verb::test) return send_test(parts, statement.connection, is_stopping);
+    catalog::Catalog& names = parts.statements.catalog;
+    TRY(names.home().catch_up(leader_patience));
+    const auto all = names.snapshot(), seen = catalog::within(all, caller.streams);
+    if (const BuiltIn* const built_in = find_built_in(statement.name)) {
+        if (statement.verb != Verb::silence)
+            return Error{Errc::invalid_argument,
+                         statement.name + " is built in: use SILENCE ALERT to stop its messages"};
+        if (built_in->subject != Subject::relation || !(seen->stream(statement.object) || seen->flow(statement.object)))
+            TRY(parts.statements.auth.check_unlimited(caller, "a silence of more than a stream or view"));
+        return silence_alert(parts, statement, statement.name);
+    }
+    const Stored present = find_stored(*all->objects, definition_kind, statement.name);
+    std::optional<Definition> visible = decode_definition(present);
+    if (present.revision == 0 || !visible->is_visible(caller.streams, *seen)) visible.reset();
+    if (statement.verb == Verb::create) return create_alert(parts, statement, caller, present, visible);
+    if (!visible && statement.is_optional) return catalog::Changed{};
+    if (!visible) return Error{Errc::not_found, "there is no alert named " + statement.name};
+    if (statement.verb == Verb::drop)
+        return names.drop_object(*apply::find_catalog_kind(definition_kind), statement.name);
+    if (!statement.object.empty())
+        return Error{Errc::invalid_argument, "only built-in alerts have objects: leave ON out"};
+    return silence_alert(parts, statement, visible->id);
+}
+
+}  // namespace weir::alert

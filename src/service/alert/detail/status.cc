@@ -1,0 +1,154 @@
+#include "alert/detail/status.h"
+
+#include <algorithm>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <utility>
+
+namespace weir::alert {
+namespace {
+
+struct AlertStatus {
+    State state;  // of all nodes together
+    Silences silences;
+    const BuiltIn* built_in = nullptr;
+    std::optional<Definition> definition = std::nullopt;
+};
+
+std::vector<AlertStatus> alert_statuses(const Parts& parts, const Watcher& watcher, const apply::ObjectMap& objects) {
+    Watcher::Texts texts = *watcher.unlogged();
+    for (const std::string& name : stored_names(objects, state_kind))
+        texts.try_emplace(name, find_stored(objects, state_kind, name).text);
+    std::map<std::string, State> states;  // by id
+    for (const auto& [name, text] : texts) {
+        State one = decode_state(text);
+        State& all = states[name.substr(0, name.find('@'))];
+        all.instances.merge(one.instances);
+        all.outbox.insert(all.outbox.end(), one.outbox.begin(), one.outbox.end());
+        all.delivery_error = std::max(all.delivery_error, one.delivery_error);
+        all.resolved_ms = std::max(all.resolved_ms, one.resolved_ms);
+    }
+    std::vector<AlertStatus> statuses;
+    const auto add = [&](const std::string& id, const std::string& name,
+                         const std::string& connection) -> AlertStatus& {
+        statuses.push_back({std::move(states[id]), decode_silences(find_stored(objects, silence_kind, id).text)});
+        statuses.back().state.alert = name;
+        statuses.back().state.connection = connection;
+        return statuses.back();
+    };
+    for (const Definition& one : definitions_in(objects))
+        add(one.id, one.said.name, one.said.connection).definition = one;
+    const std::string to = parts.reloadable().settings.to;
+    for (const BuiltIn& one : built_in_alerts())
+        add(one.name, one.name, to).built_in = &one;
+    return statuses;
+}
+
+query::OwnedValue text_or_null(const std::string& text) {
+    return {text.empty() ? store::ValueType::null : store::ValueType::text, 0, 0, text};
+}
+
+query::OwnedValue time_or_null(std::int64_t ms) {
+    return {ms == 0 ? store::ValueType::null : store::ValueType::integer, ms, 0, {}};
+}
+
+std::vector<query::OwnedValue> alert_row(const AlertStatus& status, const std::string& object, std::int64_t now_ms) {
+    const State& state = status.state;
+    const auto at = state.instances.find(object);
+    const Instance* const found = at == state.instances.end() ? nullptr : &at->second;
+    const std::int64_t until_ms = silenced_until_ms(status.silences, object);
+    return {text_or_null(state.alert),
+            text_or_null(object),
+            text_or_null(found == nullptr   ? "ok"
+                         : found->is_firing ? "firing"
+                                            : "pending"),
+            time_or_null(found != nullptr ? found->since_ms
+                         : object.empty() ? state.resolved_ms
+                                          : 0),
+            text_or_null(found != nullptr ? found->finding.text : ""),
+            text_or_null(state.connection),
+            time_or_null(until_ms > now_ms ? until_ms : 0),
+            {store::ValueType::integer, std::ssize(state.outbox), 0, {}},
+            text_or_null(state.delivery_error),
+            text_or_null(status.built_in != nullptr ? status.built_in->about : ""),
+            text_or_null(status.definition ? status.definition->key : ""),
+            text_or_null(status.definition ? status.definition->statement() : "")};
+}
+
+// Leaves only what is about the streams and views that a limited key sees.
+void limit_built_in(AlertStatus& status, const catalog::CatalogSnapshot& visible) {
+    const auto is_hidden = [&visible](const std::string& name) { return !visible.stream(name) && !visible.flow(name); };
+    std::erase_if(status.state.instances, [&](const auto& item) { return is_hidden(item.second.finding.relation); });
+    std::erase_if(status.silences, [&](const auto& item) { return !item.first.empty() && is_hidden(item.first); });
+    status.state.outbox.clear();
+    status.state.delivery_error.clear();
+    status.state.resolved_ms = 0;
+}
+
+}  // namespace
+
+query::TableColumns alert_columns() {
+    return {{"name", "TEXT"},
+            {"object", "TEXT"},
+            {"state", "TEXT"},
+            {"since", "TIMESTAMP"},
+            {"message", "TEXT"},
+            {"connection", "TEXT"},
+            {"silenced_until", "TIMESTAMP"},
+            {"undelivered", "INTEGER"},
+            {"delivery_error", "TEXT"},
+            {"about", "TEXT"},
+            {"key", "TEXT"},
+            {"statement", "TEXT"}};
+}
+
+std::vector<std::vector<query::OwnedValue>> alert_rows(const Parts& parts, const Watcher& watcher,
+                                                       const sql::StreamScope& scope) {
+    const auto all = parts.statements.catalog.snapshot(), visible = catalog::within(all, scope);
+    const std::int64_t now_ms = parts.statements.clock.wall_ms();
+    std::vector<std::vector<query::OwnedValue>> rows;
+    for (AlertStatus& status : alert_statuses(parts, watcher, *all->objects)) {
+        if (status.definition && !status.definition->is_visible(scope, *visible)) continue;
+        if (status.built_in != nullptr && scope.is_limited()) {
+            if (status.built_in->subject != Subject::relation) continue;
+            limit_built_in(status, *visible);
+        }
+        std::set<std::string> objects;
+        for (const auto& [object, instance] : status.state.instances)
+            objects.insert(object);
+        for (const auto& [object, until_ms] : status.silences)
+            if (until_ms > now_ms) objects.insert(object);
+        if (status.state.instances.empty()) objects.insert("");
+        for (const std::string& object : objects)
+            rows.push_back(alert_row(status, object, now_ms));
+    }
+    return rows;
+}
+
+void register_alert_metrics(const Parts& parts, const Watcher& watcher) {
+    using Samples = std::vector<obs::Metrics::Sample>;
+    const auto statuses = [&parts, &watcher] {
+        return alert_statuses(parts, watcher, *parts.statements.catalog.snapshot()->objects);
+    };
+    parts.metrics.on_scrape("weir_alerts_firing", "Objects for which an alert fires.", false, [statuses] {
+        Samples samples;
+        for (const AlertStatus& status : statuses()) {
+            const auto fires = [](const auto& item) { return item.second.is_firing; };
+            const auto firing = std::ranges::count_if(status.state.instances, fires);
+            samples.push_back({{{"alert", status.state.alert}}, static_cast<double>(firing)});
+        }
+        return samples;
+    });
+    parts.metrics.on_scrape("weir_alert_messages_waiting", "Messages of alerts that are not delivered yet.", false,
+                            [statuses] {
+                                Samples samples(1);
+                                for (const AlertStatus& status : statuses())
+                                    samples[0].value += static_cast<double>(status.state.outbox.size());
+                                return samples;
+                            });
+}
+
+}  // namespace weir::alert

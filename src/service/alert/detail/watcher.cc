@@ -1,0 +1,350 @@
+#include "alert/detail/watcher.h"
+
+#include "obs/log.h"
+#include "os/thread.h"
+
+#include <algorithm>
+#include <chrono>
+#include <utility>
+
+namespace weir::alert {
+namespace {
+
+constexpr std::int64_t step_every_us = 200'000;
+constexpr std::int64_t write_retry_us = 1'000'000;
+constexpr std::int64_t send_retry_us_min = 250'000, send_retry_us_max = 60'000'000;
+// A view that changes all the time is checked no more often than this, and with at most a fifth of the slot's time.
+constexpr std::int64_t check_gap_us_min = 250'000, check_gap_factor = 4;
+
+obs::Counter checks_counter(obs::Metrics& metrics, const char* result) {
+    return metrics.counter("weir_alert_checks_total", "Queries of alerts that this node has run.",
+                           {{"result", result}});
+}
+
+obs::Counter messages_counter(obs::Metrics& metrics, const char* result) {
+    return metrics.counter("weir_alert_messages_total",
+                           "Messages of alerts that were delivered, failed and will be retried, or were dropped.",
+                           {{"result", result}});
+}
+
+}  // namespace
+
+Watcher::Watcher(const Parts& parts)
+    : parts_(parts),
+      subscriber_(parts.feed.new_subscriber()),
+      checks_ok_(checks_counter(parts.metrics, "ok")),
+      checks_failed_(checks_counter(parts.metrics, "failed")),
+      delivered_(messages_counter(parts.metrics, "delivered")),
+      failed_(messages_counter(parts.metrics, "failed")),
+      dropped_(messages_counter(parts.metrics, "dropped")),
+      built_in_checked_us_(parts.statements.clock.monotonic_us()),
+      thread_(os::start_thread("weir-alerts", [this] { run(); })) {}
+
+Watcher::~Watcher() {
+    stop();
+}
+
+void Watcher::stop() {
+    is_stopping_ = true;
+    wake();
+    if (thread_.joinable()) thread_.join();
+}
+
+void Watcher::run() {
+    while (!is_stopping_) {
+        step();
+        bell_->wait_for(std::chrono::microseconds(wake_at_us_ - parts_.statements.clock.monotonic_us()));
+    }
+    if (!watched_.empty()) parts_.feed.watch(subscriber_, parts_.statements.catalog.home(), {});
+    check_.reset();
+    sending_.clear();
+}
+
+// False: the next step is at that time, or earlier.
+bool Watcher::has_come(std::int64_t at_us) {
+    if (at_us > now_us_) wake_at_us_ = std::min(wake_at_us_, at_us);
+    return at_us <= now_us_;
+}
+
+void Watcher::step() {
+    now_us_ = parts_.statements.clock.monotonic_us();
+    wake_at_us_ = now_us_ + step_every_us;
+    reloadable_ = parts_.reloadable();
+    moment_ = {parts_.statements.clock.wall_ms(), parts_.node, reloadable_.label};
+    const bool is_built_in_due = has_come(built_in_checked_us_ + reloadable_.settings.every_ms * 1000);
+    const bool led = std::exchange(leads_, parts_.own_shard.ready());  // first, so that the snapshot has everything
+    const auto before = std::exchange(catalog_, parts_.statements.catalog.snapshot());
+    if (catalog_ != before || leads_ != led || is_built_in_due) reconcile();
+    for (auto& [name, alert] : tracked_) {
+        follow_log(name, alert);
+        if (alert.is_gone()) {
+            take(alert, {}, 0);
+            continue;
+        }
+        alert.state.alert = alert.definition ? alert.definition->said.name : alert.built_in->name;
+        alert.state.connection = alert.definition ? alert.definition->said.connection : reloadable_.settings.to;
+    }
+    if (is_built_in_due) check_built_in();
+    finish_check();
+    finish_deliveries();
+    for (auto& [name, alert] : tracked_)
+        store(name, alert);
+    std::erase_if(tracked_, [](const auto& item) {
+        const Tracked& alert = item.second;
+        return alert.is_gone() && alert.state.outbox.empty() && alert.revision == 0 && *alert.write == Write::none;
+    });
+    begin_deliveries();
+    begin_check();
+}
+
+// Makes tracked_ what the catalog and leadership ask for.
+void Watcher::reconcile() {
+    const apply::ObjectMap& objects = *catalog_->objects;
+    std::set<std::string> ids;
+    const auto track = [&](const std::string& name, const std::string& id) -> Tracked& {
+        ids.insert(id);
+        tracked_[name].silences = decode_silences(find_stored(objects, silence_kind, id).text);
+        return tracked_[name];
+    };
+    if (!leads_) std::erase_if(tracked_, [](const auto& item) { return !item.second.is_of_node(); });
+    for (const BuiltIn& one : built_in_alerts()) {
+        if (one.subject == Subject::own_node)
+            track(one.name + ('@' + parts_.node), one.name).built_in = &one;
+        else if (leads_)
+            track(one.name, one.name).built_in = &one;
+    }
+    for (Definition& definition : leads_ ? definitions_in(objects) : std::vector<Definition>()) {
+        Tracked& alert = track(definition.id, definition.id);
+        if (alert.definition && alert.definition->revision != definition.revision) alert.check_at_us = 0;
+        alert.definition = std::move(definition);
+    }
+    for (auto& [name, alert] : tracked_)
+        if (!ids.contains(name)) alert.definition.reset();
+    watch_views();
+    if (!leads_) return dropped_silences_.clear();
+
+    for (const std::string& name : stored_names(objects, state_kind)) {
+        const std::size_t at = name.find('@');
+        const bool is_of_member =
+            at != std::string::npos &&
+            std::ranges::count(parts_.cluster().nodes, name.substr(at + 1), &cluster::NodeState::name) > 0;
+        if (!is_of_member) tracked_.try_emplace(name);
+    }
+    std::set<std::string> orphans;
+    for (const std::string& id : stored_names(objects, silence_kind)) {
+        if (ids.contains(id)) continue;
+        orphans.insert(id);
+        if (!dropped_silences_.contains(id))
+            parts_.own_shard.propose(
+                {log::encode_section(log::ObjectDrop{silence_kind, id}), [](LogIndex, const Status&) {}});
+    }
+    dropped_silences_ = std::move(orphans);
+}
+
+void Watcher::watch_views() {
+    std::multimap<ObjectId, Flag> wanted;
+    log::Watch watch;
+    for (const auto& [name, alert] : tracked_) {
+        if (!alert.definition) continue;
+        for (const std::string& read : alert.definition->reads) {
+            const catalog::ViewPtr view = catalog_->view(read);
+            if (view == nullptr) continue;
+            wanted.emplace(view->id, alert.has_view_changed);
+            watch.views.insert(view->id);
+        }
+    }
+    if (wanted == watched_) return;
+    watched_ = wanted;
+    // Changes before the first call are not told, so that call counts as one. The bell rings once for each check.
+    const auto told = [wanted, bell = bell_, is_first = std::make_shared<bool>(true)](log::Changes&& changes) {
+        const bool all = std::exchange(*is_first, false);
+        for (const auto& [view, has_changed] : wanted) {
+            if (*has_changed || (!all && std::ranges::count(changes.views, view, &log::Changes::Rows::view) == 0))
+                continue;
+            *has_changed = true;
+            bell->ring();
+        }
+    };
+    if (!wanted.empty()) watch.told = told;
+    parts_.feed.watch(subscriber_, parts_.statements.catalog.home(), std::move(watch));
+}
+
+void Watcher::take(Tracked& alert, const std::vector<Finding>& findings, std::int64_t for_ms) {
+    for (const Transition& change : advance(alert.state, findings, for_ms, moment_)) {
+        alert.has_fired = true;
+        // Without the text, which can have values of events.
+        obs::log(change.fires ? obs::Level::warning : obs::Level::info,
+                 change.fires ? "alert_firing" : "alert_resolved",
+                 {{"alert", alert.state.alert}, {"object", change.finding.object}});
+    }
+    alert.is_dirty = true;
+}
+
+void Watcher::check_built_in() {
+    built_in_checked_us_ = now_us_;
+    (void)has_come(now_us_ + reloadable_.settings.every_ms * 1000);
+    read_node_health(parts_, health_);
+    const bool knows_shard =
+        parts_.statements.catalog.home().ready() && read_shard_health(parts_, leads_, health_).has_value();
+    for (auto& [name, alert] : tracked_) {
+        if (alert.built_in == nullptr || !(knows_shard || alert.is_of_node())) continue;
+        if (const Findings findings = alert.built_in->check(health_, alert.state))
+            take(alert, *findings, pending_checks * reloadable_.settings.every_ms);
+    }
+}
+
+void Watcher::finish_check() {
+    if (!check_ || check_->job->result() == nullptr) return;
+    const Check check = std::move(*check_);
+    check_.reset();
+    const Findings& findings = *check.job->result();
+    const auto at = tracked_.find(check.definition.id);
+    if (at == tracked_.end() || !at->second.definition) return;
+    Tracked& alert = at->second;
+    if (alert.definition->revision != check.definition.revision) return;
+    alert.early_check_at_us = now_us_ + std::max(check_gap_us_min, check_gap_factor * (now_us_ - check.began_us));
+    if (!findings) {
+        alert.check_at_us = std::min(alert.check_at_us, alert.early_check_at_us);
+        return;
+    }
+    (!findings->empty() && findings->front().is_failure ? checks_failed_ : checks_ok_).add();
+    const std::int64_t for_ms = check.definition.said.for_ms;
+    take(alert, *findings, for_ms);
+    for (const auto& [object, instance] : alert.state.instances) {
+        const std::int64_t left_ms = instance.since_ms + for_ms - moment_.now_ms;
+        if (!instance.is_firing) alert.check_at_us = std::min(alert.check_at_us, now_us_ + left_ms * 1000);
+    }
+}
+
+// The alert that has been due for longest goes first.
+void Watcher::begin_check() {
+    if (check_) return;
+    Tracked* next = nullptr;
+    std::int64_t next_us = 0;
+    for (auto& [name, alert] : tracked_) {
+        const std::int64_t due_us =
+            *alert.has_view_changed ? std::min(alert.check_at_us, alert.early_check_at_us) : alert.check_at_us;
+        if (!alert.definition || !has_come(due_us) || (next != nullptr && next_us <= due_us)) continue;
+        next = &alert;
+        next_us = due_us;
+    }
+    if (next == nullptr) return;
+    *next->has_view_changed = false;
+    next->check_at_us = now_us_ + next->definition->said.every_ms * 1000;
+    const auto work = [this, definition = *next->definition] { return check_query(parts_, definition, is_stopping_); };
+    check_ = Check{*next->definition, now_us_, std::make_unique<Job<Findings>>("weir-alert-sql", *bell_, work)};
+}
+
+void Watcher::finish_deliveries() {
+    std::erase_if(sending_, [this](const auto& item) {
+        const Status* const outcome = item.second.delivery->result();
+        const auto at = tracked_.find(item.second.state_name);
+        if (outcome != nullptr && at != tracked_.end()) note_delivery(at->second, item.second.message_id, *outcome);
+        return outcome != nullptr;
+    });
+}
+
+void Watcher::note_delivery(Tracked& alert, const std::string& message_id, const Status& outcome) {
+    State& state = alert.state;
+    // A body that is too large will never be accepted, and must not hold up the next one.
+    const bool is_over = outcome || outcome.error().code == Errc::too_large;
+    (outcome ? delivered_ : is_over ? dropped_ : failed_).add();
+    if (!outcome && (is_over || state.delivery_error.empty())) {
+        obs::log(obs::Level::warning, "alert_not_delivered",
+                 {{"alert", state.alert}, {"connection", state.connection}, {"why", outcome.error().detail}});
+    }
+    state.delivery_error = outcome ? "" : outcome.error().detail;
+    if (is_over) std::erase_if(state.outbox, [&](const Message& message) { return message.id == message_id; });
+    alert.retry_us = is_over ? 0 : std::clamp(alert.retry_us * 2, send_retry_us_min, send_retry_us_max);
+    alert.send_at_us = now_us_ + alert.retry_us;
+    alert.is_dirty = true;
+}
+
+bool Watcher::waits_for_log(const Tracked& alert) const {
+    return !alert.is_of_node() && catalog_->format >= Format::v3;
+}
+
+// Each connection gets one message at a time, and each alert's messages keep their order.
+void Watcher::begin_deliveries() {
+    std::multimap<std::int64_t, std::string> due;
+    for (const auto& [name, alert] : tracked_) {
+        const auto is_own = [own = &name](const auto& item) { return item.second.state_name == *own; };
+        if (alert.state.outbox.empty() || !has_come(alert.send_at_us) || std::ranges::any_of(sending_, is_own))
+            continue;
+        const std::string logged = find_stored(*catalog_->objects, state_kind, name).text;
+        if (!waits_for_log(alert) || logged.find(alert.state.outbox.front().id) != std::string::npos)
+            due.emplace(alert.send_at_us, name);
+    }
+    for (const auto& [at_us, name] : due) {
+        Tracked& alert = tracked_.at(name);
+        if (sending_.contains(alert.state.connection)) continue;
+        const Message message = alert.state.outbox.front();
+        const auto webhook = find_webhook(*reloadable_.connections, alert.state.connection);
+        if (!webhook) {
+            note_delivery(alert, message.id, webhook.error());
+            continue;
+        }
+        sending_[alert.state.connection] = {
+            name, message.id, std::make_unique<Delivery>(webhook.value(), message, moment_.now_ms, *bell_)};
+    }
+}
+
+// Takes over what the log has, if somebody else wrote it: an earlier leader, or this node before its restart.
+void Watcher::follow_log(const std::string& name, Tracked& alert) {
+    const Write write = *alert.write;
+    if (write == Write::under_way) return;
+    if (write == Write::done) ++alert.revision;
+    if (write == Write::failed) alert.write_at_us = now_us_ + write_retry_us;
+    if (write != Write::none) alert.is_dirty = true;
+    *alert.write = Write::none;
+    // Not catalog_, which may be older than the write that has just ended.
+    const Stored logged = find_stored(*parts_.statements.catalog.snapshot()->objects, state_kind, name);
+    if (logged.revision == alert.revision) return;
+    if (alert.is_of_node() && !parts_.statements.catalog.home().ready()) return;  // it is still reading its log
+    alert.revision = logged.revision;
+    if (!alert.is_of_node() || !alert.has_fired) alert.state = decode_state(logged.text);
+    alert.is_dirty = true;
+}
+
+void Watcher::store(const std::string& name, Tracked& alert) {
+    if (announce(alert.state, alert.silences, moment_)) alert.is_dirty = true;
+    if (const std::size_t dropped = trim_outbox(alert.state, moment_.now_ms)) {
+        dropped_.add(static_cast<double>(dropped));
+        obs::log(obs::Level::warning, "alert_messages_dropped",
+                 {{"alert", alert.state.alert}, {"count", std::to_string(dropped)}});
+        alert.is_dirty = true;
+    }
+    if (!alert.is_dirty) return;
+    // The short wait of a built-in alert is not worth an entry.
+    std::string text = encode_state(alert.state, alert.built_in == nullptr);
+    const auto shown = unlogged_.get();
+    if (const auto at = shown->find(name); at != shown->end() ? at->second != text : !text.empty()) {
+        Texts next = *shown;
+        if (waits_for_log(alert))
+            next.erase(name);
+        else
+            next[name] = text;
+        unlogged_.set(std::make_shared<const Texts>(std::move(next)));
+    }
+    if (catalog_->format < Format::v3 || !parts_.statements.catalog.home().ready()) return;
+    if (*alert.write != Write::none || !has_come(alert.write_at_us)) return;
+    alert.is_dirty = false;
+    const Stored logged = find_stored(*parts_.statements.catalog.snapshot()->objects, state_kind, name);
+    if (alert.is_gone() && alert.state.outbox.empty()) {
+        if (logged.revision > 0) propose(alert, log::ObjectDrop{state_kind, name});
+    } else if (text != logged.text) {
+        propose(alert, log::ObjectPut{state_kind, name, Stored{alert.revision}.followed_by(std::move(text))});
+    }
+}
+
+void Watcher::propose(Tracked& alert, const log::Section& section) {
+    *alert.write = Write::under_way;
+    const auto applied = [write = alert.write, bell = bell_](LogIndex, const Status& outcome) {
+        *write = outcome ? Write::done : Write::failed;
+        bell->ring();
+    };
+    shard::Handle& shard = alert.is_of_node() ? parts_.statements.catalog.home() : parts_.own_shard;
+    if (!shard.propose({log::encode_section(section), applied})) *alert.write = Write::failed;
+}
+
+}  // namespace weir::alert

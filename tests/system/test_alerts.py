@@ -1,0 +1,373 @@
+"""Alerts with a real webhook: users' queries, and each built-in alert from its cause to its resolution."""
+import contextlib
+import glob
+import hashlib
+import http.client
+import json
+import os
+import time
+from collections.abc import Callable, Iterator
+from typing import Any
+
+from harness import Server, becomes_true, preloaded, problem, wait_for
+from kafka_port import KafkaServer, Wire
+from neighbours import certificate
+from sharded import Sharded
+from targets import Receiver, settings
+from test_tls import TlsServer
+from three_nodes import PATIENCE, Cluster
+
+QUICK = {"WEIR_ALERTS_TO": "ops", "WEIR_ALERTS_EVERY": "50ms"}
+LEVELS = "CREATE MATERIALIZED VIEW {}_level AS SELECT id, sum(n) AS n FROM {} GROUP BY id"
+
+# While the file WEIR_TEST_FULL exists, 200 MiB are free. While WEIR_TEST_STUCK exists, writes to view.db wait.
+DISK_SOURCE = r"""
+#define _GNU_SOURCE
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/statvfs.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+int statvfs(const char* path, struct statvfs* out) {
+    memset(out, 0, sizeof *out);
+    out->f_frsize = 1 << 20;
+    out->f_bavail = access(getenv("WEIR_TEST_FULL"), F_OK) == 0 ? 200 : 100000;
+    return 0;
+}
+ssize_t pwrite64(int fd, const void* bytes, size_t size, off64_t at) {
+    char link[64], path[4096] = {0};
+    snprintf(link, sizeof link, "/proc/self/fd/%d", fd);
+    if (readlink(link, path, 4095) > 0 && strstr(path, "view.db") != NULL)
+        while (access(getenv("WEIR_TEST_STUCK"), F_OK) == 0) usleep(5000);
+    return syscall(SYS_pwrite64, fd, bytes, size, at);
+}
+"""
+
+
+class Chat(Receiver):
+    """Checks signatures, and answers `status`. It also lists the messages that it did not accept."""
+    status = 204
+
+    def status_of(self, headers: Any, body: bytes) -> int:
+        status = self.status
+        assert super().status_of(headers, body) == 204, "a wrong signature"
+        return status
+
+    def env(self, **more: str) -> dict[str, str]:
+        return {**settings(self.folder, ops=self.url, **more)}
+
+    def attempts(self, alert: str) -> list[Any]:
+        bodies = [(headers["webhook-id"], json.loads(body)) for headers, body in list(self.messages)]
+        assert all(sent_as == body["id"] for sent_as, body in bodies)
+        return [body for _, body in bodies if body["alert"] == alert]
+
+    def told(self, alert: str, about: str | None = None) -> list[Any]:
+        """Without retries."""
+        by_id: dict[str, Any] = {}
+        for body in self.attempts(alert):
+            assert by_id.setdefault(body["id"], body) == body, "one id, two bodies"
+        return [body for body in by_id.values() if body["object"] == about]
+
+    def states(self, alert: str, about: str | None = None) -> list[str]:
+        return [body["state"] for body in self.told(alert, about)]
+
+    def hears(self, alert: str, *states: str) -> Any:
+        wait_for(lambda: len(self.told(alert)) >= len(states), f"{alert}: {states}", PATIENCE)
+        assert self.states(alert) == list(states)
+        return self.told(alert)[-1]
+
+    def fires(self, alert: str, about: str, next_step: str, cause: Callable[[], Any] = lambda: None) -> None:
+        """Repeats `cause` until then."""
+        def has_fired() -> bool:
+            cause()
+            return becomes_true(lambda: bool(self.told(alert, about)), 0.1)
+        wait_for(has_fired, f"{alert} fires for {about}", PATIENCE)
+        first = self.told(alert, about)[0]
+        assert first["state"] == "firing" and about in first["text"] and next_step in first["text"], first
+
+    def resolves(self, alert: str, about: str, cure: Callable[[], Any] = lambda: None) -> None:
+        def has_resolved() -> bool:
+            cure()
+            return becomes_true(lambda: self.states(alert, about)[-1] == "resolved", 0.1)
+        wait_for(has_resolved, f"{alert} resolves for {about}", PATIENCE)
+
+
+def alert_row(server: Server, name: str, columns: str = "state") -> Any:
+    return server.sql(f"SELECT {columns} FROM sys.alerts WHERE name = '{name}'")[0]
+
+
+def create_levels(server: Server, stream: str = "s") -> None:
+    server.sql(f"CREATE STREAM {stream} (id TEXT, n INTEGER)")
+    server.sql(LEVELS.format(stream, stream))
+
+
+def send(server: Server, stream: str = "s", count: int = 1, **event: Any) -> None:
+    assert server.post(stream, (json.dumps(event) + "\n") * count)[0] in (200, 400)
+
+
+def wait_for_checks(server: Server, count: int) -> None:
+    def checks() -> float:
+        return float(server.metric('weir_alert_checks_total{result="ok"}'))
+    enough = checks() + count
+    wait_for(lambda: checks() >= enough, "more checks", PATIENCE)
+
+
+@contextlib.contextmanager
+def existing(path: str) -> Iterator[None]:
+    open(path, "w").close()
+    try:
+        yield
+    finally:
+        os.unlink(path)
+
+
+def test_alerts_follow_a_view_and_tell_each_change_once() -> None:
+    with Chat() as chat, Server(env=chat.env(lake="file:///nowhere")) as server:
+        create_levels(server)
+        for name, status, words in (("nobody", 404, b"no connection"), ("lake", 400, b"a webhook")):
+            answer = server.sql_answer("CREATE ALERT a AS SELECT 1 TO " + name)
+            assert answer[0] == status and words in answer[2], answer
+        wrong = "CREATE ALERT a AS SELECT m FROM s_level"
+        assert problem(server.sql_answer(wrong))[2] == wrong.index("m FROM")
+        server.sql("TEST ALERT TO ops")
+        assert chat.states("sys.test") == ["test"]
+
+        # With this EVERY, only a change of the view can cause a check.
+        create = "CREATE ALERT high AS SELECT id, n FROM s_level WHERE n > 10 EVERY 1d TO ops"
+        server.sql(create)
+        assert problem(server.sql_answer(create))[0] == 409
+        assert alert_row(server, "high", "state, statement") == ["ok", create]
+        send(server, id="a", n=11)
+        first = chat.hears("high", "firing")
+        assert (first["text"], first["rows"]) == ("[FIRING] high: id=a, n=11", [{"id": "a", "n": 11}])
+        assert server.metric('weir_alerts_firing{alert="high"}') == 1
+        send(server, id="a", n=1)
+        send(server, id="a", n=-12)
+        assert chat.hears("high", "firing", "resolved")["since"] == first["since"]
+
+        chat.status = 503
+        send(server, id="b", n=20)
+        wait_for(lambda: len(chat.attempts("high")) >= 4, "a retry", PATIENCE)
+        send(server, id="b", n=-20)
+        wait_for(lambda: alert_row(server, "high", "undelivered") == [2], "a second message waits", PATIENCE)
+        assert "answered 503" in alert_row(server, "high", "delivery_error")[0]
+        server.kill()
+        chat.status = 204
+        server.start()
+        chat.hears("high", *["firing", "resolved"] * 2)
+        wait_for(lambda: alert_row(server, "high", "undelivered, delivery_error") == [0, None], "all is delivered")
+
+        server.sql("CREATE OR REPLACE ALERT high AS SELECT id FROM s_level WHERE n > 10 EVERY 100ms TO ops")
+        server.sql("DROP VIEW s_level")
+        assert "The query failed" in chat.hears("high", *["firing", "resolved"] * 2, "firing")["text"]
+        server.sql("DROP ALERT high")
+        chat.hears("high", *["firing", "resolved"] * 3)
+        assert problem(server.sql_answer("DROP ALERT high"))[0] == 404
+        server.sql("DROP ALERT IF EXISTS high")
+
+
+def test_alerts_wait_for_their_duration_and_for_silences() -> None:
+    with Chat() as chat, Server(env=chat.env()) as server:
+        create_levels(server)
+        for name, wait in (("patient", "1d"), ("prompt", "200ms"), ("hushed", "0")):
+            server.sql(f"CREATE ALERT {name} AS SELECT n FROM s WHERE n > 0 EVERY 100ms FOR {wait} TO ops")
+        server.sql("SILENCE ALERT hushed FOR 1d")
+        send(server, n=1)
+        chat.hears("prompt", "firing")
+        wait_for_checks(server, 6)
+        assert alert_row(server, "patient") == ["pending"]
+        assert alert_row(server, "hushed", "state, silenced_until > now(), undelivered") == ["firing", 1, 0]
+        assert chat.told("patient") == chat.told("hushed") == []
+        server.sql("SILENCE ALERT hushed FOR 0")
+        chat.hears("hushed", "firing")
+
+
+def test_alerts_keep_the_scope_of_their_key_and_have_their_own_worker() -> None:
+    keys = (("ops", "admin", ""), ("third", "admin", ""), ("shop", "admin", ":shop_*"), ("viewer", "reader", ":shop_*"))
+    listed = ",".join(f"{name}:{role}:{hashlib.sha256(name.encode()).hexdigest()}{scope}" for name, role, scope in keys)
+
+    class Keyed(Server):
+        key = "ops"
+
+        def request(self, method: str, path: str, body: Any = None, headers: Any = None, timeout: int = 60) -> Any:
+            return super().request(method, path, body, {**(headers or {}), "Authorization": "Bearer " + self.key})
+
+    with Chat() as chat, Keyed(env={**chat.env(), **QUICK, "WEIR_AUTH_KEYS": listed}) as server:
+        for stream in ("shop_a", "pay"):
+            create_levels(server, stream)
+        for name, query in (("own", "1 FROM shop_a_level"), ("other", "1 FROM pay"), ("both", "1 FROM shop_a, pay"),
+                            ("all_names", "name FROM sys.streams, shop_a_dead_letters")):
+            server.sql(f"CREATE ALERT {name} AS SELECT {query}")
+        for stream in ("shop_a", "pay"):
+            server.sql(f"SILENCE ALERT sys.dead_letters ON '{stream}' FOR 1h")
+        server.key = "shop"
+        server.sql("CREATE ALERT shop_names AS SELECT name FROM sys.streams TO ops")
+        assert chat.hears("shop_names", "firing")["rows"] == [{"name": "shop_a"}]
+        for statement, status in (("CREATE ALERT shop_b AS SELECT 1 FROM pay", 404), ("DROP ALERT other", 404),
+                                  ("CREATE OR REPLACE ALERT other AS SELECT 1", 403),
+                                  ("SILENCE ALERT both FOR 1h", 404), ("SILENCE ALERT sys.dead_letters FOR 1h", 403),
+                                  ("SILENCE ALERT sys.dead_letters ON 'pay' FOR 0", 403)):
+            assert problem(server.sql_answer(statement))[0] == status, statement
+        server.key = "viewer"
+        assert problem(server.sql_answer("DROP ALERT own"))[0] == 403
+        assert server.sql("SELECT name FROM sys.alerts WHERE about IS NULL ORDER BY 1") == [["own"], ["shop_names"]]
+        wait_for(lambda: server.sql("SELECT DISTINCT object FROM sys.alerts WHERE object NOT NULL") == [["shop_a"]],
+                 "only its own objects")
+        server.key = "ops"
+        chat.fires("sys.dead_letters", "pay", "pay_dead_letters", lambda: (
+            server.sql("SILENCE ALERT sys.dead_letters ON 'pay' FOR 0"), send(server, "pay", 20, n="x")))
+        server.key = "viewer"
+        assert "pay" not in str(server.sql("SELECT * FROM sys.alerts"))
+
+        server.key = "ops"
+        server.sql("CREATE ALERT often AS SELECT 1 EVERY 100ms")
+        endless = "WITH RECURSIVE c(x) AS (SELECT 1 UNION ALL SELECT x + 1 FROM c) SELECT count(*) FROM c"
+        with contextlib.ExitStack() as stack:
+            for running, key in enumerate(("ops", "ops", "shop", "shop", "third"), 1):
+                client = stack.enter_context(contextlib.closing(http.client.HTTPConnection("127.0.0.1", server.port)))
+                client.request("POST", "/v1/sql", json.dumps({"query": endless, "timeout_ms": 600_000}),
+                               {"Content-Type": "application/json", "Authorization": "Bearer " + key})
+                wait_for(lambda: sum("running" in row for row in server.sql("SHOW QUERIES")) == running, "a worker")
+            wait_for_checks(server, 3)
+
+
+def test_alerts_survive_a_failover_and_report_nodes() -> None:
+    with Chat() as chat, Cluster(env={**chat.env(), **QUICK}) as cluster:
+        cluster.start()
+        leader, second, third = cluster.roles()
+        create_levels(second)
+        second.sql("CREATE ALERT high AS SELECT n FROM s_level WHERE n > 10 EVERY 1d TO ops")
+        chat.status = 503
+        send(third, id="a", n=11)
+        chat.hears("high", "firing")
+        leader.kill()
+        chat.status = 204
+        wait_for(lambda: chat.states("sys.node_down", leader.name)[-1:] == ["firing"], "a node is down", PATIENCE)
+        assert "weir node replace " + leader.name in chat.told("sys.node_down", leader.name)[-1]["text"]
+        for node in second, third:
+            wait_for(lambda: alert_row(node, "high", "state, undelivered") == ["firing", 0], "a delivery", PATIENCE)
+        assert chat.states("high") == ["firing"] and len(chat.attempts("high")) > 1
+        wait_for(lambda: second.post("s", '{"id":"a","n":-11}')[0] == 200, "a write", PATIENCE)
+        chat.hears("high", "firing", "resolved")
+
+        third.kill()
+        wait_for(lambda: chat.states("sys.no_majority", second.name)[-1:] == ["firing"], "its own message", PATIENCE)
+        assert chat.told("sys.no_majority", second.name)[-1]["node"] == second.name
+        cluster.start()
+        chat.resolves("sys.no_majority", second.name)
+        chat.resolves("sys.node_down", leader.name)
+
+
+def test_alerts_run_in_the_shard_that_they_read_and_report_a_lost_shard() -> None:
+    with Chat() as chat, Sharded(sizes=(1, 1), env={**chat.env(), **QUICK}) as cluster:
+        cluster.start()
+        [first], [second] = cluster.shards
+        first.sql("CREATE STREAM s (id TEXT, n INTEGER) SHARD 1")
+        first.sql(LEVELS.format("s", "s"))
+        first.sql("CREATE ALERT high AS SELECT n FROM s_level WHERE n > 10 EVERY 1d TO ops")
+        send(first, id="a", n=11)
+        assert chat.hears("high", "firing")["node"] == second.name
+        assert first.sql("SELECT state FROM sys.alerts WHERE name = 'high'") == [["firing"]]
+        first.sql("DROP ALERT high")
+        chat.hears("high", "firing", "resolved")
+        cluster.kill(1)
+        wait_for(lambda: chat.states("sys.node_down", second.name)[-1:] == ["firing"], "a lost shard", PATIENCE)
+        cluster.start()
+        chat.resolves("sys.node_down", second.name)
+
+
+def test_alerts_built_in_about_events_and_views() -> None:
+    env = {**QUICK, "WEIR_ALERTS_LAG": "1m", "WEIR_ALERTS_SILENT_AFTER": "500ms"}
+    with Chat() as chat, Server(env={**chat.env(), **env}) as server:
+        server.sql("CREATE STREAM s (id TEXT, n INTEGER) PARTITIONS 4 BY id")
+        chat.fires("sys.dead_letters", "s", "FROM s_dead_letters", lambda: send(server, count=20, n="x"))
+        chat.resolves("sys.dead_letters", "s")
+        chat.fires("sys.hot_partition", "s", "partition key", lambda: send(server, count=400, id="a", n=1))
+        chat.resolves("sys.hot_partition", "s")
+        chat.fires("sys.field_type", "s.n", "from number to string", lambda: send(server, n="12"))
+        chat.resolves("sys.field_type", "s.n")
+
+        def send_and_pause() -> None:
+            """On a busy machine the events may not be regular enough the first time."""
+            becomes_true(lambda: send(server, "beats", n=1), 0.8)
+            becomes_true(lambda: bool(chat.told("sys.stream_silent", "beats")), 3)
+        chat.fires("sys.stream_silent", "beats", "Check its senders", send_and_pause)
+        chat.resolves("sys.stream_silent", "beats", lambda: send(server, "beats", n=1))
+
+        server.sql("CREATE STREAM t (id TEXT, ts TIMESTAMP, EVENT TIME ts) PARTITIONS 2 BY id")
+        server.sql("CREATE MATERIALIZED VIEW v AS SELECT window_start, count(*) AS n FROM TUMBLE(t, 1s) "
+                   "GROUP BY window_start EMIT FINAL")
+
+        def send_to_both(ts: int) -> None:
+            assert server.post("t", "".join(f'{{"id":"{i}","ts":{ts}}}\n' for i in range(20)))[0] == 200
+        hour_ago = int(time.time() - 3600) * 1000
+        send_to_both(hour_ago)
+        send(server, "t", id="a", ts=hour_ago + 120_000)
+        chat.fires("sys.view_lag", "v", "IDLE AFTER")
+        send_to_both(hour_ago + 120_000)
+        chat.resolves("sys.view_lag", "v")
+        chat.fires("sys.late_events", "v", "v_late", lambda: send_to_both(hour_ago))
+        chat.resolves("sys.late_events", "v")
+
+        server.sql("CREATE STREAM torn (id TEXT, n INTEGER) PARTITIONS 1")
+        send(server, "torn", 100, id="damaged")
+        server.sql("SELECT count(*) FROM torn")
+        for path in glob.glob(server.data + "/d/shards/0/streams/*/p0/*.log"):
+            with open(path, "r+b") as file:
+                if (at := file.read().find(b"damaged")) > 0:
+                    file.seek(at)
+                    file.write(b"?")
+        server.sql_answer(LEVELS.format("torn", "torn"))
+        chat.fires("sys.view_stopped", "torn_level", "create it again")
+        server.sql("DROP VIEW torn_level")
+        chat.resolves("sys.view_stopped", "torn_level")
+
+
+def test_alerts_built_in_about_groups_and_sinks() -> None:
+    with Chat() as chat, KafkaServer(env={**chat.env(out=f"file://{chat.folder}/out"), **QUICK,
+                                          "WEIR_ALERTS_LAG": "200ms"}) as server, \
+            contextlib.closing(Wire(server.kafka)) as wire:
+        server.sql("CREATE STREAM s (n INTEGER, note TEXT) PARTITIONS 1 RETAIN 7d MAX 1MiB")
+        server.sql("CREATE SINK archive FROM s INTO out('s') FORMAT NDJSON EVERY 10ms")  # its folder is missing
+        assert wire.commit("billing", "s", 0) == 0
+        send(server, n=1)
+        chat.fires("sys.connector_failing", "archive", "cannot open the folder")
+        os.mkdir(chat.folder + "/out")
+        chat.resolves("sys.connector_failing", "archive")
+        wait_for(lambda: server.sql("SELECT written FROM sys.sinks") == [[1]], "the sink has a position", PATIENCE)
+        server.sql("PAUSE SINK archive")
+        send(server, count=700, n=1, note="x" * 1000)
+        causes = [("sys.group_lag", "billing/s", "Start more consumers"), ("sys.sink_lag", "archive", "SHOW SINKS"),
+                  ("sys.group_retention", "billing/s", "RETAIN"), ("sys.sink_retention", "archive", "RETAIN")]
+        for cause in causes:
+            chat.fires(*cause)
+        assert wire.commit("billing", "s", 701) == 0
+        server.sql("RESUME SINK archive")
+        for alert, about, _ in causes:
+            chat.resolves(alert, about)
+
+
+def test_alerts_built_in_about_the_node_itself() -> None:
+    with Chat() as chat:
+        full, stuck = chat.folder + "/full", chat.folder + "/stuck"
+        env = {**chat.env(), **QUICK, "WEIR_ALERTS_LAG": "200ms", "LD_PRELOAD": preloaded(chat.folder, DISK_SOURCE),
+               "WEIR_TEST_FULL": full, "WEIR_TEST_STUCK": stuck}
+        with TlsServer(env=env) as server:
+            send(server, n=1)
+            with existing(full):
+                chat.fires("sys.disk_space", "n1", "200 MiB free")
+            chat.resolves("sys.disk_space", "n1")
+            with existing(stuck):
+                chat.fires("sys.query_lag", "n1", "CPU and disk", lambda: send(server, n=1))
+            chat.resolves("sys.query_lag", "n1")
+
+            # It is valid for two days. The next start knows what this one has told.
+            chat.fires("sys.certificate", "n1", "tls.cert_file")
+            send(server, n=1)
+            server.sql("SELECT count(*) FROM s")
+            assert server.stop() == 0
+            certificate(server.data, days=90)
+            server.start()
+            chat.resolves("sys.certificate", "n1")
+            assert chat.states("sys.certificate", "n1") == ["firing", "resolved"]

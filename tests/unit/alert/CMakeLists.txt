@@ -1,0 +1,2 @@
+room_test(alert_test SOURCES built_in_test.cc transitions_test.cc
+  USES alert statement connection feed catalog auth cluster shard query apply replica sql store log os obs record base)

@@ -1,0 +1,102 @@
+#include "alert/detail/built_in.h"
+
+#include <catch2/catch_test_macros.hpp>
+
+#include <algorithm>
+#include <cstdint>
+#include <functional>
+#include <string>
+#include <utility>
+#include <vector>
+
+namespace weir::alert {
+namespace {
+
+// "unknown", "ok", or the first finding's text.
+std::string verdict(const char* name, const Health& health, const State& state = {}) {
+    const Findings findings = find_built_in(name)->check(health, state);
+    return !findings ? "unknown" : findings->empty() ? "ok" : findings->front().text;
+}
+
+// One stream, with what `at(i)` gives for check i, 10 s apart.
+Health stream_history(std::int64_t checks, const std::function<Counts::Stream(std::int64_t)>& at) {
+    Health health;
+    for (std::int64_t i = 0; i < checks; ++i) {
+        health.now_ms = 1'000'000'000 + i * 10'000;
+        Counts counts;
+        counts.streams[1] = at(i);
+        health.add(std::move(counts));
+    }
+    return health;
+}
+
+TEST_CASE("a disk alerts by its trend, but not for one large file") {
+    const auto disk = [](double gib_a_check, double gib_once, const State& state = {}) {
+        Health health;
+        for (int i = 0; i <= 30; ++i)
+            health.free_bytes.emplace_back(i * 10'000, (1000 - i * gib_a_check - (i > 20 ? gib_once : 0)) * (1 << 30));
+        return verdict("sys.disk_space", health, state);
+    };
+    CHECK(disk(0, 0) == "ok");
+    CHECK(disk(-1, 0) == "ok");
+    CHECK(disk(0, 500) == "ok");
+    CHECK(disk(1, 0).find("will be full in 2 h 41 m") != std::string::npos);
+    CHECK(disk(0.5, 0) == "ok");
+    State firing;
+    firing.instances["n1"] = {};
+    CHECK(disk(0.5, 0, firing) != "ok");
+    CHECK(disk(0.25, 0, firing) == "ok");
+}
+
+TEST_CASE("dead letters need a count and a share, and a whole minute to compare with") {
+    const auto dead = [](std::int64_t checks, std::int64_t received, std::int64_t rejected) {
+        return verdict("sys.dead_letters", stream_history(checks, [=](std::int64_t i) {
+                           return Counts::Stream{"s", i * received, 5000 + i * rejected};
+                       }));
+    };
+    CHECK(dead(6, 100, 100) == "unknown");
+    CHECK(dead(7, 1, 1) == "ok");
+    CHECK(dead(7, 1000, 10) == "ok");
+    CHECK(dead(9, 1000, 11).starts_with("Stream s rejected 66 of the last 6,000 events"));
+}
+
+TEST_CASE("a partition is hot if it is busy, and much busier than the others") {
+    const auto hot = [](const std::vector<std::int64_t>& a_check) {
+        return verdict("sys.hot_partition", stream_history(7, [&](std::int64_t i) {
+                           Counts::Stream stream{"s"};
+                           for (const std::int64_t events : a_check)
+                               stream.end_offsets.push_back(i * events);
+                           return stream;
+                       }));
+    };
+    CHECK(hot({1'000'000}) == "ok");
+    CHECK(hot({0, 9'999}) == "ok");
+    CHECK(hot({5'000, 20'000, 5'000}) == "ok");
+    CHECK(hot({5'000, 20'001, 5'000}).starts_with("Partition 1 of stream s"));
+}
+
+TEST_CASE("only a stream that had regular events goes silent, and a restart does not resolve that") {
+    // In checks: events come every `pause` until `last`.
+    const auto silent = [](std::int64_t pause, std::int64_t last, std::int64_t now, const State& state = {}) {
+        return verdict(
+            "sys.stream_silent",
+            stream_history(
+                now + 1,
+                [=](std::int64_t i) {
+                    return Counts::Stream{"s", 0, 0, 1'000'000'000 + std::min(i / pause * pause, last) * 10'000};
+                }),
+            state);
+    };
+    CHECK(silent(1, 59, 500) == "ok");
+    CHECK(silent(1, 60, 120) == "ok");
+    CHECK(silent(1, 60, 121).starts_with("Stream s has had no event for 10 m 10 s"));
+    CHECK(silent(50, 200, 350) == "ok");
+    CHECK(silent(50, 200, 351) != "ok");
+    State firing;
+    firing.instances["s"].since_ms = 1'000'000'001;
+    CHECK(silent(1, 0, 0, firing) != "ok");
+    CHECK(silent(1, 1, 1, firing) == "ok");
+}
+
+}  // namespace
+}  // namespace weir::alert
