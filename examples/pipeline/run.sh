@@ -1,0 +1,83 @@
+#!/usr/bin/env bash
+# A shop on three nodes, with real neighbours. shop.sql is the pipeline, and README.md lists what you need.
+#
+# usage: examples/pipeline/run.sh [--keep]      --keep: at the end, everything keeps running until Ctrl-C
+set -euo pipefail
+here=$(dirname "$(realpath "$0")")
+# shellcheck source=examples/pipeline/neighbours.sh
+. "$here/neighbours.sh"
+
+export WEIR_SERVER=http://127.0.0.1:18081,http://127.0.0.1:18082,http://127.0.0.1:18083
+export BROKERS=127.0.0.1:18091,127.0.0.1:18092,127.0.0.1:18093
+start_node() {
+  start "$1" weir serve --config weir.toml --node-id "$1" --data "$1" \
+    --cluster n1@127.0.0.1:18401,n2@127.0.0.1:18402,n3@127.0.0.1:18403 \
+    --http "127.0.0.1:1808${1#n}" --kafka "127.0.0.1:1809${1#n}"
+}
+rows() { weir sql -o csv "$1" | tail -n +2 | tr -d '\r'; }
+cluster() { weir status -o json | jq -r ".cluster.$1"; }
+customers() { pg 'SELECT id, country FROM customers ORDER BY id'; }
+trade() { customers | python "$here/shop.py" "$@"; }
+
+step "Start PostgreSQL, MongoDB, Redis, a webhook and three nodes"
+start_neighbours
+pg "CREATE TABLE customers (id int PRIMARY KEY, country text);
+          INSERT INTO customers SELECT i, ('{BR,DE,JP,US}'::text[])[i % 4 + 1] FROM generate_series(1, 100) i"
+mkdir lake
+sed "s|FOLDER|$PWD|" "$here/weir.toml" > weir.toml
+for node in n1 n2 n3; do start_node $node; done
+expect "the cluster is highly available" true cluster highly_available
+
+step "Create the pipeline. Watch it at http://127.0.0.1:18083/pipeline"
+weir schema register orders-value "$here/order.avsc"
+weir sql -f "$here/shop.sql"
+start_debezium
+expect "Debezium has copied the customers" "$(customers)" rows 'SELECT * FROM customers ORDER BY id'
+
+step "Morning: trade, and kill the leader in the middle of it"
+trade "$here/order.avsc" &
+morning=$!
+expect "orders arrive" 1 rows 'SELECT count(*) >= 250 FROM orders'
+leader=$(cluster leader)
+kill -9 "$(cat "$leader.pid")" && rm "$leader.pid"
+echo "killed $leader"
+wait $morning
+
+step "Noon: orders get a coupon, and ten customers move"
+jq '.fields += [{name: "coupon", type: ["null", "string"], default: null}]' "$here/order.avsc" > order-v2.avsc
+weir schema register orders-value order-v2.avsc
+weir sql "ALTER STREAM orders ADD COLUMN coupon TEXT;
+          CREATE OR REPLACE STREAM sales AS
+            SELECT o.id, o.ts, o.cents, CAST(c.country AS TEXT) AS country, o.coupon
+            FROM orders o LEFT JOIN customers c ON c.id = o.customer_id"
+pg "UPDATE customers SET country = 'FR' WHERE id <= 10"
+expect "Debezium has sent the moves" "$(customers)" rows 'SELECT * FROM customers ORDER BY id'
+
+step "Afternoon: $leader returns, and the checkout fails now and then"
+start_node "$leader"
+trade order-v2.avsc --checkout-fails
+expect "the cluster is highly available again" true cluster highly_available
+
+step "Evening: compare every target with the shop's own books"
+# Adds up lines of "country,number,number" by country.
+totals() { "$@" | awk -F, '{ a[$1] += $2; b[$1] += $3 } END { for (c in a) print c "," a[c] "," b[c] }' | sort; }
+books=$(totals cat orders.csv)
+printf 'country,orders,cents\n%s\n' "$books" | tr , '\t'
+expect "Weirhouse" "$books" totals rows 'SELECT country, orders, cents FROM revenue_1m'
+expect "PostgreSQL" "$books" totals pg 'SELECT country, orders, cents FROM revenue'
+expect "MongoDB" "$books" totals mongodb revenue country orders cents
+expect "Redis" "$books" totals redis revenue country orders cents
+expect "clicks in PostgreSQL" "$(totals cat clicks.csv)" totals pg 'SELECT country, clicks, errors FROM traffic'
+expect "the history is written" 1000 rows "SELECT written FROM sys.sinks WHERE name = 'history'"
+spark lake/sales 'SELECT country, count(*), sum(cents), count(coupon) FROM history GROUP BY 1' > history.csv
+expect "Iceberg, read by Spark" "$books" totals cat history.csv
+expect "its new column" 100 jq -Rn '[inputs | split(",")[3] | tonumber] | add' history.csv
+expect "the webhook has the alert" checkout_fails grep -m1 -o checkout_fails webhook.log
+grep -m1 checkout_fails webhook.log
+
+step "Every target has the same totals"
+weir sql "SELECT stream, received, stored, duplicate FROM sys.counters WHERE stream IN ('clicks', 'orders')"
+if [ "${1:-}" = --keep ]; then
+  echo "Look around at http://127.0.0.1:18081/. Ctrl-C stops everything."
+  sleep infinity & wait
+fi

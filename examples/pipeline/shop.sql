@@ -1,0 +1,37 @@
+-- In: clicks over HTTP, orders as Avro from a Kafka client, and customers from PostgreSQL through Debezium.
+CREATE STREAM clicks (
+  id TEXT, customer_id INTEGER, page TEXT, status INTEGER, ts TIMESTAMP,
+  EVENT TIME ts DELAY 1m, DEDUP KEY (id) WITHIN 1d
+);
+CREATE STREAM orders (
+  id TEXT, customer_id INTEGER, cents INTEGER, ts TIMESTAMP,
+  EVENT TIME ts DELAY 1m, DEDUP KEY (id) WITHIN 7d
+) SCHEMA 'orders-value';
+CREATE STREAM "shop.public.customers" (op TEXT, before JSON, after JSON, ts_ms TIMESTAMP, EVENT TIME ts_ms) PARTITIONS 1;
+
+-- Enrich: an event gets the country that its customer has when it arrives.
+CREATE TABLE customers AS
+  SELECT coalesce(after ->> 'id', before ->> 'id') AS id, after ->> 'country' AS country
+  FROM "shop.public.customers" PRIMARY KEY (id) DELETE WHEN op = 'd';
+CREATE STREAM sales AS
+  SELECT o.id, o.ts, o.cents, CAST(c.country AS TEXT) AS country
+  FROM orders o LEFT JOIN customers c ON c.id = o.customer_id;
+
+-- Count by the minute.
+CREATE MATERIALIZED VIEW revenue_1m AS
+  SELECT window_start, country, count(*) AS orders, sum(cents) AS cents
+  FROM TUMBLE(sales, 1m) GROUP BY window_start, country;
+CREATE MATERIALIZED VIEW traffic_1m AS
+  SELECT window_start, c.country, count(*) AS clicks, count(*) FILTER (WHERE k.status >= 500) AS errors
+  FROM TUMBLE(clicks, 1m) k LEFT JOIN customers c ON c.id = k.customer_id GROUP BY window_start, c.country;
+
+-- Out. The connections are in the server's settings.
+CREATE SINK revenue_to_postgres FROM revenue_1m INTO postgres('revenue');
+CREATE SINK revenue_to_mongodb FROM revenue_1m INTO mongodb('revenue');
+CREATE SINK revenue_to_redis FROM revenue_1m INTO redis('revenue');
+CREATE SINK traffic_to_postgres FROM traffic_1m INTO postgres('traffic');
+CREATE SINK history FROM sales INTO lake('sales') FORMAT ICEBERG EVERY 5s;
+
+CREATE ALERT checkout_fails AS
+  SELECT sum(errors) AS errors FROM traffic_1m WHERE window_start > ago('5m') HAVING sum(errors) > 10
+  EVERY 10s TO ops;
