@@ -21,3 +21,14 @@ test("the pipeline has the edges of sys.lineage, and the view that lags stands o
   await looks(page, "pipeline");
   await page.context().close();
 });
+
+test("the overview's pipeline reaches to the sinks, and one that cannot write stands out", async () => {
+  const node = await Node.start({ env: { WEIR_CONNECTIONS: '{ lake = { url = "file:///nonexistent/weir-lake" } }' } });
+  await node.send("orders", [{ a: 1 }]);
+  await node.sql("CREATE SINK history FROM orders INTO lake('orders') EVERY 10ms");
+  const page = await tab(`${node.url}/`);
+  await page.getByRole("region", { name: "Pipeline" }).locator(".slow > .flow-step", { hasText: /history.*sink · cannot write to lake/ }).waitFor();
+  await page.getByRole("link", { name: "show all" }).click();
+  await page.getByText("One sink lags.").waitFor();
+  await page.context().close();
+});

@@ -1,4 +1,4 @@
-// The path of an event from ingest to views, what needs attention, the busiest streams, and the machine.
+// The path of an event from ingest to views, what needs attention, the pipeline, the busiest streams, and the machine.
 import { useRef } from "preact/hooks";
 import { ask, get, node, rows, useResource } from "../api.ts";
 import { cluster, trouble } from "../cluster.ts";
@@ -7,6 +7,7 @@ import { type History, historyPath, loadHistory, now, spans, usePresent } from "
 import { type Lagging, loadLags } from "../lag.ts";
 import { socketBlocked } from "../live.ts";
 import { Attention, diskFullInS, isDiskLow } from "../overview/attention.tsx";
+import { type Edge, inOrder, loadEdges, Tree, useGraph } from "../pipeline/tree.tsx";
 import { Link, streamPath } from "../router.tsx";
 import { busiestFirst, everyMs, isSilent, lastEvent, loadStreams, rateOf, type StreamRow } from "../streams.ts";
 import { cliOf, CopyAs, curlOf } from "../ui/copy.tsx";
@@ -42,6 +43,7 @@ export default function Overview() {
 function Body({ list }: { list: StreamRow[] }) {
   const past = useResource((s) => loadHistory(spanNow(), shownSeries, s), () => spans[spanNow()].everyMs);
   const views = useResource(loadLags, 4_000).data.value;
+  const edges = useResource(loadEdges, list.length > 1000 ? 30_000 : 4_000).data.value;
   const history = past.data.value;
   // A key for some streams cannot read the server's metrics. It sees what the counters of its streams tell.
   const isLimited = past.error.value?.status === 403;
@@ -50,6 +52,7 @@ function Body({ list }: { list: StreamRow[] }) {
       <Health list={list} history={history} isLimited={isLimited} />
       <Path list={list} history={history} views={views} isLimited={isLimited} />
       <Attention streams={list} views={views ?? []} history={history} />
+      {edges && views && <TopPipelines edges={edges} list={list} views={views} />}
       <TopStreams list={list} since={isLimited ? 0 : history && (history.times[0] ?? Date.now())} />
       {history && <Machine list={list} history={history} />}
     </>
@@ -151,6 +154,25 @@ function Path({ list, history, views, isLimited }: { list: StreamRow[]; history:
       <Stage name="Complete in views after" value={f.seconds(slowest?.lagS)} values={viewLags} to="/pipeline"
         note={slowest ? `slowest view${slowest.delayS > 0 ? `; ${f.seconds(slowest.delayS)} of it is DELAY` : ""}` : views?.length === 0 ? "there is no view yet" : "no window gets events"} />
     </ol>
+  );
+}
+
+// The busiest streams that feed something. Nothing while none does.
+function TopPipelines({ edges, list, views }: { edges: Edge[]; list: StreamRow[]; views: Lagging[] }) {
+  const g = useGraph(edges, list, views);
+  const box = useRef<HTMLElement>(null);
+  const roots = useSteady(box, (g.edges.get(null) ?? []).filter((e) => g.edges.has(e.target)), (e) => e.target, "", (all) => inOrder(g, all));
+  if (roots.length === 0) return null;
+  return (
+    <section class="panel" ref={box}>
+      <div class="panel-head">
+        <h2>Pipeline</h2>
+        <span class="dim">busiest first</span>
+        <span class="spring" />
+        <Link to="/pipeline">show all</Link>
+      </div>
+      <Tree g={g} roots={roots.slice(0, 3)} />
+    </section>
   );
 }
 

@@ -1,0 +1,132 @@
+// The pipeline as a tree: a box for each stream, view, connector and consumer group, and an arrow to it with its rate and lag.
+import { useMemo, useRef } from "preact/hooks";
+import { rows } from "../api.ts";
+import * as f from "../format.ts";
+import { now } from "../history.ts";
+import { type Lagging, slowness } from "../lag.ts";
+import { Link, streamPath, viewPath } from "../router.tsx";
+import { busiestFirst, isSilent, rateOf, type StreamRow } from "../streams.ts";
+import { Icon, type IconName } from "../ui/icons.tsx";
+import { Name } from "../ui/values.tsx";
+
+// `count` only grows, so it gives a rate. Sinks and groups have names of their own, and feed nothing.
+export const statement = `SELECT source, target, kind, NULL AS place, NULL AS state, NULL AS count, NULL AS lag_ms FROM sys.lineage
+UNION ALL SELECT relation, name, 'sink', connection, state, written, lag_ms FROM sys.sinks
+UNION ALL SELECT stream, group_name, 'consumer group', NULL, NULL, sum(committed), max(lag_ms) FROM sys.group_offsets GROUP BY 1, 2`;
+
+export interface Edge {
+  source: string | null; // null: producers
+  target: string;
+  kind: string;
+  place: string | null; // a sink's connection
+  state: string | null;
+  count: f.Num;
+  lag_ms: f.Num;
+}
+export interface Graph {
+  edges: Map<string | null, Edge[]>; // by source
+  streams: Map<string, StreamRow>;
+  views: Map<string, Lagging>;
+  viewRates: Map<string, number>;
+  outletRates: Map<string, number>; // by keyOf()
+}
+
+export const loadEdges = (signal: AbortSignal) => rows<Edge>(statement, { signal });
+const isOutlet = (e: Edge) => e.kind === "sink" || e.kind === "consumer group";
+const keyOf = (e: Edge) => `${e.kind} ${e.source} ${e.target}`;
+
+// Per second, how much each item's counter grew since the list before this one.
+function useRates<T>(list: T[], counter: (item: T) => [key: string, count: f.Num]): Map<string, number> {
+  const last = useRef({ at: 0, counts: new Map<string, f.Num>() });
+  return useMemo(() => {
+    const before = last.current;
+    const { at, counts } = (last.current = { at: performance.now(), counts: new Map(list.map(counter)) });
+    const rates = [...counts].map(([key, n]) => [key, (1000 * (Number(n) - Number(before.counts.get(key)))) / (at - before.at)] as const);
+    return new Map(rates.filter(([, rate]) => rate >= 0));
+  }, [list]);
+}
+
+export function useGraph(all: Edge[], streams: StreamRow[], views: Lagging[]): Graph {
+  const viewRates = useRates(views, (v) => [v.name, v.seen]);
+  const outletRates = useRates(all, (e) => [keyOf(e), e.count]);
+  return useMemo(() => {
+    const edges: Graph["edges"] = new Map();
+    for (const edge of all) edges.set(edge.source, edges.get(edge.source) ?? []).get(edge.source)!.push(edge);
+    return { edges, streams: new Map(streams.map((s) => [s.name, s])), views: new Map(views.map((v) => [v.name, v])), viewRates, outletRates };
+  }, [all, streams, views]);
+}
+
+// Why a box does not keep up; nothing if it does.
+export function trouble(g: Graph, e: Edge): string | undefined {
+  if (e.kind === "sink") return e.state === "retrying" ? `cannot write to ${e.place}` : e.state === "stopped" ? "has stopped" : undefined;
+  const view = isOutlet(e) ? undefined : g.views.get(e.target);
+  return view && slowness(view);
+}
+
+// An arrow and all that follow it. `above` ends a cycle.
+export const edgesFrom = (g: Graph, e: Edge, above: Edge[] = []): Edge[] =>
+  above.includes(e) ? [] : [e, ...(isOutlet(e) ? [] : (g.edges.get(e.target) ?? [])).flatMap((next) => edgesFrom(g, next, [...above, e]))];
+
+// Those with trouble first, then the busiest.
+export function inOrder(g: Graph, roots: Edge[]): Edge[] {
+  const troubled = new Set(roots.filter((root) => edgesFrom(g, root).some((e) => trouble(g, e))));
+  const byLoad = (a?: StreamRow, b?: StreamRow) => (a && b ? busiestFirst(a, b) : Number(!a) - Number(!b));
+  return [...roots].sort((a, b) => Number(troubled.has(b)) - Number(troubled.has(a)) || byLoad(g.streams.get(a.target), g.streams.get(b.target)));
+}
+
+export const Tree = ({ g, roots }: { g: Graph; roots: Edge[] }) => (
+  <div class="flow" tabIndex={0} role="region" aria-label="Pipeline">
+    <div class="flow-box source">
+      <b>Producers</b>
+      <small>HTTP, Kafka, TCP, sources</small>
+    </div>
+    <Branches g={g} edges={roots} above={[]} />
+  </div>
+);
+
+interface Box { icon: IconName; kind: string; facts?: string; to?: string; rate: number | null; lagS: number | null }
+
+function boxOf(g: Graph, e: Edge): Box {
+  if (isOutlet(e)) {
+    const flow = { kind: e.kind, rate: g.outletRates.get(keyOf(e)) ?? null, lagS: e.lag_ms === null ? null : Number(e.lag_ms) / 1000 };
+    if (e.kind === "sink") return { ...flow, icon: "send", facts: `into ${e.place}${e.state === "paused" ? ", paused" : ""}`, to: "/connectors" };
+    return { ...flow, icon: "consumers", to: `/consumers/${encodeURIComponent(e.target)}` };
+  }
+  const stream = e.kind === "table" ? undefined : g.streams.get(e.target), view = g.views.get(e.target);
+  const rate = view ? (g.viewRates.get(e.target) ?? null) : rateOf(e.target);
+  const flow = { kind: e.kind === "stream" && e.source !== null ? "derived stream" : e.kind.replaceAll("_", " "), rate, lagS: view?.lagS ?? (rate ? now("query_lag_seconds") : null) };
+  if (stream) return { ...flow, icon: "streams", facts: `${f.withUnit(stream.events, "events")}${isSilent(stream) ? ", silent" : ""}`, to: streamPath(e.target) };
+  return { ...flow, icon: "views", facts: view && f.withUnit(view.rows, "rows"), to: view && viewPath(e.target) };
+}
+
+function Branches({ g, edges, above }: { g: Graph; edges: Edge[]; above: Edge[] }) {
+  return (
+    <ul class="flow-branches">
+      {edges.filter((e) => !above.includes(e)).map((e) => {
+        const { icon, kind, facts, to, rate, lagS } = boxOf(g, e);
+        const why = trouble(g, e);
+        // A view that joins a table is below its stream too, and is followed from there.
+        const isJoin = g.views.get(e.source ?? "")?.kind === "table" && !isOutlet(e);
+        const next = isOutlet(e) || isJoin ? undefined : g.edges.get(e.target);
+        const inner = (
+          <>
+            <b><Icon name={why ? "warn" : icon} /> <Name of={e.target} /></b>
+            <small>{[kind, why ?? facts].filter(Boolean).join(" · ")}</small>
+          </>
+        );
+        return (
+          <li key={keyOf(e)} class={why ? "slow" : rate && !isJoin ? "flowing" : ""}>
+            <div class="flow-step">
+              <p class="flow-arrow num">
+                <b>{isJoin ? "joined by" : f.withUnit(rate, e.kind === "sink" ? "rows/s" : "events/s")}</b>
+                <span>{lagS !== null && !isJoin && `lag ${f.seconds(lagS)}`}</span>
+              </p>
+              {to ? <Link to={to} class="flow-box" title={e.target}>{inner}</Link> : <div class="flow-box">{inner}</div>}
+            </div>
+            {next && <Branches g={g} edges={next} above={[...above, e]} />}
+          </li>
+        );
+      })}
+    </ul>
+  );
+}
