@@ -59,13 +59,14 @@ function tree(tokens, where) {
   return tokens.flatMap(one);
 }
 
-// [{ id, title, about, body }], in the order of the README's table, whose words say what each page is about.
+// [{ id, title, group, body }], in the groups and the order of the README's table.
 export function manual(root) {
   const folder = path.join(root, "web-ui/manual");
-  const table = fs.readFileSync(path.join(root, "README.md"), "utf8").matchAll(/^\| \[[^\]]+\]\(web-ui\/manual\/([a-z]+)\.md\) \| (.*?) \|$/gm);
-  const pages = [...table].map(([, id, about]) => {
+  const table = fs.readFileSync(path.join(root, "README.md"), "utf8").matchAll(/^\| ([\w ]+) \| (\[.*) \|$/gm);
+  const listed = [...table].flatMap(([, group, links]) => [...links.matchAll(/\(web-ui\/manual\/([a-z]+)\.md\)/g)].map(([, id]) => ({ id, group })));
+  const pages = listed.map(({ id, group }) => {
     const [title, ...body] = tree(lexer(fs.readFileSync(path.join(folder, `${id}.md`), "utf8")), id);
-    return { id, title: plain(title), about, body };
+    return { id, title: plain(title), group, body };
   });
   const missing = fs.readdirSync(folder).filter((name) => !pages.some((p) => `${p.id}.md` === name));
   if (missing.length > 0) throw new Error(`README.md's table of the manual lacks ${missing}`);

@@ -134,5 +134,5 @@ def test_manual_every_link_leads_somewhere():
 def test_manual_the_readme_is_short_and_lists_every_page():
     text = open(README).read()
     assert len(text.encode()) <= 7 * 1024, len(text.encode())
-    listed = re.findall(r"\]\(web-ui/manual/(\w+)\.md\)", text[text.index("| page"):])
+    listed = re.findall(r"\]\(web-ui/manual/(\w+)\.md\)", text[text.index("## The manual"):])
     assert sorted(listed) == sorted(os.path.basename(p)[:-3] for p in pages()[1:]), listed

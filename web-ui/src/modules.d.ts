@@ -9,7 +9,7 @@ declare module "manual:text" {
   export interface ManualPage {
     id: string; // "sql", of manual/sql.md
     title: string;
-    about: string;
+    group: string; // "Data in"
     body: ManualNode[];
   }
   const pages: ManualPage[];

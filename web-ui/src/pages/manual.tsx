@@ -19,6 +19,7 @@ function Book({ pages, id }: { pages: ManualPage[]; id: string | undefined }) {
   const at = pages.findIndex((p) => p.id === id);
   const page = pages[at];
   const next = pages[at + 1];
+  const groups = [...new Set(pages.map((p) => p.group))].map((group) => [group, pages.filter((p) => p.group === group)] as const);
   useEffect(() => {
     if (hash.value.id) document.getElementById(hash.value.id)?.scrollIntoView();
   }, [id, hash.value]);
@@ -26,19 +27,24 @@ function Book({ pages, id }: { pages: ManualPage[]; id: string | undefined }) {
   return (
     <div class="manual">
       <nav class="manual-pages" aria-label="Pages of the manual">
-        <ul>
-          {pages.map((p) => (
-            <li key={p.id}>
-              <Link to={`/manual/${p.id}`} aria-current={p === page ? "page" : undefined}>{p.title}</Link>
-              {p === page && <ul>{headings(p).map(([to, title]) => <li key={to}><Link to={`/manual/${p.id}#${to}`}>{title}</Link></li>)}</ul>}
-            </li>
-          ))}
-        </ul>
+        {groups.map(([group, own]) => (
+          <div key={group}>
+            <p>{group}</p>
+            <ul aria-label={group}>
+              {own.map((p) => (
+                <li key={p.id}>
+                  <Link to={`/manual/${p.id}`} aria-current={p === page ? "page" : undefined}>{p.title}</Link>
+                  {p === page && <ul>{headings(p).map(([to, title]) => <li key={to}><Link to={`/manual/${p.id}#${to}`}>{title}</Link></li>)}</ul>}
+                </li>
+              ))}
+            </ul>
+          </div>
+        ))}
       </nav>
       <article>
         {page ? (
           <>
-            <p class="dim"><Link to="/manual/">Manual</Link></p>
+            <p class="dim"><Link to="/manual/">Manual</Link> / {page.group}</p>
             <h1>{page.title}</h1>
             {page.body.map(shown)}
             {next && <p class="manual-next">Next: <Link to={`/manual/${next.id}`}>{next.title}</Link></p>}
@@ -47,9 +53,14 @@ function Book({ pages, id }: { pages: ManualPage[]; id: string | undefined }) {
           <>
             <h1>Manual</h1>
             <p>Press <kbd>Ctrl K</kbd> to search it.</p>
-            <dl class="manual-list">
-              {pages.map((p) => <div key={p.id}><dt><Link to={`/manual/${p.id}`}>{p.title}</Link></dt><dd>{p.about}</dd></div>)}
-            </dl>
+            {groups.map(([group, own]) => (
+              <section key={group}>
+                <h2>{group}</h2>
+                <dl class="manual-list">
+                  {own.map((p) => <div key={p.id}><dt><Link to={`/manual/${p.id}`}>{p.title}</Link></dt><dd>{headings(p).map(([, title]) => title).join(" · ")}</dd></div>)}
+                </dl>
+              </section>
+            ))}
           </>
         )}
       </article>
