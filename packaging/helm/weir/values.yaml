@@ -1,5 +1,5 @@
 # An image built from packaging/Dockerfile, in a registry that your cluster can reach.
-image: weir:0.1.0
+image: weir:0.2.0
 
 # A Secret that you create, with two entries:
 #   cluster.secret  random text by which the nodes recognise each other
