@@ -455,9 +455,12 @@ Status CsvReader::State::check_header(const std::vector<FieldProfile>& profiles)
     if (!wanted.empty() && wanted.size() == columns.size())
         return Error{Errc::corrupt, where + "the header names no column of the stream (" + listed(wanted) +
                                         "); correct the names, or " + without_header};
-    const std::optional<std::string> value = options.has_header ? std::nullopt : value_in_header(names, profiles);
+    if (options.has_header) return {};
+    std::optional<std::string> value = value_in_header(names, profiles);
+    const TextHeader as_text = value ? TextHeader::names : judge_text_header(names, profiles);
+    if (as_text != TextHeader::names) value = names[0];
     if (!value) return {};
-    if (!sure_value_in(names, profiles)) {
+    if (as_text != TextHeader::values && !sure_value_in(names, profiles)) {
         table.note(where + "read as the header, although " + listed({*value}) + " may be data; " + without_header);
         return {};
     }

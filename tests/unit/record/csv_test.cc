@@ -243,6 +243,19 @@ TEST_CASE("a table without a header is refused, unless that is said") {
     CHECK(rows_of("size,10\nm,3\n", {.has_header = true}) == "2: {\"size\":\"m\",\"10\":3}\n");
 }
 
+TEST_CASE("in a table of nothing but text, the words tell a header from a row") {
+    for (const char* table :
+         {"alice,berlin\nbob,paris\n", "Ann;New York\nBob;Paris\n", "ann@a.org,user\nbo@b.org,guest\n",
+          "ORD-17,first\nORD-204,second\n", "/home,page\n/cart,button\n", "alice\nbob\n"})
+        CHECK(rows_of(table).starts_with("!line 1: this looks like data"));
+    CHECK(rows_of("name,city\nbob,paris\n") == "2: {\"name\":\"bob\",\"city\":\"paris\"}\n");
+    CHECK(rows_of("fruit,taste\napple,sweet\n", {.has_header = true}) ==
+          "2: {\"fruit\":\"apple\",\"taste\":\"sweet\"}\n");
+    for (const char* table : {"Vorname;Ort\nAnna;Bonn\n", "orderId,flavour\nabc,sweet\n", "a,b\nx,y\n", "col1\nval1\n"})
+        CHECK(rows_of(table).find("line 1") == std::string::npos);
+    CHECK(rows_of("fruit\nApple\n").starts_with("2: {\"fruit\":\"Apple\"}\n# line 1: read as the header, although"));
+}
+
 TEST_CASE("skipped and short rows are counted") {
     const std::string two = "{\"id\":\"x\",\"n\":1}\n4: {\"id\":\"y\",\"n\":2}\n";
     CHECK(counts_of("Report\nid,n\nx,1\ny,2\n,\nid,n\nTotal,3\n") == "3: " + two + "4 skipped_rows\n");

@@ -1,5 +1,6 @@
 #include "record/detail/csv_profile.h"
 
+#include "base/ascii.h"
 #include "base/name_map.h"
 #include "record/detail/csv_number.h"
 #include "record/detail/decimal.h"
@@ -18,6 +19,74 @@ bool is_year(std::string_view text) {
     return text.size() == 4 && detail::digits_at(text) == 4 && (text.starts_with("19") || text.starts_with("20"));
 }
 
+// Words that are common in the names of columns, and rare as values.
+constexpr std::string_view column_words =
+    " account action address agent alias amount answer app area artist assignee attribute author bar body branch brand"
+    " browser campaign caption category channel city class client code col color colour column comment company contact"
+    " content count country county created currency customer data date day definition department desc description dest"
+    " destination detail device district domain duration email employee entity env environment event field file first"
+    " foo format from gender genre group header host hostname id identifier image industry input ip isbn item job key"
+    " keyword kind label lang language last letter level line link locale location mail manager member memo message"
+    " method metric mode model module month msg name note notes num number option order org organization origin output"
+    " owner page parent path payload person phone phrase place platform player position price priority product project"
+    " property province query question reason recipient ref reference referrer region remark resource result role"
+    " score section segment sender sensor sentence service session setting severity shop site size sku slug source src"
+    " state station status store street subject summary supplier surname symbol tag target task team term text time"
+    " timestamp title token topic town type uid unit uri url user username uuid val value vendor version word year zip"
+    " zone adresse artikel beschreibung bezeichnung datum firma kategorie kommentar kunde land nachname notiz ort"
+    " produkt stadt typ vorname wert nom pays prenom produit ville apellido ciudad nombre pais tipo cidade nome naam ";
+
+bool is_small_letter(char c) {
+    return c >= 'a' && c <= 'z';
+}
+bool is_capital_letter(char c) {
+    return c >= 'A' && c <= 'Z';
+}
+
+// order_id, orderId and "Order ID" have the words order and id.
+bool has_column_word(std::string_view name) {
+    const auto is_listed = [](const std::string& word) {
+        return column_words.find(' ' + word + ' ') != column_words.npos;
+    };
+    std::string word;
+    for (std::size_t i = 0; i <= name.size(); ++i) {
+        const char c = i < name.size() ? name[i] : ' ';
+        const bool goes_on = is_small_letter(c) || (is_capital_letter(c) && (i == 0 || !is_small_letter(name[i - 1])));
+        if (!goes_on && !word.empty()) {
+            if (is_listed(word) || (word.ends_with('s') && is_listed(word.substr(0, word.size() - 1)))) return true;
+            word.clear();
+        }
+        if (is_small_letter(c) || is_capital_letter(c)) word += static_cast<char>(c | ' ');
+    }
+    return false;
+}
+
+// u17 and u3 both give u9.
+std::string without_numbers(std::string_view text) {
+    std::string out;
+    for (const char c : text)
+        if (!is_digit(c) || !out.ends_with('9')) out += is_digit(c) ? '9' : c;
+    return out;
+}
+
+// Whether both are e-mail addresses, URLs, paths, UUIDs, or ids that differ only in their numbers.
+bool is_same_kind_of_text(std::string_view a, std::string_view b) {
+    const auto both = [a, b](auto test) { return test(a) && test(b); };
+    return both([](std::string_view text) { return text.find('.', text.find('@', 1)) != text.npos; }) ||
+           both([](std::string_view text) { return text.starts_with('/') || text.find("://") != text.npos; }) ||
+           both([](std::string_view text) { return text.size() == 36 && std::ranges::count(text, '-') == 4; }) ||
+           (a != b && std::ranges::any_of(a, [](char c) { return is_small_letter(c) || is_capital_letter(c); }) &&
+            without_numbers(a) == without_numbers(b));
+}
+
+// alice and bob, or Berlin and Paris.
+bool is_spelled_alike(std::string_view a, std::string_view b) {
+    if (a.empty() || b.empty()) return false;
+    const bool begin_alike =
+        (is_small_letter(a[0]) && is_small_letter(b[0])) || (is_capital_letter(a[0]) && is_capital_letter(b[0]));
+    return begin_alike && std::ranges::any_of(a, is_small_letter) == std::ranges::any_of(b, is_small_letter);
+}
+
 bool looks_like_value(const std::string& name, const FieldProfile& below) {
     if (below.like_header > 0 && below.like_header * 10 >= below.values) return true;
     FieldProfile own;
@@ -26,7 +95,7 @@ bool looks_like_value(const std::string& name, const FieldProfile& below) {
     if (own.is_boolean()) return is_alone || below.is_boolean();
     if (is_year(name) && !is_year(below.first)) return false;  // a column for each year
     if (own.is_number()) return is_alone || below.numbers * 2 > below.values;
-    return parse_time(name) && (is_alone || parse_time(below.first));
+    return (parse_time(name) && (is_alone || parse_time(below.first))) || is_same_kind_of_text(name, below.first);
 }
 
 }  // namespace
@@ -52,7 +121,7 @@ bool has_signed_exponent(std::string_view text) {
 void FieldProfile::add(std::string_view text, std::int64_t line, char mark) {
     if (text.empty() || is_missing_word(text)) return;
     if (values++ == 0 && text.size() <= first_bytes_max) first = text;
-    if (!detail::is_digit(text[0]) && text[0] != '-') {
+    if (!is_digit(text[0]) && text[0] != '-') {
         booleans += boolean_of(text) ? 1 : 0;
         return;
     }
@@ -142,6 +211,18 @@ std::optional<std::string> value_in_header(const std::vector<std::string>& heade
     for (std::size_t i = 0; i < header.size(); ++i)
         if (looks_like_value(header[i], profiles[i])) return header[i];
     return std::nullopt;
+}
+
+TextHeader judge_text_header(const std::vector<std::string>& header, const std::vector<FieldProfile>& profiles) {
+    bool is_alike = true;
+    for (std::size_t i = 0; i < header.size(); ++i) {
+        const FieldProfile& below = profiles[i];
+        const bool has_types = below.numbers + below.exponents + below.booleans > 0 || parse_time(below.first);
+        if (has_types || has_column_word(header[i])) return TextHeader::names;
+        is_alike = is_alike && is_spelled_alike(header[i], below.first);
+    }
+    if (std::ranges::all_of(header, [](const std::string& name) { return name.size() <= 1; })) return TextHeader::names;
+    return is_alike ? TextHeader::values : TextHeader::doubtful;
 }
 
 }  // namespace weir::record

@@ -49,4 +49,8 @@ std::vector<FieldProfile> profiles_of(CsvSplitter splitter, std::string_view ahe
 std::optional<std::string> value_in_header(const std::vector<std::string>& header,
                                            const std::vector<FieldProfile>& profiles);
 
+// In a table of nothing but text, no type tells a header from a row. Then the words and their spelling have to.
+enum class TextHeader : std::uint8_t { names, doubtful, values };
+TextHeader judge_text_header(const std::vector<std::string>& header, const std::vector<FieldProfile>& profiles);
+
 }  // namespace weir::record
