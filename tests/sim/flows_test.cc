@@ -1,4 +1,5 @@
-// Derived streams and a table in the simulated world, with power cuts while they are being built.
+// Derived streams, a table, a join of streams and sessions in the simulated world, with power cuts while they are
+// being built.
 #include "apply/flow_plan.h"
 #include "apply/tables.h"
 #include "obs/log.h"
@@ -21,12 +22,19 @@ namespace weir::sim {
 namespace {
 
 // Each is created once the one before it is live.
-constexpr std::array<std::pair<const char*, const char*>, 5> flow_statements = {{
-    {"s", "CREATE STREAM s (k INTEGER, n INTEGER) PARTITIONS 2 BY k"},
+constexpr std::array<std::pair<const char*, const char*>, 7> flow_statements = {{
+    {"s",
+     "CREATE STREAM s (k INTEGER, n INTEGER, ts TIMESTAMP, EVENT TIME ts DELAY 1s IDLE AFTER 1s) PARTITIONS 2 BY k"},
     {"t", "CREATE TABLE t (k INTEGER PRIMARY KEY, n INTEGER)"},
     {"u", "CREATE STREAM u AS SELECT s.n, t.n AS w FROM s JOIN t ON t.k = s.k"},
     {"v", "CREATE TABLE v AS SELECT n % 7 AS k, w FROM u PRIMARY KEY (k) DELETE WHEN n % 5 = 0"},
     {"w", "CREATE STREAM w AS SELECT s.*, v.w FROM s LEFT JOIN v ON v.k = s.k"},
+    {"x",
+     "CREATE STREAM x AS SELECT a.n, b.n AS m FROM s a LEFT JOIN s b ON b.k = a.k AND b.ts > a.ts AND "
+     "b.ts <= a.ts + 3s LATENESS 1s"},
+    {"y",
+     "CREATE MATERIALIZED VIEW y AS SELECT window_start, window_end, k, median(n) AS middle FROM SESSION(s, 3s) "
+     "GROUP BY window_start, k LATENESS 1s SEMANTICS 3"},
 }};
 using ValuesByPartition = std::map<PartitionNo, std::vector<std::string>>;
 
@@ -142,16 +150,19 @@ class FlowHistory {
         REQUIRE((opened ? "" : opened.error().detail) == "");
     }
 
+    bool exists(const char* name) const {
+        return node_->definitions && (node_->definitions->stream(name) || node_->definitions->view(name));
+    }
+
     bool is_live(const char* name) const {
-        if (!node_->definitions || node_->definitions->stream(name) == nullptr) return false;
+        if (!exists(name)) return false;
         const apply::ViewPtr flow = node_->definitions->flow(name);
         return flow == nullptr || flow->state == "live";
     }
 
     bool is_building() const {
-        return std::ranges::any_of(flow_statements, [this](const auto& flow) {
-            return node_->definitions && node_->definitions->stream(flow.first) != nullptr && !is_live(flow.first);
-        });
+        return std::ranges::any_of(flow_statements,
+                                   [this](const auto& flow) { return exists(flow.first) && !is_live(flow.first); });
     }
 
     void drive(int step) {
@@ -159,7 +170,11 @@ class FlowHistory {
         const apply::Definitions& present = *node_->definitions;
         const auto* next =
             std::ranges::find_if(flow_statements, [this](const auto& flow) { return !is_live(flow.first); });
-        if (next != flow_statements.end() && asked_ != next->first && present.stream(next->first) == nullptr) {
+        if (next != flow_statements.end() && asked_ != next->first && !exists(next->first)) {
+            if (std::holds_alternative<sql::CreateView>(sql::parse(next->second).value())) {
+                asked_ = next->first;
+                return node_->control(log::CatalogPut{log::ObjectKind::view, next->first, next->second}, true);
+            }
             auto create = std::get<sql::CreateStream>(sql::parse(next->second).value());
             if (create.query && step < 600) return send();
             if (create.query)
@@ -175,7 +190,10 @@ class FlowHistory {
         const bool is_change = world_.prng.chance(0.4);
         std::string lines;
         for (std::uint64_t left = world_.prng.below(4) + 1; left > 0; left--) {
+            // Out of order by up to 4 s, so that some are late and some join two sessions.
+            const auto time_ms = 1'000'000'000'000 + sent_ * std::uint64_t{200} - world_.prng.below(4'000);
             lines += "{\"k\":" + std::to_string(world_.prng.below(12)) + ",\"n\":" + std::to_string(sent_++) +
+                     ",\"ts\":" + std::to_string(time_ms) +
                      (is_change && world_.prng.chance(0.3) ? ",\"_deleted\":true}\n" : "}\n");
         }
         node_->send(
@@ -186,13 +204,12 @@ class FlowHistory {
     World world_;
     std::unique_ptr<Node> node_;
     const char* asked_ = nullptr;
-    int sent_ = 0;
+    std::uint64_t sent_ = 0;
 };
 
 }  // namespace
 
-TEST_CASE("rule: a derived row is the log's alone: derived streams and tables, with crashes during their builds",
-          "[rule]") {
+TEST_CASE("rule: a derived row is the log's alone: flows of all kinds, with crashes during their builds", "[rule]") {
     obs::set_log_level(obs::Level::error);
     int deaths_in_builds = 0;
     for (std::uint64_t seed = 1; seed <= 6; seed++) {

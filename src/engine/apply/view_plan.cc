@@ -59,6 +59,10 @@ stream::Aggregate aggregate_of(sql::AggregateKind kind) {
             return stream::Aggregate::stddev_samp;
         case sql::AggregateKind::stddev_pop:
             return stream::Aggregate::stddev_pop;
+        case sql::AggregateKind::percentile_cont:
+            return stream::Aggregate::percentile_cont;
+        case sql::AggregateKind::percentile_disc:
+            return stream::Aggregate::percentile_disc;
     }
     return stream::Aggregate::count_star;
 }
@@ -76,7 +80,10 @@ std::string aggregate_type(sql::AggregateKind kind, const std::string& argument)
         case sql::AggregateKind::var_pop:
         case sql::AggregateKind::stddev_samp:
         case sql::AggregateKind::stddev_pop:
+        case sql::AggregateKind::percentile_cont:
             return "REAL";
+        case sql::AggregateKind::percentile_disc:
+            return argument == "INTEGER" || argument == "REAL" || argument == "TIMESTAMP" ? argument : "";
         case sql::AggregateKind::sum:
             return argument == "INTEGER" || argument == "BOOLEAN" ? "INTEGER" : argument == "REAL" ? "REAL" : "";
         case sql::AggregateKind::min:

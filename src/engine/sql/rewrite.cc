@@ -1,5 +1,6 @@
 #include "sql/rewrite.h"
 
+#include "base/ascii.h"
 #include "record/time.h"
 #include "sql/detail/comparisons.h"
 #include "sql/detail/cursor.h"
@@ -267,6 +268,9 @@ std::vector<std::string> row_types(const CreateView& view, const record::Schema&
             if (item.aggregate == AggregateKind::count_star || item.aggregate == AggregateKind::count ||
                 item.aggregate == AggregateKind::count_distinct) {
                 type = "INTEGER";
+            } else if (item.aggregate == AggregateKind::percentile_disc) {
+                type = expression_type(item.argument_sql, stream, view.semantics);
+                if (type != "INTEGER" && type != "REAL" && type != "TIMESTAMP") type = some_number;
             } else if (item.aggregate == AggregateKind::avg || item.aggregate >= AggregateKind::approx_quantile) {
                 type = "REAL";
             } else {

@@ -3,6 +3,7 @@
 #include "store/exact_sum.h"
 #include "stream/detail/aggregate.h"
 #include "stream/detail/aggregate_value.h"
+#include "stream/detail/percentiles.h"
 #include "stream/detail/sketch.h"
 #include "stream/detail/spread.h"
 
@@ -18,6 +19,10 @@ bool is_whole(ColumnType type) {
     return type == ColumnType::integer || type == ColumnType::boolean || type == ColumnType::timestamp;
 }
 
+bool is_percentile(Aggregate kind) {
+    return kind == Aggregate::percentile_cont || kind == Aggregate::percentile_disc;
+}
+
 bool is_position(Shape shape) {
     return shape == Shape::position_number || shape == Shape::position_value || shape == Shape::argument;
 }
@@ -25,6 +30,7 @@ bool is_position(Shape shape) {
 std::uint32_t texts_of(Shape shape) {
     if (shape == Shape::argument) return 2;
     if (shape == Shape::spread) return spread_texts;
+    if (shape == Shape::percentiles) return percentiles_texts;
     return shape == Shape::extreme_value || shape == Shape::position_value || shape == Shape::sketch ||
                    shape == Shape::exact_real || shape == Shape::exact_value
                ? 1
@@ -61,6 +67,8 @@ std::uint32_t words_of(Shape shape, std::uint32_t partitions) {
             return sketch_words;
         case Shape::spread:
             return spread_words;
+        case Shape::percentiles:
+            return percentiles_words;
     }
     return 0;
 }
@@ -141,7 +149,9 @@ Result<PlannedAggregate> plan_one(const record::Schema& schema, const AggregateT
             }
             break;
         case Aggregate::approx_quantile:
-            planned.shape = Shape::sketch;
+        case Aggregate::percentile_cont:
+        case Aggregate::percentile_disc:
+            planned.shape = is_percentile(wanted.kind) ? Shape::percentiles : Shape::sketch;
             planned.quantile = wanted.quantile;
             if (!is_column || record::is_sliced(type)) evaluate(true);
             break;
@@ -166,11 +176,14 @@ Result<AggregateLayout> plan_aggregates(const record::Schema& schema, const Aggr
     for (const AggregateTerm& wanted : plan.aggregates) {
         // Who asks for the median of x mostly asks for its p99 too.
         const auto same = std::ranges::find_if(plan.aggregates, [&](const AggregateTerm& other) {
-            return &other == &wanted || (wanted.kind == Aggregate::approx_quantile && other.kind == wanted.kind &&
-                                         other.input == wanted.input);
+            const bool is_alike = is_percentile(wanted.kind)
+                                      ? is_percentile(other.kind)
+                                      : wanted.kind == Aggregate::approx_quantile && other.kind == wanted.kind;
+            return &other == &wanted || (is_alike && other.input == wanted.input);
         });
         if (&*same != &wanted) {
             PlannedAggregate shared = layout.aggregates[static_cast<std::size_t>(same - plan.aggregates.begin())];
+            shared.kind = wanted.kind;
             shared.quantile = wanted.quantile;
             shared.is_shared = true;
             layout.aggregates.push_back(shared);

@@ -2,6 +2,7 @@
 #include "store/exact_sum.h"
 #include "stream/detail/aggregate.h"
 #include "stream/detail/aggregate_value.h"
+#include "stream/detail/percentiles.h"
 #include "stream/detail/sketch.h"
 #include "stream/detail/spread.h"
 #include "stream/detail/word_sum.h"
@@ -155,6 +156,10 @@ void merge_one(const AggregateLayout& layout, const PlannedAggregate& aggregate,
         case Shape::spread:
             merge_spreads(from, from_texts + aggregate.text, to, to_texts + aggregate.text);
             return;
+        case Shape::percentiles:
+            if (!aggregate.is_shared)
+                merge_percentiles(from, from_texts + aggregate.text, to, to_texts + aggregate.text);
+            return;
     }
 }
 
@@ -202,6 +207,13 @@ void read_aggregates(const AggregateLayout& layout, Accumulators from, std::vect
             case Shape::spread:
                 values.push_back(spread_of(aggregate, from));
                 break;
+            case Shape::percentiles: {
+                const bool is_continuous = aggregate.kind == Aggregate::percentile_cont;
+                values.push_back(read_percentile(words, from.texts + aggregate.text,
+                                                 is_continuous ? store::Rank::continuous : store::Rank::discrete,
+                                                 aggregate.quantile));
+                break;
+            }
         }
     }
 }

@@ -1,6 +1,7 @@
 #include "store/exact_sum.h"
 #include "stream/detail/aggregate.h"
 #include "stream/detail/aggregate_value.h"
+#include "stream/detail/percentiles.h"
 #include "stream/detail/sketch.h"
 #include "stream/detail/spread.h"
 #include "stream/detail/word_sum.h"
@@ -111,15 +112,21 @@ void update_sketches(const PlannedAggregate& aggregate, const AggregateLayout& l
     }
 }
 
-void update_spreads(const PlannedAggregate& aggregate, const AggregateLayout& layout, const GroupedRows& rows,
+// Spreads and percentiles, which both have two texts.
+void update_numbers(const PlannedAggregate& aggregate, const AggregateLayout& layout, const GroupedRows& rows,
                     GroupTable& table) {
     for (std::size_t i = 0; i < rows.rows.size(); ++i) {
         const Value value = input_value(aggregate.input, rows, i);
         if (value.type == ValueType::null) continue;
         std::string* texts = &text_of(layout, rows, i, aggregate.text, table);
         const std::size_t before = texts[0].size() + texts[1].size();
-        add_to_spread(value.type == ValueType::integer ? static_cast<double>(value.integer) : value.real,
-                      rows.accumulators[i] + aggregate.word, texts);
+        std::uint64_t* words = rows.accumulators[i] + aggregate.word;
+        if (aggregate.shape == Shape::percentiles) {
+            add_to_percentiles(value, words, texts);
+        } else {
+            add_to_spread(value.type == ValueType::integer ? static_cast<double>(value.integer) : value.real, words,
+                          texts);
+        }
         const std::size_t after = texts[0].size() + texts[1].size();
         if (after != before) table.on_text_resize(rows.groups[i], before, after);
     }
@@ -258,7 +265,8 @@ void update_aggregates(const AggregateLayout& layout, const GroupedRows& rows, G
                 if (!aggregate.is_shared) update_sketches(aggregate, layout, rows, table);
                 break;
             case Shape::spread:
-                update_spreads(aggregate, layout, rows, table);
+            case Shape::percentiles:
+                if (!aggregate.is_shared) update_numbers(aggregate, layout, rows, table);
                 break;
         }
     }

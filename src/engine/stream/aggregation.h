@@ -12,7 +12,8 @@
 // counts as the number it begins with (+ 0). count(DISTINCT x) is exact. first(x) and last(x) go by (event time,
 // partition, offset) and leave NULLs out, as all aggregates do. arg_max(x, y) and arg_min(x, y) are x, NULL or not, of
 // the row with the greatest or least y; NULLs of y are left out, and of equal ones the first row counts, in the order
-// of first(x). approx_quantile(x, q) is what percentile_disc(q) would be, within 1 % (detail/sketch.h).
+// of first(x). approx_quantile(x, q) is what percentile_disc(q) would be, within 1 % (detail/sketch.h). The
+// percentiles are exact while a group has few enough distinct numbers (detail/percentiles.h).
 //
 // When rows are written (the log decides it, never a clock or a batch's size):
 //   EMIT CHANGES          a group's row when the group changed
@@ -62,6 +63,8 @@ enum class Aggregate : std::uint8_t {
     var_pop,
     stddev_samp,
     stddev_pop,
+    percentile_cont,
+    percentile_disc,
 };
 
 enum class Emit : std::uint8_t { changes, final_rows };
@@ -83,7 +86,7 @@ struct AggregateTerm {
     Aggregate kind = Aggregate::count_star;
     Input input;
     Input by = {};        // y of arg_max(x, y) and arg_min(x, y)
-    double quantile = 0;  // of approx_quantile, from 0 to 1
+    double quantile = 0;  // of approx_quantile and the percentiles, from 0 to 1
 };
 
 // A row's texts share this, for whoever reads the row gets it whole (store/reader.cc has a MiB more). A key stands in

@@ -34,8 +34,10 @@ std::optional<ColumnType> slot_type(const record::Schema& schema, const Aggregat
         case Aggregate::var_pop:
         case Aggregate::stddev_samp:
         case Aggregate::stddev_pop:
+        case Aggregate::percentile_cont:
             return ColumnType::real;
         case Aggregate::sum:
+        case Aggregate::percentile_disc:
             // Of integers too: one that does not fit 64 bits is REAL.
             return input_type(aggregate.input) == ColumnType::real ? std::optional(ColumnType::real) : std::nullopt;
         case Aggregate::min:

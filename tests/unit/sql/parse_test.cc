@@ -437,7 +437,7 @@ TEST_CASE("CREATE MATERIALIZED VIEW: HAVING can only use GROUP BY terms, items a
     wrong("sum(a, b) > 1", "a, b", "one argument");
     wrong("n > 1 HAVING n > 2", "HAVING n > 2", "twice");
     invalid(view_of("window_start", "HAVING 1 GROUP BY 1"), "HAVING", "HAVING must come after GROUP BY");
-    invalid(view_of(items, "GROUP BY window_start, status, lower(path) HAVING median(n) > 1"), "median", "median()");
+    invalid(view_of(items, "GROUP BY window_start, status, lower(path) HAVING median(n, 2) > 1"), "n, 2", "median()");
     wrong("sum(count(*)) > 1", "count(*)) >", "inside another aggregate");
 }
 
@@ -506,8 +506,8 @@ TEST_CASE("CREATE MATERIALIZED VIEW: sessions, spreads and quantiles") {
     made = view(start + "stddev(a) AS d, var_pop(a) AS p FROM TUMBLE(s, 1h) GROUP BY window_start");
     CHECK(canonical(made).starts_with(start + "stddev_samp(a) AS d, var_pop(a) AS p FROM"));
     CHECK_FALSE(third_feature(made).empty());
-    invalid(start + "median(a) FROM s", "median", "approx_quantile(x, 0.5)");
-    invalid(start + "percentile_cont(0.9) WITHIN GROUP (ORDER BY a) FROM s", "percentile", "approx_quantile(x, q)");
+    invalid(start + "percentile_cont(a) FROM s", "a)", "percentile_cont(x, 0.99)");
+    invalid(start + "percentile_cont(0.9) WITHIN GROUP (ORDER BY a DESC) FROM s", "WITHIN", "without DESC");
 }
 
 TEST_CASE("CREATE MATERIALIZED VIEW: weeks start on Monday from SEMANTICS 3 on") {

@@ -1,5 +1,6 @@
 #include "sql/detail/cursor.h"
 
+#include "base/ascii.h"
 #include "base/check.h"
 #include "base/utf8.h"
 #include "record/time.h"
@@ -191,6 +192,11 @@ Result<TokenSpan> Cursor::expression(std::string_view what, bool with_filter) {
         if (with_filter && operand && token.is_word("filter") && peek(1).is("(") && tokens_[at_ - 1].is(")")) {
             advance();
             TRY(parenthesised("FILTER"));
+            continue;
+        }
+        if (with_filter && operand && is_within_group(at_)) {
+            at_ += 2;
+            TRY(parenthesised("WITHIN GROUP"));
             continue;
         }
         if (const std::size_t behind = behind_syntax(*this, at_); behind > at_) {

@@ -35,6 +35,9 @@ class Cursor {
     bool accept(std::initializer_list<std::string_view> words);
     bool accept_op(std::string_view op);
     bool sees(std::initializer_list<std::string_view> words) const;
+    bool is_within_group(std::size_t i) const {
+        return token(i).is_word("within") && token(i + 1).is_word("group") && token(i + 2).is("(");
+    }
     Status expect(std::initializer_list<std::string_view> words);
     Status expect_op(std::string_view op, std::string_view after);
 

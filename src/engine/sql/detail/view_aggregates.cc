@@ -1,5 +1,7 @@
 #include "sql/detail/view_aggregates.h"
 
+#include "base/ascii.h"
+
 #include <algorithm>
 #include <array>
 #include <charconv>
@@ -8,7 +10,7 @@
 namespace weir::sql {
 namespace {
 
-constexpr std::array<std::pair<std::string_view, AggregateKind>, 16> aggregates = {{
+constexpr std::array<std::pair<std::string_view, AggregateKind>, 22> aggregates = {{
     {"count", AggregateKind::count},
     {"sum", AggregateKind::sum},
     {"min", AggregateKind::min},
@@ -25,13 +27,16 @@ constexpr std::array<std::pair<std::string_view, AggregateKind>, 16> aggregates 
     {"stddev_pop", AggregateKind::stddev_pop},
     {"variance", AggregateKind::var_samp},
     {"stddev", AggregateKind::stddev_samp},
+    {"median", AggregateKind::percentile_cont},
+    {"percentile_cont", AggregateKind::percentile_cont},
+    {"quantile_cont", AggregateKind::percentile_cont},
+    {"percentile_disc", AggregateKind::percentile_disc},
+    {"quantile_disc", AggregateKind::percentile_disc},
+    {"quantile", AggregateKind::percentile_disc},
 }};
 // Aggregates of SQLite and of the dialect's plan that views do not have yet.
 constexpr std::array<std::string_view, 5> other_aggregates = {"total", "group_concat", "string_agg", "json_group_array",
                                                               "json_group_object"};
-// These would have to keep every value.
-constexpr std::array<std::string_view, 6> exact_quantiles = {"median",   "percentile_cont", "percentile_disc",
-                                                             "quantile", "quantile_cont",   "quantile_disc"};
 
 bool is_call(const Cursor& cursor, std::size_t at) {
     return cursor.token(at).kind == TokenKind::word && cursor.token(at + 1).is("(");
@@ -53,30 +58,51 @@ bool is_star(const Cursor& cursor, TokenSpan span) {
     return span.last == span.first + 1 && cursor.token(span.first).is("*");
 }
 
-// Cuts `call.argument` in two.
-Status split_arguments(const Cursor& cursor, AggregateCall& call) {
-    const Token& where = cursor.token(call.argument.first);
-    const std::size_t comma = comma_in(cursor, call.argument);
-    if (comma < call.argument.last) {
-        call.second = {comma + 1, call.argument.last};
-        call.argument.last = comma;
-    }
-    const bool is_quantile = call.kind == AggregateKind::approx_quantile;
-    if (call.second.empty() || is_star(cursor, call.second) || comma_in(cursor, call.second) != call.second.last) {
-        const char* how = is_quantile                           ? "approx_quantile(x, 0.99)"
-                          : call.kind == AggregateKind::arg_max ? "arg_max(x, y) is the x where y is greatest"
-                                                                : "arg_min(x, y) is the x where y is least";
-        return cursor.error(where, std::string("expected two arguments: ") + how);
-    }
-    if (!is_quantile) return refuse_aggregates(cursor, call.second);
+bool takes_share(AggregateKind kind) {
+    return kind == AggregateKind::approx_quantile || kind >= AggregateKind::percentile_cont;
+}
+
+Status read_share(const Cursor& cursor, const std::string& name, AggregateCall& call) {
     const Token& q = cursor.token(call.second.first);
     const char* const end = q.text.data() + q.text.size();
     const auto [read_to, failed] = std::from_chars(q.text.data(), end, call.quantile);
     const bool is_number = q.kind == TokenKind::number && call.second.last == call.second.first + 1 &&
                            failed == std::errc() && read_to == end;
     if (!is_number || call.quantile > 1)
-        return cursor.error(q, "approx_quantile(x, q) needs a number from 0 to 1 as q, such as 0.99");
+        return cursor.error(q, name + "(x, q) needs a number from 0 to 1 as q, such as 0.99");
     return {};
+}
+
+// Cuts `call.argument` in two.
+Status split_arguments(const Cursor& cursor, const std::string& name, AggregateCall& call) {
+    const Token& where = cursor.token(call.argument.first);
+    const std::size_t comma = comma_in(cursor, call.argument);
+    if (comma < call.argument.last) {
+        call.second = {comma + 1, call.argument.last};
+        call.argument.last = comma;
+    }
+    if (call.second.empty() || is_star(cursor, call.second) || comma_in(cursor, call.second) != call.second.last) {
+        const char* how = takes_share(call.kind)                ? "(x, 0.99)"
+                          : call.kind == AggregateKind::arg_max ? "(x, y) is the x where y is greatest"
+                                                                : "(x, y) is the x where y is least";
+        return cursor.error(where, "expected two arguments: " + name + how);
+    }
+    return takes_share(call.kind) ? read_share(cursor, name, call) : refuse_aggregates(cursor, call.second);
+}
+
+// percentile_cont(q) WITHIN GROUP (ORDER BY x), with `call.last` at WITHIN.
+Status read_within_group(const Cursor& cursor, const std::string& name, AggregateCall& call) {
+    const std::size_t open = call.last + 2;
+    const std::size_t closing = closing_of(cursor, open);
+    const bool has_order = cursor.token(open + 1).is_word("ORDER") && cursor.token(open + 2).is_word("BY");
+    if (!name.starts_with("percentile_") || !has_order || cursor.token(closing - 1).is_word("DESC"))
+        return cursor.error(
+            cursor.token(call.last),
+            "expected percentile_cont(q) or percentile_disc(q) WITHIN GROUP (ORDER BY x), without DESC");
+    call.second = call.argument;
+    call.argument = {open + 3, closing - (cursor.token(closing - 1).is_word("ASC") ? 1 : 0)};
+    call.last = closing + 1;
+    return read_share(cursor, name, call);
 }
 
 // FILTER (WHERE ...) behind the call.
@@ -94,7 +120,8 @@ Status read_filter(const Cursor& cursor, AggregateCall& call) {
 }  // namespace
 
 std::string_view aggregate_names() {
-    return "count, sum, min, max, avg, first, last, arg_max, arg_min, stddev, variance and approx_quantile";
+    return "count, sum, min, max, avg, first, last, arg_max, arg_min, stddev, variance, median, percentile_cont, "
+           "percentile_disc and approx_quantile";
 }
 
 std::size_t closing_of(const Cursor& cursor, std::size_t open) {
@@ -127,9 +154,13 @@ Result<std::optional<AggregateCall>> aggregate_at(const Cursor& cursor, std::siz
         ++call.argument.first;
     }
     const Token& first = cursor.token(call.argument.first);
-    const bool takes_two = call.kind == AggregateKind::arg_max || call.kind == AggregateKind::arg_min ||
-                           call.kind == AggregateKind::approx_quantile;
-    if (takes_two) TRY(split_arguments(cursor, call));
+    if (cursor.is_within_group(call.last)) {
+        TRY(read_within_group(cursor, written, call));
+    } else if (written == "median") {
+        call.quantile = 0.5;
+    } else if (call.kind == AggregateKind::arg_max || call.kind == AggregateKind::arg_min || takes_share(call.kind)) {
+        TRY(split_arguments(cursor, written, call));
+    }
     const bool has_comma = comma_in(cursor, call.argument) != call.argument.last;
     // min(a, b) is the smaller of two values of one row: an expression, not an aggregate.
     if (has_comma && (call.kind == AggregateKind::min || call.kind == AggregateKind::max))
@@ -167,12 +198,6 @@ Status refuse_aggregates(const Cursor& cursor, TokenSpan span) {
     for (std::size_t i = span.first; i + 1 < span.last; ++i) {
         if (!is_call(cursor, i)) continue;
         const Token& token = cursor.token(i);
-        for (const std::string_view name : exact_quantiles) {
-            if (!token.is_word(name)) continue;
-            return cursor.error(token, std::string(name) +
-                                           "() would have to keep every value: in a view, write approx_quantile(x, " +
-                                           (name == "median" ? "0.5" : "q") + "), which is within 1 %");
-        }
         for (const std::string_view name : other_aggregates) {
             if (token.is_word(name)) {
                 return cursor.unsupported(token, std::string(name) +

@@ -20,6 +20,7 @@
 //   arg_max, arg_min                        type + 1 | event time | partition | offset | number | type + 1 of y |
 //                                           number of y, and two texts
 //   approx_quantile                         those of a sketch (sketch.h), one for all quantiles of an x
+//   percentile_cont, percentile_disc        those of percentiles.h, one for all percentiles of an x
 //   var_samp, stddev_samp ...              those of spread.h
 #pragma once
 
@@ -59,6 +60,7 @@ enum class Shape : std::uint8_t {
     exact_real,
     exact_value,
     spread,
+    percentiles,
 };
 
 // What an aggregate reads of a row.
@@ -74,7 +76,7 @@ struct PlannedAggregate {
     Shape shape = Shape::count_rows;
     PlannedInput input;
     PlannedInput by;         // y of arg_max and arg_min
-    double quantile = 0;     // of approx_quantile
+    double quantile = 0;     // of approx_quantile and the percentiles
     bool is_shared = false;  // its accumulator is an earlier one's, who keeps it
     std::uint32_t word = 0;  // first word of its accumulator
     std::uint32_t text = 0;  // its first text, where the shape has any

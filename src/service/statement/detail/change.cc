@@ -1,8 +1,10 @@
 // Statements that make, change and drop definitions. To a limited key, what lies outside of its scope does not exist.
 #include "apply/registry.h"
+#include "base/limits.h"
 #include "sql/settle_stream.h"
 #include "statement/detail/run.h"
 #include "statement/freshness.h"
+#include "statement/schemas.h"
 
 #include <algorithm>
 #include <memory>
@@ -75,6 +77,7 @@ Status check_subject(const Run& run, const std::string& name) {
     };
     if (name.empty()) return {};
     if (!has_versions()) (void)catch_up_with_leader(run.context);  // another node may just have registered it
+    if (!has_versions()) TRY(copy_schemas(run.context));
     if (has_versions() && run.caller.streams.has(apply::stream_of_subject(name))) return {};
     return Error{Errc::not_found, "there is no subject '" + name + "'; register a schema first: weir schema register"};
 }
@@ -108,7 +111,7 @@ Outcome changed(const Run& run, const Result<catalog::Changed>& change) {
     query::QuerySummary summary;
     // IF [NOT] EXISTS that did nothing rests on what is visible now.
     summary.applied_index = change.value().index.value > 0 ? change.value().index : shard.visible();
-    return {summary};
+    return {summary, Cause::statement, change.value().did};
 }
 
 Outcome perform(const Run& run, const sql::CreateStream& create) {
@@ -133,7 +136,16 @@ Outcome perform(const Run& run, const sql::CreateView& create) {
     catalog::Catalog& catalog = run.context.catalog;
     const bool writes = !create.if_not_exists || catalog.snapshot()->views.find(create.name) == nullptr;
     if (const Status space = check_disk_space(run.context); writes && !space) return {space.error()};
-    return changed(run, catalog.create(create));
+    Outcome outcome = changed(run, catalog.create(create));
+    const auto is_percentile = [](const sql::ViewItem& item) {
+        return item.aggregate >= sql::AggregateKind::percentile_cont;
+    };
+    if (outcome.summary && (std::ranges::any_of(create.items, is_percentile) ||
+                            std::ranges::any_of(create.inner_aggregates, is_percentile)))
+        outcome.summary.value().warnings.push_back(
+            "in a view, medians and percentiles are exact while a group has at most " +
+            std::to_string(limits::percentile_values_max) + " distinct numbers, and within 1 % beyond that");
+    return outcome;
 }
 
 // ALTER and DROP run on a full disk, because they are how space is freed.
