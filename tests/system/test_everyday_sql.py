@@ -5,7 +5,7 @@ import random
 import re
 from datetime import datetime, timezone
 
-from harness import Server, wait_live
+from harness import Server, wait_for, wait_live
 from test_export import Postgres
 
 COLUMNS = "id INTEGER, name TEXT, qty INTEGER, price {real}, paid BOOLEAN, ts {time}, done {time}, payload {json}"
@@ -210,6 +210,7 @@ def test_everyday_casts_keep_digits_and_doubtful_values_warn():
         for text, rows, warning in [
             ("SELECT abs('ada'), abs('-2'), round(json('{\"x\":\"1,5\"}') ->> 'x')", [[None, 2, None]], "'ada'"),
             ("SELECT rfc3339(1772698500)", [["1970-01-21T12:24:58.500Z"]], "CAST(x AS TIMESTAMP)"),
+            ("SELECT rfc3339(value + 0) FROM json_each('[1772698500]')", [["1970-01-21T12:24:58.500Z"]], "1772698500"),
             ("SELECT value AS v FROM json_each('[\"9\"]') UNION SELECT value FROM json_each('[\"10\"]') ORDER BY v",
              [["10"], ["9"]], "CAST(x AS REAL)"),
         ]:
@@ -223,3 +224,60 @@ def test_an_everyday_cast_with_colons_in_a_view_names_the_held_format():
         status, _, body = server.sql_answer(
             "CREATE MATERIALIZED VIEW v AS SELECT sum(n::int) AS total FROM TUMBLE(s, 1d) GROUP BY window_start")
         assert status >= 400 and "format is held" in json.loads(body)["detail"], body
+
+
+def test_everyday_percentiles_in_views_are_those_of_queries() -> None:
+    items = ("median(x) AS a, percentile_cont(0.9) WITHIN GROUP (ORDER BY x) AS b, percentile_disc(n, 0.25) AS c, "
+             "percentile_disc(0.5) WITHIN GROUP (ORDER BY n ASC) FILTER (WHERE n > 3) + 1 AS d")
+    rng = random.Random(1)
+    events = [{"k": i % 3, "n": rng.randrange(-5, 900), "x": rng.choice((None, 0.5, rng.random() * 1e6)),
+               "ts": 1_700_000_000_000 + 1000 * i} for i in range(300)]
+    rng.shuffle(events)  # so that sessions are merged
+    with Server() as server:
+        server.sql("CREATE STREAM s (k INTEGER, n INTEGER, x REAL, ts TIMESTAMP, EVENT TIME ts)")
+        made = server.sql_answer(f"CREATE MATERIALIZED VIEW v AS SELECT k, {items} FROM s GROUP BY k")
+        assert "exact while a group has at most" in json.loads(made[2])["warnings"][0], made
+        server.sql(f"CREATE MATERIALIZED VIEW w AS SELECT k, {items} FROM SESSION(s, 3s) GROUP BY window_start, k")
+        for view in "v", "w":
+            wait_live(server, view)
+        for at in range(0, len(events), 60):
+            server.post("s", json.dumps(events[at:at + 60]), "application/json")
+        server.stop()
+        server.start()
+        want = server.sql(f"SELECT k, {items} FROM s GROUP BY k ORDER BY k")
+        for view in "v", "w":
+            assert json.dumps(server.sql(f"SELECT * FROM {view} ORDER BY k")) == json.dumps(want)
+
+        def median_after(numbers: range) -> float:
+            sent = server.post("s", "\n".join(json.dumps({"k": 9, "x": x, "ts": 1_700_000_000_000}) for x in numbers))
+            query = "SELECT a FROM v WHERE k = 9 UNION SELECT a FROM w WHERE k = 9"
+            (median,), = server.sql(query, min_index=sent[1]["applied_index"])
+            return float(median)
+        assert median_after(range(10_000)) == 4999.5
+        assert median_after(range(10_000, 10_400)) == 5216  # the middle of a bucket of the sketch
+
+
+def test_everyday_new_checks_mean_what_queries_do_and_old_ones_keep_their_rules() -> None:
+    old = "a TEXT CHECK (lower(a) <> 'é'), n INTEGER CHECK (n > 0)"
+    with Server(env={"WEIR_STORAGE_HOLD_FORMAT": "true"}) as server:
+        server.sql(f"CREATE STREAM old ({old})")
+        assert server.sql_answer("CREATE STREAM t (a TEXT CHECK (a ILIKE 'x') SEMANTICS 3)")[0] == 503
+        server.stop()
+        server.env["WEIR_STORAGE_HOLD_FORMAT"] = "false"
+        server.start()
+        wait_for(lambda: server.sql_answer("CREATE STREAM probe (n INTEGER) RETAIN FOREVER")[0] == 200, "format 3", 60)
+        server.sql(f"CREATE OR REPLACE STREAM old ({old})")
+        server.sql("ALTER STREAM old ADD COLUMN b TEXT CHECK (lower(b) <> 'é')")
+        new = f"CREATE OR REPLACE STREAM new ({old}, ts TIMESTAMP CHECK (ts::date <> '2026-03-06'), c TEXT CHECK (c ~ '^x'))"
+        server.sql(new)
+        server.stop()
+        server.start()
+        stated = json.loads(server.request("GET", "/v1/streams/new")[2])["settings"]["statement"]
+        assert "CHECK (c ~ '^x') SEMANTICS 3" in stated and "CHECK (n > 0)," in stated, stated
+        for again in new, stated.replace("CREATE STREAM", "CREATE OR REPLACE STREAM"):
+            server.sql(again)
+        for stream, event, accepted in [("old", {"a": "É"}, 1), ("old", {"b": "É"}, 0), ("new", {"a": "É"}, 0),
+                                        ("new", {"ts": "2026-03-06T10:00:00Z"}, 0), ("new", {"c": "yx"}, 0),
+                                        ("new", {"ts": "2026-03-07T10:00:00Z", "c": "xy", "a": "e", "n": 1}, 1)]:
+            assert server.post(stream, json.dumps(event))[1]["accepted"] == accepted, (stream, event)
+        assert "CHECK (c ~ '^x')" in str(server.sql("SELECT message FROM new_dead_letters"))

@@ -265,8 +265,10 @@ void take_whole_schema(record::Schema& schema, const record::Schema& source) {
     schema.registered.reset();
     schema.dedup_key.clear();
     schema.dedup_within_ms = 0;
-    for (record::Column& column : schema.columns)
+    for (record::Column& column : schema.columns) {
         column.check_sql.clear();
+        column.check_semantics = record::Column().check_semantics;
+    }
 }
 
 // A definition as the server shows it can be sent again, with its columns.

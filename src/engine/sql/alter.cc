@@ -214,7 +214,7 @@ std::string partitions_fault(const record::Schema& schema, std::int32_t count) {
 bool same_column(const record::Column& a, const record::Column& b) {
     return a.name == b.name && a.type == b.type && a.is_untyped == b.is_untyped && a.path == b.path &&
            a.source == b.source && a.header == b.header && a.not_null == b.not_null && a.check_sql == b.check_sql &&
-           a.default_sql == b.default_sql &&
+           a.check_semantics == b.check_semantics && a.default_sql == b.default_sql &&
            (a.time_rule == b.time_rule || (a.time_rule && b.time_rule && b.time_rule->continues(*a.time_rule)));
 }
 
@@ -238,6 +238,14 @@ Status settle_time_rule(record::Column& column, const record::TimeRule* before, 
     return {};
 }
 
+// `before`: the column so far, or null. A CHECK keeps its rules when it is stated again.
+Status settle_check(record::Column& column, const record::Column* before, Format in_force) {
+    if (column.check_semantics >= 3) return require_format(in_force, Format::v3, "SEMANTICS 3");
+    const bool stays = before != nullptr && before->check_semantics < 3 && before->check_sql == column.check_sql;
+    if (!column.check_sql.empty() && !stays && in_force >= Format::v3) column.check_semantics = 3;
+    return {};
+}
+
 Status check_source(const record::Column& column, Format in_force) {
     if (column.source == record::ColumnSource::value) return {};
     return require_format(in_force, Format::v3, "FROM " + column.path_text);
@@ -257,7 +265,9 @@ Status settle_stream(CreateStream& statement, const record::Schema* present, For
         TRY(settle_time_rule(statement.schema.columns[c], was_there ? present->columns[c].time_rule.get() : nullptr,
                              in_force));
         TRY(check_source(statement.schema.columns[c], in_force));
+        TRY(settle_check(statement.schema.columns[c], was_there ? &present->columns[c] : nullptr, in_force));
     }
+    TRY(rewrite_checks(statement, 0));
     if (statement.schema.keeps_all()) TRY(require_format(in_force, Format::v3, "ON ERROR KEEP"));
     if (!statement.schema.subject.empty()) TRY(require_format(in_force, Format::v3, "SCHEMA"));
     if (!statement.schema.topic_configs.empty()) TRY(require_format(in_force, Format::v3, "WITH (...)"));
@@ -270,6 +280,7 @@ Status settle_stream(AlterStream& statement, Format in_force) {
     for (AlterStream::NewColumn& added : statement.columns) {
         TRY(settle_time_rule(added.column, nullptr, in_force));
         TRY(check_source(added.column, in_force));
+        TRY(settle_check(added.column, nullptr, in_force));
     }
     if (statement.subject) TRY(require_format(in_force, Format::v3, "SET SCHEMA"));
     if (statement.partitions) TRY(require_format(in_force, Format::v3, "SET PARTITIONS"));
@@ -298,6 +309,7 @@ Result<CreateStream> altered(CreateStream stream, const AlterStream& statement) 
     }
     const std::size_t columns_before = schema.columns.size();
     stream.check_places.assign(columns_before, {});
+    stream.written_check_places.clear();
     stream.default_places.assign(columns_before, {});
     for (const auto& added : statement.columns)
         TRY(add(stream, added));

@@ -20,7 +20,8 @@ std::string column_text(const record::Column& column) {
         if (rule->table() != rule->first_table()) out += " TO " + quote_string(rule->table());
     }
     if (column.not_null) out += " NOT NULL";
-    if (!column.check_sql.empty()) out += " CHECK (" + column.check_sql + ")";
+    if (!column.check_sql.empty())
+        out += " CHECK (" + column.stated_check() + (column.check_semantics >= 3 ? ") SEMANTICS 3" : ")");
     if (!column.default_sql.empty()) out += " DEFAULT (" + column.default_sql + ")";
     if (column.source != record::ColumnSource::value) return out + " FROM " + column.path_text;
     if (column.path != std::vector<record::PathStep>{default_path_step(column.name)})
@@ -66,6 +67,11 @@ std::string aggregate_text(const ViewItem& item) {
             return "stddev_samp(" + item.argument_sql + ")";
         case AggregateKind::stddev_pop:
             return "stddev_pop(" + item.argument_sql + ")";
+        case AggregateKind::percentile_cont:
+            if (item.second_sql.empty()) return "median(" + item.argument_sql + ")";
+            return "percentile_cont(" + item.argument_sql + ", " + item.second_sql + ")";
+        case AggregateKind::percentile_disc:
+            return "percentile_disc(" + item.argument_sql + ", " + item.second_sql + ")";
     }
     return {};
 }
@@ -204,6 +210,7 @@ std::string_view third_feature(const CreateView& statement) {
     for (const auto* items : {&statement.items, &statement.inner_aggregates}) {
         for (const ViewItem& item : *items) {
             if (!item.filter_sql.empty()) return "FILTER";
+            if (item.aggregate >= AggregateKind::percentile_cont) return "a median or a percentile";
             if (item.aggregate >= AggregateKind::var_samp) return "a variance or a standard deviation";
             if (!item.computed_sql.empty()) return "a column that is computed from aggregates or GROUP BY terms";
         }

@@ -1,4 +1,5 @@
-// What a statement about a stream leaves to the server: the table of time zones, and whether the data format allows it.
+// What a statement about a stream leaves to the server: the table of time zones, the SEMANTICS of its CHECKs, and
+// whether the data format allows it.
 #pragma once
 
 #include "base/format.h"

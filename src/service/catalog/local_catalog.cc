@@ -102,7 +102,9 @@ Status check_checks(const sql::CreateStream& statement) {
         one.columns[i].check_sql = check;
         const auto compiled = store::compile_checks(one);
         one.columns[i].check_sql.clear();
-        const Status sound = compiled ? store::check_constants(one, check, store::Use::once) : Status(compiled.error());
+        const auto semantics = static_cast<store::Semantics>(one.columns[i].check_semantics);
+        const Status sound =
+            compiled ? store::check_constants(one, check, store::Use::once, semantics) : Status(compiled.error());
         if (sound) {
             TRY(check_default(statement, i));
             continue;
@@ -204,11 +206,17 @@ Error no_source(const CatalogSnapshot& present, const sql::CreateView& statement
     return error;
 }
 
+// Whether a DROP, or the release of an unused claim, came between a claim and its entry.
+bool has_lapsed(const Result<Changed>& changed, std::uint64_t epoch) {
+    return epoch != 0 && !changed && changed.error().code == Errc::cancelled;
+}
+
 class Local final : public LocalCatalog {
   public:
     explicit Local(bool undeclared) : undeclared_(undeclared), snapshot_(std::make_shared<CatalogSnapshot>()) {}
 
     void attach(shard::Handle& shard) override { shard_ = &shard; }
+    void set_claims(Claims claims) override { claims_ = std::move(claims); }
     void on_definitions(std::shared_ptr<const apply::Definitions> definitions) override;
     void finish_abandoned() override;
     std::shared_ptr<const CatalogSnapshot> snapshot() const override { return snapshot_.get(); }
@@ -226,6 +234,9 @@ class Local final : public LocalCatalog {
 
   private:
     Status may_change() const;
+    Status check_shard(const CatalogSnapshot& present, const sql::CreateStream& statement) const;
+    Result<std::uint64_t> claim(apply::Claim wanted, bool is_present, bool is_optional);
+    void release_dropped(const CatalogSnapshot& before);
     Result<Changed> change(const log::Section& section);
     Result<Changed> replace(const record::Stream& stream, const sql::CreateStream& statement);
     Result<Changed> redefine(const record::Stream& stream, sql::CreateStream next, const sql::Sent& sent);
@@ -246,6 +257,7 @@ class Local final : public LocalCatalog {
 
     const bool undeclared_;
     shard::Handle* shard_ = nullptr;
+    Claims claims_;  // empty: this is shard 0, or the node is alone
     os::Snapshot<CatalogSnapshot> snapshot_;
     mutable os::Progress changes_;  // of the snapshot
     std::atomic<bool> resumed_{false};
@@ -266,6 +278,46 @@ Status Local::may_change() const {
     if (is_current.value() || shard_->disk_full()) return {};  // a DROP is how room is made
     return Error{Errc::recovering,
                  "this node is behind the leader; nothing was changed: send it again, or to another node"};
+}
+
+// With several shards the statement was sent to the one that it asks for, or to the one that has its name.
+Status Local::check_shard(const CatalogSnapshot& present, const sql::CreateStream& statement) const {
+    const std::string& beside = statement.shard_of;
+    const bool is_here = present.streams.find(beside) != nullptr || present.views.find(beside) != nullptr;
+    if ((beside.empty() || is_here) && (statement.shard < 0 || statement.shard == shard_->id().value)) return {};
+    const bool has_others =
+        claims_.take || !apply::objects_of(*present.objects, *apply::find_catalog_kind(apply::shard_kind_name)).empty();
+    if (has_others) {
+        return Error{Errc::conflict, "the name " + statement.name + " belongs to shard " +
+                                         std::to_string(shard_->id().value) +
+                                         ", and a stream cannot move: leave SHARD out, or DROP it first"};
+    }
+    return Error{Errc::not_found, beside.empty()
+                                      ? "there is no shard " + std::to_string(statement.shard) + ": see `weir shard ls`"
+                                      : "SHARD OF " + beside + ": there is no stream of that name"};
+}
+
+// Returns the epoch for the entry that creates the name. If that ends with `cancelled`, claim it again.
+// `is_optional`: IF NOT EXISTS, which only the shard that has the name can answer.
+Result<std::uint64_t> Local::claim(apply::Claim wanted, bool is_present, bool is_optional) {
+    if (is_present) return claims_.take ? apply::unclaimed_epoch : std::uint64_t{0};
+    const auto present = snapshot();
+    wanted.shard = shard_->id();
+    wanted.epoch = claims_.take ? apply::epoch_in(*present->objects) : 0;
+    const Status taken = claims_.take ? claims_.take(wanted) : apply::check_unclaimed(*present->objects, wanted);
+    if (taken) return wanted.epoch;
+    if (!is_optional || taken.error().code != Errc::already_exists) return taken.error();
+    return Error{Errc::not_leader, taken.error().detail + " since a moment ago; nothing was changed: send it again"};
+}
+
+void Local::release_dropped(const CatalogSnapshot& before) {
+    if (!claims_.release) return;
+    std::set<std::string> left;
+    for (const apply::Claim& name : apply::names_in(*snapshot(), shard_->id()))
+        left.insert(name.key());
+    std::vector<apply::Claim> dropped = apply::names_in(before, shard_->id());
+    std::erase_if(dropped, [&left](const apply::Claim& name) { return left.contains(name.key()); });
+    claims_.release(dropped);
 }
 
 bool Local::propose(const log::Section& section, std::function<void(LogIndex, Status)> applied, bool gives_id) {
@@ -431,6 +483,7 @@ Result<Changed> Local::create(const sql::CreateStream& as_written) {
         const auto present = snapshot();
         if (const auto* taken = present->streams.find(statement.name)) {
             if (statement.if_not_exists) return Changed{false, taken->value->id, shard_->visible()};
+            if (statement.or_replace) TRY(check_shard(*present, statement));
             if (statement.or_replace && taken->name == statement.name && statement.query) {
                 const sql::CreateStream before = TRY(stream_of(*taken->value));
                 statement = TRY(apply::settle_flow(statement, &before, streams_of(*present)));
@@ -447,8 +500,12 @@ Result<Changed> Local::create(const sql::CreateStream& as_written) {
         const sql::CreateStream settled =
             statement.query ? TRY(apply::settle_flow(statement, nullptr, streams_of(*present))) : statement;
         TRY(check_checks(settled));
+        TRY(check_shard(*present, statement));
+        const apply::NameType type = settled.is_table ? apply::NameType::table : apply::NameType::stream;
+        const std::uint64_t epoch = TRY(claim({{}, settled.name, type}, false, statement.if_not_exists));
         auto changed =
-            create_object({log::ObjectKind::stream, settled.name, sql::canonical(settled)}, {}, settled.sent);
+            create_object({log::ObjectKind::stream, settled.name, sql::canonical(settled), epoch}, {}, settled.sent);
+        if (has_lapsed(changed, epoch)) continue;
         if (changed && settled.query) TRY(wait_built(changed.value().id, settled.name));
         if (changed || !statement.if_not_exists || changed.error().code != Errc::already_exists) return changed;
     }
@@ -537,8 +594,11 @@ Result<Changed> Local::create(const sql::CreateView& as_written) {
         const auto stream = present->stream(statement.stream);
         if (stream == nullptr) return no_source(*present, statement);
         TRY(check_view(*present, *stream, statement));
-        auto changed = create_object({log::ObjectKind::view, statement.name, sql::canonical(statement)}, stream->id,
-                                     statement.sent);
+        const std::uint64_t epoch = TRY(claim({{}, statement.name, apply::NameType::view},
+                                              present->views.find(statement.name) != nullptr, statement.if_not_exists));
+        auto changed = create_object({log::ObjectKind::view, statement.name, sql::canonical(statement), epoch},
+                                     stream->id, statement.sent);
+        if (has_lapsed(changed, epoch)) continue;
         if (changed) TRY(wait_built(changed.value().id, statement.name));
         if (changed || !statement.if_not_exists || changed.error().code != Errc::already_exists) return changed;
     }
@@ -602,6 +662,7 @@ Result<Changed> Local::drop(const sql::DropObject& statement) {
     // Its replacement may have taken the name just before the entry.
     const auto successor = statement.is_view ? snapshot()->view(statement.name) : nullptr;
     if (successor != nullptr && successor->id == view->replacement) return drop(statement);
+    release_dropped(*present);
     return dropped;
 }
 
@@ -634,13 +695,23 @@ Result<Changed> Local::change(const log::Section& section) {
 Result<Changed> Local::put_object(const apply::CatalogKind& kind, std::string_view name, apply::ObjectBody body) {
     TRY(may_change());
     TRY(apply::check_object(kind, name, body, snapshot()->format));
-    return change(log::ObjectPut{kind.name, std::string(name), std::move(body)});
+    log::ObjectPut put{kind.name, std::string(name), std::move(body)};
+    for (;;) {  // again after each DROP that comes between
+        if (kind.is_claimed) {
+            const bool is_present = snapshot()->objects->contains({put.kind, put.name});
+            put.claim_epoch = TRY(claim({put.kind, put.name, apply::NameType::object}, is_present, false));
+        }
+        if (auto changed = change(put); !has_lapsed(changed, put.claim_epoch)) return changed;
+    }
 }
 
 Result<Changed> Local::drop_object(const apply::CatalogKind& kind, std::string_view name) {
     TRY(may_change());
     if (snapshot()->format < kind.since) return apply::no_object(kind, name);
-    return change(log::ObjectDrop{kind.name, std::string(name)});
+    const auto before = snapshot();
+    const Changed dropped = TRY(change(log::ObjectDrop{kind.name, std::string(name)}));
+    if (kind.is_claimed) release_dropped(*before);
+    return dropped;
 }
 
 Result<record::StreamPtr> Local::ensure_stream(std::string_view name, Undeclared kind) {

@@ -44,6 +44,12 @@ struct Column {
     std::string header = {};                         // its name, if that is the source
     // ANY, in a derived stream: it is read as JSON is, and SQL sees numbers and text (store/untyped.h).
     bool is_untyped = false;
+    // sql/ rewrites a CHECK into `check_sql`, by the rules of its SEMANTICS. This is what it was before.
+    std::string check_as_written = {};
+    int check_semantics = 2;
+
+    // What a definition says. Only the rewriting of SEMANTICS 2 can be applied to its own result.
+    const std::string& stated_check() const { return check_semantics >= 3 ? check_as_written : check_sql; }
 };
 
 // keep: every record is stored, whatever its value is, and what a column cannot read is null.

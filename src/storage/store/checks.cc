@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <charconv>
+#include <map>
 #include <optional>
 
 namespace weir::store {
@@ -14,9 +15,6 @@ using detail::Lexer;
 using detail::same_name;
 using detail::Token;
 using detail::TokenKind;
-
-// A stream's definition names no semantics, so a CHECK must keep these.
-constexpr Semantics check_semantics = Semantics::second;
 
 // The row fails when the column is present and its value lies outside of [low, high] (`inside` fails: inside of it).
 struct Term {
@@ -143,38 +141,50 @@ class SchemaCheck final : public record::ColumnCheck {
         std::vector<Term> terms;
     };
 
+    // The CHECKs of one SEMANTICS.
+    struct BySqlite {
+        std::vector<std::int32_t> columns;  // whose CHECK is expression i
+        std::unique_ptr<Expression> expression;
+    };
+
     std::vector<Native> native;
-    std::vector<std::int32_t> by_sqlite;  // columns whose CHECK is expression i
-    std::unique_ptr<Expression> expression;
-    std::size_t text_bytes_max = SIZE_MAX;  // that `expression` may read
+    std::vector<BySqlite> by_sqlite;
+    std::size_t text_bytes_max = SIZE_MAX;  // that those may read
 
     Status evaluate(const record::ColumnBatch& batch, std::vector<std::int32_t>& failed) override {
         failed.assign(batch.rows, -1);
         if (batch.rows == 0) return {};
-        if (expression != nullptr && batch.bytes.size() > text_bytes_max && text_bytes(batch) > text_bytes_max)
+        if (!by_sqlite.empty() && batch.bytes.size() > text_bytes_max && text_bytes(batch) > text_bytes_max)
             return Error{Errc::overloaded, "the CHECKs would read too much text at once"};
         for (const Native& check : native) {
             for (const Term& term : check.terms)
                 evaluate_term(batch, term, check.column, failed);
         }
-        if (expression == nullptr) return {};
-        TRY(expression->evaluate(batch, {}, evaluated_));
+        for (const BySqlite& checks : by_sqlite)
+            TRY(evaluate_by_sqlite(batch, checks, failed));
+        return {};
+    }
+
+  private:
+    Status evaluate_by_sqlite(const record::ColumnBatch& batch, const BySqlite& checks,
+                              std::vector<std::int32_t>& failed) {
+        TRY(checks.expression->evaluate(batch, {}, evaluated_));
         for (std::size_t row = 0; row < batch.rows; ++row) {
-            for (std::size_t e = 0; e < by_sqlite.size(); ++e) {
+            for (std::size_t e = 0; e < checks.columns.size(); ++e) {
                 // `(...) IS NOT FALSE` is 0 or 1; NULL means that the evaluation failed, which no value survives.
-                const Value& value = evaluated_.values[row * by_sqlite.size() + e];
+                const Value& value = evaluated_.values[row * checks.columns.size() + e];
                 const bool passes = value.type == ValueType::integer && value.integer != 0;
-                if (!passes) fail(failed[row], by_sqlite[e]);
+                if (!passes) fail(failed[row], checks.columns[e]);
             }
         }
         return {};
     }
 
-  private:
     std::size_t text_bytes(const record::ColumnBatch& batch) const {
         std::size_t bytes = 0;
         for (std::size_t c = 0; c < batch.columns.size(); ++c) {
-            if (!expression->columns_used()[c]) continue;
+            const auto reads_it = [c](const BySqlite& checks) { return checks.expression->columns_used()[c]; };
+            if (std::ranges::none_of(by_sqlite, reads_it)) continue;
             for (const record::Slice& slice : batch.columns[c].slice)
                 bytes += slice.size;
         }
@@ -205,7 +215,7 @@ class SchemaCheck final : public record::ColumnCheck {
 Result<std::unique_ptr<record::ColumnCheck>> compile_checks(const record::Schema& schema, std::size_t text_bytes_max) {
     auto check = std::make_unique<SchemaCheck>();
     check->text_bytes_max = text_bytes_max;
-    std::vector<std::string> sql;
+    std::map<Semantics, std::vector<std::int32_t>> owners;
     for (std::size_t i = 0; i < schema.columns.size(); ++i) {
         const record::Column& column = schema.columns[i];
         if (column.check_sql.empty()) continue;
@@ -215,19 +225,24 @@ Result<std::unique_ptr<record::ColumnCheck>> compile_checks(const record::Schema
             continue;
         }
         // Alone first, so that an error's position counts in the text as written.
-        auto alone = Expression::compile(schema, {column.check_sql}, Use::once, {}, check_semantics);
+        const auto semantics = static_cast<Semantics>(column.check_semantics);
+        auto alone = Expression::compile(schema, {column.check_sql}, Use::once, {}, semantics);
         if (!alone) {
             Error error = alone.error();
             error.detail = "CHECK of column " + column.name + ": " + error.detail;
             return error;
         }
-        sql.push_back("(" + column.check_sql + "\n) IS NOT FALSE");
-        check->by_sqlite.push_back(owner);
+        owners[semantics].push_back(owner);
     }
-    if (check->native.empty() && sql.empty()) return std::unique_ptr<record::ColumnCheck>();
-    if (!sql.empty())
-        check->expression =
-            TRY(Expression::compile(schema, sql, Use::once, {.made_bytes = text_bytes_max}, check_semantics));
+    if (check->native.empty() && owners.empty()) return std::unique_ptr<record::ColumnCheck>();
+    for (const auto& [semantics, columns] : owners) {
+        std::vector<std::string> sql;
+        sql.reserve(columns.size());
+        for (const std::int32_t owner : columns)
+            sql.push_back("(" + schema.columns[static_cast<std::size_t>(owner)].check_sql + "\n) IS NOT FALSE");
+        auto all = TRY(Expression::compile(schema, sql, Use::once, {.made_bytes = text_bytes_max}, semantics));
+        check->by_sqlite.push_back({columns, std::move(all)});
+    }
     return std::unique_ptr<record::ColumnCheck>(std::move(check));
 }
 

@@ -1,6 +1,8 @@
 #include "store/expression.h"
 
+#include "base/ascii.h"
 #include "base/check.h"
+#include "base/encodings.h"
 #include "base/limits.h"
 #include "store/database.h"
 #include "store/detail/function_table.h"
@@ -445,7 +447,7 @@ class SqliteExpression final : public Expression {
                 return true;
             }
             case SQLITE_FUNCTION: {
-                const std::string name = detail::lower_ascii(second == nullptr ? "" : second);
+                const std::string name = lower_ascii(second == nullptr ? "" : second);
                 if (detail::is_guard(name) || name == shorten) return true;
                 refused_ = detail::why_refused(name, use_);
                 if (refused_.empty()) return true;
@@ -503,9 +505,8 @@ Status check_row_numbers(const record::Schema& schema, const std::string& sql) {
 
 }  // namespace
 
-Status check_constants(const record::Schema& schema, const std::string& sql, Use use) {
-    auto expression =
-        TRY(Expression::compile(schema, {sql}, use, {}, use == Use::once ? Semantics::second : present_semantics));
+Status check_constants(const record::Schema& schema, const std::string& sql, Use use, Semantics semantics) {
+    auto expression = TRY(Expression::compile(schema, {sql}, use, {}, semantics));
     TRY(check_row_numbers(schema, sql));
     // What SQLite says of a path and of an escape could also be of the event's own text: this is sound JSON, then one
     // character.
@@ -565,15 +566,8 @@ Result<std::string> constant_literal(const std::string& sql) {
         }
         case ValueType::text:
             return quote_text(value.text);
-        case ValueType::blob: {
-            constexpr std::string_view hex = "0123456789abcdef";
-            std::string text = "x'";
-            for (const char c : value.text) {
-                text += hex[static_cast<unsigned char>(c) >> 4];
-                text += hex[static_cast<unsigned char>(c) & 15];
-            }
-            return text + "'";
-        }
+        case ValueType::blob:
+            return "x'" + to_hex(value.text) + "'";
     }
     return std::string("NULL");
 }

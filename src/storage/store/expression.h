@@ -71,7 +71,8 @@ class Expression {
 
 // Whether constants make it fail for every event, which compile() does not find out: a LIKE pattern that is too long,
 // an ESCAPE of two characters, a JSON path without its $; or a row's number. Errors: invalid_argument; as compile().
-Status check_constants(const record::Schema& schema, const std::string& sql, Use use = Use::again);
+Status check_constants(const record::Schema& schema, const std::string& sql, Use use = Use::again,
+                       Semantics semantics = present_semantics);
 
 // The value of an expression that reads no column, as a literal that SQL reads: 'it''s', -7, 0.5, x'00ff', NULL. A REAL
 // in the shortest form that reads as the same number. Errors: as compile(), and invalid_argument where it has no value

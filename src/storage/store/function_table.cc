@@ -11,6 +11,11 @@ void Warnings::add(Kind kind, std::string_view value) {
     const auto number = static_cast<unsigned>(kind);
     if ((seen_ >> number & 1) != 0) return;
     seen_ |= 1U << number;
+    if (kind == Kind::seconds) {
+        texts_.push_back("rfc3339() takes milliseconds, and " + std::string(value) +
+                         " looks like seconds; for seconds write CAST(x AS TIMESTAMP)");
+        return;
+    }
     constexpr std::array<std::string_view, 3> kinds = {"a number", "a time", "true or false"};
     std::string text = "text that is not " + std::string(kinds[number]) + " was left out as NULL, such as '" +
                        std::string(cut_utf8(value, 40)) + "'";

@@ -130,6 +130,7 @@ constexpr KnownFunction known_functions[] = {
     {"weir_json_value", Takes::values, GivesReal::maybe},
     {"weir_left", Takes::first_text, GivesReal::never},
     {"weir_local", Takes::values, GivesReal::never},
+    {"weir_milliseconds", Takes::values, GivesReal::passes},
     {"weir_regexp_substring", Takes::text, GivesReal::never},
     {"weir_right", Takes::first_text, GivesReal::never},
     {"weir_strftime", Takes::values, GivesReal::never},

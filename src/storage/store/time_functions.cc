@@ -8,6 +8,7 @@
 //   weir_timestamp(x)            CAST: a number is seconds, ms, us or ns by its size, as at ingest. Text that is not a
 //                                time is an error; for weir_try_timestamp(x) it is NULL with a warning
 //   weir_time_text(x)            RFC 3339 where x is a time by the same rules, else x
+//   weir_milliseconds(x)         x, with a warning if it has the size of epoch seconds
 //   weir_date(t)                 '2026-03-06'
 //   weir_interval(x)             a length of time in whole ms, from a number or from text such as '2 days'
 //   weir_add_months(t, n), weir_local(t, zone), weir_utc(t, zone), weir_strftime(format, t), weir_date_modifier(text)
@@ -93,6 +94,15 @@ void time_as_text(sqlite3_context* context, int, sqlite3_value** arguments) {
     const std::optional<std::int64_t> ms = is_small ? std::nullopt : time_by_size(value);
     if (!ms) return sqlite3_result_value(context, arguments[0]);
     give_string(context, record::format_rfc3339(*ms));
+}
+
+void warn_of_seconds(sqlite3_context* context, int, sqlite3_value** arguments) {
+    sqlite3_result_value(context, arguments[0]);
+    const Value value = value_of(arguments[0]);
+    if (value.type != ValueType::integer && value.type != ValueType::real) return;
+    const double size = sqlite3_value_double(arguments[0]);
+    if (size >= epoch_seconds_min && size < epoch_ms_min)
+        warn(context, Warnings::Kind::seconds, std::to_string(static_cast<std::int64_t>(size)));
 }
 
 void cast_to_date(sqlite3_context* context, int, sqlite3_value** arguments) {
@@ -208,6 +218,7 @@ Status register_time_functions(sqlite3* db, Warnings* warnings, bool bad_time_is
         {"weir_duration_part", 2, time_part<true>},
         {"weir_interval", 1, cast_to_interval},
         {"weir_local", 2, change_clock<true>},
+        {"weir_milliseconds", 1, warn_of_seconds},
         {"weir_strftime", 2, write_time},
         {"weir_time_text", 1, time_as_text},
         {"weir_timestamp", 1, bad_time_is_null ? cast_to_timestamp<true> : cast_to_timestamp<false>},

@@ -120,9 +120,8 @@ class TypeConverter {
         if (is_word(name, time_first)) TRY(read_as_time(arguments[0]));
         if ((name.is_word("rfc3339") || name.is_word("epoch_ms")) && operands_.is_json(arguments[0]))
             TRY(read_as_time(arguments[0]));
-        if (name.is_word("rfc3339") && token(at + 2).kind == TokenKind::number && token(at + 2).text.size() == 10 &&
-            close == at + 3)
-            warn("rfc3339() takes milliseconds; for seconds write CAST(x AS TIMESTAMP)");
+        else if (name.is_word("rfc3339") && !arguments[0].empty() && operands_.kind_of(arguments[0]) != TimeKind::time)
+            wrap(arguments[0], "weir_milliseconds(");
         if (is_word(name, sqlite_dates)) date_argument(name, arguments);
         if (name.is_word("date_part") && arguments.size() == 2 &&
             operands_.measure_of(arguments[1]) == Measure::duration)

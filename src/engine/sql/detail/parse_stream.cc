@@ -1,5 +1,6 @@
 #include "sql/detail/parse_stream.h"
 
+#include "base/ascii.h"
 #include "base/limits.h"
 #include "record/path.h"
 #include "record/stream.h"
@@ -51,6 +52,8 @@ class StreamParser {
     Result<CreateStream> parse(bool is_table) {
         stream_.is_table = is_table;
         TRY(parse_new_name(cursor_, is_table ? "TABLE" : "STREAM", stream_.name, stream_.if_not_exists));
+        if (cursor_.sees({"SHARD"}))
+            return cursor_.error(cursor_.peek(), "SHARD follows the columns; AS SELECT is in the shard that it reads");
         if (cursor_.accept({"AS"})) {
             stream_.query = TRY(parse_flow_query(cursor_, is_table));
             return std::move(stream_);
@@ -129,6 +132,8 @@ class StreamParser {
                 if (span.empty()) return cursor_.error(at, "CHECK () needs an expression");
                 column.check_sql = cursor_.text(span);
                 check_places = cursor_.places(span);
+                if (cursor_.accept({"SEMANTICS"}))
+                    column.check_semantics = static_cast<int>(TRY(cursor_.integer("SEMANTICS", 3, 3)));
             } else if (cursor_.accept({"DEFAULT"})) {
                 if (!default_places.empty())
                     return cursor_.error(at, "column " + column.name + " has a second DEFAULT");
@@ -311,6 +316,7 @@ class StreamParser {
         if (cursor_.accept({"MAX"})) return done(once(where, has_max_, "MAX"), &StreamParser::max_size);
         if (cursor_.accept({"WITH"})) return done(once(where, has_with_, "WITH"), &StreamParser::with);
         if (cursor_.accept({"SCHEMA"})) return done(once(where, has_subject_, "SCHEMA"), &StreamParser::subject);
+        if (cursor_.accept({"SHARD"})) return done(once(where, has_shard_, "SHARD"), &StreamParser::shard);
         if (cursor_.accept({"LENIENT"})) {
             schema().lenient = true;
             return true;
@@ -374,7 +380,7 @@ class StreamParser {
         const Token& token = cursor_.peek();
         if (token.kind != TokenKind::word) return {};
         for (const std::string_view word : {"EVENT", "DEDUP", "PARTITIONS", "RETAIN", "MAX", "ON", "SCHEMA", "WITH",
-                                            "LENIENT", "DELAY", "IDLE", "AS"}) {
+                                            "LENIENT", "DELAY", "IDLE", "AS", "SHARD"}) {
             if (token.is_word(word)) return {};
         }
         const std::string_view near = nearest_word(token.text, optional);
@@ -398,6 +404,14 @@ class StreamParser {
         schema().dedup_within_ms = TRY(cursor_.duration("WITHIN"));
         if (schema().dedup_within_ms == 0)
             return cursor_.error(cursor_.token(within_token_), "WITHIN 0 would remember nothing; leave DEDUP KEY out");
+        return {};
+    }
+
+    Status shard() {
+        if (cursor_.accept({"OF"}))
+            stream_.shard_of = TRY(cursor_.name("a stream after SHARD OF"));
+        else
+            stream_.shard = static_cast<std::int32_t>(TRY(cursor_.integer("SHARD", 0, UINT16_MAX)));
         return {};
     }
 
@@ -585,7 +599,7 @@ class StreamParser {
          has_on_error_ = false;
     bool has_delay_ = false, has_future_ = false, has_idle_ = false;
     std::size_t time_option_token_ = 0;  // of the last of these three
-    bool has_partition_by_ = false, has_with_ = false, has_subject_ = false;
+    bool has_partition_by_ = false, has_with_ = false, has_subject_ = false, has_shard_ = false;
     std::vector<ConfigChange> configs_;
     std::size_t with_token_ = 0;
     ColumnReference event_time_, partition_by_;

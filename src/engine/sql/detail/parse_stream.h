@@ -22,7 +22,7 @@ void configure(CreateStream& stream, const std::vector<ConfigChange>& changes);
 // Whether the stream's other clauses go with ON ERROR KEEP and with its topic configs. Errors: invalid_argument.
 Status check_topic_clauses(const CreateStream& stream);
 // In the CHECKs from column `first` on a TIMESTAMP is compared in time. Once all columns are known, for a CHECK may
-// name those behind it. The canonical text has the rewritten ones, which read as they are when they are parsed again.
+// name those behind it. A CHECK that means the same in SEMANTICS 2 and 3 gets 2, which its definition need not state.
 // Errors: as rewrite_expression, with the place in the statement.
 Status rewrite_checks(CreateStream& stream, std::size_t first);
 // The cursor stands behind VIEW.

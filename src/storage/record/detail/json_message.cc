@@ -1,5 +1,6 @@
 #include "record/detail/json_message.h"
 
+#include "base/encodings.h"
 #include "base/limits.h"
 #include "base/utf8.h"
 #include "record/detail/time_forms.h"
@@ -92,8 +93,7 @@ std::string got(std::string_view text, const char* at) {
     if (at >= text.data() + text.size()) return "the end";
     const unsigned char c = static_cast<unsigned char>(*at);
     if (c > ' ' && c < 0x7f) return std::string("'") + *at + "'";
-    constexpr std::string_view digits = "0123456789abcdef";
-    return std::string("byte 0x") + digits[c >> 4] + digits[c & 15];
+    return "byte 0x" + to_hex({at, 1});
 }
 
 }  // namespace
@@ -197,7 +197,7 @@ std::string check_text(std::string_view sql) {
 }  // namespace
 
 std::string check_message(const Column& column, std::string_view value) {
-    return cut(where(column) + ": CHECK (" + check_text(column.check_sql) + ") does not hold for " + shown(value));
+    return cut(where(column) + ": CHECK (" + check_text(column.stated_check()) + ") does not hold for " + shown(value));
 }
 
 }  // namespace weir::record::detail

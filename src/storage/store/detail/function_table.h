@@ -17,7 +17,7 @@ namespace weir::store::detail {
 // Values that a statement could not use. Owner: the connection's thread.
 class Warnings {
   public:
-    enum class Kind : std::uint8_t { number, time, boolean };
+    enum class Kind : std::uint8_t { number, time, boolean, seconds };
     // Only the first value of each kind is kept.
     void add(Kind kind, std::string_view value);
     const std::vector<std::string>& texts() const { return texts_; }
