@@ -1,5 +1,7 @@
 #include "sql/pushdown.h"
 
+#include "base/ascii.h"
+#include "base/number_text.h"
 #include "sql/detail/cursor.h"
 #include "sql/detail/edits.h"
 #include "sql/detail/scan_terms.h"
@@ -9,7 +11,6 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 #include <map>
 #include <utility>
 
@@ -187,13 +188,27 @@ class ScanPlanner {
         if (at(node).filter != none) replace_members(at(node).filter);
     }
 
+    // An aggregate of this SELECT's columns is its own, even inside a subquery: (SELECT max(s.n)) reads all rows of s.
+    bool may_aggregate_in_subquery() const {
+        const Cursor& cursor = statement_.cursor;
+        for (const SelectTree::Node& node : tree_.nodes) {
+            if (node.kind != Kind::query || statement_.is_closed(node.span)) continue;
+            for (std::size_t i = node.span.first; i < node.span.last; ++i) {
+                if (!cursor.token(i).is_name() || !cursor.token(i + 1).is("(")) continue;
+                const std::string name = lower_ascii(token_value(cursor.token(i)));
+                if (name == "min" || name == "max" || !statement_.catalog.is_deterministic_scalar(name)) return true;
+            }
+        }
+        return false;
+    }
+
     bool plan_rows(bool is_nested) {
         for (const std::size_t node : left_to_sqlite())
             replace_members(node);
         const bool reads_all = aggregates() || terms_.has_unknown_calls() || has_node(Kind::window);
         const std::size_t first_sort = tree_.order_by.empty() ? none : meant_by(tree_.order_by[0].node);
         if (!reads_all && !tree_.is_distinct && !scan_.is_joined && remaining_.empty() && is_key(first_sort) &&
-            tree_.limit != none && terms_.is_constant(tree_.limit) &&
+            !may_aggregate_in_subquery() && tree_.limit != none && terms_.is_constant(tree_.limit) &&
             (tree_.offset == none || terms_.is_constant(tree_.offset)))
             scan_.top = {terms_.term(first_sort), tree_.order_by[0].is_descending, tree_.order_by[0].has_nulls_first,
                          terms_.text(tree_.limit), tree_.offset == none ? "0" : terms_.text(tree_.offset)};
@@ -443,10 +458,7 @@ bool allows_pushdown(const std::vector<Token>& tokens) {
 }
 
 std::size_t number_of_parameter(const Token& token) {
-    std::size_t number = 0;
-    if (token.text.starts_with('?'))
-        std::from_chars(token.text.data() + 1, token.text.data() + token.text.size(), number);
-    return number;
+    return token.text.starts_with('?') ? leading_number<std::size_t>(token.text.substr(1)) : 0;
 }
 
 // Gives each parameter the number that SQLite would, so that it can move.

@@ -262,6 +262,8 @@ TEST_CASE("pushed scans: parameters, names and warnings are those of the origina
     answers_alike(both, "SELECT x.b AS a, count(*) AS b FROM s x GROUP BY x.b ORDER BY b, a DESC");
     answers_alike(both, "SELECT text, max(a) FROM s");
     answers_alike(both, "SELECT sum(text) FROM s");
+    answers_alike(both, "SELECT (SELECT max(s.a)) FROM s ORDER BY a LIMIT 1");
+    answers_alike(both, "SELECT (SELECT count(x.a) + 1) FROM s x ORDER BY b DESC LIMIT 2");
     answers_alike(both, "SELECT percentile_cont(0.3) WITHIN GROUP (ORDER BY a DESC) FROM s");
     answers_alike(both, "SELECT * FROM (SELECT a, _partition AS p FROM s WHERE b = 3) WHERE p = 1");
     both.now_us = both.deadline_us = 10;
