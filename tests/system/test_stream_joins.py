@@ -124,6 +124,29 @@ def test_stream_joins_with_a_quiet_stream_wait_for_flush_or_idle_after():
         wait_for(lambda: server.sql("SELECT id FROM unpaid") == [[1], [2]], "time goes on in the quiet stream", 60)
 
 
+def test_stream_joins_with_a_stream_that_never_had_an_event_go_on_by_idle_after() -> None:
+    with Server() as server:
+        server.sql(STREAMS[0])
+        server.sql("CREATE STREAM payments (id INTEGER, ts TIMESTAMP, EVENT TIME ts IDLE AFTER 100ms) PARTITIONS 2")
+        server.sql("CREATE STREAM unpaid AS SELECT o.id FROM orders o LEFT JOIN payments p "
+                   "ON p.id = o.id AND p.ts BETWEEN o.ts AND o.ts + 200ms LATENESS 0")
+        send(server, "orders", [{"id": 1, "ts": START}])
+        wait_for(lambda: server.sql("SELECT id FROM unpaid") == [[1]], "time goes on without an event", 60)
+        server.stop()
+        server.start()
+        # Time continues from the first order's, so one that is a day later still waits.
+        send(server, "orders", [{"id": 3, "ts": START + 500}, {"id": 2, "ts": START + 86_400_000}])
+        wait_for(lambda: server.sql("SELECT id FROM unpaid") == [[1], [3]], "also after a restart", 60)
+        assert server.sql(f"SELECT stream, partition, watermark > {START}, epoch_ms(max_event_time) "
+                          "FROM sys.watermarks WHERE view = 'unpaid' ORDER BY 1, 2") == \
+            [["orders", 0, 1, START + 86_400_000], ["payments", 0, 1, None], ["payments", 1, 1, None]]
+        assert [row[:2] for row in server.sql("SHOW WATERMARKS")] == \
+            [["unpaid (orders)", 0], ["unpaid (payments)", 0], ["unpaid (payments)", 1]]
+        server.stop()
+        doctor = server.cli("doctor", "--data", server.data + "/d")
+        assert doctor.returncode == 0, doctor.stdout
+
+
 def test_stream_joins_across_partitions_and_with_itself_equal_the_query():
     events = random_events(5)
     selects = [f"SELECT o.id AS a, p.id AS b FROM orders o LEFT JOIN {right} p ON {ON}"

@@ -17,7 +17,7 @@ interface Mark {
 }
 
 export async function loadLags(signal: AbortSignal): Promise<Lagging[]> {
-  const [views, marks] = await Promise.all([loadViews(signal), rows<Mark>("SELECT view, partition, watermark, max_event_time FROM sys.watermarks WHERE watermark IS NOT NULL", { signal })]);
+  const [views, marks] = await Promise.all([loadViews(signal), rows<Mark>("SELECT view, partition, watermark, max_event_time FROM sys.watermarks WHERE watermark IS NOT NULL AND view IN (SELECT name FROM sys.views WHERE kind = 'view')", { signal })]);
   const byView = new Map<string, { partition: number; at: number; newest: number }[]>(views.map((v) => [v.name, []]));
   for (const m of marks) byView.get(m.view)?.push({ partition: m.partition, at: f.millis(m.watermark)!, newest: f.millis(m.max_event_time) ?? -Infinity });
   return views.map((view) => {

@@ -44,8 +44,8 @@ std::shared_ptr<const record::Stream> stream_of(const log::DefineStream& define,
 }  // namespace
 
 Error name_taken(log::ObjectKind kind, const std::string& by, std::string_view wanted) {
-    return {Errc::already_exists, std::string("there is a ") + (kind == log::ObjectKind::stream ? "stream" : "view") +
-                                      " named " + by + (by == wanted ? "" : " (names are case-insensitive)")};
+    return {Errc::already_exists, (kind == log::ObjectKind::stream ? "a stream or table named " : "a view named ") +
+                                      by + " already exists" + (by == wanted ? "" : " (names are case-insensitive)")};
 }
 
 void rebucket(std::vector<std::shared_ptr<const dedup::Run>>& runs, std::int64_t from_ms, std::int64_t to_ms) {
@@ -66,6 +66,8 @@ Status Applier::put_catalog(const log::CatalogPut& put) {
     if (named != names_.end()) {
         const auto& present = catalog_.at(named->second.back());
         if (present.kind != put.kind || !is_replacement(put)) return name_taken(present.kind, present.name, put.name);
+    } else {
+        TRY(check_new_name({}, put.name, put.claim_epoch));
     }
     const bool stream = put.kind == log::ObjectKind::stream;
     std::size_t& count = catalog_counts_[stream ? 0 : 1];
@@ -423,7 +425,8 @@ Status Applier::drop_view(ObjectId id) {
                 store::quote_name(late_table(id)) + "; DELETE FROM _objects WHERE id = " + text +
                 "; DELETE FROM _views WHERE view = " + text + "; DELETE FROM _watermarks WHERE view = " + text +
                 "; DELETE FROM _windows WHERE view = " + text + "; DELETE FROM _view_windows WHERE view = " + text +
-                "; DELETE FROM _flows WHERE id = " + text + "; DELETE FROM _sources WHERE flow = " + text);
+                "; DELETE FROM _removed_rows WHERE view = " + text + "; DELETE FROM _flows WHERE id = " + text +
+                "; DELETE FROM _sources WHERE flow = " + text);
         });
     }
     tell_gone(id, view.name);

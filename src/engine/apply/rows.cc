@@ -185,9 +185,14 @@ Status Applier::remove_old_rows(View& view) {
     if (before_ms <= view.rows_removed_before_ms) return {};
     view.rows_removed_before_ms = before_ms;
     const bool watched = changes_.wants(view.id);
-    const auto remove = TRY(database_->prepare("DELETE FROM " + store::quote_name(view_table(view.id)) +
-                                               " WHERE _k < ?1" + (watched ? " RETURNING _k" : "")));
+    const std::string old_rows = " FROM " + store::quote_name(view_table(view.id)) + " WHERE _k < ?1";
     const std::string key = stream::row_key_from(before_ms);
+    const auto note_last = TRY(database_->prepare("INSERT OR REPLACE INTO _removed_rows SELECT ?2, _k" + old_rows +
+                                                  " ORDER BY _k DESC LIMIT 1"));
+    note_last->bind(1, Value::of_blob(key));
+    note_last->bind(2, number(view.id.packed()));
+    TRY(note_last->step());
+    const auto remove = TRY(database_->prepare("DELETE" + old_rows + (watched ? " RETURNING _k" : "")));
     remove->bind(1, Value::of_blob(key));
     while (TRY(remove->step()))
         changes_.row(view.id, remove->column(0).text);
@@ -266,6 +271,21 @@ Status Applier::write_view_rows(View& view) {
     if ((view.op && view.op->has_dirty_rows()) || (view.table && view.table->has_dirty_rows()))
         TRY(write_dirty_rows(view));
     if (!view.is_plain_view()) TRY(write_flow_counts(view));
+    // `marks`: an Operator, or one side of a join.
+    const auto write_watermarks = [this, &view](const auto& marks, const Stream& input, std::int64_t first) -> Status {
+        const auto& partitions = marks.partitions();
+        for (std::size_t p = 0; p < partitions.size(); p++) {
+            const auto partition = static_cast<PartitionNo>(p);
+            put_watermark_->bind(1, number(view.id.packed()));
+            put_watermark_->bind(2, number(first + partition));
+            const std::int64_t watermark_ms = marks.watermark_ms(partition);
+            put_watermark_->bind(3, watermark_ms == INT64_MIN ? Value::null() : number(watermark_ms));
+            put_watermark_->bind(4, partitions[p].any ? number(partitions[p].max_event_time_ms) : Value::null());
+            put_watermark_->bind(5, number(idle_from_ms(input.arrivals, partition, input.def->schema.idle_after_ms)));
+            TRY(put_watermark_->step());
+        }
+        return {};
+    };
     if (view.op) {
         TRY(remove_old_rows(view));
         const auto counts = view.op->counts();
@@ -277,19 +297,12 @@ Status Applier::write_view_rows(View& view) {
         put_view_->bind(6, number(counts.late));
         put_view_->bind(7, number(view.op->open_groups()));
         TRY(put_view_->step());
-        const auto& partitions = view.op->partitions();
-        const Stream& stream = *streams_.at(view.stream);
-        for (std::size_t p = 0; p < partitions.size(); p++) {
-            const auto partition = static_cast<PartitionNo>(p);
-            put_watermark_->bind(1, number(view.id.packed()));
-            put_watermark_->bind(2, number(std::int64_t{partition}));
-            const std::int64_t watermark_ms = view.op->watermark_ms(partition);
-            put_watermark_->bind(3, watermark_ms == INT64_MIN ? Value::null() : number(watermark_ms));
-            put_watermark_->bind(4, partitions[p].any ? number(partitions[p].max_event_time_ms) : Value::null());
-            put_watermark_->bind(5, number(idle_from_ms(stream.arrivals, partition, stream.def->schema.idle_after_ms)));
-            TRY(put_watermark_->step());
-        }
+        TRY(write_watermarks(*view.op, *streams_.at(view.stream), 0));
         TRY(write_windows(view));
+    }
+    if (view.stream_join) {
+        TRY(write_watermarks(view.stream_join->watermarks(stream::left_side), *view.inputs[0], 0));
+        TRY(write_watermarks(view.stream_join->watermarks(stream::right_side), *view.inputs[1], right_partitions_from));
     }
     if (view.state_changed) {
         view.state_changed = false;
@@ -334,6 +347,8 @@ Result<std::string> Applier::digest() {
         TRY(add_table(std::string("SELECT * FROM ") + table + " ORDER BY 1, 2, 3"));
     TRY(add_table("SELECT * FROM _resent ORDER BY stream, id"));
     TRY(add_table("SELECT * FROM _changes ORDER BY stream, number"));
+    for (const char* table : {"_audit", "_usage", "_activity_writers"})
+        TRY(add_table(std::string("SELECT * FROM ") + table + " ORDER BY 1, 2"));
     TRY(add_table("SELECT * FROM _view_windows ORDER BY view"));
     const std::string live = " WHERE view IN (SELECT id FROM _objects WHERE state <> 'building') ";
     TRY(add_table("SELECT * FROM _views" + live + "ORDER BY view"));

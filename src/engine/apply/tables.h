@@ -4,6 +4,7 @@
 // A view's rows have a BLOB key, because a PRIMARY KEY cannot hold the NULL that a group may have.
 #pragma once
 
+#include "base/ascii.h"
 #include "base/ids.h"
 #include "sql/tokens.h"
 
@@ -30,6 +31,7 @@ CREATE TABLE IF NOT EXISTS _bad_times(stream INTEGER PRIMARY KEY, events INTEGER
 CREATE TABLE IF NOT EXISTS _views(view INTEGER PRIMARY KEY, row_count INTEGER NOT NULL, seen INTEGER NOT NULL,
   filtered INTEGER NOT NULL, windowed INTEGER NOT NULL, late INTEGER NOT NULL, open_groups INTEGER NOT NULL);
 CREATE TABLE IF NOT EXISTS _view_windows(view INTEGER PRIMARY KEY, kind TEXT);
+CREATE TABLE IF NOT EXISTS _removed_rows(view INTEGER PRIMARY KEY, last_key BLOB NOT NULL);
 CREATE TABLE IF NOT EXISTS _flows(id INTEGER PRIMARY KEY, kind TEXT NOT NULL, stream INTEGER, unmatched INTEGER NOT NULL);
 CREATE TABLE IF NOT EXISTS _sources(flow INTEGER NOT NULL, source INTEGER NOT NULL, PRIMARY KEY (flow, source)) WITHOUT ROWID;
 CREATE TABLE IF NOT EXISTS _watermarks(view INTEGER NOT NULL, partition INTEGER NOT NULL, watermark INTEGER,
@@ -49,6 +51,9 @@ CREATE TABLE IF NOT EXISTS _changes(stream INTEGER NOT NULL, number INTEGER NOT 
 constexpr int changes_kept = 100;
 // _flows: derived streams and tables, which are of the kind 'stream' in _objects, and views that join. `stream` is the
 // first that it reads; _sources has all its streams and tables. A table's rows are stored as a view's are.
+// _removed_rows: the greatest _k that KEEP has removed from a view.
+// _watermarks.partition, of the right stream of a join: its number plus right_partitions_from.
+constexpr int right_partitions_from = 1'000'000;
 // _view_windows.kind: 'hop', 'session', or NULL without a window. Tumbling views have no row.
 // _objects.kind: 'stream', 'view' or 'replacement' (see replacement_name()); state: 'live', 'building', 'stopped:
 // <why>'. _watermarks.idle: the append time from which on the partition is idle, unless a record comes; 0: it never is.
@@ -74,7 +79,7 @@ inline std::string join_late_ddl(ObjectId id) {
 
 // What _objects calls a view that CREATE OR REPLACE is building, while the old view has the name.
 inline std::string replacement_name(std::string_view name) {
-    return sql::lower_ascii(name) + " (replacement)";
+    return lower_ascii(name) + " (replacement)";
 }
 
 // After the name of a table: in SQL, its stream of changes. No object can have such a name.

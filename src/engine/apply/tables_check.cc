@@ -214,6 +214,26 @@ class Comparison {
         return table;
     }
 
+    struct WatermarkedInput {
+        const StreamRecord& stream;
+        std::int64_t idle_after_ms = -1;
+        std::int64_t first_partition = 0;  // in _watermarks
+    };
+    // `marks`: an Operator, or one side of a join.
+    template <class Watermarked>
+    void add_watermarks(WantedTable& table, ObjectId id, const Watermarked& marks,
+                        const WatermarkedInput& input) const {
+        const ViewRecord& view = records_.views.at(id);
+        for (std::size_t p = 0; p < marks.partitions().size(); ++p) {
+            const auto number = static_cast<PartitionNo>(p);
+            const stream::PartitionWatermark& partition = marks.partitions()[p];
+            Fields& row = table.rows[{field(id), field(input.first_partition + number)}];
+            row = {time_field(marks.watermark_ms(number)), partition.any ? field(partition.max_event_time_ms) : "NULL",
+                   idle_field(view, input.stream, input.idle_after_ms, number)};
+            if (is_building(view)) row.assign(row.size(), any_value);
+        }
+    }
+
     Status compare_views() {
         WantedTable views{
             "_views", {"view", "row_count", "seen", "filtered", "windowed", "late", "open_groups"}, 1, {}};
@@ -224,8 +244,14 @@ class Comparison {
             if (view.kind != FlowKind::view) {
                 const FlowCounts& counts = view.history.counts;
                 std::uint64_t late = 0, waiting = 0;
-                if (const auto joined = TRY(recorded_plan(id, view, records_.streams)).flow.stream_join) {
-                    const auto join = TRY(stream::IntervalJoin::open(*joined, state_, object_key('o', id)));
+                if (const FlowPlan flow = TRY(recorded_plan(id, view, records_.streams)).flow; flow.stream_join) {
+                    const auto join = TRY(stream::IntervalJoin::open(*flow.stream_join, state_, object_key('o', id)));
+                    for (const std::size_t side : {stream::left_side, stream::right_side}) {
+                        const record::Stream& input = *flow.inputs[side];
+                        add_watermarks(watermarks, id, join->watermarks(side),
+                                       {records_.streams.at(input.id), input.schema.idle_after_ms,
+                                        side == stream::left_side ? 0 : right_partitions_from});
+                    }
                     late = join->counts().late;
                     waiting = join->waiting();
                 }
@@ -251,14 +277,7 @@ class Comparison {
                                        told(field(counts.windowed)),
                                        told(field(counts.late)),
                                        told(field(op->open_groups()))};
-            for (std::size_t p = 0; p < op->partitions().size(); ++p) {
-                const auto number = static_cast<PartitionNo>(p);
-                const stream::PartitionWatermark& partition = op->partitions()[p];
-                watermarks.rows[{field(id), field(std::int64_t{number})}] = {
-                    told(time_field(op->watermark_ms(number))),
-                    told(partition.any ? field(partition.max_event_time_ms) : "NULL"),
-                    told(idle_field(view, stream->second, plan.joins.schema.idle_after_ms, number))};
-            }
+            add_watermarks(watermarks, id, *op, {stream->second, plan.joins.schema.idle_after_ms, 0});
         }
         TRY(compare(std::move(views)));
         return compare(std::move(watermarks));

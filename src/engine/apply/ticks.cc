@@ -92,11 +92,6 @@ void tick_view(stream::Operator& view, const stream::AggregationPlan& plan, cons
     view.remove_before(plan.windows.first_start_ms(minus(minus(least_ms, plan.keep_ms), 1)));
 }
 
-void tick_join(stream::JoinWatermarks& side, const record::Schema& schema, const Arrivals& arrivals,
-               std::int64_t append_ms) {
-    raise_watermarks(side, schema.delay_ms, arrivals, schema.idle_after_ms, append_ms);
-}
-
 namespace {
 
 std::int64_t highest_event_ms(const std::vector<stream::PartitionWatermark>& partitions) {
@@ -118,6 +113,17 @@ void flush_to(Watermarked& view, std::int64_t highest_ms, std::int64_t delay_ms)
 
 void flush_view(stream::Operator& view, const stream::AggregationPlan& plan, std::int64_t stream_highest_ms) {
     flush_to(view, std::max(stream_highest_ms, highest_event_ms(view.partitions())), plan.delay_ms);
+}
+
+void tick_join(stream::IntervalJoin& join, std::size_t input, const record::Schema& schema, const Arrivals& arrivals,
+               std::int64_t append_ms) {
+    stream::JoinWatermarks& side = join.watermarks(input);
+    stream::JoinWatermarks::Anchor* anchor = schema.idle_after_ms < 0 ? nullptr : side.anchor();
+    if (anchor == nullptr) return raise_watermarks(side, schema.delay_ms, arrivals, schema.idle_after_ms, append_ms);
+    if (anchor->append_ms == INT64_MIN)
+        *anchor = {highest_event_ms(join.watermarks(stream::left_side).partitions()), append_ms};
+    const std::int64_t quiet_ms = minus(silence_ms(arrivals, anchor->append_ms, append_ms), schema.idle_after_ms);
+    if (quiet_ms >= 0) flush_to(side, std::min(plus(anchor->event_time_ms, quiet_ms), append_ms), schema.delay_ms);
 }
 
 void flush_join(stream::IntervalJoin& join, const record::Schema& left, const record::Schema& right) {
@@ -182,8 +188,14 @@ std::int64_t tick_due_ms(const stream::Operator& view, const stream::Aggregation
     return std::min(view.rows_due_at_ms(), watermarks_due_ms(view, plan, arrivals, idle_after_ms));
 }
 
-std::int64_t join_tick_due_ms(const stream::JoinWatermarks& side, const record::Schema& schema,
-                              const Arrivals& arrivals) {
+std::int64_t join_tick_due_ms(stream::JoinWatermarks& side, const record::Schema& schema, const Arrivals& arrivals) {
+    if (const stream::JoinWatermarks::Anchor* anchor = schema.idle_after_ms < 0 ? nullptr : side.anchor()) {
+        if (anchor->append_ms == INT64_MIN) return 0;  // at once, to set it
+        const std::int64_t event_time_ms = plus(side.next_close_ms(), schema.delay_ms);
+        const std::int64_t missing_ms = std::max<std::int64_t>(minus(event_time_ms, anchor->event_time_ms), 0);
+        return std::max(event_time_ms,
+                        silent_at_ms(arrivals, anchor->append_ms, plus(schema.idle_after_ms, missing_ms)));
+    }
     if (side.next_close_ms() == INT64_MAX || arrivals.first_ms == INT64_MIN) return INT64_MAX;
     return reaches_at_ms(side, side.next_close_ms(), schema.delay_ms, arrivals, schema.idle_after_ms);
 }

@@ -40,6 +40,8 @@ struct SystemTable {
     std::size_t object_column = 0;  // if it is not the first
 };
 
+static_assert(apply::right_partitions_from == 1'000'000, "sys.watermarks has this number");
+
 const std::array<SystemTable, 7>& system_tables() {
     static const std::array<SystemTable, 7> tables = {{
         {"sys.streams",
@@ -105,10 +107,14 @@ const std::array<SystemTable, 7>& system_tables() {
           {"partition", "INTEGER"},
           {"watermark", "TIMESTAMP"},
           {"max_event_time", "TIMESTAMP"},
-          {"idle", "BOOLEAN"}},
-         "SELECT o.name AS view, w.partition AS partition, w.watermark AS watermark, w.max_event_time AS "
-         "max_event_time, w.idle > 0 AND w.idle <= weir_append_time() AS idle "
-         "FROM main._watermarks w JOIN main._objects o ON o.id = w.view WHERE o.kind = 'view'",
+          {"idle", "BOOLEAN"},
+          {"stream", "TEXT"}},
+         // A join's right stream is the source that is not its first, unless it joins a stream with itself.
+         "SELECT o.name AS view, w.partition % 1000000 AS partition, w.watermark AS watermark, w.max_event_time AS "
+         "max_event_time, w.idle > 0 AND w.idle <= weir_append_time() AS idle, s.name AS stream "
+         "FROM main._watermarks w JOIN main._objects o ON o.id = w.view LEFT JOIN main._flows f ON f.id = o.id "
+         "LEFT JOIN main._sources r ON w.partition >= 1000000 AND r.flow = o.id AND r.source <> f.stream "
+         "LEFT JOIN main._objects s ON s.id = coalesce(r.source, o.stream, f.stream) WHERE o.kind <> 'replacement'",
          true},
         // Final: the least watermark has passed its end; what LATENESS still lets in corrects it.
         {"sys.open_windows",
@@ -166,21 +172,39 @@ const std::array<SystemTable, 3>& consumer_group_tables() {
          {{"group_name", "TEXT"}, {"member", "TEXT"}, {"instance_id", "TEXT"}, {"client_id", "TEXT"}, {"host", "TEXT"}},
          "SELECT name AS group_name, member AS member, nullif(instance_id, '') AS instance_id, client_id AS client_id, "
          "host AS host FROM main._group_members"},
-        {"sys.group_offsets",
-         {{"group_name", "TEXT"},
-          {"stream", "TEXT"},
-          {"partition", "INTEGER"},
-          {"committed", "INTEGER"},
-          {"end_offset", "INTEGER"},
-          {"lag", "INTEGER"},
-          {"lag_ms", "INTEGER"},
-          {"member", "TEXT"}},
-         ""},  // group_offset_rows()
+        {"sys.group_offsets", group_offset_columns(), ""},  // group_offset_rows()
+    }};
+    return tables;
+}
+
+const std::array<SystemTable, 2>& activity_tables() {
+    static const std::array<SystemTable, 2> tables = {{
+        {"sys.audit",
+         {{"time", "TIMESTAMP"},
+          {"node", "TEXT"},
+          {"action", "TEXT"},
+          {"key", "TEXT"},
+          {"address", "TEXT"},
+          {"object", "TEXT"},
+          {"detail", "TEXT"},
+          {"count", "INTEGER"}},
+         "SELECT time, node, action, key, address, object, detail, count FROM main._audit"},
+        {"sys.usage",
+         {{"day", "TIMESTAMP"},
+          {"key", "TEXT"},
+          {"events", "INTEGER"},
+          {"bytes", "INTEGER"},
+          {"queries", "INTEGER"},
+          {"query_ms", "REAL"},
+          {"throttled", "INTEGER"}},
+         "SELECT day, key, events, bytes, queries, query_us / 1000.0 AS query_ms, throttled FROM main._usage"},
     }};
     return tables;
 }
 
 const SystemTable* system_table(std::string_view name) {
+    for (const SystemTable& table : activity_tables())
+        if (sql::same_word(table.name, name)) return &table;
     for (const SystemTable& table : consumer_group_tables())
         if (sql::same_word(table.name, name)) return &table;
     for (const SystemTable& table : catalog_object_tables())
@@ -264,6 +288,7 @@ Status CatalogReader::begin(const QueryRequest& request) {
     server_tables_ = request.tables;
     scope_ = request.scope;
     leader_ = request.leader;
+    is_admin_ = request.is_admin;
     now_ms_ = request.now_ms;
     tables_.clear();
     stream_rows_.clear();
@@ -293,17 +318,18 @@ bool CatalogReader::is_view(std::string_view name) {
 }
 
 Result<std::optional<CatalogReader::Table>> CatalogReader::look_up(std::string_view name) {
-    if (const SystemTable* system = system_table(name)) {
-        Table table;
-        table.kind = Kind::system;
-        table.shape = {system->name, system->columns};
-        return std::optional<Table>(std::move(table));
-    }
+    // These come first: a system table that was brought has the rows of all shards.
     for (const TableRows& server : server_tables_) {
         if (!sql::same_word(server.name, name)) continue;
         Table table;
         table.kind = Kind::server;
         table.shape = {server.name, server.columns};
+        return std::optional<Table>(std::move(table));
+    }
+    if (const SystemTable* system = system_table(name)) {
+        Table table;
+        table.kind = Kind::system;
+        table.shape = {system->name, system->columns};
         return std::optional<Table>(std::move(table));
     }
     // Streams and views; then the tables that come with them.
@@ -525,6 +551,8 @@ Status CatalogReader::add_system_table(const std::string& name) {
     const SystemTable* system = system_table(name);
     if (name == "sys.group_offsets")
         return add_rows(name, system->columns, TRY(group_offset_rows(reader_, disk_, shard_dir_, scope_, now_ms_)));
+    if (name == "sys.audit" && !is_admin_)
+        return Error{Errc::forbidden, "sys.audit needs an admin's key that is not limited to some streams"};
     if (name == "sys.schemas") return add_rows(name, system->columns, TRY(read_schema_rows(reader_, scope_)));
     std::string select = system->select;
     constexpr std::string_view leader = "?leader";
@@ -552,6 +580,9 @@ Status CatalogReader::add_system_table(const std::string& name) {
         if (TRY(is_in_scope(id))) visible.insert(flow);
     TRY(reader_.query_internal(select, [&](const Row& row) {
         if (!visible.contains(row[system->object_column].text)) return;
+        if (name == "sys.changes" &&
+            !scope_.has_change(row[0].text, row[3].text, visible.contains(row[3].text), row[4].text))
+            return;
         auto& kept = rows.emplace_back();
         for (const Value& value : row)
             kept.push_back({value.type, value.integer, value.real, std::string(value.text)});

@@ -70,6 +70,10 @@ struct JoinSide final : JoinWatermarks {
     std::int64_t next_close_ms() const override {
         return other->first_ms == INT64_MAX ? INT64_MAX : saturating_add(other->waits_until_ms(other->first_ms), 1);
     }
+    Anchor* anchor() override {
+        const bool is_needed = is_optional && other->first_ms != INT64_MAX;
+        return is_needed && std::ranges::none_of(marks.all(), &PartitionWatermark::any) ? &first_silence : nullptr;
+    }
     // An event is kept until the other side's least watermark is beyond this.
     std::int64_t waits_until_ms(std::int64_t time_ms) const {
         return saturating_add(saturating_add(time_ms, to_ms), lateness_ms);
@@ -82,6 +86,8 @@ struct JoinSide final : JoinWatermarks {
     Timeline *events = nullptr, *order = nullptr;
     std::int64_t first_ms = INT64_MAX;  // of the events that wait
     JoinSide* other = nullptr;
+    bool is_optional = false;  // the right side of a LEFT JOIN
+    Anchor first_silence;
 };
 
 class TimelineJoin final : public IntervalJoin {
@@ -98,6 +104,7 @@ class TimelineJoin final : public IntervalJoin {
         for (const std::size_t s : {left_side, right_side}) {
             JoinSide& side = sides_[s];
             side.other = &sides_[1 - s];
+            side.is_optional = plan_.is_left_join && s == right_side;
             side.events = TRY(timelines_.open(s == left_side ? 'l' : 'r', state));
             side.order = TRY(timelines_.open(s == left_side ? 'a' : 'b', state));
             TRY(find_first(side));
@@ -348,6 +355,8 @@ class TimelineJoin final : public IntervalJoin {
             writer.u64(count);
         for (const JoinSide& side : sides_)
             writer.bytes(detail::encode_meta({}, {{}, 0, {}, side.picked.closed_before_ms}, side.marks, false));
+        writer.i64(sides_[right_side].first_silence.event_time_ms);
+        writer.i64(sides_[right_side].first_silence.append_ms);
         return out;
     }
 
@@ -359,6 +368,7 @@ class TimelineJoin final : public IntervalJoin {
             if (!detail::decode_meta(reader.bytes(), {}, false, meta, side.marks)) return malformed_join();
             side.picked.closed_before_ms = meta.closed_before_ms;
         }
+        if (!reader.at_end()) sides_[right_side].first_silence = {reader.i64(), reader.i64()};
         return {};
     }
 

@@ -96,6 +96,13 @@ class JoinWatermarks {
     virtual std::int64_t least_watermark_ms() const = 0;
     // The least watermark that lets the other side forget an event; INT64_MAX: none waits there.
     virtual std::int64_t next_close_ms() const = 0;
+
+    // The right stream of a LEFT JOIN may never have had an event, and then IDLE AFTER has nothing to count from. An
+    // anchor stands in for one: the left side's highest event time, at the append time when it was set.
+    struct Anchor {
+        std::int64_t event_time_ms = INT64_MIN, append_ms = INT64_MIN;  // INT64_MIN: not set yet
+    };
+    virtual Anchor* anchor() = 0;  // null: this side needs none, or no event waits for it
 };
 
 class IntervalJoin {

@@ -1,6 +1,7 @@
 #include "query/catalog_reader.h"
 
 #include "catalog_session.h"
+#include "support/forwarding_disk.h"
 
 #include <catch2/catch_test_macros.hpp>
 
@@ -66,7 +67,8 @@ TEST_CASE("catalog: streams, views, late rows, dead letters and system tables in
     runs("SELECT * FROM sys.views ORDER BY name",
          "access_1h|access|live|0.250|2|10|1|8|1|view|tumble|NULL|0;ended|access|stopped: too many "
          "groups|0.250|0|0|0|0|0|view|tumble|NULL|0;slow|access|building|0.250|0|0|0|0|0|view|tumble|NULL|0");
-    runs("SELECT * FROM sys.watermarks ORDER BY partition", "access_1h|0|111|222|0;access_1h|1|NULL|NULL|1");
+    runs("SELECT * FROM sys.watermarks ORDER BY partition",
+         "access_1h|0|111|222|0|access;access_1h|1|NULL|NULL|1|access");
     --session.append_ms;  // no write comes when a partition becomes idle
     runs("SELECT idle FROM sys.watermarks WHERE partition = 1", "0");
     // One partition has no watermark: nothing is final. A view that has stopped keeps no windows open.
@@ -88,50 +90,30 @@ TEST_CASE("catalog: streams, views, late rows, dead letters and system tables in
 namespace {
 
 // Counts how the files of a real disk are read.
-class WatchedDisk final : public os::Disk {
+class WatchedDisk final : public weir::test::ForwardingDisk {
   public:
-    explicit WatchedDisk(os::Disk& disk) : disk_(disk) {}
+    explicit WatchedDisk(os::Disk& disk) : ForwardingDisk(disk) {}
     Result<std::unique_ptr<os::File>> open(const std::string& path, os::OpenMode mode) override {
-        return std::unique_ptr<os::File>(std::make_unique<Watched>(*this, TRY(disk_.open(path, mode))));
+        return std::unique_ptr<os::File>(std::make_unique<Watched>(*this, TRY(ForwardingDisk::open(path, mode))));
     }
-    Status remove(const std::string& path) override { return disk_.remove(path); }
-    Status rename(const std::string& from, const std::string& to) override { return disk_.rename(from, to); }
-    Result<std::vector<std::string>> list(const std::string& dir) override { return disk_.list(dir); }
-    Status make_dirs(const std::string& dir) override { return disk_.make_dirs(dir); }
-    Status make_dir(const std::string& dir) override { return disk_.make_dir(dir); }
-    Status remove_tree(const std::string& dir) override { return disk_.remove_tree(dir); }
-    Status sync_dir(const std::string& dir) override { return disk_.sync_dir(dir); }
-    Result<bool> exists(const std::string& path) override { return disk_.exists(path); }
-    Result<std::uint64_t> free_bytes(const std::string& dir) override { return disk_.free_bytes(dir); }
     int plain = 0, aside = 0;
 
   private:
-    class Watched final : public os::File {
+    class Watched final : public weir::test::ForwardingFile {
       public:
-        Watched(WatchedDisk& disk, std::unique_ptr<os::File> file) : disk_(disk), file_(std::move(file)) {}
+        Watched(WatchedDisk& disk, std::unique_ptr<os::File> file) : ForwardingFile(std::move(file)), disk_(disk) {}
         Result<std::size_t> read_at(std::uint64_t offset, std::span<char> out) override {
             ++disk_.plain;
-            return file_->read_at(offset, out);
+            return ForwardingFile::read_at(offset, out);
         }
         Result<std::size_t> read_aside(std::uint64_t offset, std::span<char> out) override {
             ++disk_.aside;
-            return file_->read_aside(offset, out);
+            return ForwardingFile::read_aside(offset, out);
         }
-        Status write_at(std::uint64_t offset, std::span<const std::string_view> pieces) override {
-            return file_->write_at(offset, pieces);
-        }
-        Status sync() override { return file_->sync(); }
-        Result<std::uint64_t> size() override { return file_->size(); }
-        Status truncate(std::uint64_t bytes) override { return file_->truncate(bytes); }
-        Status allocate(std::uint64_t bytes) override { return file_->allocate(bytes); }
-        void write_behind(std::uint64_t offset, std::uint64_t bytes) override { file_->write_behind(offset, bytes); }
-        void drop_cache(std::uint64_t offset, std::uint64_t bytes) override { file_->drop_cache(offset, bytes); }
 
       private:
         WatchedDisk& disk_;
-        std::unique_ptr<os::File> file_;
     };
-    os::Disk& disk_;
 };
 
 }  // namespace

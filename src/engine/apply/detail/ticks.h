@@ -4,6 +4,7 @@
 //   a partition with records, where IDLE AFTER i is declared, to  min(E + max(0, a - last append - i), a) - delay;
 //     a leap of append time since the last append is no silence
 //   a partition without one, 30 s after the stream's first record, to the least watermark of those that have records
+//   the right side of a LEFT JOIN without any record, as if its anchor (stream/interval_join.h) were one
 // A watermark never falls. A tick is also how the log comes to the next cut of EMIT CHANGES EVERY, and it removes the
 // rows that KEEP keeps no longer: of windows that ended more than KEEP before the least watermark. Nothing but log
 // content decides: a stands in the entry, the rest follows from entries before it.
@@ -14,6 +15,7 @@
 #include "stream/aggregation.h"
 #include "stream/interval_join.h"
 
+#include <cstddef>
 #include <cstdint>
 #include <vector>
 
@@ -48,11 +50,10 @@ std::int64_t tick_due_ms(const stream::Operator& view, const stream::Aggregation
 
 // The same for one side of a join, whose stream has this schema. FLUSH moves both sides to the highest event time of
 // either, so that it also ends the wait for a stream that is quiet as a whole.
-void tick_join(stream::JoinWatermarks& side, const record::Schema& schema, const Arrivals& arrivals,
+void tick_join(stream::IntervalJoin& join, std::size_t input, const record::Schema& schema, const Arrivals& arrivals,
                std::int64_t append_ms);
 void flush_join(stream::IntervalJoin& join, const record::Schema& left, const record::Schema& right);
-std::int64_t join_tick_due_ms(const stream::JoinWatermarks& side, const record::Schema& schema,
-                              const Arrivals& arrivals);
+std::int64_t join_tick_due_ms(stream::JoinWatermarks& side, const record::Schema& schema, const Arrivals& arrivals);
 
 // The append time from which on a tick counts the partition as idle, unless a record comes; 0: none does.
 std::int64_t idle_from_ms(const Arrivals& arrivals, PartitionNo partition, std::int64_t idle_after_ms);

@@ -35,7 +35,7 @@ void move_watermarks(stream::IntervalJoin& join, ObjectId id, std::vector<Replay
         ReplayedInput& from = inputs[side];
         for (const log::JournalRecord& record : from.records) {
             if (record.kind == log::JournalKind::tick)
-                tick_join(join.watermarks(side), from.stream->schema, from.arrivals, record.append_time_ms);
+                tick_join(join, side, from.stream->schema, from.arrivals, record.append_time_ms);
             for (const log::JournalBatch& batch : record.batches) {
                 if (batch.partition >= 0) from.arrivals.on_records(batch.partition, record.append_time_ms);
                 if (record.kind == log::JournalKind::flush &&

@@ -49,8 +49,7 @@ Status Applier::Flows::end_entry(std::int64_t append_ms) {
 }
 
 void Applier::Flows::tick(View& view, std::size_t input, const Arrivals& arrivals, std::int64_t append_ms) {
-    if (view.stream_join)
-        tick_join(view.stream_join->watermarks(input), view.inputs[input]->def->schema, arrivals, append_ms);
+    if (view.stream_join) tick_join(*view.stream_join, input, view.inputs[input]->def->schema, arrivals, append_ms);
     if (!view.op) return;
     tick_view(*view.op, view.plan.aggregation, arrivals, view.inputs[input]->def->schema.idle_after_ms, append_ms);
 }
