@@ -169,6 +169,42 @@ def test_connectors_files_get_final_windows_and_a_sink_notices_what_it_missed():
         becomes(lambda: state_of(server, "lake", "state, written"), ["running", 1], "after RESUME")
 
 
+def test_connectors_a_file_sink_notices_what_keep_took_and_keeps_its_types() -> None:
+    with Folder() as files, Server(env=settings(None, out=files.url)) as server:
+        server.sql("CREATE STREAM s (x JSON, ts TIMESTAMP, EVENT TIME ts) PARTITIONS 1")
+        server.sql("CREATE MATERIALIZED VIEW v AS SELECT window_start, last(x ->> '$') AS n FROM TUMBLE(s, 1d) "
+                   "GROUP BY window_start KEEP 3d EMIT FINAL")
+
+        def send(*days: tuple[int, object]) -> None:
+            server.post("s", "".join(json.dumps({"ts": f"2020-01-{day:02}", "x": x}) + "\n" for day, x in days))
+
+        def pause() -> None:
+            server.sql("PAUSE SINK out")
+            wait_for(lambda: not workers_of(server.pid()), "the sink pauses", PATIENCE)
+
+        def keep_leaves(day: int) -> None:
+            becomes(lambda: server.sql(f"SELECT count(*) FROM v WHERE window_start < '2020-01-{day:02}'"), [[0]], "KEEP")
+
+        send((1, 1), (2, 1))
+        server.sql("CREATE SINK out FROM v INTO out('slow') FORMAT ICEBERG EVERY 1h")
+        wait_for(lambda: glob.glob(files.path + "/slow/metadata/*.json"), "the sink has begun", PATIENCE)
+        pause()
+        send((8, 2), (10, "ten"))
+        keep_leaves(8)
+        server.sql("RESUME SINK out")
+        assert stops(server, "out").startswith("KEEP has removed windows")  # although it has written nothing yet
+        server.sql("DROP SINK out")
+        server.sql("CREATE SINK out FROM v INTO out('lake') FORMAT ICEBERG EVERY 10ms")
+        becomes(lambda: state_of(server, "out", "state, written"), ["running", 1], "what the view still has")
+
+        # KEEP removes only what was written, and a new sample would show text.
+        pause()
+        send((13, 3))
+        keep_leaves(10)
+        server.sql("RESUME SINK out")
+        becomes(lambda: state_of(server, "out", "state, written, refused"), ["running", 1, 1], "the text is refused")
+
+
 def test_connectors_a_source_reads_each_file_once():
     """rule: a source's position is in the entry of its events: a killed leader or process repeats none"""
     with Folder() as files, Cluster(env=settings(None, drop=files.url)) as cluster:

@@ -1,12 +1,11 @@
 #include "connect/detail/model.h"
 
-#include "connection/encodings.h"
+#include "base/encodings.h"
+#include "base/number_text.h"
 #include "record/time.h"
 #include "sql/tokens.h"
 
 #include <nlohmann/json.hpp>
-
-#include <charconv>
 
 namespace weir::connect {
 namespace {
@@ -28,6 +27,7 @@ template <class P, class Visit>
 void members_of_progress(P& p, const Visit& visit) {
     visit("state", p.state), visit("error", p.error), visit("node", p.node), visit("revision", p.revision);
     visit("epoch", p.epoch), visit("until", p.until), visit("lag", p.lag), visit("offsets", p.offsets);
+    visit("are_numbers", p.are_numbers);
 }
 
 template <class R, class Visit>
@@ -67,9 +67,7 @@ Revised find_object(const apply::ObjectMap& objects, const char* kind, const std
     const auto at = objects.find({kind, name});
     if (at == objects.end()) return {};
     const apply::ObjectBody& body = at->second->body;
-    Revised found{0, body[1], body[2]};
-    std::from_chars(body[0].data(), body[0].data() + body[0].size(), found.revision);
-    return found;
+    return Revised{leading_number<decltype(Revised::revision)>(body[0]), body[1], body[2]};
 }
 
 std::string state_name(const std::string& id, std::string_view part) {
@@ -119,8 +117,8 @@ std::string encode_progress(const Progress& progress) {
     members_of_progress(progress, PutMember{json});
     json["position"] = progress.position.text();
     if (progress.start) json["start"] = progress.start->text();
-    json["file"] = connection::percent_encoded(progress.file, "/");  // a file's name need not be UTF-8
-    json["version"] = connection::percent_encoded(progress.version);
+    json["file"] = percent_encoded(progress.file, "/");  // a file's name need not be UTF-8
+    json["version"] = percent_encoded(progress.version);
     return json_text(json);
 }
 
@@ -135,8 +133,8 @@ Progress decode_progress(std::string_view text) {
     members_of_progress(progress, GetMember{json});
     progress.position = target::Position::parse(member("position")).value_or(target::Position());
     progress.start = target::Position::parse(member("start"));
-    progress.file = connection::percent_decoded(member("file"));
-    progress.version = connection::percent_decoded(member("version"));
+    progress.file = percent_decoded(member("file"));
+    progress.version = percent_decoded(member("version"));
     return progress;
 }
 

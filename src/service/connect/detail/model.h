@@ -12,6 +12,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -63,12 +64,13 @@ struct Progress {
     std::string node;
     std::int64_t revision = 0;  // of the definition that it ran under
     std::string epoch;
-    std::optional<target::Position> start;  // of a sink's epoch
-    target::Position position;              // where a target stores the position itself, this may be a second older
-    std::int64_t until = 0;                 // above position.passed: the end of the range that is being sent
-    std::int64_t lag = 0;                   // of views and sources
-    std::string file, version;              // that a source is reading; position.passed counts its events
-    std::vector<std::int64_t> offsets;      // of a Kafka source, by partition
+    std::optional<target::Position> start;    // of a sink's epoch
+    target::Position position;                // where a target stores the position itself, this may be a second older
+    std::int64_t until = 0;                   // above position.passed: the end of the range that is being sent
+    std::int64_t lag = 0;                     // of views and sources
+    std::string file, version;                // that a source is reading; position.passed counts its events
+    std::vector<std::int64_t> offsets;        // of a Kafka source, by partition
+    std::map<std::string, bool> are_numbers;  // a view's columns without a type, once they were sampled
     bool operator==(const Progress&) const = default;
 };
 std::string encode_progress(const Progress& progress);

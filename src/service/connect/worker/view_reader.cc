@@ -2,9 +2,9 @@
 // that the view does not select become columns too, because the target needs the whole key.
 #include "apply/table_key.h"
 #include "apply/tables.h"
+#include "base/encodings.h"
 #include "connect/detail/statements.h"
 #include "connect/worker/readers.h"
-#include "connection/encodings.h"
 #include "query/events.h"
 #include "query/view_rows.h"
 #include "record/json_string.h"
@@ -16,6 +16,7 @@
 #include <algorithm>
 #include <deque>
 #include <functional>
+#include <map>
 #include <numeric>
 #include <optional>
 #include <set>
@@ -62,37 +63,28 @@ class ShardViewReader final : public ViewReader {
             const auto last_ms = TRY(window_of("SELECT max(_k) FROM " + table()));
             if (!first_ms && last_ms) first_ms = *last_ms + 1;
         }
-        return target::Position{first_ms ? connection::to_hex(key_before(*first_ms)) : ""};
+        const std::string first = first_ms ? key_before(*first_ms) : "";
+        return target::Position{to_hex(std::max(first, TRY(last_removed_key())))};
     }
 
     Status seek(const target::Position& position) override {
-        after_ = connection::from_hex(position.cursor).value_or("");
+        after_ = from_hex(position.cursor).value_or("");
         if (is_keyed_) first_ = after_;
-        if (is_keyed_ || !has_keep_ || position.passed == 0) return {};
-        // KEEP removes whole windows, oldest first. If it has taken the last row that was written, it may have taken
-        // more.
-        const auto oldest_ms = TRY(window_of("SELECT min(_k) FROM " + table()));
-        if (!oldest_ms || *oldest_ms <= stream::row_window_start(after_)) return {};
-        return Error{Errc::unsupported,
-                     "KEEP may have removed windows before the sink could write them. To go on with what the view "
-                     "still has: RESUME SINK " +
-                         job_.definition.said.name + " FROM BEGINNING"};
+        return {};
     }
 
     Status read(std::size_t rows_max, std::size_t bytes_max, Rows& out) override {
-        begin_rows(out);
-        out.is_last = true;
-        const LogIndex index =
-            TRY(rows_->page(shape_, after_.empty(), after_, [&](std::string_view key, const Values* values) {
-                out.is_last = out.rows.size() < rows_max && out.bytes < bytes_max;
-                if (out.is_last) add_row(key, values, out);
-                return out.is_last;
-            }));
-        if (!keys_.empty()) after_ = keys_.back();
-        return end_rows(index, out);
+        const std::string from = after_;
+        TRY(read_page(rows_max, bytes_max, out));
+        // Asked afterwards, so that no removal can come between the answer and the page.
+        if (TRY(last_removed_key()) <= from) return {};
+        return Error{Errc::unsupported,
+                     "KEEP has removed windows before the sink could write them. To go on with what the view still "
+                     "has: RESUME SINK " +
+                         job_.definition.said.name + " FROM BEGINNING"};
     }
 
-    std::string cursor_after(std::size_t row) const override { return connection::to_hex(keys_.at(row)); }
+    std::string cursor_after(std::size_t row) const override { return to_hex(keys_.at(row)); }
 
     Status read_changed(std::vector<std::string>& keys, std::size_t rows_max, std::size_t bytes_max,
                         Rows& out) override {
@@ -127,6 +119,28 @@ class ShardViewReader final : public ViewReader {
 
   private:
     std::string table() const { return "main." + store::quote_name(apply::view_table(shape_.id)); }
+
+    Status read_page(std::size_t rows_max, std::size_t bytes_max, Rows& out) {
+        begin_rows(out);
+        out.is_last = true;
+        const LogIndex index =
+            TRY(rows_->page(shape_, after_.empty(), after_, [&](std::string_view key, const Values* values) {
+                out.is_last = out.rows.size() < rows_max && out.bytes < bytes_max;
+                if (out.is_last) add_row(key, values, out);
+                return out.is_last;
+            }));
+        if (!keys_.empty()) after_ = keys_.back();
+        return end_rows(index, out);
+    }
+
+    // "": there is none, or the sink only mirrors the view.
+    Result<std::string> last_removed_key() {
+        std::string key;
+        if (is_keyed_ || !has_keep_) return key;
+        TRY(select("SELECT last_key FROM main._removed_rows WHERE view = ?1",
+                   [&key](const Values& row) { key = row[0].text; }));
+        return key;
+    }
 
     // `text` may use the view's id as ?1.
     Status select(const std::string& text, const std::function<void(const Values&)>& on_row) {
@@ -180,34 +194,42 @@ class ShardViewReader final : public ViewReader {
     }
 
     // A column without a declared type is text, unless its first values are all numbers. The target's table is made
-    // from that, so a new sink waits for the first row.
+    // from that, so a new sink waits for the first row, and later runs keep its choice.
     Status sample_types() {
         std::vector<std::size_t> untyped;
         for (std::size_t c = 0; c < relation_.columns.size(); c++)
             if (c < shape_.columns.size() ? shape_.columns[c].type.empty() : c != relation_.time_column)
                 untyped.push_back(c);
-        if (untyped.empty()) return {};
+        std::map<std::string, bool>& are_numbers = job_.progress.are_numbers;
+        const auto is_known = [&](std::size_t c) { return are_numbers.contains(relation_.columns[c].name); };
+        if (!std::ranges::all_of(untyped, is_known)) TRY(sample_numbers(untyped));
+        for (const std::size_t c : untyped)
+            if (are_numbers[relation_.columns[c].name]) relation_.columns[c].type = target::Type::number;
+        return {};
+    }
+
+    Status sample_numbers(const std::vector<std::size_t>& columns) {
         Rows sample;
-        TRY(read(sampled_rows, 1 << 20, sample));
+        TRY(read_page(sampled_rows, 1 << 20, sample));
         if (sample.rows.empty() && job_.progress.position.written == 0) {
             if (!job_.progress.start) job_.progress.start = job_.progress.position = TRY(start());
             job_.mark_healthy();
             TRY(job_.save_progress());
             while (sample.rows.empty()) {
                 TRY(job_.wait(1000));
-                TRY(read(sampled_rows, 1 << 20, sample));
+                TRY(read_page(sampled_rows, 1 << 20, sample));
             }
         }
-        for (const std::size_t c : untyped) {
+        for (const std::size_t c : columns) {
             const auto has = [&](store::ValueType type) {
                 return std::ranges::any_of(sample.rows,
                                            [&](const target::Row& row) { return row.values[c].type == type; });
             };
             using enum store::ValueType;
-            if ((has(integer) || has(real)) && !has(text) && !has(blob))
-                relation_.columns[c].type = target::Type::number;
+            job_.progress.are_numbers.try_emplace(relation_.columns[c].name,
+                                                  (has(integer) || has(real)) && !has(text) && !has(blob));
         }
-        return {};
+        return job_.save_progress();
     }
 
     void begin_rows(Rows& out) {
