@@ -28,6 +28,9 @@ class RegisteredSchemas {
     virtual Status to_json(std::string_view value, std::int32_t partition, std::int64_t offset,
                            std::string& json) const = 0;
 
+    // Whether the id that `value` begins with is a version of the subject now.
+    virtual bool has_version(std::string_view value) const = 0;
+
     // Whether `json`, which is valid JSON, satisfies the version that `value` names, or else the latest one.
     // Errors: invalid_argument, with the path of the fault.
     virtual Status validate(std::string_view value, std::string_view json) const = 0;

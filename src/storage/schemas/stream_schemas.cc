@@ -32,6 +32,11 @@ class StreamSchemas final : public record::RegisteredSchemas {
         return {};
     }
 
+    bool has_version(std::string_view value) const override {
+        const auto at = versions_.find(id_of(value));
+        return at != versions_.end() && !at->second.stored.is_retired;
+    }
+
     Status validate(std::string_view value, std::string_view json) const override {
         const bool has_id = record::has_schema_id(value);
         if (!has_id) TRY(takes_plain_json());

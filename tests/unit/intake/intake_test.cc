@@ -186,6 +186,29 @@ TEST_CASE("Kafka's batches keep their order, whatever their size, and wait while
     CHECK(node.ledger.bytes(Account::bodies) == 0);
 }
 
+TEST_CASE("A record with an unknown schema id waits until the node has applied what is committed") {
+    Node node;
+    node.catalog.set({test::make_stream("topic", 9)});
+    Door door(node);
+    const std::string framed = batch_with(std::string("\0\0\0\0\1{}", 7));
+    node.catalog.shard.committed_index = 8;
+    door.produce(framed);
+    CHECK(door.error() == Errc::overloaded);
+    door.produce(batch_with("not JSON"));
+    CHECK(door.receipt().outcome.rejected == 1);
+
+    // The entry that it waits for changes the stream, so that the record fits.
+    node.catalog.shard.waiting.close();
+    door.produce(framed);
+    node.catalog.shard.waiting.wait_for_somebody();
+    make_topic(node);
+    node.catalog.shard.visible_index = 8;
+    node.catalog.shard.waiting.open();
+    const replica::IngestOutcome outcome = door.receipt().outcome;
+    CHECK(outcome.status);
+    CHECK(outcome.rejected == 0);
+}
+
 TEST_CASE("A batch that Kafka would refuse is refused, with the same reason") {
     using replica::BatchFault;
     Node node;

@@ -3,10 +3,13 @@
 #include "base/format.h"
 #include "intake/detail/decoder.h"
 #include "record/batch.h"
+#include "record/registered_schemas.h"
 #include "record/time.h"
 #include "sql/topic.h"
 
 #include <algorithm>
+#include <chrono>
+#include <span>
 #include <utility>
 
 namespace weir::intake {
@@ -16,6 +19,7 @@ using replica::BatchFault;
 
 constexpr std::size_t inflated_bytes_max = 16 * limits::mib;
 constexpr std::size_t usual_compression = 8;
+constexpr std::chrono::seconds schemas_wait{2};
 constexpr int log_append_time_bit = 0x08;
 
 Step refuse_batch(Work& work, Error error, BatchFault fault = BatchFault::none) {
@@ -46,7 +50,22 @@ bool has_record_time(const record::Schema& schema) {
            schema.columns[static_cast<std::size_t>(schema.event_time)].source == record::ColumnSource::timestamp;
 }
 
+bool has_unknown_id(const record::Schema& schema, std::span<const record::Record> records) {
+    return std::ranges::any_of(records, [&schema](const record::Record& sent) {
+        return record::has_schema_id(sent.value) && !(schema.registered && schema.registered->has_version(sent.value));
+    });
+}
+
 }  // namespace
+
+// A follower can apply a registration, and give out its id, before the leader has applied it. The wait is on the thread
+// that takes batches in order, so that no later one overtakes this one.
+Step Decoder::wait_for_schemas(Work& work, shard::Handle& shard) {
+    if (bytes_max_ < inflated_bytes_max) return Step::wants_thread;
+    work.has_waited_for_schemas = true;
+    if (shard.wait_visible(shard.committed(), schemas_wait)) return find_topic(work);
+    return refuse_batch(work, {Errc::overloaded, "this node has not applied the latest schemas yet; send it again"});
+}
 
 Step Decoder::find_topic(Work& work) {
     shard::Handle& home = parts_.catalog.home();
@@ -134,6 +153,8 @@ Step Decoder::check_records(Work& work, std::unique_ptr<replica::ClientBatch> ba
                                 check.value(), *events);
         if (events->unchecked) return Step::wants_thread;
         if (events->too_many) return refuse_batch(work, {Errc::too_large, events->rejected[0].message});
+        if (!events->rejected.empty() && !work.has_waited_for_schemas && has_unknown_id(schema, batch->records))
+            return wait_for_schemas(work, shard);
         // Views must see what a replay would read from the stored batch.
         if (has_null || !schema.reads_only_value() || events->memory_bytes() > replica::carried_bytes_max)
             events->drop_columns();

@@ -35,9 +35,11 @@ struct Work {
     std::vector<std::uint32_t> rejected;               // Receipt::rejected
     record::StreamPtr stream;                          // once it is found or created
     bool is_unmade = false;  // `stream` is only what the first event of a dry run would create
+    bool is_placed = false;  // shard 0 was asked where the stream belongs
     record::Fingerprint body_print;
     bool has_slow_checks = false;  // that is why it needs another thread
     bool is_large = false;         // it needs weir-large
+    bool has_waited_for_schemas = false;
     std::optional<replica::IngestRequest> request;
     replica::IngestOutcome outcome;
 
@@ -52,6 +54,7 @@ enum class Step : std::uint8_t {
     decoded,       // Work::request is set
     wants_thread,  // advance() on a thread with a higher limit
     wants_stream,  // have the catalog create it, then with_stream()
+    wants_shard,   // this shard does not have the stream: pass the body on, or set is_placed and advance()
 };
 
 class Decoder {
@@ -79,6 +82,7 @@ class Decoder {
     Step find_topic(Work& work);
     Step decode_batch(Work& work);
     Step check_records(Work& work, std::unique_ptr<replica::ClientBatch> batch, bool has_null);
+    Step wait_for_schemas(Work& work, shard::Handle& shard);
     Status make_lines(Work& work) const;
     std::unique_ptr<replica::RequestKey> key_of(Work& work, shard::Handle& shard) const;
     Result<record::ColumnCheck*> checks_of(const record::StreamPtr& stream);
