@@ -24,6 +24,9 @@ constexpr std::chrono::seconds compactor_pause{2};
 constexpr std::int64_t revisit_after_us = 60'000'000;  // a stream that has not changed, or that met an error
 constexpr int compactor_nice = 10;                     // a tenth of a core that others want too
 constexpr std::size_t files_per_visit = 6;             // of a partition; about the events of a segment
+// A burst of ingest gets the whole disk. If it lasts longer, the work goes on beside it.
+constexpr std::uint64_t burst_bytes_per_us = 32;
+constexpr std::int64_t burst_us_max = 30'000'000, burst_measured_us = 500'000;
 constexpr auto column_file_events = static_cast<std::int64_t>(parquet::group_rows_max);
 
 std::string differences_path(const std::string& shard_dir) {
@@ -59,6 +62,7 @@ class ShardCompactor final : public Compactor {
         shard_ = options_.shard();
         if (is_stopping_ || !shard_.has_time) return false;
         const std::int64_t now_us = clock_.monotonic_us();
+        if (yields_to_burst(now_us)) return false;
         const bool checks = wants_check_.exchange(false), revisits = checks || now_us >= revisit_us_;
         if (revisits) revisit_us_ = now_us + revisit_after_us;
         if (revisits || shard_.visible != listed_at_) TRY(list_streams(revisits));
@@ -67,6 +71,7 @@ class ShardCompactor final : public Compactor {
         for (auto& [id, stream] : streams_) {
             stream.wants_check = stream.wants_check || checks;
             if (revisits) stream.has_failed = false;
+            if (revisits) stream.damaged.clear();
             if (stream.has_failed || !(stream.is_due || revisits || can_seal(stream))) continue;
             const Status visited = visit(id, stream);
             // Retention and DROP remove files at any time.
@@ -90,11 +95,22 @@ class ShardCompactor final : public Compactor {
         std::map<PartitionNo, std::int64_t> sealed, durable;
         LogIndex sealed_at;
         std::map<std::string, std::int64_t> differences;  // by path
+        // Column files that cannot be written because a batch is damaged: their partition, and where they would end.
+        std::set<std::pair<PartitionNo, std::int64_t>> damaged;
     };
     struct Visit {
         Stream& stream;
         std::map<std::string, std::int64_t> differences = {};
     };
+
+    bool yields_to_burst(std::int64_t now_us) {
+        if (now_us - measured_us_ >= burst_measured_us) {
+            const auto passed_us = static_cast<std::uint64_t>(now_us - std::exchange(measured_us_, now_us));
+            const std::uint64_t bytes = shard_.logged_bytes - std::exchange(logged_bytes_, shard_.logged_bytes);
+            if (bytes / passed_us < burst_bytes_per_us) calm_us_ = now_us;
+        }
+        return calm_us_ < measured_us_ && now_us - calm_us_ < burst_us_max;
+    }
 
     void report(const Error& error) {
         if (clock_.monotonic_us() < report_us_) return;
@@ -214,12 +230,23 @@ class ShardCompactor final : public Compactor {
             const bool serves = next != files.end() && next->from == at && next->to <= end &&
                                 next->columns == columns && (is_tail || !next->is_tail);
             if (!serves && is_tail && end - at < options_.tail_events_min) break;
+            if (!serves && present.stream.damaged.contains({of.partition, boundary})) {
+                at = boundary;
+                continue;
+            }
             if (!serves && written++ == files_per_visit) {
                 present.stream.is_due = true;
                 break;
             }
-            kept.push_back(
-                serves ? *next : TRY(write_column_file(parts, {of.partition, at, std::min(boundary, end)}, is_tail)));
+            Result<ColumnFileName> made =
+                serves ? Result<ColumnFileName>(*next)
+                       : write_column_file(parts, {of.partition, at, std::min(boundary, end)}, is_tail);
+            if (!made && made.error().code == Errc::corrupt) {
+                present.stream.damaged.emplace(of.partition, boundary);
+                report(made.error());
+                continue;
+            }
+            kept.push_back(TRY(std::move(made)));
             at = kept.back().to;
         }
         std::set<std::string> names;
@@ -338,6 +365,8 @@ class ShardCompactor final : public Compactor {
     std::map<ObjectId, Stream> streams_;
     LogIndex listed_at_;
     std::int64_t revisit_us_ = INT64_MIN, report_us_ = INT64_MIN;
+    std::int64_t measured_us_ = clock_.monotonic_us(), calm_us_ = measured_us_;  // of the rate of ingest
+    std::uint64_t logged_bytes_ = 0;
     std::string written_differences_;
     Counters counters_;
     std::atomic<bool> wants_check_{false}, is_stopping_{false};

@@ -7,6 +7,7 @@
 #include "record/zstd_frame.h"
 
 #include <algorithm>
+#include <optional>
 #include <span>
 #include <utility>
 
@@ -15,7 +16,7 @@ namespace {
 
 constexpr std::size_t zstd_frame_bytes = 256 * limits::kib;
 constexpr std::uint32_t skippable_magic = 0x184d2a5e, seekable_magic = 0x8f92eab1;
-constexpr std::size_t seek_head_bytes = 8, seek_entry_bytes = 8, seek_foot_bytes = 9;
+constexpr std::size_t seek_head_bytes = 8, seek_entry_bytes = 8, seek_foot_bytes = 9, frame_head_bytes_max = 18;
 
 class CompressedSegment final : public os::File {
   public:
@@ -42,7 +43,26 @@ class CompressedSegment final : public os::File {
             if (inflated > zstd_frame_bytes || size_ != frame * zstd_frame_bytes) return broken;
             size_ += inflated;
         }
-        return starts_.back() + seek_head_bytes + entries_bytes + seek_foot_bytes == stored ? Status() : broken;
+        if (frames == 0 || starts_.back() + seek_head_bytes + entries_bytes + seek_foot_bytes != stored) return broken;
+        // Nothing above confirms the size of the last frame.
+        const auto last = TRY(frame_at(starts_[frames - 1], frame_head_bytes_max));
+        return last && (frames - 1) * zstd_frame_bytes + last->inflated == size_ ? Status() : broken;
+    }
+
+    // A frame that is damaged as well becomes the last one, and reading it fails.
+    Status find_frames() {
+        starts_ = {0};
+        size_ = 0;
+        const std::uint64_t stored = TRY(file_->size());
+        while (size_ % zstd_frame_bytes == 0) {
+            const auto frame = TRY(frame_at(starts_.back(), 2 * zstd_frame_bytes));
+            if (!frame || frame->inflated > zstd_frame_bytes) break;
+            const std::uint64_t end = starts_.back() + (frame->compressed > 0 ? frame->compressed : compressed_.size());
+            starts_.push_back(end);
+            size_ += frame->inflated;
+            if (frame->compressed == 0) break;
+        }
+        return size_ > 0 ? Status() : detail::corrupt_at(path_, stored, "the file has neither frames nor their table");
     }
 
     Result<std::size_t> read_at(std::uint64_t offset, std::span<char> out) override { return read(offset, out, false); }
@@ -60,6 +80,12 @@ class CompressedSegment final : public os::File {
 
   private:
     Error read_only() const { return {Errc::io, path_ + " is compressed, and cannot be changed"}; }
+
+    Result<std::optional<record::ZstdFrameSize>> frame_at(std::uint64_t start, std::size_t bytes_max) {
+        compressed_.resize(bytes_max);
+        compressed_.resize(TRY(file_->read_at(start, compressed_)));
+        return record::zstd_frame_size(compressed_);
+    }
 
     Result<std::size_t> read(std::uint64_t offset, std::span<char> out, bool aside) {
         std::size_t done = 0;
@@ -157,7 +183,8 @@ Result<std::unique_ptr<os::File>> open_segment(os::Disk& disk, const std::string
         if (compressed || compressed.error().code != Errc::not_found) file = std::move(compressed);
     }
     auto segment = std::make_unique<CompressedSegment>(TRY(std::move(file)), compressed_path);
-    TRY(segment->read_seek_table());
+    const Status listed = segment->read_seek_table();
+    TRY(listed || listed.error().code != Errc::corrupt ? listed : segment->find_frames());
     return std::unique_ptr<os::File>(std::move(segment));
 }
 

@@ -6,6 +6,7 @@
 //
 // This is zstd's seekable format, and `zstd -d` restores the segment. The new file is durable before the old one goes,
 // so one of the two always exists. If both do, the .log is read. Compressed segments belong to format 3.
+// If the table is damaged, each opening finds the frames by reading the whole file.
 #pragma once
 
 #include "base/result.h"

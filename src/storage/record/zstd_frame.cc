@@ -31,4 +31,12 @@ Status read_zstd_frame(std::string_view frame, std::span<char> out) {
     return {};
 }
 
+std::optional<ZstdFrameSize> zstd_frame_size(std::string_view bytes) {
+    const auto inflated = ZSTD_getFrameContentSize(bytes.data(), bytes.size());
+    if (inflated == 0 || inflated == ZSTD_CONTENTSIZE_UNKNOWN || inflated == ZSTD_CONTENTSIZE_ERROR)
+        return std::nullopt;
+    const std::size_t compressed = ZSTD_findFrameCompressedSize(bytes.data(), bytes.size());
+    return ZstdFrameSize{ZSTD_isError(compressed) != 0 ? 0 : compressed, static_cast<std::size_t>(inflated)};
+}
+
 }  // namespace weir::record

@@ -4,6 +4,8 @@
 
 #include "base/result.h"
 
+#include <cstddef>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -14,5 +16,12 @@ namespace weir::record {
 void append_zstd_frame(std::string_view in, std::string& out, bool with_checksum);
 // Fills all of `out`. Errors: corrupt (not a frame, a wrong checksum, or another size).
 Status read_zstd_frame(std::string_view frame, std::span<char> out);
+
+struct ZstdFrameSize {
+    std::size_t compressed = 0;  // 0: the frame is damaged, or does not end within the bytes
+    std::size_t inflated = 0;
+};
+// Of the frame that `bytes` begin with; nullopt: they begin with none, or with one without content.
+std::optional<ZstdFrameSize> zstd_frame_size(std::string_view bytes);
 
 }  // namespace weir::record

@@ -114,13 +114,31 @@ TEST_CASE("damage to a compressed segment is found") {
     SealedPartition p;
     test::ok(p.compress(0));
     const std::string path = p.path(0) + ".zst", whole = test::ok(os::read_file(p.disk, path, 1 << 20));
-    for (const std::size_t at :
-         {std::size_t{0}, whole.size() / 2, whole.size() - 15, whole.size() - 9, whole.size() - 1}) {
+    for (const std::size_t at : {std::size_t{0}, whole.size() / 2}) {
         std::string damaged = whole;
         damaged[at] ^= 4;
         test::ok(os::replace_file(p.disk, path, damaged));
         CHECK(p.reads_back().error().code == Errc::corrupt);
     }
-    test::ok(os::replace_file(p.disk, path, whole.substr(0, whole.size() - 1)));
+    test::ok(os::replace_file(p.disk, path, whole.substr(0, whole.size() / 4)));
     CHECK(log::PartitionLog::open(p.disk, p.dir, p.state, p.options).error().code == Errc::corrupt);
+}
+
+TEST_CASE("a damaged table of frames neither stops a start nor loses an event") {
+    SealedPartition p;
+    test::ok(p.compress(0));
+    const std::string path = p.path(0) + ".zst", whole = test::ok(os::read_file(p.disk, path, 1 << 20));
+    constexpr std::size_t table_bytes = 8 + 3 * 8 + 9;
+    for (std::size_t at = whole.size() - table_bytes + 8; at < whole.size(); ++at) {
+        std::string damaged = whole;
+        damaged[at] ^= 4;
+        test::ok(os::replace_file(p.disk, path, damaged));
+        p.reopen();
+        CHECK(test::ok(p.reads_back()));
+    }
+    // With the end of the last frame: only its events are lost.
+    test::ok(os::replace_file(p.disk, path, whole.substr(0, whole.size() - table_bytes - 10)));
+    p.reopen();
+    CHECK(p.reads_back().error().code == Errc::corrupt);
+    CHECK(test::ok(p.reads_back(100)));
 }

@@ -65,6 +65,21 @@ TEST_CASE("compactor: tails are written as events come, and merged at a boundary
     CHECK(s.log_records("SELECT payload FROM s ORDER BY n DESC LIMIT 3") == 3);
 }
 
+TEST_CASE("compactor: it waits for the end of a burst of ingest, but not for ever") {
+    CompactedStream s;
+    const auto files_after = [&s](std::int64_t seconds, std::uint64_t bytes_per_s) {
+        s.send(20);
+        s.files.clock.advance_ms(seconds * 1'000);
+        s.files.state.logged_bytes += static_cast<std::uint64_t>(seconds) * bytes_per_s;
+        s.files.catch_up();
+        return s.names(s.dir, "-2.tail.parquet");
+    };
+    CHECK(files_after(2, 100'000'000).empty());
+    CHECK(files_after(2, 1'000'000) == "0-40");
+    CHECK(files_after(29, 100'000'000) == "0-40");
+    CHECK(files_after(2, 100'000'000) == "0-40 40-80");
+}
+
 TEST_CASE("compactor: what a file lacks is read from the log") {
     CompactedStream s;
     std::string many = R"(,"list":[1],"long":")" + std::string(5'000, 'x') + "\"";
@@ -144,4 +159,19 @@ TEST_CASE("compactor: a segment is compressed once a checkpoint has it sealed, a
     Session session(s.shard);
     CHECK(session.run("SELECT sum(n) FROM s") == "66");
     CHECK(session.run("SELECT bytes > 12000, stored_bytes BETWEEN 6000 AND 7000 FROM sys.streams") == "1|1");
+}
+
+TEST_CASE("compactor: a damaged batch keeps no segment from being compressed") {
+    CompactedStream s;
+    const std::string segments = apply::partition_dir(s.shard.dir(), s.stream->id, 0);
+    for (int i = 0; i < 3; ++i)
+        s.send(10, R"(,"text":")" + std::string(300, 'x') + "\"");
+    const std::string_view damage = "damage";
+    must(must(s.shard.disk().open(segments + "/00000000000000000000.log", os::OpenMode::write))
+             ->write_at(200, {&damage, 1}));
+    s.files.state.checkpointed = LogIndex(s.shard.applied());
+    s.files.catch_up();
+    s.files.catch_up();
+    CHECK(s.names(s.dir, ".parquet").empty());
+    CHECK(s.names(segments, ".log.zst") == "00000000000000000000 00000000000000000010");
 }
