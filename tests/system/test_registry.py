@@ -134,6 +134,29 @@ def test_registry_respects_roles_and_scopes():
         assert "there is no subject" in sql("CREATE STREAM shop (n INTEGER) SCHEMA 'pay-value'")["detail"]
 
 
+def test_registry_cannot_be_filled_for_good_by_a_sender() -> None:
+    keys = [f"{name}:{name}:{hashlib.sha256(name.encode()).hexdigest()}" for name in ("admin", "sender")]
+
+    def fill(server: Server, key: str, prefix: str) -> list[int]:
+        ids: list[int] = []
+        while not ids or ids[-1] > 0:
+            name = f"{prefix}{len(ids)}"
+            schema = {"type": "fixed", "name": name, "size": 1, "doc": "x" * 260_000}
+            ids.append(register(server, name, {"schema": json.dumps(schema)}, key))
+        assert ids.pop() == -42209
+        return ids
+    with Server(env={"WEIR_AUTH_KEYS": ",".join(keys)}) as server:
+        assert fill(server, "sender", "s") == list(range(1, 49))
+        assert fill(server, "admin", "a") == list(range(49, 65))
+        for subject in "s0", "s1", "a15":
+            for how in "", "?permanent=true":
+                assert registry(server, "DELETE", f"subjects/{subject}{how}", key="admin") == [1]
+        assert "schema" in registry(server, "GET", "schemas/ids/1", key="admin")  # until its room is needed
+        assert fill(server, "admin", "b") == [65, 66, 67]
+        assert registry(server, "GET", "schemas/ids/1", key="admin") == 40403
+        assert "schema" in registry(server, "GET", "schemas/ids/3", key="admin")
+
+
 def test_registry_commands():
     with Server() as server:
         def schema(verb, text):

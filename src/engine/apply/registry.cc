@@ -6,12 +6,14 @@
 
 #include "apply/kinds/kinds.h"
 #include "base/limits.h"
+#include "base/number_text.h"
 #include "record/json_string.h"
 #include "schemas/json_tree.h"
 #include "schemas/stream_schemas.h"
 
 #include <algorithm>
-#include <charconv>
+#include <map>
+#include <set>
 #include <utility>
 
 namespace weir::apply {
@@ -39,17 +41,11 @@ void append_list_row(std::string& list, const std::string& cells) {
     list += (list.empty() ? "[[" : ",[") + cells + "]]";
 }
 
-template <class Number>
-Number number_in(const std::string& text) {
-    Number number = 0;
-    std::from_chars(text.data(), text.data() + text.size(), number);
-    return number;
-}
-
 std::vector<SchemaReference> read_references(const std::string& json) {
     std::vector<SchemaReference> references;
     for (const ListRow& row : read_list(json, 4))
-        references.push_back({row[0], row[1], number_in<std::int32_t>(row[2]), number_in<std::int32_t>(row[3])});
+        references.push_back(
+            {row[0], row[1], leading_number<std::int32_t>(row[2]), leading_number<std::int32_t>(row[3])});
     return references;
 }
 
@@ -138,8 +134,8 @@ Subject Subject::of(const CatalogObject* object) {
     if (object == nullptr) return {};
     Subject subject{object->body[0], {}, object->body[2], object->body[3]};
     for (const ListRow& row : read_list(object->body[1], 4)) {
-        subject.versions.push_back({number_in<std::int32_t>(row[0]), number_in<std::int32_t>(row[1]),
-                                    number_in<std::int64_t>(row[2]), row[3] == "1"});
+        subject.versions.push_back({leading_number<std::int32_t>(row[0]), leading_number<std::int32_t>(row[1]),
+                                    leading_number<std::int64_t>(row[2]), row[3] == "1"});
     }
     return subject;
 }
@@ -185,12 +181,12 @@ ObjectName StreamBinding::name_of(ObjectId stream) {
 
 StreamBinding StreamBinding::of(const CatalogObject* object) {
     if (object == nullptr) return {};
-    StreamBinding binding{object->body[0], number_in<std::int32_t>(object->body[1]), {}};
+    StreamBinding binding{object->body[0], leading_number<std::int32_t>(object->body[1]), {}};
     for (const ListRow& row : read_list(object->body[2], 2)) {
-        Version& version = binding.versions.emplace_back(Version{number_in<std::int32_t>(row[0]), {}});
+        Version& version = binding.versions.emplace_back(Version{leading_number<std::int32_t>(row[0]), {}});
         version.is_retired = row[1] == "1";
         for (std::size_t i = 2; i < row.size(); ++i)
-            version.from.push_back(number_in<std::int64_t>(row[i]));
+            version.from.push_back(leading_number<std::int64_t>(row[i]));
     }
     return binding;
 }
@@ -204,6 +200,30 @@ ObjectBody StreamBinding::body() const {
         append_list_row(list, cells);
     }
     return {subject, std::to_string(latest), list};
+}
+
+std::vector<std::int32_t> unused_schemas(const ObjectMap& objects) {
+    std::map<std::int32_t, const CatalogObject*> all;
+    std::set<std::int32_t> used;
+    for (const auto& [name, object] : objects) {
+        if (name.first == schema_kind_name) all[leading_number<std::int32_t>(name.second)] = object.get();
+        if (name.first == subject_kind_name)
+            for (const SubjectVersion& version : Subject::of(object.get()).versions)
+                used.insert(version.id);
+        if (name.first == stream_schemas_kind_name)
+            for (const StreamBinding::Version& version : StreamBinding::of(object.get()).versions)
+                used.insert(version.id);
+    }
+    if (!all.empty()) used.insert(all.rbegin()->first);
+    for (const auto& [id, object] : all) {
+        if (!used.contains(id)) continue;
+        for (const SchemaReference& import : read_references(object->body[4]))  // also the indirect ones
+            used.insert(import.id);
+    }
+    std::vector<std::int32_t> unused;
+    for (const auto& [id, object] : all)
+        if (!used.contains(id)) unused.push_back(id);
+    return unused;
 }
 
 Result<std::shared_ptr<const record::RegisteredSchemas>> schemas_of_stream(const FindObject& find, ObjectId stream) {

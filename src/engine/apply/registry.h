@@ -1,7 +1,7 @@
 // The schema registry, as three kinds of catalog objects.
 //
 //   kind             name         members after `revision`
-//   schema           its id       type, text, references, imports, digest     never changes, and is never dropped
+//   schema           its id       type, text, references, imports, digest     never changes; see unused_schemas()
 //   subject          the subject  versions, compatibility, mode               "" has the settings of all subjects
 //   stream_schemas   stream id    subject, latest id, ids with their offsets  written by apply alone
 //
@@ -99,6 +99,10 @@ struct StreamBinding {
     static StreamBinding of(const CatalogObject* object);
     ObjectBody body() const;
 };
+
+// The ids that no subject, stream or other such schema needs. They are dropped when the registry is full. The highest
+// id is never among them, so that none is given out twice.
+std::vector<std::int32_t> unused_schemas(const ObjectMap& objects);
 
 // What record::Schema::registered is for this stream; null: it has no versions. Errors: those of `find`, not_found.
 Result<std::shared_ptr<const record::RegisteredSchemas>> schemas_of_stream(const FindObject& find, ObjectId stream);

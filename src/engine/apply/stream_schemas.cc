@@ -56,6 +56,17 @@ void add_columns(sql::CreateStream& topic, const schemas::Schema& schema, std::i
     }
 }
 
+// An id is unused between the two entries that register it, so a full registry may have dropped it.
+Status check_ids(const log::ObjectPut& put, const std::shared_ptr<const ObjectMap>& objects) {
+    if (put.kind != subject_kind_name) return {};
+    CatalogObject subject{put.body};
+    subject.body.resize(CatalogKind::members_max);
+    for (const SubjectVersion& version : Subject::of(&subject).versions)
+        if (!objects->contains({schema_kind_name, std::to_string(version.id)}))
+            return Error{Errc::conflict, "the schema was dropped concurrently; send the request again"};
+    return {};
+}
+
 }  // namespace
 
 Status Applier::put_in_registry(const log::ObjectPut& put, std::int64_t append_ms) {
@@ -68,7 +79,14 @@ Status Applier::put_in_registry(const log::ObjectPut& put, std::int64_t append_m
     const bool is_empty =
         std::all_of(put.body.begin() + 1, put.body.end(), [](const auto& text) { return text.empty(); });
     if (is_empty && present == nullptr) return {};
-    TRY(change_objects(is_empty ? objects_.drop({put.kind, put.name}) : objects_.put(next, append_ms)));
+    TRY(check_ids(put, objects_.snapshot()));
+    auto changed = is_empty ? objects_.drop({put.kind, put.name}) : objects_.put(next, append_ms);
+    if (!changed && changed.error().code == Errc::too_large && put.kind == schema_kind_name) {
+        for (const std::int32_t id : unused_schemas(*objects_.snapshot()))
+            TRY(change_objects(objects_.drop({put.kind, std::to_string(id)})));
+        changed = objects_.put(next, append_ms);
+    }
+    TRY(change_objects(std::move(changed)));
     if (put.kind != subject_kind_name) return {};
     for (auto& [id, stream] : streams_)
         if (subject_of(stream->def->name, stream->def->schema) == put.name) TRY(bind_schemas(*stream, append_ms));

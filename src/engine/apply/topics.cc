@@ -41,6 +41,7 @@ Status Applier::trim(const log::Trim& trim, std::int64_t append_ms) {
     // As with MAX, their ids are still needed, and can no longer be rebuilt from them.
     stream.cut_by_max_ms = std::max(stream.cut_by_max_ms, append_ms);
     unlink_later(partition.advance_start(offset), false);
+    unlink_later(stream.trim_journal(append_ms), false);
     stream.touched_partitions.insert(trim.partition);
     drop_late_rows(stream, trim.partition, offset);
     touch(stream);
@@ -54,8 +55,9 @@ Status Applier::add_partitions(Stream& stream, const record::Stream& next) {
     if (next.is_derived || next.is_table())
         return Error{Errc::conflict, "the partitions of a derived stream or a table cannot be changed"};
     if (!stream.views.empty()) {
-        return Error{Errc::conflict, stream.views[0]->name + " depends on the partitions of " + next.name +
-                                         ": drop it, add the partitions, and create it again"};
+        // Without their names, which the caller's key may not be allowed to see.
+        return Error{Errc::conflict, "flows depend on the partitions of " + next.name +
+                                         " (see sys.lineage): drop them, add the partitions, and create them again"};
     }
     for (auto p = static_cast<PartitionNo>(stream.partitions.size()); p < next.schema.partitions; p++) {
         // In a replay, its folder may hold what came after the checkpoint.

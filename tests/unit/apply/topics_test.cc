@@ -50,6 +50,24 @@ TEST_CASE("topics: a partition's start moves into a batch, but not under a build
     CHECK(b.digest() == digest);
 }
 
+TEST_CASE("topics: the journal goes with the records that were deleted") {
+    Bench b;
+    const ObjectId s = b.make(log::ObjectKind::stream, "s", two_partitions);
+    REQUIRE(b.add({b.batch_of(s, 0, 0, {{t0, "{}"}}), b.batch_of(s, 1, 0, {{t0, "{}"}})}));
+    const auto files = [&b, s] {
+        const std::string hex = b.rows("SELECT hex(state) FROM _journals WHERE stream = " + std::to_string(s.packed()));
+        return hex.size() > 2 * log::JournalState().encode().size();
+    };
+    b.append_ms += 1000;
+    CHECK(answer_to(b, log::Trim{s, 0, -1}));
+    CHECK(files());  // the other partition still needs it
+    CHECK(answer_to(b, log::Trim{s, 1, -1}));
+    CHECK_FALSE(files());
+    const std::string digest = b.digest();
+    b.reopen_and_replay();
+    CHECK(b.digest() == digest);
+}
+
 TEST_CASE("topics: partitions are added while a checkpoint runs, but not under a view") {
     Bench b;
     const ObjectId s = b.make(log::ObjectKind::stream, "s", two_partitions);

@@ -244,9 +244,30 @@ Status Registry::put(const char* kind, const std::string& name, apply::ObjectBod
     if (changed) return {};
     if (changed.error().code == Errc::too_large && std::string_view(kind) == apply::schema_kind_name)
         return refuse(RegistryCode::too_large,
-                      "the registry is limited to 10,000 distinct schemas with 16 MiB together, deleted ones included");
+                      "the registry is limited to 10,000 distinct schemas with 16 MiB together; delete some "
+                      "permanently, and drop the streams that had them");
     return changed.error().code == Errc::too_large ? refuse(RegistryCode::too_large, changed.error().detail)
                                                    : changed.error();
+}
+
+// A stream keeps the schemas that it ever had, so what a sender has filled may not be possible to free.
+Status Registry::check_reserve(const Candidate& candidate) {
+    const apply::CatalogKind& kind = *apply::find_catalog_kind(apply::schema_kind_name);
+    const std::vector<std::int32_t> unused = apply::unused_schemas(*objects_);
+    std::size_t count = 1, bytes = 0;
+    for (const std::string& member : candidate.stored.body())
+        bytes += member.size();
+    for (const auto& [name, object] : apply::objects_of(*objects_, kind)) {
+        if (std::ranges::binary_search(unused, parse_unsigned(name, INT32_MAX).value_or(0))) continue;
+        if (object->body[apply::StoredSchema::digest_member] == candidate.stored.digest) return {};
+        ++count;
+        for (const std::string& member : object->body)
+            bytes += member.size();
+    }
+    if (count <= kind.count_max / 4 * 3 && bytes <= kind.bytes_max / 4 * 3) return {};
+    return refuse(RegistryCode::too_large,
+                  "the registry is three quarters full, and only an admin key can use the rest; ask an admin to "
+                  "register this schema, or to delete others permanently");
 }
 
 // The id that the schema has, or a new one. An id that no subject gets after a crash does no harm.
@@ -267,7 +288,7 @@ Result<std::int32_t> Registry::id_for(const Candidate& candidate, std::int32_t w
     return id;
 }
 
-Result<SubjectVersion> Registry::add(const std::string& name, const SentSchema& sent) {
+Result<SubjectVersion> Registry::add(const std::string& name, const SentSchema& sent, bool is_admin) {
     TRY(check_name(name));
     Subject own = stored_subject(name);
     const Candidate candidate = TRY(prepare(sent));
@@ -300,6 +321,7 @@ Result<SubjectVersion> Registry::add(const std::string& name, const SentSchema& 
     if (place != own.versions.end() && place->version == added.version)
         return refuse(RegistryCode::not_permitted,
                       subject_text(name) + " has a version " + std::to_string(added.version));
+    if (!is_admin) TRY(check_reserve(candidate));
     added.id = TRY(id_for(candidate, sent.id));
     own.versions.insert(place, added);
     TRY(put(apply::subject_kind_name, name, own.body()));

@@ -1,5 +1,7 @@
 // Confluent's Schema Registry API under /registry: addresses, roles and JSON. Every key may read, because serializers
 // and deserializers both do.
+#include "base/ascii.h"
+#include "base/number_text.h"
 #include "base/utf8.h"
 #include "http/detail/call.h"
 #include "http/detail/json_object.h"
@@ -7,6 +9,7 @@
 #include "http/detail/read_wait.h"
 #include "http/registry/registry.h"
 #include "statement/freshness.h"
+#include "statement/schemas.h"
 
 #include <algorithm>
 #include <initializer_list>
@@ -55,6 +58,13 @@ class RegistryCall {
             return on_setting(RegistrySetting::compatibility);
         if (!path_.empty() && path_.size() <= 2 && path_[0] == "mode") return on_setting(RegistrySetting::mode);
         return no_route();
+    }
+
+    // After run() has succeeded. Also if the version was there already: an earlier attempt may not have reached all
+    // shards.
+    std::optional<std::string> changed_subject() const {
+        const bool changes = call_.method == "DELETE" || is("POST", {"subjects", "*", "versions"});
+        return changes && path_.size() >= 2 && path_[0] == "subjects" ? std::optional(path_[1]) : std::nullopt;
     }
 
   private:
@@ -230,7 +240,8 @@ class RegistryCall {
             return describe(name, TRY(registry_.look_up(name, TRY(sent_schema()), with_deleted)));
         if (is("POST", {"*", "*", "versions"})) {
             TRY(may_change(false, "registering a schema"));
-            return "{\"id\":" + std::to_string(TRY(registry_.add(name, TRY(sent_schema()))).id) + "}";
+            const bool is_admin = call_.caller.role == auth::Role::admin;
+            return "{\"id\":" + std::to_string(TRY(registry_.add(name, TRY(sent_schema()), is_admin)).id) + "}";
         }
         if (is("DELETE", {"*", "*"}) || is("DELETE", {"*", "*", "versions", "*"})) {
             TRY(may_change(true, "deleting a schema"));
@@ -304,7 +315,11 @@ Answer handle_registry(const RouteContext& context, const Call& call, const Para
     const bool seen = wait_visible(context, names.home(), call.committed, own_writes_wait_ms);
     for (int attempt = 1;; ++attempt) {
         Registry registry(names, call.caller.streams);
-        Result<std::string> body = RegistryCall(context, call, parameters, registry).run();
+        RegistryCall served(context, call, parameters, registry);
+        Result<std::string> body = served.run();
+        if (const auto subject = body ? served.changed_subject() : std::nullopt)
+            if (const Status spread = statement::spread_schemas(context.statements, *subject); !spread)
+                return registry_refusal(spread.error(), RegistryCode::none);
         if (body) return {.content_type = registry_content_type, .body = std::move(body).value()};
         // Deserializers give up at a 404, so only a node that is up to date may say that something is missing.
         const RegistryCode code = registry.code();
