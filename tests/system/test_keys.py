@@ -8,6 +8,7 @@ import urllib.parse
 
 import harness
 from harness import Server, wait_for
+from kafka_port import DELETE_TOPICS, KafkaServer, Wire, pack
 from test_live import WebSocket
 from three_nodes import Cluster
 
@@ -174,6 +175,34 @@ def test_keys_a_limited_admin_changes_only_its_own_streams():
                              ("DELETE", "/v1/queries/secret_sum")):
             status, answer = shop.ask(method, path)
             assert status == 403 and "limited to the streams shop_*" in answer, (path, status, answer)
+
+
+def test_keys_a_limited_key_learns_nothing_of_hidden_flows_on_its_streams() -> None:
+    with KafkaServer(env=keys_variable()) as server:
+        ops, shop = Client(server, "ops"), Client(server, "shop_admin")
+        joined = "FROM shop_orders o JOIN secret_rates r ON r.id = o.id"
+        for statement in ["CREATE STREAM shop_orders (id TEXT)", "CREATE TABLE secret_rates (id TEXT PRIMARY KEY)",
+                          f"CREATE STREAM shop_secret AS SELECT o.id {joined}",
+                          f"CREATE MATERIALIZED VIEW secret_count AS SELECT count(*) AS n {joined}",
+                          f"CREATE MATERIALIZED VIEW shop_gone AS SELECT count(*) AS n {joined}",
+                          "DROP VIEW shop_gone", VIEW.format("", "hourly", "shop_orders")]:
+            ops.sql(statement)
+        wait_for(lambda: ops.sql("SELECT DISTINCT state FROM sys.views") == [["live"]], "the flows are built", 60)
+        objects = ["shop_orders", "shop_gone", "hourly"]
+        assert [name for name, in shop.sql("SELECT object FROM sys.changes")] == objects
+        assert [change["object"] for change in shop.get("/v1/streams/shop_orders")["changes"]] == objects
+
+        theirs, ours = Wire(server.kafka), Wire(server.kafka)
+        assert theirs.log_in("ops", "ops") == 0 == ours.log_in("shop_admin", "shop_admin")
+        for topic in "shop_orders", "shop_secret":
+            assert theirs.commit("shop_group", topic, 0) == 0
+        assert list(ours.committed("shop_group")) == ["shop_orders"]
+        assert shop.sql("SELECT DISTINCT stream FROM sys.group_offsets") == [["shop_orders"]]
+        ours.send(DELETE_TOPICS, 5, b"\0\2\x0cshop_orders" + pack("i", 30_000) + b"\0")  # the first with a message
+        refusal = ours.input.read(int.from_bytes(ours.input.read(4), "big"))
+        assert b"flows depend" in refusal and b"secret" not in refusal
+        status, answer = shop.attempt("ALTER STREAM shop_orders SET PARTITIONS 8")
+        assert status == 409 and "secret" not in answer, answer
 
 
 def test_keys_made_by_the_command_and_narrowed_by_a_reload():

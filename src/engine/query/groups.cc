@@ -6,6 +6,8 @@
 
 #include <algorithm>
 #include <map>
+#include <set>
+#include <tuple>
 #include <utility>
 
 namespace weir::query {
@@ -47,31 +49,71 @@ Result<std::vector<log::GroupGeneration>> read_groups(store::Reader& reader, std
     return groups;
 }
 
-Result<std::vector<GroupPosition>> read_positions(store::Reader& reader, std::optional<std::string_view> name,
-                                                  const sql::StreamScope& scope) {
+Result<std::vector<GroupPosition>> read_commits(store::Reader& reader, std::optional<std::string_view> name) {
     std::vector<GroupPosition> positions;
     TRY(reader.query_internal(
-        "SELECT p.name, o.name, p.stream, p.partition, p.committed, e.start_offset, e.end_offset, p.member FROM ("
-        "SELECT name, stream, partition, max(committed) AS committed, max(member) AS member FROM ("
+        "SELECT name, stream, partition, max(committed), max(member) FROM ("
         "SELECT name, stream, partition, committed, NULL AS member FROM main._group_offsets" +
             where_group(name) + " UNION ALL SELECT name, stream, partition, NULL, member FROM main._group_owners" +
-            where_group(name) +
-            ") GROUP BY 1, 2, 3) p JOIN main._objects o ON o.id = p.stream "
-            "JOIN main._ends e ON e.stream = p.stream AND e.partition = p.partition ORDER BY 1, 2, 4",
+            where_group(name) + ") GROUP BY 1, 2, 3",
         [&](const std::vector<store::Value>& row) {
-            if (!scope.has(row[1].text)) return;
             GroupPosition& position = positions.emplace_back();
             position.group = row[0].text;
-            position.stream = row[1].text;
-            position.at = {ObjectId::from_packed(static_cast<std::uint64_t>(row[2].integer)),
-                           static_cast<PartitionNo>(row[3].integer)};
-            position.end_offset = row[6].integer;
-            position.member = row[7].text;
-            if (row[4].type == store::ValueType::null || row[4].integer < 0) return;  // clients commit -1 for none
-            position.committed = row[4].integer;
-            position.lag = row[6].integer - std::clamp(row[4].integer, row[5].integer, row[6].integer);
+            position.at = {ObjectId::from_packed(static_cast<std::uint64_t>(row[1].integer)),
+                           static_cast<PartitionNo>(row[2].integer)};
+            position.member = row[4].text;
+            // Clients commit -1 for none.
+            if (row[3].type != store::ValueType::null && row[3].integer >= 0) position.committed = row[3].integer;
         },
         group_parameter(name)));
+    return positions;
+}
+
+Status add_streams(store::Reader& reader, const sql::StreamScope& scope, std::vector<GroupPosition>& positions) {
+    std::set<std::int64_t> hidden;  // derived streams that come from something outside of the scope
+    if (scope.is_limited()) {
+        TRY(reader.query_internal(
+            "WITH RECURSIVE up(flow, source) AS (SELECT flow, source FROM main._sources UNION SELECT up.flow, s.source "
+            "FROM up JOIN main._sources s ON s.flow = up.source) "
+            "SELECT up.flow, o.name FROM up JOIN main._objects o ON o.id = up.source",
+            [&](const std::vector<store::Value>& row) {
+                if (!scope.has(row[1].text)) hidden.insert(row[0].integer);
+            }));
+    }
+    std::map<ObjectId, std::map<PartitionNo, std::vector<GroupPosition*>>> by_stream;
+    for (GroupPosition& position : positions)
+        by_stream[position.at.stream][position.at.partition].push_back(&position);
+    for (auto& stream : by_stream) {
+        const auto id = static_cast<std::int64_t>(stream.first.packed());
+        if (hidden.contains(id)) continue;
+        const auto add = [&](const std::vector<store::Value>& row) {
+            if (!scope.has(row[0].text)) return;
+            const std::int64_t start = row[2].integer, end = row[3].integer;
+            for (GroupPosition* position : stream.second[static_cast<PartitionNo>(row[1].integer)]) {
+                position->stream = row[0].text;
+                position->end_offset = end;
+                if (position->committed) position->lag = end - std::clamp(*position->committed, start, end);
+            }
+        };
+        TRY(
+            reader.query_internal("SELECT o.name, e.partition, e.start_offset, e.end_offset FROM main._objects o JOIN "
+                                  "main._ends e ON e.stream = o.id WHERE o.id = ?1",
+                                  add, {store::Value::of(id)}));
+    }
+    std::erase_if(positions, [](const GroupPosition& position) { return position.stream.empty(); });
+    sort_positions(positions);
+    return {};
+}
+
+void sort_positions(std::vector<GroupPosition>& positions) {
+    std::ranges::sort(positions, {},
+                      [](const GroupPosition& one) { return std::tie(one.group, one.stream, one.at.partition); });
+}
+
+Result<std::vector<GroupPosition>> read_positions(store::Reader& reader, std::optional<std::string_view> name,
+                                                  const sql::StreamScope& scope) {
+    std::vector<GroupPosition> positions = TRY(read_commits(reader, name));
+    TRY(add_streams(reader, scope, positions));
     return positions;
 }
 
@@ -102,6 +144,10 @@ Result<std::vector<std::vector<OwnedValue>>> group_offset_rows(store::Reader& re
                                                                const sql::StreamScope& scope, std::int64_t now_ms) {
     std::vector<GroupPosition> positions = TRY(read_positions(reader, std::nullopt, scope));
     TRY(add_lag_times(reader, disk, shard_dir, {now_ms}, positions));
+    return group_offset_table(std::move(positions)).rows;
+}
+
+TableRows group_offset_table(std::vector<GroupPosition> positions) {
     const auto text = [](std::string& value) {
         return value.empty() ? OwnedValue() : OwnedValue{store::ValueType::text, 0, 0, std::move(value)};
     };
@@ -114,7 +160,12 @@ Result<std::vector<std::vector<OwnedValue>>> group_offset_rows(store::Reader& re
         rows.push_back({text(one.group), text(one.stream), number(one.at.partition), number(one.committed),
                         number(one.end_offset), number(one.lag), number(one.lag_ms), text(one.member)});
     }
-    return rows;
+    return {"sys.group_offsets", group_offset_columns(), std::move(rows)};
+}
+
+TableColumns group_offset_columns() {
+    return {{"group_name", "TEXT"},    {"stream", "TEXT"}, {"partition", "INTEGER"}, {"committed", "INTEGER"},
+            {"end_offset", "INTEGER"}, {"lag", "INTEGER"}, {"lag_ms", "INTEGER"},    {"member", "TEXT"}};
 }
 
 }  // namespace weir::query

@@ -44,6 +44,18 @@ bool StreamScope::has(std::string_view stream) const {
     return !is_limited() || std::ranges::any_of(*patterns_, matches);
 }
 
+bool StreamScope::has_change(std::string_view stream, std::string_view object, bool is_object_visible,
+                             std::string_view statement) const {
+    if (!is_limited()) return true;
+    if (object == stream) return !statement.starts_with("-- the new fields");  // this note names a flow that joins
+    if (is_object_visible) return true;
+    // It was dropped, or it joins something that is hidden.
+    for (Token token = next_token(statement, 0); token.kind != TokenKind::end;
+         token = next_token(statement, token.end()))
+        if (token.is_word("join")) return false;
+    return has(object);
+}
+
 std::span<const std::string> StreamScope::patterns() const {
     if (!is_limited()) return {};
     return *patterns_;

@@ -27,6 +27,9 @@ class StreamScope {
     // Also true of the pattern `*`: such a key uses every stream, but nothing that concerns the whole server.
     bool is_limited() const { return patterns_ != nullptr; }
     bool has(std::string_view stream) const;
+    // Whether it may see a recorded change of `object`, which is `stream` or one of its views, present or dropped.
+    bool has_change(std::string_view stream, std::string_view object, bool is_object_visible,
+                    std::string_view statement) const;
     std::span<const std::string> patterns() const;  // empty: not limited
     std::string text(std::string_view separator) const;
 

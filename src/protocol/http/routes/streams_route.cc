@@ -1,6 +1,8 @@
 // GET below /v1 that are not SQL: streams, one stream, views.
 #include "apply/tables.h"
 #include "base/limits.h"
+#include "base/number_text.h"
+#include "base/wire.h"
 #include "http/detail/call.h"
 #include "http/detail/json_text.h"
 #include "http/detail/read_wait.h"
@@ -8,10 +10,14 @@
 #include "query/compactor.h"
 #include "record/time.h"
 #include "record/time_rule.h"
+#include "statement/execute.h"
+#include "statement/other_shards.h"
 
 #include <algorithm>
 #include <array>
+#include <chrono>
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <span>
 #include <string>
@@ -72,7 +78,8 @@ void append_change(std::string& out, const std::vector<store::Value>& row) {
 }
 
 // Ends, counters and changes of one stream, in one snapshot.
-Result<StreamState> read_stream_state(const RouteContext& context, const record::Stream& stream) {
+Result<StreamState> read_stream_state(const RouteContext& context, const record::Stream& stream,
+                                      const sql::StreamScope& scope, const catalog::CatalogSnapshot& visible) {
     StreamState state;
     state.offsets.resize(static_cast<std::size_t>(std::max(stream.schema.partitions, 0)));
     auto reader = TRY(open_tables(context, context.parts.catalog.shard_of(stream)));
@@ -93,7 +100,10 @@ Result<StreamState> read_stream_state(const RouteContext& context, const record:
                                [&](const std::vector<store::Value>& row) { state.bad_times = row[0].integer; }));
     TRY(reader->query_internal(
         "SELECT time, key, object, statement FROM _changes WHERE stream = " + id + " ORDER BY number",
-        [&](const std::vector<store::Value>& row) { append_change(state.changes, row); }));
+        [&](const std::vector<store::Value>& row) {
+            if (scope.has_change(stream.name, row[2].text, visible.view(row[2].text) != nullptr, row[3].text))
+                append_change(state.changes, row);
+        }));
     TRY(reader->query_internal("SELECT idx FROM _applied", [&](const std::vector<store::Value>& row) {
         state.applied = LogIndex(static_cast<std::uint64_t>(row[0].integer));
     }));
@@ -148,7 +158,7 @@ void append_columns(std::string& out, const record::Schema& schema) {
         if (c.time_rule != nullptr && !c.time_rule->zone().empty()) append_member(out, "zone", c.time_rule->zone());
         append_member(out, "path", c.path_text);
         append_flag(out, "not_null", c.not_null);
-        if (!c.check_sql.empty()) append_member(out, "check", c.check_sql);
+        if (!c.check_sql.empty()) append_member(out, "check", c.stated_check());
         if (!c.default_sql.empty()) append_member(out, "default", c.default_sql);
         out += '}';
     }
@@ -168,6 +178,7 @@ struct Listed {
     std::int64_t stored = 0, duplicate = 0, dead_lettered = 0, refused = 0;
     std::optional<std::int64_t> last_event_ms = {};  // append time
     Position position = {};
+    std::string leader = {};  // of another shard
 };
 
 // Every stream, in no order. On this thread: through a worker, 10,000 of them took five times as long.
@@ -207,6 +218,36 @@ Result<std::vector<Listed>> read_streams(const RouteContext& context, const sql:
     for (Listed& listed : all)
         listed.stored_bytes = std::max<std::int64_t>(listed.bytes + differences[listed.stream->id], 0);
     return all;
+}
+
+// Between shards: the leader, then what the list shows of each stream.
+constexpr std::array listed_numbers{&Listed::events,    &Listed::bytes,         &Listed::stored_bytes, &Listed::stored,
+                                    &Listed::duplicate, &Listed::dead_lettered, &Listed::refused};
+
+Status add_other_shards(cluster::Shards& shards, const sql::StreamScope& scope, std::vector<Listed>& all) {
+    std::string call;
+    WireWriter out(call);
+    statement::write_scope(out, scope);
+    for (const std::string& answer :
+         TRY(cluster::ask_others(shards, cluster::ShardCall::streams, call, std::chrono::seconds(10)))) {
+        WireReader in(answer);
+        const std::string_view leader = in.bytes();
+        while (!in.at_end()) {
+            const auto stream = std::make_shared<record::Stream>();
+            stream->name = in.bytes();
+            stream->id = ObjectId::from_packed(in.u64());
+            stream->schema.partitions = in.i32();
+            for (std::int64_t* number : {&stream->created_at_ms, &stream->retain_ms, &stream->retain_bytes})
+                *number = in.i64();
+            Listed& listed = all.emplace_back(Listed{stream});
+            for (const auto number : listed_numbers)
+                listed.*number = in.i64();
+            if (const std::int64_t last_ms = in.i64(); last_ms >= 0) listed.last_event_ms = last_ms;
+            listed.leader = leader;
+        }
+        if (!in.ok()) return statement::malformed_call();
+    }
+    return {};
 }
 
 // By a number or by name; names break ties.
@@ -303,6 +344,28 @@ std::optional<std::vector<const Field*>> parse_fields(std::string_view text) {
 
 }  // namespace
 
+Result<std::string> answer_streams(const RouteContext& context, std::string_view bytes) {
+    WireReader in(bytes);
+    const sql::StreamScope scope = TRY(statement::read_scope(in));
+    TRY(check_ready(context));
+    (void)catch_up_with_leader(context);
+    std::string answer;
+    WireWriter out(answer);
+    out.bytes(leader_name(context));
+    for (const Listed& listed : TRY(read_streams(context, scope))) {
+        const record::Stream& stream = *listed.stream;
+        out.bytes(stream.name);
+        out.u64(stream.id.packed());
+        out.i32(stream.schema.partitions);
+        for (const std::int64_t number : {stream.created_at_ms, stream.retain_ms, stream.retain_bytes})
+            out.i64(number);
+        for (const auto number : listed_numbers)
+            out.i64(listed.*number);
+        out.i64(listed.last_event_ms.value_or(-1));
+    }
+    return answer;
+}
+
 Answer handle_streams(const RouteContext& context, const Call& call, const Parameters& parameters, Reply&) {
     if (auto problem = check_known(parameters, {"prefix", "sort", "after", "limit", "fields"}))
         return answer_of(*problem);
@@ -327,6 +390,10 @@ Answer handle_streams(const RouteContext& context, const Call& call, const Param
     auto read = read_streams(context, call.caller.streams);
     if (!read) return refused(read.error());
     std::vector<Listed>& all = read.value();
+    if (cluster::is_sharded(context.options.shards)) {
+        const Status added = add_other_shards(*context.options.shards, call.caller.streams, all);
+        if (!added) return refused(added.error());
+    }
     const std::string prefix(parameter(parameters, "prefix").value_or(""));
     for (Listed& listed : all)
         listed.position = sort->position_of(listed);
@@ -336,6 +403,7 @@ Answer handle_streams(const RouteContext& context, const Call& call, const Param
     const auto before = [&sort](const Position& a, const Position& b) { return sort->before(a, b); };
     std::ranges::sort(all, before, &Listed::position);
     const std::string leader = leader_name(context);
+    const ShardId own = context.parts.catalog.home().id();
     Answer answer;
     answer.body = "{\"streams\":[";
     for (const Listed& listed : std::span(all).first(std::min(limit, all.size()))) {
@@ -343,7 +411,7 @@ Answer handle_streams(const RouteContext& context, const Call& call, const Param
         answer.body += '{';
         for (const Field* field : *wanted) {
             append_name(answer.body, field->name);
-            field->append(answer.body, listed, leader);
+            field->append(answer.body, listed, listed.stream->id.shard == own ? leader : listed.leader);
         }
         answer.body += '}';
     }
@@ -365,7 +433,13 @@ Answer handle_views(const RouteContext& context, const Call& call, const Paramet
     request.scope = call.caller.streams;
     request.now_ms = context.parts.clock.wall_ms();
     ObjectSink sink;
-    const auto summary = context.own_queries().run(request, sink);
+    const statement::Request gathered{.text = request.sql,
+                                      .arrived_us = call.arrived_us,
+                                      .committed = call.committed,
+                                      .pool = &context.own_queries()};
+    const auto summary = cluster::is_sharded(context.options.shards)
+                             ? statement::execute(context.statements, call.caller, gathered, sink).summary
+                             : context.own_queries().run(request, sink);
     if (!summary) return refused(summary.error());
     Answer answer;
     answer.body = "{\"views\":[" + sink.out + "]}\n";
@@ -380,7 +454,7 @@ Answer handle_stream(const RouteContext& context, const Call& call, const Parame
     if (!stream) return refused(catalog::no_stream(*snapshot, call.parameter));
     shard::Handle& shard = context.parts.catalog.shard_of(*stream);
     [[maybe_unused]] const bool seen = wait_visible(context, shard, call.committed, own_writes_wait_ms);
-    const auto read = read_stream_state(context, *stream);
+    const auto read = read_stream_state(context, *stream, call.caller.streams, *snapshot);
     if (!read) return refused(read.error());
     const StreamState& state = read.value();
     const std::string node = leader_name(context);

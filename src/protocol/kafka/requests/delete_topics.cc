@@ -1,6 +1,8 @@
+#include "auth/activity.h"
 #include "kafka/detail/broker.h"
 #include "kafka/detail/topics.h"
 #include "kafka/requests/readers.h"
+#include "sql/tokens.h"
 
 #include <utility>
 
@@ -16,11 +18,26 @@ struct Deleting {
 Refusal delete_topic(const Call& call, std::string_view name) {
     if (const Code code = call.check_topic(name, Need::admin); code != Code::none) return refusal_of(code);
     if (call.broker.is_stopping()) return {Code::request_timed_out, "the server is stopping"};
+    if (call.survey) {
+        const FoundTopic found = call.find_topic(name, Need::admin);
+        if (!found.stream) return refusal_of(found.code);
+        if (const ShardId shard = found.stream->id.shard; shard != call.broker.home().id()) {
+            const Status gone = change_elsewhere(call, shard, "DROP STREAM " + sql::quoted_if_needed(name));
+            return gone ? Refusal() : refusal_of(gone.error());
+        }
+    }
     sql::DropObject drop;
     drop.name = name;
     drop.sent.key = call.client->caller.name;
     const auto dropped = call.broker.parts.catalog.drop(drop);
-    if (dropped) return {};
+    if (dropped) {
+        call.audit("statement", name, "DROP STREAM " + sql::quoted_if_needed(name));
+        call.broker.auth.activity().store();
+        return {};
+    }
+    // The catalog's message names them, and a limited key may not see them all.
+    if (dropped.error().code == Errc::conflict && call.client->caller.streams.is_limited())
+        return refusal_of(Error{Errc::conflict, "flows depend on this topic; drop them first (see sys.lineage)"});
     return dropped.error().code == Errc::not_found ? refusal_of(Code::unknown_topic_or_partition)
                                                    : refusal_of(dropped.error());
 }
@@ -34,13 +51,14 @@ Action read_delete_topics(Reader& in) {
                                               : in.array([&in] { return Deleting{in.string()}; });
     return [topics = std::move(asked)](const CallPtr& call) {
         call->broker.change([call, topics] {
-            const auto by_id = call->broker.topics_by_id();
+            const auto by_id = call->broker.topics_by_id(*call->names());
+            const auto visible = catalog::within(call->names(), call->client->caller.streams);
             Writer out = call->response();
             out.i32(call->throttle_ms);
             out.structs(topics, [&](Deleting topic) {
                 const bool is_by_id = topic.name.empty() && out.since(6);
                 const auto known = by_id.find(topic.id);
-                if (is_by_id && known != by_id.end() && call->client->caller.streams.has(known->second->name))
+                if (is_by_id && known != by_id.end() && visible->stream(known->second->name) != nullptr)
                     topic.name = known->second->name;
                 const Refusal refusal =
                     is_by_id && topic.name.empty() ? Refusal{Code::unknown_topic_id} : delete_topic(*call, topic.name);

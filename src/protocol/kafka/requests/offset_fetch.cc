@@ -24,17 +24,26 @@ using CommittedByTopic = std::map<std::string, std::map<PartitionNo, Committed>,
 // Only of the streams that the caller may read.
 Result<CommittedByTopic> read_committed(const Call& call, Tables& tables, std::string_view group) {
     CommittedByTopic all;
+    const auto present = call.names();
+    const auto visible = catalog::within(present, call.client->caller.streams);
+    std::map<ObjectId, std::string_view> names;
+    for (const auto& stream : present->streams)
+        names.emplace(stream.value->id, stream.name);
+    bool lacks_name = false;
     store::Reader* reader = TRY(tables.snapshot());
     TRY(reader->query_internal(
-        "SELECT o.name, partition, committed, leader_epoch, metadata FROM main._group_offsets g JOIN main._objects o "
-        "ON "
-        "o.id = g.stream WHERE g.name = ?1",
+        "SELECT stream, partition, committed, leader_epoch, metadata FROM main._group_offsets WHERE name = ?1",
         [&](const std::vector<store::Value>& row) {
-            if (!call.client->caller.streams.has(row[0].text)) return;
-            all[std::string(row[0].text)][static_cast<PartitionNo>(row[1].integer)] = {
+            const ObjectId id = ObjectId::from_packed(static_cast<std::uint64_t>(row[0].integer));
+            const auto name = names.find(id);
+            lacks_name |= name == names.end() && call.survey && call.survey->is_silent(id.shard);
+            if (name == names.end() || visible->stream(name->second) == nullptr) return;
+            all[std::string(name->second)][static_cast<PartitionNo>(row[1].integer)] = {
                 row[2].integer, static_cast<std::int32_t>(row[3].integer), std::string(row[4].text)};
         },
         {store::Value::of(group)}));
+    // Without its offset, a consumer would start again.
+    if (lacks_name) return Error{Errc::not_leader, "a group has offsets in a shard that does not answer"};
     return all;
 }
 
