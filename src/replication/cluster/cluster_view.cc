@@ -13,6 +13,7 @@ namespace {
 // A node that installs its copy is out of reach for a moment, and needs the log afterwards.
 constexpr std::int64_t keep_for_absent_ms = 60'000;
 constexpr std::int64_t clock_offset_ms_max = 10'000;
+constexpr std::uint32_t numbers_per_shard = 100'000;
 
 bool is_serving(const SeenNode& node) {
     return node.is_reachable && node.report.phase == Report::Phase::serving && node.lost_up_to.value == 0;
@@ -197,7 +198,7 @@ Status ClusterView::may_write() const {
     const auto has_room = [this](const SeenNode& one) { return is_working(one) && !one.report.is_disk_full; };
     const auto majority = static_cast<std::ptrdiff_t>(members.voters.size() / 2 + 1);
     if (std::ranges::count_if(nodes, works) < majority) {
-        return Error{Errc::not_leader, "writes need " + majority_text(*this) + ", and " + self + " is without " +
+        return Error{Errc::not_leader, "writes need " + majority_text(*this) + ", and " + self + " is missing " +
                                            problems_of(*this, std::not_fn(works)) +
                                            "; nothing was stored. Bring a missing node back, then send it again"};
     }
@@ -322,11 +323,12 @@ ClusterState ClusterView::state() const {
                                .problem = problem_of(*this, one),
                                .format = report.format,
                                .format_max = report.format_max,
-                               .number = wanted == nullptr ? 0 : wanted->number,
+                               .number = wanted == nullptr ? 0 : shard.value * numbers_per_shard + wanted->number,
                                .change = change_of(*this, one),
                                .clock_offset_ms = one.clock_offset_ms,
                                .warning = warning_of(one),
-                               .kafka = client_address_of(one, report.kafka)});
+                               .kafka = client_address_of(one, report.kafka),
+                               .shard = shard});
     }
     state.format = std::ranges::max(state.nodes, {}, &NodeState::format).format;
     if (state.format < format_newest) state.format_waits_for = format_waits_for();
