@@ -57,9 +57,6 @@ class GatedServer(Server):
     def close_gate(self):
         os.mkfifo(self.fifo)
 
-    def let_one_pass(self):
-        os.close(os.open(self.fifo, os.O_WRONLY))        # returns when somebody stands there
-
     def let_pass_who_stands_there(self):
         try:
             os.close(os.open(self.fifo, os.O_WRONLY | os.O_NONBLOCK))

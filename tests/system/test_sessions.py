@@ -1,10 +1,10 @@
 """Session views against a computation in Python."""
 import collections
-import json
 import random
 import statistics
 
-from harness import Server, wait_for, wait_live
+from computed_views import over_kills_and_when_built, send
+from harness import Server, wait_for
 from three_nodes import Cluster
 
 MINUTE = 60_000
@@ -28,10 +28,6 @@ def random_events(seed, count=400):
     rng = random.Random(seed)
     return [{"k": rng.choice("abc"), "n": rng.randrange(10),
              "ts": START + (2 * i - rng.choice((0, rng.randrange(50)))) * MINUTE + i} for i in range(count)]
-
-
-def send(server, events):
-    assert server.post("s", "\n".join(map(json.dumps, events)))[0] == 200
 
 
 def sessions_of(events, lateness):
@@ -77,26 +73,8 @@ def check_views(ask, events, suffix=""):
 
 def test_sessions_equal_a_computation_for_any_request_size_over_kills_and_when_built():
     for size in (7, 150):
-        events = random_events(size)
-        with Server() as server:
-            server.sql(STREAM)
-            create_views(server)
-            for i in range(0, len(events), size):
-                send(server, events[i:i + size])
-                if i // size == 1:
-                    server.stop()
-                    server.start()
-                if i // size in (2, 40):
-                    server.kill()
-                    server.start()
-            check_views(server.sql, events)
-            create_views(server, "_built")
-            for name in KINDS:
-                wait_live(server, name + "_built")
-            check_views(server.sql, events, "_built")
-            server.stop()
-            doctor = server.cli("doctor", "--data", server.data + "/d")
-            assert doctor.returncode == 0 and b"not compared" not in doctor.stdout, doctor.stdout + doctor.stderr
+        with over_kills_and_when_built(STREAM, KINDS, create_views, check_views, random_events(size), size) as server:
+            assert server.sql("SELECT DISTINCT windows FROM sys.views") == [["session"]]
 
 
 def test_sessions_are_equal_on_three_nodes_over_a_leader_change():

@@ -1,10 +1,10 @@
 """Hopping, calendar and windowless views against a computation in Python, and OR REPLACE beside a running view."""
 import collections
 import datetime
-import json
 import random
 
-from harness import Server, problem, wait_for, wait_live
+from computed_views import over_kills_and_when_built, send
+from harness import Server, problem, wait_for
 from test_live import Tail
 from three_nodes import Cluster
 
@@ -59,10 +59,6 @@ def random_events(seed, count=400):
             for i in range(count)]
 
 
-def send(server, events):
-    assert server.post("s", "\n".join(map(json.dumps, events)))[0] == 200
-
-
 def check_views(ask, events, suffix=""):
     for name, (source, windows, lateness) in KINDS.items():
         groups, late, highest = collections.defaultdict(list), [], 0
@@ -92,30 +88,11 @@ def check_views(ask, events, suffix=""):
 
 def test_windows_equal_a_computation_for_any_request_size_over_kills_and_when_built():
     for size in (7, 150):
-        events = random_events(size)
-        with Server() as server:
-            server.sql(STREAM)
-            create_views(server)
-            for i in range(0, len(events), size):
-                send(server, events[i:i + size])
-                if i // size == 1:
-                    server.stop()
-                    server.start()
-                if i // size in (2, 40):
-                    server.kill()
-                    server.start()
-            check_views(server.sql, events)
-            create_views(server, "_built")
-            for name in KINDS:
-                wait_live(server, name + "_built")
-            check_views(server.sql, events, "_built")
+        with over_kills_and_when_built(STREAM, KINDS, create_views, check_views, random_events(size), size) as server:
             assert server.sql("SELECT kind, windows FROM sys.views WHERE name IN ('hop', 'totals', 'weeks') "
                               "ORDER BY name") == [["view", "hop"], ["view", None], ["view", "tumble"]]
             assert "that start every 3h" in str(server.sql("EXPLAIN VIEW hop"))
             assert "no window" in str(server.sql("EXPLAIN VIEW totals"))
-            server.stop()
-            doctor = server.cli("doctor", "--data", server.data + "/d")
-            assert doctor.returncode == 0 and b"not compared" not in doctor.stdout, doctor.stdout + doctor.stderr
 
 
 def test_windows_are_equal_on_three_nodes_over_a_leader_change_and_a_replacement():
