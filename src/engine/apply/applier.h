@@ -226,6 +226,11 @@ class Applier {
     Status define_stream(const log::DefineStream& define, std::int64_t append_ms);
     Status alter_stream(Stream& stream, const log::DefineStream& define);
     void change_within(Stream& stream, std::int64_t from_ms, std::int64_t to_ms);
+    // claims.cc
+    Status check_new_name(const std::string& kind, const std::string& name, std::uint64_t claim_epoch) const;
+    Status put_object(const log::ObjectPut& put, std::int64_t append_ms);
+    Status put_claim(const log::ObjectPut& put, std::int64_t append_ms);
+    Status put_shard(const log::ObjectPut& put, std::int64_t append_ms);
     // topics.cc
     Status recover_producers();
     Status trim(const log::Trim& trim, std::int64_t append_ms);

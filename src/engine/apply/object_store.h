@@ -41,6 +41,7 @@ class ObjectStore {
     RowChange raise_format(Format to);
     // For a checkpoint: what changed since the last one.
     Status collect(stream::StateChanges& changes);
+    const ObjectMap& all() const { return objects_; }
     // Linear in the number of objects after a change.
     std::shared_ptr<const ObjectMap> snapshot();
 

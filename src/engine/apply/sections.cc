@@ -1,5 +1,6 @@
 // Applies the sections of one entry, in their order. One std::visit does it, so a section that has no operator here
 // does not compile.
+#include "apply/activity_tables.h"
 #include "apply/applier.h"
 #include "apply/detail/state.h"
 #include "apply/flows/flows.h"
@@ -156,7 +157,7 @@ class Applier::Sections {
     Status operator()(const log::ObjectPut& put) {
         if (put.kind == schema_kind_name || put.kind == subject_kind_name)
             return answer_or_stop(self_.put_in_registry(put, append_ms_));
-        return change_objects(self_.objects_.put(put, append_ms_));
+        return answer_or_stop(self_.put_object(put, append_ms_));
     }
 
     Status operator()(const log::ObjectDrop& drop) { return change_objects(self_.objects_.drop(drop)); }
@@ -166,13 +167,20 @@ class Applier::Sections {
     }
 
     Status operator()(log::GroupCommit commit) {
-        // An earlier entry may have dropped a stream, and its offsets go with it.
-        std::erase_if(commit.offsets, [this](const auto& one) { return !self_.catalog_.contains(one.at.stream); });
+        // An earlier entry may have dropped a stream, and its offsets go with it. Other shards' are unknown here.
+        std::erase_if(commit.offsets, [this](const auto& one) {
+            return one.at.stream.shard == self_.options_.shard && !self_.catalog_.contains(one.at.stream);
+        });
         return change_groups(commit.term, [&] { return self_.consumer_groups_.commit(std::move(commit), append_ms_); });
     }
 
     Status operator()(const log::GroupDrop& drop) {
         return change_groups(drop.term, [&] { return self_.consumer_groups_.drop(drop, append_ms_, self_.leaps_); });
+    }
+
+    Status operator()(const log::ActivityRows& rows) {
+        write_later([rows, at_ms = append_ms_](store::Database& database) { return write_activity(database, rows, at_ms); });
+        return answer({});
     }
 
     Status operator()(const log::Leap& leap) {

@@ -1,8 +1,9 @@
 // Names: which streams and views there are, and the statements that make and drop them. A snapshot is immutable and
 // cheap to take on every request; a change is a log entry and blocks its caller until it is applied.
 //
-// CREATE is two entries: shard 0's catalog entry decides, carrying the statement and giving the id (shard:index); then
-// the stream's shard gets the definition proposed from it, again after every crash until it is there. DROP in reverse.
+// CREATE is two entries: the catalog entry decides, carrying the statement and giving the id (shard:index); then the
+// definition is proposed from it, again after every crash until it is there. DROP in reverse. Both are in this node's
+// shard. With several shards, the name is claimed before and released after (apply/claims.h).
 #pragma once
 
 #include "apply/definitions.h"
@@ -47,7 +48,7 @@ class Catalog {
     virtual ~Catalog() = default;
     virtual std::shared_ptr<const CatalogSnapshot> snapshot() const = 0;
     virtual shard::Handle& shard_of(const record::Stream& stream) = 0;
-    virtual shard::Handle& home() = 0;  // shard 0
+    virtual shard::Handle& home() = 0;  // this node's
 
     // Errors: already_exists, invalid_argument, conflict, not_found, timed_out, overloaded, recovering.
     virtual Result<Changed> create(const sql::CreateStream& statement) = 0;

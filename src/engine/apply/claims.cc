@@ -1,0 +1,183 @@
+#include "apply/claims.h"
+
+#include "apply/applier.h"
+#include "apply/detail/state.h"
+#include "apply/kinds/kinds.h"
+#include "base/limits.h"
+#include "base/number_text.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <utility>
+
+namespace weir::apply {
+namespace {
+
+constexpr std::size_t claims_max = 20'000;
+constexpr std::size_t shard_records_max = 1'000;  // removed shards keep theirs
+constexpr std::size_t shard_members = 4, claim_members = 4;
+
+Claim decode_claim(std::string_view key, const ObjectBody& body) {
+    return {std::string(key.substr(0, key.find('/'))), body[3],
+            static_cast<NameType>(leading_number<std::uint64_t>(body[2])),
+            ShardId(leading_number<std::uint16_t>(body[0])), leading_number<std::uint64_t>(body[1])};
+}
+
+const ObjectBody* body_in(const ObjectMap& objects, const std::string& kind, const std::string& name) {
+    const auto at = objects.find({kind, name});
+    return at == objects.end() ? nullptr : &at->second->body;
+}
+
+CatalogKind directory_kind(const char* name, const char* noun, const char* nouns, std::size_t count_max,
+                           const std::vector<const char*>& members) {
+    CatalogKind kind;
+    kind.name = name;
+    kind.noun = noun;
+    kind.nouns = nouns;
+    for (const char* member : members)
+        kind.members.push_back({.name = member, .bytes_max = 8 * limits::kib});
+    kind.count_max = count_max;
+    kind.bytes_max = 64 * limits::mib;
+    return kind;
+}
+
+}  // namespace
+
+CatalogKind claim_kind() {
+    return directory_kind(claim_kind_name, "name outside of shard 0", "names outside of shard 0", claims_max,
+                          {"shard", "epoch", "type", "spelling"});
+}
+
+CatalogKind claim_epoch_kind() {
+    return directory_kind(epoch_kind_name, "epoch", "epochs", 1, {"epoch"});
+}
+
+CatalogKind shard_kind() {
+    CatalogKind kind = directory_kind(shard_kind_name, "shard", "shards that were ever added", shard_records_max,
+                                      {"revision", "phase", "cluster_id", "nodes"});
+    kind.may_follow = [](const ObjectBody* present, const ObjectBody& next) {
+        return leading_number<std::uint64_t>(next[0]) ==
+               (present == nullptr ? 0 : leading_number<std::uint64_t>((*present)[0])) + 1;
+    };
+    return kind;
+}
+
+std::string Claim::key() const {
+    std::string text = kind + '/' + name;
+    for (char& c : text)
+        if (kind.empty() && c >= 'A' && c <= 'Z') c = static_cast<char>(c - 'A' + 'a');
+    return text;
+}
+
+log::ObjectPut Claim::take() const {
+    return {claim_kind_name,
+            key(),
+            {std::to_string(shard.value), std::to_string(epoch), std::to_string(static_cast<int>(type)), name}};
+}
+
+log::ObjectPut Claim::release() const {
+    log::ObjectPut put = take();
+    put.body.back().clear();
+    return put;
+}
+
+std::vector<Claim> claims_in(const ObjectMap& objects) {
+    std::vector<Claim> claims;
+    for (const auto& [key, object] : objects_of(objects, *find_catalog_kind(claim_kind_name)))
+        claims.push_back(decode_claim(key, object->body));
+    return claims;
+}
+
+std::vector<Claim> names_in(const Definitions& definitions, ShardId shard) {
+    std::vector<Claim> names;
+    const auto add = [&](const std::string& name, NameType type) { names.push_back({{}, name, type, shard}); };
+    for (const auto& stream : definitions.streams)
+        add(stream.name, stream.value->is_table() ? NameType::table : NameType::stream);
+    for (const auto& view : definitions.views)
+        if (definitions.streams.find(view.name) == nullptr) add(view.name, NameType::view);
+    for (const Definitions::Loose& loose : definitions.loose)
+        if (definitions.streams.find(loose.name) == nullptr && definitions.views.find(loose.name) == nullptr)
+            add(loose.name, loose.kind == log::ObjectKind::view ? NameType::view : NameType::stream);
+    for (const CatalogKind& kind : catalog_kinds()) {
+        if (!kind.is_claimed) continue;
+        for (const auto& object : objects_of(*definitions.objects, kind))
+            names.push_back({kind.name, std::string(object.first), NameType::object, shard});
+    }
+    return names;
+}
+
+std::uint64_t epoch_in(const ObjectMap& objects) {
+    const ObjectBody* body = body_in(objects, epoch_kind_name, epoch_kind_name);
+    return body == nullptr ? unclaimed_epoch + 1 : leading_number<std::uint64_t>((*body)[0]);
+}
+
+log::ObjectPut raise_epoch(std::uint64_t to) {
+    return {epoch_kind_name, epoch_kind_name, {std::to_string(to)}};
+}
+
+Error claimed_by(const Claim& claim) {
+    return {Errc::already_exists, "the name " + claim.name + " is taken in shard " + std::to_string(claim.shard.value)};
+}
+
+Error not_empty(const std::vector<Claim>& held) {
+    return {Errc::conflict, "shard " + std::to_string(held.front().shard.value) + " still has " + held.front().name +
+                                (held.size() > 1 ? " and " + std::to_string(held.size() - 1) + " more" : "") +
+                                ", and only an empty shard can be removed: drop what it has first"};
+}
+
+Status check_unclaimed(const ObjectMap& objects, const Claim& wanted) {
+    const std::string key = wanted.key();
+    const ObjectBody* body = body_in(objects, claim_kind_name, key);
+    return body == nullptr ? Status() : Status(claimed_by(decode_claim(key, *body)));
+}
+
+Status Applier::check_new_name(const std::string& kind, const std::string& name, std::uint64_t claim_epoch) const {
+    if (claim_epoch != 0 && claim_epoch < epoch_in(objects_.all()))
+        return Error{Errc::cancelled, "the claim to the name " + name + " has lapsed; send the statement again"};
+    return check_unclaimed(objects_.all(), {kind, name});
+}
+
+Status Applier::put_object(const log::ObjectPut& put, std::int64_t append_ms) {
+    if (put.kind == claim_kind_name && put.body.size() == claim_members) return put_claim(put, append_ms);
+    if (put.kind == shard_kind_name && put.body.size() == shard_members) return put_shard(put, append_ms);
+    if (put.kind == epoch_kind_name &&
+        (put.body.empty() || leading_number<std::uint64_t>(put.body[0]) <= epoch_in(objects_.all())))
+        return {};
+    const CatalogKind* kind = find_catalog_kind(put.kind);
+    if (kind != nullptr && kind->is_claimed && body_in(objects_.all(), put.kind, put.name) == nullptr)
+        TRY(check_new_name(put.kind, put.name, put.claim_epoch));
+    return change_objects(objects_.put(put, append_ms));
+}
+
+Status Applier::put_claim(const log::ObjectPut& put, std::int64_t append_ms) {
+    Claim wanted = decode_claim(put.name, put.body);
+    const ObjectBody* body = body_in(objects_.all(), put.kind, put.name);
+    const Claim present = body == nullptr ? Claim{{}, {}} : decode_claim(put.name, *body);
+    if (wanted.name.empty()) {
+        if (body == nullptr || present.shard != wanted.shard || present.epoch >= wanted.epoch) return {};
+        return change_objects(objects_.drop({put.kind, put.name}));
+    }
+    if (body != nullptr && present.shard != wanted.shard) return claimed_by(present);
+    if (wanted.kind.empty() ? names_.contains(wanted.name)
+                            : body_in(objects_.all(), wanted.kind, wanted.name) != nullptr)
+        return claimed_by({wanted.kind, wanted.name});
+    const ObjectBody* record = body_in(objects_.all(), shard_kind_name, put.body[0]);
+    if (record == nullptr || (*record)[1] != shard_ready)
+        return Error{Errc::conflict, "shard " + put.body[0] + " takes no new names now: see `weir shard ls`"};
+    wanted.epoch = std::max(wanted.epoch, present.epoch);
+    return change_objects(objects_.put(wanted.take(), append_ms));
+}
+
+Status Applier::put_shard(const log::ObjectPut& put, std::int64_t append_ms) {
+    std::vector<Claim> held = claims_in(objects_.all());
+    std::erase_if(held,
+                  [&put](const Claim& claim) { return claim.shard.value != leading_number<std::uint64_t>(put.name); });
+    if (put.body[1] == shard_removed && !held.empty()) return not_empty(held);
+    TRY(change_objects(objects_.put(put, append_ms)));
+    if (put.body[1] != shard_lost) return {};
+    for (const Claim& claim : held)
+        TRY(change_objects(objects_.drop({claim_kind_name, claim.key()})));
+    return {};
+}
+
+}  // namespace weir::apply

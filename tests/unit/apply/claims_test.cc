@@ -1,0 +1,96 @@
+#include "apply/claims.h"
+
+#include "bench.h"
+
+#include <string>
+
+namespace weir::apply {
+namespace {
+
+struct ClaimBench : Bench {
+    ClaimBench() { REQUIRE(add({log::RaiseFormat{Format::v3}})); }
+
+    // "ok", or the name of the answer's code.
+    std::string outcome(const log::Section& section) {
+        REQUIRE(add({section}, true));
+        settle();
+        return answers.back() ? "ok" : errc_name(answers.back().error().code);
+    }
+    std::string shard(int number, int revision, const char* phase) {
+        return outcome(
+            log::ObjectPut{shard_kind_name, std::to_string(number), {std::to_string(revision), phase, "id", "n@h:1"}});
+    }
+    std::string create(const std::string& name, std::uint64_t epoch = 0) {
+        return outcome(log::CatalogPut{log::ObjectKind::stream, name, "CREATE STREAM " + name + " (n INTEGER)", epoch});
+    }
+};
+
+Claim claim_of(const char* name, std::uint16_t shard, std::uint64_t epoch) {
+    return {{}, name, NameType::stream, ShardId(shard), epoch};
+}
+
+}  // namespace
+
+TEST_CASE("rule: a name has one owner: shard 0 refuses a name that it or another shard has", "[rule]") {
+    ClaimBench b;
+    CHECK(b.outcome(claim_of("a", 1, 2).take()) == "conflict");
+    REQUIRE(b.shard(1, 1, shard_forming) == "ok");
+    CHECK(b.outcome(claim_of("a", 1, 2).take()) == "conflict");
+    CHECK(b.shard(1, 1, shard_ready) == "conflict");
+    REQUIRE(b.shard(1, 2, shard_ready) == "ok");
+    REQUIRE(b.shard(2, 1, shard_ready) == "ok");
+    CHECK(b.outcome(claim_of("a", 1, 2).take()) == "ok");
+    CHECK(b.outcome(claim_of("a", 1, 2).take()) == "ok");
+    CHECK(b.outcome(claim_of("A", 2, 9).take()) == "already_exists");
+    CHECK(b.create("A") == "already_exists");
+    CHECK(b.create("b") == "ok");
+    CHECK(b.outcome(claim_of("B", 1, 2).take()) == "already_exists");
+
+    const log::ObjectPut sink{"connector", "a", {"1", "id", "text"}};
+    CHECK(b.outcome(sink) == "ok");
+    CHECK(b.outcome(Claim{"connector", "a", NameType::object, ShardId(1), 2}.take()) == "already_exists");
+    CHECK(b.outcome(Claim{"connector", "c", NameType::object, ShardId(1), 2}.take()) == "ok");
+    CHECK(b.outcome(log::ObjectPut{"connector", "c", sink.body}) == "already_exists");
+}
+
+TEST_CASE("rule: a name has one owner: a release that comes late does not free a renewed claim", "[rule]") {
+    ClaimBench b;
+    REQUIRE(b.shard(1, 1, shard_ready) == "ok");
+    REQUIRE(b.outcome(claim_of("a", 1, 3).take()) == "ok");
+    REQUIRE(b.outcome(claim_of("a", 1, 2).take()) == "ok");  // the first one's epoch stays
+    for (const Claim& late : {claim_of("a", 1, 3), claim_of("a", 2, 9)}) {
+        CHECK(b.outcome(late.release()) == "ok");
+        CHECK(b.create("a") == "already_exists");
+    }
+    CHECK(b.outcome(claim_of("a", 1, 4).release()) == "ok");
+    CHECK(b.create("a") == "ok");
+}
+
+TEST_CASE("rule: a name has one owner: a CREATE that comes after its claim may have been released is refused",
+          "[rule]") {
+    ClaimBench b;
+    CHECK(b.create("a", unclaimed_epoch) == "cancelled");
+    CHECK(b.create("a", 2) == "ok");
+    REQUIRE(b.outcome(raise_epoch(5)) == "ok");
+    REQUIRE(b.outcome(raise_epoch(3)) == "ok");
+    CHECK(b.create("b", 4) == "cancelled");
+    CHECK(b.outcome(log::ObjectPut{"connector", "c", {"1", "id", "text"}, 4}) == "cancelled");
+    CHECK(b.outcome(log::ObjectPut{"connector", "c", {"1", "id", "text"}, 5}) == "ok");
+    CHECK(b.outcome(log::ObjectPut{"connector", "c", {"2", "id", "paused"}, unclaimed_epoch}) == "ok");
+    CHECK(b.create("b", 5) == "ok");
+}
+
+TEST_CASE("a shard with claims is not removed, and one that is lost frees its names") {
+    ClaimBench b;
+    REQUIRE(b.shard(1, 1, shard_ready) == "ok");
+    REQUIRE(b.shard(2, 1, shard_ready) == "ok");
+    REQUIRE(b.outcome(claim_of("a", 1, 2).take()) == "ok");
+    REQUIRE(b.outcome(claim_of("b", 2, 2).take()) == "ok");
+    CHECK(b.shard(1, 2, shard_removed) == "conflict");
+    CHECK(b.shard(1, 2, shard_lost) == "ok");
+    CHECK(b.outcome(claim_of("c", 1, 2).take()) == "conflict");
+    CHECK(b.create("a") == "ok");
+    CHECK(b.create("b") == "already_exists");
+}
+
+}  // namespace weir::apply
