@@ -3,10 +3,12 @@
 #include "base/limits.h"
 #include "cluster/detail/frames.h"
 #include "cluster/detail/handshake.h"
+#include "cluster/directory.h"
 #include "cluster/founding.h"
 #include "cluster/hello.h"
 #include "cluster/members.h"
 #include "cluster/report.h"
+#include "cluster/shard_status.h"
 #include "require.h"
 #include "shard/copy.h"
 
@@ -70,6 +72,11 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     if (const auto report = Report::decode(bytes))
         require(Report::decode(report.value().encode()).value() == report.value());
     if (const auto request = weir::shard::CopyRequest::decode(bytes)) require(request.value().encode() == bytes);
+    if (const auto shards = decode_shards(bytes))
+        require(decode_shards(encode_shards(shards.value())).value() == shards.value());
+    if (const auto status = ShardStatus::decode(bytes))
+        require(ShardStatus::decode(status.value().encode()).has_value());
+    (void)Directory::decode(bytes);
     (void)weir::shard::CopyManifest::decode(bytes);
     return 0;
 }

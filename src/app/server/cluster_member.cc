@@ -49,10 +49,10 @@ std::uint64_t log_to_keep(const Settings& settings) {
     return std::min<std::uint64_t>(settings.wal_keep_bytes, space.capacity / wal_keep_disk_share);
 }
 
-Result<log::RecoveredShard> read_own_log(os::Disk& disk, const std::string& data_dir) {
+Result<log::RecoveredShard> read_own_log(os::Disk& disk, const std::string& data_dir, ShardId shard) {
     log::WalContents found;
     TRY(log::read_wal(disk, data_dir + "/wal", found));
-    return found.shards[ShardId(0)];
+    return found.shards[shard];
 }
 
 }  // namespace
@@ -67,11 +67,13 @@ ClusterMember::~ClusterMember() {
 
 void ClusterMember::stop() {
     shard_ = nullptr;
+    if (shards_) shards_->stop();
     if (controller_) controller_->stop();
     if (leader_proxy_) leader_proxy_->stop();
 }
 
 void ClusterMember::close() {
+    if (shards_) shards_->close();
     if (peers_) peers_->close();
 }
 
@@ -92,9 +94,9 @@ Result<bool> ClusterMember::prepare_directory() {
         TRY(install());
         return false;
     }
-    const log::RecoveredShard own = TRY(read_own_log(disk_, settings_.data_dir));
+    const log::RecoveredShard own = TRY(read_own_log(disk_, settings_.data_dir, identity_.shard));
     TRY(make_directory_id(disk_, settings_.data_dir, own.start.incarnation, identity_));
-    const bool has_shard = TRY(disk_.exists(shard::shard_dir(settings_.data_dir, ShardId(0))));
+    const bool has_shard = TRY(disk_.exists(shard::shard_dir(settings_.data_dir, identity_.shard)));
     const std::uint64_t entries_when_empty = identity_.format == Format::v2 ? 1 : 2;
     return own.last_index().value <= entries_when_empty && (own.start.incarnation != 0 || !has_shard);
 }
@@ -128,6 +130,8 @@ Status ClusterMember::connect(bool is_empty, cluster::Listener listener, Clock& 
     hello_.members = settings_.cluster_nodes;
     hello_.advertise = settings_.cluster_advertise;
     hello_.cluster_id = identity_.cluster_id;
+    hello_.shard = identity_.shard;
+    hello_.home_id = identity_.home_id;
     hello_.directory_id = identity_.directory_id;
     hello_.start = os::random_u64() | 1;
     hello_.entry_version = log::entry_version;
@@ -140,24 +144,30 @@ Status ClusterMember::connect(bool is_empty, cluster::Listener listener, Clock& 
     cluster::LinksOptions links;
     links.hello = hello_;
     links.secret = settings_.cluster_secret;
-    cluster::Peers::Events events{.raft =
-                                      [this](consensus::NodeId from, consensus::NodeId to, std::string&& bytes) {
-                                          shard::LocalShard* shard = shard_;
-                                          if (shard != nullptr && to == own_id_)
-                                              (void)shard->receive(from, std::move(bytes));
-                                      },
-                                  .behind =
-                                      [this](LogIndex index) {
-                                          const shard::LocalShard* shard = shard_;
-                                          if (shard == nullptr || shard->committed() >= index) return;
-                                          interrupt(Interruption::Kind::behind,
-                                                    "the leader no longer has the log that this node has missed, or "
-                                                    "this data directory was put back to an older copy",
-                                                    index);
-                                      },
-                                  .called = [this](cluster::IncomingCall call) { on_call(std::move(call)); },
-                                  .changed = [this] { controller_->wake(); }};
+    cluster::Peers::Events events{
+        .raft =
+            [this](consensus::NodeId from, consensus::NodeId to, std::string&& bytes) {
+                shard::LocalShard* shard = shard_;
+                if (shard != nullptr && to == own_id_) (void)shard->receive(from, std::move(bytes));
+            },
+        .behind =
+            [this](LogIndex index) {
+                const shard::LocalShard* shard = shard_;
+                if (shard == nullptr || shard->committed() >= index) return;
+                interrupt(Interruption::Kind::behind,
+                          "the leader no longer has the log that this node has missed, or "
+                          "this data directory was put back to an older copy",
+                          index);
+            },
+        .called = [this](cluster::IncomingCall call) { on_call(std::move(call)); },
+        .changed = [this] { controller_->wake(); },
+        .shard_status = [this](const cluster::Link& link, std::string_view bytes) { shards_->on_status(link, bytes); }};
     peers_ = TRY(cluster::Peers::open(std::move(links), std::move(listener), std::move(events), clock));
+    const auto removed = [this](std::string why) { interrupt(Interruption::Kind::removed, std::move(why)); };
+    shards_ = std::make_unique<cluster::ShardSet>(
+        cluster::ShardSetOptions{settings_.node_id, settings_.data_dir + "/directory", settings_.spreads_streams,
+                                 removed},
+        *peers_, disk_, !identity_.cluster_id.empty());
 
     cluster::ControllerOptions controller{
         .hello = hello_,
@@ -173,14 +183,18 @@ Status ClusterMember::connect(bool is_empty, cluster::Listener listener, Clock& 
                        });
             },
         .finish_statements = [this] { names_.finish_abandoned(); },
-        .removed = [this](std::string why) { interrupt(Interruption::Kind::removed, std::move(why)); },
+        .removed = removed,
         .holds_format = settings_.hold_format,
-        .compresses = settings_.cluster_compresses};
+        .compresses = settings_.cluster_compresses,
+        .shard_nodes = [this] { return shards_->own_nodes(); },
+        .all_nodes = [this] { return shards_->all_nodes(); },
+        .ticked = [this](const cluster::Roster& roster) { shards_->on_tick(roster); }};
     controller_ = std::make_unique<cluster::Controller>(std::move(controller), *peers_);
     leader_proxy_ =
         cluster::LeaderProxy::make({.start = hello_.start,
                                     .stream = [this](std::string_view name) { return names_.snapshot()->stream(name); },
-                                    .answer = http::kept_answer},
+                                    .answer = http::kept_answer,
+                                    .memory_bytes = settings_.watched_memory_bytes()},
                                    *peers_, *controller_);
     peers_->start();
     return {};
@@ -192,20 +206,32 @@ Status ClusterMember::enter(const Starting& starting) {
     const LogIndex at_least = needs_copy ? std::max(TRY(own_log_start()), starting.after->at_least) : LogIndex();
     std::string failed_sender, told;
     for (;;) {  // until the process is asked to stop
-        const cluster::Decision decision = cluster::decide_founding(hello_, peers_->links().status());
+        const cluster::ShardSet::Layout layout = shards_->layout();
+        const ShardId shard = cluster::shard_to_join(hello_, layout.shards);
+        peers_->set_shard(shard, !identity_.cluster_id.empty());
+        const cluster::Decision decision =
+            cluster::decide_in_shard(hello_, peers_->links().status(), shard, layout.shards);
         if (decision.act == Act::refuse) return Error{Errc::conflict, decision.text()};
-        if (decision.act == Act::found || (decision.act == Act::serve && !needs_copy)) return {};
+        if (decision.act == Act::found) return found(shard, layout);
+        if (decision.act == Act::serve && !needs_copy) return {};
         std::string waits_for = decision.text();
         int pause_ms = member_look_every_ms;
         if (decision.act != Act::wait) {
-            const std::vector<cluster::SeenNode> others = peers_->seen();
+            std::vector<cluster::SeenNode> others = peers_->seen();
+            std::erase_if(others, [&](const cluster::SeenNode& node) {  // of other shards, and not reached yet
+                return !node.is_reachable && std::ranges::any_of(layout.shards, [&](const auto& record) {
+                    return record.id != shard && record.nodes.find(node.name) != nullptr;
+                });
+            });
             if (needs_copy && cluster::all_need_copies(others)) return {};  // nobody has better data
             waits_for = needs_copy
                             ? "this node needs a copy, and no other node can send one yet"
                             : "the leader has not admitted this node yet. If it is new to the cluster, run `weir "
                               "node add " +
-                                  settings_.node_id + "` against one of the other nodes";
+                                  settings_.node_id +
+                                  "` against one of the other nodes, or `weir shard add` for a new shard";
             if (const cluster::SeenNode* sender = cluster::choose_sender(others, address(), failed_sender)) {
+                if (identity_.cluster_id.empty()) TRY(change_shard(disk_, settings_.data_dir, shard, identity_));
                 Status copied = copy_from(*sender, at_least, starting);
                 if (copied || copied.error().code == Errc::cancelled) return copied;
                 failed_sender = sender->name;
@@ -223,9 +249,20 @@ Status ClusterMember::enter(const Starting& starting) {
     }
 }
 
+// Shard 0 has chosen the cluster id of any other shard, so that it can tell the shard's nodes from older ones.
+Status ClusterMember::found(ShardId shard, const cluster::ShardSet::Layout& layout) {
+    if (shard != ShardId() && hello_.is_empty) identity_.hash_seed = layout.hash_seed;
+    founded_ = {cluster::new_random_id(), identity_.hash_seed, identity_.home_id};
+    if (shard != ShardId()) {
+        founded_.cluster_id = cluster::find_shard(layout.shards, shard)->cluster_id;
+        founded_.home_id = layout.home_id;
+    }
+    return change_shard(disk_, settings_.data_dir, shard, identity_);
+}
+
 // The log holds the node's votes and what it acknowledged, and no copy can bring those back.
 Result<LogIndex> ClusterMember::own_log_start() const {
-    const auto own = read_own_log(disk_, settings_.data_dir);
+    const auto own = read_own_log(disk_, settings_.data_dir, identity_.shard);
     if (!own && own.error().code != Errc::corrupt) return own.error();
     if (!own) {
         return Error{Errc::corrupt, own.error().detail +
@@ -247,7 +284,7 @@ Status ClusterMember::copy_from(const cluster::SeenNode& sender, LogIndex at_lea
         .dir = shard::incoming_dir(data_dir),
         .name = settings_.node_id + ' ' + std::to_string(os::random_u64()),
         .at_least = at_least,
-        .own_files = shard::shard_dir(data_dir, ShardId(0)),
+        .own_files = shard::shard_dir(data_dir, identity_.shard),
         .progress =
             [&](std::uint64_t bytes, std::uint64_t total) {
                 const std::uint64_t percent = total == 0 ? 0 : bytes * 100 / total;
@@ -273,11 +310,12 @@ Status ClusterMember::copy_from(const cluster::SeenNode& sender, LogIndex at_lea
             return answer;
         }));
     const std::vector<cluster::PeerStatus> peers = peers_->links().status();
-    const cluster::ClusterIdentity shared{
-        std::ranges::find(peers, sender.name, &cluster::PeerStatus::name)->hello->cluster_id, manifest.hash_seed};
-    if (shared.cluster_id.empty()) return Error{Errc::conflict, sender.name + " is no longer in a cluster"};
+    const cluster::Hello& theirs = *std::ranges::find(peers, sender.name, &cluster::PeerStatus::name)->hello;
+    const cluster::ClusterIdentity shared{theirs.cluster_id, manifest.hash_seed, theirs.home_id};
+    if (shared.cluster_id.empty() || theirs.shard != identity_.shard)
+        return Error{Errc::conflict, sender.name + " is no longer in a cluster"};
     if (identity_.cluster_id.empty()) {  // what an empty node has from the time when it ran alone
-        TRY(disk_.remove_tree(shard::shard_dir(data_dir, ShardId(0))));
+        TRY(disk_.remove_tree(shard::shard_dir(data_dir, identity_.shard)));
         TRY(disk_.sync_dir(data_dir + "/shards"));
         TRY(disk_.remove_tree(data_dir + "/wal"));
     }
@@ -292,7 +330,7 @@ Status ClusterMember::copy_from(const cluster::SeenNode& sender, LogIndex at_lea
 }
 
 Status ClusterMember::install() {
-    return shard::install_copy(disk_, settings_.data_dir, ShardId(0), {}, incarnation_of(identity_));
+    return shard::install_copy(disk_, settings_.data_dir, identity_.shard, {}, incarnation_of(identity_));
 }
 
 void ClusterMember::set_up(shard::LocalShardOptions& options, bool may_repair) {
@@ -327,21 +365,27 @@ void ClusterMember::set_up(shard::LocalShardOptions& options, bool may_repair) {
 void ClusterMember::attach(shard::LocalShard& shard) {
     own_id_ = shard.raft().self();
     leader_proxy_->attach(shard);
+    if (shard.id() != ShardId()) {
+        names_.set_claims({[this](const apply::Claim& wanted) { return shards_->claim(wanted); },
+                           [this](const std::vector<apply::Claim>& dropped) { (void)shards_->release(dropped); }});
+    }
     shard_ = &shard;
 }
 
 Status ClusterMember::announce() {
     shard::LocalShard& shard = *shard_;
-    TRY(cluster::check_list(shard.raft().view()->latest, settings_.cluster_nodes));
+    if (shard.id() == ShardId()) TRY(cluster::check_list(shard.raft().view()->latest, settings_.cluster_nodes));
     const bool founds = identity_.cluster_id.empty();
     if (founds) {
         // A directory that is in a cluster and has no log counts as lost, so the log comes first.
         if (hello_.is_empty && !shard.wait_visible(LogIndex(1), first_entry_max))
             return Error{Errc::io, "the first entry of the log was not written within 30 s: check the disk"};
-        TRY(enter_cluster(disk_, settings_.data_dir, {new_cluster_id(), identity_.hash_seed}, false, identity_));
+        TRY(enter_cluster(disk_, settings_.data_dir, founded_, false, identity_));
         obs::log(obs::Level::info, "cluster_founded", {{"cluster", identity_.cluster_id}});
     }
-    controller_->attach(shard, identity_.cluster_id, founds && hello_.is_empty);
+    const cluster::ClusterIdentity shared{identity_.cluster_id, identity_.hash_seed, identity_.home_id};
+    shards_->attach(*leader_proxy_, *controller_, shared);
+    controller_->attach(shard, shared, founds && hello_.is_empty);
     return {};
 }
 
@@ -350,6 +394,7 @@ void ClusterMember::on_call(cluster::IncomingCall call) {
     shard::LocalShard* shard = shard_;
     cluster::Links& links = peers_->links();
     if (shard == nullptr) return links.answer(call, Error{Errc::not_leader, settings_.node_id + " is not serving"});
+    if (kind == cluster::LinkKind::shard_call) return shards_->on_call(std::move(call));
     if (kind == cluster::LinkKind::command) return controller_->called(call);
     if (kind != cluster::LinkKind::copy) return leader_proxy_->called(std::move(call));
     shard->ask_for_copy(call.request.bytes,

@@ -15,6 +15,7 @@
 #include "cluster/controller.h"
 #include "cluster/leader_proxy.h"
 #include "cluster/peers.h"
+#include "cluster/shard_set.h"
 #include "os/disk.h"
 #include "os/snapshot.h"
 #include "server/identity.h"
@@ -57,6 +58,7 @@ class ClusterMember {
     const Identity& identity() const { return identity_; }
     Clock& agreed_clock() { return peers_->agreed_clock(); }
     cluster::Controller& controller() { return *controller_; }
+    cluster::ShardSet& shards() { return *shards_; }
     shard::Handle& port() { return *leader_proxy_; }
     void set_up(shard::LocalShardOptions& options, bool may_repair);
     void attach(shard::LocalShard& shard);  // before it starts
@@ -72,6 +74,7 @@ class ClusterMember {
     Result<cluster::Listener> listen(const Starting& starting);
     Status connect(bool is_empty, cluster::Listener listener, Clock& clock);
     Status enter(const Starting& starting);
+    Status found(ShardId shard, const cluster::ShardSet::Layout& layout);
     Result<LogIndex> own_log_start() const;
     Status copy_from(const cluster::SeenNode& sender, LogIndex at_least, const Starting& starting);
     Status install();
@@ -86,10 +89,12 @@ class ClusterMember {
     std::uint64_t wal_keep_ = 0;
     std::string listen_warning_;  // "": other machines can reach the listener, or need not
     cluster::Hello hello_;
+    cluster::ClusterIdentity founded_;                // what the cluster will be, if this node founds it
     std::atomic<shard::LocalShard*> shard_{nullptr};  // from attach() to stop()
     std::atomic<consensus::NodeId> own_id_{0};
     os::Snapshot<Interruption> interruption_{nullptr};
     std::unique_ptr<cluster::Peers> peers_;
+    std::unique_ptr<cluster::ShardSet> shards_;
     std::unique_ptr<cluster::Controller> controller_;
     std::unique_ptr<cluster::LeaderProxy> leader_proxy_;
 };

@@ -49,4 +49,19 @@ void register_cluster_metrics(obs::Metrics& metrics, const std::string& self, co
             [](const NodeState& node) { return static_cast<double>(node.clock_offset_ms) / 1000; });
 }
 
+void register_shard_states(obs::Metrics& metrics, const cluster::ReadShards& shards) {
+    const auto by_shard = [&](const char* name, const char* help, auto read) {
+        metrics.on_scrape(name, help, false, [shards, read] {
+            std::vector<obs::Metrics::Sample> samples;
+            for (const cluster::ShardState& shard : shards())
+                samples.push_back({{{"shard", std::to_string(shard.id.value)}}, static_cast<double>(read(shard))});
+            return samples;
+        });
+    };
+    by_shard("weir_cluster_shard_up", "1 if this node reaches that shard, and it takes writes.",
+             [](const cluster::ShardState& shard) { return shard.state == "ready"; });
+    by_shard("weir_cluster_shard_streams", "Streams and tables of a shard; 0 while it cannot be reached.",
+             [](const cluster::ShardState& shard) { return shard.streams; });
+}
+
 }  // namespace weir::server

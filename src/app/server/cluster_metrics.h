@@ -10,5 +10,7 @@ namespace weir::server {
 
 // `self`: this node's name. What `state` refers to must outlive the last scrape.
 void register_cluster_metrics(obs::Metrics& metrics, const std::string& self, const cluster::ReadState& state);
+// Of all shards; the others are about this node's own.
+void register_shard_states(obs::Metrics& metrics, const cluster::ReadShards& shards);
 
 }  // namespace weir::server

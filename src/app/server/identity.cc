@@ -21,10 +21,6 @@ std::string hex(std::uint64_t value) {
     return text;
 }
 
-std::string random_id() {
-    return hex(os::random_u64()) + hex(os::random_u64());
-}
-
 std::string identity_file(const std::string& data_dir) {
     return data_dir + "/weir.identity";
 }
@@ -36,6 +32,8 @@ std::string identity_text(const Identity& identity) {
     text += "id " + identity.id + "\nhash_seed " + hex(identity.hash_seed) + "\n";
     if (!identity.directory_id.empty()) text += "directory " + identity.directory_id + "\n";
     if (!identity.cluster_id.empty()) text += "cluster " + identity.cluster_id + "\n";
+    if (identity.shard != ShardId()) text += "shard " + std::to_string(identity.shard.value) + "\n";
+    if (!identity.home_id.empty()) text += "home " + identity.home_id + "\n";
     return text;
 }
 
@@ -58,6 +56,13 @@ std::string value_of(std::string_view text, const std::string& name) {
     return std::string(text.substr(from, text.find('\n', from) - from));
 }
 
+ShardId shard_in_identity(std::string_view text) {
+    const std::string number = value_of(text, "shard");
+    ShardId shard;
+    std::from_chars(number.data(), number.data() + number.size(), shard.value);
+    return shard;
+}
+
 // What the first line says; format 1 counts as 2.
 Format format_of(std::string_view text) {
     std::uint32_t number = 0;
@@ -68,8 +73,10 @@ Format format_of(std::string_view text) {
 
 }  // namespace
 
-Result<Identity> make_identity(os::Disk& disk, const std::string& data_dir, std::uint64_t hash_seed, Format format) {
-    const Identity identity{.id = random_id(), .hash_seed = hash_seed, .format = format};
+Result<Identity> make_identity(os::Disk& disk, const std::string& data_dir, std::uint64_t hash_seed, Format format,
+                               ShardId shard, const std::string& home_id) {
+    const Identity identity{
+        .id = cluster::new_random_id(), .hash_seed = hash_seed, .format = format, .shard = shard, .home_id = home_id};
     TRY(disk.make_dirs(data_dir));
     TRY(save(disk, data_dir, identity));
     return identity;
@@ -96,6 +103,8 @@ Result<Identity> load_identity(os::Disk& disk, const std::string& data_dir) {
     identity.id = value_of(text, "id");
     identity.directory_id = value_of(text, "directory");
     identity.cluster_id = value_of(text, "cluster");
+    identity.shard = shard_in_identity(text);
+    identity.home_id = value_of(text, "home");
     const std::string seed = value_of(text, "hash_seed");
     std::from_chars(seed.data(), seed.data() + seed.size(), identity.hash_seed, 16);
     // Writing it again must give the same bytes.
@@ -140,8 +149,24 @@ Status make_directory_id(os::Disk& disk, const std::string& data_dir, std::uint6
     return {};
 }
 
-std::string new_cluster_id() {
-    return random_id();
+Status change_shard(os::Disk& disk, const std::string& data_dir, ShardId shard, Identity& identity) {
+    CHECK(identity.cluster_id.empty());
+    if (shard == identity.shard) return {};
+    // The shard first: a directory that has one and no log does not count as empty.
+    TRY(disk.remove_tree(data_dir + "/shards"));
+    TRY(disk.sync_dir(data_dir));
+    TRY(disk.remove_tree(data_dir + "/wal"));
+    Identity changed = identity;
+    changed.shard = shard;
+    changed.format = std::max(changed.format, Format::v3);
+    TRY(save(disk, data_dir, changed));
+    identity = std::move(changed);
+    return {};
+}
+
+ShardId shard_of_directory(os::Disk& disk, const std::string& data_dir) {
+    const Result<std::string> text = os::read_file(disk, identity_file(data_dir), 4096);
+    return text ? shard_in_identity(text.value()) : ShardId();
 }
 
 Status enter_cluster(os::Disk& disk, const std::string& data_dir, const cluster::ClusterIdentity& shared, bool is_empty,
@@ -157,6 +182,7 @@ Status enter_cluster(os::Disk& disk, const std::string& data_dir, const cluster:
     Identity entered = identity;
     entered.cluster_id = shared.cluster_id;
     entered.hash_seed = shared.hash_seed;
+    entered.home_id = shared.home_id;
     TRY(save(disk, data_dir, entered));
     identity = std::move(entered);
     return {};

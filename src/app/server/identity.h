@@ -3,12 +3,13 @@
 // <data>/weir.identity, one line each:
 //   weirhouse data directory, format 1 | id | hash_seed | crc32c of the lines above
 //   weirhouse data directory, format 2 | id | hash_seed | directory | cluster (once it is in one) | crc32c
-//   weirhouse data directory, format 3 | id | hash_seed | directory and cluster, where it has them | crc32c
+//   weirhouse data directory, format 3 | id | hash_seed | directory, cluster, shard, home, where it has them | crc32c
 // A directory changes from format 1 to 2 at its first start as a node of a cluster. It says format 3 before anything of
 // that format is written to it, so that an older program refuses it.
 #pragma once
 
 #include "base/format.h"
+#include "base/ids.h"
 #include "base/result.h"
 #include "cluster/founding.h"
 #include "os/disk.h"
@@ -27,6 +28,8 @@ struct Identity {
     std::string directory_id = {};
     std::string cluster_id = {};  // 32 hex digits; "": not in a cluster
     Format format = Format::v2;   // the newest that the directory may hold
+    ShardId shard = {};           // of its data
+    std::string home_id = {};     // see cluster::Hello
 };
 
 // Reads the identity, or makes it in a directory that has no data yet. Errors: corrupt (unreadable, or data without an
@@ -46,9 +49,13 @@ Status check_log(const std::string& node, const Identity& identity, std::uint64_
 
 // For a restored backup: a new identity whose fingerprints have `hash_seed`. Errors: io, disk_full.
 Result<Identity> make_identity(os::Disk& disk, const std::string& data_dir, std::uint64_t hash_seed,
-                               Format format = Format::v2);
+                               Format format = Format::v2, ShardId shard = {}, const std::string& home_id = {});
 
-std::string new_cluster_id();
+// For a directory without events: removes its log and its shard, and stores that it holds `shard` from now on.
+// Errors: io, disk_full.
+Status change_shard(os::Disk& disk, const std::string& data_dir, ShardId shard, Identity& identity);
+// For commands that only read, also if the identity is damaged. Shard 0 if it does not say.
+ShardId shard_of_directory(os::Disk& disk, const std::string& data_dir);
 
 // Stores that the directory belongs to the cluster `shared`, and takes over its hash seed. `is_empty`: the directory
 // holds no events. Errors: conflict (it belongs to another cluster, or holds events that were hashed with another

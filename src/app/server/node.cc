@@ -1,5 +1,6 @@
 #include "server/node.h"
 
+#include "alert/alerts.h"
 #include "base/limits.h"
 #include "connect/connectors.h"
 #include "http/starting_server.h"
@@ -14,6 +15,8 @@
 #include "server/identity.h"
 #include "server/server_tables.h"
 #include "server/stream_metrics.h"
+#include "shard/copy.h"
+#include "tls/context.h"
 
 #include <algorithm>
 #include <array>
@@ -48,6 +51,13 @@ void register_machine(obs::Metrics& metrics, os::Disk& disk, const std::string& 
         const auto free_bytes = disk.free_bytes(data_dir);
         return free_bytes ? static_cast<double>(free_bytes.value()) : std::nan("");
     });
+}
+
+alert::Reloadable alert_settings(const Settings& settings) {
+    const Settings::Alerts& said = settings.alerts;
+    alert::Reloadable now{{said.to, said.every_ms, said.lag_ms, said.silent_after_ms}, settings.connections, settings.door.label};
+    if (settings.door.tls) now.certificate_expires_ms = settings.door.tls->certificate().valid_until_ms;
+    return now;
 }
 
 // No client can connect to 0.0.0.0.
@@ -113,11 +123,13 @@ Result<std::unique_ptr<Node>> Node::start(const LoadedSettings& loaded, ReadSett
     Clock& clock = node->member_ ? node->member_->agreed_clock() : node->clock_;
     const std::uint64_t hash_seed = identity.hash_seed;
     node->metrics_ = std::make_unique<obs::Metrics>();
+    node->activity_ = std::make_unique<auth::Activity>(clock);
+    register_key_metrics(*node->metrics_, *node->activity_);
     register_machine(*node->metrics_, *node->disk_, settings.data_dir);
     node->history_ = std::make_unique<obs::History>(*node->metrics_, obs::node_series());
 
     query::PoolOptions pool;
-    pool.shard_dir = settings.data_dir + "/shards/0";
+    pool.shard_dir = shard::shard_dir(settings.data_dir, identity.shard);
     pool.fingerprint_key = {hash_seed};
     // Told where its door listens once that is open.
     const auto self = std::make_shared<cluster::NodeState>();
@@ -129,37 +141,50 @@ Result<std::unique_ptr<Node>> Node::start(const LoadedSettings& loaded, ReadSett
     const cluster::ReadState state = [n = node.get(), self, holds = settings.hold_format] {
         if (n->member_) return *n->member_->controller().state();
         cluster::ClusterState alone{self->name, {*self}};
+        alone.nodes[0].shard = n->shard_->id();
         alone.nodes[0].applied = n->shard_->visible().value;
         alone.format = alone.nodes[0].format = n->shard_->format();
         if (holds && alone.format < format_newest) alone.format_waits_for = "storage.hold_format is set";
         return alone;
     };
+    cluster::ShardSet* const shards = node->member_ ? &node->member_->shards() : nullptr;
+    const cluster::ReadShards shard_states = [shards, state, &names = *node->catalog_] {
+        if (shards != nullptr) return *shards->states();
+        cluster::ShardState alone{names.home().id(), "ready"};
+        alone.cluster = state();
+        alone.count(*names.snapshot());
+        return std::vector{alone};
+    };
     pool.workers_max = http::ServerOptions().pool_threads;  // who may run is decided at the door
-    pool.server_tables = {config_table([&now = node->settings_] { return now.now()->effective; }), nodes_table(state),
-                          metrics_table(*node->metrics_), history_table(*node->history_, clock, last_hour),
+    pool.server_tables = {config_table([&now = node->settings_] { return now.now()->effective; }),
+                          nodes_table(shard_states),
+                          shards_table(shard_states),
+                          metrics_table(*node->metrics_),
+                          history_table(*node->history_, clock, last_hour),
                           history_table(*node->history_, clock, last_day)};
     const auto connections = [&now = node->settings_] { return now.now()->settings.connections; };
     const connect::Parts connector_parts{*node->catalog_, node->feed_, *node->metrics_, *node->disk_,
                                          clock,           connections, settings.node_id};
     for (query::ServerTable& table : connect::connector_tables(connector_parts))
         pool.server_tables.push_back(std::move(table));
+    pool.server_tables.push_back(alert::Alerts::table([n = node.get()]() -> const auto& { return *n->alerts_; }));
     pool.on_damaged_column_file = [n = node.get()] { n->compactor_->check_column_files(); };
     node->queries_ = query::Pool::make(pool);
     pool.workers_max = 1;
     node->own_queries_ = query::Pool::make(pool);
+    node->alert_queries_ = query::Pool::make(pool);
     pool.server_tables.clear();
     pool.worker_memory_bytes = tail_worker_bytes;
     node->tail_queries_ = query::Pool::make(pool);
 
-    // With less, caches are smaller, and that is all. Who goes by what is taken looks every few ms: a sixteenth is for
-    // what comes between.
-    const std::size_t memory_bytes = std::max<std::size_t>(settings.memory_bytes, limits::memory_default) / 16 * 15;
+    const std::size_t memory_bytes = settings.watched_memory_bytes();
     shard::LocalShardOptions shard;
-    shard.hold_readers =
-        [pools = std::array{node->queries_.get(), node->own_queries_.get(), node->tail_queries_.get()}](bool on) {
-            for (query::Pool* each : pools)
-                each->hold(on);
-        };
+    shard.hold_readers = [pools = std::array{node->queries_.get(), node->own_queries_.get(), node->tail_queries_.get(),
+                                             node->alert_queries_.get()}](bool on) {
+        for (query::Pool* each : pools)
+            each->hold(on);
+    };
+    shard.shard = identity.shard;
     shard.data_dir = settings.data_dir;
     shard.dedup_memory = settings.dedup_memory_bytes;
     shard.views_cache_bytes = settings.memory_bytes / 16 * 3;
@@ -179,10 +204,12 @@ Result<std::unique_ptr<Node>> Node::start(const LoadedSettings& loaded, ReadSett
     }
     if (node->member_) node->member_->set_up(shard, starting.may_repair);
     auto* catalog = node->catalog_.get();
-    node->shard_ = TRY(shard::LocalShard::open(std::move(shard), *node->disk_, clock, *node->metrics_,
-                                               [catalog](std::shared_ptr<const apply::Definitions> definitions) {
-                                                   catalog->on_definitions(std::move(definitions));
-                                               }));
+    node->shard_ =
+        TRY(shard::LocalShard::open(std::move(shard), *node->disk_, clock, *node->metrics_,
+                                    [catalog, shards](std::shared_ptr<const apply::Definitions> definitions) {
+                                        if (shards != nullptr) shards->on_definitions(definitions);
+                                        catalog->on_definitions(std::move(definitions));
+                                    }));
     if (node->member_) node->member_->attach(*node->shard_);
     catalog->attach(node->member_ ? node->member_->port() : *node->shard_);
     node->compactor_ = start_compactor(*node->shard_, *node->disk_, node->clock_, *node->metrics_);
@@ -201,10 +228,8 @@ Result<std::unique_ptr<Node>> Node::start(const LoadedSettings& loaded, ReadSett
     http.node_id = settings.node_id;
     http.version = WEIR_VERSION;
     http.cluster_state = state;
-    if (node->member_)
-        http.cluster_command = [&controller = node->member_->controller()](const auto& command) {
-            return controller.run(command);
-        };
+    http.shards = shards;
+    if (shards != nullptr) http.cluster_command = [shards](const auto& command) { return shards->run(command); };
     // Clients can take what is left, and no file that the log needs.
     http.connections_max =
         std::clamp<std::uint64_t>(files - std::min(files, log_files + other_files), 16, limits::connections_max);
@@ -213,23 +238,40 @@ Result<std::unique_ptr<Node>> Node::start(const LoadedSettings& loaded, ReadSett
     http.change_connector = [&all = *node->connectors_](const sql::ChangeConnector& change) {
         return all.change(change);
     };
+    http.change_alert = [n = node.get()](const sql::ChangeAlert& change, const auth::Caller& caller) {
+        return n->alerts_->change(change, caller);
+    };
     http.test_connection = [&all = *node->connectors_](const std::string& name) { return all.test(name); };
-    node->tcp_ = TRY(open_tcp_server(settings, http, {*node->catalog_, *node->metrics_, clock}, node->ledger_));
+    auth::Activity& activity = *node->activity_;
+    activity.set_audits_reads(node->settings_.now()->settings.audits_reads);
+    node->activity_writer_ = std::make_unique<ActivityWriter>(activity, *node->catalog_, clock, settings.node_id);
+    if (!settings.traces_to.empty()) {
+        node->tracer_ = std::make_unique<Tracer>(node->settings_, *node->metrics_, clock);
+        http.on_trace = [&tracer = *node->tracer_](http::IngestTrace&& trace) { tracer.add(std::move(trace)); };
+        http.trace_one_in = settings.traces_one_in;
+    }
+    node->tcp_ = TRY(
+        open_tcp_server(settings, http, {*node->catalog_, *node->metrics_, clock, shards}, node->ledger_, activity));
     node->kafka_ = TRY(open_kafka_server(
-        settings, http, {*node->catalog_, *node->metrics_, *node->disk_, clock, node->feed_, node->ledger_},
+        settings, http, {*node->catalog_, *node->metrics_, *node->disk_, clock, node->feed_, node->ledger_, &activity},
         *node->shard_, node->member_.get()));
     node->http_ =
         TRY(http::Server::open(http, {*node->catalog_, *node->queries_, *node->metrics_, *node->disk_, clock,
                                       node->tail_queries_.get(), node->history_.get(), node->own_queries_.get(),
-                                      node->short_reads_.get(), &node->ledger_, &node->feed_}));
-    node->reloader_ =
-        std::make_unique<Reloader>(node->settings_, std::move(read_again), [n = node.get()](http::AccessRules rules) {
-            if (n->tcp_) n->tcp_->set_certificate(rules.tls);
-            if (n->kafka_) n->kafka_->change(rules.keys, rules.tls);
-            n->http_->change(std::move(rules));
-        });
+                                      node->short_reads_.get(), &node->ledger_, &node->feed_, &activity}));
+    node->reloader_ = std::make_unique<Reloader>(node->settings_, activity, std::move(read_again),
+                                                 [n = node.get()](http::AccessRules rules) {
+                                                     if (n->tcp_) n->tcp_->set_certificate(rules.tls);
+                                                     if (n->kafka_) n->kafka_->change(rules.keys, rules.tls);
+                                                     n->http_->change(std::move(rules));
+                                                 });
     self->address = with_host_name(node->http_->address());
+    node->alerts_ = std::make_shared<alert::Alerts>(alert::Parts{
+        node->http_->statements(), *node->alert_queries_, *node->shard_, node->feed_, *node->metrics_, *node->disk_,
+        settings.node_id, state, [&now = node->settings_] { return alert_settings(now.now()->settings); },
+        connect::connector_tables(connector_parts)});
     register_cluster_metrics(*node->metrics_, settings.node_id, state);
+    register_shard_states(*node->metrics_, shard_states);
     if (node->member_) {
         node->member_->controller().set_http(node->http_->address());
         TRY(node->member_->announce());
@@ -243,13 +285,16 @@ Result<std::unique_ptr<Node>> Node::start(const LoadedSettings& loaded, ReadSett
 
 Node::~Node() {
     sampler_.reset();
+    if (alerts_) alerts_->stop();
     if (connectors_) connectors_->stop();
     if (compactor_) compactor_->stop();
     if (member_) member_->controller().step_down();  // first, so that clients of the other nodes wait for no election
     if (tcp_) tcp_->stop(drain_ms);
     if (kafka_) kafka_->stop(drain_ms);
     if (http_) http_->stop(drain_ms);
-    for (query::Pool* pool : {queries_.get(), own_queries_.get(), tail_queries_.get()})
+    tracer_.reset();
+    if (activity_writer_) activity_writer_->stop();
+    for (query::Pool* pool : {queries_.get(), own_queries_.get(), tail_queries_.get(), alert_queries_.get()})
         if (pool != nullptr) pool->stop();
     if (member_) member_->stop();
     if (shard_) shard_->stop();

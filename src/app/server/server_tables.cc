@@ -47,41 +47,76 @@ query::ServerTable config_table(std::function<std::vector<EffectiveSetting>()> e
             }};
 }
 
-query::ServerTable nodes_table(cluster::ReadState state) {
-    return {
-        "sys.nodes",
-        {{"name", "TEXT"},
-         {"address", "TEXT"},
-         {"role", "TEXT"},
-         {"version", "TEXT"},
-         {"started_at", "TIMESTAMP"},
-         {"applied", "INTEGER"},
-         {"problem", "TEXT"},
-         {"lag_entries", "INTEGER"},
-         {"lag_ms", "INTEGER"},
-         {"voter", "BOOLEAN"},
-         {"format", "INTEGER"},
-         {"format_max", "INTEGER"}},
-        [state = std::move(state)] {
-            Rows rows;
-            for (const cluster::NodeState& node : state().nodes) {
-                const auto number = [](std::int64_t value) {
-                    return query::OwnedValue{store::ValueType::integer, value, 0, {}};
+query::ServerTable nodes_table(cluster::ReadShards shards) {
+    return {"sys.nodes",
+            {{"name", "TEXT"},
+             {"address", "TEXT"},
+             {"role", "TEXT"},
+             {"version", "TEXT"},
+             {"started_at", "TIMESTAMP"},
+             {"applied", "INTEGER"},
+             {"problem", "TEXT"},
+             {"lag_entries", "INTEGER"},
+             {"lag_ms", "INTEGER"},
+             {"voter", "BOOLEAN"},
+             {"format", "INTEGER"},
+             {"format_max", "INTEGER"},
+             {"shard", "INTEGER"}},
+            [shards = std::move(shards)] {
+                std::vector<cluster::NodeState> nodes;
+                for (const cluster::ShardState& shard : shards())
+                    nodes.insert(nodes.end(), shard.cluster.nodes.begin(), shard.cluster.nodes.end());
+                Rows rows;
+                for (const cluster::NodeState& node : nodes) {
+                    const auto number = [](std::int64_t value) {
+                        return query::OwnedValue{store::ValueType::integer, value, 0, {}};
+                    };
+                    const bool is_known = node.started_at_ms > 0;
+                    const auto format = [&](Format value) {
+                        return is_known ? number(static_cast<std::int64_t>(value)) : query::OwnedValue();
+                    };
+                    rows.push_back(
+                        {text_value(node.name), text_value(node.address), text_value(node.role),
+                         text_value(node.version), is_known ? number(node.started_at_ms) : query::OwnedValue(),
+                         number(static_cast<std::int64_t>(node.applied)),
+                         node.problem.empty() ? query::OwnedValue() : text_value(node.problem),
+                         number(static_cast<std::int64_t>(node.lag_entries)),
+                         node.lag_ms < 0 ? query::OwnedValue() : number(node.lag_ms), number(node.is_voter ? 1 : 0),
+                         format(node.format), format(node.format_max), number(node.shard.value)});
+                }
+                return rows;
+            }};
+}
+
+query::ServerTable shards_table(cluster::ReadShards shards) {
+    return {"sys.shards",
+            {{"shard", "INTEGER"},
+             {"state", "TEXT"},
+             {"leader", "TEXT"},
+             {"nodes", "INTEGER"},
+             {"nodes_up", "INTEGER"},
+             {"spare_voters", "INTEGER"},
+             {"streams", "INTEGER"},
+             {"views", "INTEGER"},
+             {"problem", "TEXT"}},
+            [shards = std::move(shards)] {
+                const auto number = [](std::int64_t value, bool is_known = true) {
+                    return is_known ? query::OwnedValue{store::ValueType::integer, value, 0, {}} : query::OwnedValue();
                 };
-                const bool is_known = node.started_at_ms > 0;
-                const auto format = [&](Format value) {
-                    return is_known ? number(static_cast<std::int64_t>(value)) : query::OwnedValue();
+                const auto text = [](const std::string& said) {
+                    return said.empty() ? query::OwnedValue() : text_value(said);
                 };
-                rows.push_back({text_value(node.name), text_value(node.address), text_value(node.role),
-                                text_value(node.version), is_known ? number(node.started_at_ms) : query::OwnedValue(),
-                                number(static_cast<std::int64_t>(node.applied)),
-                                node.problem.empty() ? query::OwnedValue() : text_value(node.problem),
-                                number(static_cast<std::int64_t>(node.lag_entries)),
-                                node.lag_ms < 0 ? query::OwnedValue() : number(node.lag_ms),
-                                number(node.is_voter ? 1 : 0), format(node.format), format(node.format_max)});
-            }
-            return rows;
-        }};
+                Rows rows;
+                for (const cluster::ShardState& shard : shards()) {
+                    const auto& nodes = shard.cluster.nodes;
+                    const std::int64_t up =
+                        std::ssize(nodes) - std::ranges::count(nodes, "away", &cluster::NodeState::role);
+                    rows.push_back({number(shard.id.value), text(shard.state), text(shard.cluster.leader),
+                                    number(std::ssize(nodes)), number(up), number(shard.cluster.spare_voters),
+                                    number(shard.streams, up > 0), number(shard.views, up > 0), text(shard.problem)});
+                }
+                return rows;
+            }};
 }
 
 query::ServerTable metrics_table(const obs::Metrics& metrics) {

@@ -20,7 +20,8 @@ namespace weir::server {
 query::ServerTable config_table(std::function<std::vector<EffectiveSetting>()> effective);
 
 // sys.nodes(name, address, role, version, started_at, applied, problem): all of the cluster, or this one alone.
-query::ServerTable nodes_table(cluster::ReadState state);
+query::ServerTable nodes_table(cluster::ReadShards shards);
+query::ServerTable shards_table(cluster::ReadShards shards);
 
 // sys.metrics(name, labels, value): what /metrics shows when the query comes. `metrics` outlives the table.
 query::ServerTable metrics_table(const obs::Metrics& metrics);

@@ -1,9 +1,12 @@
 // The table of settings: names, bounds, words, and what a good value becomes.
+#include "base/ascii.h"
 #include "base/limits.h"
 #include "base/text.h"
 #include "os/address.h"
 #include "record/json.h"
+#include "record/time.h"
 #include "server/connection_settings.h"
+#include "server/monitor_settings.h"
 #include "server/root_key.h"
 #include "server/settings.h"
 #include "server/tcp_settings.h"
@@ -44,6 +47,19 @@ Status apply_switch(const SettingInput& input, bool& out) {
     const Result<bool> yes = parse_bool(input.text);
     if (!yes) return not_allowed();
     out = yes.value();
+    return {};
+}
+
+template <std::int64_t Settings::Alerts::*span_ms>
+Status apply_alert_span(const SettingInput& input, Settings& settings) {
+    const auto ms = record::parse_duration_ms(input.text);
+    if (!ms || *ms < 10 || *ms > 30 * std::int64_t{86'400'000}) return not_allowed();
+    settings.alerts.*span_ms = *ms;
+    return {};
+}
+
+Status apply_alerts_to(const SettingInput& input, Settings& settings) {
+    settings.alerts.to = input.text;
     return {};
 }
 
@@ -232,7 +248,11 @@ Status apply_keys(const SettingInput& input, Settings& settings) {
         if (!scope) return wrong("has wrong streams: " + scope.error().detail);
         const Result<sql::StreamScope> groups = key.groups ? sql::StreamScope::of(*key.groups) : scope;
         if (!groups) return wrong("has wrong groups: list 1 to 100 names, or prefixes followed by *, such as shop-*");
-        keys.push_back({key.name, *digest, *role, scope.value(), groups.value()});
+        auth::RateLimit limit;
+        for (const auto& [name, value] : key.rates)
+            if (const Status good = read_rate(name, value, limit); !good)
+                return wrong("has a wrong rate limit: " + good.error().detail);
+        keys.push_back({key.name, *digest, *role, scope.value(), groups.value(), limit});
     }
     settings.auth_keys = std::move(keys);
     return {};
@@ -242,7 +262,7 @@ std::string show_keys(const Settings& settings) {
     std::vector<std::string> keys;
     for (const auth::ApiKey& key : settings.auth_keys)
         keys.push_back(key.name + ':' + auth::role_name(key.role) +
-                       (key.streams.is_limited() ? ':' + key.streams.text(":") : ""));
+                       (key.streams.is_limited() ? ':' + key.streams.text(":") : "") + rates_text(key.limit, ":", "="));
     return list_text(keys);
 }
 
@@ -291,6 +311,10 @@ Status apply_fsync(const SettingInput& input, Settings& /*settings*/) {
     return input.text == "quorum" ? Status() : not_allowed();
 }
 
+Status apply_spread(const SettingInput& input, Settings& settings) {
+    return apply_switch(input, settings.spreads_streams);
+}
+
 Status apply_undeclared(const SettingInput& input, Settings& settings) {
     if (input.text != "allow" && input.text != "deny") return not_allowed();
     settings.undeclared_streams = input.text == "allow";
@@ -315,6 +339,10 @@ Status apply_colour(const SettingInput& input, Settings& settings) {
 
 Status apply_read_only(const SettingInput& input, Settings& settings) {
     return apply_switch(input, settings.door.page_reads_only);
+}
+
+Status apply_audit_reads(const SettingInput& input, Settings& settings) {
+    return apply_switch(input, settings.audits_reads);
 }
 
 Status apply_insecure(const SettingInput& input, Settings& settings) {
@@ -412,6 +440,20 @@ constexpr std::array records{
                   "other systems that sinks, sources and alerts can name",
                   "a table [connections.NAME] for each, with url and optionally secret_file and ca_file",
                   apply_connections, show_connections, true},
+    SettingRecord{"alerts", "to", SettingType::text, "", "", "", "the connection that built-in alerts are sent to",
+                  "the name of a webhook connection", apply_alerts_to, [](const Settings& s) { return s.alerts.to; },
+                  true},
+    SettingRecord{"alerts", "every", SettingType::text, "", "", "10s", "how often built-in alerts are checked",
+                  "a duration from 10ms to 30d", apply_alert_span<&Settings::Alerts::every_ms>,
+                  [](const Settings& s) { return record::format_duration(s.alerts.every_ms); }, true},
+    SettingRecord{"alerts", "lag", SettingType::text, "", "", "5m",
+                  "alert when a view, consumer group or sink lags by more than this", "a duration from 10ms to 30d",
+                  apply_alert_span<&Settings::Alerts::lag_ms>,
+                  [](const Settings& s) { return record::format_duration(s.alerts.lag_ms); }, true},
+    SettingRecord{"alerts", "silent_after", SettingType::text, "", "", "10m",
+                  "alert when a stream with regular events has had none for this long", "a duration from 10ms to 30d",
+                  apply_alert_span<&Settings::Alerts::silent_after_ms>,
+                  [](const Settings& s) { return record::format_duration(s.alerts.silent_after_ms); }, true},
     SettingRecord{"limits", "memory", SettingType::size, "", "", "512MiB", "memory budget for caches and queues",
                   "a size such as 512MiB, at least 64MiB", apply_memory,
                   [](const Settings& s) { return size_text(s.memory_bytes); }},
@@ -443,6 +485,23 @@ constexpr std::array records{
     SettingRecord{"streams", "undeclared", SettingType::choice, "", "", "allow",
                   "whether the first event for an unknown stream creates it", "allow or deny", apply_undeclared,
                   [](const Settings& s) { return std::string(s.undeclared_streams ? "allow" : "deny"); }},
+    SettingRecord{"log", "level", SettingType::choice, "", "", "auto",
+                  "least level that is logged; auto is warning on a terminal, otherwise info",
+                  "auto, debug, info, warning or error", apply_log_level, show_log_level, true},
+    SettingRecord{"log", "format", SettingType::choice, "", "", "text", "form of the log's lines", "text or json",
+                  apply_log_format, [](const Settings& s) { return std::string(s.logs_json ? "json" : "text"); }},
+    SettingRecord{"audit", "reads", SettingType::boolean, "", "", "false",
+                  "also count queries and tails in sys.audit, by key and stream", "true or false", apply_audit_reads,
+                  [](const Settings& s) { return std::string(s.audits_reads ? "true" : "false"); }, true},
+    SettingRecord{"traces", "to", SettingType::text, "", "", "", "connection to an OTLP/HTTP endpoint that gets spans",
+                  "the name of a connection", apply_path<&Settings::traces_to>,
+                  [](const Settings& s) { return s.traces_to; }},
+    SettingRecord{"traces", "one_in", SettingType::integer, "", "", "100",
+                  "trace one in this many requests that have no traceparent; 0: none", "a whole number from 0",
+                  apply_traces_one_in, [](const Settings& s) { return std::to_string(s.traces_one_in); }},
+    SettingRecord{"streams", "spread", SettingType::boolean, "", "", "false",
+                  "put a new stream into the shard with the fewest streams, instead of shard 0", "true or false",
+                  apply_spread, [](const Settings& s) { return std::string(s.spreads_streams ? "true" : "false"); }},
     SettingRecord{"ui", "label", SettingType::text, "", "", "",
                   "name shown on every screen of the web UI, such as prod or test", "up to 40 characters on one line",
                   apply_label, [](const Settings& s) { return s.door.label; }, true},
@@ -453,14 +512,6 @@ constexpr std::array records{
                   "make the web UI read-only, even for admin keys", "true or false", apply_read_only,
                   [](const Settings& s) { return std::string(s.door.page_reads_only ? "true" : "false"); }, true},
 };
-
-std::string upper(std::string_view text) {
-    std::string out(text);
-    for (char& c : out) {
-        if (c >= 'a' && c <= 'z') c = static_cast<char>(c - 'a' + 'A');
-    }
-    return out;
-}
 
 }  // namespace
 
@@ -496,7 +547,8 @@ std::string setting_name(const SettingRecord& record) {
 }
 
 std::string environment_name(const SettingRecord& record) {
-    return "WEIR_" + (record.section[0] == '\0' ? std::string() : upper(record.section) + "_") + upper(record.key);
+    return "WEIR_" + (record.section[0] == '\0' ? std::string() : upper_ascii(record.section) + "_") +
+           upper_ascii(record.key);
 }
 
 }  // namespace weir::server

@@ -4,14 +4,17 @@
 // Precedence: flag, then environment (WEIR_SECTION_KEY), then file, then default. A value keeps its origin.
 #pragma once
 
+#include "base/limits.h"
 #include "base/result.h"
 #include "cluster/members.h"
 #include "http/access_rules.h"
 #include "kafka/listener.h"
+#include "obs/log.h"
 #include "server/config_file.h"
 #include "server/setting_values.h"
 #include "tcp/listener.h"
 
+#include <algorithm>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -20,6 +23,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 namespace weir::connection {
@@ -50,16 +54,34 @@ struct Settings {
     std::vector<tcp::Listener> tcp_listeners;
     std::shared_ptr<const connection::Connections> connections;  // never null once the settings are loaded
     kafka::Listener kafka;
+    struct Alerts {
+        std::string to;  // a connection; "": none
+        std::int64_t every_ms = 0, lag_ms = 0, silent_after_ms = 0;
+    } alerts;
     std::uint64_t memory_bytes = 0;
     std::uint64_t dedup_memory_bytes = 0;  // a quarter of memory_bytes unless told
     std::uint64_t wal_bytes = 0;
     std::uint64_t wal_keep_bytes = 0;
     std::uint64_t apply_lag_bytes = 0;
+    std::optional<obs::Level> log_level;  // nullopt: by whether the log goes to a terminal
+    bool logs_json = false;
+    bool audits_reads = false;
+    std::string traces_to;  // a connection; "": none
+    std::uint32_t traces_one_in = 0;
     bool hold_format = false;
     bool undeclared_streams = true;
+    bool spreads_streams = false;
     bool insecure = false;
 
-    bool is_clustered() const { return cluster_nodes.size() > (cluster_nodes.find(node_id) != nullptr ? 1 : 0); }
+    // A node that lists only itself is alone, unless it advertises an address for others to join it.
+    bool is_clustered() const {
+        return cluster_nodes.size() > (cluster_nodes.find(node_id) != nullptr && !cluster_advertise ? 1 : 0);
+    }
+    // What os::FreeMemory compares the process with. A small setting only makes caches smaller. A sixteenth is for what
+    // happens between two measurements, and in a cluster two more are for entries on their way to the followers.
+    std::size_t watched_memory_bytes() const {
+        return std::max<std::size_t>(memory_bytes, limits::memory_default) / 16 * (is_clustered() ? 13 : 15);
+    }
 };
 
 enum class SettingType : std::uint8_t {
@@ -83,6 +105,7 @@ struct KeyInput {
     std::size_t number = 1;                             // its place among them, from 1
     std::optional<std::vector<std::string>> streams{};  // absent: all
     std::optional<std::vector<std::string>> groups{};   // absent: the same patterns as `streams`
+    std::vector<std::pair<std::string, std::string>> rates{};  // name and value
 };
 // A value as it came, by the record's type.
 struct SettingInput {

@@ -10,6 +10,7 @@
 #include "catalog/catalog.h"
 #include "cluster/state.h"
 #include "http/access_rules.h"
+#include "http/ingest_trace.h"
 #include "intake/budget.h"
 #include "obs/history.h"
 #include "obs/metrics.h"
@@ -26,8 +27,19 @@
 #include <string_view>
 #include <vector>
 
+namespace weir::auth {
+class Activity;
+struct Caller;
+}
+namespace weir::cluster {
+class Shards;
+}
 namespace weir::feed {
 class Feed;
+}
+
+namespace weir::statement {
+struct Context;
 }
 
 namespace weir::http {
@@ -35,6 +47,7 @@ namespace weir::http {
 struct ServerOptions {
     cluster::ReadState cluster_state;       // empty: this node is alone
     cluster::RunCommand cluster_command;    // the same
+    cluster::Shards* shards = nullptr;      // null: the same
     std::string listen = "127.0.0.1:8080";  // host:port, port 0: any
     int socket = -1;                        // already listens there (starting_server.h); open() duplicates it
     AccessRules rules;                      // at first
@@ -52,6 +65,10 @@ struct ServerOptions {
     // Both run on a thread of the pool; empty: this server has no connectors. The second returns what it found out.
     std::function<Result<catalog::Changed>(const sql::ChangeConnector&)> change_connector = {};
     std::function<Result<std::string>(const std::string& name)> test_connection = {};
+    std::function<Result<catalog::Changed>(const sql::ChangeAlert&, const auth::Caller&)> change_alert = {};
+    // Gets the sampled requests with events, on the loop; empty: none is sampled.
+    std::function<void(IngestTrace&&)> on_trace = {};
+    std::uint32_t trace_one_in = 0;  // of the requests without a `traceparent`; 0: none
 };
 
 struct ServerParts {
@@ -68,6 +85,7 @@ struct ServerParts {
     query::ShortReads* short_reads = nullptr;  // the loop's, from start() to stop(); null: workers read everything
     intake::Ledger* ledger = nullptr;          // shared with other doors; null: this door has its own
     feed::Feed* feed = nullptr;  // shared with whatever else follows commits; null: this server has its own
+    auth::Activity* activity = nullptr;  // shared with other doors; null: this door has its own
 };
 
 class Server {
@@ -85,6 +103,7 @@ class Server {
     // its threads. The pool is stopped in any case.
     virtual void stop(std::int64_t drain_ms) = 0;
     virtual std::string address() const = 0;  // "127.0.0.1:8080", the real port
+    virtual const statement::Context& statements() const = 0;  // for others that run statements as this server does
 };
 
 // What the log keeps as the answer to a request with an Idempotency-Key. `body`: the fingerprint of its bytes.

@@ -45,6 +45,7 @@ struct ClusterView {
     std::string leader = {};                             // "": not known
     Roster roster = {};                                  // in force
     std::vector<SeenNode> strangers = {};                // the other nodes that it has heard from
+    ShardId shard = {};
 
     // `others`: in any order. `list`: cluster.nodes.
     static ClusterView of(SeenNode own, std::vector<SeenNode> others, consensus::Membership latest,

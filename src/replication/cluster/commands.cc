@@ -26,20 +26,22 @@ bool is_add(const Command& command) {
 
 }  // namespace
 
-Result<std::string> Controller::run(const Command& command) {
-    if (!is_add(command) && state_of(*state(), command.node).name.empty())
+Result<std::string> Controller::run(const Command& command, const ReadState& other_shard) {
+    const ReadState read = other_shard ? other_shard : ReadState([this] { return *state(); });
+    const auto may_write = [&] { return other_shard ? Status() : write_health()->may_write; };
+    if (!is_add(command) && state_of(read(), command.node).name.empty())
         return Error{Errc::not_found, "there is no node " + command.node + " in this cluster: see `weir node ls`"};
     Status sent;
     (void)wait_until(
         [&] {
-            sent = send_to_leader(command);
+            sent = send_to_leader(command, other_shard ? read().leader : leader_name(), read().format);
             if (sent) return true;
             const Errc code = sent.error().code;
-            if (code == Errc::not_leader) return !write_health()->may_write;  // else an election is running
+            if (code == Errc::not_leader) return !may_write();  // else an election is running
             return code != Errc::overloaded && (code != Errc::not_found || !is_add(command));  // it may be starting
         },
         command_max);
-    if (const Status writes = write_health()->may_write; !sent && sent.error().code == Errc::not_leader && !writes) {
+    if (const Status writes = may_write(); !sent && sent.error().code == Errc::not_leader && !writes) {
         Error error = writes.error();
         if (command.kind != Command::Kind::lead && error.code == Errc::not_leader) {
             error.detail +=
@@ -49,12 +51,12 @@ Result<std::string> Controller::run(const Command& command) {
         return error;
     }
     TRY(std::move(sent));
-    return wait_for_effect(command);
+    return wait_for_effect(command, read);
 }
 
-Result<std::string> Controller::wait_for_effect(const Command& command) {
+Result<std::string> Controller::wait_for_effect(const Command& command, const ReadState& read) {
     const std::string& name = command.node;
-    const auto node = [&] { return state_of(*state(), name); };
+    const auto node = [&] { return state_of(read(), name); };
     const Error unconfirmed{Errc::timed_out, "the leader has not confirmed the change: run the command again"};
     if (command.kind == Command::Kind::remove) {
         const auto is_gone = [&] { return node().name.empty(); };
@@ -80,19 +82,18 @@ Result<std::string> Controller::wait_for_effect(const Command& command) {
         return copying + (command.kind == Command::Kind::add_voter ? "It votes once it has caught up." : replica_cost);
     }
     if (command.kind == Command::Kind::lead) {
-        if (wait_until([&] { return state()->leader == name; }, command_max)) return name + " is the leader";
+        if (wait_until([&] { return read().leader == name; }, command_max)) return name + " is the leader";
         return Error{Errc::timed_out, name + " has not become the leader: see its lag in `weir status`, and try again"};
     }
-    if (state_of(*state(), name).last_contact_ms >= 0 &&
-        wait_until([&] { return state_of(*state(), name).role != "away"; }, hand_over_max))
+    if (state_of(read(), name).last_contact_ms >= 0 &&
+        wait_until([&] { return state_of(read(), name).role != "away"; }, hand_over_max))
         return name + " gets a copy of the data and then votes again; `weir status` shows its progress";
     return "the old data directory of " + name + " is no longer a member: start " + name + " with an empty one";
 }
 
-Status Controller::send_to_leader(const Command& command) {
+Status Controller::send_to_leader(const Command& command, const std::string& leader, Format format) {
     if (is_add(command) || command.kind == Command::Kind::remove)  // an older leader would misread the command
-        TRY(require_format(state()->format, Format::v3, "adding or removing a node"));
-    const std::string leader = leader_name();
+        TRY(require_format(format, Format::v3, "adding or removing a node"));
     if (leader.empty()) return Error{Errc::not_leader, "the nodes are electing a leader: try again"};
     if (leader != options_.hello.node) {
         const std::string bytes = static_cast<char>(command.kind) + command.node;

@@ -91,10 +91,13 @@ void Controller::expect_copy(LogIndex log_end, LogIndex from) {
     });
 }
 
-void Controller::attach(shard::LocalShard& shard, std::string cluster_id, bool is_new) {
-    post([this, &shard, id = std::move(cluster_id), is_new] {
+void Controller::attach(shard::LocalShard& shard, const ClusterIdentity& identity, bool is_new) {
+    post([this, &shard, identity, is_new] {
         shard_ = &shard;
-        options_.hello.cluster_id = id;
+        options_.hello.cluster_id = identity.cluster_id;
+        options_.hello.home_id = identity.home_id;
+        options_.hello.shard = report_.shard = shard.id();
+        peers_.set_shard(shard.id(), true);
         waits_for_voters_ = is_new;
     });
 }
@@ -132,6 +135,7 @@ void Controller::tick() {
     note_links(cluster_view);
     peers_.send_report(report_);
     publish(cluster_view);
+    if (shard != nullptr && options_.ticked) options_.ticked(cluster_view.roster);
     ticks_.advance(ticks_.value() + 1);
 }
 
@@ -165,7 +169,10 @@ ClusterView Controller::take_view() const {
     own.clock_offset_ms = peers_.agreed_clock().own_offset_ms();
     const shard::LocalShard* shard = shard_;
     const replica::RaftView raft = shard == nullptr ? replica::RaftView() : *shard->raft().view();
-    ClusterView cluster_view = ClusterView::of(std::move(own), peers_.seen(), raft.latest, options_.hello.members);
+    const ShardId id = peers_.shard();
+    ClusterView cluster_view = ClusterView::of(std::move(own), peers_.seen(), raft.latest,
+                                               id == ShardId() ? options_.hello.members : options_.shard_nodes());
+    cluster_view.shard = id;
     cluster_view.progress = raft.progress;
     cluster_view.leader = leader_name();
     return cluster_view;
@@ -202,6 +209,10 @@ void Controller::update_peers(const ClusterView& cluster_view) {
             if (peer.is_connected && !peer.hello->cluster_id.empty())
                 wanted.insert(wanted.end(), peer.hello->members.all().begin(), peer.hello->members.all().end());
         }
+    }
+    if (options_.all_nodes) {
+        const std::vector<Member> others = options_.all_nodes();
+        wanted.insert(wanted.begin(), others.begin(), others.end());  // a later address of the same node counts
     }
     if (wanted != wanted_peers_) peers_.links().set_peers(wanted_peers_ = std::move(wanted));
 }
@@ -360,15 +371,18 @@ std::int64_t Controller::lag_ms(const NodeState& node, std::int64_t now_us) cons
 void Controller::note_election(const ClusterView& cluster_view) {
     if (cluster_view.leader.empty()) return;
     const std::uint64_t term = shard_.load()->raft().term().value;
-    if (!elections_.empty() && elections_.front().term == term) return;
+    const bool is_known_term = !elections_.empty() && elections_.front().term == term;
+    if (is_known_term && elections_.front().leader == cluster_view.leader) return;
     if (cluster_view.leader != leader_name()) return;  // the term is newer than the cluster view
+    // A follower can name the old leader in a new term, until it hears from the winner.
+    if (is_known_term) elections_.erase(elections_.begin());
     std::string reason =
         cluster_view.leader == cluster_view.self ? "the cluster started" : "it led when this node started";
     if (!elections_.empty()) {
         const Election& last = elections_.front();
         const SeenNode* known = cluster_view.node(last.leader);
         const SeenNode before = known != nullptr ? *known : SeenNode{last.leader};
-        election_count_++;
+        if (!is_known_term) election_count_++;
         // A short term may have passed between two views.
         const SeenNode& giver = *std::ranges::max_element(
             cluster_view.nodes, {}, [](const SeenNode& node) { return node.report.handed_over.value; });

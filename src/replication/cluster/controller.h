@@ -12,6 +12,7 @@
 #pragma once
 
 #include "cluster/cluster_view.h"
+#include "cluster/founding.h"
 #include "cluster/hello.h"
 #include "cluster/peers.h"
 #include "cluster/state.h"
@@ -53,6 +54,10 @@ struct ControllerOptions {
     std::function<void(std::string why)> removed;    // this node's directory is no member any more
     bool holds_format = false;
     bool compresses = false;  // cluster.compression
+    // See ShardSet; they run on the controller's thread.
+    std::function<Members()> shard_nodes = nullptr;  // in the place of hello.members, for a shard other than 0
+    std::function<std::vector<Member>()> all_nodes = nullptr;
+    std::function<void(const Roster&)> ticked = nullptr;
 };
 
 constexpr std::chrono::milliseconds hand_over_max{1'000};
@@ -69,7 +74,7 @@ class Controller {
     // caught up, for an hour at most.
     void expect_copy(LogIndex log_end, LogIndex from);
     // `shard` must outlive stop(). `is_new`: this node has just founded a cluster without data.
-    void attach(shard::LocalShard& shard, std::string cluster_id, bool is_new);
+    void attach(shard::LocalShard& shard, const ClusterIdentity& identity, bool is_new);
     void set_http(std::string address);
     void set_kafka(std::string address);
 
@@ -80,9 +85,10 @@ class Controller {
 
     std::shared_ptr<const WriteHealth> write_health() const { return write_health_.get(); }
     std::shared_ptr<const ClusterState> state() const { return state_.get(); }
-    std::string leader_name() const;                  // now; "": not known
-    Result<std::string> run(const Command& command);  // see RunCommand
-    void called(const IncomingCall& call);            // LinkKind::command
+    std::string leader_name() const;  // now; "": not known
+    // See RunCommand. `other_shard`: the state of the shard that the command is for, unless that is this node's.
+    Result<std::string> run(const Command& command, const ReadState& other_shard = nullptr);
+    void called(const IncomingCall& call);  // LinkKind::command
 
   private:
     void post(std::function<void()> work) { (void)inbox_.post(std::move(work)); }
@@ -99,8 +105,8 @@ class Controller {
     void carry_out(const Command& command, const std::function<void(Status)>& done);
     void change_roster(const ClusterView& cluster_view, const Command& command,
                        const std::function<void(Status)>& done);
-    Status send_to_leader(const Command& command);
-    Result<std::string> wait_for_effect(const Command& command);
+    Status send_to_leader(const Command& command, const std::string& leader, Format format);
+    Result<std::string> wait_for_effect(const Command& command, const ReadState& read);
     void publish(const ClusterView& cluster_view);
     void note_election(const ClusterView& cluster_view);
     LogIndex committed_before(std::int64_t at_us) const;

@@ -1,6 +1,7 @@
 #include "cluster/founding.h"
 
 #include <algorithm>
+#include <memory>
 #include <utility>
 
 namespace weir::cluster {
@@ -134,6 +135,49 @@ Decision decide_founding(const Hello& own, const std::vector<PeerStatus>& peers)
     const std::string& founder = with_data.empty() ? first : with_data.front();
     if (founder != own.node) return wait_for(founder + " has not founded the cluster yet");
     return {Decision::Act::found};
+}
+
+ShardId shard_to_join(const Hello& own, const ShardRecords& shards) {
+    if (!own.is_empty) return own.shard;
+    for (const ShardRecord& record : shards)
+        if (record.phase != ShardRecord::Phase::removed && record.nodes.find(own.node) != nullptr) return record.id;
+    return ShardId();
+}
+
+Decision decide_in_shard(Hello own, std::vector<PeerStatus> peers, ShardId shard, const ShardRecords& shards) {
+    if (!own.cluster_id.empty()) return decide_founding(own, peers);
+    const ShardRecord* record = find_shard(shards, shard);
+    const std::string number = std::to_string(shard.value);
+    const bool is_forming = record != nullptr && record->phase == ShardRecord::Phase::forming;
+    const bool is_listed = record != nullptr && record->nodes.find(own.node) != nullptr;
+    const bool has_record = shard != ShardId();
+    if (has_record && (!is_listed || (!own.is_empty && !is_forming)))
+        return wait_for("this node holds a restored shard " + number + ": run `weir shard add` with " + own.node +
+                        " and the other nodes of that shard, against a node of the cluster");
+    if (has_record) {
+        own.members = record->nodes;
+        for (const Member& member : own.members.all())
+            if (member.name != own.node && std::ranges::count(peers, member.name, &PeerStatus::name) == 0)
+                peers.push_back({member.name, member.address.text(), false, false, -1, 0, "not reached yet", nullptr});
+    }
+    for (PeerStatus& peer : peers) {
+        if (peer.hello == nullptr) continue;
+        Hello theirs = *peer.hello;
+        const bool is_replaced = has_record && !theirs.cluster_id.empty() && theirs.cluster_id != record->cluster_id;
+        if (theirs.is_member_of_other(shard) || is_replaced) {
+            peer.is_connected = false;
+            peer.last_error = "it holds the data of another shard";
+            peer.hello = nullptr;
+        } else if (has_record) {
+            theirs.members = own.members;
+            peer.hello = std::make_shared<Hello>(std::move(theirs));
+        }
+    }
+    Decision decision = decide_founding(own, peers);
+    if (decision.act != Decision::Act::found || !own.is_empty || record == nullptr || is_forming) return decision;
+    return wait_for("all nodes of shard " + number +
+                    " are empty, and the cluster has other shards: restore its backup" +
+                    (has_record ? ", or give its streams up with `weir shard rm " + number + " --force`" : ""));
 }
 
 Status check_promises(std::string_view name, std::string_view id_in_identity, std::string_view id_in_log,

@@ -14,6 +14,7 @@
 #pragma once
 
 #include "base/result.h"
+#include "cluster/directory.h"
 #include "cluster/hello.h"
 #include "cluster/links.h"
 
@@ -41,16 +42,24 @@ struct Decision {
 // `own`: this node's hello. `peers`: Links::status().
 Decision decide_founding(const Hello& own, const std::vector<PeerStatus>& peers);
 
+// The shard of a node that is in no cluster: that of its data, else the one that lists it, else shard 0. `shards`: as
+// the others tell them; empty unless there are several.
+ShardId shard_to_join(const Hello& own, const ShardRecords& shards);
+// decide_founding() among the nodes of one shard. For a shard other than 0, its record takes the place of the list, and
+// it is founded only while `weir shard add` has it forming.
+Decision decide_in_shard(Hello own, std::vector<PeerStatus> peers, ShardId shard, const ShardRecords& shards);
+
 // Checks that the data directory of a member is complete. Its random id is stored both in weir.identity and in the
 // write-ahead log ("": missing there). If they differ, one of the two was lost or replaced, and the node may have
 // forgotten votes and acknowledgements. Errors: conflict; the detail says what to do. `name`: of this node.
 Status check_promises(std::string_view name, std::string_view id_in_identity, std::string_view id_in_log,
                       bool is_in_cluster);
 
-// What all nodes of a cluster have in common. The founder creates it, and a node gets it when it joins.
+// What all nodes of a shard have in common. The founder creates it, and a node gets it when it joins.
 struct ClusterIdentity {
     std::string cluster_id;
     std::uint64_t hash_seed = 0;  // keys the dedup fingerprints
+    std::string home_id = {};     // see Hello
 };
 
 }  // namespace weir::cluster

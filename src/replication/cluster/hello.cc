@@ -1,6 +1,7 @@
 #include "cluster/hello.h"
 
 #include "base/wire.h"
+#include "os/clock.h"
 
 #include <algorithm>
 
@@ -25,6 +26,13 @@ std::string too_old(const Hello& node, Format in_force) {
 
 bool is_random_id(std::string_view id) {
     return id.size() == 32 && id.find_first_not_of("0123456789abcdef") == std::string_view::npos;
+}
+
+std::string new_random_id() {
+    std::string id(32, '0');
+    for (char& digit : id)
+        digit = "0123456789abcdef"[os::random_u64() % 16];
+    return id;
 }
 
 std::optional<os::HostPort> Hello::address() const {
@@ -53,6 +61,8 @@ std::string Hello::encode() const {
     wire.u32(static_cast<std::uint32_t>(format));
     wire.u32(static_cast<std::uint32_t>(format_max));
     wire.bytes(advertise ? advertise->text() : "");
+    wire.u16(shard.value);
+    wire.bytes(home_id);
     return out;
 }
 
@@ -88,8 +98,11 @@ Result<Hello> Hello::decode(std::string_view bytes) {
             if (!self) return wrong("address");
             hello.advertise = self.value().all().front().address;
         }
+        hello.shard = ShardId(wire.u16());
+        hello.home_id = wire.bytes();
     }
     if (!wire.ok()) return wrong("length");
+    if (!hello.home_id.empty() && !is_random_id(hello.home_id)) return wrong("home id");
     if (!is_node_name(hello.node)) return wrong("name");
     if (!hello.cluster_id.empty() && !is_random_id(hello.cluster_id)) return wrong("cluster id");
     if (!is_random_id(hello.directory_id)) return wrong("directory id");
@@ -105,9 +118,12 @@ std::string conflict(const Hello& own, const Hello& theirs) {
     if (theirs.directory_id == own.directory_id)
         return them + " uses a copy of this node's data directory, and a copy must not vote: stop " + them +
                ", move its data directory away and start it with an empty one";
-    if (!own.cluster_id.empty() && !theirs.cluster_id.empty() && own.cluster_id != theirs.cluster_id)
-        return them + " belongs to another cluster (" + theirs.cluster_id.substr(0, 8) + ", this node to " +
-               own.cluster_id.substr(0, 8) +
+    const auto common_id = [is_home = own.shard != theirs.shard](const Hello& hello) {
+        return is_home && !hello.home_id.empty() ? hello.home_id : hello.cluster_id;
+    };
+    if (!own.cluster_id.empty() && !theirs.cluster_id.empty() && common_id(own) != common_id(theirs))
+        return them + " belongs to another cluster (" + common_id(theirs).substr(0, 8) + ", this node to " +
+               common_id(own).substr(0, 8) +
                "): check the addresses; to move a node to this cluster, stop it, move its data directory away and "
                "start "
                "it with an empty one";

@@ -3,11 +3,12 @@
 // Bytes (little-endian, base/wire.h; texts have a u32 length in front):
 //   node | members | cluster id | directory id | start u64 | entry version u32 | expression version u32 |
 //   dedup memory u64 | is empty u8 | member count u32, {raft id u64, name, directory id} |
-//   format u32 | newest format u32 | advertise     absent from programs that read up to format 2
+//   format u32 | newest format u32 | advertise | shard u16 | home id    absent from programs that read up to format 2
 //   Later versions may add fields at the end; this version ignores them.
 #pragma once
 
 #include "base/format.h"
+#include "base/ids.h"
 #include "base/result.h"
 #include "cluster/members.h"
 
@@ -34,6 +35,7 @@ struct KnownMember {
 
 // 32 lower-case hex digits: the form of cluster ids and directory ids.
 bool is_random_id(std::string_view id);
+std::string new_random_id();
 
 struct Hello {
     std::string node;          // the node's name
@@ -49,6 +51,11 @@ struct Hello {
     Format format = Format::v2;           // in force, as far as it knows
     Format format_max = Format::v2;       // the newest that its program reads
     std::optional<os::HostPort> advertise = std::nullopt;  // cluster.advertise
+    // Each shard has its own cluster id. What all have in common is the home id: the first cluster id of shard 0.
+    ShardId shard = {};        // of its data; means nothing while it has none
+    std::string home_id = {};  // "": the same as cluster_id
+
+    bool is_member_of_other(ShardId than) const { return !cluster_id.empty() && shard != than; }
 
     // Where the others reach it: `advertise`, or else its address in its own list.
     std::optional<os::HostPort> address() const;

@@ -1,6 +1,7 @@
 #include "cluster/leader_proxy.h"
 
 #include "base/wire.h"
+#include "os/free_memory.h"
 #include "os/inbox.h"
 #include "os/progress.h"
 #include "os/thread.h"
@@ -27,6 +28,8 @@ constexpr std::int64_t stale_after_us = 1'000'000;    // without a majority: rea
 constexpr std::int64_t unready_after_ms = 3'000;      // without a leader: longer than an election takes
 constexpr std::int64_t last_try_us = 1'000'000;       // before a request's time is over
 constexpr std::size_t waiting_bytes_max = 96 * limits::mib;
+constexpr std::size_t large_call_bytes = 4 * limits::mib;
+constexpr std::size_t resent_bytes_per_us = 32;  // a leader without room is not flooded with what it has refused
 
 enum class CallFlag : std::uint8_t { none, gives_id, fence };
 
@@ -37,7 +40,7 @@ struct Open {
     log::ControlDone applied;
     bool gives_id = false;
     LogIndex seen;  // committed here when it came: the stream that it names is defined by then
-    std::int64_t until_us = 0;
+    std::int64_t until_us = 0, not_before_us = 0;
     Term sent_in;              // 0: nobody has it
     bool is_in_doubt = false;  // the connection that it was sent over broke
 
@@ -89,7 +92,8 @@ class Relaying final : public LeaderProxy {
           peers_(peers),
           controller_(controller),
           clock_(peers.agreed_clock()),
-          inbox_(waiting_bytes_max) {}
+          inbox_(waiting_bytes_max),
+          free_memory_(options_.memory_bytes, clock_) {}
     ~Relaying() override { Relaying::stop(); }
 
     void attach(shard::LocalShard& shard) override {
@@ -164,7 +168,9 @@ class Relaying final : public LeaderProxy {
     std::uint64_t last_number_ = 0;
     Fence fence_;
     std::int64_t next_fence_us_ = 0;
-    std::map<std::string, Callers> callers_;  // the thread weir-links'
+    std::map<std::string, Callers> callers_;  // the thread weir-links', as are the next two
+    os::FreeMemory free_memory_;
+    std::weak_ptr<int> large_call_;  // lives until the newest large call is answered
     std::jthread thread_;
 };
 
@@ -311,6 +317,7 @@ void Relaying::begin(const OpenPtr& open, const WriteHealth& health) {
     }
     if (now_us >= open->until_us)
         return finish(open, {}, Error{Errc::not_leader, "the nodes have no leader; nothing was stored: send it again"});
+    if (now_us < open->not_before_us) return waiting_.push_back(open);
     if (shard_->raft().leads()) return submit_here(open);
     const consensus::NodeId leader = shard_->raft().leader();
     if (leader == 0 || leader == shard_->raft().self()) return waiting_.push_back(open);
@@ -408,6 +415,9 @@ void Relaying::on_answer(Answered&& answer) {
     sent_.erase(at);
     if (answer.answer) return answer_events(open, answer.answer.value());
     const Error& error = answer.answer.error();
+    if (error.code == Errc::overloaded)
+        open->not_before_us =
+            clock_.monotonic_us() + static_cast<std::int64_t>(open->bytes.size() / resent_bytes_per_us);
     if (error.code == Errc::overloaded || error.code == Errc::not_leader) return waiting_.push_back(open);
     finish(open, {}, error);
 }
@@ -493,10 +503,20 @@ void Relaying::called(IncomingCall call) {
             answer(not_leader);
         return;
     }
+    std::shared_ptr<int> large;
+    if (bytes.size() >= large_call_bytes) {
+        // It will be here decoded, as an entry, and on its way to each follower. One alone is always taken.
+        const bool is_alone = large_call_.expired() && shard_->backlog_bytes() < large_call_bytes;
+        if (!is_alone && !free_memory_.fits(4 * bytes.size()))
+            return answer(Error{Errc::overloaded, "the leader is short of memory; nothing was stored"});
+        large_call_ = large = std::make_shared<int>();
+    }
     auto request = request_of(in.take(in.left()), seen);
     if (!request) return answer(request.error());
     request.value().relay = relay;
-    request.value().done = [answer](replica::IngestOutcome&& outcome) { answer(replica::encode_outcome(outcome)); };
+    request.value().done = [answer, large](replica::IngestOutcome&& outcome) {
+        answer(replica::encode_outcome(outcome));
+    };
     if (!shard_->submit(std::move(request).value()))
         answer(Error{Errc::overloaded, "the leader's queue is full; nothing was stored"});
 }

@@ -34,6 +34,7 @@ struct LeaderProxyOptions {
     replica::StreamNamed stream;
     // The text that the log keeps for a request with a key: stream, fingerprint of its body, outcome.
     std::function<std::string(std::string_view, const record::Fingerprint&, const replica::IngestOutcome&)> answer;
+    std::size_t memory_bytes = 0;  // of this process: see os/free_memory.h; 0: any
 };
 
 class LeaderProxy : public shard::Handle {

@@ -44,6 +44,7 @@ Result<std::unique_ptr<Peers>> Peers::open(LinksOptions options, Listener listen
     auto peers = std::unique_ptr<Peers>(new Peers(std::move(events), clock));
     Peers* raw = peers.get();
     raw->self_ = options.hello.node;
+    raw->set_shard(options.hello.shard, !options.hello.cluster_id.empty());
     std::vector<std::string> listed;
     for (const cluster::Member& member : options.hello.members.all())
         listed.push_back(member.name);
@@ -51,16 +52,10 @@ Result<std::unique_ptr<Peers>> Peers::open(LinksOptions options, Listener listen
     LinkEvents link_events{
         .connected =
             [raw](const Link& link, const Hello& hello) {
-                const std::optional<os::HostPort> address = hello.address();
-                raw->change(link.peer, [&](Peer& peer) {
-                    if (peer.directory_id != hello.directory_id) peer.had = {};
-                    peer.link = link;
-                    peer.directory_id = hello.directory_id;
-                    peer.is_local = address && os::is_loopback(address->host);
-                });
+                raw->on_hello(link, hello);
                 raw->events_.changed();
             },
-        .changed = [](const Link&, const Hello&) {},
+        .changed = [raw](const Link& link, const Hello& hello) { raw->on_hello(link, hello); },
         .disconnected =
             [raw](const Link& link, const std::string&) {
                 raw->change(link.peer, [&](Peer& peer) {
@@ -68,6 +63,7 @@ Result<std::unique_ptr<Peers>> Peers::open(LinksOptions options, Listener listen
                     peer.link = {};
                     peer.has_reported = false;
                 });
+                if (raw->events_.shard_status) raw->events_.shard_status(link, {});
                 raw->events_.changed();
             },
         .received = [raw](const Link& link, Message message) { raw->on_message(link, std::move(message)); },
@@ -81,6 +77,22 @@ void Peers::change(const std::string& name, const std::function<void(Peer&)>& ho
     auto next = std::make_shared<ByName>(*peers_.get());
     how((*next)[name]);
     peers_.set(std::move(next));
+}
+
+void Peers::on_hello(const Link& link, const Hello& hello) {
+    const std::optional<os::HostPort> address = hello.address();
+    change(link.peer, [&](Peer& peer) {
+        if (peer.directory_id != hello.directory_id) peer.had = {};
+        peer.link = link;
+        peer.directory_id = hello.directory_id;
+        peer.is_local = address && os::is_loopback(address->host);
+        peer.member_of = hello.cluster_id.empty() ? std::nullopt : std::optional(hello.shard);
+    });
+}
+
+void Peers::set_shard(ShardId id, bool is_member) {
+    shard_ = id.value;
+    is_member_ = is_member;
 }
 
 void Peers::set_voters(std::vector<std::string> names) {
@@ -100,6 +112,7 @@ void Peers::on_message(const Link& link, Message message) {
     const auto kind = static_cast<LinkKind>(message.kind);
     if (kind == LinkKind::behind) return events_.behind(LogIndex(WireReader(message.bytes).u64()));
     if (kind == LinkKind::raft || kind == LinkKind::raft_lz4) return on_raft(link, std::move(message));
+    if (kind == LinkKind::shard_status && events_.shard_status) return events_.shard_status(link, message.bytes);
     if (kind != LinkKind::report) return;
     if (auto report = Report::decode(message.bytes)) on_report(link, std::move(report).value());
 }
@@ -122,7 +135,8 @@ void Peers::on_report(const Link& link, Report report) {
 
 void Peers::on_raft(const Link& link, Message message) {
     const auto peers = peers_.get();
-    if (message.bytes.size() < envelope_bytes || !peers->at(link.peer).takes_part()) return;
+    const Peer& sender = peers->at(link.peer);
+    if (message.bytes.size() < envelope_bytes || !sender.takes_part() || sender.report.shard != shard()) return;
     WireReader envelope(std::string_view(message.bytes).substr(message.bytes.size() - envelope_bytes));
     const consensus::NodeId from = envelope.u64(), to = envelope.u64();
     message.bytes.resize(message.bytes.size() - envelope_bytes);
@@ -148,6 +162,11 @@ std::vector<SeenNode> Peers::seen() const {
         SeenNode node{status.name};
         const auto peer = peers->find(status.name);
         if (peer != peers->end()) node.report = peer->second.report;
+        if (status.hello != nullptr && status.hello->is_member_of_other(shard())) continue;
+        if (node.report.phase == Report::Phase::serving && node.report.shard != shard()) {
+            if (peer->second.has_reported) continue;  // its report has overtaken its hello
+            node.report = {};
+        }
         if (peer != peers->end() && peer->second.has_lost_entries()) node.lost_up_to = peer->second.had;
         node.clock_offset_ms = status.is_connected ? status.clock_ahead_ms + agreed_clock_.own_offset_ms() : 0;
         node.is_reachable = status.is_connected && peer != peers->end() && peer->second.has_reported &&
@@ -162,6 +181,14 @@ std::vector<SeenNode> Peers::seen() const {
         all.push_back(std::move(node));
     }
     return all;
+}
+
+std::vector<Link> Peers::outsiders() const {
+    std::vector<Link> links;
+    const auto peers = peers_.get();
+    for (const auto& [name, peer] : *peers)
+        if (peer.link.session != 0 && peer.member_of != shard()) links.push_back(peer.link);
+    return links;
 }
 
 std::string Peers::name_of(consensus::NodeId id) const {
@@ -223,8 +250,11 @@ void Peers::tell_behind(std::string_view name, LogIndex index) {
 void Peers::send_report(const Report& report) {
     const std::string bytes = report.encode();
     const auto peers = peers_.get();
-    for (const auto& [name, peer] : *peers)
-        if (peer.link.session != 0) (void)links_->send(peer.link, link_message(LinkKind::report, bytes));
+    for (const auto& [name, peer] : *peers) {
+        const bool is_in_other_shard = is_member_ && peer.member_of.value_or(shard()) != shard();
+        if (peer.link.session != 0 && !is_in_other_shard)
+            (void)links_->send(peer.link, link_message(LinkKind::report, bytes));
+    }
 }
 
 Result<std::string> Peers::ask(std::string_view peer, Message request, std::chrono::milliseconds timeout) {

@@ -28,7 +28,19 @@
 namespace weir::cluster {
 
 // Kinds of messages and calls between the nodes.
-enum class LinkKind : std::uint8_t { raft = 1, report, behind, ingest, control, read, command, copy, raft_lz4 };
+enum class LinkKind : std::uint8_t {
+    raft = 1,
+    report,
+    behind,
+    ingest,
+    control,
+    read,
+    command,
+    copy,
+    raft_lz4,
+    shard_status,
+    shard_call
+};
 
 inline Message link_message(LinkKind kind, std::string bytes) {
     return {static_cast<std::uint8_t>(kind), {}, std::move(bytes)};
@@ -60,7 +72,8 @@ class Peers {
         std::function<void(consensus::NodeId from, consensus::NodeId to, std::string&&)> raft;
         std::function<void(LogIndex)> behind;  // see replica::PeerLinks::is_behind
         std::function<void(IncomingCall)> called;
-        std::function<void()> changed;  // a node came or went
+        std::function<void()> changed;                                              // a node came or went
+        std::function<void(const Link&, std::string_view)> shard_status = nullptr;  // no bytes: the link has ended
     };
     // Errors: as Links::open(). Events begin with start().
     static Result<std::unique_ptr<Peers>> open(LinksOptions options, Listener listener, Events events, Clock& clock);
@@ -71,8 +84,12 @@ class Peers {
     AgreedClock& agreed_clock() { return agreed_clock_; }
     void set_voters(std::vector<std::string> names);    // whose clocks count; at first those of the list
     void compress(bool is_on) { compresses_ = is_on; }  // large consensus messages that leave the machine
-    std::vector<SeenNode> seen() const;                 // the others
-    std::string name_of(consensus::NodeId id) const;    // of a member that has sent a consensus message; else ""
+    // A node that is no member yet holds the shard that it expects to join, and hears the reports of all.
+    void set_shard(ShardId id, bool is_member);
+    ShardId shard() const { return ShardId(shard_); }
+    std::vector<SeenNode> seen() const;               // the others, except members of other shards
+    std::vector<Link> outsiders() const;              // connected, and not members of this shard
+    std::string name_of(consensus::NodeId id) const;  // of a member that has sent a consensus message; else ""
 
     bool reaches(const Member& to) const;
     // One thread at a time.
@@ -93,6 +110,7 @@ class Peers {
         std::uint32_t log = 0;  // its number
         LogIndex had;           // the highest commit index that this directory has reported in that log
         bool is_local = false;
+        std::optional<ShardId> member_of;  // nullopt: it is in no cluster yet
 
         // It has forgotten what it acknowledged, so it must neither vote nor be voted for.
         bool has_lost_entries() const { return report.phase == Report::Phase::serving && report.log_end < had; }
@@ -108,6 +126,7 @@ class Peers {
 
     Peers(Events events, Clock& clock);
     void change(const std::string& name, const std::function<void(Peer&)>& how);
+    void on_hello(const Link& link, const Hello& hello);
     void on_message(const Link& link, Message message);
     void on_report(const Link& link, Report report);
     void on_raft(const Link& link, Message message);
@@ -116,7 +135,8 @@ class Peers {
 
     Events events_;
     std::string self_;
-    std::atomic<bool> compresses_{false};
+    std::atomic<std::uint16_t> shard_{0};
+    std::atomic<bool> is_member_{false}, compresses_{false};
     std::atomic<std::uint64_t> sent_bytes_{0};
     Compressed compressed_;  // send_raft()'s
     std::atomic<std::int64_t> busy_until_us_{0};

@@ -29,6 +29,7 @@ std::string Report::encode() const {
     out.u32(static_cast<std::uint32_t>(format_max));
     out.u8(holds_format ? 1 : 0);
     out.bytes(kafka);
+    out.u16(shard.value);
     return bytes;
 }
 
@@ -59,8 +60,9 @@ Result<Report> Report::decode(std::string_view bytes) {
         report.format = static_cast<Format>(in.u32());
         report.format_max = static_cast<Format>(in.u32());
         report.holds_format = in.u8() != 0;
+        report.kafka = in.bytes();
+        report.shard = ShardId(in.u16());
     }
-    if (in.ok() && !in.at_end()) report.kafka = in.bytes();
     if (!in.ok() || report.phase > Phase::serving) return Error{Errc::corrupt, "a node's report cannot be read"};
     return report;
 }

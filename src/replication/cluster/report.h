@@ -42,6 +42,7 @@ struct Report {
     Format format_max = Format::v2;  // the newest that its program reads
     bool holds_format = false;       // storage.hold_format
     std::string kafka = {};          // the address for Kafka clients; "": its port is off
+    ShardId shard = {};              // that it serves
 
     std::string encode() const;
     static Result<Report> decode(std::string_view bytes);  // errors: corrupt

@@ -2,12 +2,18 @@
 #pragma once
 
 #include "base/format.h"
+#include "base/ids.h"
 #include "base/result.h"
 
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <string>
 #include <vector>
+
+namespace weir::apply {
+struct Definitions;
+}
 
 namespace weir::cluster {
 
@@ -25,11 +31,12 @@ struct NodeState {
     std::string problem = {};           // why it is away or copying, or what is wrong with its disk
     Format format = format_newest;      // in force there
     Format format_max = format_newest;  // the newest that its program reads; both mean nothing without `version`
-    std::uint32_t number = 1;           // permanent; see consensus::RosterNode
+    std::uint32_t number = 1;           // permanent, and unique among all shards
     std::string change = {};            // joining, leaving; "": it has the role that it should have
     std::int64_t clock_offset_ms = 0;   // its wall clock minus the cluster's
     std::string warning = {};           // something that does not affect its work yet
     std::string kafka = {};             // the address for Kafka clients; "": its port is off
+    ShardId shard = {};
 };
 
 struct Election {
@@ -52,6 +59,19 @@ struct ClusterState {
     std::uint64_t replication_sent_bytes = 0;  // consensus messages of this node, after compression
     std::uint32_t spare_voters = 0;            // how many more can fail before writes stop
 };
+
+// One shard of several. A ClusterState is always about one shard.
+struct ShardState {
+    ShardId id;
+    std::string state;                     // ready, forming, or unavailable: no writes
+    std::string problem = {};              // why it is not ready, or what needs an operator
+    std::uint32_t streams = 0, views = 0;  // tables count as streams
+    ClusterState cluster = {};             // of another shard: without elections and counters
+
+    void count(const apply::Definitions& definitions);
+};
+using ReadShards = std::function<std::vector<ShardState>()>;  // any thread
+
 using ReadState = std::function<ClusterState()>;  // any thread
 
 // What an operator can ask of any node.
@@ -62,9 +82,13 @@ struct Command {
         add_replica,
         add_voter,
         remove,
+        add_shard,     // `node`: the names of its nodes, separated by commas
+        remove_shard,  // an empty one
+        forget_shard,  // one that is lost, with its names
     };
     Kind kind = Kind::replace;
     std::string node;
+    std::optional<ShardId> shard = std::nullopt;  // nullopt: the shard that has `node`, else shard 0
 };
 // Blocks for a few seconds at most, and returns a sentence for the operator.
 // Errors: not_found (no such node), conflict, not_leader (no majority), recovering (an older format), timed_out.

@@ -146,6 +146,10 @@ std::string CopyManifest::encode() const {
         out.u64(file.bytes);
         out.u64(file.checksum);
     }
+    if (shard != ShardId() || !home_id.empty()) {
+        out.u16(shard.value);
+        out.bytes(home_id);
+    }
     out.u32(crc32c(0, bytes));
     return bytes;
 }
@@ -170,6 +174,10 @@ Result<CopyManifest> CopyManifest::decode(std::string_view bytes) {
     for (std::uint32_t left = in.u32(); left > 0 && in.ok(); left--) {
         manifest.files.push_back({std::string(in.bytes()), in.u64(), in.u64()});
         if (!apply::is_shard_path(manifest.files.back().path)) return damaged;
+    }
+    if (in.ok() && !in.at_end()) {
+        manifest.shard = ShardId(in.u16());
+        manifest.home_id = in.bytes();
     }
     if (!in.ok() || !in.at_end()) return damaged;
     return manifest;

@@ -5,7 +5,8 @@
 //   <dir>/complete    the manifest, written last: without it the copy was interrupted
 //
 //   manifest: "weircopy" | format u32 | index u64 | term u64 | append time i64 | hash seed u64 | membership |
-//             count u32, {path | bytes u64 | checksum u64} | crc32c u32 of all before
+//             count u32, {path | bytes u64 | checksum u64} | in a backup of one of several shards: shard u16 |
+//             home id | crc32c u32 of all before
 //
 // A node downloads into <data>/shards/incoming. A start that finds `complete` there installs the files, then the log's
 // start record, then removes `complete`. Every step can be repeated after a crash.
@@ -40,6 +41,8 @@ struct CopyManifest {
     std::uint64_t hash_seed = 0;  // of the dedup fingerprints
     consensus::Membership members;
     std::vector<File> files;
+    ShardId shard = {};
+    std::string home_id = {};  // see cluster::Hello; "": its cluster has one shard, or it is no backup
 
     std::uint64_t bytes() const;
     std::string encode() const;

@@ -52,7 +52,10 @@ constexpr std::size_t flush_here_bytes_max = 64 * limits::kib;
 // While rows wait for their time and that is soon, apply is woken for so much at once, and for fewer bytes not at all.
 constexpr std::size_t apply_bytes_min = 8 * limits::kib;
 constexpr std::int64_t apply_sleep_us_max = 20'000;
-constexpr std::int64_t flush_patience_us = 1'000'000;
+// A disk that has megabytes to write is slow without being hung, and so is that of the next leader.
+constexpr std::int64_t flush_patience_us = 1'000'000, busy_flush_patience_us = 15'000'000;
+constexpr std::size_t busy_flush_bytes_min = 8 * limits::mib;
+constexpr std::int64_t disk_busy_for_us = 60'000'000;
 constexpr std::int64_t disk_space_log_every_us = 60'000'000;
 constexpr std::chrono::milliseconds drain_max{5'000};
 constexpr std::size_t copy_requests_max = 16;
@@ -141,6 +144,7 @@ class Shard final : public LocalShard {
         wake();
     }
     Format format() const override { return format_; }
+    std::uint64_t logged_bytes() const override { return flusher_->counters().bytes; }
     LogIndex checkpointed() const override { return LogIndex(applier_->counters().checkpoint_index); }
     bool can_read() const override { return recovered_; }
     std::int64_t last_append_ms() const override { return last_append_ms_; }
@@ -196,9 +200,10 @@ class Shard final : public LocalShard {
     std::atomic<std::int64_t> raft_due_us_{0};         // its next timer, of the monotonic clock
     std::atomic<std::int64_t> raft_sleeps_until_us_{0};
     std::atomic<std::int64_t> flusher_wait_us_{0};
-    std::atomic<std::int64_t> flushing_since_us_{0};  // 0: not
-    std::atomic<std::size_t> flushing_bytes_{0};  // taken from the inbox and not written: the disk hangs, or is full
-    std::atomic<bool> is_hung_{false};            // a flush takes too long
+    std::atomic<std::int64_t> flush_overdue_us_{0};  // when the flush at hand counts as hung; 0: there is none
+    std::int64_t disk_busy_until_us_ = 0;            // of the flusher's turn
+    std::atomic<std::size_t> flushing_bytes_{0};     // taken from the inbox and not written: the disk hangs, or is full
+    std::atomic<bool> is_hung_{false};               // a flush takes too long
     std::atomic<bool> ids_are_damaged_{false}, apply_has_ended_{false};
     std::atomic<Format> format_{Format::v2};
     std::atomic<bool> is_raising_format_{false};
@@ -542,21 +547,23 @@ void Shard::drive_flusher() {
         flusher_inbox_.drain(flush_jobs_);
         for (auto& job : flush_jobs_)
             flusher_->on_job(std::move(job));
-        flushing_since_us_ = clock_.monotonic_us();
+        const std::int64_t now_us = clock_.monotonic_us();
+        if (flushing_bytes_ >= busy_flush_bytes_min) disk_busy_until_us_ = now_us + disk_busy_for_us;
+        flush_overdue_us_ = now_us + (now_us < disk_busy_until_us_ ? busy_flush_patience_us : flush_patience_us);
         flusher_wait_us_ = flusher_->step();
-        flushing_since_us_ = 0;
+        flush_overdue_us_ = 0;
         if (!flusher_->has_jobs()) flushing_bytes_ = 0;
     });
 }
 
 // A leader whose disk does not write holds up everybody, and the others cannot know: it goes on sending heartbeats.
 void Shard::watch_disk() {
-    const std::int64_t since_us = flushing_since_us_;
-    const bool is_hung = since_us > 0 && clock_.monotonic_us() - since_us > flush_patience_us;
+    const std::int64_t overdue_us = flush_overdue_us_;
+    const bool is_hung = overdue_us > 0 && clock_.monotonic_us() > overdue_us;
     if (is_hung == is_hung_) return;
     is_hung_ = is_hung;
     obs::log(is_hung ? obs::Level::error : obs::Level::info, is_hung ? "disk_does_not_answer" : "disk_answers_again",
-             {{"what", is_hung ? "a write has taken longer than a second: another node should lead" : ""}});
+             {{"what", is_hung ? "a write takes too long: another node should lead" : ""}});
     if (is_hung) (void)raft_inbox_.post(replica::message::HandOver{});
     (void)raft_inbox_.post(replica::message::Abstain{is_hung});
 }

@@ -86,6 +86,7 @@ class LocalShard : public shard::Handle {
     virtual void others_applied(LogIndex index) = 0;        // see replica::AdmissionBoard
     virtual Format format() const = 0;                      // in force, as of what it shows
     virtual LogIndex checkpointed() const = 0;              // a start never goes back before it
+    virtual std::uint64_t logged_bytes() const = 0;         // written to the WAL since the start
     virtual bool can_read() const = 0;                      // it shows at least what it showed before the start
     virtual std::int64_t last_append_ms() const = 0;        // of what it shows; 0: nothing was appended
     virtual std::string trouble() const = 0;                // why another node should lead if one can; "": none

@@ -16,7 +16,6 @@ namespace {
 // Above any term, and any member's id, that the old log can have reached on nodes that this one did not hear from.
 constexpr std::uint64_t new_log_leap = 100'000;
 constexpr std::size_t rest_head_bytes = sizeof(le64) + 1 + sizeof(le32);
-constexpr ShardId only_shard{0};
 
 struct RestEntry {
     Term term;
@@ -44,9 +43,10 @@ Status read_log_rest(os::Disk& disk, const std::string& path, const std::functio
     return {};
 }
 
-Status append_to_log(log::Wal& wal, LogIndex index, Term term, consensus::EntryType type, std::string_view payload) {
+Status append_to_log(log::Wal& wal, ShardId shard, LogIndex index, Term term, consensus::EntryType type,
+                     std::string_view payload) {
     std::vector<log::WalPlace> places;
-    return wal.append({{only_shard, index, term, static_cast<std::uint8_t>(type), {payload}}}, places);
+    return wal.append({{shard, index, term, static_cast<std::uint8_t>(type), {payload}}}, places);
 }
 
 Result<LogEnd> end_of(os::Disk& disk, const std::string& data_dir, const log::RecoveredShard& own) {
@@ -102,32 +102,33 @@ Result<LogIndex> install_backup(os::Disk& disk, const std::string& data_dir, Cop
     manifest.members = alone;
     const auto continue_log = [&](log::Wal& wal) -> Status {
         LogIndex index = manifest.point.index;
-        TRY(wal.append_start(only_shard, {incarnation, Term(last_term.value + new_log_leap), 0, alone.encode(), index,
-                                          manifest.point.term}));
+        TRY(wal.append_start(manifest.shard, {incarnation, Term(last_term.value + new_log_leap), 0, alone.encode(),
+                                              index, manifest.point.term}));
         TRY(read_log_rest(disk, rest, [&](const RestEntry& entry) {
             index.value++;
             if (entry.type == consensus::EntryType::command)
-                return append_to_log(wal, index, entry.term, entry.type, entry.payload);
-            return append_to_log(wal, index, entry.term, consensus::EntryType::barrier, {});  // no old membership
+                return append_to_log(wal, manifest.shard, index, entry.term, entry.type, entry.payload);
+            return append_to_log(wal, manifest.shard, index, entry.term, consensus::EntryType::barrier,
+                                 {});  // no old membership
         }));
         return wal.sync();
     };
     TRY(mark_complete(disk, incoming_dir(data_dir), manifest));
-    TRY(install_copy(disk, data_dir, only_shard, {}, incarnation, continue_log));
+    TRY(install_copy(disk, data_dir, manifest.shard, {}, incarnation, continue_log));
     return end;
 }
 
-Result<LogEnd> read_log_end(os::Disk& disk, const std::string& data_dir) {
+Result<LogEnd> read_log_end(os::Disk& disk, const std::string& data_dir, ShardId shard) {
     log::WalContents found;
     TRY(log::read_wal(disk, data_dir + "/wal", found));
-    return end_of(disk, data_dir, found.shards[only_shard]);
+    return end_of(disk, data_dir, found.shards[shard]);
 }
 
 Status force_only_voter(os::Disk& disk, const std::string& data_dir, const std::string& address,
-                        const consensus::Roster& roster, std::uint32_t log_number) {
+                        const consensus::Roster& roster, std::uint32_t log_number, ShardId shard) {
     const auto wal = TRY(log::Wal::open(disk, data_dir + "/wal", {.closes_in_peace = false}));
     std::map<ShardId, log::RecoveredShard> shards = wal->recovered();
-    log::RecoveredShard& own = shards[only_shard];
+    log::RecoveredShard& own = shards[shard];
     const LogEnd end = TRY(end_of(disk, data_dir, own));
     // With a new id, messages of the old members are not for this node, nor are those of another node that was forced.
     const consensus::NodeId id = end.members.next_id() + new_log_leap + log_number;
@@ -135,8 +136,8 @@ Status force_only_voter(os::Disk& disk, const std::string& data_dir, const std::
     alone.logs.push_back({log_number, end.index});
     own.start.term.value += new_log_leap;
     own.start.vote = 0;
-    TRY(wal->append_start(only_shard, own.start));
-    TRY(append_to_log(*wal, LogIndex(end.index.value + 1), own.start.term, consensus::EntryType::change,
+    TRY(wal->append_start(shard, own.start));
+    TRY(append_to_log(*wal, shard, LogIndex(end.index.value + 1), own.start.term, consensus::EntryType::change,
                       alone.encode()));
     return wal->sync();
 }

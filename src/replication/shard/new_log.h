@@ -33,11 +33,11 @@ struct LogEnd {
     consensus::Membership members;
 };
 // Errors: not_found (there is no log), corrupt, io.
-Result<LogEnd> read_log_end(os::Disk& disk, const std::string& data_dir);
+Result<LogEnd> read_log_end(os::Disk& disk, const std::string& data_dir, ShardId shard = {});
 
 // Makes the stopped member `address` the only voter, with all entries that it has. It can be repeated after a crash.
 // Errors: as read_log_end(), disk_full.
 Status force_only_voter(os::Disk& disk, const std::string& data_dir, const std::string& address,
-                        const consensus::Roster& roster, std::uint32_t log_number);
+                        const consensus::Roster& roster, std::uint32_t log_number, ShardId shard = {});
 
 }  // namespace weir::shard

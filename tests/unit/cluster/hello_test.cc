@@ -18,7 +18,7 @@ TEST_CASE("a hello is read as it was written, and no shorter one is") {
     hello.is_empty = false;
     hello.membership = {{1, "n1", random_id('1')}, {7, "n2", random_id('2')}};
     hello.format = hello.format_max = Format::v3;
-    const std::size_t old_size = hello.encode().size() - 12;  // as a program of format 2 sends it
+    const std::size_t old_size = hello.encode().size() - 18;  // as a program of format 2 sends it
     hello.advertise = os::HostPort{"10.0.0.9", 7400};
     const std::string bytes = hello.encode();
     CHECK(Hello::decode(bytes.substr(0, old_size)).value().format_max == Format::v2);

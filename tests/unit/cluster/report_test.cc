@@ -26,7 +26,8 @@ Report full_report() {
             .hand_over_reason = "it is stopping",
             .format = Format::v3,
             .format_max = Format::v3,
-            .holds_format = true};
+            .holds_format = true,
+            .shard = ShardId(2)};
 }
 
 }  // namespace
@@ -42,8 +43,7 @@ TEST_CASE("report: one that is cut, or has an unknown phase, is corrupt") {
     std::string bytes = full_report().encode();
     for (std::size_t size = 0; size < bytes.size(); size++) {
         const auto cut = Report::decode(std::string_view(bytes).substr(0, size));
-        if (size == bytes.size() - 4) continue;  // without the address for Kafka, which is empty here
-        if (size == bytes.size() - 13) {         // as a program of format 2 sends it
+        if (size == bytes.size() - 15) {  // as a program of format 2 sends it
             CHECK(weir::test::ok(Report::decode(bytes.substr(0, size))).format_max == Format::v2);
             continue;
         }

@@ -159,6 +159,8 @@ TEST_CASE("every route x every role: 401, 403 or an answer") {
                                               {RouteId::test_connection, "a"},
                                               {RouteId::add_node, "a"},
                                               {RouteId::remove_node, "a"},
+                                              {RouteId::add_shard, "a"},
+                                              {RouteId::remove_shard, "a"},
                                               {RouteId::replace_node, "a"},
                                               {RouteId::lead, "a"},
                                               {RouteId::backup, "a"},

@@ -51,6 +51,8 @@ enum class RouteId : std::uint8_t {
     replace_node,
     add_node,
     remove_node,
+    add_shard,
+    remove_shard,
     lead,
     backup,
     reload,
@@ -110,6 +112,7 @@ Handler handle_objects, handle_object, handle_put_object, handle_drop_object;
 Handler handle_dashboard, handle_drop_dashboard, handle_share_dashboard, handle_unshare_dashboard,
     handle_shared_dashboard;
 Handler handle_cluster, handle_add_node, handle_remove_node, handle_replace_node, handle_lead, handle_backup;
+Handler handle_add_shard, handle_remove_shard;
 Handler handle_groups, handle_group, handle_reset_group, handle_drop_group;
 Handler handle_reload, handle_test_connection;
 Handler handle_registry;
@@ -202,6 +205,10 @@ inline constexpr auto routes = std::to_array<Route>({
      Place::pool, handle_add_node},
     {RouteId::remove_node, "remove_node", "POST", "/v1/cluster/nodes/{node}/remove", Permission::admin, Scope::refused,
      Place::pool, handle_remove_node},
+    {RouteId::add_shard, "add_shard", "POST", "/v1/cluster/shards", Permission::admin, Scope::refused, Place::pool,
+     handle_add_shard},
+    {RouteId::remove_shard, "remove_shard", "POST", "/v1/cluster/shards/{shard}/remove", Permission::admin,
+     Scope::refused, Place::pool, handle_remove_shard},
     {RouteId::lead, "lead", "POST", "/v1/cluster/nodes/{node}/lead", Permission::admin, Scope::refused, Place::pool,
      handle_lead},
     {RouteId::backup, "backup", "POST", "/v1/backup", Permission::admin, Scope::refused, Place::pool, handle_backup,
@@ -250,7 +257,9 @@ inline constexpr auto routes = std::to_array<Route>({
     open_route(RouteId::shell, "shell", "/consumers/*"),
     open_route(RouteId::shell, "shell", "/queries"),
     open_route(RouteId::shell, "shell", "/connectors"),
+    open_route(RouteId::shell, "shell", "/alerts"),
     open_route(RouteId::shell, "shell", "/query-log"),
+    open_route(RouteId::shell, "shell", "/activity"),
     open_route(RouteId::shell, "shell", "/boards"),
     open_route(RouteId::shell, "shell", "/cluster"),
     open_route(RouteId::shell, "shell", "/settings"),

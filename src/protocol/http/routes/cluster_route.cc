@@ -1,12 +1,16 @@
-// /v1/cluster: the nodes and their roles, and what an operator can ask of them. /v1/backup: a copy of this node's data.
+// /v1/cluster: the nodes and their roles, and what an operator can ask of them. /v1/backup: a copy of a node's data.
+#include "cluster/shards.h"
 #include "http/detail/call.h"
 #include "http/detail/json_text.h"
 #include "http/detail/read_wait.h"
 #include "record/time.h"
 #include "shard/copy.h"
 
+#include <algorithm>
 #include <chrono>
+#include <cstdint>
 #include <future>
+#include <vector>
 
 namespace weir::http {
 namespace {
@@ -18,6 +22,51 @@ cluster::ClusterState cluster_state(const RouteContext& context) {
     const std::string& name = context.options.node_id;
     return {name,
             {{name, context.address, "leader", context.options.version, context.parts.catalog.home().visible().value}}};
+}
+
+std::vector<cluster::ShardState> shard_states(const RouteContext& context) {
+    if (context.options.shards != nullptr) return *context.options.shards->states();
+    cluster::ShardState alone{context.parts.catalog.home().id(), "ready"};
+    alone.cluster = cluster_state(context);
+    alone.count(*context.parts.catalog.snapshot());
+    return {alone};
+}
+
+// The shard that is worst off decides.
+std::string outlook_of_all(const std::vector<cluster::ShardState>& shards) {
+    const auto margin = [](const cluster::ShardState& one) {
+        return one.state == "forming" ? INT64_MAX : one.state == "ready" ? std::int64_t{one.cluster.spare_voters} : -1;
+    };
+    const cluster::ShardState& worst = *std::ranges::min_element(shards, {}, margin);
+    if (shards.size() == 1 || margin(worst) > 0) return worst.cluster.outlook;
+    return "Shard " + std::to_string(worst.id.value) + ": " + worst.cluster.outlook;
+}
+
+// `own`: the shard of this node. Of the others it knows only what their nodes have applied.
+void append_shard(std::string& out, const cluster::ShardState& state, const shard::Handle& own, bool shows_counts) {
+    std::uint64_t committed = own.committed().value, visible = own.visible().value;
+    if (state.id != own.id()) {
+        committed = visible = 0;
+        for (const cluster::NodeState& node : state.cluster.nodes) {
+            committed = std::max(committed, node.applied + node.lag_entries);
+            visible = std::max(visible, node.applied);
+        }
+    }
+    append_comma(out);
+    out += '{';
+    append_member(out, "shard", state.id.value);
+    append_member(out, "leader", state.cluster.leader);
+    append_flag(out, "ready", state.id == own.id() ? own.ready() : state.state == "ready");
+    append_member(out, "committed", static_cast<std::int64_t>(committed));
+    append_member(out, "visible", static_cast<std::int64_t>(visible));
+    append_member(out, "state", state.state);
+    if (shows_counts &&
+        std::ranges::count(state.cluster.nodes, "away", &cluster::NodeState::role) < std::ssize(state.cluster.nodes)) {
+        append_member(out, "streams", std::int64_t{state.streams});
+        append_member(out, "views", std::int64_t{state.views});
+    }
+    if (!state.problem.empty()) append_member(out, "problem", state.problem);
+    out += '}';
 }
 
 void append_node(std::string& out, const cluster::NodeState& node) {
@@ -40,13 +89,14 @@ void append_node(std::string& out, const cluster::NodeState& node) {
     if (!node.change.empty()) append_member(out, "change", node.change);
     if (!node.warning.empty()) append_member(out, "warning", node.warning);
     append_member(out, "number", std::int64_t{node.number});
+    append_member(out, "shard", node.shard.value);
     out += '}';
 }
 
-Answer run_node_command(const RouteContext& context, const Call& call, cluster::Command::Kind kind) {
+Answer run_cluster_command(const RouteContext& context, const cluster::Command& command) {
     if (!context.options.cluster_command)
         return refused({Errc::conflict, "this is a single node: the command is for a cluster"});
-    const auto done = context.options.cluster_command({kind, call.parameter});
+    const auto done = context.options.cluster_command(command);
     if (!done) return refused(done.error());
     Answer answer{.body = "{"};
     append_member(answer.body, "message", done.value());
@@ -62,21 +112,31 @@ std::string leader_name(const RouteContext& context) {
 
 Answer handle_cluster(const RouteContext& context, const Call& call, const Parameters&, Reply&) {
     const shard::Handle& shard = context.parts.catalog.home();
-    const cluster::ClusterState state = cluster_state(context);
+    const std::vector<cluster::ShardState> shards = shard_states(context);
+    const cluster::ClusterState& state = std::ranges::find(shards, shard.id(), &cluster::ShardState::id)->cluster;
     Answer answer;
     std::string& out = answer.body;
     out += "{\"nodes\":[";
-    for (const cluster::NodeState& node : state.nodes)
-        append_node(out, node);
+    bool is_highly_available = true;
+    for (const cluster::ShardState& one : shards) {
+        is_highly_available = is_highly_available && (one.cluster.is_highly_available || one.state == "forming");
+        for (const cluster::NodeState& node : one.cluster.nodes)
+            append_node(out, node);
+    }
     out += ']';
     append_member(out, "node", context.options.node_id);
     append_member(out, "leader", state.leader);
-    append_flag(out, "highly_available", state.is_highly_available);
-    append_member(out, "outlook", state.outlook);
+    append_flag(out, "highly_available", is_highly_available);
+    append_member(out, "outlook", outlook_of_all(shards));
+    if (shards.size() > 1) append_member(out, "id", context.options.shards->home_id());
     append_member(out, "format", static_cast<std::int64_t>(state.format));
     if (!state.format_waits_for.empty()) append_member(out, "format_waits_for", state.format_waits_for);
     out += ",\"waiting\":[";
     for (const std::string& name : state.waiting) {
+        const auto has_it = [&name](const cluster::ShardState& one) {
+            return std::ranges::count(one.cluster.nodes, name, &cluster::NodeState::name) > 0;
+        };
+        if (std::ranges::any_of(shards, has_it)) continue;
         append_comma(out);
         out += '"' + name + '"';  // a node's name needs no escapes
     }
@@ -91,13 +151,10 @@ Answer handle_cluster(const RouteContext& context, const Call& call, const Param
         append_member(out, "reason", election.reason);
         out += '}';
     }
-    out += "],\"shards\":[{";
-    append_member(out, "shard", shard.id().value);
-    append_member(out, "leader", state.leader);
-    append_flag(out, "ready", shard.ready());
-    append_member(out, "committed", static_cast<std::int64_t>(shard.committed().value));
-    append_member(out, "visible", static_cast<std::int64_t>(shard.visible().value));
-    out += "}]";
+    out += "],\"shards\":[";
+    for (const cluster::ShardState& one : shards)
+        append_shard(out, one, shard, !call.caller.streams.is_limited());
+    out += ']';
     append_member(out, "label", call.rules->label);
     append_member(out, "colour", call.rules->colour);
     append_flag(out, "page_reads_only", call.rules->page_reads_only);
@@ -106,27 +163,59 @@ Answer handle_cluster(const RouteContext& context, const Call& call, const Param
 }
 
 Answer handle_add_node(const RouteContext& context, const Call& call, const Parameters& parameters, Reply&) {
-    if (auto problem = check_known(parameters, {"vote"})) return answer_of(*problem);
+    if (auto problem = check_known(parameters, {"vote", "shard"})) return answer_of(*problem);
     const std::string_view vote = parameter(parameters, "vote").value_or("false");
     if (vote != "true" && vote != "false") return answer_of(bad_parameter("vote is true or false"));
     using Kind = cluster::Command::Kind;
-    return run_node_command(context, call, vote == "true" ? Kind::add_voter : Kind::add_replica);
+    cluster::Command command{vote == "true" ? Kind::add_voter : Kind::add_replica, call.parameter};
+    if (const auto said = parameter(parameters, "shard")) {
+        const auto number = parse_unsigned(*said, UINT16_MAX);
+        if (!number) return answer_of(bad_parameter("shard is the number of a shard"));
+        command.shard = ShardId(static_cast<std::uint16_t>(*number));
+    }
+    return run_cluster_command(context, command);
+}
+
+Answer handle_add_shard(const RouteContext& context, const Call&, const Parameters& parameters, Reply&) {
+    if (auto problem = check_known(parameters, {"nodes"})) return answer_of(*problem);
+    return run_cluster_command(
+        context, {cluster::Command::Kind::add_shard, std::string(parameter(parameters, "nodes").value_or(""))});
+}
+
+Answer handle_remove_shard(const RouteContext& context, const Call& call, const Parameters& parameters, Reply&) {
+    if (auto problem = check_known(parameters, {"force"})) return answer_of(*problem);
+    const std::string_view force = parameter(parameters, "force").value_or("false");
+    if (force != "true" && force != "false") return answer_of(bad_parameter("force is true or false"));
+    const auto number = parse_unsigned(call.parameter, UINT16_MAX);
+    if (!number) return answer_of(bad_parameter("a shard is named by its number"));
+    using Kind = cluster::Command::Kind;
+    return run_cluster_command(
+        context,
+        {force == "true" ? Kind::forget_shard : Kind::remove_shard, {}, ShardId(static_cast<std::uint16_t>(*number))});
 }
 
 Answer handle_remove_node(const RouteContext& context, const Call& call, const Parameters&, Reply&) {
-    return run_node_command(context, call, cluster::Command::Kind::remove);
+    return run_cluster_command(context, {cluster::Command::Kind::remove, call.parameter});
 }
 
 Answer handle_replace_node(const RouteContext& context, const Call& call, const Parameters&, Reply&) {
-    return run_node_command(context, call, cluster::Command::Kind::replace);
+    return run_cluster_command(context, {cluster::Command::Kind::replace, call.parameter});
 }
 
 Answer handle_lead(const RouteContext& context, const Call& call, const Parameters&, Reply&) {
-    return run_node_command(context, call, cluster::Command::Kind::lead);
+    return run_cluster_command(context, {cluster::Command::Kind::lead, call.parameter});
 }
 
-// The body and the answer are those of shard::CopyRequest. 202: the copy is being prepared.
-Answer handle_backup(const RouteContext& context, const Call& call, const Parameters&, Reply&) {
+// The body and the answer are those of shard::CopyRequest. 202: the copy is being prepared. `node`: whose copy, for a
+// shard other than this node's.
+Answer handle_backup(const RouteContext& context, const Call& call, const Parameters& parameters, Reply&) {
+    if (const auto node = parameter(parameters, "node"); node && *node != context.options.node_id) {
+        if (context.options.shards == nullptr) return refused({Errc::conflict, "this is a single node"});
+        auto piece =
+            context.options.shards->ask(*node, cluster::ShardCall::copy, std::string(call.body), copy_answer_max);
+        if (!piece && piece.error().code != Errc::building) return refused(piece.error());
+        return {piece ? 200 : 202, "application/octet-stream", {}, piece ? std::move(piece).value() : std::string()};
+    }
     if (const Status ready = check_ready(context); !ready) return refused(ready.error());
     // A backup has what any node acknowledged before it. Without a majority it has this node's whole log, and
     // the answer says so.
