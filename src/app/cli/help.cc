@@ -41,7 +41,7 @@ constexpr std::array command_words{
         "  weir config check --config /etc/weir.toml\n"
         "  weir config reload                          apply new API keys without a restart\n",
         "check and print read the same settings as `weir serve`. Errors are listed with their line; exit code 2.\n"
-        "reload, like SIGHUP, applies [auth], [ui], [connections], http.hosts and http.origins to a running server.\n"},
+        "reload, like SIGHUP, applies new settings to a running server, and names those that need a restart.\n"},
     CommandWords{
         "key", "create NAME --role ROLE",
         "  weir key create ops --role admin\n"
@@ -100,7 +100,7 @@ constexpr std::array command_words{
     CommandWords{"group", "ls | info GROUP | reset GROUP | rm GROUP",
                  "  weir group ls\n"
                  "  weir group info billing\n"
-                 "  weir group reset billing --to 2h --dry-run    read the last two hours again\n",
+                 "  weir group reset billing --to 2h            read the last two hours again\n",
                  "Groups belong to consumers on the Kafka port. Exit code 6: the group still has members.\n"},
     CommandWords{
         "connection", "ls | test NAME",
@@ -126,6 +126,14 @@ constexpr std::array command_words{
         "added or replaced copies all data from the others. force-reconfigure is for a cluster that has lost its\n"
         "majority for good, and works on the directory of a stopped node. Exit code 5: no node has that name;\n"
         "6: the cluster has no majority, or the change is not possible now.\n"},
+    CommandWords{
+        "shard", "ls | add NAME... | rm N",
+        "  weir shard ls\n"
+        "  weir shard add n4 n5 n6         three more nodes take more writes and more data\n"
+        "  weir shard rm 1\n",
+        "A stream lives in one shard, and never moves. New streams go to shard 0, unless CREATE says SHARD 1 or\n"
+        "streams.spread is set. Run these against any node that is up; add and rm need an admin key if the server\n"
+        "has keys. Exit code 6: a shard accepts no writes, or the change is not possible now.\n"},
     CommandWords{
         "backup", "create DIR | verify DIR | restore DIR",
         "  weir backup create /backup/monday\n"
@@ -189,6 +197,8 @@ constexpr auto effects = std::to_array<std::pair<std::string_view, const char*>>
     {"node force-reconfigure", "destroy"},
     {"node replace", "write"},
     {"node transfer-leader", "write"},
+    {"shard add", "write"},
+    {"shard rm", "destroy"},
     {"backup create", "write"},
     {"backup restore", "write"},
     {"bench", "write"},

@@ -1,5 +1,6 @@
 #include "cli/detail/run_command.h"
 
+#include "base/number_text.h"
 #include "cli/client/backup_command.h"
 #include "cli/client/client.h"
 #include "cli/client/connection_command.h"
@@ -27,7 +28,6 @@
 #include "sql/statement.h"
 
 #include <algorithm>
-#include <charconv>
 #include <cstdlib>
 #include <optional>
 #include <signal.h>
@@ -265,9 +265,7 @@ Result<Exit> do_bench(const Console& console, const Words& words, const server::
 
 template <typename T>
 bool is_count(std::string_view text) {
-    T value = 0;
-    const auto [end, failure] = std::from_chars(text.data(), text.data() + text.size(), value);
-    return failure == std::errc() && end == text.data() + text.size() && !text.starts_with('-');
+    return number_from<T>(text) && !text.starts_with('-');
 }
 
 bool is_event_place(std::string_view text) {
@@ -315,7 +313,8 @@ Result<Exit> run_one_command(const Console& console, const Tree& tree, const Wor
     if (tree.backup_verify->parsed()) return run_backup_verify(console, words.backup_dir);
     if (tree.backup_restore->parsed()) {
         const Result<bool> holds = server::parse_bool(server::variable_of(environment, "WEIR_STORAGE_HOLD_FORMAT"));
-        return run_backup_restore(console, words.backup_dir, data_dir_of(words, environment), holds && holds.value());
+        return run_backup_restore(console, words.backup_dir, data_dir_of(words, environment), holds && holds.value(),
+                                  words.rejoins);
     }
     if (tree.node_force_reconfigure->parsed())
         return run_force_reconfigure(console, data_dir_of(words, environment), words.is_confirmed);
@@ -347,7 +346,10 @@ Result<Exit> run_one_command(const Console& console, const Tree& tree, const Wor
     if (tree.group_reset->parsed()) return run_group_reset(console, client, words.group, format);
     if (tree.group_rm->parsed()) return run_group_remove(console, client, words.group.name);
     if (tree.node_ls->parsed()) return run_node_list(console, client, format);
-    if (tree.node_add->parsed()) return run_node_add(console, client, words.node_names, words.node_votes);
+    if (tree.node_add->parsed()) return run_node_add(console, client, words.node_names, words.node_votes, words.shard);
+    if (tree.shard_ls->parsed()) return run_shard_list(console, client, format);
+    if (tree.shard_add->parsed()) return run_shard_add(console, client, words.node_names);
+    if (tree.shard_rm->parsed()) return run_shard_remove(console, client, words.shard, words.is_shard_lost);
     if (tree.node_rm->parsed()) return run_node_remove(console, client, words.node_name);
     if (tree.node_replace->parsed()) return run_node_replace(console, client, words.node_name);
     if (tree.node_transfer_leader->parsed()) return run_node_transfer_leader(console, client, words.node_name);

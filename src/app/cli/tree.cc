@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <sstream>
 #include <type_traits>
+#include <utility>
 
 namespace weir::cli {
 namespace {
@@ -296,12 +297,12 @@ void plant_client_commands(Tree& tree, Words& words) {
         value(command, "SUBJECT", words.schema.subject, "", "such as orders-value")
             ->required(command != tree.schema_ls);
     value(tree.schema_ls, "-o,--output", words.output, "FORMAT", output_text);
-    value(tree.schema_get, "VERSION", words.schema.version, "", "a number (default: the latest)");
+    value(tree.schema_get, "VERSION", words.schema.version, "", "a number; default: the latest");
     for (CLI::App* command : {tree.schema_register, tree.schema_check}) {
         value(command, "FILE", words.schema.file, "", "the schema; - reads it from stdin")->required();
-        value(command, "--type", words.schema.type, "TYPE", "avro, json or protobuf (default: by the file's name)");
+        value(command, "--type", words.schema.type, "TYPE", "avro, json or protobuf; default: by the file's name");
         value(command, "--reference", words.schema.references, "NAME=SUBJECT:N",
-              "a schema that it refers to; repeatable")
+              "a schema that it refers to; can be repeated")
             ->allow_extra_args(false);
     }
     for (CLI::App* command : {tree.schema_ls, tree.schema_get, tree.schema_register, tree.schema_check})
@@ -322,7 +323,7 @@ void plant_client_commands(Tree& tree, Words& words) {
 
     CLI::App* connection =
         app.add_subcommand("connection", "list and test connections to other systems")->require_subcommand(1);
-    tree.connection_ls = connection->add_subcommand("ls", "list the connections of the server's settings");
+    tree.connection_ls = connection->add_subcommand("ls", "list the connections in the server's settings");
     value(tree.connection_ls, "-o,--output", words.output, "FORMAT", output_text);
     tree.connection_test = connection->add_subcommand("test", "have the server try a connection");
     value(tree.connection_test, "NAME", words.connection, "", "name of the connection")->required();
@@ -365,6 +366,7 @@ void plant_node_commands(Tree& tree, Words& words) {
     tree.node_add = tree.node->add_subcommand("add", "add nodes that are running and waiting to join");
     tree.node_add->add_option("NAME", words.node_names, "names of the nodes")->type_name("")->required();
     tree.node_add->add_flag("--vote", words.node_votes, "make them voters; default: replicas, which do not vote");
+    value(tree.node_add, "--shard", words.shard, "N", "the shard that they join; default 0");
     tree.node_rm = tree.node->add_subcommand("rm", "remove a node from the cluster");
     value(tree.node_rm, "NAME", words.node_name, "", "name of the node")->required();
     tree.node_replace = tree.node->add_subcommand("replace", "readmit a node whose data was lost");
@@ -379,6 +381,20 @@ void plant_node_commands(Tree& tree, Words& words) {
         add_client_options(command, words);
 }
 
+void plant_shard_commands(Tree& tree, Words& words) {
+    CLI::App* shard = tree.app.add_subcommand("shard", "list, add and remove a cluster's shards");
+    shard->require_subcommand(1);
+    tree.shard_ls = shard->add_subcommand("ls", "list the shards with their nodes and streams");
+    value(tree.shard_ls, "-o,--output", words.output, "FORMAT", output_text);
+    tree.shard_add = shard->add_subcommand("add", "make a shard of nodes that are running and waiting to join");
+    tree.shard_add->add_option("NAME", words.node_names, "names of its 3 or 5 nodes")->type_name("")->required();
+    tree.shard_rm = shard->add_subcommand("rm", "remove an empty shard; its nodes stop");
+    value(tree.shard_rm, "N", words.shard, "", "number of the shard")->required();
+    tree.shard_rm->add_flag("--force", words.is_shard_lost, "its nodes are lost for good: give up its streams");
+    for (CLI::App* command : {tree.shard_ls, tree.shard_add, tree.shard_rm})
+        add_client_options(command, words);
+}
+
 void plant_backup_commands(Tree& tree, Words& words) {
     CLI::App* backup = tree.app.add_subcommand("backup", "back up a running server, and restore it");
     backup->require_subcommand(1);
@@ -389,6 +405,8 @@ void plant_backup_commands(Tree& tree, Words& words) {
         value(command, "DIR", words.backup_dir, "", "folder of the backup")->required();
     add_client_options(tree.backup_create, words);
     value(tree.backup_restore, "--data", words.data_dir, "DIR", data_dir_text);
+    tree.backup_restore->add_flag("--rejoin", words.rejoins,
+                                  "it replaces shard 0 of a cluster whose other shards still run");
 }
 
 void plant_inspect(Tree& tree, Words& words) {
@@ -405,6 +423,19 @@ void plant_inspect(Tree& tree, Words& words) {
         value(command, "--data", words.data_dir, "DIR", data_dir_text);
     for (CLI::App* command : {tree.inspect_wal, tree.inspect_segment, tree.inspect_checkpoint, tree.inspect_state})
         value(command, "-o,--output", words.output, "FORMAT", output_text);
+}
+
+// For things that have statements instead of a command.
+std::string hint_at_sql(const std::string& word) {
+    for (const auto& [thing, list] : {std::pair{"view", "VIEWS"},
+                                      {"table", "VIEWS"},
+                                      {"sink", "SINKS"},
+                                      {"source", "SOURCES"},
+                                      {"alert", "ALERTS"}}) {
+        const std::string plural = std::string(thing) + "s";
+        if (word == thing || word == plural) return "; " + plural + " are managed in SQL: weir sql 'SHOW " + list + "'";
+    }
+    return {};
 }
 
 // The commands right below, but for those that no help tells of.
@@ -431,6 +462,7 @@ void plant(Tree& tree, Words& words) {
     plant_client_commands(tree, words);
     plant_group_commands(tree, words);
     plant_node_commands(tree, words);
+    plant_shard_commands(tree, words);
     plant_backup_commands(tree, words);
     tree.doctor = app.add_subcommand("doctor", "check a stopped server's data for corruption");
     value(tree.doctor, "--data", words.data_dir, "DIR", data_dir_text);
@@ -477,7 +509,9 @@ WrongCommand wrong_command(const Tree& tree, const std::vector<std::string>& wor
         if (parts.empty() || word.starts_with('-')) return {};
         const auto found = std::ranges::find(parts, word, [](const CLI::App* part) { return part->get_name(); });
         if (found == parts.end()) {
-            return {"unknown command \"" + path + printable(word) + "\"" + did_you_mean(word, names_of(*at)),
+            std::string hint = path.empty() ? hint_at_sql(word) : "";
+            if (hint.empty()) hint = did_you_mean(word, names_of(*at));
+            return {"unknown command \"" + path + printable(word) + "\"" + hint,
                     path.substr(0, path.size() - (path.empty() ? 0 : 1))};
         }
         at = *found;

@@ -1,5 +1,6 @@
 #include "cli/client/backup_command.h"
 
+#include "cli/client/node_command.h"
 #include "os/clock.h"
 #include "os/progress.h"
 #include "os/real_disk.h"
@@ -14,8 +15,11 @@
 #include <cstdio>
 #include <filesystem>
 #include <optional>
+#include <sstream>
 #include <string_view>
 #include <system_error>
+#include <utility>
+#include <vector>
 
 namespace weir::cli {
 namespace {
@@ -69,14 +73,17 @@ Result<shard::CopyManifest> fetch_copy(const Console& console, os::Disk& disk, c
 std::string describe_backup(const shard::CopyManifest& manifest) {
     const std::int64_t last_ms = manifest.point.append_time_ms;
     return people_count_of(std::ssize(manifest.files), "file") + ", " +
-           people_bytes(static_cast<double>(manifest.bytes())) +
-           ", up to index 0:" + std::to_string(manifest.point.index.value) +
+           people_bytes(static_cast<double>(manifest.bytes())) + ", up to index " +
+           std::to_string(manifest.shard.value) + ':' + std::to_string(manifest.point.index.value) +
            (last_ms == INT64_MIN ? "" : " of " + record::format_rfc3339(last_ms));
 }
 
 Result<shard::CopyManifest> read_backup(os::Disk& disk, const std::string& dir) {
     if (auto manifest = TRY(shard::read_complete(disk, dir))) return std::move(*manifest);
-    if (TRY(disk.exists(dir + "/files")))
+    if (TRY(disk.exists(dir + "/shards")))
+        return Error{Errc::invalid_argument,
+                     dir + " has a backup of each shard: name one of them, such as " + dir + "/shard-0"};
+    if (TRY(disk.exists(dir + "/files")) || TRY(disk.exists(dir + "/shard-0")))
         return Error{Errc::corrupt, "the backup in " + dir + " was interrupted: run `weir backup create` again"};
     return Error{Errc::not_found, "there is no backup in " + dir};
 }
@@ -92,11 +99,11 @@ bool is_part_of_backup(const std::string& path) {
 }
 
 // Continuing a backup replaces and removes files, so the folder may hold nothing but what an earlier attempt wrote.
-Status claim_backup_folder(os::Disk& disk, const std::string& dir) {
+Status claim_backup_folder(os::Disk& disk, const std::string& dir, bool is_of_shards = false) {
     namespace fs = std::filesystem;
     TRY(disk.make_dirs(dir));
     const std::string marker = dir + '/' + std::string(backup_marker);
-    if (TRY(disk.exists(dir + "/complete")))
+    if (TRY(disk.exists(dir + "/complete")) || TRY(disk.exists(dir + "/shards")))
         return Error{Errc::conflict, dir + " holds a backup already: choose a new folder"};
     const auto marked = os::read_file(disk, marker, backup_marker_text.size());
     const bool is_ours = marked && marked.value() == backup_marker_text;
@@ -104,7 +111,8 @@ Status claim_backup_folder(os::Disk& disk, const std::string& dir) {
     for (fs::recursive_directory_iterator at(dir, failed), end; !failed && at != end; at.increment(failed)) {
         const std::string path = at->path().lexically_relative(dir).string();
         const fs::file_status kind = at->symlink_status(failed);
-        if (path == "lost+found") {
+        const bool is_of_one_shard = (path.starts_with("shard-") && fs::is_directory(kind)) || path == "shards.tmp";
+        if (path == "lost+found" || (is_of_shards && is_ours && is_of_one_shard)) {
             at.disable_recursion_pending();
         } else if (!is_ours || !is_part_of_backup(path) || !(fs::is_regular_file(kind) || fs::is_directory(kind))) {
             return Error{Errc::conflict, dir + " is not empty, and " + printable(path) +
@@ -132,9 +140,11 @@ Result<shard::CopyManifest> verify_backup(const Console& console, const std::str
 
 // Until the folder `incoming` is gone, no server starts on the directory, and this can be run again.
 Result<shard::CopyManifest> restore_backup(const Console& console, const std::string& dir, const std::string& data_dir,
-                                           bool holds_format) {
+                                           bool holds_format, bool rejoins) {
     const auto disk = os::make_real_disk();
     const shard::CopyManifest backup = TRY(read_backup(*disk, dir));
+    if (rejoins && (backup.home_id.empty() || backup.shard != ShardId()))
+        return Error{Errc::invalid_argument, "--rejoin is only for shard 0 of a cluster with several shards"};
     TRY(disk->make_dirs(data_dir));
     const os::DirLock lock = TRY(os::DirLock::take(data_dir));
     const bool has_data = TRY(disk->exists(data_dir + "/wal")) || TRY(disk->exists(data_dir + "/shards"));
@@ -145,7 +155,8 @@ Result<shard::CopyManifest> restore_backup(const Console& console, const std::st
     // The rest of a log may raise the format.
     const bool has_rest = std::ranges::count(backup.files, shard::log_rest_file, &shard::CopyManifest::File::path) > 0;
     const Format format = holds_format && !has_rest ? backup.point.format : format_newest;
-    const server::Identity identity = TRY(server::make_identity(*disk, data_dir, backup.hash_seed, format));
+    const server::Identity identity = TRY(
+        server::make_identity(*disk, data_dir, backup.hash_seed, format, backup.shard, rejoins ? backup.home_id : ""));
     const auto read = [&](const shard::CopyRequest& request) -> Result<std::string> {
         if (request.kind != shard::CopyRequest::Kind::read) return backup.encode();
         return shard::read_piece(*disk, dir + "/files", backup, request);
@@ -164,19 +175,25 @@ Exit tell_backup(const Console& console, const Result<shard::CopyManifest>& mani
     return Exit::ok;
 }
 
-}  // namespace
+// Which of several shards a copy is of, and the node that sends it. All empty: the only shard, from the node that is
+// asked.
+struct BackupSource {
+    ShardId shard;
+    std::string home_id, node;
+};
 
-Exit run_backup_create(const Console& console, Client& client, const std::string& dir) {
+Exit back_up_shard(const Console& console, Client& client, const std::string& dir, const BackupSource& source) {
+    const std::string path = source.node.empty() ? "/v1/backup" : "/v1/backup?node=" + source.node;
     const auto disk = os::make_real_disk();
     std::optional<Problem> problem;  // the first; it has the right exit code
     std::int64_t stale_ms = -1;
     const auto ask = [&](const shard::CopyRequest& request) -> Result<std::string> {
         std::string bytes;
-        const Client::Outcome outcome = client.post_streamed("/v1/backup", request.encode(), "application/octet-stream",
-                                                             [&](std::string_view piece) {
-                                                                 bytes += piece;
-                                                                 return true;
-                                                             });
+        const Client::Outcome outcome =
+            client.post_streamed(path, request.encode(), "application/octet-stream", [&](std::string_view piece) {
+                bytes += piece;
+                return true;
+            });
         stale_ms = std::max(stale_ms, outcome.answer.stale_ms);
         if (outcome.ok()) return outcome.answer.status == 202 ? Result<std::string>(Error{Errc::building, {}}) : bytes;
         if (!problem && request.kind != shard::CopyRequest::Kind::close) problem = outcome.problem;
@@ -185,6 +202,8 @@ Exit run_backup_create(const Console& console, Client& client, const std::string
     const auto create = [&]() -> Result<shard::CopyManifest> {
         TRY(claim_backup_folder(*disk, dir));
         shard::CopyManifest manifest = TRY(fetch_copy(console, *disk, dir, ask));
+        manifest.shard = source.shard;
+        manifest.home_id = source.home_id;
         TRY(shard::mark_complete(*disk, dir, manifest));
         return manifest;
     };
@@ -198,13 +217,83 @@ Exit run_backup_create(const Console& console, Client& client, const std::string
     return problem ? report(console, *problem) : tell_backup(console, manifest, "backup written to " + dir);
 }
 
-Exit run_backup_verify(const Console& console, const std::string& dir) {
-    return tell_backup(console, verify_backup(console, dir), "the backup in " + dir + " is complete and intact");
+// The node that is asked, else a follower, else any that has the data. "": there is none.
+std::string backup_sender(const ClusterReport& cluster, std::int64_t shard) {
+    const auto rank = [&cluster](const ClusterReport::Node& node) {
+        return std::pair(node.name == cluster.answered_by, node.role == "follower" && node.problem.empty());
+    };
+    const ClusterReport::Node* best = nullptr;
+    for (const ClusterReport::Node& node : cluster.nodes) {
+        const bool has_data = node.shard == shard && node.role != "away" && node.role != "copying";
+        if (has_data && (best == nullptr || rank(node) > rank(*best))) best = &node;
+    }
+    return best == nullptr ? std::string() : best->name;
 }
 
-Exit run_backup_restore(const Console& console, const std::string& dir, const std::string& data_dir,
-                        bool holds_format) {
-    return tell_backup(console, restore_backup(console, dir, data_dir, holds_format), "restored to " + data_dir);
+// Shard 0 goes first. A shard that cannot be reached does not keep the others from being saved.
+Exit back_up_shards(const Console& console, Client& client, const std::string& dir, const ClusterReport& cluster) {
+    const auto disk = os::make_real_disk();
+    if (const Status claimed = claim_backup_folder(*disk, dir, true); !claimed)
+        return report(console, problem_of(claimed.error()));
+    std::string folders;
+    Exit exit = Exit::ok;
+    for (const ClusterReport::Shard& one : cluster.shards) {
+        if (one.state == "forming") continue;  // it has no data yet
+        const std::string number = std::to_string(one.number), folder = dir + "/shard-" + number;
+        folders += "shard-" + number + '\n';
+        if (const auto done = shard::read_complete(*disk, folder); done && done.value()) continue;
+        const std::string sender = backup_sender(cluster, one.number);
+        if (sender.empty()) {
+            console.error("the backup lacks shard " + number + ": " + printable(one.problem),
+                          "run the same command again when the shard is back");
+            exit = Exit::conflict;
+            continue;
+        }
+        if (one.state != "ready" && sender != cluster.answered_by)
+            console.say("warning: shard " + number +
+                        " accepts no writes, and its backup may miss events that only its missing nodes have");
+        const BackupSource source{ShardId(static_cast<std::uint16_t>(one.number)), cluster.id, sender};
+        if (const Exit saved = back_up_shard(console, client, folder, source); saved != Exit::ok) exit = saved;
+    }
+    if (exit != Exit::ok) return exit;
+    const Status listed = os::replace_file(*disk, dir + "/shards", folders);
+    return listed ? Exit::ok : report(console, problem_of(listed.error()));
+}
+
+}  // namespace
+
+Exit run_backup_create(const Console& console, Client& client, const std::string& dir) {
+    const Client::Outcome asked = client.get("/v1/cluster");
+    if (!asked.ok()) return report(console, asked.problem);
+    const Result<ClusterReport> cluster = parse_cluster(asked.answer.body);
+    if (!cluster) return report(console, not_weir(client.choice().address, asked.answer));
+    const auto& shards = cluster.value().shards;
+    if (shards.size() > 1) return back_up_shards(console, client, dir, cluster.value());
+    // A restored shard that runs alone keeps its number.
+    return back_up_shard(console, client, dir,
+                         {ShardId(static_cast<std::uint16_t>(shards.empty() ? 0 : shards[0].number)), {}, {}});
+}
+
+Exit run_backup_verify(const Console& console, const std::string& dir) {
+    std::vector<std::string> folders;
+    if (const auto listed = os::read_file(*os::make_real_disk(), dir + "/shards", limits::kib)) {
+        std::istringstream lines(listed.value());
+        for (std::string line; std::getline(lines, line);)
+            folders.push_back(dir + '/' + line);
+    }
+    if (folders.empty()) folders.push_back(dir);
+    for (const std::string& folder : folders) {
+        const Exit exit =
+            tell_backup(console, verify_backup(console, folder), "the backup in " + folder + " is complete and intact");
+        if (exit != Exit::ok) return exit;
+    }
+    return Exit::ok;
+}
+
+Exit run_backup_restore(const Console& console, const std::string& dir, const std::string& data_dir, bool holds_format,
+                        bool rejoins) {
+    return tell_backup(console, restore_backup(console, dir, data_dir, holds_format, rejoins),
+                       "restored to " + data_dir);
 }
 
 }  // namespace weir::cli

@@ -1,10 +1,12 @@
 #include "cli/client/node_command.h"
 
+#include "base/encodings.h"
 #include "cli/detail/json.h"
 
 #include <algorithm>
 #include <cstdio>
 #include <optional>
+#include <utility>
 
 namespace weir::cli {
 namespace {
@@ -23,6 +25,15 @@ Cell seconds_for_people(std::int64_t ms) {
     return {Cell::Kind::number, text};
 }
 
+// `rows`: one for each node.
+RowSet with_shard_column(RowSet rows, const ClusterReport& cluster) {
+    if (cluster.shards.size() < 2) return rows;
+    rows.names.emplace_back("shard");
+    for (std::size_t i = 0; i < cluster.nodes.size(); i++)
+        rows.rows[i].push_back(known_number(cluster.nodes[i].shard));
+    return rows;
+}
+
 RowSet node_rows_for_programs(const ClusterReport& cluster) {
     RowSet rows;
     rows.names = {"name",        "role",   "address",         "version", "voter",  "applied",
@@ -34,7 +45,7 @@ RowSet node_rows_for_programs(const ClusterReport& cluster) {
                              known_number(node.last_contact_ms), known_text(node.problem), known_text(node.change),
                              known_text(node.warning)});
     }
-    return rows;
+    return with_shard_column(std::move(rows), cluster);
 }
 
 RowSet node_rows_for_people(const ClusterReport& cluster) {
@@ -47,7 +58,7 @@ RowSet node_rows_for_people(const ClusterReport& cluster) {
                              Cell{Cell::Kind::number, node.lag_entries < 0 ? "?" : people_count(node.lag_entries)},
                              seconds_for_people(node.lag_ms), seconds_for_people(node.last_contact_ms)});
     }
-    return rows;
+    return with_shard_column(std::move(rows), cluster);
 }
 
 // Nothing: `problem` says why.
@@ -63,9 +74,8 @@ std::optional<ClusterReport> ask_for_cluster(Client& client, Problem& problem) {
     return std::nullopt;
 }
 
-Exit act_on_node(const Console& console, Client& client, const std::string& name, const char* action) {
-    const Client::Outcome outcome =
-        client.post("/v1/cluster/nodes/" + url_escape(name) + "/" + action, "application/json", "");
+Exit change_cluster(const Console& console, Client& client, const std::string& path) {
+    const Client::Outcome outcome = client.post("/v1/cluster/" + path, "application/json", "");
     if (!outcome.ok()) {
         Problem problem = outcome.problem;
         // Whatever its code, a 503 of these routes means that no majority agreed.
@@ -78,9 +88,14 @@ Exit act_on_node(const Console& console, Client& client, const std::string& name
     return Exit::ok;
 }
 
+Exit act_on_node(const Console& console, Client& client, const std::string& name, const std::string& action) {
+    return change_cluster(console, client, "nodes/" + percent_encoded(name) + '/' + action);
+}
+
 }  // namespace
 
 bool ClusterReport::accepts_writes() const {
+    if (shards.size() > 1) return std::ranges::count(shards, "unavailable", &Shard::state) == 0;
     const auto voters = std::ranges::count_if(nodes, &Node::is_voter);
     const auto present =
         std::ranges::count_if(nodes, [](const Node& node) { return node.is_voter && node.role != "away"; });
@@ -107,8 +122,16 @@ Result<ClusterReport> parse_cluster(std::string_view body) {
                                  .last_contact_ms = integer_of(member(node, "last_contact_ms"), -1),
                                  .problem = string_of(member(node, "problem")),
                                  .change = string_of(member(node, "change")),
-                                 .warning = string_of(member(node, "warning"))});
+                                 .warning = string_of(member(node, "warning")),
+                                 .shard = integer_of(member(node, "shard"))});
     }
+    for (const Json& shard : member(said, "shards")) {
+        cluster.shards.push_back({integer_of(member(shard, "shard")), string_of(member(shard, "state")),
+                                  string_of(member(shard, "leader")), string_of(member(shard, "problem")),
+                                  integer_of(member(shard, "streams"), -1), integer_of(member(shard, "views"), -1)});
+    }
+    cluster.answered_by = string_of(member(said, "node"));
+    cluster.id = string_of(member(said, "id"));
     for (const Json& name : member(said, "waiting"))
         cluster.waiting.push_back(string_of(name));
     if (const Json& elections = member(said, "elections"); elections.is_array() && !elections.empty()) {
@@ -124,7 +147,10 @@ std::string format_cluster(const ClusterReport& cluster, int line_width_max) {
     const auto count = static_cast<std::int64_t>(cluster.nodes.size());
     const std::int64_t away = std::ranges::count(cluster.nodes, "away", &ClusterReport::Node::role);
     std::string text = "cluster: " + std::to_string(count - away) + " of " + people_count_of(count, "node") + " up   " +
-                       (cluster.accepts_writes() ? "leader " + printable(cluster.leader) : "no leader") + "\n";
+                       (cluster.shards.size() > 1  ? people_count_of(std::ssize(cluster.shards), "shard")
+                        : cluster.accepts_writes() ? "leader " + printable(cluster.leader)
+                                                   : "no leader") +
+                       "\n";
     if (!cluster.outlook.empty()) text += printable(cluster.outlook) + "\n";
     if (!cluster.last_election.empty()) text += "last election: " + printable(cluster.last_election) + "\n";
     text += "\n" + format_table(node_rows_for_people(cluster), 0, line_width_max);
@@ -147,10 +173,12 @@ Exit run_node_list(const Console& console, Client& client, OutputFormat format) 
     return cluster->accepts_writes() ? Exit::ok : Exit::conflict;
 }
 
-Exit run_node_add(const Console& console, Client& client, const std::vector<std::string>& names, bool votes) {
+Exit run_node_add(const Console& console, Client& client, const std::vector<std::string>& names, bool votes,
+                  const std::string& shard) {
+    std::string action = votes ? "add?vote=true" : "add";
+    if (!shard.empty()) action += (votes ? "&shard=" : "?shard=") + percent_encoded(shard);
     for (const std::string& name : names)
-        if (const Exit exit = act_on_node(console, client, name, votes ? "add?vote=true" : "add"); exit != Exit::ok)
-            return exit;
+        if (const Exit exit = act_on_node(console, client, name, action); exit != Exit::ok) return exit;
     return Exit::ok;
 }
 
@@ -167,8 +195,10 @@ Exit run_node_transfer_leader(const Console& console, Client& client, const std:
     Problem problem;
     const std::optional<ClusterReport> cluster = ask_for_cluster(client, problem);
     if (!cluster) return report(console, problem);
+    const auto asked = std::ranges::find(cluster->nodes, cluster->answered_by, &ClusterReport::Node::name);
     const ClusterReport::Node* best = nullptr;
     for (const ClusterReport::Node& node : cluster->nodes) {
+        if (asked != cluster->nodes.end() && node.shard != asked->shard) continue;
         const bool can_lead = node.role == "follower" && node.is_voter && node.change.empty();
         if (can_lead && (best == nullptr || node.applied > best->applied)) best = &node;
     }
@@ -177,6 +207,43 @@ Exit run_node_transfer_leader(const Console& console, Client& client, const std:
                                              : "no follower can take over: the other nodes are away or still copying",
                   "weir node ls");
     return Exit::conflict;
+}
+
+Exit run_shard_list(const Console& console, Client& client, OutputFormat format) {
+    Problem problem;
+    const std::optional<ClusterReport> cluster = ask_for_cluster(client, problem);
+    if (!cluster) return report(console, problem);
+    const bool is_for_people = format == OutputFormat::table;
+    RowSet rows;
+    rows.names = {"shard", "state", "leader", "nodes", "streams", "views"};
+    if (!is_for_people) rows.names.emplace_back("problem");
+    std::string problems;
+    for (const ClusterReport::Shard& shard : cluster->shards) {
+        std::string names;
+        for (const ClusterReport::Node& node : cluster->nodes)
+            if (node.shard == shard.number) names += (names.empty() ? "" : " ") + node.name;
+        rows.rows.push_back({known_number(shard.number), known_text(shard.state), known_text(shard.leader),
+                             known_text(names), known_number(shard.streams), known_number(shard.views)});
+        if (!is_for_people) rows.rows.back().push_back(known_text(shard.problem));
+        if (!shard.problem.empty())
+            problems += "shard " + std::to_string(shard.number) + ": " + printable(shard.problem) + "\n";
+    }
+    console.write(is_for_people ? format_table(rows, 0, console.line_width_max()) + problems
+                                : format_rows(rows, format));
+    console.flush();
+    return cluster->accepts_writes() ? Exit::ok : Exit::conflict;
+}
+
+Exit run_shard_add(const Console& console, Client& client, const std::vector<std::string>& names) {
+    std::string list;
+    for (const std::string& name : names)
+        list += (list.empty() ? "" : ",") + percent_encoded(name);
+    return change_cluster(console, client, "shards?nodes=" + list);
+}
+
+Exit run_shard_remove(const Console& console, Client& client, const std::string& number, bool is_lost) {
+    return change_cluster(console, client,
+                          "shards/" + percent_encoded(number) + (is_lost ? "/remove?force=true" : "/remove"));
 }
 
 }  // namespace weir::cli

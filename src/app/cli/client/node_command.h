@@ -1,4 +1,4 @@
-// `weir node ls|add|rm|replace|transfer-leader`, and what `weir status` says about a cluster.
+// `weir node ls|add|rm|replace|transfer-leader`, `weir shard ls|add|rm`, and what `weir status` says about a cluster.
 #pragma once
 
 #include "cli/client/client.h"
@@ -27,14 +27,23 @@ struct ClusterReport {
         std::string problem;
         std::string change = {};  // joining, leaving
         std::string warning = {};
+        std::int64_t shard = 0;
+    };
+    struct Shard {
+        std::int64_t number = 0;
+        std::string state, leader, problem;
+        std::int64_t streams = -1, views = -1;  // -1: unknown
     };
     std::vector<Node> nodes;
     std::string leader;                     // "": there is none
     std::string outlook;                    // what still works if one more node fails
     std::string last_election;              // as a line for people; "": there was none
     std::vector<std::string> waiting = {};  // for `weir node add`
+    std::vector<Shard> shards = {};
+    std::string answered_by = {};  // a node's name
+    std::string id = {};           // of a cluster with several shards
 
-    // A leader is known, and a majority of the voters can be reached.
+    // In each shard a leader is known, and a majority of the voters can be reached.
     bool accepts_writes() const;
 };
 // Errors: corrupt.
@@ -46,11 +55,17 @@ std::string format_cluster(const ClusterReport& cluster, int line_width_max);
 // Exit code 6 if the cluster accepts no writes; the nodes are listed all the same.
 Exit run_node_list(const Console& console, Client& client, OutputFormat format);
 // One after the other; it stops at the first that fails.
-Exit run_node_add(const Console& console, Client& client, const std::vector<std::string>& names, bool votes);
+Exit run_node_add(const Console& console, Client& client, const std::vector<std::string>& names, bool votes,
+                  const std::string& shard = {});
 Exit run_node_remove(const Console& console, Client& client, const std::string& name);
 // Readmits a node whose data was lost.
 Exit run_node_replace(const Console& console, Client& client, const std::string& name);
 // `name` "": the voting follower that has applied the most. Exit code 6 if there is none.
 Exit run_node_transfer_leader(const Console& console, Client& client, const std::string& name);
+
+// Exit code 6 if a shard accepts no writes.
+Exit run_shard_list(const Console& console, Client& client, OutputFormat format);
+Exit run_shard_add(const Console& console, Client& client, const std::vector<std::string>& names);
+Exit run_shard_remove(const Console& console, Client& client, const std::string& number, bool is_lost);
 
 }  // namespace weir::cli

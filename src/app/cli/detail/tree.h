@@ -69,6 +69,8 @@ struct Words {
     std::string node_name;
     std::vector<std::string> node_names;
     bool node_votes = false, is_confirmed = false;
+    std::string shard;
+    bool is_shard_lost = false, rejoins = false;
     std::string backup_dir;
     std::string topic;
     std::vector<std::string> topics;
@@ -119,6 +121,9 @@ struct Tree {
     CLI::App* node_force_reconfigure = nullptr;
     CLI::App* node_replace = nullptr;
     CLI::App* node_transfer_leader = nullptr;
+    CLI::App* shard_ls = nullptr;
+    CLI::App* shard_add = nullptr;
+    CLI::App* shard_rm = nullptr;
     CLI::App* backup_create = nullptr;
     CLI::App* backup_verify = nullptr;
     CLI::App* backup_restore = nullptr;

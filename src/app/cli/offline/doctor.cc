@@ -53,7 +53,10 @@ constexpr std::string_view skip_mark = "nothing: ";
 class Doctor {
   public:
     Doctor(os::Disk& disk, const std::string& data_dir)
-        : disk_(disk), data_dir_(data_dir), shard_dir_(data_dir + "/shards/0") {
+        : disk_(disk),
+          data_dir_(data_dir),
+          shard_(server::shard_of_directory(disk, data_dir)),
+          shard_dir_(data_dir + '/' + shard_folder()) {
         parts_.dir = shard_dir_;
         parts_.wal_dir = data_dir + "/wal";
     }
@@ -61,6 +64,7 @@ class Doctor {
     std::vector<DoctorCheck> examine();
 
   private:
+    std::string shard_folder() const { return "shards/" + std::to_string(shard_.value); }
     // `check` says what it looked at. A failure is noted, and the next check follows. `when_gone`: the advice where a
     // file is missing, if it is another.
     template <typename Check>
@@ -107,6 +111,7 @@ class Doctor {
 
     os::Disk& disk_;
     const std::string& data_dir_;
+    const ShardId shard_;
     std::string shard_dir_;
     std::vector<DoctorCheck> checks_;
     apply::Parts parts_;        // what the first checks found
@@ -142,7 +147,8 @@ Result<std::string> Doctor::check_identity() {
     std::string dir = data_dir_;
     if (TRY(disk_.exists(dir + "/weir.identity"))) dir = os::parent_of(TRY(TRY(copies())->file("weir.identity")));
     const server::Identity identity = TRY(server::load_identity(disk_, dir));
-    return "node " + identity.id + ", data " + format_text(identity.format);
+    return "node " + identity.id + ", data " + format_text(identity.format) +
+           (shard_ == ShardId() ? "" : ", shard " + std::to_string(shard_.value));
 }
 
 // Reading it checks every record's CRC and that the files follow on each other; here each entry is read as apply would.
@@ -154,7 +160,7 @@ Result<std::string> Doctor::check_wal() {
     damaged_headers_ = wal.damaged_headers;
     damaged_spares_ = wal.damaged_spares;
     stopped_in_peace_ = wal.closed_in_peace;
-    const auto shard = wal.shards.find(ShardId(0));
+    const auto shard = wal.shards.find(shard_);
     if (shard == wal.shards.end()) return nothing("the log is empty");
     const log::RecoveredShard& recovered = shard->second;
     double bytes = 0;
@@ -169,7 +175,7 @@ Result<std::string> Doctor::check_wal() {
 
 Result<std::string> Doctor::check_checkpoint() {
     if (!TRY(disk_.exists(shard_dir_ + "/state/data.mdb"))) return nothing("there is no checkpoint");
-    const std::string dir = TRY(TRY(copies())->state("shards/0/state"));
+    const std::string dir = TRY(TRY(copies())->state(shard_folder() + "/state"));
     TRY(try_state(disk_, dir));
     std::unique_ptr<stream::StateStore> state = TRY(stream::open_lmdb(dir, state_map_bytes));
     const std::optional<std::string> applied = TRY(state->get(apply::applied_key));
@@ -353,7 +359,7 @@ Result<std::int64_t> Doctor::number_of(const std::string& sql) {
 Result<std::string> Doctor::check_database() {
     const std::string path = shard_dir_ + "/view.db";
     if (!TRY(disk_.exists(path))) return nothing("there is no database");
-    database_ = TRY(store::Database::open(TRY(TRY(copies())->database("shards/0/view.db")), {}));
+    database_ = TRY(store::Database::open(TRY(TRY(copies())->database(shard_folder() + "/view.db")), {}));
     std::string first;
     {
         const std::unique_ptr<store::Statement> statement = TRY(database_->prepare("PRAGMA integrity_check(1)"));

@@ -28,7 +28,7 @@ Result<Exit> force_reconfigure(const Console& console, const std::string& data_d
     server::Identity identity = TRY(server::load_identity(*disk, data_dir));
     if (identity.cluster_id.empty())
         return Error{Errc::conflict, data_dir + " is not part of a cluster, so it accepts writes as it is"};
-    const shard::LogEnd end = TRY(shard::read_log_end(*disk, data_dir));
+    const shard::LogEnd end = TRY(shard::read_log_end(*disk, data_dir, identity.shard));
     std::string own, others;
     for (const auto* group : {&end.members.voters, &end.members.learners}) {
         for (const auto& member : *group) {
@@ -59,7 +59,7 @@ Result<Exit> force_reconfigure(const Console& console, const std::string& data_d
     }
     TRY(server::allow_format(*disk, data_dir, Format::v3, identity));
     TRY(shard::force_only_voter(*disk, data_dir, own, roster_for_survivor(end.members.roster, name),
-                                shard::log_number_of(os::random_u64())));
+                                shard::log_number_of(os::random_u64()), identity.shard));
     console.write(printable(name) + " is the only voter now. Start it as before, and it accepts writes. Then start " +
                   printable(others) + " with empty data directories.\n");
     return Exit::ok;

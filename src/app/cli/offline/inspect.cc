@@ -13,6 +13,7 @@
 #include "log/wal.h"
 #include "record/batch.h"
 #include "record/time.h"
+#include "server/identity.h"
 #include "stream/state_store.h"
 
 #include <algorithm>
@@ -143,6 +144,10 @@ struct SectionWords {
     std::string operator()(const log::GroupDrop& s) const {
         return (s.partitions.empty() ? "drop group " : "drop offsets of group ") + printable(s.group);
     }
+    std::string operator()(const log::ActivityRows& s) const {
+        return people_count_of(std::ssize(s.audit), "audit row") + " and the usage of " +
+               people_count_of(std::ssize(s.usage), "key") + " from " + printable(s.node);
+    }
     std::string operator()(const log::Leap& s) const {
         return "append time jumps to " + record::format_rfc3339(s.to_ms) + ", by " + std::to_string(s.by_ms) + " ms";
     }
@@ -182,7 +187,7 @@ Status dump_wal(os::Disk& disk, const std::string& data_dir, Output& out) {
 
 // Hands the state store of a directory to `read`, where a checkpoint was made.
 Status with_state(os::Disk& disk, const std::string& data_dir, const std::function<Status(stream::StateStore&)>& read) {
-    const std::string name = "shards/0/state";
+    const std::string name = "shards/" + std::to_string(server::shard_of_directory(disk, data_dir).value) + "/state";
     if (!TRY(disk.exists(data_dir + "/" + name + "/data.mdb"))) return {};
     TempCleaner temp_cleaner;
     apply::SideCopy copies = TRY(apply::SideCopy::make(disk, data_dir));

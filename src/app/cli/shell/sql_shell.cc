@@ -1,5 +1,6 @@
 #include "cli/shell/sql_shell.h"
 
+#include "base/ascii.h"
 #include "base/limits.h"
 #include "cli/shell/line_editor.h"
 #include "cli/shell/sql_completion.h"
@@ -31,12 +32,13 @@ constexpr const char* shell_help =
 
 // No table of the server lists these; a test compares them with the manual's.
 constexpr auto system_tables = std::to_array<std::string_view>(
-    {"sys.streams",       "sys.counters",       "sys.views",         "sys.watermarks",  "sys.open_windows",
-     "sys.queries",       "sys.nodes",          "sys.config",        "sys.connections", "sys.sinks",
-     "sys.sink_errors",   "sys.sources",        "sys.source_errors", "sys.metrics",     "sys.history",
-     "sys.history_day",   "sys.changes",        "sys.resent",        "sys.query_log",   "sys.groups",
-     "sys.group_members", "sys.group_offsets",  "sys.lineage",       "sys.schemas",     "sys.fields",
-     "sys.dashboards",    "sys.dashboard_links"});
+    {"sys.streams", "sys.counters",      "sys.views",           "sys.watermarks",    "sys.open_windows",
+     "sys.queries", "sys.nodes",         "sys.shards",          "sys.config",        "sys.connections",
+     "sys.sinks",   "sys.sink_errors",   "sys.sources",         "sys.source_errors", "sys.metrics",
+     "sys.history", "sys.history_day",   "sys.changes",         "sys.resent",        "sys.query_log",
+     "sys.groups",  "sys.group_members", "sys.group_offsets",   "sys.lineage",       "sys.schemas",
+     "sys.fields",  "sys.dashboards",    "sys.dashboard_links", "sys.audit",         "sys.usage",
+     "sys.alerts"});
 
 class Shell {
   public:
@@ -240,7 +242,7 @@ bool Shell::take_line(LineEditor& editor, const std::string& line) {
     const std::size_t first = line.find_first_not_of(" \t");
     if (typed_.empty()) {
         if (first == std::string::npos) return true;
-        std::string word = sql::lower_ascii(line.substr(first));
+        std::string word = lower_ascii(line.substr(first));
         while (!word.empty() && (word.back() == ';' || word.back() == ' '))
             word.pop_back();
         if (word == "exit" || word == "quit") return false;
