@@ -1,0 +1,111 @@
+#include "cluster/shard_calls.h"
+
+#include "base/limits.h"
+#include "os/thread.h"
+
+#include <algorithm>
+#include <future>
+#include <memory>
+
+namespace weir::cluster {
+namespace {
+
+// A thread's line: 64 small calls, or one of the largest.
+constexpr std::size_t call_line_bytes_max = 64 * limits::mib;
+constexpr std::size_t call_cost_bytes = limits::mib;
+
+}  // namespace
+
+std::vector<ShardId> other_shards(const Shards& shards) {
+    std::vector<ShardId> others;
+    const auto directory = shards.directory();
+    for (const ShardRecord& shard : directory->shards)
+        if (shard.id != shards.own() && shard.phase == ShardRecord::Phase::ready) others.push_back(shard.id);
+    return others;
+}
+
+Error failed_in(ShardId shard, Error error) {
+    const Errc code = error.code;
+    if (code != Errc::timed_out && code != Errc::not_leader && code != Errc::overloaded && code != Errc::recovering &&
+        code != Errc::shutting_down)
+        return error;
+    const std::string name = "shard " + std::to_string(shard.value);
+    if (error.detail.find(name) == std::string::npos) error.detail = name + " is unavailable: " + error.detail;
+    return {Errc::not_leader, std::move(error.detail)};
+}
+
+std::vector<Result<std::string>> ask_each(Shards& shards, ShardCall kind,
+                                          std::vector<std::pair<ShardId, std::string>> asked,
+                                          std::chrono::milliseconds timeout) {
+    std::vector<std::future<Result<std::string>>> coming;
+    for (auto& [shard, request] : asked) {
+        const auto answered = std::make_shared<std::promise<Result<std::string>>>();
+        coming.push_back(answered->get_future());
+        shards.call(shard, kind, std::move(request), timeout,
+                    [answered](Result<std::string> answer) { answered->set_value(std::move(answer)); });
+    }
+    std::vector<Result<std::string>> answers;
+    answers.reserve(coming.size());
+    for (auto& answer : coming)
+        answers.push_back(answer.get());
+    return answers;
+}
+
+Result<std::vector<std::string>> ask_others(Shards& shards, ShardCall kind, const std::string& request,
+                                            std::chrono::milliseconds timeout) {
+    const std::vector<ShardId> others = other_shards(shards);
+    std::vector<std::pair<ShardId, std::string>> asked;
+    asked.reserve(others.size());
+    for (const ShardId shard : others)
+        asked.emplace_back(shard, request);
+    std::vector<std::string> answers;
+    for (Result<std::string>& answer : ask_each(shards, kind, std::move(asked), timeout)) {
+        if (!answer) return failed_in(others[answers.size()], std::move(answer).error());
+        answers.push_back(std::move(answer).value());
+    }
+    return answers;
+}
+
+CallThreads::Thread::Thread() : tasks(call_line_bytes_max) {
+    thread = os::start_thread("weir-calls", [this] {
+        for (bool is_last = false; !is_last;) {
+            tasks.wait_for(std::chrono::seconds(60));
+            is_last = tasks.closed();
+            std::vector<Task> due;
+            const std::size_t held = tasks.drain_held(due);
+            for (const Task& task : due)
+                task.reply(tasks.closed() ? Error{Errc::shutting_down, "the node is stopping"}
+                                          : task.answerer(task.request));
+            tasks.release(held);
+        }
+    });
+}
+
+void CallThreads::serve(ShardCall kind, Answerer answerer) {
+    if (shards_ == nullptr) return;
+    kinds_.push_back(kind);
+    shards_->handle(kind,
+                    [this, own = std::move(answerer)](const std::string&, std::string request, Shards::Done reply) {
+                        take({own, std::move(request), std::move(reply)});
+                    });
+}
+
+void CallThreads::take(Task task) {
+    const auto load = [](const Thread& one) { return one.tasks.bytes(); };
+    const auto least = std::ranges::min_element(threads_, {}, load);
+    const bool grows = least == threads_.end() || (load(*least) > 0 && threads_.size() < threads_max_);
+    const Shards::Done reply = task.reply;
+    const std::size_t bytes = task.request.size() + call_cost_bytes;
+    if (!(grows ? threads_.emplace_back() : *least).tasks.post(std::move(task), bytes))
+        reply(Error{Errc::overloaded, "too many requests of other shards are queued; try again later"});
+}
+
+void CallThreads::stop() {
+    for (const ShardCall kind : std::exchange(kinds_, {}))
+        shards_->handle(kind, nullptr);
+    for (Thread& one : threads_)
+        one.tasks.close();
+    threads_.clear();
+}
+
+}  // namespace weir::cluster
