@@ -39,6 +39,11 @@ struct GroupPosition {
 // By group, stream and partition, without lag_ms.
 Result<std::vector<GroupPosition>> read_positions(store::Reader& reader, std::optional<std::string_view> name,
                                                   const sql::StreamScope& scope);
+// The same in steps, for streams of other shards. Commits have no `stream`, `end_offset` and `lag`. add_streams() adds
+// them, and removes the positions whose stream this shard or the scope does not have.
+Result<std::vector<GroupPosition>> read_commits(store::Reader& reader, std::optional<std::string_view> name);
+Status add_streams(store::Reader& reader, const sql::StreamScope& scope, std::vector<GroupPosition>& positions);
+void sort_positions(std::vector<GroupPosition>& positions);
 
 struct LagClock {
     std::int64_t now_ms = 0;
@@ -52,5 +57,7 @@ Status add_lag_times(store::Reader& reader, os::Disk& disk, const std::string& s
 Result<std::vector<std::vector<OwnedValue>>> group_offset_rows(store::Reader& reader, os::Disk& disk,
                                                                const std::string& shard_dir,
                                                                const sql::StreamScope& scope, std::int64_t now_ms);
+TableRows group_offset_table(std::vector<GroupPosition> positions);
+TableColumns group_offset_columns();
 
 }  // namespace weir::query

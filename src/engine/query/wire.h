@@ -2,7 +2,7 @@
 //
 //   frame: length u32 (of type and body) | type u8 | body         all little-endian, base/wire.h
 //   parent to worker   hello: memory bytes u64, fingerprint seed u64     once, first
-//                      query: sql, timeout ms i64, rows max i64, now ms i64, append ms i64, leader,
+//                      query: sql, timeout ms i64, rows max i64, now ms i64, append ms i64, leader, is admin u8,
 //                             count u32 of the scope's patterns (0: all streams), patterns,
 //                             parameter count u32, values, table count u32,
 //                             {name, column count u32, {name, type}, row count u32, values row by row}
@@ -30,7 +30,7 @@
 
 namespace weir::query {
 
-constexpr std::size_t frame_bytes_max = 64 * limits::mib;     // a query with its parameters and server tables
+constexpr std::size_t frame_bytes_max = 100 * limits::mib;    // a query with its parameters and tables
 constexpr std::size_t answer_bytes_max = 2 * limits::mib;     // one frame of a worker: the server holds no more of it
 constexpr std::size_t frame_bytes_target = 64 * limits::kib;  // rows are sent when this many bytes wait
 constexpr std::size_t whole_row_bytes_max = limits::mib;      // a larger one is sent in parts

@@ -4,11 +4,16 @@
 #include "auth/authenticator.h"
 #include "base/clock.h"
 #include "catalog/catalog.h"
+#include "os/disk.h"
 #include "query/pool.h"
 
 #include <atomic>
 #include <functional>
 #include <string>
+
+namespace weir::cluster {
+class Shards;
+}
 
 namespace weir::statement {
 
@@ -22,6 +27,10 @@ struct Context {
     std::function<std::string()> leader;  // its name; "": there is none now
     // Runs a statement about a sink or source; empty: this server has none.
     std::function<Result<catalog::Changed>(const sql::ChangeConnector&)> change_connector = {};
+    // The same for alerts.
+    std::function<Result<catalog::Changed>(const sql::ChangeAlert&, const auth::Caller&)> change_alert = {};
+    cluster::Shards* shards = nullptr;  // null: this node is alone
+    os::Disk* disk = nullptr;           // needed with `shards`, and by groups.h
 };
 
 }  // namespace weir::statement

@@ -1,6 +1,9 @@
 #include "statement/execute.h"
 
+#include "query/server_tables.h"
+#include "statement/detail/placement.h"
 #include "statement/detail/run.h"
+#include "statement/other_shards.h"
 
 #include <optional>
 #include <string_view>
@@ -36,6 +39,10 @@ std::optional<Outcome> check_role(const Run& run, const sql::Statement& statemen
         if (auto refused = refusal(keys.check_changes(run.caller, what), Cause::access)) return refused;
         return as_admin(what);
     }
+    if (const std::string_view audit = "sys.audit"; query::mentions_table(run.request.text, audit)) {
+        if (auto refused = as_admin(audit)) return refused;
+        if (auto refused = refusal(keys.check_unlimited(run.caller, audit), Cause::access)) return refused;
+    }
     if (run.request.rows_max > limits::sql_rows_default)
         return as_admin("max_rows above " + std::to_string(limits::sql_rows_default));
     if (run.request.timeout_ms > limits::sql_timeout_ms_default)
@@ -54,6 +61,26 @@ Status check_names_current(const Run& run, const sql::Statement& statement) {
                  "this node is behind the leader or has none; nothing was changed: send it again, or to another node"};
 }
 
+// Nothing: the statement runs here.
+std::optional<Outcome> check_shard(const Run& run, const sql::Statement& statement) {
+    if (!run.request.may_pass || !cluster::is_sharded(run.context.shards)) return std::nullopt;
+    cluster::Shards& shards = *run.context.shards;
+    const Result<ShardId> shard = place_statement(run, statement);
+    if (!shard) return Outcome{shard.error()};
+    if (shard.value() != shards.own()) {
+        Outcome outcome{Error{Errc::not_leader, "the statement belongs to another shard"}};
+        outcome.elsewhere = shard.value();
+        outcome.is_read = sql::is_read(statement);
+        return outcome;
+    }
+    const auto* alert = std::get_if<sql::ChangeAlert>(&statement);
+    if (alert == nullptr || !is_built_in(*alert)) return std::nullopt;
+    // Any shard may have the object that it is about. One that is down sends no alerts.
+    for (const ShardId other : cluster::other_shards(shards))
+        (void)change_in_shard(shards, other, run.caller, run.request.text);
+    return std::nullopt;
+}
+
 }  // namespace
 
 Outcome execute(const Context& context, const auth::Caller& caller, const Request& request, query::ResultSink& sink) {
@@ -61,13 +88,21 @@ Outcome execute(const Context& context, const auth::Caller& caller, const Reques
     auto parsed = parse_one(request.text);
     if (!parsed) return {parsed.error()};
     if (auto refused = check_role(run, parsed.value())) return std::move(*refused);
+    if (auto elsewhere = check_shard(run, parsed.value())) return std::move(*elsewhere);
     if (const Status known = check_names_current(run, parsed.value()); !known) return {known.error()};
-    return std::visit(
+    const std::int64_t began_us = context.clock.monotonic_us();
+    Outcome outcome = std::visit(
         [&](auto& one) {
             if constexpr (requires { one.sent; }) one.sent = {caller.name, request.text};
             return perform(run, one);
         },
         parsed.value());
+    // Another shard may have claimed the name first.
+    if (!outcome.summary && outcome.summary.error().code == Errc::not_leader &&
+        std::holds_alternative<sql::CreateStream>(parsed.value()))
+        if (auto elsewhere = check_shard(run, parsed.value())) return std::move(*elsewhere);
+    account(run, parsed.value(), outcome, began_us);
+    return outcome;
 }
 
 }  // namespace weir::statement

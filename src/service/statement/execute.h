@@ -13,6 +13,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -28,6 +29,11 @@ struct Request {
     LogIndex committed = {};      // of the home shard, at arrival
     // Called before a read's first column. From `deadline_us` on, the sink must not wait for its client any more.
     std::function<void(const Freshness&, std::int64_t deadline_us)> on_read = {};
+    query::Pool* pool = nullptr;  // runs a SELECT in the place of the users' workers, and outside of the query log
+    // With several shards (other_shards.h). Without `may_pass`, a query for another shard gets its result from there,
+    // up to 64 MiB, and any other statement runs here.
+    bool may_pass = false;    // the caller acts on Outcome::elsewhere
+    bool was_passed = false;  // another node has chosen this shard
 
     std::int64_t deadline_us() const { return arrived_us + timeout_ms * 1000; }
 };
@@ -45,6 +51,10 @@ struct Outcome {
     // A statement that is no read has no rows, and its applied_index shows its effect.
     Result<query::QuerySummary> summary;
     Cause cause = Cause::statement;
+    bool has_changed = false;  // something that is stored
+    // Set with an error: nothing was done, because the statement belongs to this other shard.
+    std::optional<ShardId> elsewhere = std::nullopt;
+    bool is_read = false;  // only with `elsewhere`
 };
 
 // Only reads use `sink`.

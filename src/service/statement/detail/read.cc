@@ -1,9 +1,12 @@
 // SELECT and SHOW, and the query log that CANCEL QUERY acts on. The workers and the log apply the key's scope.
+#include "cluster/shard_calls.h"
+#include "query/sent_rows.h"
 #include "query/server_tables.h"
 #include "statement/detail/run.h"
 
 #include <algorithm>
 #include <chrono>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -38,13 +41,47 @@ query::Asker asker_of(const auth::Caller& caller) {
     return {caller.name, caller.peer, caller.role == auth::Role::admin && !caller.streams.is_limited()};
 }
 
-// Waits for what the caller asked to see, or a while for what was committed when the request came.
-Result<Freshness> wait_for_writes(const Run& run, std::int64_t left_ms) {
+Result<query::QuerySummary> read_rows(const Run& run, query::Pool& pool, std::string text, query::ResultSink& sink) {
     const Context& context = run.context;
+    Clock& clock = context.clock;
+    const std::int64_t began_us = clock.monotonic_us();
+    const std::int64_t left_ms = (run.request.deadline_us() - began_us) / 1000;
+    if (left_ms <= 0) return Error{Errc::deadline, "the query ran out of time while it waited for its turn"};
+    Freshness freshness = TRY(wait_for_writes(context, run.request, left_ms));
+    query::QueryRequest query;
+    query.sql = std::move(text);
+    query.parameters = run.request.parameters;
+    query.timeout_ms = std::max<std::int64_t>(1, left_ms - (clock.monotonic_us() - began_us) / 1000);
+    query.rows_max = run.request.rows_max;
+    query.now_ms = clock.wall_ms();
+    query.append_ms = context.catalog.home().append_clock_ms();
+    query.scope = run.caller.streams;
+    query.is_admin = asker_of(run.caller).sees_all;
+    query.leader = context.leader();
+    if (query::mentions_table(query.sql, query::QueryLog::table_name))
+        query.tables.push_back(context.queries.log().table(asker_of(run.caller), clock));
+    const std::int64_t deadline_us = clock.monotonic_us() + query.timeout_ms * 1000;
+    std::optional<std::string> result;
+    if (cluster::is_sharded(context.shards)) {
+        result = TRY(gather(run, query, freshness));
+        query.timeout_ms = std::max<std::int64_t>(1, (deadline_us - clock.monotonic_us()) / 1000);
+    }
+    if (run.request.on_read) run.request.on_read(freshness, deadline_us);
+    auto summary = result ? query::replay_rows(*result, sink) : pool.run(query, sink);
+    // To the pool, a client that is not waited for any longer looks like one that has gone.
+    if (!summary && summary.error().code == Errc::cancelled && clock.monotonic_us() >= deadline_us)
+        return Error{Errc::deadline, "the query ran out of time while its client read the result"};
+    return summary;
+}
+
+}  // namespace
+
+Result<Freshness> wait_for_writes(const Context& context, const Request& request, std::int64_t left_ms) {
     TRY(check_ready(context));
     shard::Handle& shard = context.catalog.home();
     const std::int64_t began_us = context.clock.monotonic_us();
-    for (const ShardIndex& wanted : run.request.min_index) {
+    for (const ShardIndex& wanted : request.min_index) {
+        if (wanted.shard != shard.id() && cluster::is_sharded(context.shards)) continue;
         if (wanted.shard != shard.id())
             return Error{Errc::invalid_argument,
                          "min_index names shard " + std::to_string(wanted.shard.value) + ", which is not here"};
@@ -54,47 +91,19 @@ Result<Freshness> wait_for_writes(const Run& run, std::int64_t left_ms) {
                                              " was not applied in time; " + index_text(shard.id(), shard.visible()) +
                                              " is"};
     }
-    if (!run.request.min_index.empty()) return Freshness{};
+    if (std::ranges::count(request.min_index, shard.id(), &ShardIndex::shard) > 0) return Freshness{};
     const std::int64_t patience_ms =
         shard.knows_read_index() ? std::min(own_writes_wait_ms, left_ms) : std::min(leader_wait_ms, left_ms / 2);
     // Without a majority, this node answers from what it has.
     const auto present = shard.read_index(std::chrono::milliseconds(patience_ms));
-    const LogIndex wanted = present ? std::max(present.value(), run.request.committed) : run.request.committed;
+    const LogIndex wanted = present ? std::max(present.value(), request.committed) : request.committed;
     const bool is_visible = wait_visible(context, shard, wanted, patience_ms);
     if (!present) return Freshness{.is_behind = true, .stale_ms = shard.stale_ms()};
     return Freshness{.is_behind = !is_visible};
 }
 
-Result<query::QuerySummary> read_rows(const Run& run, query::Pool& pool, std::string text, query::ResultSink& sink) {
-    const Context& context = run.context;
-    Clock& clock = context.clock;
-    const std::int64_t began_us = clock.monotonic_us();
-    const std::int64_t left_ms = (run.request.deadline_us() - began_us) / 1000;
-    if (left_ms <= 0) return Error{Errc::deadline, "the query ran out of time while it waited for its turn"};
-    const Freshness freshness = TRY(wait_for_writes(run, left_ms));
-    query::QueryRequest query;
-    query.sql = std::move(text);
-    query.parameters = run.request.parameters;
-    query.timeout_ms = std::max<std::int64_t>(1, left_ms - (clock.monotonic_us() - began_us) / 1000);
-    query.rows_max = run.request.rows_max;
-    query.now_ms = clock.wall_ms();
-    query.append_ms = context.catalog.home().append_clock_ms();
-    query.scope = run.caller.streams;
-    query.leader = context.leader();
-    if (query::mentions_table(query.sql, query::QueryLog::table_name))
-        query.tables.push_back(context.queries.log().table(asker_of(run.caller), clock));
-    const std::int64_t deadline_us = clock.monotonic_us() + query.timeout_ms * 1000;
-    if (run.request.on_read) run.request.on_read(freshness, deadline_us);
-    auto summary = pool.run(query, sink);
-    // To the pool, a client that is not waited for any longer looks like one that has gone.
-    if (!summary && summary.error().code == Errc::cancelled && clock.monotonic_us() >= deadline_us)
-        return Error{Errc::deadline, "the query ran out of time while its client read the result"};
-    return summary;
-}
-
-}  // namespace
-
 Outcome perform(const Run& run, const sql::Select&) {
+    if (run.request.pool != nullptr) return {read_rows(run, *run.request.pool, run.request.text, run.sink)};
     query::Pool& pool = run.context.queries;
     query::QueryLog::Running listed(pool.log(), run.context.clock, asker_of(run.caller), run.request.text,
                                     run.request.arrived_us);

@@ -4,6 +4,11 @@
 #include "sql/statement.h"
 #include "statement/execute.h"
 
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
 namespace weir::statement {
 
 struct Run {
@@ -13,7 +18,13 @@ struct Run {
     query::ResultSink& sink;
 };
 
-// read.cc
+// gather.cc, with several shards. Adds the tables of other shards to `query`. If it has to run in another shard, runs
+// it there and returns the result (query/sent_rows.h).
+Result<std::optional<std::string>> gather(const Run& run, query::QueryRequest& query, Freshness& freshness);
+Result<std::string> answer_rows(const Context& context, std::string_view bytes);
+
+// read.cc. A read waits for what the caller asked to see, or a while for what was committed when the request came.
+Result<Freshness> wait_for_writes(const Context& context, const Request& request, std::int64_t left_ms);
 Outcome perform(const Run& run, const sql::Select& select);
 Outcome perform(const Run& run, const sql::Show& show);
 Outcome perform(const Run& run, const sql::CancelQuery& cancel);
@@ -27,6 +38,12 @@ Outcome perform(const Run& run, const sql::FlushView& flush);
 
 // connector.cc
 Outcome perform(const Run& run, const sql::ChangeConnector& change);
+
+// alert.cc
+Outcome perform(const Run& run, const sql::ChangeAlert& change);
+
+// account.cc. After a change, it waits briefly until its audit row is stored.
+void account(const Run& run, const sql::Statement& statement, const Outcome& outcome, std::int64_t began_us);
 
 // The outcome of a statement without rows.
 Outcome changed(const Run& run, const Result<catalog::Changed>& change);

@@ -1,0 +1,173 @@
+// Rows that travel between shards: the tables that a query brings along, and whole queries whose request cannot be
+// passed on.
+//
+//   call:    is system u8 | count u32, {shard u16 | index u64} of min_index | the query (query/sent_rows.h)
+//   answer:  is behind u8 | stale ms i64, -1: not stale | the result
+#include "apply/catalog_kind.h"
+#include "query/groups.h"
+#include "query/sent_rows.h"
+#include "sql/tokens.h"
+#include "statement/detail/placement.h"
+#include "statement/detail/run.h"
+#include "statement/groups.h"
+#include "statement/other_shards.h"
+
+#include <algorithm>
+#include <array>
+#include <chrono>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+namespace weir::statement {
+namespace {
+
+// Each shard has its own rows of these. Tables that are in neither list describe the node that runs the query.
+constexpr auto tables_of_every_shard =
+    std::to_array<std::string_view>({"sys.streams", "sys.counters", "sys.views", "sys.watermarks", "sys.open_windows",
+                                     "sys.resent", "sys.changes", "sys.fields", "sys.lineage", "sys.sinks",
+                                     "sys.sources", "sys.sink_errors", "sys.alerts", "sys.audit", "sys.usage"});
+// These, and the tables of catalog objects.
+constexpr auto tables_of_first_shard =
+    std::to_array<std::string_view>({"sys.groups", "sys.group_members", "sys.schemas"});
+
+constexpr std::int64_t answer_grace_ms = 2'000;  // for the other node to report its own deadline
+
+bool is_of_first_shard(const std::string& table) {
+    const auto has_it = [&](const apply::CatalogKind& kind) { return "sys." + kind.plural == table; };
+    return std::ranges::count(tables_of_first_shard, table) > 0 || std::ranges::any_of(apply::catalog_kinds(), has_it);
+}
+
+class Gatherer {
+  public:
+    Gatherer(const Run& run, query::QueryRequest& query, Freshness& freshness)
+        : run_(run), shards_(*run.context.shards), query_(query), freshness_(freshness) {}
+
+    // Errors: also not_found, if a table is not where the directory has it.
+    Status bring(const QueryPlacement& placed, bool skips_missing) {
+        for (const PlacedTable& table : placed.tables) {
+            if (table.shard == placed.shard) continue;
+            Status added = add(table.name, {table.shard}, false);
+            if (!added && !(skips_missing && added.error().code == Errc::not_found)) return added;
+        }
+        std::vector<ShardId> all = cluster::other_shards(shards_);
+        all.insert(std::ranges::lower_bound(all, shards_.own()), shards_.own());
+        for (const std::string& name : placed.system_tables) {
+            if (name == "sys.group_offsets")
+                query_.tables.push_back(
+                    query::group_offset_table(TRY(group_positions(run_.context, {}, query_.scope))));
+            if (std::ranges::count(tables_of_every_shard, name) > 0) TRY(add(name, all, true));
+            if (is_of_first_shard(name) && placed.shard != cluster::first_shard)
+                TRY(add(name, {cluster::first_shard}, true));
+        }
+        return {};
+    }
+
+    // The results of `asked` in each shard, for replay_rows().
+    Result<std::vector<std::string>> run_in(const std::vector<ShardId>& where, query::QueryRequest asked,
+                                            bool is_system) {
+        const Context& context = run_.context;
+        asked.timeout_ms =
+            std::max<std::int64_t>((run_.request.deadline_us() - context.clock.monotonic_us()) / 1000, 1);
+        std::string call;
+        WireWriter out(call);
+        out.u8(is_system ? 1 : 0);
+        out.u32(static_cast<std::uint32_t>(run_.request.min_index.size()));
+        for (const ShardIndex& wanted : run_.request.min_index) {
+            out.u16(wanted.shard.value);
+            out.u64(wanted.index.value);
+        }
+        out.raw(query::encode_query(asked));
+        std::vector<std::pair<ShardId, std::string>> calls;
+        for (const ShardId shard : where)
+            if (shard != shards_.own()) calls.emplace_back(shard, call);
+        auto answers = cluster::ask_each(shards_, cluster::ShardCall::rows, std::move(calls),
+                                         std::chrono::milliseconds(asked.timeout_ms + answer_grace_ms));
+        std::vector<std::string> results;
+        auto answer = answers.begin();
+        for (const ShardId shard : where) {
+            query::Pool& pool = is_system ? context.own_queries : context.queries;
+            results.push_back(TRY(shard == shards_.own() ? query::run_to_bytes(pool, asked)
+                                                         : result_of(shard, std::move(*answer++))));
+        }
+        return results;
+    }
+
+  private:
+    Result<std::string> result_of(ShardId shard, Result<std::string> answer) {
+        if (!answer) return cluster::failed_in(shard, std::move(answer).error());
+        WireReader in(answer.value());
+        freshness_.is_behind |= in.u8() != 0;
+        if (const std::int64_t stale_ms = in.i64(); stale_ms >= 0)
+            freshness_.stale_ms = std::max(freshness_.stale_ms.value_or(0), stale_ms);
+        answer.value().erase(0, answer.value().size() - in.left());
+        return answer;
+    }
+
+    Status add(const std::string& name, const std::vector<ShardId>& where, bool is_system) {
+        query::QueryRequest all;
+        all.sql = "SELECT * FROM " + (is_system ? name : sql::quoted_name(name));
+        all.rows_max = INT32_MAX;
+        all.now_ms = query_.now_ms;
+        all.append_ms = query_.append_ms;
+        all.scope = query_.scope;
+        all.leader = query_.leader;
+        all.is_admin = query_.is_admin;
+        const Error too_large{Errc::too_large,
+                              "a query reads at most 64 MiB of rows from other shards, and " + name +
+                                  " takes it beyond that; query it on its own, or create it in the shard of the other "
+                                  "tables with SHARD OF"};
+        auto results = run_in(where, std::move(all), is_system);
+        if (!results) return results.error().code == Errc::too_large ? too_large : std::move(results).error();
+        query_.tables.push_back({name, {}, {}});
+        for (const std::string& result : results.value()) {
+            TRY(query::append_rows(result, query_.tables.back()));
+            if (query::memory_of(query_.tables) > query::sent_rows_bytes_max) return too_large;
+        }
+        return {};
+    }
+
+    const Run& run_;
+    cluster::Shards& shards_;
+    query::QueryRequest& query_;
+    Freshness& freshness_;
+};
+
+}  // namespace
+
+Result<std::optional<std::string>> gather(const Run& run, query::QueryRequest& query, Freshness& freshness) {
+    Gatherer gatherer(run, query, freshness);
+    const std::size_t given = query.tables.size();
+    QueryPlacement placed = TRY(place_query(run, query.sql));
+    Status brought = gatherer.bring(placed, false);
+    if (!brought && brought.error().code == Errc::not_found) {
+        query.tables.resize(given);
+        placed = TRY(place_query(run, query.sql, true));
+        brought = gatherer.bring(placed, true);  // the query itself then says what does not exist
+    }
+    TRY(brought);
+    if (placed.shard == run.context.shards->own()) return std::optional<std::string>();
+    return std::optional(std::move(TRY(gatherer.run_in({placed.shard}, query, false)).front()));
+}
+
+Result<std::string> answer_rows(const Context& context, std::string_view bytes) {
+    WireReader in(bytes);
+    const bool is_system = in.u8() != 0;
+    Request request{.text = {}, .committed = context.catalog.home().committed()};
+    for (std::uint32_t left = in.u32(); left > 0 && in.ok(); --left)
+        request.min_index.push_back({ShardId(in.u16()), LogIndex(in.u64())});
+    query::QueryRequest query = TRY(query::decode_query(in.take(in.left())));
+    const Freshness freshness = TRY(wait_for_writes(context, request, query.timeout_ms));
+    query.append_ms = context.catalog.home().append_clock_ms();
+    query.leader = context.leader();
+    std::string answer;
+    WireWriter out(answer);
+    out.u8(freshness.is_behind ? 1 : 0);
+    out.i64(freshness.stale_ms.value_or(-1));
+    out.raw(TRY(query::run_to_bytes(is_system ? context.own_queries : context.queries, query)));
+    return answer;
+}
+
+}  // namespace weir::statement

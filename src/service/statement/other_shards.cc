@@ -1,0 +1,97 @@
+#include "statement/other_shards.h"
+
+#include "statement/detail/run.h"
+#include "statement/groups.h"
+#include "statement/schemas.h"
+
+#include <chrono>
+#include <cstdint>
+#include <utility>
+#include <vector>
+
+namespace weir::statement {
+namespace {
+
+constexpr std::chrono::seconds change_patience{40};  // longer than the catalog's own
+
+class NoRows final : public query::ResultSink {
+  public:
+    bool columns(const std::vector<query::QueryColumn>&) override { return false; }
+    bool row(const std::vector<store::Value>&) override { return false; }
+};
+
+Result<std::string> answer_change(const Context& context, std::string_view bytes) {
+    WireReader in(bytes);
+    const auth::Caller caller = TRY(read_caller(in));
+    Request request{.text = std::string(in.bytes())};
+    request.arrived_us = context.clock.monotonic_us();
+    request.committed = context.catalog.home().committed();
+    NoRows sink;
+    TRY(execute(context, caller, request, sink).summary);
+    return std::string();
+}
+
+}  // namespace
+
+Error malformed_call() {
+    return {Errc::corrupt, "a message between shards is malformed: upgrade all nodes to one version"};
+}
+
+void write_scope(WireWriter& out, const sql::StreamScope& scope) {
+    out.u32(static_cast<std::uint32_t>(scope.patterns().size()));
+    for (const std::string& pattern : scope.patterns())
+        out.bytes(pattern);
+}
+
+Result<sql::StreamScope> read_scope(WireReader& in) {
+    std::vector<std::string> patterns;
+    for (std::uint32_t left = in.u32(); left > 0 && in.ok(); --left)
+        patterns.emplace_back(in.bytes());
+    if (!in.ok()) return malformed_call();
+    return patterns.empty() ? sql::StreamScope() : sql::StreamScope::of(std::move(patterns));
+}
+
+void write_caller(WireWriter& out, const auth::Caller& caller) {
+    out.bytes(caller.peer);
+    out.bytes(caller.name);
+    out.bytes(auth::role_name(caller.role));
+    out.u8(caller.only_reads ? 1 : 0);
+    write_scope(out, caller.streams);
+    write_scope(out, caller.groups);
+}
+
+Result<auth::Caller> read_caller(WireReader& in) {
+    auth::Caller caller;
+    caller.peer = in.bytes();
+    caller.name = in.bytes();
+    const auto role = auth::parse_role(in.bytes());
+    if (!role) return malformed_call();
+    caller.role = *role;
+    caller.only_reads = in.u8() != 0;
+    caller.streams = TRY(read_scope(in));
+    caller.groups = TRY(read_scope(in));
+    return caller;
+}
+
+Status change_in_shard(cluster::Shards& shards, ShardId shard, const auth::Caller& caller, std::string_view text) {
+    std::string bytes;
+    WireWriter out(bytes);
+    write_caller(out, caller);
+    out.bytes(text);
+    const Result<std::string> answer = shards.ask(shard, cluster::ShardCall::statement, bytes, change_patience);
+    if (answer) return {};
+    return answer.error().code == Errc::timed_out ? answer.error() : cluster::failed_in(shard, answer.error());
+}
+
+void serve_other_shards(const Context& context, cluster::CallThreads& threads) {
+    using Answer = Result<std::string>(const Context&, std::string_view);
+    const auto serve = [&](cluster::ShardCall kind, Answer* answer) {
+        threads.serve(kind, [&context, answer](std::string_view bytes) { return answer(context, bytes); });
+    };
+    serve(cluster::ShardCall::statement, answer_change);
+    serve(cluster::ShardCall::rows, answer_rows);
+    serve(cluster::ShardCall::groups, answer_groups);
+    serve(cluster::ShardCall::schemas, answer_schemas);
+}
+
+}  // namespace weir::statement
