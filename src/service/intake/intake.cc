@@ -1,7 +1,9 @@
 #include "intake/intake.h"
 
 #include "base/check.h"
+#include "cluster/shard_calls.h"
 #include "intake/detail/decoder.h"
+#include "intake/detail/passed_events.h"
 #include "intake/detail/task_thread.h"
 #include "os/heap.h"
 #include "os/inbox.h"
@@ -9,8 +11,10 @@
 #include "os/thread.h"
 
 #include <algorithm>
+#include <chrono>
 #include <deque>
 #include <iterator>
+#include <optional>
 #include <unordered_map>
 #include <unordered_set>
 #include <utility>
@@ -27,15 +31,28 @@ constexpr std::int64_t return_every_us = 2'000'000;
 constexpr std::size_t stream_threads = 4;  // creations that can share one disk sync
 constexpr std::size_t streams_waiting_max = 256;
 constexpr std::size_t decoding_batches_max = 4;  // each may grow to 16 MiB before the loop counts it
+constexpr std::chrono::seconds pass_patience{28};
+constexpr int passes_max = 4;
 
 struct Decoded {
     Step step = Step::ended;
     bool was_large = false;
     bool was_batch = false;
 };
+struct Refreshed {  // the directory of shards
+    Status status;
+};
+struct Passed {
+    ShardId shard;
+    Result<std::string> answer;
+};
+struct Brought {  // by a node of another shard; it has no ticket yet
+    std::string call;
+    cluster::Shards::Done reply;
+};
 struct Report {
     Ticket ticket;
-    std::variant<Decoded, Result<record::StreamPtr>, replica::IngestOutcome> what;
+    std::variant<Decoded, Result<record::StreamPtr>, replica::IngestOutcome, Refreshed, Passed, Brought> what;
 };
 
 // How other threads reach the loop. Shared, because a shard may report after the intake has gone. Each body has at most
@@ -48,7 +65,7 @@ struct Reports {
     os::Inbox<Report> inbox{SIZE_MAX};
 };
 
-enum class Place : std::uint8_t { loop, line, thread, shard };
+enum class Place : std::uint8_t { loop, line, thread, shard, other_shard };
 
 struct Job {
     std::uint64_t owner = 0;
@@ -56,10 +73,13 @@ struct Job {
     Lease body, large;
     Place place = Place::loop;
     std::int64_t since_us = 0;
+    int passes = 0;
+    cluster::Shards::Done reply;  // set if another node has brought it, and gets the receipt
 };
 
 Error too_late(Place place) {
-    if (place == Place::shard) return {Errc::timed_out, "the events were not committed within 30 s"};
+    if (place == Place::shard || place == Place::other_shard)
+        return {Errc::timed_out, "the events were not committed within 30 s"};
     return {Errc::overloaded,
             std::string("the server could not start on these events within 30 s; nothing was stored, ") +
                 (place == Place::line ? "send fewer at once or raise [limits] memory: large bodies wait for memory"
@@ -72,6 +92,7 @@ class Intake::State {
   public:
     State(const Options& options, const Parts& parts, Budget& budget)
         : parts_(parts),
+          serves_shards_(options.serves_shards && parts.shards != nullptr),
           budget_(budget),
           received_(
               parts.metrics.counter("weir_ingest_bytes_total", "Bytes of events received, before decompression.")),
@@ -80,6 +101,14 @@ class Intake::State {
           large_decoder_(options, parts, SIZE_MAX, os::let_others_run) {
         for (std::size_t i = 0; i < stream_threads; ++i)
             stream_threads_.emplace_back("weir-streams", streams_waiting_max);
+        if (!serves_shards_) return;
+        parts.shards->handle(cluster::ShardCall::events,
+                             [reports = reports_](const std::string&, std::string call, cluster::Shards::Done reply) {
+                                 reports->inbox.post({Ticket(), Brought{std::move(call), std::move(reply)}});
+                             });
+    }
+    ~State() {
+        if (serves_shards_) parts_.shards->handle(cluster::ShardCall::events, nullptr);
     }
 
     Ticket submit(std::uint64_t owner, Plan plan, std::string body, Lease memory);
@@ -96,6 +125,11 @@ class Intake::State {
     void follow(Ticket ticket, Job& job, Step step);
     void decode_on(TaskThread& thread, Decoder& decoder, Ticket ticket, Job& job);
     void make_stream(Ticket ticket, Job& job);
+    void find_shard(Ticket ticket, Job& job);
+    void on_refreshed(Ticket ticket, Job& job, const Status& status);
+    void pass(Ticket ticket, Job& job, ShardId shard);
+    void on_passed(Ticket ticket, Job& job, const Passed& passed);
+    void take_brought(Brought&& brought);
     void hand_over(Ticket ticket, Job& job);
     bool offer(Ticket ticket, Job& job);
     void advance_batches();
@@ -108,6 +142,7 @@ class Intake::State {
     Job* find(Ticket ticket);
 
     const Parts parts_;
+    const bool serves_shards_;
     Budget& budget_;
     const obs::Counter received_;
     const std::shared_ptr<Reports> reports_ = std::make_shared<Reports>();
@@ -187,6 +222,8 @@ void Intake::State::follow(Ticket ticket, Job& job, Step step) {
             return hand_over(ticket, job);
         case Step::wants_stream:
             return make_stream(ticket, job);
+        case Step::wants_shard:
+            return find_shard(ticket, job);
         case Step::wants_thread:
             if (!work.is_large && work.body.size() <= batch_bytes_max)
                 return decode_on(batch_thread_, batch_decoder_, ticket, job);
@@ -226,6 +263,70 @@ void Intake::State::make_stream(Ticket ticket, Job& job) {
     if (is_taken) return;
     fail(ticket, job,
          {Errc::overloaded, "too many requests wait for new streams; nothing was stored, send it again later"});
+}
+
+// The first attempt trusts this node's copy of the directory.
+void Intake::State::find_shard(Ticket ticket, Job& job) {
+    if (job.reply) {
+        job.reply(std::string());
+        return cancel(ticket);
+    }
+    const auto directory = parts_.shards->directory();
+    const auto* owner = directory->owner(job.work->plan.stream);
+    if (job.passes++ == 0 && owner != nullptr && owner->shard != parts_.shards->own())
+        return pass(ticket, job, owner->shard);
+    if (job.passes > passes_max)
+        return fail(ticket, job, {Errc::not_leader, "the stream's shard keeps changing; nothing was stored"});
+    job.place = Place::loop;
+    parts_.shards->refresh([reports = reports_, ticket](Status status) {
+        reports->inbox.post({ticket, Refreshed{std::move(status)}});
+    });
+}
+
+void Intake::State::on_refreshed(Ticket ticket, Job& job, const Status& status) {
+    const std::string& name = job.work->plan.stream;
+    if (!status && parts_.shards->directory()->owner(name) == nullptr) return fail(ticket, job, status.error());
+    const Result<ShardId> shard = parts_.shards->place(name, {});
+    if (!shard) return fail(ticket, job, shard.error());
+    job.work->is_placed = true;
+    if (shard.value() != parts_.shards->own()) return pass(ticket, job, shard.value());
+    follow(ticket, job, loop_decoder_.advance(*job.work));
+}
+
+void Intake::State::pass(Ticket ticket, Job& job, ShardId shard) {
+    job.place = Place::other_shard;
+    job.since_us = parts_.clock.monotonic_us();
+    parts_.shards->call(shard, cluster::ShardCall::events, encode_events(*job.work), pass_patience,
+                        [reports = reports_, ticket, shard](Result<std::string> answer) {
+                            reports->inbox.post({ticket, Passed{shard, std::move(answer)}});
+                        });
+}
+
+void Intake::State::on_passed(Ticket ticket, Job& job, const Passed& passed) {
+    if (!passed.answer) {
+        const Error& error = passed.answer.error();
+        return fail(ticket, job, error.code == Errc::timed_out ? error : cluster::failed_in(passed.shard, error));
+    }
+    if (passed.answer.value().empty()) return find_shard(ticket, job);
+    if (const Status read = decode_receipt(passed.answer.value(), passed.shard, *job.work); !read)
+        return fail(ticket, job, {Errc::timed_out, read.error().detail});
+    end(ticket, job, std::move(job.work->outcome));
+}
+
+void Intake::State::take_brought(Brought&& brought) {
+    const auto work = std::make_shared<Work>();
+    if (const Status read = decode_events(brought.call, *work); !read) return brought.reply(read.error());
+    Lease memory = budget_.lease(Account::bodies);
+    if (!budget_.hold_body(memory, work->body.capacity()))
+        return brought.reply(Error{Errc::overloaded, "too many bytes of requests are in flight; nothing was stored"});
+    const Ticket ticket(++last_ticket_);
+    Job& job = jobs_[ticket.value];
+    job.work = work;
+    job.body = std::move(memory);
+    job.large = budget_.lease(Account::large);
+    job.since_us = parts_.clock.monotonic_us();
+    job.reply = std::move(brought.reply);
+    follow(ticket, job, loop_decoder_.advance(*work));
 }
 
 void Intake::State::hand_over(Ticket ticket, Job& job) {
@@ -334,14 +435,25 @@ void Intake::State::collect(std::vector<Receipt>& out) {
 }
 
 void Intake::State::take(Report&& report) {
+    if (auto* brought = std::get_if<Brought>(&report.what)) return take_brought(std::move(*brought));
     const Decoded* decoded = std::get_if<Decoded>(&report.what);
     if (decoded != nullptr && decoded->was_large) is_decoding_large_ = false;
     if (decoded != nullptr && decoded->was_batch) --decoding_batches_;
     Job* job = find(report.ticket);
     if (job == nullptr) return;
     if (decoded != nullptr) return follow(report.ticket, *job, decoded->step);
-    if (auto* stream = std::get_if<Result<record::StreamPtr>>(&report.what))
+    if (auto* refreshed = std::get_if<Refreshed>(&report.what))
+        return on_refreshed(report.ticket, *job, refreshed->status);
+    if (auto* passed = std::get_if<Passed>(&report.what)) return on_passed(report.ticket, *job, *passed);
+    if (auto* stream = std::get_if<Result<record::StreamPtr>>(&report.what)) {
+        // Another shard may have created it first.
+        if (!*stream && stream->error().code == Errc::not_leader && job->work->is_placed) {
+            const auto directory = parts_.shards->directory();
+            const auto* owner = directory->owner(job->work->plan.stream);
+            if (owner != nullptr && owner->shard != parts_.shards->own()) return find_shard(report.ticket, *job);
+        }
         return follow(report.ticket, *job, loop_decoder_.with_stream(*job->work, std::move(*stream)));
+    }
     end(report.ticket, *job, std::get<replica::IngestOutcome>(std::move(report.what)));
 }
 
@@ -373,7 +485,12 @@ void Intake::State::end(Ticket ticket, Job& job, replica::IngestOutcome outcome)
         if (work.is_table && receipt.plan.dry_run) receipt.table_stream = work.stream;
         if (work.translated) receipt.rejected = std::move(work.rejected);
         receipt.body_print = work.body_print;
+        if (job.place == Place::shard) receipt.decoded_us = job.since_us;
         if (job.place == Place::shard) receipt.shard = &parts_.catalog.shard_of(*work.stream);
+    }
+    if (job.reply) {
+        job.reply(encode_receipt(receipt));
+        receipts_.pop_back();
     }
     jobs_.erase(ticket.value);
     if (!is_collecting_) reports_->bell.ring();

@@ -33,6 +33,10 @@
 #include <string_view>
 #include <vector>
 
+namespace weir::cluster {
+class Shards;
+}
+
 namespace weir::intake {
 
 // Sizes after decompression.
@@ -57,6 +61,7 @@ struct Receipt {
     record::StreamPtr table_stream;       // of a dry run of a table: its sender may ask which columns there are
     record::Fingerprint body_print;       // if the plan has a key
     shard::Handle* shard = nullptr;       // null: the events reached none
+    std::int64_t decoded_us = 0;          // when they reached it; monotonic
 };
 
 struct Options {
@@ -64,6 +69,7 @@ struct Options {
     // What the log keeps under a plan's key. Runs on a thread of the shard. Needed only if plans have keys.
     std::string (*kept_answer)(std::string_view stream, const record::Fingerprint& body,
                                const replica::IngestOutcome& outcome) = nullptr;
+    bool serves_shards = false;  // it takes the events that other shards pass on; true of one intake of a node
 };
 
 // All of them outlive the intake.
@@ -71,6 +77,7 @@ struct Parts {
     catalog::Catalog& catalog;
     obs::Metrics& metrics;
     Clock& clock;
+    cluster::Shards* shards = nullptr;  // null: this node is alone
 };
 
 class Intake {

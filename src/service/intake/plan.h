@@ -47,6 +47,8 @@ struct Plan {
     // again, with a higher limit.
     std::function<Result<record::Translated>(std::string_view body, std::size_t bytes_max)> translate{};
     bool has_documents = false;  // Elasticsearch's: a new stream reads _id and @timestamp
+    // The events go to another shard if that has the stream. Only for NDJSON and translated bodies, without a key.
+    bool may_pass = false;
 };
 
 // Something that the sender should know although the events were stored.

@@ -4,6 +4,7 @@
 #include "base/format.h"
 #include "base/limits.h"
 #include "base/wire.h"
+#include "cluster/shard_calls.h"
 #include "record/csv.h"
 #include "record/registered_schemas.h"
 #include "replica/dry_run.h"
@@ -166,6 +167,8 @@ Step Decoder::find_stream(Work& work) {
     const std::string& name = work.plan.stream;
     if (auto stream = snapshot->stream(name)) return with_stream(work, std::move(stream));
     const bool is_view = snapshot->view(name) != nullptr;
+    if (work.plan.may_pass && !work.is_placed && !is_view && cluster::is_sharded(parts_.shards))
+        return Step::wants_shard;
     if (!options_.undeclared_streams && !is_view) {
         if (!names_known) return end_with(work, home.not_ready());
         // Another node may just have created it. The catalog catches up with the leader before it says no.
