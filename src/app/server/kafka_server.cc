@@ -44,6 +44,7 @@ Result<std::unique_ptr<kafka::Server>> open_kafka_server(const Settings& setting
     http.connections_max -= options.connections_max;
     options.node_id = settings.node_id;
     options.cluster_state = http.cluster_state;
+    options.shards = http.shards;
     options.leadership = [&raft = shard.raft(), member, self = settings.node_id] {
         std::string leader = member == nullptr ? self : member->controller().leader_name();
         return kafka::Leadership{raft.term(), leader == self, std::move(leader)};

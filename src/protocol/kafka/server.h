@@ -1,4 +1,5 @@
-// The Kafka port. A topic is a stream, and the Raft leader leads all partitions and coordinates all groups.
+// The Kafka port. A topic is a stream, and the leader of its shard leads all its partitions. The leader of shard 0
+// coordinates all groups.
 //
 //   net/ --> connections --> the table of requests --> requests/NAME.cc --> broker --> catalog, shard, files
 //
@@ -26,6 +27,14 @@
 #include <thread>
 #include <vector>
 
+namespace weir::auth {
+class Activity;
+}
+
+namespace weir::cluster {
+class Shards;
+}
+
 namespace weir::kafka {
 
 inline constexpr std::size_t connections_max = 4'096;
@@ -47,6 +56,7 @@ struct Options {
     std::string node_id;
     std::function<Leadership()> leadership;  // cheap, and for any thread
     cluster::ReadState cluster_state;
+    cluster::Shards* shards = nullptr;  // null: this node is alone
 };
 
 // All of them outlive the server. The shard stops before the server is destroyed, because it holds callbacks.
@@ -57,6 +67,7 @@ struct Parts {
     Clock& clock;
     feed::Feed& feed;
     intake::Ledger& ledger;
+    auth::Activity* activity = nullptr;  // shared with other doors; null: the port has its own
 };
 
 class Connections;

@@ -34,14 +34,15 @@ Broker::Broker(Options given, const Parts& node_parts, net::Loop& loop)
     : options(std::move(given)),
       parts(node_parts),
       net(loop),
-      auth(options.keys, parts.metrics, parts.clock),
+      auth(options.keys, parts.metrics, parts.clock, parts.activity),
       budget(options.memory, parts.ledger, parts.catalog, parts.clock),
       batches({parts.catalog, parts.metrics, parts.clock}, budget),
       fetches(*this),
       groups(*this, parts.metrics),
       readers_("weir-fetch", fetch_threads),
       changers_("weir-topics", 2),
-      waiter_("weir-catch-up", 1) {
+      waiter_("weir-catch-up", 1),
+      surveyed_(options.shards, 2) {
     for (std::size_t i = 0; i < fetch_threads; ++i)
         tables_.emplace_back(parts.disk, parts.clock, home().data_dir());
     // The key of the fingerprints is the one value that stays with the data for good. It must remain secret.
@@ -64,7 +65,10 @@ Code Broker::check_leader(const Leadership& now, std::int32_t epoch) {
 
 Brokers Broker::brokers(const Client& client) const {
     const Leadership now = options.leadership();
-    const cluster::ClusterState state = options.cluster_state();
+    return brokers(client, options.cluster_state(), now);
+}
+
+Brokers Broker::brokers(const Client& client, const cluster::ClusterState& state, const Leadership& now) const {
     Brokers all;
     all.epoch = now.epoch();
     for (const cluster::NodeState& node : state.nodes) {
@@ -100,10 +104,9 @@ Uuid Broker::topic_id(const record::Stream& stream) const {
     return id;
 }
 
-std::map<Uuid, record::StreamPtr> Broker::topics_by_id() const {
+std::map<Uuid, record::StreamPtr> Broker::topics_by_id(const catalog::CatalogSnapshot& present) const {
     std::map<Uuid, record::StreamPtr> all;
-    const auto present = parts.catalog.snapshot();
-    for (const auto& stream : present->streams)
+    for (const auto& stream : present.streams)
         all.emplace(topic_id(*stream.value), stream.value);
     return all;
 }
@@ -129,6 +132,26 @@ void Broker::begin_catch_up() {
             begin_catch_up();
             for (const auto& then : served)
                 then(freshness);
+        });
+    });
+}
+
+void Broker::survey(std::function<void(SurveyPtr)> then) {
+    next_survey_.push_back(std::move(then));
+    begin_survey();
+}
+
+void Broker::begin_survey() {
+    if (is_surveying_ || next_survey_.empty()) return;
+    is_surveying_ = true;
+    if (!surveyor_) surveyor_ = std::make_unique<Workers>("weir-survey", 1);
+    surveyor_->post([this, previous = last_survey_, waiting = std::exchange(next_survey_, {})](std::size_t) mutable {
+        post([this, taken = take_survey(*this, previous), served = std::move(waiting)] {
+            is_surveying_ = false;
+            last_survey_ = taken;
+            begin_survey();
+            for (const auto& then : served)
+                then(taken);
         });
     });
 }
@@ -159,6 +182,7 @@ void Broker::change(std::function<void()> task) {
 void Broker::start() {
     net.watch(batches.descriptor(), [this] { batches.on_readable(); });
     fetches.start();
+    surveyed_.serve(cluster::ShardCall::topics, [this](std::string_view call) { return answer_survey(*this, call); });
 }
 
 void Broker::on_tick() {
@@ -183,6 +207,8 @@ void Broker::on_drain() {
 
 void Broker::join_threads() {
     fetches.stop();
+    surveyed_.stop();
+    surveyor_.reset();
     for (Workers* workers : {&readers_, &changers_, &waiter_})
         workers->stop();
     tables_.clear();

@@ -3,15 +3,18 @@
 //   weir-fetch     read view.db and segments
 //   weir-topics    wait for the catalog
 //   weir-catch-up  waits until this node shows what is committed
+//   weir-survey    asks other shards for their topics and leaders
 //
 // Owner: the loop, except where noted.
 #pragma once
 
 #include "auth/authenticator.h"
+#include "cluster/shard_calls.h"
 #include "kafka/detail/batches.h"
 #include "kafka/detail/call.h"
 #include "kafka/detail/fetches.h"
 #include "kafka/detail/groups.h"
+#include "kafka/detail/survey.h"
 #include "kafka/detail/tables.h"
 #include "kafka/detail/workers.h"
 #include "kafka/server.h"
@@ -24,6 +27,7 @@
 #include <deque>
 #include <functional>
 #include <map>
+#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
@@ -43,7 +47,7 @@ struct BrokerNode {
     os::HostPort address;
 };
 
-// The cluster as clients see it.
+// A shard as clients see it.
 struct Brokers {
     std::vector<BrokerNode> reachable;  // with a Kafka port
     std::vector<std::int32_t> replicas, in_sync, offline;
@@ -71,15 +75,18 @@ class Broker {
     Leadership leadership() const;  // not here until the node has started
     // Whether this node serves partitions to a client that knows `epoch` (-1: none).
     static Code check_leader(const Leadership& now, std::int32_t epoch);
-    Brokers brokers(const Client& client) const;
+    Brokers brokers(const Client& client) const;  // of this node's shard
+    Brokers brokers(const Client& client, const cluster::ClusterState& state, const Leadership& now) const;
     std::int32_t node_number() const;
     // Both are the same on every node, and after a restore.
     const std::string& cluster_id() const { return cluster_id_; }
     Uuid topic_id(const record::Stream& stream) const;
-    std::map<Uuid, record::StreamPtr> topics_by_id() const;
+    std::map<Uuid, record::StreamPtr> topics_by_id(const catalog::CatalogSnapshot& present) const;
 
     // `then` and `done` run on the loop; `then` perhaps at once.
     void catch_up(std::function<void(Freshness)> then);
+    void survey(std::function<void(SurveyPtr)> then);
+    const SurveyPtr& last_survey() const { return last_survey_; }  // null: there was none
     void propose(const log::Section& section, std::function<void(LogIndex, const Status&)> done, bool gives_id = false);
     void soon(std::function<void()> task);  // on the loop, within a second
     void read(std::function<void(Tables&)> task);
@@ -94,6 +101,7 @@ class Broker {
 
   private:
     void begin_catch_up();
+    void begin_survey();
 
     Uuid cluster_uuid_{};
     std::string cluster_id_;
@@ -102,8 +110,13 @@ class Broker {
     std::vector<std::function<void()>> soon_;
     std::int64_t next_soon_us_ = 0;
     bool is_catching_up_ = false;
-    std::deque<Tables> tables_;  // one for each of readers_
+    std::deque<Tables> tables_;                                // one for each of readers_
+    std::vector<std::function<void(SurveyPtr)>> next_survey_;  // as next_catch_up_
+    bool is_surveying_ = false;
+    SurveyPtr last_survey_;
     Workers readers_, changers_, waiter_;
+    std::unique_ptr<Workers> surveyor_;  // from the first survey on
+    cluster::CallThreads surveyed_;
 };
 
 }  // namespace weir::kafka

@@ -82,12 +82,12 @@ class Call {
     // For throttle_time_ms. The connection begins no other request for as long after the response.
     std::int32_t throttle_ms = 0;
     std::atomic<bool> is_abandoned{false};  // the client has closed its side, or the server stops
-    SurveyPtr survey;  // null: there is one shard, or the request is only for this one
+    SurveyPtr survey;                       // null: there is one shard, or the request is only for this one
 
     // The streams that the request can name: with a survey, those of all shards.
     std::shared_ptr<const catalog::CatalogSnapshot> names() const;
     std::map<ShardId, Brokers> brokers_by_shard() const;  // without a survey, only this node's
-    void survey_again();  // after it has created a topic. Blocks
+    void survey_again();                                  // after it has created a topic. Blocks
 
     void drop_body();  // before a long wait, once no view is needed
 

@@ -65,7 +65,8 @@ Groups::Groups(Broker& broker, obs::Metrics& metrics)
 
 Code Groups::follow_leadership() {
     const Leadership now = broker_.leadership();
-    const Code code = !now.is_here || broker_.is_stopping()                   ? Code::not_coordinator
+    const bool coordinates = now.is_here && broker_.home().id() == cluster::first_shard;
+    const Code code = !coordinates || broker_.is_stopping()                   ? Code::not_coordinator
                       : broker_.parts.catalog.snapshot()->format < Format::v3 ? Code::coordinator_not_available
                                                                               : Code::none;
     if (coordinator_ && (code != Code::none || now.term != term_)) std::exchange(coordinator_, nullptr)->resign();
@@ -135,7 +136,8 @@ void Groups::propose(const log::Section& section, Code too_large, std::function<
 void Groups::store(log::GroupGeneration generation, std::function<void(Code)> done) {
     generations_.add();
     generation.term = term_;
-    const auto present = broker_.parts.catalog.snapshot();
+    const SurveyPtr& survey = broker_.last_survey();
+    const auto present = survey ? survey->names : broker_.parts.catalog.snapshot();
     for (log::GroupMember& member : generation.members)
         if (generation.protocol_type == consumer_protocol_type)
             member.partitions = partitions_of(*present, member.assignment);

@@ -1,9 +1,11 @@
 #include "kafka/detail/topics.h"
 
+#include "auth/activity.h"
 #include "kafka/detail/broker.h"
 #include "sql/settle_stream.h"
 #include "sql/statement.h"
 #include "sql/tokens.h"
+#include "statement/other_shards.h"
 
 #include <utility>
 #include <variant>
@@ -22,9 +24,9 @@ Refusal check_topic_configs(std::span<const sql::ConfigChange> configs) {
 template <class Statement>
 Result<Statement> topic_statement(const Call& call, const std::string& text) {
     if (call.broker.is_stopping()) return Error{Errc::shutting_down, "the server is stopping"};
-    auto statement = std::get<Statement>(TRY(sql::parse(text)));
-    statement.sent = {call.client->caller.name, text};
-    return statement;
+    auto parsed = std::get<Statement>(TRY(sql::parse(text)));
+    parsed.sent = {call.client->caller.name, text};
+    return parsed;
 }
 
 Status create_stream_of(const Call& call, const NewTopic& topic) {
@@ -33,7 +35,16 @@ Status create_stream_of(const Call& call, const NewTopic& topic) {
         topic_statement<sql::CreateStream>(call, sql::create_topic_sql(topic.name, topic.partitions, topic.configs)));
     TRY(sql::settle_stream(create, nullptr, names.snapshot()->format));
     if (names.home().disk_full()) return Error{Errc::disk_full, "the disk is full: free space, then try again"};
-    if (!topic.only_checks) TRY(names.create(create));
+    if (topic.only_checks) return {};
+    if (call.survey) {
+        cluster::Shards& shards = *call.broker.options.shards;
+        TRY(shards.refresh());
+        const ShardId shard = TRY(shards.place(topic.name, {}));
+        if (shard != shards.own()) return change_elsewhere(call, shard, create.sent.text);
+    }
+    TRY(names.create(create));
+    call.audit("statement", topic.name, create.sent.text);
+    call.broker.auth.activity().store();
     return {};
 }
 
@@ -41,9 +52,13 @@ Status alter_stream_of(const Call& call, const std::string& text, bool only_chec
     catalog::Catalog& names = call.broker.parts.catalog;
     auto alter = TRY(topic_statement<sql::AlterStream>(call, text));
     TRY(sql::settle_stream(alter, names.snapshot()->format));
+    const record::StreamPtr stream = call.names()->stream(alter.name);
     if (!only_checks) {
-        TRY(names.alter(alter));
-    } else if (const record::StreamPtr stream = names.snapshot()->stream(alter.name)) {
+        if (stream && stream->id.shard != names.home().id()) return change_elsewhere(call, stream->id.shard, text);
+        if (!TRY(names.alter(alter)).did) return {};
+        call.audit("statement", alter.name, text);
+        call.broker.auth.activity().store();
+    } else if (stream) {
         TRY(sql::altered(std::get<sql::CreateStream>(TRY(sql::parse(stream->statement))), alter));
     }
     return {};
@@ -57,6 +72,12 @@ Refusal config_refusal(const Status& status) {
 
 }  // namespace
 
+Status change_elsewhere(const Call& call, ShardId shard, std::string_view text) {
+    auth::Caller caller = call.client->caller;
+    caller.role = auth::Role::admin;  // as SQL needs; the request has checked what it needs itself
+    return statement::change_in_shard(*call.broker.options.shards, shard, caller, text);
+}
+
 Refusal refusal_of(const Error& error) {
     return {error.code == Errc::too_large ? Code::policy_violation : code_of(error.code), error.detail};
 }
@@ -68,7 +89,7 @@ Refusal refusal_of(Code code) {
 
 Refusal create_topic(const Call& call, const NewTopic& topic) {
     const auto check_taken = [&]() -> Refusal {
-        const auto present = call.broker.parts.catalog.snapshot();
+        const auto present = call.names();
         const std::string name(topic.name);
         if (present->stream(name)) return {Code::topic_already_exists, "topic " + name + " already exists"};
         if (present->streams.find(name) == nullptr && present->views.find(name) == nullptr) return {};

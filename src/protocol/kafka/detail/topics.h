@@ -15,6 +15,8 @@ struct Refusal {
     Code code = Code::none;
     std::string message = {};
 };
+Status change_elsewhere(const Call& call, ShardId shard, std::string_view text);  // runs a statement there. Blocks
+
 Refusal refusal_of(const Error& error);
 Refusal refusal_of(Code code);  // of Call::find_topic()
 

@@ -18,7 +18,7 @@ struct Creating {
     std::vector<sql::ConfigChange> configs;
 };
 
-Refusal create_asked_topic(const Call& call, Creating& topic, bool only_checks) {
+Refusal create_asked_topic(Call& call, Creating& topic, bool only_checks) {
     if (const Code code = call.check_topic(topic.name, Need::write); code != Code::none) return refusal_of(code);
     if (topic.assignments > 0 && (topic.partitions != -1 || topic.replication != -1))
         return {Code::invalid_request, "give either replica assignments, or partitions and a replication factor"};
@@ -28,12 +28,14 @@ Refusal create_asked_topic(const Call& call, Creating& topic, bool only_checks) 
         topic.partitions = static_cast<std::int32_t>(topic.assignments);
     else if (topic.partitions == -1)
         topic.partitions = call.broker.options.listener.partitions;
-    return create_topic(call, {topic.name, topic.partitions, topic.configs, only_checks});
+    Refusal refusal = create_topic(call, {topic.name, topic.partitions, topic.configs, only_checks});
+    call.survey_again();
+    return refusal;
 }
 
 void write_created(Writer& out, const Call& call, const Creating& topic, const Refusal& refusal) {
     const bool is_made = refusal.code == Code::none;
-    const record::StreamPtr stream = is_made ? call.broker.parts.catalog.snapshot()->stream(topic.name) : nullptr;
+    const record::StreamPtr stream = is_made ? call.names()->stream(topic.name) : nullptr;
     out.string(topic.name);
     if (out.since(7)) out.uuid(stream ? call.broker.topic_id(*stream) : Uuid{});
     out.code(refusal.code);

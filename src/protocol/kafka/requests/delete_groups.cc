@@ -41,7 +41,8 @@ Action read_delete_groups(Reader& in) {
                 if (all->open > log::groups_max) code = Code::invalid_request;
                 if (code != Code::none) continue;
                 all->open++;
-                all->call->broker.groups.drop({std::string(name)}, [all, result = &code](Code stored) {
+                all->call->broker.groups.drop({std::string(name)}, [all, group = name, result = &code](Code stored) {
+                    if (stored == Code::none) all->call->audit("drop_group", group);
                     *result = stored;
                     all->end_one();
                 });

@@ -1,4 +1,5 @@
 // Fetch sends batches as they are stored. It is never incremental: the session id is always 0.
+#include "auth/activity.h"
 #include "kafka/detail/broker.h"
 #include "kafka/requests/readers.h"
 #include "log/partition.h"
@@ -159,6 +160,7 @@ Action read_fetch(Reader& in) {
         fetch->call = call;
         for (Topic<Fetch::Partition>& topic : fetch->topics) {
             const FoundTopic found = call->find_topic(topic.name, Need::read);
+            if (found.stream) call->broker.auth.activity().note_read(call->client->caller, "fetch", topic.name);
             fetch->streams.push_back(found.stream ? found.stream->id : ObjectId());
             for (Fetch::Partition& partition : topic.partitions)
                 partition.code = found.code_at(partition.number);

@@ -35,7 +35,7 @@ Action read_find_coordinator(Reader& in) {
     const bool is_group = !in.since(1) || in.i8() == 0;
     if (in.since(4)) asked = in.strings();
     return [is_group, keys = std::move(asked)](const CallPtr& call) {
-        const Brokers brokers = call->broker.brokers(*call->client);
+        const Brokers brokers = call->brokers_by_shard()[cluster::first_shard];
         Writer out = call->response();
         const auto write = [&](std::string_view key) {
             const Coordinated found = coordinator_of(*call, key, is_group, brokers);

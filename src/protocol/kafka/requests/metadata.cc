@@ -5,6 +5,7 @@
 #include "sql/statement.h"
 
 #include <algorithm>
+#include <map>
 #include <memory>
 #include <numeric>
 #include <set>
@@ -24,8 +25,20 @@ struct MetadataAsked {
     std::vector<TopicAsked> topics;
 };
 
-void write_broker_nodes(Writer& out, const Brokers& brokers, bool has_rack) {
-    out.structs(brokers.reachable, [&](const BrokerNode& node) {
+using ShardBrokers = std::map<ShardId, Brokers>;
+
+// Any node serves what clients send to the controller. This is the leader of the first shard that has one.
+std::int32_t controller_of(const ShardBrokers& shards) {
+    for (const auto& [id, brokers] : shards)
+        if (brokers.leader.id >= 0) return brokers.leader.id;
+    return -1;
+}
+
+void write_broker_nodes(Writer& out, const ShardBrokers& shards, bool has_rack) {
+    std::vector<BrokerNode> nodes;
+    for (const auto& [id, brokers] : shards)
+        nodes.insert(nodes.end(), brokers.reachable.begin(), brokers.reachable.end());
+    out.structs(nodes, [&](const BrokerNode& node) {
         out.i32(node.id);
         out.string(node.address.host);
         out.i32(node.address.port);
@@ -33,8 +46,9 @@ void write_broker_nodes(Writer& out, const Brokers& brokers, bool has_rack) {
     });
 }
 
-void write_topic_metadata(Writer& out, const Broker& broker, const Brokers& brokers, const TopicAsked& topic) {
+void write_topic_metadata(Writer& out, const Broker& broker, const ShardBrokers& shards, const TopicAsked& topic) {
     const record::StreamPtr& stream = topic.found.stream;
+    const Brokers& brokers = shards.at(stream ? stream->id.shard : broker.home().id());
     out.code(topic.found.code);
     const std::string_view name = stream ? std::string_view(stream->name) : topic.name.value_or("");
     topic.name || !out.since(12) ? out.string(name) : out.string_or_null(name);
@@ -55,13 +69,13 @@ void write_topic_metadata(Writer& out, const Broker& broker, const Brokers& brok
 }
 
 void answer_metadata(Call& call, const MetadataAsked& asked, Freshness freshness) {
-    Brokers brokers = call.broker.brokers(*call.client);
-    if (freshness == Freshness::unknown) brokers.leader.id = -1;
+    ShardBrokers brokers = call.brokers_by_shard();
+    if (freshness == Freshness::unknown) brokers.at(call.broker.home().id()).leader.id = -1;
     Writer out = call.response();
     if (out.since(3)) out.i32(call.throttle_ms);
     write_broker_nodes(out, brokers, out.since(1));
     if (out.since(2)) out.string(call.broker.cluster_id());
-    if (out.since(1)) out.i32(brokers.leader.id);  // the controller
+    if (out.since(1)) out.i32(controller_of(brokers));
     out.structs(asked.topics, [&](const TopicAsked& topic) { write_topic_metadata(out, call.broker, brokers, topic); });
     if (out.since(8) && !out.since(11)) out.i32(operations_unknown);
     call.answer(std::move(out));
@@ -73,13 +87,12 @@ void find_topics(const Call& call, MetadataAsked& asked, Freshness freshness) {
     std::erase_if(asked.topics,
                   [&seen](const TopicAsked& topic) { return !seen.emplace(topic.id, topic.name).second; });
     const bool has_ids = std::ranges::any_of(asked.topics, [](const TopicAsked& topic) { return !topic.name; });
-    const auto by_id = has_ids ? call.broker.topics_by_id() : std::map<Uuid, record::StreamPtr>();
+    const auto by_id = has_ids ? call.broker.topics_by_id(*call.names()) : std::map<Uuid, record::StreamPtr>();
     for (TopicAsked& topic : asked.topics) {
         const auto known = by_id.find(topic.id);
         if (topic.name)
             topic.found = call.find_topic(*topic.name, Need::any);
-        else if (known != by_id.end() &&
-                 catalog::within(call.broker.parts.catalog.snapshot(), scope)->stream(known->second->name))
+        else if (known != by_id.end() && catalog::within(call.names(), scope)->stream(known->second->name))
             topic.found.stream = known->second;
         else
             topic.found.code = Code::unknown_topic_id;
@@ -88,7 +101,7 @@ void find_topics(const Call& call, MetadataAsked& asked, Freshness freshness) {
         if (!sql::check_name(topic.name.value_or(""))) topic.found.code = Code::invalid_topic;
     }
     if (!asked.wants_all) return;
-    const auto present = catalog::within(call.broker.parts.catalog.snapshot(), scope);
+    const auto present = catalog::within(call.names(), scope);
     for (const auto& stream : present->streams)
         asked.topics.push_back({{}, std::nullopt, {Code::none, stream.value}});
 }
@@ -97,11 +110,12 @@ bool is_unknown_topic(const TopicAsked& topic) {
     return topic.found.code == Code::unknown_topic_or_partition;
 }
 
-void create_unknown_topics(const Call& call, MetadataAsked& asked) {
+void create_unknown_topics(Call& call, MetadataAsked& asked) {
     for (TopicAsked& topic : asked.topics) {
         if (!is_unknown_topic(topic) || call.is_abandoned) continue;
         const std::string_view name = topic.name.value_or("");
         const Code code = create_topic(call, {name, call.broker.options.listener.partitions}).code;
+        call.survey_again();
         topic.found = call.find_topic(name, Need::any);
         const bool is_final = code == Code::invalid_topic || code == Code::policy_violation;
         if (!topic.found.stream) topic.found.code = is_final ? code : Code::leader_not_available;
@@ -142,14 +156,14 @@ Action read_describe_cluster(Reader& in) {
     in.boolean();  // whether to list operations
     constexpr std::int8_t broker_endpoints = 1;
     return [endpoints = in.since(1) ? in.i8() : broker_endpoints](const CallPtr& call) {
-        const Brokers brokers = call->broker.brokers(*call->client);
+        const ShardBrokers brokers = call->brokers_by_shard();
         Writer out = call->response();
         out.i32(call->throttle_ms);
         out.code(endpoints == broker_endpoints ? Code::none : Code::unsupported_endpoint_type);
         out.string_or_null("");
         if (out.since(1)) out.i8(endpoints);
         out.string(call->broker.cluster_id());
-        out.i32(brokers.leader.id);
+        out.i32(controller_of(brokers));
         write_broker_nodes(out, brokers, true);
         out.i32(operations_unknown);
         call->answer(std::move(out));

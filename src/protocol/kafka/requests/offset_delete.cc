@@ -58,8 +58,10 @@ Action read_offset_delete(Reader& in) {
                 }
             }
             if (section.partitions.empty()) return answer_offset_delete(*call, *topics, Code::none);
-            call->broker.groups.drop(std::move(section),
-                                     [call, topics](Code stored) { answer_offset_delete(*call, *topics, stored); });
+            call->broker.groups.drop(std::move(section), [call, group, topics](Code stored) {
+                if (stored == Code::none) call->audit("reset_group", group);
+                answer_offset_delete(*call, *topics, stored);
+            });
         });
     };
 }
