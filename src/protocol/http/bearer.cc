@@ -1,6 +1,7 @@
 #include "http/detail/bearer.h"
 
-#include "base/base64.h"
+#include "base/ascii.h"
+#include "base/encodings.h"
 #include "http/detail/media_type.h"
 #include "record/json.h"
 
@@ -82,6 +83,7 @@ std::optional<Problem> check_bearer(auth::Authenticator& keys, const RequestHead
     caller.role = keys.has_keys() ? auth::Role::reader : auth::Role::admin;
     caller.streams = {};
     caller.only_reads = false;
+    caller.meter = nullptr;
     if (!keys.has_keys() || needs == Permission::open) return std::nullopt;
     if (auto problem = identify(keys, head, route, caller)) return problem;
     if (needs == Permission::any_key) return std::nullopt;

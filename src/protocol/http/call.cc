@@ -1,6 +1,7 @@
 #include "http/detail/call.h"
 
 #include "base/check.h"
+#include "http/detail/audit.h"
 #include "http/detail/read_wait.h"
 #include "http/live/live_text.h"
 
@@ -63,6 +64,12 @@ void Reply::send(Answer&& answer) {
          Part::last);
 }
 
+void Reply::pass_to(ShardId shard, bool is_read) {
+    CHECK(!began_);
+    began_ = true;
+    mailbox_.post(StatementElsewhere{call_.connection, shard, is_read, call_.body});
+}
+
 bool Reply::begin(int status, std::string_view content_type, std::string_view trailers, std::string_view more_fields) {
     CHECK(!began_);
     began_ = true;
@@ -114,6 +121,7 @@ void handle_call(const RouteContext& context, const Call& call, Reply& reply) {
     Answer answer = call.unreadable ? refused(*call.unreadable)
                     : parameters    ? call.route->handler(context, call, parameters.value(), reply)
                                     : refused(parameters.error());
+    if (parameters) audit_call(context, call, parameters.value(), answer);
     if (reply.began()) return;
     answer.headers += staleness;
     // Browsers take a 408 on a connection that they use again for its end, and send the request once more: a query at

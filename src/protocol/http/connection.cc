@@ -1,6 +1,8 @@
 // What the bytes of a connection mean: heads, bodies, answers, and what goes on where.
+#include "base/ascii.h"
 #include "base/check.h"
 #include "base/limits.h"
+#include "cluster/shard_calls.h"
 #include "http/detail/body_pace.h"
 #include "http/detail/ingest_answer.h"
 #include "http/detail/ingest_plan.h"
@@ -203,23 +205,26 @@ void Loop::on_head(Connection& c) {
     c.head_only = head.method == "HEAD";
     c.head_bytes += head.upgrade.size() + head.connection.size() + head.ws_protocols.size() +
                     head.content_encoding.size();  // copies
-    c.answered = c.cut_short = false;
+    c.answered = c.cut_short = c.is_held_back = false;
     c.route = nullptr;
     c.origin.clear();
-    c.cors.clear();
-    if (!head.origin.empty() && browsers_.allows_origin(head.origin)) {
+    // For a guest, the node that has the client has applied its own rules.
+    const bool is_guest = c.guest != nullptr;
+    if (!is_guest) c.cors.clear();
+    if (!is_guest && !head.origin.empty() && browsers_.allows_origin(head.origin)) {
         c.origin = head.origin;
         c.cors = cors_fields(head.origin);
     }
 
-    c.parser->drop_prefix(rules_->base_path);
+    if (!is_guest) c.parser->drop_prefix(rules_->base_path);
     const std::string_view path = head.target.substr(0, head.target.find('?'));
     Match match = match_route(head.method, path);
     c.foreign = ForeignRequest::of(match.route, head);
     const bool is_lost = match.route == nullptr && match.allow.empty() && is_page_address(head, path);
     const bool is_page =
         is_lost || (match.route != nullptr && (match.route->id == RouteId::home || match.route->id == RouteId::shell));
-    if (auto problem = browsers_.check(head, is_page)) return refuse(c, *problem, reason_of(problem->status));
+    if (auto problem = is_guest ? std::nullopt : browsers_.check(head, is_page))
+        return refuse(c, *problem, reason_of(problem->status));
     if (is_lost) {
         metrics_.refused(Refusal::route);
         if (!c.parser->complete()) c.keep_alive = false;
@@ -284,6 +289,10 @@ void Loop::on_head(Connection& c) {
     }
     const std::size_t bytes_max = match.route->body_bytes_max;
     if (head.content_length.value_or(0) > bytes_max) return refuse(c, too_large(bytes_max), Refusal::too_large);
+    if (match.route->place == Place::ingest && !is_guest && (!c.foreign || c.plan.translate)) {
+        begin_trace(c);
+        if (is_over_limit(c)) return;
+    }
     c.parser->limit_body(bytes_max);
     if (match.route->id == RouteId::socket) {
         if (auto refusal = refuse_upgrade(head)) {
@@ -306,6 +315,7 @@ void Loop::on_head(Connection& c) {
         c.call->content_type = head.content_type.substr(0, 200);
         c.call->coding = coding_of(head.content_encoding).value_or(Coding::identity);
         c.call->is_browser = is_browser(head);
+        c.call->was_passed = is_guest;
         c.call->caller = c.caller;
         c.call->rules = rules_;
         c.call->who = who(c);
@@ -351,6 +361,7 @@ void Loop::on_complete(Connection& c) {
     CHECK(c.state == ConnectionState::body && c.route != nullptr);
     c.state = ConnectionState::busy;
     c.mark_us = parts_.clock.monotonic_us();
+    if (cluster::is_sharded(options_.shards) && pass_request(c)) return;
     switch (c.route->place) {
         case Place::ingest:
             return submit_events(c);
@@ -438,13 +449,15 @@ void Loop::drop_line(const Connection& c) {
 
 void Loop::answer(Connection& c, Answer reply) {
     if (c.state == ConnectionState::closed) return;
+    if (c.trace) end_trace(c, reply.status);
     if (reply.status == 503 && c.foreign && retries_only_after_close(c.parser->head())) {
         metrics_.answered(RouteId::elastic, 503, static_cast<double>(parts_.clock.monotonic_us() - c.began_us) / 1e6);
         return close(c);
     }
     // Senders that pipeline keep their order by this: behind events that were turned away for now, or whose fate is
     // unknown, nothing more of the connection is looked at. What is already here is dropped by finish().
-    if (c.route != nullptr && c.route->place == Place::ingest && (reply.status == 503 || reply.status == 504)) {
+    const bool is_for_now = reply.status == 429 || reply.status == 503 || reply.status == 504;
+    if (c.route != nullptr && c.route->place == Place::ingest && is_for_now) {
         c.cut_short = c.keep_alive && !draining_;
         c.keep_alive = false;
     }
@@ -458,6 +471,7 @@ void Loop::answer(Connection& c, Answer reply) {
 }
 
 void Loop::finish(Connection& c) {
+    if (c.guest != nullptr) return end_guest(c, c.keep_alive || draining_ ? PassEnd::done : PassEnd::done_and_close);
     const RouteId id = c.route != nullptr ? c.route->id : RouteId::none;
     const std::int64_t now = parts_.clock.monotonic_us();
     metrics_.answered(id, c.status, static_cast<double>(now - c.began_us) / 1e6);
@@ -479,8 +493,10 @@ void Loop::finish(Connection& c) {
 }
 
 void Loop::submit_events(Connection& c) {
+    if (is_held_back(c)) return;
     std::string body = c.parser->take_body();
     if (c.foreign && !c.plan.translate) return answer(c, c.foreign->handshake(body));
+    meter_body(c, body.size());
     c.ticket = intake_.submit(c.id.value, std::move(c.plan), std::move(body), c.body.take());
 }
 
@@ -493,6 +509,8 @@ void Loop::on_receipts() {
 
 void Loop::on_receipt(Connection& c, const intake::Receipt& receipt) {
     CHECK(c.state == ConnectionState::busy);
+    if (c.guest != nullptr && on_guest_receipt(c, receipt)) return;
+    meter_receipt(c, receipt);
     if (auto next = c.foreign ? c.foreign->next_plan(receipt) : std::nullopt) {
         c.ticket = intake_.submit(c.id.value, std::move(*next), {}, budget_.lease(intake::Account::bodies));
         return;

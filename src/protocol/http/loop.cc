@@ -1,10 +1,12 @@
 // Sockets: accept, read, write, deadlines, the end. What the bytes mean is in connection.cc.
 #include "http/detail/loop.h"
 
+#include "base/ascii.h"
 #include "base/limits.h"
 #include "http/detail/bearer.h"
 #include "http/detail/body_pace.h"
 #include "http/live/ws_handshake.h"
+#include "os/clock.h"
 
 #include <algorithm>
 #include <array>
@@ -109,7 +111,8 @@ Loop::Loop(const ServerOptions& options, ServerParts parts, auth::Authenticator&
       live_(live),
       browsers_(rules_->hosts, rules_->origins),
       budget_(options.memory, parts.ledger != nullptr ? *parts.ledger : own_ledger_, parts.catalog, parts.clock),
-      intake_({options.undeclared_streams, kept_answer}, {parts.catalog, parts.metrics, parts.clock}, budget_),
+      intake_({options.undeclared_streams, kept_answer, true},
+              {parts.catalog, parts.metrics, parts.clock, options.shards}, budget_),
       short_sql_(parts),
       metrics_(parts.metrics),
       buffer_(read_bytes),
@@ -168,12 +171,15 @@ void Loop::run(Workers& workers) {
     uv_poll_start(&intake_poll_, UV_READABLE,
                   [](uv_poll_t* p, int, int) { static_cast<Loop*>(p->data)->on_receipts(); });
     if (rules_->tls) handshakes_ = std::make_unique<tls::HandshakeThread>();
+    next_pass_ += os::random_u64() / 2;  // other nodes may still have guests from before a restart
+    serve_guests();
     uv_run(&loop_, UV_RUN_DEFAULT);
+    dismiss_guests();
     handshakes_.reset();
     owned_.release();
 }
 
-void Loop::on_connection() {
+Connection& Loop::add_connection() {
     auto made = std::make_unique<Connection>();
     Connection& c = *made;
     c.loop = this;
@@ -183,6 +189,11 @@ void Loop::on_connection() {
     uv_tcp_init(&loop_, &c.tcp);
     c.tcp.data = &c;
     connections_.emplace(c.id.value, std::move(made));
+    return c;
+}
+
+void Loop::on_connection() {
+    Connection& c = add_connection();
     const bool accepted =
         uv_accept(reinterpret_cast<uv_stream_t*>(&listener_), reinterpret_cast<uv_stream_t*>(&c.tcp)) == 0;
     const std::size_t most = std::min(options_.connections_max, rules_->tls ? tls_connections_max : SIZE_MAX);
@@ -196,13 +207,15 @@ void Loop::on_connection() {
     metrics_.connections(connections_.size());
     c.caller.peer = address_text(c.tcp, uv_tcp_getpeername);
     c.mark_us = parts_.clock.monotonic_us();
-    if (!ticking_) {
-        ticking_ = true;
-        date_ = http_date(parts_.clock.wall_ms());
-        uv_timer_start(
-            &tick_, [](uv_timer_t* t) { static_cast<Loop*>(t->data)->on_tick(); }, tick_ms, tick_ms);
-    }
+    start_ticking();
     read_on(c);
+}
+
+void Loop::start_ticking() {
+    if (std::exchange(ticking_, true)) return;
+    date_ = http_date(parts_.clock.wall_ms());
+    uv_timer_start(
+        &tick_, [](uv_timer_t* t) { static_cast<Loop*>(t->data)->on_tick(); }, tick_ms, tick_ms);
 }
 
 // The rest of a body goes right to where it stays.
@@ -213,7 +226,7 @@ std::span<char> Loop::space_for(Connection& c, std::vector<char>& buffer) {
 }
 
 void Loop::read_on(Connection& c) {
-    if (c.reading || c.half_closed || c.state == ConnectionState::closed) return;
+    if (c.reading || c.half_closed || c.state == ConnectionState::closed || c.guest != nullptr) return;
     const int started = uv_read_start(
         reinterpret_cast<uv_stream_t*>(&c.tcp),
         [](uv_handle_t* handle, std::size_t, uv_buf_t* out) {
@@ -258,6 +271,7 @@ void Loop::on_end_of_input(Connection& c) {
     pause(c);
     c.half_closed = true;
     if (c.flow) c.flow->hung_up.store(true);
+    pass_hang_up(c);
     // A complete request still gets its answer. A tail never completes, so it ends when the client closes its side.
     if (c.is_live) return close(c);
     if (c.state != ConnectionState::busy && c.state != ConnectionState::sending) close(c);
@@ -291,6 +305,7 @@ void Loop::on_request_bytes(Connection& c, std::string_view bytes) {
 
 void Loop::write(Connection& c, std::string&& bytes, bool counts) {
     if (c.state == ConnectionState::closed || bytes.empty()) return;
+    if (c.guest != nullptr) return write_to_guest(c, std::move(bytes), counts);
     const std::size_t size = bytes.size();
     if (c.tls) {
         if (!c.tls->write(bytes)) return close(c);
@@ -382,6 +397,9 @@ void Loop::linger(Connection& c) {
 
 void Loop::close(Connection& c) {
     if (c.state == ConnectionState::closed) return;
+    if (c.guest != nullptr) return end_guest(c, PassEnd::cut);
+    while (!c.passes.empty())
+        end_pass(c.passes.back());
     // In HTTP/1.0 the end of the connection ends the answer: one that is not whole must not look so.
     const bool is_torn = c.http10 && c.state == ConnectionState::sending && (!c.answered || c.unsent_bytes > 0);
     if (c.tls && c.state != ConnectionState::handshake && !is_torn && c.unsent_bytes == 0) {
@@ -409,14 +427,16 @@ void Loop::on_closed(ConnectionId id) {
         metrics_.body_bytes_in_flight(budget_.bytes(Account::bodies));  // nobody looks from here on
     metrics_.connections(connections_.size());
     if (!connections_.empty()) return;
-    ticking_ = false;
-    uv_timer_stop(&tick_);
+    ticking_ = !guests_.empty();
+    if (!ticking_) uv_timer_stop(&tick_);
     if (draining_) end_run();
 }
 
 void Loop::on_before_sleep() {
     replay_applied();
-    const bool must_poll = intake_.before_sleep() || !unapplied_.empty();
+    if (!due_passes_.empty()) advance_passes();
+    if (!ready_guests_.empty()) answer_guests();
+    const bool must_poll = intake_.before_sleep() || !unapplied_.empty() || !due_passes_.empty();
     if (must_poll)
         uv_timer_start(
             &poll_, [](uv_timer_t*) {}, intake::poll_ms, 0);
@@ -428,10 +448,11 @@ void Loop::on_tick() {
     metrics_.body_bytes_in_flight(budget_.bytes(Account::bodies));
     workers_->expire(now);
     intake_.expire();
+    tick_guests(now);
     if (budget_.free_memory().is_tight()) return_memory();
     // close() only marks: the map changes in on_closed.
     for (auto& [id, connection] : connections_)
-        check_deadlines(*connection, now);
+        if (connection->guest == nullptr) check_deadlines(*connection, now);
 }
 
 void Loop::return_memory() {
@@ -507,6 +528,8 @@ void Loop::check_deadlines(Connection& c, std::int64_t now_us) {
         case ConnectionState::upgraded:
             return tick_socket(c, now_us);
         case ConnectionState::busy:  // queries and the intake have their own deadlines
+            if (c.is_held_back) submit_events(c);
+            return;
         case ConnectionState::sending:
         case ConnectionState::closed:
             return;
@@ -514,6 +537,10 @@ void Loop::check_deadlines(Connection& c, std::int64_t now_us) {
 }
 
 bool Loop::authenticate(Connection& c) {
+    if (c.guest != nullptr) {
+        identify_guest(c);
+        return true;
+    }
     const Permission needs = c.route != nullptr ? c.route->needs : Permission::read;
     const std::string_view route = c.route != nullptr ? c.route->pattern : "an unknown address";
     RequestHead head = c.parser->head();
@@ -592,7 +619,7 @@ void Loop::on(RulesChanged&& mail) {
     browsers_ = BrowserRules(rules_->hosts, rules_->origins);
     for (auto& [id, connection] : connections_) {
         Connection& c = *connection;
-        if (!may_last(c) || is_welcome(c, *before)) continue;
+        if (c.guest != nullptr || !may_last(c) || is_welcome(c, *before)) continue;
         if (c.state == ConnectionState::upgraded)
             close_socket(c, WsClose::policy, "the API key or origin is no longer allowed");
         else
@@ -617,6 +644,7 @@ bool Loop::is_welcome(const Connection& c, const AccessRules& before) const {
 void Loop::on(StopRequested&& mail) {
     if (draining_) return;
     draining_ = true;
+    stop_passed_tails();
     live_.stop();
     uv_close(reinterpret_cast<uv_handle_t*>(&listener_), nullptr);
     for (auto& [id, connection] : connections_) {

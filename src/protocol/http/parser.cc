@@ -1,5 +1,6 @@
 #include "http/detail/parser.h"
 
+#include "base/ascii.h"
 #include "base/check.h"
 #include "base/limits.h"
 
@@ -95,10 +96,6 @@ using BeastParser = bhttp::request_parser<InPlaceBody>;
 
 std::string_view view(beast::string_view s) {
     return {s.data(), s.size()};
-}
-
-bool is_digits(std::string_view s) {
-    return !s.empty() && std::all_of(s.begin(), s.end(), [](char c) { return c >= '0' && c <= '9'; });
 }
 
 // A list may come in several fields, which are one (RFC 9110, 5.3).
@@ -293,6 +290,8 @@ void RequestParser::State::read_extension(std::string_view name, std::string_vie
         head.sec_fetch_site = value;
     } else if (is("sec-fetch-mode")) {
         head.sec_fetch_mode = value;
+    } else if (is("traceparent")) {
+        head.traceparent = value;
     } else if (is("last-event-id")) {
         head.last_event_id = value;
     }
@@ -400,6 +399,21 @@ void RequestParser::drop_prefix(std::string_view prefix) {
 
 const RequestHead& RequestParser::head() const {
     return state_->head;
+}
+std::string RequestParser::head_text(std::size_t body_size, bool keeps_coding) const {
+    const RequestHead& read = state_->head;
+    std::string text(read.method);
+    text.append(" ").append(read.target).append(read.http10 ? " HTTP/1.0\r\n" : " HTTP/1.1\r\n");
+    for (const auto& field : state_->beast->get()) {
+        const bhttp::field name = field.name();
+        if (name == bhttp::field::authorization || name == bhttp::field::content_length ||
+            name == bhttp::field::transfer_encoding || name == bhttp::field::expect ||
+            (name == bhttp::field::content_encoding && !keeps_coding))
+            continue;
+        text.append(view(field.name_string())).append(":").append(view(field.value())).append("\r\n");
+    }
+    if (body_size > 0) text.append("Content-Length:").append(std::to_string(body_size)).append("\r\n");
+    return text + "\r\n";
 }
 bool RequestParser::begun() const {
     return state_->any;

@@ -1,14 +1,18 @@
 #include "http/server.h"
 
 #include "base/check.h"
+#include "cluster/shard_calls.h"
 #include "http/detail/call.h"
 #include "http/detail/loop.h"
 #include "http/detail/mailbox.h"
 #include "http/detail/workers.h"
 #include "http/live/live_server.h"
 #include "os/thread.h"
+#include "statement/other_shards.h"
+#include "statement/schemas.h"
 
 #include <atomic>
+#include <optional>
 #include <thread>
 #include <utility>
 
@@ -33,6 +37,10 @@ class HttpServer : public Server {
         CHECK(!thread_.joinable() && !stopped_);
         workers_ = std::make_unique<Workers>(context_, mailbox_, options_.pool_threads, options_.pool_waiting_max);
         live_->start();
+        statement::serve_other_shards(context_.statements, calls_);
+        calls_.serve(cluster::ShardCall::streams,
+                     [this](std::string_view call) { return answer_streams(context_, call); });
+        schemas_.emplace(context_.statements, options_.node_id);
         thread_ = os::start_thread("weir-http", [this] { loop_->run(*workers_); });
     }
 
@@ -51,29 +59,35 @@ class HttpServer : public Server {
         if (workers_) parts_.queries.stop();
         if (workers_ && parts_.own_queries != nullptr) parts_.own_queries->stop();
         if (workers_ && parts_.tail_queries != nullptr) parts_.tail_queries->stop();
+        schemas_.reset();
+        calls_.stop();
         workers_.reset();
         loop_.reset();
         live_.reset();  // behind the loop, whose connections speak to it
     }
 
     std::string address() const override { return context_.address; }
+    const statement::Context& statements() const override { return context_.statements; }
 
   private:
     ServerOptions options_;
     ServerParts parts_;
     std::atomic<bool> stopping_{false};
-    auth::Authenticator auth_{options_.rules.keys, parts_.metrics, parts_.clock};
+    auth::Authenticator auth_{options_.rules.keys, parts_.metrics, parts_.clock, parts_.activity};
     RouteContext context_{
         options_,
         parts_,
         stopping_,
         {parts_.catalog, parts_.queries, parts_.own_queries != nullptr ? *parts_.own_queries : parts_.queries,
-         parts_.clock, auth_, stopping_, [this] { return leader_name(context_); }, options_.change_connector},
+         parts_.clock, auth_, stopping_, [this] { return leader_name(context_); }, options_.change_connector,
+         options_.change_alert, options_.shards, &parts_.disk},
         {}};
     std::shared_ptr<Mailbox> mailbox_;
     std::unique_ptr<LiveServer> live_;
     std::unique_ptr<Loop> loop_;
     std::unique_ptr<Workers> workers_;
+    cluster::CallThreads calls_{options_.shards, options_.pool_threads};
+    std::optional<statement::SchemaCopier> schemas_;
     std::jthread thread_;
     bool stopped_ = false;
 };

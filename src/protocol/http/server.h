@@ -30,7 +30,7 @@
 namespace weir::auth {
 class Activity;
 struct Caller;
-}
+}  // namespace weir::auth
 namespace weir::cluster {
 class Shards;
 }
@@ -84,7 +84,7 @@ struct ServerParts {
     query::Pool* own_queries = nullptr;
     query::ShortReads* short_reads = nullptr;  // the loop's, from start() to stop(); null: workers read everything
     intake::Ledger* ledger = nullptr;          // shared with other doors; null: this door has its own
-    feed::Feed* feed = nullptr;  // shared with whatever else follows commits; null: this server has its own
+    feed::Feed* feed = nullptr;          // shared with whatever else follows commits; null: this server has its own
     auth::Activity* activity = nullptr;  // shared with other doors; null: this door has its own
 };
 
@@ -102,7 +102,7 @@ class Server {
     // is answered `shutting_down` (or, if its rows have begun, cut off), within a second more. Closes everything, joins
     // its threads. The pool is stopped in any case.
     virtual void stop(std::int64_t drain_ms) = 0;
-    virtual std::string address() const = 0;  // "127.0.0.1:8080", the real port
+    virtual std::string address() const = 0;                   // "127.0.0.1:8080", the real port
     virtual const statement::Context& statements() const = 0;  // for others that run statements as this server does
 };
 

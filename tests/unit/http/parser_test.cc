@@ -214,3 +214,15 @@ TEST_CASE("A body of a declared length takes no more memory than that") {
     CHECK(parser.body_memory() < 5'001'000);
     CHECK(parser.take_body() == std::string(5'000'000, 'x'));
 }
+
+TEST_CASE("A head that is passed on has the body's length, and neither the key nor a proxy's path") {
+    RequestParser parser;
+    const std::string_view head =
+        "POST /weir/v1/sql?a=b HTTP/1.1\r\nHost: x\r\nAuthorization: Bearer k\r\nExpect: 100-continue\r\n"
+        "Transfer-Encoding: chunked\r\nContent-Encoding: gzip\r\nce-id: 1\r\n\r\n";
+    REQUIRE(parser.put(head).step == ParseStep::head);
+    parser.drop_prefix("/weir");
+    CHECK(parser.head_text(5, true) ==
+          "POST /v1/sql?a=b HTTP/1.1\r\nHost:x\r\nContent-Encoding:gzip\r\nce-id:1\r\nContent-Length:5\r\n\r\n");
+    CHECK(parser.head_text(0, false) == "POST /v1/sql?a=b HTTP/1.1\r\nHost:x\r\nce-id:1\r\n\r\n");
+}

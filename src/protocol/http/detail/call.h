@@ -36,6 +36,7 @@ struct Call {
     bool keep_alive = true;
     bool http10 = false;
     bool is_browser = false;  // who sends what was answered 408 again, by itself
+    bool was_passed = false;  // by the node that has the client
     auth::Caller caller;
     std::shared_ptr<const AccessRules> rules;
     std::string who;              // Loop::who()
@@ -69,7 +70,8 @@ class Reply {
     // however slowly its rows are read. Monotonic.
     void wait_until(std::int64_t deadline_us) { deadline_us_ = deadline_us; }
 
-    void send(Answer&& answer);  // a whole one
+    void send(Answer&& answer);                 // a whole one
+    void pass_to(ShardId shard, bool is_read);  // none: the loop sends the request there
     // A streamed one: begin, any number of pieces, end (or cut). The bools are false once the client is gone, or is not
     // waited for any longer. `trailers`: names of the fields that end() may bring ("A, B"), and then the fields, each
     // line ended by CRLF. Some clients fail on them, and HTTP/1.0 has none. `more_fields`: further ones of the head.
@@ -100,6 +102,8 @@ class Reply {
 std::optional<std::int64_t> query_deadline_us(const Call& call);
 std::optional<std::int64_t> sql_deadline_us(const Call& call, const Parameters& parameters);     // reads the statement
 std::optional<std::int64_t> events_deadline_us(const Call& call, const Parameters& parameters);  // with a `where`
+
+Result<std::string> answer_streams(const RouteContext& context, std::string_view bytes);  // for another shard's list
 
 std::string leader_name(const RouteContext& context);  // "": there is none now
 

@@ -15,6 +15,7 @@
 #include "auth/authenticator.h"
 #include "base/limits.h"
 #include "base/owned.h"
+#include "base/wire.h"
 #include "http/detail/browser.h"
 #include "http/detail/call.h"
 #include "http/detail/mailbox.h"
@@ -26,6 +27,7 @@
 #include "http/foreign/request.h"
 #include "http/live/live_server.h"
 #include "http/live/web_socket.h"
+#include "http/passing/passing.h"
 #include "http/server.h"
 #include "intake/intake.h"
 #include "tls/handshake_thread.h"
@@ -34,11 +36,13 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <span>
 #include <string>
 #include <string_view>
 #include <unordered_map>
+#include <utility>
 #include <vector>
 
 namespace weir::http {
@@ -98,12 +102,16 @@ struct Connection {
     std::unique_ptr<ForeignRequest> foreign;  // null: the request is of our own API
     intake::Plan plan;                        // of events, until their body is complete
     intake::Ticket ticket;                    // from then on
+    bool is_held_back = false;                // its events wait for its key's rate limit
+    std::unique_ptr<IngestTrace> trace;       // null: it is not sampled
     std::unique_ptr<Call> call;               // until it is handed to the pool
     std::shared_ptr<Flow> flow;               // while a worker answers
     intake::Lease body;                       // Account::bodies
     bool is_live = false;        // a tail or a WebSocket: the live thread answers, for as long as the client stays
     std::string live_parameter;  // of the path, until then
     std::unique_ptr<WebSocket> socket;
+    std::vector<std::uint64_t> passes;  // of it, or of its subscriptions, to other shards
+    Guest* guest = nullptr;             // set if another node has the client; `tcp` has no socket then
 
     // Deadlines: since when, and how much had been done then.
     std::int64_t mark_us = 0;
@@ -129,7 +137,9 @@ class Loop {
     Status listen();
 
     // Sockets
+    Connection& add_connection();
     void on_connection();
+    void start_ticking();
     void on_read(Connection& c, const char* data, ssize_t size);
     static std::span<char> space_for(Connection& c, std::vector<char>& buffer);  // for its next plaintext
     void on_bytes(Connection& c, std::string_view bytes);                        // plaintext
@@ -184,12 +194,53 @@ class Loop {
     void replay(Connection& c, const ReadAnswer& kept);
     void replay_applied();
 
+    // Rate limits, usage and traces of requests with events (metering.cc)
+    bool is_over_limit(Connection& c);  // at the head. True: refused
+    bool is_held_back(Connection& c);   // with the whole body. True: ask again at the next tick
+    void meter_body(Connection& c, std::size_t bytes);
+    void meter_receipt(Connection& c, const intake::Receipt& receipt);
+    void begin_trace(Connection& c);
+    void end_trace(Connection& c, int status);
+
     // Connections that stay (socket.cc)
     void start_live(Connection& c);
     void on_socket_bytes(Connection& c, std::string_view bytes);
     void close_socket(Connection& c, WsClose code, std::string_view reason);
     void end_socket(Connection& c);
     void tick_socket(Connection& c, std::int64_t now_us);
+
+    // Requests for other shards (passing/pass.cc). The first two return false if this shard serves it.
+    bool pass_request(Connection& c);
+    bool pass_message(Connection& c, std::string_view message);
+    void begin_pass(Connection& c, Pass pass, std::string_view head, std::string_view body,
+                    std::string_view message = {});
+    void advance_passes();
+    void open_guest(std::uint64_t number, Pass& pass);
+    void call_guest(std::uint64_t number, const Pass& pass, std::string call);
+    void send_credit(std::uint64_t number, Pass& pass);
+    void pass_hang_up(const Connection& c);
+    void retry_pass(std::uint64_t number, Pass& pass, const Error& error);
+    void fail_pass(std::uint64_t number, const Error& error);
+    std::pair<Pass*, Connection*> find_pass(std::uint64_t number);
+    void end_pass(std::uint64_t number);
+    void stop_passed_tails();
+    void on(StatementElsewhere&& mail);
+    void on(PassRefreshed&& mail);
+    void on(PassAnswered&& mail);
+
+    // Requests from other shards (passing/guest.cc)
+    void serve_guests();
+    void dismiss_guests();
+    Status admit_guest(const GuestId& id, WireReader& in, const cluster::Shards::Done& reply);
+    void identify_guest(Connection& c);
+    bool on_guest_receipt(Connection& c, const intake::Receipt& receipt);
+    void move_guest(Connection& c, std::int32_t shard);
+    void write_to_guest(Connection& c, std::string&& bytes, bool counts);
+    void end_guest(Connection& c, PassEnd end);
+    void drop_guest(const GuestId& id);
+    void answer_guests();
+    void tick_guests(std::int64_t now_us);
+    void on(GuestCalled&& mail);
 
     // Mail
     void on_mail();
@@ -238,6 +289,12 @@ class Loop {
     std::vector<intake::Receipt> receipts_;
     std::unordered_map<std::uint64_t, std::unique_ptr<Connection>> connections_;
     std::uint64_t next_id_ = 1;
+    std::unordered_map<std::uint64_t, Pass> passes_;
+    std::vector<std::uint64_t> due_passes_;  // have no call on its way
+    std::uint64_t next_pass_ = 1;
+    std::map<GuestId, Guest> guests_;
+    std::vector<GuestId> ready_guests_;  // may have something for their call
+    std::uint64_t requests_without_parent_ = 0;
     // Lately a body found no room: who holds much must be quick.
     std::int64_t short_since_us_ = 0, short_until_us_ = 0;
     std::int64_t answers_short_us_ = 0;  // until then who holds some must be quick: lately one found no room

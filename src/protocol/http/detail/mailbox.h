@@ -11,6 +11,7 @@
 #include <atomic>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <string>
 #include <variant>
@@ -56,8 +57,28 @@ struct RulesChanged {  // from any thread
 struct StopRequested {
     std::int64_t drain_ms = 0;
 };
+// The next four are of requests for another shard (passing/passing.h).
+struct StatementElsewhere {  // from a worker, in place of an answer
+    ConnectionId connection;
+    ShardId shard;
+    bool is_read = false;
+    std::string body;  // inflated
+};
+struct PassRefreshed {  // the directory of shards
+    std::uint64_t number = 0;
+    Status status;
+};
+struct PassAnswered {
+    std::uint64_t number = 0;
+    Result<std::string> answer;
+};
+struct GuestCalled {
+    std::string node;
+    std::string call;
+    std::function<void(Result<std::string>)> reply;
+};
 using Mail = std::variant<AnswerRead, ReplyPart, QueryFound, WorkerFree, SocketRoom, TailsWait, HandshakeStep,
-                          RulesChanged, StopRequested>;
+                          RulesChanged, StopRequested, StatementElsewhere, PassRefreshed, PassAnswered, GuestCalled>;
 
 class Mailbox {
   public:
@@ -84,7 +105,7 @@ struct Flow {
     os::Inbox<std::int64_t> credits{SIZE_MAX};
     // Of a WebSocket: bytes of messages that the live thread has not looked at. Above incoming_max reading stops.
     static constexpr std::size_t incoming_max = 64 * 1024;
-    static constexpr std::size_t message_cost = 256;  // of each, beside its bytes
+    static constexpr std::size_t message_cost = 320;  // of each, beside its bytes
     std::atomic<std::size_t> incoming{0};
     // The client's end is closed, or at least says no more: nobody may be listening.
     std::atomic<bool> hung_up{false};

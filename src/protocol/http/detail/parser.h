@@ -39,6 +39,7 @@ struct RequestHead {
     std::string upgrade, connection, ws_protocols;  // lists: of all fields of the name
     std::string_view ws_key, ws_version;            // Sec-WebSocket-...
     std::string_view last_event_id;                 // of an EventSource that comes back
+    std::string_view traceparent;
     std::string_view accept, accept_encoding, if_none_match;
     std::string_view forwarded_prefix;  // X-Forwarded-Prefix: what a proxy took away from the path
     std::string_view sec_fetch_site;
@@ -76,6 +77,8 @@ class RequestParser {
     bool begun() const;               // something came that is more than the empty line in front of a request
     const RequestHead& head() const;  // from the step `head` on
     bool complete() const;
+    // The head again, for a body of this length, and without the caller's key. `keeps_coding`: with Content-Encoding.
+    std::string head_text(std::size_t body_size, bool keeps_coding) const;
     const Problem& failure() const;
 
     // Between `head` and the next put(). Takes a proxy's path from the front of the target, where it stands there, as

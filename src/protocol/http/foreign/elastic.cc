@@ -63,6 +63,7 @@ bool is_fault_of_stream(const Error& error) {
 void append_elastic_error(std::string& out, int status, std::string_view reason) {
     const std::string_view type = status == 401 || status == 403 ? "security_exception"
                                   : status == 404                ? "index_not_found_exception"
+                                  : status == 429                ? "es_rejected_execution_exception"
                                   : status == 503                ? "unavailable_shards_exception"
                                                                  : "illegal_argument_exception";
     append_name(out, "error");

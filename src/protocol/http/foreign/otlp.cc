@@ -1,6 +1,7 @@
 // OTLP/HTTP: POST /v1/logs, /v1/traces and /v1/metrics. A response has the encoding of its request.
 #include "dialect/otlp.h"
 
+#include "base/ascii.h"
 #include "base/protobuf.h"
 #include "http/detail/json_text.h"
 #include "http/detail/media_type.h"
@@ -29,7 +30,7 @@ std::int64_t rpc_code_of(int status) {
     if (status == 401) return 16;
     if (status == 403) return 7;
     if (status == 404) return 5;
-    if (status == 413) return 8;
+    if (status == 413 || status == 429) return 8;
     return status == 503 ? 14 : 3;
 }
 

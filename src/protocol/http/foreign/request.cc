@@ -22,6 +22,7 @@ std::optional<Problem> ForeignRequest::begin(const RequestHead& head, const Send
     plan.coding = *coding;
     plan.content_type = head.content_type.substr(0, 200);
     plan.shape = record::BodyShape::ndjson;
+    plan.may_pass = true;
     return make_plan(head, access, plan);
 }
 

@@ -1,5 +1,6 @@
 // A request in the ingest protocol of another system: which stream it is for, how its body is translated, and how that
-// system responds. Senders decide by the status whether to retry, so every temporary failure is a 503.
+// system responds. Senders decide by the status whether to retry, so every temporary failure is a 503,
+// except for a rate limit (metering.cc).
 //
 // Owner: the loop.
 #pragma once

@@ -1,6 +1,7 @@
 // Who follows what: clients and tails as they come and go. What they are sent: tails_serve.cc.
 #include "http/live/tails.h"
 
+#include "auth/activity.h"
 #include "base/check.h"
 #include "http/detail/json_text.h"
 #include "http/detail/read_wait.h"
@@ -108,6 +109,8 @@ Status Tails::begin(Client& client, std::uint64_t client_id, Subscribe&& subscri
             TRY(begin_metrics(tail, subscribe));
             break;
     }
+    if (parts_.activity != nullptr && tail.topic != Topic::metrics)
+        parts_.activity->note_read({client.open.peer, client.open.key}, "tail", tail.name);
     const TailId id = tail.id;
     Tail& kept = tails_.emplace(id, std::move(tail)).first->second;
     client.tails[client_id] = id;
@@ -368,14 +371,14 @@ void Tails::hear(Client& client, std::string_view message) {
 
 // Before anything of a tail was said: an ordinary answer.
 void Tails::refuse(Client& client, const Problem& problem) {
-    Answer refusal = answer_of(problem);
-    // By its standard an EventSource gives up for good after a 503, and comes back with its place after the end of a
-    // 200.
-    if (client.open.is_event_source && problem.retryable) {
-        refusal = {.status = 200, .content_type = "text/event-stream", .headers = {}, .body = {}};
-        refusal.body = ": " + problem.code + "\nretry: " + std::to_string(problem.retry_after_s) + "000\n\n";
-    }
-    answer(client, std::move(refusal));
+    answer(client, tail_refusal(problem, client.open.is_event_source));
+}
+
+// By its standard an EventSource gives up for good after a 503, and comes back with its place after the end of a 200.
+Answer tail_refusal(const Problem& problem, bool is_event_source) {
+    if (!is_event_source || !problem.retryable) return answer_of(problem);
+    return {.content_type = "text/event-stream",
+            .body = ": " + problem.code + "\nretry: " + std::to_string(problem.retry_after_s) + "000\n\n"};
 }
 
 void Tails::answer(Client& client, Answer whole) {

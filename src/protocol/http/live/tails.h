@@ -66,6 +66,7 @@ struct LiveOpen {
     std::string last_event_id;
     std::string headers;           // further lines for the answer (CORS)
     std::string who;               // Loop::who()
+    std::string key, peer;         // for sys.audit
     sql::StreamScope streams;      // of the caller's key
     bool is_event_source = false;  // or says what one does: Accept names text/event-stream
     bool head_only = false;        // HEAD: what GET would be told, and no tail
@@ -73,6 +74,8 @@ struct LiveOpen {
     bool http10 = false;
     std::shared_ptr<Flow> flow;
 };
+
+Answer tail_refusal(const Problem& problem, bool is_event_source);
 
 class Tails {
   public:

@@ -2,6 +2,7 @@
 #include "http/live/web_socket.h"
 
 #include "base/check.h"
+#include "cluster/shard_calls.h"
 #include "http/detail/loop.h"
 #include "http/detail/media_type.h"
 #include "http/live/live_server.h"
@@ -37,6 +38,8 @@ void Loop::start_live(Connection& c) {
     open.headers = c.cors;
     open.headers.append("X-Accel-Buffering: no\r\n").append(interface_lines);
     open.who = who(c);
+    open.key = c.caller.name;
+    open.peer = c.caller.peer;
     open.streams = c.caller.streams;
     open.is_event_source = is_accepted(head.accept, "text/event-stream");
     open.head_only = c.head_only;
@@ -49,7 +52,7 @@ void Loop::start_live(Connection& c) {
     if (!is_socket) return;
     std::string accepted = accept_upgrade(head, date_);
     const std::int64_t now = parts_.clock.monotonic_us();
-    metrics_.answered(RouteId::socket, 101, static_cast<double>(now - c.began_us) / 1e6);
+    if (c.guest == nullptr) metrics_.answered(RouteId::socket, 101, static_cast<double>(now - c.began_us) / 1e6);
     c.state = ConnectionState::upgraded;
     c.socket = std::make_unique<WebSocket>();
     c.socket->heard_us = c.socket->pinged_us = now;
@@ -72,6 +75,7 @@ void Loop::on_socket_bytes(Connection& c, std::string_view bytes) {
         if (!put.message) break;
         switch (put.message->opcode) {
             case WsOpcode::text:
+                if (cluster::is_sharded(options_.shards) && pass_message(c, put.message->bytes)) break;
                 live_.text(c.id, c.flow, std::move(put.message->bytes));
                 break;
             case WsOpcode::ping: {

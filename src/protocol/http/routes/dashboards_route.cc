@@ -1,6 +1,7 @@
 // What /v1/dashboards has beyond other catalog objects (objects_route.cc): the views that tiles read, and the links
 // that open a dashboard without a key.
 #include "apply/catalog_kind.h"
+#include "cluster/shard_calls.h"
 #include "http/detail/call.h"
 #include "http/detail/json_object.h"
 #include "http/detail/json_text.h"
@@ -57,12 +58,16 @@ Result<StoredDashboard> called_dashboard(const RouteContext& context, const Call
 }
 
 // The views that a query names. The page runs it again when one of them changes.
-std::set<std::string> views_named_in(const std::string& text, const catalog::CatalogSnapshot& snapshot) {
+std::set<std::string> views_named_in(const std::string& text, const catalog::CatalogSnapshot& snapshot,
+                                     const cluster::Shards* shards) {
     std::set<std::string> names;
+    const auto directory = cluster::is_sharded(shards) ? shards->directory() : nullptr;
     for (sql::Token token = sql::next_token(text, 0); token.kind != sql::TokenKind::end;
          token = sql::next_token(text, token.end())) {
         const auto* view = token.is_name() ? snapshot.views.find(sql::token_value(token)) : nullptr;
         if (view != nullptr) names.insert(view->name);
+        const auto* other = directory && token.is_name() ? directory->names.find(sql::token_value(token)) : nullptr;
+        if (other != nullptr && other->value.type != apply::NameType::stream) names.insert(other->name);
     }
     return names;
 }
@@ -74,7 +79,7 @@ Answer dashboard_answer(const Json& json) {
     return answer;
 }
 
-Answer whole_dashboard(const std::string& name, const StoredDashboard& stored) {
+Answer whole_dashboard(const RouteContext& context, const std::string& name, const StoredDashboard& stored) {
     Json out = Json::object();
     out["name"] = name;
     out["title"] = stored.object->body[0];
@@ -85,7 +90,7 @@ Answer whole_dashboard(const std::string& name, const StoredDashboard& stored) {
     Json views = Json::array();
     const Json tiles = stored.tiles();
     for (const Json& tile : tiles)
-        views.push_back(Json(views_named_in(tile.value("sql", ""), *stored.snapshot)));
+        views.push_back(Json(views_named_in(tile.value("sql", ""), *stored.snapshot, context.options.shards)));
     out["tiles"] = tiles;
     out["views"] = std::move(views);
     return dashboard_answer(out);
@@ -116,7 +121,7 @@ std::string new_link_secret() {
 
 Answer handle_dashboard(const RouteContext& context, const Call& call, const Parameters&, Reply&) {
     const auto stored = called_dashboard(context, call);
-    return stored ? whole_dashboard(call.parameter, stored.value()) : refused(stored.error());
+    return stored ? whole_dashboard(context, call.parameter, stored.value()) : refused(stored.error());
 }
 
 Answer handle_drop_dashboard(const RouteContext& context, const Call& call, const Parameters&, Reply&) {
@@ -151,7 +156,7 @@ Answer handle_shared_dashboard(const RouteContext& context, const Call& call, co
     if (!known || !os::same_digest(*known, presented))
         return refused({Errc::not_found, "this link opens no dashboard; it may have been revoked or replaced"});
     const auto number = parameter(parameters, "tile");
-    if (!number) return whole_dashboard(call.parameter, stored.value());
+    if (!number) return whole_dashboard(context, call.parameter, stored.value());
     const Json tiles = stored.value().tiles();
     const auto tile = parse_unsigned(*number, INT32_MAX);
     if (!tile || static_cast<std::size_t>(*tile) >= tiles.size())

@@ -1,10 +1,11 @@
 // /v1/groups: the consumer groups of the Kafka port with their lag; resetting and dropping one. Any node answers from
 // its own tables, so a rebalance shows once it is complete.
+#include "cluster/shard_calls.h"
 #include "http/detail/call.h"
 #include "http/detail/json_text.h"
 #include "http/detail/read_wait.h"
 #include "query/groups.h"
-#include "query/partition_reads.h"
+#include "statement/groups.h"
 
 #include <algorithm>
 #include <chrono>
@@ -43,7 +44,9 @@ Result<GroupsRead> read_visible_groups(const RouteContext& context, const Call& 
     read.reader = TRY(open_tables(context, shard));
     TRY(read.reader->begin_snapshot());
     read.groups = TRY(query::read_groups(*read.reader, name, false));
-    read.positions = TRY(query::read_positions(*read.reader, name, call.caller.streams));
+    read.positions = TRY(cluster::is_sharded(context.options.shards)
+                             ? statement::group_positions(context.statements, name, call.caller.streams)
+                             : query::read_positions(*read.reader, name, call.caller.streams));
     std::erase_if(read.groups, [&call](const auto& group) { return !call.caller.groups.has(group.group); });
     std::erase_if(read.positions, [&call](const auto& position) { return !call.caller.groups.has(position.group); });
     return read;
@@ -120,8 +123,9 @@ Result<std::string> groups_json(const RouteContext& context, const Call& call, s
     const auto has_time = [&clock, until_us = clock.monotonic_us() + lag_times_us_max] {
         return clock.monotonic_us() < until_us;
     };
-    TRY(query::add_lag_times(*read.reader, context.parts.disk, context.parts.catalog.home().data_dir(),
-                             {clock.wall_ms(), has_time}, read.positions));
+    if (!cluster::is_sharded(context.options.shards))
+        TRY(query::add_lag_times(*read.reader, context.parts.disk, context.parts.catalog.home().data_dir(),
+                                 {clock.wall_ms(), has_time}, read.positions));
     std::string out = name ? "" : "{\"groups\":[";
     for (const log::GroupGeneration& group : read.groups) {
         const GroupPositions own(
@@ -161,7 +165,7 @@ Result<ResetWanted> parse_reset(const Parameters& parameters, std::int64_t now_m
     const std::string_view dry_run = parameter(parameters, "dry_run").value_or("false");
     ResetWanted wanted{parameter(parameters, "stream"), parse_unsigned(partition.value_or(""), limits::partitions_max),
                        parse_unsigned(offset.value_or(""), INT64_MAX), std::nullopt, dry_run == "true"};
-    if (to.has_value() == offset.has_value()) return wrong("say where to with either `to` or `offset`");
+    if (to.has_value() == offset.has_value()) return wrong("give either `to` or `offset`");
     if (to == "beginning" || to == "end")
         wanted.offset = to == "end" ? INT64_MAX : 0;
     else if (to)
@@ -178,32 +182,24 @@ Result<std::string> reset_group(const RouteContext& context, const Call& call, c
     const ResetWanted wanted = TRY(parse_reset(parameters, context.parts.clock.wall_ms()));
     TRY(log::check_group_name(call.parameter));
     const GroupsRead read = TRY(read_visible_groups(context, call, call.parameter));
-    std::map<std::string_view, ObjectId> streams;
+    std::set<std::string_view> streams;
     std::map<log::GroupPartition, std::optional<std::int64_t>> before;
     for (const query::GroupPosition& position : read.positions) {
         before[position.at] = position.committed;
-        streams[position.stream] = position.at.stream;
+        streams.insert(position.stream);
     }
-    if (wanted.stream) {
-        const auto visible = catalog::within(context.parts.catalog.snapshot(), call.caller.streams);
-        const record::StreamPtr stream = visible->stream(*wanted.stream);
-        if (!stream) return catalog::no_stream(*visible, *wanted.stream);
-        streams = {{*wanted.stream, stream->id}};
-    }
+    if (wanted.stream) streams = {*wanted.stream};
     if (streams.empty())
         return Error{Errc::not_found, "group " + call.parameter + " has no offsets: name a stream to give it some"};
     log::GroupCommit commit{call.parameter};
     std::string out = "{\"offsets\":[";
-    for (const auto& [name, id] : streams) {
-        log::GroupPartition at{id, -1};
-        for (const auto& stored :
-             TRY(query::read_partitions(*read.reader, context.parts.catalog.home().data_dir(), id))) {
+    for (const std::string_view name : streams) {
+        const statement::StreamOffsets found = TRY(statement::find_offsets(
+            context.statements, name, call.caller.streams, {wanted.offset.value_or(-1), wanted.time_ms}));
+        log::GroupPartition at{found.stream, -1};
+        for (const auto [offset, end_offset] : found.partitions) {
             at.partition++;
             if (wanted.partition && at.partition != wanted.partition) continue;
-            std::int64_t offset = wanted.offset.value_or(-1);
-            if (wanted.time_ms)
-                offset = TRY(query::first_record_since(context.parts.disk, stored, *wanted.time_ms)).offset;
-            offset = std::clamp(offset < 0 ? INT64_MAX : offset, stored.bound.start_offset, stored.bound.end_offset);
             commit.offsets.push_back({at, offset});
             append_comma(out);
             out += '{';
@@ -211,7 +207,7 @@ Result<std::string> reset_group(const RouteContext& context, const Call& call, c
             append_member(out, "partition", at.partition);
             append_known(out, "before", before[at]);
             append_member(out, "committed", offset);
-            append_member(out, "lag", stored.bound.end_offset - offset);
+            append_member(out, "lag", end_offset - offset);
             out += '}';
         }
     }

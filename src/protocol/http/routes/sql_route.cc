@@ -162,17 +162,24 @@ Answer handle_sql(const RouteContext& context, const Call& call, const Parameter
         if (call.method == "HEAD") return {.content_type = content_type_of(asked.format)};
     }
     AnswerSink sink(context, asked.format, reply);
-    const statement::Request request{.text = std::move(asked.statement),
-                                     .parameters = std::move(asked.parameters),
-                                     .min_index = std::move(asked.min_index),
-                                     .timeout_ms = asked.timeout_ms,
-                                     .rows_max = asked.rows_max,
-                                     .arrived_us = call.arrived_us,
-                                     .committed = call.committed,
-                                     .on_read = [&sink](const statement::Freshness& freshness, std::int64_t until_us) {
-                                         sink.begin_read(freshness, until_us);
-                                     }};
+    const statement::Request request{
+        .text = std::move(asked.statement),
+        .parameters = std::move(asked.parameters),
+        .min_index = std::move(asked.min_index),
+        .timeout_ms = asked.timeout_ms,
+        .rows_max = asked.rows_max,
+        .arrived_us = call.arrived_us,
+        .committed = call.committed,
+        .on_read = [&sink](const statement::Freshness& freshness,
+                           std::int64_t until_us) { sink.begin_read(freshness, until_us); },
+        // A shared dashboard's link is checked only here.
+        .may_pass = call.route->handler == handle_sql,
+        .was_passed = call.was_passed};
     const statement::Outcome outcome = statement::execute(context.statements, call.caller, request, sink);
+    if (outcome.elsewhere) {
+        reply.pass_to(*outcome.elsewhere, outcome.is_read);
+        return {};
+    }
     if (!outcome.summary && reply.began()) {
         reply.cut();
         return {};

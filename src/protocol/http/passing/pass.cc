@@ -1,0 +1,307 @@
+// The node that has the client (passing.h).
+#include "base/wire.h"
+#include "cluster/shard_calls.h"
+#include "http/detail/json_text.h"
+#include "http/detail/loop.h"
+#include "http/detail/media_type.h"
+#include "http/live/live_request.h"
+#include "statement/other_shards.h"
+
+#include <algorithm>
+#include <array>
+#include <chrono>
+#include <string>
+#include <utility>
+
+namespace weir::http {
+namespace {
+
+constexpr std::chrono::seconds pass_patience{90};  // for the largest body on a slow link; a dead link ends it sooner
+constexpr int pass_attempts_max = 6;
+constexpr std::int64_t pass_pause_us = 200'000;  // before another attempt
+
+constexpr auto routes_of_first_shard =
+    std::to_array<std::string_view>({"/v1/queries", "/v1/dashboards", "/v1/groups", "/registry/"});
+
+constexpr std::string_view subscription_head =
+    "GET /v1/ws HTTP/1.1\r\nHost: weir\r\nUpgrade: websocket\r\nConnection: Upgrade\r\nSec-WebSocket-Version: 13\r\n"
+    "Sec-WebSocket-Key: AAAAAAAAAAAAAAAAAAAAAA==\r\n\r\n";
+
+std::string pass_call(PassStep step, std::uint64_t number) {
+    std::string bytes;
+    WireWriter out(bytes);
+    out.u8(static_cast<std::uint8_t>(step));
+    out.u64(number);
+    return bytes;
+}
+
+std::string subscription_frame(std::string_view op, std::uint64_t id, const Error& error) {
+    std::string message = "{\"op\":\"" + std::string(op) + "\",\"id\":" + std::to_string(id), frame;
+    append_member(message, "code", errc_name(error.code));
+    append_member(message, "detail", error.detail);
+    append_ws_frame(frame, WsOpcode::text, message + '}');
+    return frame;
+}
+
+}  // namespace
+
+bool Loop::pass_request(Connection& c) {
+    if (c.guest != nullptr || c.foreign) return false;
+    const Route& route = *c.route;
+    Pass pass{c.id, nullptr};
+    pass.is_read = route.method == "GET";
+    if (route.scope == Scope::stream || route.id == RouteId::view_tail) {
+        const std::string& name = route.place == Place::ingest ? c.plan.stream
+                                  : route.place == Place::live ? c.live_parameter
+                                                               : c.call->parameter;
+        if (statement::has_name(*parts_.catalog.snapshot(), name)) return false;
+        pass.name = name;
+    } else {
+        const auto has_it = [&route](std::string_view start) { return route.pattern.starts_with(start); };
+        if (options_.shards->own() == cluster::first_shard || std::ranges::none_of(routes_of_first_shard, has_it))
+            return false;
+        pass.shard = cluster::first_shard;
+    }
+    const std::string body = c.parser->take_body();
+    if (route.place == Place::ingest) meter_body(c, body.size());
+    c.is_live = route.place == Place::live;
+    pass.flow = c.flow = std::make_shared<Flow>();
+    c.body.resize(2 * body.size());  // the links have a copy
+    begin_pass(c, std::move(pass), c.parser->head_text(body.size(), true), body);
+    return true;
+}
+
+void Loop::on(StatementElsewhere&& mail) {
+    Connection* c = find(mail.connection);
+    if (c == nullptr || c->state != ConnectionState::busy) return;
+    if (c->guest != nullptr) return move_guest(*c, mail.shard.value);
+    Pass pass{c->id, c->flow};
+    pass.is_read = mail.is_read;
+    pass.shard = mail.shard;
+    begin_pass(*c, std::move(pass), c->parser->head_text(mail.body.size(), false), mail.body);
+}
+
+bool Loop::pass_message(Connection& c, std::string_view message) {
+    std::uint64_t id = 0;
+    const Result<WsRequest> request = parse_ws_request(message, id);
+    if (!request) return false;
+    const auto has_id = [&](std::uint64_t number) { return passes_.at(number).subscription == id; };
+    const auto known = std::ranges::find_if(c.passes, has_id);
+    if (request.value().op != WsRequest::Op::subscribe) {
+        if (known == c.passes.end()) return false;
+        Pass& pass = passes_.at(*known);
+        pass.credit = std::min(pass.credit + request.value().credit, credit_max);
+        request.value().op == WsRequest::Op::credit ? send_credit(*known, pass) : end_pass(*known);
+        return true;
+    }
+    const Subscribe& subscribe = request.value().subscribe;
+    const bool is_here =
+        subscribe.topic == Topic::metrics || statement::has_name(*parts_.catalog.snapshot(), subscribe.name);
+    if (known == c.passes.end() && is_here) return false;
+    if (known == c.passes.end() && c.passes.size() < socket_tails_max) {
+        begin_pass(c, {c.id, c.flow, id, subscribe.name, true}, subscription_head, {}, message);
+    } else if (c.unsent_bytes > pong_unsent_max) {
+        close_socket(c, WsClose::try_again, "the client does not read its errors");
+    } else if (known != c.passes.end()) {
+        write(c, subscription_frame("error", id, {Errc::conflict, "a subscription has this id"}), false);
+    } else {
+        const std::string limit = "one WebSocket takes " + std::to_string(socket_tails_max) + " subscriptions";
+        write(c, subscription_frame("end", id, {Errc::overloaded, limit}), false);
+    }
+    return true;
+}
+
+void Loop::begin_pass(Connection& c, Pass pass, std::string_view head, std::string_view body,
+                      std::string_view message) {
+    WireWriter out(pass.request);
+    out.bytes(pass.name);
+    statement::write_caller(out, c.caller);
+    out.bytes(c.cors);
+    out.bytes(message);
+    out.raw(head);
+    out.raw(body);
+    if (!pass.shard) {
+        const auto directory = options_.shards->directory();
+        if (const auto* owner = directory->owner(pass.name)) pass.shard = owner->shard;
+    }
+    const std::uint64_t number = next_pass_++;
+    passes_.emplace(number, std::move(pass));
+    c.passes.push_back(number);
+    due_passes_.push_back(number);
+    metrics_.passed();
+}
+
+// Every call of a pass begins here, when its client has room for more.
+void Loop::advance_passes() {
+    const std::int64_t now_us = parts_.clock.monotonic_us();
+    const bool tails_have_room = budget_.bytes(intake::Account::unsent) < static_cast<std::size_t>(all_unsent_max);
+    for (const std::uint64_t number : std::exchange(due_passes_, {})) {
+        const auto [pass, c] = find_pass(number);
+        if (pass == nullptr) continue;
+        if (c->unsent_bytes > answer_bytes_tried || now_us < pass->due_us || (c->is_live && !tails_have_room)) {
+            due_passes_.push_back(number);
+        } else if (pass->is_open) {
+            call_guest(number, *pass, pass_call(PassStep::next, number));
+        } else if (pass->shard) {
+            open_guest(number, *pass);
+        } else {
+            options_.shards->refresh([mailbox = mailbox_, number](Status status) {
+                mailbox->post(PassRefreshed{number, std::move(status)});
+            });
+        }
+    }
+}
+
+void Loop::on(PassRefreshed&& mail) {
+    const auto [pass, c] = find_pass(mail.number);
+    if (pass == nullptr) return;
+    cluster::Shards& shards = *options_.shards;
+    // An unknown name is created where it belongs. For a read, any shard can say that there is none.
+    const bool is_known = shards.directory()->owner(pass->name) != nullptr;
+    const bool creates = !pass->subscription && c->route->place == Place::ingest && options_.undeclared_streams;
+    const Result<ShardId> shard = !is_known && !mail.status ? mail.status.error()
+                                  : is_known || creates     ? shards.place(pass->name, {})
+                                                            : Result<ShardId>(shards.own());
+    if (!shard) return fail_pass(mail.number, shard.error());
+    pass->shard = shard.value();
+    pass->is_placed = true;
+    due_passes_.push_back(mail.number);
+}
+
+void Loop::open_guest(std::uint64_t number, Pass& pass) {
+    const ShardId shard = pass.shard.value_or(cluster::first_shard);
+    const Result<std::string> node =
+        shard == options_.shards->own() ? options_.node_id : options_.shards->node_of(shard);
+    if (!node) return fail_pass(number, cluster::failed_in(shard, node.error()));
+    pass.node = node.value();
+    ++pass.attempts;
+    call_guest(number, pass, (pass_call(PassStep::open, number) += pass.is_placed ? '\1' : '\0') + pass.request);
+}
+
+// `number` 0: nobody waits for the answer.
+void Loop::call_guest(std::uint64_t number, const Pass& pass, std::string call) {
+    cluster::Shards::Done done = [mailbox = mailbox_, number](Result<std::string> result) {
+        if (number != 0) mailbox->post(PassAnswered{number, std::move(result)});
+    };
+    if (pass.node == options_.node_id) return mailbox_->post(GuestCalled{pass.node, std::move(call), std::move(done)});
+    options_.shards->call(pass.node, cluster::ShardCall::request, std::move(call), pass_patience, std::move(done));
+}
+
+void Loop::send_credit(std::uint64_t number, Pass& pass) {
+    if (!pass.is_open || pass.credit == 0) return;
+    std::string call = pass_call(PassStep::credit, number);
+    WireWriter(call).i64(std::exchange(pass.credit, 0));
+    call_guest(0, pass, std::move(call));
+}
+
+void Loop::pass_hang_up(const Connection& c) {
+    for (const std::uint64_t number : c.passes)
+        if (const Pass& pass = passes_.at(number); !pass.node.empty())
+            call_guest(0, pass, pass_call(PassStep::hang_up, number));
+}
+
+void Loop::on(PassAnswered&& mail) {
+    const auto [pass, c] = find_pass(mail.number);
+    if (pass == nullptr) return;
+    if (!mail.answer) {
+        const Error& error = mail.answer.error();
+        return retry_pass(mail.number, *pass, pass->is_open ? Error{Errc::timed_out, error.detail} : error);
+    }
+    std::string& bytes = mail.answer.value();
+    WireReader in(bytes);
+    const auto end = static_cast<PassEnd>(in.u8());
+    const int status = in.u16();
+    const std::int32_t moved_to = in.i32();
+    intake::Receipt counted;
+    counted.outcome.accepted = in.u32();
+    bytes.erase(0, bytes.size() - in.left());
+    if (!in.ok() || end == PassEnd::cut)
+        return retry_pass(mail.number, *pass, {Errc::timed_out, "node " + pass->node + " did not finish its response"});
+    if (end == PassEnd::moved) {
+        pass->shard = moved_to < 0 ? std::nullopt : std::optional(ShardId(static_cast<std::uint16_t>(moved_to)));
+        pass->node.clear();
+        pass->is_open = false;
+        if (pass->attempts < pass_attempts_max) return due_passes_.push_back(mail.number);
+        return fail_pass(mail.number, {Errc::not_leader, "its shard keeps changing; nothing was done, send it again"});
+    }
+    counted.plan.stream = pass->name;
+    if (counted.outcome.accepted > 0) meter_receipt(*c, counted);
+    pass->is_open = true;
+    pass->has_output |= !bytes.empty();
+    if (pass->has_output) std::string().swap(pass->request);
+    const bool is_last = end != PassEnd::more, is_subscription = pass->subscription.has_value();
+    if (is_last) {
+        pass->node.clear();
+        end_pass(mail.number);
+    } else {
+        send_credit(mail.number, *pass);
+        due_passes_.push_back(mail.number);
+    }
+    if (is_subscription) return write(*c, std::move(bytes), false);
+    if (bytes.empty() && !is_last) return;
+    std::vector<std::int64_t> credits;  // nobody waits for them
+    c->flow->credits.drain(credits);
+    if (is_last && c->trace) end_trace(*c, status);
+    if (end == PassEnd::done_and_close) c->cut_short = c->keep_alive && !draining_;
+    on(ReplyPart{c->id, std::move(bytes), status, is_last, end == PassEnd::done_and_close});
+}
+
+// After timed_out the guest may have done it. A write is then never sent again: only its client knows whether that is
+// safe.
+void Loop::retry_pass(std::uint64_t number, Pass& pass, const Error& error) {
+    const ShardId shard = pass.shard.value_or(cluster::first_shard);
+    if (error.code == Errc::timed_out && !pass.is_read)
+        return fail_pass(number,
+                         {Errc::timed_out, "shard " + std::to_string(shard.value) + " did not answer (" + error.detail +
+                                               "), so the request may have taken effect; send it again only if "
+                                               "DEDUP, an Idempotency-Key or IF NOT EXISTS covers it"});
+    if (pass.has_output || pass.attempts >= pass_attempts_max || error.code == Errc::too_large)
+        return fail_pass(number, cluster::failed_in(shard, error));
+    pass.node.clear();
+    pass.is_open = false;
+    pass.due_us = parts_.clock.monotonic_us() + pass_pause_us;
+    due_passes_.push_back(number);
+}
+
+void Loop::fail_pass(std::uint64_t number, const Error& error) {
+    const auto [pass, c] = find_pass(number);
+    if (pass == nullptr) return;
+    const std::optional<std::uint64_t> subscription = pass->subscription;
+    const bool has_output = pass->has_output;
+    end_pass(number);
+    if (subscription) return write(*c, subscription_frame("end", *subscription, error), false);
+    if (has_output) return close(*c);
+    const Problem problem = problem_of(error);
+    const bool is_event_source = c->is_live && is_accepted(c->parser->head().accept, "text/event-stream");
+    c->flow.reset();
+    answer(*c, tail_refusal(problem, is_event_source));
+    resume(*c);
+}
+
+// Ends a pass whose client waits for it no longer.
+std::pair<Pass*, Connection*> Loop::find_pass(std::uint64_t number) {
+    const auto found = passes_.find(number);
+    if (found == passes_.end()) return {};
+    Connection* c = find(found->second.connection);
+    if (c != nullptr && c->flow == found->second.flow) return {&found->second, c};
+    end_pass(number);
+    return {};
+}
+
+void Loop::end_pass(std::uint64_t number) {
+    const auto ended = passes_.extract(number);
+    const Pass& pass = ended.mapped();
+    if (!pass.node.empty()) call_guest(0, pass, pass_call(PassStep::close, number));
+    std::erase(connections_.at(pass.connection.value)->passes, number);
+}
+
+// A tail would hold up the stop. Its client comes back to another node.
+void Loop::stop_passed_tails() {
+    std::vector<std::uint64_t> tails;
+    for (const auto& [number, pass] : passes_)
+        if (connections_.at(pass.connection.value)->is_live) tails.push_back(number);
+    for (const std::uint64_t number : tails)
+        fail_pass(number, {Errc::shutting_down, "this node is leaving"});
+}
+
+}  // namespace weir::http
