@@ -15,6 +15,7 @@
 #pragma once
 
 #include "base/ids.h"
+#include "base/prefetch.h"
 #include "base/result.h"
 #include "os/disk.h"
 #include "record/fingerprint.h"
@@ -57,13 +58,6 @@ struct RunState {
     std::uint64_t number = 0;  // file name: run<number>.dd, unique in the stream's folder
     std::uint64_t count = 0;
 };
-
-// g++ 12 takes a function that does nothing but prefetch for one without effect, and drops its calls (a look-up then
-// costs three times as much); the empty asm is an effect.
-inline void prefetch_line(const void* at) {
-    __builtin_prefetch(at);
-    asm volatile("" : : "r"(at));
-}
 
 constexpr std::size_t filter_line_words = 8;
 

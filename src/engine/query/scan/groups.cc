@@ -1,5 +1,6 @@
 #include "query/scan/groups.h"
 
+#include "base/prefetch.h"
 #include "base/wire.h"
 #include "query/row_source.h"
 #include "query/wire.h"
@@ -82,6 +83,20 @@ std::pair<std::uint32_t, bool> KeyTable::insert(std::string_view wanted, std::ui
     return {static_cast<std::uint32_t>(size() - 1), true};
 }
 
+void KeyTable::prefetch(std::uint64_t late, std::uint64_t middle, std::uint64_t early) const {
+    const std::size_t mask = slots_.size() - 1;
+    const auto likely_start = [&](std::uint64_t hash) {
+        const std::uint64_t first = slots_[hash & mask], second = slots_[(hash + 1) & mask];
+        const auto number = static_cast<std::uint32_t>(first >> 32 == (hash & UINT32_MAX) ? first : second);
+        return &starts_[number - (number > 0 ? 1 : 0)];
+    };
+    prefetch_line(&slots_[late & mask]);
+    prefetch_line(likely_start(middle));
+    const std::uint32_t* const start = likely_start(early);
+    prefetch_line(bytes_.data() + *start);
+    prefetch_line(bytes_.data() + std::min<std::size_t>(*start + 31, bytes_.size()));
+}
+
 Groups::Groups(const sql::PushedScan& scan, const std::vector<double>& shares, record::FingerprintKey key,
                HashRange range)
     : is_final_(scan.mode == sql::PushedScan::Mode::groups),
@@ -111,9 +126,9 @@ void Groups::make_room() {
     }
 }
 
-// All keys of a block first, so that their slots are on their way into the cache before they are looked up.
+// All keys of a block first, so that what each needs is on its way into the cache before it is looked up.
 template <class Encode>
-void Groups::encode_keys(std::size_t count, const KeyTable& table, const Encode& encode) {
+void Groups::encode_keys(std::size_t count, const Encode& encode) {
     encoded_.clear();
     encoded_ends_.assign(1, {0, 0});
     for (std::size_t i = 0; i < count; ++i) {
@@ -121,18 +136,22 @@ void Groups::encode_keys(std::size_t count, const KeyTable& table, const Encode&
         encode(i);
         encoded_ends_.emplace_back(encoded_.size(),
                                    record::fingerprint(key_, std::string_view(encoded_).substr(begin)).hi);
-        table.prefetch(encoded_ends_.back().second);
     }
 }
 
-std::string_view Groups::encoded_key(std::size_t i) const {
-    return {encoded_.data() + encoded_ends_[i].first, encoded_ends_[i + 1].first - encoded_ends_[i].first};
+std::pair<std::uint32_t, bool> Groups::insert_encoded(KeyTable& table, std::size_t i) const {
+    const auto hash_after = [&](std::size_t keys) {
+        return encoded_ends_[std::min(i + 1 + keys, encoded_ends_.size() - 1)].second;
+    };
+    table.prefetch(hash_after(24), hash_after(16), hash_after(8));
+    const std::size_t begin = encoded_ends_[i].first;
+    return table.insert({encoded_.data() + begin, encoded_ends_[i + 1].first - begin}, hash_after(0));
 }
 
 std::vector<std::uint32_t> Groups::find_groups(const FilteredBlocks& blocks, const Combination& local) {
     std::vector<std::uint32_t> groups(local.firsts.size(), other_pass);
     std::vector<bool> was_real(groups.size());
-    encode_keys(groups.size(), keys_, [&](std::size_t id) {
+    encode_keys(groups.size(), [&](std::size_t id) {
         for (const std::size_t term : key_terms_) {
             store::Value part = blocks.values(term).at(local.firsts[id]);
             if (is_final_ && make_whole(part)) was_real[id] = true;
@@ -142,7 +161,7 @@ std::vector<std::uint32_t> Groups::find_groups(const FilteredBlocks& blocks, con
     for (std::size_t id = 0; id < groups.size(); ++id) {
         const std::uint64_t hash = encoded_ends_[id + 1].second;
         if (has_keys() && !range_.has(hash)) continue;
-        const auto [group, is_new] = keys_.insert(encoded_key(id), hash);
+        const auto [group, is_new] = insert_encoded(keys_, id);
         groups[id] = group;
         if (!is_new || !was_real[id]) continue;
         for (const std::size_t term : key_terms_)
@@ -254,7 +273,7 @@ void Groups::add_distinct(Aggregate& distinct, const Vector& values, const Group
     Combination pairs = block.local;
     pairs.refine(values, block.rows, key_.seed);
     std::erase_if(pairs.firsts, [&](Code row) { return values.codes[row] == 0; });
-    encode_keys(pairs.firsts.size(), distinct.distinct, [&](std::size_t i) {
+    encode_keys(pairs.firsts.size(), [&](std::size_t i) {
         store::Value found = values.at(pairs.firsts[i]);
         (void)make_whole(found);
         if (has_keys()) WireWriter(encoded_).u32(block.of(pairs.firsts[i]));
@@ -262,7 +281,7 @@ void Groups::add_distinct(Aggregate& distinct, const Vector& values, const Group
     });
     for (std::size_t i = 0; i < pairs.firsts.size(); ++i) {
         const std::uint64_t hash = encoded_ends_[i + 1].second;
-        if ((has_keys() || range_.has(hash)) && distinct.distinct.insert(encoded_key(i), hash).second)
+        if ((has_keys() || range_.has(hash)) && insert_encoded(distinct.distinct, i).second)
             ++distinct.counts[block.of(pairs.firsts[i])];
     }
 }

@@ -26,7 +26,9 @@ class KeyTable {
   public:
     std::pair<std::uint32_t, bool> insert(std::string_view key,
                                           std::uint64_t hash);  // its number, and whether it is new
-    void prefetch(std::uint64_t hash) const { __builtin_prefetch(&slots_[hash & (slots_.size() - 1)]); }
+    // An insert reads a slot, a start and a key, each found through the one before. So they are fetched in three steps,
+    // for the hashes of a late, a middle and an early one of the coming inserts.
+    void prefetch(std::uint64_t late, std::uint64_t middle, std::uint64_t early) const;
     std::string_view key(std::size_t number) const {
         return {bytes_.data() + starts_[number], starts_[number + 1] - starts_[number]};
     }
@@ -91,8 +93,8 @@ class Groups {
 
     std::vector<std::uint32_t> find_groups(const FilteredBlocks& blocks, const Combination& local);
     template <class Encode>
-    void encode_keys(std::size_t count, const KeyTable& table, const Encode& encode);
-    std::string_view encoded_key(std::size_t i) const;
+    void encode_keys(std::size_t count, const Encode& encode);
+    std::pair<std::uint32_t, bool> insert_encoded(KeyTable& table, std::size_t i) const;
     void make_room();
     static void add_sums(Aggregate& sums, const Vector& values, const Grouped& block);
     static void add_extremes(Aggregate& extremes, const Vector& values, const Grouped& block);
