@@ -13,7 +13,8 @@ std::unique_ptr<query::Compactor> start_compactor(const shard::LocalShard& shard
     options.shard_dir = shard.data_dir();
     options.shard = [&shard] {
         const bool has_time = shard.can_read() && shard.backlog_bytes() < limits::apply_queue_bytes_max / 2;
-        return query::CompactorOptions::Shard{has_time, shard.visible(), shard.checkpointed(), shard.format()};
+        return query::CompactorOptions::Shard{has_time, shard.visible(), shard.checkpointed(), shard.format(),
+                                              shard.logged_bytes()};
     };
     auto compactor = query::Compactor::make(std::move(options), disk, clock);
     const auto count = [&metrics](const char* name, const char* help, const std::atomic<std::uint64_t>& counter) {

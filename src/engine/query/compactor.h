@@ -23,6 +23,7 @@ struct CompactorOptions {
         bool has_time = false;  // it has recovered, and apply is not behind
         LogIndex visible, checkpointed;
         Format format = Format::v2;
+        std::uint64_t logged_bytes = 0;  // by ingest, since the start
     };
     std::string shard_dir;
     std::function<Shard()> shard;                 // called on the compactor's thread

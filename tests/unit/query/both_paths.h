@@ -102,7 +102,7 @@ struct SteppedCompactor {
         }
     }
 
-    os::RealClock clock;
+    os::SimClock clock;
     CompactorOptions::Shard state{true, LogIndex(0), LogIndex(0), Format::v3};
     std::unique_ptr<Compactor> compactor;
 };
