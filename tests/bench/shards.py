@@ -5,7 +5,7 @@ usage: shards.py path/to/weir [SECONDS [MBIT]]
 
 Each node gets a network namespace whose output is limited to MBIT (100) Mbit/s, so the link is the limit and not the
 CPU. Clients send to twelve spread streams through random nodes: first at one fixed rate, then as fast as they can, for
-SECONDS (20) each. It needs root, ip and tc. It makes its own namespaces, removes them, and changes nothing outside them.
+SECONDS (20) each. It needs root, ip and tc. It changes nothing outside its own namespaces, and removes those.
 Exit code 1: a ratio is missed, there was an election, or the streams do not hold what was acknowledged.
 """
 import contextlib

@@ -94,7 +94,7 @@ def test_routing_any_node_serves_events_and_definitions() -> None:
             assert node.sql("SELECT count(*) FROM s1") == [[1]]
 
         assert owner.request("PUT", "/v1/queries/q", '{"sql": "SELECT 1"}')[0] in (200, 201)
-        assert other.get("/v1/queries") == first.get("/v1/queries")
+        assert [one["name"] for one in other.get("/v1/queries")["queries"]] == ["q"]
         assert other.sql("SELECT name FROM sys.queries") == [["q"]]
         tiles = json.dumps({"title": "d", "tiles": [{"title": "t", "sql": "SELECT count(*) FROM s2, v0"}]})
         assert owner.request("PUT", "/v1/dashboards/d", tiles)[0] in (200, 201)
@@ -117,7 +117,8 @@ def test_routing_queries_and_lists_combine_shards() -> None:
             assert [row[0] for row in node.sql("SHOW STREAMS")] == ["labels", "s0", "s1", "s2"]
             assert [view["name"] for view in node.get("/v1/views")["views"]] == ["labels", "v0", "v1", "v2"]
             page = node.get("/v1/streams?prefix=s&after=s0&limit=1&fields=name,shard,leader,stored")
-            assert page == {"streams": [{"name": "s1", "shard": 1, "leader": nodes[1].name, "stored": 30}], "next": "s1"}
+            assert page["streams"] == [{"name": "s1", "shard": 1, "leader": nodes[1].name, "stored": 30}]
+            assert page["next"] == "s1"
         assert nodes[1].sql("SELECT count(*) FROM sys.audit WHERE detail LIKE 'CREATE STREAM s_ %'") == [[3]]
         index = nodes[0].post("s2", numbered(range(30, 33)))[1]["applied_index"]
         assert nodes[0].sql("SELECT sum(events) FROM v2, (SELECT 1 FROM s1 LIMIT 1)", min_index=index) == [[33]]
@@ -235,7 +236,8 @@ def test_routing_with_a_whole_shard_down_the_others_go_on() -> None:
     with three_shards() as (cluster, nodes):
         first, owner, other = nodes
         # The owner dies with a request whose fate nobody can know.
-        with owner.suspended(), contextlib.closing(http.client.HTTPConnection("127.0.0.1", first.port, PATIENCE)) as held:
+        held = http.client.HTTPConnection("127.0.0.1", first.port, PATIENCE)
+        with owner.suspended(), contextlib.closing(held):
             passed = first.metric("weir_http_passed_total")
             held.request("POST", "/v1/streams/s1/events", numbered(range(30, 31)), {"Idempotency-Key": "k"})
             wait_for(lambda: first.metric("weir_http_passed_total") > passed, "it is passed on", PATIENCE)
@@ -259,9 +261,10 @@ def test_routing_with_a_whole_shard_down_the_others_go_on() -> None:
         cluster.kill(0)
         assert owner.post("s2", numbered(range(40, 50)))[0] == other.post("s1", numbered(range(40, 50)))[0] == 200
         assert owner.sql("SELECT sum(events) FROM v2") == [[50]]
-        for answer_now in (owner.request("POST", "/v1/streams/unknown/events", "{}"), owner.request("GET", "/v1/queries"),
-                           owner.sql_answer(f"CREATE STREAM fresh {COLUMNS} SHARD 1"), other.sql_answer("SELECT * FROM s0")):
-            assert names_shard(answer_now, 0), answer_now
+        assert names_shard(owner.request("POST", "/v1/streams/unknown/events", "{}"), 0)
+        assert names_shard(owner.request("GET", "/v1/queries"), 0)
+        for query in f"CREATE STREAM fresh {COLUMNS} SHARD 1", "SELECT * FROM s0":
+            assert names_shard(owner.sql_answer(query), 0), query
 
 
 def test_routing_survives_a_restart_of_the_owners_leader() -> None:

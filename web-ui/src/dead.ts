@@ -8,6 +8,7 @@ export interface Refusing {
   received: f.Num;
   dead_lettered: f.Num;
   resent: f.Num;
+  shard: f.Num;
 }
 export interface Group {
   stream: string;
@@ -68,7 +69,7 @@ export const pathIn = (message: string) => /^(\$.*?): /.exec(message)?.[1];
 const groupsOf = (stream: string, filter: Filter) =>
   `SELECT ${quote(stream)} AS stream, reason, column_name, ${pathOf} AS path, count(*) AS n, min(received_at) AS first, max(received_at) AS last, min(message) AS message FROM ${ident(`${stream}_dead_letters`)} WHERE ${filterSql(stream, filter)} GROUP BY 2, 3, 4`;
 
-export const refusingSql = "SELECT stream, received, dead_lettered, (SELECT count(*) FROM sys.resent AS r WHERE r.stream = c.stream) AS resent FROM sys.counters AS c WHERE dead_lettered > 0 ORDER BY dead_lettered DESC";
+export const refusingSql = "SELECT stream, received, dead_lettered, (SELECT count(*) FROM sys.resent AS r WHERE r.stream = c.stream) AS resent, shard FROM sys.counters AS c JOIN sys.streams AS s ON s.name = c.stream WHERE dead_lettered > 0 ORDER BY dead_lettered DESC";
 
 export const streamsMost = 20; // a query joins no more with UNION
 export const groupsSql = (streams: string[], filter: Filter) =>

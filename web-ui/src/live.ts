@@ -148,6 +148,12 @@ function hear(text: string) {
       return h.skipped?.(m["events"] as number | null, String(m["reason"]));
     case "end":
     case "error":
+      // The topic is in another shard, whose node has gone.
+      if (m["code"] === "not_leader") {
+        const over = socket;
+        setTimeout(() => socket === over && held.has(s.id) && subscribe(s), 1000);
+        return h.away?.();
+      }
       s.ended = true;
       return h.end?.(String(m["code"]), String(m["detail"]));
   }

@@ -35,6 +35,12 @@ interface Looked {
   refusing: Refusing[];
   groups: Group[];
 }
+// A query reads the streams of one shard.
+async function groupsByShard(refusing: Refusing[], filter: Filter, abort: AbortSignal): Promise<Group[]> {
+  const streamsOf = (shard: f.Num) => refusing.filter((r) => r.shard === shard).map((r) => r.stream);
+  const parts = [...new Set(refusing.map((r) => r.shard))].map((shard) => rows<Group>(groupsSql(streamsOf(shard), filter), { signal: abort }));
+  return (await Promise.all(parts)).flat().sort((a, b) => Number(b.n) - Number(a.n));
+}
 // Scans of dead letters are made anew only when a counter has moved.
 let known = { key: "", groups: [] as Group[] };
 async function look(abort: AbortSignal): Promise<Looked> {
@@ -44,7 +50,7 @@ async function look(abort: AbortSignal): Promise<Looked> {
   const all = await rows<Refusing>(refusingSql, { signal: abort });
   const refusing = only ? all.filter((r) => r.stream === only) : all;
   const key = `${JSON.stringify(filter)} ${refusing.map((r) => `${r.stream} ${r.dead_lettered} ${r.resent}`).join()} ${filter.range === "all" ? "" : Math.floor(Date.now() / 60_000)}`;
-  if (key !== known.key) known = { key, groups: refusing.length === 0 ? [] : await rows<Group>(groupsSql(refusing.map((r) => r.stream), filter), { signal: abort }) };
+  if (key !== known.key) known = { key, groups: await groupsByShard(refusing.slice(0, streamsMost), filter, abort) };
   return { refusing, groups: known.groups };
 }
 
