@@ -1,7 +1,8 @@
 """Metrics by stream."""
 import re
 
-from harness import Server
+from harness import Server, wait_for
+from three_nodes import PATIENCE, Cluster
 
 
 def test_stream_metrics_count_each_outcome_in_a_bounded_number_of_series() -> None:
@@ -23,3 +24,11 @@ def test_stream_metrics_count_each_outcome_in_a_bounded_number_of_series() -> No
 
         server.sql("DROP STREAM orders")
         assert (count("orders", "stored"), count("s98", "stored")) == (None, 1)
+
+
+def test_stream_metrics_are_on_every_node_of_a_cluster() -> None:
+    with Cluster() as cluster:
+        cluster.start()
+        wait_for(lambda: cluster.leader().post("orders", '{"event_id":"1"}')[0] == 200, "an event is stored", PATIENCE)
+        series = 'weir_stream_events_total{result="stored",stream="orders"}'
+        wait_for(lambda: [node.metric(series) for node in cluster.nodes] == [1, 1, 1], "all nodes count it", PATIENCE)

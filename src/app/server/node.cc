@@ -214,7 +214,7 @@ Result<std::unique_ptr<Node>> Node::start(const LoadedSettings& loaded, ReadSett
     catalog->attach(node->member_ ? node->member_->port() : *node->shard_);
     node->compactor_ = start_compactor(*node->shard_, *node->disk_, node->clock_, *node->metrics_);
     node->shard_->start();
-    register_stream_metrics(*node->metrics_, *node->shard_, node->clock_);
+    register_stream_metrics(*node->metrics_, catalog->home(), node->clock_);
     register_group_metrics(*node->metrics_, *node->shard_, node->clock_);
 
     node->short_reads_ = query::ShortReads::make(pool.shard_dir, *node->disk_, clock);
