@@ -183,7 +183,8 @@ def test_connectors_a_file_sink_notices_what_keep_took_and_keeps_its_types() -> 
             wait_for(lambda: not workers_of(server.pid()), "the sink pauses", PATIENCE)
 
         def keep_leaves(day: int) -> None:
-            becomes(lambda: server.sql(f"SELECT count(*) FROM v WHERE window_start < '2020-01-{day:02}'"), [[0]], "KEEP")
+            older = f"SELECT count(*) FROM v WHERE window_start < '2020-01-{day:02}'"
+            becomes(lambda: server.sql(older), [[0]], "KEEP")
 
         send((1, 1), (2, 1))
         server.sql("CREATE SINK out FROM v INTO out('slow') FORMAT ICEBERG EVERY 1h")
