@@ -253,6 +253,7 @@ TEST_CASE("in a table of nothing but text, the words tell a header from a row") 
           "2: {\"fruit\":\"apple\",\"taste\":\"sweet\"}\n");
     for (const char* table : {"Vorname;Ort\nAnna;Bonn\n", "orderId,flavour\nabc,sweet\n", "a,b\nx,y\n", "col1\nval1\n"})
         CHECK(rows_of(table).find("line 1") == std::string::npos);
+    CHECK(rows_of("ann,user,berlin\nbob,guest,paris\n").find("read as the header, although") != std::string::npos);
     CHECK(rows_of("fruit\nApple\n").starts_with("2: {\"fruit\":\"Apple\"}\n# line 1: read as the header, although"));
 }
 

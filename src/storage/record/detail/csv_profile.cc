@@ -215,14 +215,17 @@ std::optional<std::string> value_in_header(const std::vector<std::string>& heade
 
 TextHeader judge_text_header(const std::vector<std::string>& header, const std::vector<FieldProfile>& profiles) {
     bool is_alike = true;
+    std::size_t with_word = 0;
     for (std::size_t i = 0; i < header.size(); ++i) {
         const FieldProfile& below = profiles[i];
         const bool has_types = below.numbers + below.exponents + below.booleans > 0 || parse_time(below.first);
-        if (has_types || has_column_word(header[i])) return TextHeader::names;
+        if (has_types) return TextHeader::names;
+        with_word += has_column_word(header[i]) ? 1 : 0;
         is_alike = is_alike && is_spelled_alike(header[i], below.first);
     }
     if (std::ranges::all_of(header, [](const std::string& name) { return name.size() <= 1; })) return TextHeader::names;
-    return is_alike ? TextHeader::values : TextHeader::doubtful;
+    if (with_word * 2 >= header.size()) return TextHeader::names;
+    return is_alike && with_word == 0 ? TextHeader::values : TextHeader::doubtful;
 }
 
 }  // namespace weir::record
