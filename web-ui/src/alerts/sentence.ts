@@ -1,0 +1,80 @@
+// An alert as a sentence: the SQL that it stands for, and when it would have fired.
+import { ident } from "../sql/ident.ts";
+
+export interface Sentence {
+  source: string; // what follows FROM
+  time: string; // "": the source has no time column
+  column: string;
+  combine: "sum" | "max" | "min" | "avg"; // of the rows that have the same time
+  test: "above" | "below" | "unusual";
+  limit: number; // of "unusual": a percentage
+  forMs: number;
+  emptyFires: boolean;
+}
+export type Point = [time: number, value: number];
+
+export const hourMs = 3_600_000;
+export const dayMs = 24 * hourMs;
+export const weekMs = 7 * dayMs;
+const ago = (ms: number) => `ago('${Math.round(ms / 1000)}s')`;
+const between = (s: Sentence, fromMs: number, toMs: number) =>
+  `SELECT ${ident(s.time)} AS time, ${s.combine}(${ident(s.column)}) AS value FROM ${s.source} WHERE ${ident(s.time)} > ${ago(fromMs)} AND ${ident(s.time)} <= ${ago(toMs)} GROUP BY 1`;
+
+// The chart's day, and the hour before it.
+export const pointsSql = (s: Sentence, backMs: number) => `${between(s, backMs + dayMs + hourMs, backMs)} ORDER BY 1 DESC LIMIT 10000`;
+
+// The usual distance between points, which for a view is the size of its windows.
+export function stepOf(points: Point[]): number {
+  const gaps = points.slice(1).map(([time], i) => time - points[i]![0]).sort((a, b) => a - b);
+  return Math.max(gaps[gaps.length >> 2] ?? 60_000, 1000);
+}
+
+// A point counts once its window is over, and until it is this old.
+const staleMs = (stepMs: number) => Math.max(3 * stepMs, 60_000);
+const spanMs = (stepMs: number) => Math.max(stepMs, hourMs);
+
+export function querySql(s: Sentence, stepMs: number): string {
+  const orEmpty = s.emptyFires ? " OR value IS NULL" : "";
+  if (s.test === "unusual") {
+    const mean = (backMs: number) => `(SELECT avg(value) FROM (${between(s, backMs + spanMs(stepMs), backMs)}))`;
+    return `SELECT * FROM (\n  SELECT ${mean(stepMs)} AS value,\n    ${mean(weekMs + stepMs)} AS last_week\n) WHERE abs(value - last_week) > ${s.limit / 100} * abs(last_week)${orEmpty}`;
+  }
+  const value = s.time ? `(SELECT value FROM (${between(s, staleMs(stepMs), stepMs)}) ORDER BY time DESC LIMIT 1) AS value` : `${s.combine}(${ident(s.column)}) AS value FROM ${s.source}`;
+  return `SELECT * FROM (\n  SELECT ${value}\n) WHERE value ${s.test === "above" ? ">" : "<"} ${s.limit}${orEmpty}`;
+}
+
+export interface Replay {
+  times: number[];
+  values: (number | null)[];
+  limits: (number | null)[]; // or last week's values
+  firing: (number | null)[];
+  count: number; // how often it began to fire
+}
+
+// What the query would have returned during the last day. Points are in the order of time.
+export function replay(s: Sentence, points: Point[], lastWeek: Point[], nowMs: number): Replay {
+  const stepMs = stepOf(points);
+  const valueAt = (all: Point[], at: number) => {
+    const from = at - (s.test === "unusual" ? spanMs(stepMs) + stepMs : staleMs(stepMs));
+    const values = all.filter(([time]) => time > from && time <= at - stepMs).map(([, value]) => value);
+    return values.length === 0 ? null : s.test === "unusual" ? values.reduce((a, b) => a + b) / values.length : values.at(-1)!;
+  };
+  const out: Replay = { times: [], values: [], limits: [], firing: [], count: 0 };
+  let since: number | undefined;
+  let fired = false;
+  // Before the first point there is nothing to judge.
+  for (let at = Math.max(nowMs - dayMs, (points[0]?.[0] ?? nowMs) + stepMs); at <= nowMs; at += Math.min(Math.max(stepMs, 30_000), 60_000)) {
+    const value = valueAt(points, at);
+    const limit = s.test === "unusual" ? valueAt(lastWeek, at - weekMs) : s.limit;
+    const holds = value === null ? s.emptyFires : limit !== null && { above: value > limit, below: value < limit, unusual: Math.abs(value - limit) > (s.limit / 100) * Math.abs(limit) }[s.test];
+    since = holds ? (since ?? at) : undefined;
+    const fires = since !== undefined && at - since >= s.forMs;
+    if (fires && !fired) out.count++;
+    fired = fires;
+    out.times.push(at);
+    out.values.push(value);
+    out.limits.push(limit);
+    out.firing.push(fires ? (value ?? 0) : null);
+  }
+  return out;
+}

@@ -1,0 +1,111 @@
+// Alerts: what fires now, silences, and a new one as a sentence.
+import { useSignal } from "@preact/signals";
+import { Editor } from "../alerts/editor.tsx";
+import { ident, Problem, quote, rows, sql, useResource } from "../api.ts";
+import * as f from "../format.ts";
+import { Link, query, setQuery, sqlPath } from "../router.tsx";
+import { say } from "../say.ts";
+import { cliOf, CopyAs, curlOf } from "../ui/copy.tsx";
+import { Danger } from "../ui/danger.tsx";
+import { Shown } from "../ui/states.tsx";
+import { Status, Time, type Tone, Wide } from "../ui/values.tsx";
+
+interface Alert {
+  name: string;
+  object: string | null;
+  state: "ok" | "pending" | "firing";
+  since: string | null;
+  message: string | null;
+  connection: string | null;
+  silenced_until: string | null;
+  undelivered: number;
+  delivery_error: string | null;
+  about: string | null;
+  statement: string | null;
+}
+
+const tones: Record<Alert["state"], Tone> = { ok: "ok", pending: "warn", firing: "err" };
+const silences = ["1h", "1d", "7d", "365d"];
+const titleOf = (a: Alert) => (a.object === null ? a.name : `${a.name} ${a.object}`);
+
+export default function Alerts() {
+  const all = useResource((signal) => rows<Alert>("SELECT * FROM sys.alerts ORDER BY state = 'ok', state, statement IS NULL, name, object", { signal }), 2_000);
+  const isNew = query.value.has("new");
+  const firing = all.data.value?.filter((a) => a.state === "firing").length;
+  const close = () => setQuery({ new: undefined });
+  return (
+    <>
+      <div class="page-head">
+        <h1>Alerts</h1>
+        {firing !== undefined && <span class="dim">{firing === 0 ? "none" : firing} firing</span>}
+        <span class="spring" />
+        <CopyAs forms={() => ({ curl: curlOf("/v1/sql", { sql: "SHOW ALERTS" }), cli: cliOf("sql 'SHOW ALERTS'"), sql: "SHOW ALERTS" })} />
+        <button type="button" class={`button ${isNew ? "" : "primary"}`} onClick={isNew ? close : () => setQuery({ new: "1" })}>{isNew ? "Cancel" : "New alert"}</button>
+      </div>
+      {isNew && <Editor saved={() => { close(); all.reload(); }} />}
+      <Shown of={all} what="The list of alerts">{(alerts) => <List alerts={alerts} reload={all.reload} />}</Shown>
+    </>
+  );
+}
+
+function List({ alerts, reload }: { alerts: Alert[]; reload: () => void }) {
+  const refusal = useSignal("");
+  const dropping = useSignal<string | undefined>(undefined);
+  const run = async (statement: string) => {
+    await sql(statement);
+    say(`${statement}: done`);
+    reload();
+  };
+  const silence = (a: Alert, span: string) => {
+    refusal.value = "";
+    run(`SILENCE ALERT ${ident(a.name)}${a.object === null ? "" : ` ON ${quote(a.object)}`} FOR ${span}`)
+      .catch((e: unknown) => (refusal.value = `Nothing was changed: ${e instanceof Problem ? e.detail : String(e)}`));
+  };
+  const dropped = dropping.value;
+  return (
+    <section class="panel">
+      {refusal.value && <p class="pad" role="alert">{refusal.value}</p>}
+      <Wide name="Alerts">
+        <table class="table alerts">
+          <thead><tr><th>State</th><th>Alert</th><th>Since ({f.zoneName()})</th><th>Notifies</th><th>Actions</th></tr></thead>
+          <tbody>
+            {alerts.map((a) => (
+              <tr key={titleOf(a)}>
+                <td><Status tone={tones[a.state]}>{a.state}</Status></td>
+                <td class="alerts-text">
+                  {a.about === null ? <b>{a.name}</b> : <>{a.about}{a.object !== null && <>: <b>{a.object}</b></>} <span class="dim">{a.name}</span></>}
+                  {a.message && <div class="alerts-message">{a.message}</div>}
+                  {a.undelivered > 0 && a.delivery_error && <div><Status tone="warn">{f.full(a.undelivered, "messages")} not delivered: {a.delivery_error}</Status></div>}
+                </td>
+                <td>{a.since === null ? <span class="dim">never fired</span> : <Time at={Math.floor(f.millis(a.since)! / 1000) * 1000} short />}</td>
+                <td>
+                  {a.connection ?? <span class="dim">only this page</span>}
+                  {a.silenced_until !== null && <div class="dim">silenced until <Time at={Math.floor(f.millis(a.silenced_until)! / 1000) * 1000} short /></div>}
+                </td>
+                <td>
+                  {a.silenced_until !== null ? <button type="button" class="button small" aria-label={`End silence of ${titleOf(a)}`} onClick={() => silence(a, "0")}>End silence</button> : (
+                    <select aria-label={`Silence ${titleOf(a)}`} value="" onChange={(e) => silence(a, e.currentTarget.value)}>
+                      <option value="" disabled>Silence</option>
+                      {silences.map((span) => <option key={span} value={span}>for {f.period(f.durationMs(span)!)}</option>)}
+                    </select>
+                  )}
+                  {a.statement !== null && (
+                    <>
+                      {" "}<Link to={sqlPath(a.statement.replace("CREATE", "CREATE OR REPLACE"))} class="button small" aria-label={`Edit ${a.name}`}>Edit</Link>
+                      {" "}<button type="button" class="button small" aria-label={`Drop ${a.name}`} onClick={() => (dropping.value = a.name)}>Drop</button>
+                    </>
+                  )}
+                </td>
+              </tr>
+            ))}
+          </tbody>
+        </table>
+      </Wide>
+      {dropped && (
+        <Danger title={`Drop ${dropped}`} text={`DROP ALERT ${ident(dropped)}`} name={dropped} verb="Drop" close={() => (dropping.value = undefined)} run={() => run(`DROP ALERT ${ident(dropped)}`)}>
+          <p>If it is firing, its webhook is told that it has resolved.</p>
+        </Danger>
+      )}
+    </section>
+  );
+}
