@@ -27,7 +27,7 @@ THIRD_PARTY = {
     r"httplib\.h": {"connection", "cli"},
     r"boost/.*": {"http"},
     r"libpq-fe\.h|mongoc/.*|hiredis/.*|librdkafka/.*": {"target"},
-    r"nlohmann/.*": {"target", "connect", "apply", "intake", "http", "server", "cli"},
+    r"nlohmann/.*": {"target", "connect", "alert", "apply", "intake", "http", "server", "cli"},
     r"prometheus/.*": {"obs"},
     r"spdlog/.*": {"obs"},
     r"CLI/.*": {"cli"},

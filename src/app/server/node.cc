@@ -55,7 +55,8 @@ void register_machine(obs::Metrics& metrics, os::Disk& disk, const std::string& 
 
 alert::Reloadable alert_settings(const Settings& settings) {
     const Settings::Alerts& said = settings.alerts;
-    alert::Reloadable now{{said.to, said.every_ms, said.lag_ms, said.silent_after_ms}, settings.connections, settings.door.label};
+    alert::Reloadable now{
+        {said.to, said.every_ms, said.lag_ms, said.silent_after_ms}, settings.connections, settings.door.label};
     if (settings.door.tls) now.certificate_expires_ms = settings.door.tls->certificate().valid_until_ms;
     return now;
 }
@@ -279,6 +280,7 @@ Result<std::unique_ptr<Node>> Node::start(const LoadedSettings& loaded, ReadSett
     node->http_->start();
     if (node->tcp_) node->tcp_->start();
     if (node->kafka_) node->kafka_->start();
+    node->alerts_->start();
     node->sampler_ = std::make_unique<Sampler>(*node->history_, clock);
     return node;
 }

@@ -11,6 +11,7 @@
 #include "os/real_disk.h"
 #include "query/compactor.h"
 #include "query/pool.h"
+#include "server/activity_writer.h"
 #include "server/cluster_member.h"
 #include "server/current_settings.h"
 #include "server/kafka_server.h"
@@ -18,12 +19,17 @@
 #include "server/sampler.h"
 #include "server/settings.h"
 #include "server/tcp_server.h"
+#include "server/tracer.h"
 #include "shard/local_shard.h"
 
 #include <cstdint>
 #include <functional>
 #include <memory>
 #include <string>
+
+namespace weir::alert {
+class Alerts;
+}
 
 namespace weir::connect {
 class Connectors;
@@ -55,23 +61,28 @@ class Node {
     CurrentSettings settings_;
     std::unique_ptr<os::Disk> disk_;
     os::RealClock clock_;
-    std::unique_ptr<os::DirLock> lock_;  // nobody else touches the directory
+    std::unique_ptr<os::DirLock> lock_;         // nobody else touches the directory
+    std::unique_ptr<auth::Activity> activity_;  // usage and audit rows of all doors
     std::unique_ptr<obs::Metrics> metrics_;
     std::unique_ptr<obs::History> history_;
     std::unique_ptr<catalog::LocalCatalog> catalog_;
-    std::unique_ptr<query::Pool> queries_;             // worker processes, made when the first query comes
-    std::unique_ptr<query::Pool> own_queries_;         // one for lists and SHOW
-    std::unique_ptr<query::Pool> tail_queries_;        // one more, for the expressions of filtered tails
-    std::unique_ptr<query::ShortReads> short_reads_;   // pages of views, for the door's loop
-    std::unique_ptr<ClusterMember> member_;            // links to the other nodes; null: this node is alone
-    std::unique_ptr<shard::LocalShard> shard_;         // log, consensus, apply: everything durable
-    std::unique_ptr<query::Compactor> compactor_;      // column files and compressed segments
-    feed::Feed feed_;                                  // its commits, for everything that follows them
+    std::unique_ptr<query::Pool> queries_;            // worker processes, made when the first query comes
+    std::unique_ptr<query::Pool> own_queries_;        // one for lists and SHOW
+    std::unique_ptr<query::Pool> tail_queries_;       // one more, for the expressions of filtered tails
+    std::unique_ptr<query::Pool> alert_queries_;      // and one for alerts
+    std::unique_ptr<query::ShortReads> short_reads_;  // pages of views, for the door's loop
+    std::unique_ptr<ClusterMember> member_;           // links to the other nodes; null: this node is alone
+    std::unique_ptr<shard::LocalShard> shard_;        // log, consensus, apply: everything durable
+    std::unique_ptr<query::Compactor> compactor_;     // column files and compressed segments
+    feed::Feed feed_;                                 // its commits, for everything that follows them
+    std::unique_ptr<ActivityWriter> activity_writer_;
+    std::unique_ptr<Tracer> tracer_;                   // null: traces are off
     intake::Ledger ledger_;                            // memory that both doors hold
     std::shared_ptr<connect::Connectors> connectors_;  // sinks and sources, while this node leads
     std::unique_ptr<tcp::Server> tcp_;                 // null: there are no listeners
     std::unique_ptr<kafka::Server> kafka_;             // null: the port is off
     std::unique_ptr<http::Server> http_;               // the door opens last
+    std::shared_ptr<alert::Alerts> alerts_;            // they run statements as that door does
     std::unique_ptr<Reloader> reloader_;               // changes its rules
     std::unique_ptr<Sampler> sampler_;                 // reads metrics of all of them
 };

@@ -1,5 +1,6 @@
 #include "server/settings.h"
 
+#include "base/ascii.h"
 #include "base/limits.h"
 #include "base/text.h"
 #include "os/address.h"
@@ -7,6 +8,7 @@
 #include "os/usage.h"
 #include "server/connection_settings.h"
 #include "server/file_settings.h"
+#include "server/monitor_settings.h"
 #include "server/root_key.h"
 #include "server/text_file.h"
 #include "tls/context.h"
@@ -79,7 +81,15 @@ SettingInput input_from_text(const SettingRecord& record, std::string_view text)
         if (third == item.size()) continue;
         std::string streams = part(third + 1, item.size());
         std::ranges::replace(streams, ':', ',');
-        input.keys.back().streams = parse_list(streams);
+        KeyInput& key = input.keys.back();
+        std::vector<std::string> patterns;
+        for (std::string& word : parse_list(streams)) {
+            if (const std::size_t equals = word.find('='); equals != std::string::npos)
+                key.rates.emplace_back(word.substr(0, equals), word.substr(equals + 1));
+            else
+                patterns.push_back(std::move(word));
+        }
+        if (key.rates.empty() || !patterns.empty()) key.streams = std::move(patterns);
     }
     return input;
 }
@@ -239,6 +249,10 @@ class Loader {
         settle_listener();
         settle_kafka();
         settle_cluster();
+        if (const Status known = check_http_connection(settings, settings.alerts.to); !known)
+            add(place_of("alerts.to") + ": " + known.error().detail);
+        if (const Status known = check_http_connection(settings, settings.traces_to); !known)
+            add(place_of("traces.to") + ": " + known.error().detail);
         if (const Status read = read_connection_secrets(settings); !read)
             add(place_of("connections") + ": " + read.error().detail);
     }

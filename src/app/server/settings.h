@@ -102,9 +102,9 @@ const char* setting_type_in_file(SettingType type);
 // One key of auth.keys, unchecked.
 struct KeyInput {
     std::string name{}, role{}, sha256{};
-    std::size_t number = 1;                             // its place among them, from 1
-    std::optional<std::vector<std::string>> streams{};  // absent: all
-    std::optional<std::vector<std::string>> groups{};   // absent: the same patterns as `streams`
+    std::size_t number = 1;                                    // its place among them, from 1
+    std::optional<std::vector<std::string>> streams{};         // absent: all
+    std::optional<std::vector<std::string>> groups{};          // absent: the same patterns as `streams`
     std::vector<std::pair<std::string, std::string>> rates{};  // name and value
 };
 // A value as it came, by the record's type.

@@ -14,6 +14,10 @@ Alerts::Alerts(Parts parts) : parts_(std::move(parts)), watcher_(std::make_uniqu
 
 Alerts::~Alerts() = default;
 
+void Alerts::start() {
+    watcher_->start();
+}
+
 void Alerts::stop() {
     watcher_->stop();
 }

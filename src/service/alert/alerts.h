@@ -67,6 +67,7 @@ class Alerts {
   public:
     explicit Alerts(Parts parts);
     ~Alerts();
+    void start();  // only once table() can reach this object, because an alert may read sys.alerts
     void stop();
 
     // sys.alerts. `alerts` is called for each query that names it.

@@ -14,7 +14,7 @@ constexpr std::int64_t step_every_us = 200'000;
 constexpr std::int64_t write_retry_us = 1'000'000;
 constexpr std::int64_t send_retry_us_min = 250'000, send_retry_us_max = 60'000'000;
 // A view that changes all the time is checked no more often than this, and with at most a fifth of the slot's time.
-constexpr std::int64_t check_gap_us_min = 250'000, check_gap_factor = 4;
+constexpr std::int64_t check_gap_us_min = 250'000, check_gap_factor = 5;
 
 obs::Counter checks_counter(obs::Metrics& metrics, const char* result) {
     return metrics.counter("weir_alert_checks_total", "Queries of alerts that this node has run.",
@@ -37,11 +37,14 @@ Watcher::Watcher(const Parts& parts)
       delivered_(messages_counter(parts.metrics, "delivered")),
       failed_(messages_counter(parts.metrics, "failed")),
       dropped_(messages_counter(parts.metrics, "dropped")),
-      built_in_checked_us_(parts.statements.clock.monotonic_us()),
-      thread_(os::start_thread("weir-alerts", [this] { run(); })) {}
+      built_in_checked_us_(parts.statements.clock.monotonic_us()) {}
 
 Watcher::~Watcher() {
     stop();
+}
+
+void Watcher::start() {
+    thread_ = os::start_thread("weir-alerts", [this] { run(); });
 }
 
 void Watcher::stop() {
@@ -106,7 +109,13 @@ void Watcher::reconcile() {
         tracked_[name].silences = decode_silences(find_stored(objects, silence_kind, id).text);
         return tracked_[name];
     };
-    if (!leads_) std::erase_if(tracked_, [](const auto& item) { return !item.second.is_of_node(); });
+    if (!leads_) {
+        std::erase_if(tracked_, [](const auto& item) { return !item.second.is_of_node(); });
+        // What this node knew as the leader would hide the next leader's states in sys.alerts.
+        Texts own = *unlogged_.get();
+        if (std::erase_if(own, [this](const auto& item) { return !tracked_.contains(item.first); }) > 0)
+            unlogged_.set(std::make_shared<const Texts>(std::move(own)));
+    }
     for (const BuiltIn& one : built_in_alerts()) {
         if (one.subject == Subject::own_node)
             track(one.name + ('@' + parts_.node), one.name).built_in = &one;
@@ -202,7 +211,10 @@ void Watcher::finish_check() {
     if (at == tracked_.end() || !at->second.definition) return;
     Tracked& alert = at->second;
     if (alert.definition->revision != check.definition.revision) return;
-    alert.early_check_at_us = now_us_ + std::max(check_gap_us_min, check_gap_factor * (now_us_ - check.began_us));
+    // The shorter of two, so that one slow check does not delay the next.
+    const std::int64_t took_us = now_us_ - check.began_us;
+    const std::int64_t cost_us = std::min(took_us, std::exchange(alert.last_took_us, took_us));
+    alert.early_check_at_us = check.began_us + std::max(check_gap_us_min, check_gap_factor * cost_us);
     if (!findings) {
         alert.check_at_us = std::min(alert.check_at_us, alert.early_check_at_us);
         return;

@@ -35,6 +35,7 @@ class Watcher {
     // Any thread.
     explicit Watcher(const Parts& parts);
     ~Watcher();
+    void start();
     void stop();
     void wake() { bell_->ring(); }
     const std::atomic<bool>& is_stopping() const { return is_stopping_; }
@@ -54,6 +55,7 @@ class Watcher {
         bool has_fired = false;  // in this process
         std::int64_t revision = 0;
         std::shared_ptr<std::atomic<Write>> write = std::make_shared<std::atomic<Write>>(Write::none);
+        std::int64_t last_took_us = 0;  // of its query
         // Monotonic times.
         std::int64_t write_at_us = 0, send_at_us = 0, retry_us = 0;
         std::int64_t check_at_us = 0, early_check_at_us = 0;  // the second applies if a view has changed
