@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import test from "node:test";
-import { accessible, assertWalk, everyLook, looks, Node, noFaults, proxy, shot, startCluster, tab, until, visit, walk } from "./harness.mjs";
+import { accessible, assertWalk, everyLook, freePorts, looks, Node, noFaults, proxy, shot, startCluster, tab, until, visit, walk } from "./harness.mjs";
 
 const node = await Node.start({ args: ["--node-id", "rack-7"] });
 await node.send("orders", Array.from({ length: 100 }, (_, i) => ({ event_id: String(i) })));
@@ -71,6 +71,38 @@ test("three nodes; then the leader is killed; then another one", async () => {
   await shot(page, "cluster-two-away");
   noFaults(page);
   await page.context().close();
+});
+
+test("two shards; then one is lost", async () => {
+  const [first, second] = await freePorts(2);
+  const start = (name, port) => Node.start({ args: ["--node-id", name, "--cluster", `n1@127.0.0.1:${first}`, "--advertise", `127.0.0.1:${port}`] });
+  const n1 = await start("n1", first);
+  const starting = start("n2", second);
+  await until(async () => (await n1.ask("/v1/cluster/shards?nodes=n2", { method: "POST" })).text.includes("is ready"), "the shard");
+  const n2 = await starting;
+  await n2.sql("CREATE STREAM far (n INTEGER) SHARD 1");
+  await n2.sql("CREATE STREAM near (n INTEGER) SHARD 0");
+  for (const stream of ["far", "near"]) await n1.ask(`/v1/streams/${stream}/events`, { method: "POST", body: '{"n": "text"}' });
+  const screens = await tab(`${n1.url}/dead-letters`);
+  await screens.getByText("received by 2 streams").waitFor();
+  await screens.goto(`${n1.url}/s/far`);
+  await screens.getByText("Waiting for the next event.").waitFor();
+  await n2.send("far", [{ n: 4711 }]);
+  await screens.getByText(/4,?711/).first().waitFor();
+  noFaults(screens);
+  await screens.context().close();
+  const page = await tab(`${n1.url}/cluster`, { expectErrors: true });
+  const row = page.getByRole("region", { name: "Shards" }).locator("tbody tr").nth(1);
+  await until(async () => (await row.locator("td").allTextContents()).slice(0, 4).map((text) => text.trim()).join() === "1,n2,reads and writes,1", "its row");
+  await page.getByRole("region", { name: "Node n2" }).getByText("leader", { exact: true }).waitFor();
+  await n2.stop();
+  await page.locator(".headline.err").getByText("A shard is unavailable.").waitFor();
+  await row.getByText("no node of shard 1 (n2) can be reached").waitFor();
+  await accessible(page);
+  await shot(page, "cluster-shards");
+  noFaults(page);
+  await page.context().close();
+  await n1.stop();
 });
 
 test("behind a proxy without WebSockets, the page says so and still has numbers", async () => {

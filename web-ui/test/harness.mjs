@@ -87,10 +87,15 @@ export class Node {
 
 // n1, n2 and n3 of one cluster, by name.
 export async function startCluster() {
-  const listeners = await Promise.all([1, 2, 3].map(() => new Promise((resolve) => { const s = http.createServer().listen(0, "127.0.0.1", () => resolve(s)); })));
-  const list = listeners.map((s, i) => `n${i + 1}@127.0.0.1:${s.address().port}`).join(",");
-  await Promise.all(listeners.map((s) => new Promise((resolve) => s.close(resolve))));
+  const list = (await freePorts(3)).map((port, i) => `n${i + 1}@127.0.0.1:${port}`).join(",");
   return Object.fromEntries(await Promise.all(["n1", "n2", "n3"].map(async (name) => [name, await Node.start({ args: ["--node-id", name, "--cluster", list] })])));
+}
+
+export async function freePorts(count) {
+  const listeners = await Promise.all(Array.from({ length: count }, () => new Promise((resolve) => { const s = http.createServer().listen(0, "127.0.0.1", () => resolve(s)); })));
+  const ports = listeners.map((s) => s.address().port);
+  await Promise.all(listeners.map((s) => new Promise((resolve) => s.close(resolve))));
+  return ports;
 }
 
 // What a proxy does that takes a prefix away: everything below `prefix` goes to the node. While that is away it answers itself.
