@@ -7,7 +7,7 @@ from three_nodes import PATIENCE, Cluster, Node
 
 
 class Sharded(Cluster):
-    """Shards of so many nodes, not started yet. `extra`: flags of every node. `prepare` gets each node before its start."""
+    """Shards of so many nodes, not started yet. `extra`: flags of every node. `prepare` gets each new node."""
 
     def __init__(self, sizes: Sequence[int] = (1, 1), extra: Sequence[str] = (),
                  prepare: Callable[[Node], None] = lambda node: None, **more: Any) -> None:

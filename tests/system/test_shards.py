@@ -15,7 +15,7 @@ from harness import wait_for
 from sharded import Sharded
 from three_nodes import PATIENCE, Node
 
-# The file WEIR_TEST_HANG.kill says: "N PID PART". The Nth sync of a path with that part kills the process PID (0: this).
+# The file WEIR_TEST_HANG.kill says "N PID PART": the Nth sync of a path with that part kills PID (0: this process).
 KILL_SOURCE = r"""
 #define _GNU_SOURCE
 #include <fcntl.h>
@@ -32,8 +32,9 @@ static void count(int fd) {
     const int plan = open(name, O_RDWR | O_APPEND | O_CLOEXEC);
     if (plan < 0) return;
     snprintf(link, sizeof link, "/proc/self/fd/%d", fd);
-    if (read(plan, text, 255) > 0 && sscanf(text, "%d %d %s", &nth, &pid, part) == 3 && readlink(link, path, 4095) > 0 &&
-        strstr(path, part) != NULL && write(plan, " ", 1) == 1 && lseek(plan, 0, SEEK_CUR) == 64 + nth)
+    if (read(plan, text, 255) > 0 && sscanf(text, "%d %d %s", &nth, &pid, part) == 3 &&
+        readlink(link, path, 4095) > 0 && strstr(path, part) != NULL &&
+        write(plan, " ", 1) == 1 && lseek(plan, 0, SEEK_CUR) == 64 + nth)
         kill(pid == 0 ? getpid() : pid, SIGKILL);
     close(plan);
 }
@@ -97,8 +98,8 @@ def test_a_name_has_one_owner_wherever_create_and_drop_are_killed() -> None:
         assert owner.post("kept", '{"n":7}')[0] == 200
         # CREATE is a claim in shard 0 and two entries in shard 1. DROP is three entries there, then the release.
         steps = [("CREATE", home, 1, home), ("CREATE", home, 1, owner), ("CREATE", owner, 1, owner),
-                 ("CREATE", owner, 2, owner), ("CREATE", owner, 1, home), ("DROP", owner, 1, owner),
-                 ("DROP", owner, 2, owner), ("DROP", owner, 3, owner), ("DROP", owner, 3, home), ("DROP", home, 1, home)]
+                 ("CREATE", owner, 2, owner), ("DROP", owner, 1, owner), ("DROP", owner, 2, owner),
+                 ("DROP", owner, 3, owner), ("DROP", owner, 3, home), ("DROP", home, 1, home)]
         answers = {}
         for number, (verb, watched, nth, victim) in enumerate(steps):
             create = f"CREATE STREAM s{number} (n INTEGER) SHARD 1"
@@ -263,7 +264,8 @@ def test_only_an_empty_or_a_lost_shard_is_removed() -> None:
         cluster.forget(second)
         cluster.form([third])
         cluster.wait_until_whole()
-        assert [json.loads(line)["shard"] for line in third.command("shard", "ls", "-o", "ndjson").splitlines()] == [0, 3]
+        listed = third.command("shard", "ls", "-o", "ndjson").splitlines()
+        assert [json.loads(line)["shard"] for line in listed] == [0, 3]
 
 
 def test_each_shard_is_restored_from_its_own_copy() -> None:

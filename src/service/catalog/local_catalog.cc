@@ -285,12 +285,15 @@ Status Local::check_shard(const CatalogSnapshot& present, const sql::CreateStrea
     const std::string& beside = statement.shard_of;
     const bool is_here = present.streams.find(beside) != nullptr || present.views.find(beside) != nullptr;
     if ((beside.empty() || is_here) && (statement.shard < 0 || statement.shard == shard_->id().value)) return {};
-    const bool has_others =
-        claims_.take || !apply::objects_of(*present.objects, *apply::find_catalog_kind(apply::shard_kind_name)).empty();
-    if (has_others) {
-        return Error{Errc::conflict, "the name " + statement.name + " belongs to shard " +
-                                         std::to_string(shard_->id().value) +
-                                         ", and a stream cannot move: leave SHARD out, or DROP it first"};
+    const std::string own = "shard " + std::to_string(shard_->id().value);
+    if (claims_.take ||
+        !apply::objects_of(*present.objects, *apply::find_catalog_kind(apply::shard_kind_name)).empty()) {
+        if (present.streams.find(statement.name) != nullptr)
+            return Error{Errc::conflict, statement.name + " is in " + own +
+                                             ", and a stream cannot move: leave SHARD out, or DROP it first"};
+        return Error{
+            statement.if_not_exists ? Errc::not_leader : Errc::already_exists,
+            statement.name + " is being created or dropped in " + own + "; nothing was changed: send it again"};
     }
     return Error{Errc::not_found, beside.empty()
                                       ? "there is no shard " + std::to_string(statement.shard) + ": see `weir shard ls`"
