@@ -64,7 +64,8 @@ TEST_CASE("programs read what a command can do, and its options") {
           "dead-letters resend: write\nquery save: write\n"
           "query rm: destroy\nschema register: write\ndashboard import: write\ndashboard rm: destroy\n"
           "connection test: write\ngroup reset: write\ngroup rm: destroy\nnode add: write\nnode rm: destroy\n"
-          "node replace: write\nnode transfer-leader: write\nnode force-reconfigure: destroy\nbackup create: write\n"
+          "node replace: write\nnode transfer-leader: write\nnode force-reconfigure: destroy\n"
+          "shard add: write\nshard rm: destroy\nbackup create: write\n"
           "backup restore: write\nbench ingest: write\nbench e2e: "
           "write\nbench sql: write\n"
           "bench dedup: write\nbench nexmark: write\nbench wal: write\nbench cluster: write\nbench kafka: write\n");

@@ -95,8 +95,9 @@ TEST_CASE("Views and the cluster") {
     const Response r = door.ask(request("GET", "/v1/cluster"));
     CHECK(has(r.body, "{\"nodes\":[{\"name\":\"n1\",\"role\":\"leader\",\"address\":\"127.0.0.1:"));
     CHECK(has(r.body,
-              "\"shards\":[{\"shard\":0,\"leader\":\"n1\",\"ready\":true,\"committed\":7,\"visible\":7}],"
-              "\"label\":\"\",\"colour\":\"\",\"page_reads_only\":false}"));
+              "\"shards\":[{\"shard\":0,\"leader\":\"n1\",\"ready\":true,\"committed\":7,\"visible\":7,"
+              "\"state\":\"ready\",\"streams\":"));
+    CHECK(has(r.body, "}],\"label\":\"\",\"colour\":\"\",\"page_reads_only\":false}"));
 }
 
 TEST_CASE("One stream") {

@@ -50,14 +50,16 @@ TEST_CASE("sys.config has every setting with where it came from") {
 }
 
 TEST_CASE("sys.nodes has the nodes as this one sees them now") {
-    cluster::ClusterState state;
+    cluster::ShardState shard{ShardId(), "ready"};
+    cluster::ClusterState& state = shard.cluster;
     state.nodes.push_back({"n1", "", "leader", "0.1", 7, 0, 0, 0, 1'431'857'104'000});
-    const query::ServerTable table = nodes_table([&] { return state; });
+    const query::ServerTable table = nodes_table([&] { return std::vector{shard}; });
     state.nodes[0].address = "127.0.0.1:8080";
     state.nodes.push_back({"n2", "", "away", "", 0, 7, -1, -1, 0, false, "connection refused"});
     CHECK(shown(table) ==
-          "n1|127.0.0.1:8080|leader|0.1|1431857104000|7|NULL|0|0|1|3|3|\n"
-          "n2||away||NULL|0|connection refused|7|NULL|0|NULL|NULL|\n");
+          "n1|127.0.0.1:8080|leader|0.1|1431857104000|7|NULL|0|0|1|3|3|0|\n"
+          "n2||away||NULL|0|connection refused|7|NULL|0|NULL|NULL|0|\n");
+    CHECK(shown(shards_table([&] { return std::vector{shard}; })) == "0|ready|NULL|2|1|0|0|0|NULL|\n");
 }
 
 TEST_CASE("sys.metrics has the values of the moment") {
