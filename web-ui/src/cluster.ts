@@ -14,6 +14,17 @@ export interface ClusterNode {
   problem?: string;
   change?: "joining" | "leaving";
   warning?: string;
+  shard: number;
+}
+export interface Shard {
+  shard: number;
+  leader: string;
+  ready: boolean;
+  committed: number;
+  visible: number;
+  state: "ready" | "forming" | "unavailable";
+  streams?: number; // absent: unknown
+  problem?: string;
 }
 export interface Cluster {
   node: string; // the one that answered
@@ -22,7 +33,7 @@ export interface Cluster {
   outlook: string;
   waiting?: string[]; // for `weir node add`
   elections: { time: string; term: number; leader: string; reason: string }[]; // newest first
-  shards: { shard: number; leader: string; ready: boolean; committed: number; visible: number }[];
+  shards: Shard[];
   label?: string; // the [ui] settings
   colour?: string;
   page_reads_only?: boolean;
@@ -40,10 +51,13 @@ export function trouble(c: Cluster | undefined): { tone: "warn" | "err"; head: s
   const away = named("away"), copying = named("copying");
   const voters = c.nodes.filter((n) => n.voter);
   const troubled = c.nodes.find((n) => n.problem);
+  const stopped = c.shards.length > 1 ? c.shards.find((s) => s.state !== "ready") : undefined;
+  if (stopped?.state === "unavailable") return { tone: "err", head: "A shard is unavailable." };
+  if (stopped) return { tone: "warn", head: `Shard ${stopped.shard} is forming.` };
   if (2 * voters.filter((n) => n.role !== "away").length <= voters.length) return { tone: "err", head: `${are(away)} away.` };
   if (named("leader").length === 0) return { tone: "err", head: "There is no leader." };
   if (away.length > 0) return { tone: "warn", head: `${are(away)} away.` };
   if (copying.length > 0) return { tone: "warn", head: `${are(copying)} copying data.` };
   if (troubled) return { tone: "warn", head: `${troubled.name} has a problem.` };
-  return c.highly_available ? undefined : { tone: "warn", head: "Not all nodes can vote yet." };
+  return c.highly_available ? undefined : { tone: "warn", head: c.shards.length > 1 ? "A shard has fewer than three voters." : "Not all nodes can vote yet." };
 }

@@ -49,16 +49,21 @@ export default function ClusterPage() {
       </div>
       <Shown of={data} what="The cluster">
         {(d) => {
-          const many = d.nodes.length > 1;
+          const many = d.nodes.length > 1, sharded = d.shards.length > 1;
           const own = d.nodes.find((n) => n.name === d.node) ?? d.nodes[0];
           return (
             <>
               <Headline d={d} isStale={data.error.value !== undefined} />
               <Changes d={d} />
-              {many && <div class="nodes">{d.nodes.map((n) => <Member key={n.name} n={n} isOwn={n === own} started={details?.started.get(n.name)} />)}</div>}
+              {sharded && <Shards d={d} />}
+              {many && d.shards.map(({ shard }) => (
+                <div class="nodes" key={shard}>
+                  {d.nodes.filter((n) => n.shard === shard).map((n) => <Member key={n.name} n={n} isOwn={n === own} sharded={sharded} started={details?.started.get(n.name)} />)}
+                </div>
+              ))}
               {many && <Elections d={d} />}
               {own && <OwnNode n={own} isAlone={!many} details={details} past={history.data.value} />}
-              <Shards d={d} />
+              {!sharded && <Shards d={d} />}
               <Past history={history} />
               {!many && <Three />}
             </>
@@ -86,14 +91,14 @@ function Changes({ d }: { d: Looked }) {
   return (
     <>
       {changing.length > 0 && <Says tone="warn" head={`${changing.join(", ")}.`}>The change continues by itself, also after a restart. Keep all machines running until it has finished.</Says>}
-      {d.waiting?.map((name) => <Says key={name} tone="ok" head={`${name} is waiting to join.`}>Run <code>weir node add {name}</code> for a replica, with <code>--vote</code> for a voter.</Says>)}
+      {d.waiting?.map((name) => <Says key={name} tone="ok" head={`${name} is waiting to join.`}>Run <code>weir node add {name}</code> for a replica, with <code>--vote</code> for a voter. Three waiting nodes can also <Link to="/manual/scaling">become a shard</Link>.</Says>)}
     </>
   );
 }
 
 const tones = { leader: "ok", follower: "ok", replica: "ok", copying: "warn", away: "err" } as const;
 
-function Member({ n, isOwn, started }: { n: ClusterNode; isOwn: boolean; started: string | undefined }) {
+function Member({ n, isOwn, sharded, started }: { n: ClusterNode; isOwn: boolean; sharded: boolean; started: string | undefined }) {
   const since = f.millis(started);
   return (
     <section class={`panel member ${n.role}`} aria-label={`Node ${n.name}`}>
@@ -104,6 +109,7 @@ function Member({ n, isOwn, started }: { n: ClusterNode; isOwn: boolean; started
         {isOwn && <span class="dim">serves this page</span>}
       </div>
       <dl class="told">
+        {sharded && <><dt>Shard</dt><dd class="num">{n.shard}</dd></>}
         <dt>Lag</dt>
         <dd class="num">{n.lag_entries >= 0 ? f.full(n.lag_entries, "entries") : "unknown"}{n.lag_entries > 0 && n.lag_ms >= 0 && `, ${f.seconds(n.lag_ms / 1000)}`}</dd>
         {n.role === "away" ? <><dt>Last contact</dt><dd class="num">{n.last_contact_ms >= 0 ? `${about(n.last_contact_ms)} ago` : "none yet"}</dd></> : <><dt>Uptime</dt><dd class="num">{since ? about(serverNow() - since) : "–"}</dd></>}
@@ -172,23 +178,29 @@ function OwnNode({ n, isAlone, details, past }: { n: ClusterNode; isAlone: boole
 }
 
 function Shards({ d }: { d: Looked }) {
-  const readsOnly = trouble(d)?.tone === "err";
+  const sharded = d.shards.length > 1;
+  const readsOnly = !sharded && trouble(d)?.tone === "err";
   return (
     <section class="panel">
       <div class="panel-head"><h2>Shards</h2><span class="dim">each has its own log, shared by the streams in it</span></div>
       <Wide name="Shards">
         <table class="table">
           <thead>
-            <tr><th>Shard</th><th>Leader</th><th>State</th><th class="right">Committed entry</th><th class="right">Queryable entry</th><th class="right">Query lag</th></tr>
+            <tr><th>Shard</th><th>Leader</th><th>State</th>{sharded && <th class="right">Streams</th>}<th class="right">Committed entry</th><th class="right">Queryable entry</th><th class="right">Query lag</th></tr>
           </thead>
           <tbody>
             {d.shards.map((s) => (
               <tr key={s.shard}>
                 <td>{s.shard}</td>
-                <td>{readsOnly ? "none" : s.leader}</td>
-                <td>{!s.ready ? <Status tone="warn">recovering</Status> : readsOnly ? <Status tone="err">reads only, possibly out of date</Status> : <Status tone="ok">reads and writes</Status>}</td>
-                <td class="right num">{f.full(s.committed)}</td>
-                <td class="right num">{f.full(s.visible)}</td>
+                <td>{readsOnly || s.state === "unavailable" ? "none" : s.leader}</td>
+                <td>
+                  {sharded && s.state !== "ready" ? <Status tone={s.state === "forming" ? "warn" : "err"}>{s.state}</Status>
+                    : !s.ready ? <Status tone="warn">recovering</Status> : readsOnly ? <Status tone="err">reads only, possibly out of date</Status> : <Status tone="ok">reads and writes</Status>}
+                  {sharded && s.problem && <div class="dim">{s.problem}</div>}
+                </td>
+                {sharded && <td class="right num">{s.streams === undefined ? "–" : f.full(s.streams)}</td>}
+                <td class="right num">{s.committed > 0 ? f.full(s.committed) : "–"}</td>
+                <td class="right num">{s.committed > 0 ? f.full(s.visible) : "–"}</td>
                 <td class="right"><Count of={Math.max(0, s.committed - s.visible)} unit="entries" /></td>
               </tr>
             ))}
