@@ -22,9 +22,9 @@ WARM_UP = 1.0  # seconds in which the noisy key spends what it has saved up
 def send(port: int, key: str, events: int, per_second: float, begin: float, seconds: float) -> list[tuple[int, float]]:
     """Status and latency of each request after the warm-up. They are sent by the clock."""
     connection = http.client.HTTPConnection("127.0.0.1", port, timeout=60)
+    body = "".join(f'{{"event_type":"click","n":{n}}}\n' for n in range(events)).encode()
     results = []
     for number in range(int((WARM_UP + seconds) * per_second)):
-        body = "".join(f'{{"event_id":"{begin}-{number}-{n}","n":{n}}}\n' for n in range(events)).encode()
         time.sleep(max(begin + number / per_second - time.monotonic(), 0))
         sent = time.monotonic()
         if sent > begin + WARM_UP + seconds:

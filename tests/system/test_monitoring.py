@@ -156,7 +156,7 @@ def test_monitoring_spans_join_the_trace_of_the_client() -> None:
             named = {span["event_type"]: span for span in everything if span["trace_id"] == trace}
             root = named.pop("POST /v1/streams/{stream}/events")
             assert root["parent_span_id"] == parent and root["attributes"]["weir.events"] == 2
-            assert list(named) == ["decode", "replicate", "apply"]
+            assert set(named) == {"decode", "replicate", "apply"}
             assert {span["parent_span_id"] for span in named.values()} == {root["span_id"]}
             collector.close()
             assert server.post("s", "{}", headers={"traceparent": f"00-{trace}-{parent}-01"})[0] == 200

@@ -63,8 +63,9 @@ int do_settings(const Console& console, const Tree& tree, const Words& words, co
         if (!parsed) return code_of(usage_error(console, parsed.error().detail, path_of(tree)));
         format = parsed.value();
     }
-    for (const std::string& warning : loaded.value().warnings)
-        console.say("warning: " + warning);
+    if (!tree.serve->parsed() || !loaded.value().settings.logs_json)
+        for (const std::string& warning : loaded.value().warnings)
+            console.say("warning: " + warning);
     if (tree.serve->parsed()) return serve(loaded.value(), read_again);
     return code_of(tree.config_check->parsed()
                        ? run_config_check(console, loaded.value(), path)

@@ -103,6 +103,7 @@ Json schema_of(const server::SettingRecord& record) {
         case server::SettingType::keys: {
             Json key = Json::parse(R"({"type": "object", "additionalProperties": false, "properties": {
                 "name": {"type": "string"}, "role": {"enum": []}, "sha256": {"type": "string"},
+                "events_per_second": {"type": "integer"}, "bytes_per_second": {"type": ["integer", "string"]},
                 "groups": {"type": "array", "items": {"type": "string"}, "minItems": 1},
                 "streams": {"type": "array", "items": {"type": "string"}, "minItems": 1}},
                 "required": ["name", "role", "sha256"]})");
@@ -117,6 +118,7 @@ Json schema_of(const server::SettingRecord& record) {
             schema["items"] = Json::parse(R"({"type": "object", "additionalProperties": false, "properties": {
                 "address": {"type": "string"}, "stream": {"type": "string"}, "format": {"enum": ["lines", "syslog"]},
                 "from": {"type": "array", "items": {"type": "string"}}, "tls": {"type": "boolean"},
+                "events_per_second": {"type": "integer"}, "bytes_per_second": {"type": ["integer", "string"]},
                 "proxy_protocol": {"type": "boolean"}},
                 "required": ["address", "stream"]})");
             return schema;

@@ -12,6 +12,7 @@
 #include "os/clock.h"
 #include "os/service_manager.h"
 #include "os/signals.h"
+#include "server/monitor_settings.h"
 #include "server/node.h"
 
 #include <algorithm>
@@ -32,8 +33,18 @@ namespace {
 constexpr int stop_look_every_ms = 2;
 constexpr int interruption_look_every_ms = 50;
 
+// A line for people; with log.format = "json" it is a line of the log like any other.
+void say_or_log(obs::Level level, std::string_view event, const std::string& text) {
+    if (obs::logs_json()) return obs::log(level, event, {{"message", text}});
+    std::fprintf(stderr, "%s%s\n", level == obs::Level::error ? "error: " : "", text.c_str());
+}
+
 void print_banner(const server::Settings& settings, const std::string& http, const std::string& listeners) {
     const std::string url = (settings.door.tls ? "https://" : "http://") + http;
+    if (obs::logs_json())
+        return obs::log(
+            obs::Level::info, "listening",
+            {{"version", WEIR_VERSION}, {"node", settings.node_id}, {"data", settings.data_dir}, {"url", url}});
     const std::string server = url == default_server ? "" : " --server " + url;
     const bool wants_key = !settings.door.keys.empty();
     const char* const bearer = wants_key ? "-H \"Authorization: Bearer $WEIR_API_KEY\" " : "";
@@ -124,7 +135,7 @@ class Process {
           watch_every_ms_(static_cast<int>(std::min<std::int64_t>(manager_.watchdog_ms() / 4, 60'000))) {
         starting_.pause = [this](int ms) { return pause(ms); };
         starting_.waits_for = [this](const std::string& what) {
-            std::fprintf(stderr, "waiting: %s\n", what.c_str());
+            say_or_log(obs::Level::info, "waiting", "waiting: " + what);
             manager_.tell("READY=1\nSTATUS=waiting: " + what.substr(0, what.find('\n')));
         };
     }
@@ -144,7 +155,7 @@ class Process {
             if (!interruption) return failed(interruption.error());
             if (interruption.value() == nullptr) {
                 manager_.tell("STOPPING=1\nSTATUS=finishing what is in flight");
-                std::fprintf(stderr, "stopping: finishing what is in flight\n");
+                say_or_log(obs::Level::info, "stopping", "stopping: finishing what is in flight");
                 node.reset();
                 return stopped();
             }
@@ -171,8 +182,8 @@ class Process {
             const int signal = TRY(signals_.wait(is_ready ? idle_ms : stop_look_every_ms));
             if (!is_ready && node.ready()) {
                 is_ready = true;
-                std::fprintf(stderr, "ready in %lld ms\n",
-                             static_cast<long long>((clock_.monotonic_us() - started_us_) / 1000));
+                say_or_log(obs::Level::info, "ready",
+                           "ready in " + std::to_string((clock_.monotonic_us() - started_us_) / 1000) + " ms");
                 const std::string scheme = loaded_.settings.door.tls ? "https://" : "http://";
                 manager_.tell("READY=1\nSTATUS=serving " + scheme + node.http_address());
             }
@@ -216,12 +227,12 @@ class Process {
     }
 
     int failed(const Error& error) const {
-        std::fprintf(stderr, "error: %s\n", why_not_started(error, loaded_.settings).c_str());
+        say_or_log(obs::Level::error, "failed", why_not_started(error, loaded_.settings));
         return code_of(exit_of(error.code));
     }
 
     static int stopped() {
-        std::fprintf(stderr, "stopped\n");
+        say_or_log(obs::Level::info, "stopped", "stopped");
         return code_of(Exit::ok);
     }
 
@@ -243,20 +254,23 @@ int serve(const server::LoadedSettings& loaded, const server::ReadSettings& read
     os::RealClock clock;
     const std::int64_t started_us = clock.monotonic_us();
     os::ignore_write_signals();
+    obs::set_log_json(loaded.settings.logs_json);
+    server::use_log_level(loaded.settings);
+    if (obs::logs_json())  // otherwise the caller has printed them
+        for (const std::string& warning : loaded.warnings)
+            obs::log(obs::Level::warning, "settings", {{"warning", warning}});
     auto signals = os::StopSignals::take({SIGHUP});  // before any thread: they inherit the mask
     if (!signals) {
-        std::fprintf(stderr, "error: %s\n", signals.error().detail.c_str());
+        say_or_log(obs::Level::error, "failed", signals.error().detail);
         return code_of(Exit::failed);
     }
     std::error_code ignored;
     if (const auto facts = std::filesystem::status(loaded.settings.data_dir, ignored);
         std::filesystem::exists(facts) && !std::filesystem::is_directory(facts)) {
-        std::fprintf(stderr, "error: %s %s is a file, not a folder\n", data_dir_source(loaded).c_str(),
-                     printable(loaded.settings.data_dir).c_str());
+        say_or_log(obs::Level::error, "failed",
+                   data_dir_source(loaded) + ' ' + printable(loaded.settings.data_dir) + " is a file, not a folder");
         return code_of(Exit::usage);
     }
-    // Somebody who looks on wants the banner first; a log file keeps every line.
-    if (isatty(STDERR_FILENO) != 0) obs::set_log_level(obs::Level::warning);
     const std::string as_damage = ", as a damaged file can make it" + try_doctor(loaded.settings) + '\n';
     os::say_at_crash("error: reading memory that is not there ended this process" + as_damage,
                      "error: a check that failed ended this process" + as_damage);

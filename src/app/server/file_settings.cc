@@ -1,6 +1,9 @@
 #include "server/file_settings.h"
 
+#include "base/ascii.h"
 #include "base/text.h"
+#include "server/monitor_settings.h"
+#include "server/setting_values.h"
 
 #include <algorithm>
 #include <array>
@@ -65,16 +68,20 @@ Result<KeyInput> key_of(const ConfigFile& file, const FileItem& item) {
             (field.key == "streams" ? key.streams : key.groups) = TRY(streams_of(file, field));
             continue;
         }
+        if (is_rate_name(field.key)) {
+            key.rates.emplace_back(field.key, field.value.text);
+            continue;
+        }
         const auto known =
             std::ranges::find(key_fields, field.key, [](const auto& pair) { return std::string_view(pair.first); });
         if (known == key_fields.end()) {
-            std::vector<std::string> names{"streams", "groups"};
+            std::vector<std::string> names{"streams", "groups", "events_per_second", "bytes_per_second"};
             names.reserve(key_fields.size() + 1);
             for (const auto& [name, member] : key_fields)
                 names.emplace_back(name);
             return mistake(file, field.value.line,
                            "unknown key auth.keys." + printable(field.key) + did_you_mean(nearest(field.key, names)) +
-                               " (an API key has name, role, sha256 and optionally streams and groups)");
+                               " (an API key has name, role, sha256 and optionally streams, groups and rate limits)");
         }
         if (field.value.kind != FileKind::text)
             return mistake(file, field.value.line,
@@ -93,13 +100,6 @@ std::vector<std::string> section_names() {
     return names;
 }
 
-std::string listed(const std::vector<std::string>& names) {
-    std::string text;
-    for (const std::string& name : names)
-        text += (text.empty() ? "" : ", ") + name;
-    return text;
-}
-
 std::string unknown_key(const FileEntry& entry) {
     const std::string name = entry.section.empty() ? entry.key : entry.section + '.' + entry.key;
     const std::string says = "unknown key " + printable(name);
@@ -109,7 +109,7 @@ std::string unknown_key(const FileEntry& entry) {
     // A section that resembles none is not one of these, misspelt.
     if (!entry.section.empty() && std::ranges::find(sections, entry.section) == sections.end() &&
         nearest(entry.section, sections).empty())
-        return says + "; this version has the sections " + listed(sections);
+        return says + "; this version has the sections " + list_text(sections);
     std::vector<std::string> names;
     for (const SettingRecord& record : setting_records()) {
         names.push_back(setting_name(record));
@@ -192,7 +192,7 @@ std::vector<Error> unknown_names(const ConfigFile& file) {
         mistakes.push_back(
             mistake(file, section.line,
                     "unknown section [" + printable(section.name) + "]" +
-                        (meant.empty() ? "; there are " + listed(sections) : did_you_mean('[' + meant + ']'))));
+                        (meant.empty() ? "; there are " + list_text(sections) : did_you_mean('[' + meant + ']'))));
     }
     return mistakes;
 }

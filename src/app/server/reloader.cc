@@ -21,7 +21,8 @@ constexpr std::chrono::seconds certificate_look{1};
 
 }  // namespace
 
-Reloader::Reloader(CurrentSettings& settings, auth::Activity& activity, ReadSettings read_again, std::function<void(http::AccessRules)> change)
+Reloader::Reloader(CurrentSettings& settings, auth::Activity& activity, ReadSettings read_again,
+                   std::function<void(http::AccessRules)> change)
     : settings_(settings),
       activity_(activity),
       read_again_(std::move(read_again)),

@@ -19,7 +19,8 @@ Result<http::Reloaded> reload_settings(CurrentSettings& settings, const ReadSett
 class Reloader {
   public:
     // `change` is told the door's new rules, on that thread. `settings` and `activity` outlive this object.
-    Reloader(CurrentSettings& settings, auth::Activity& activity, ReadSettings read_again, std::function<void(http::AccessRules)> change);
+    Reloader(CurrentSettings& settings, auth::Activity& activity, ReadSettings read_again,
+             std::function<void(http::AccessRules)> change);
     ~Reloader();  // whoever waits is answered first
 
     void ask() { asked_.post(nullptr); }  // the log tells what came of it. Any thread

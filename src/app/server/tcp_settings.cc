@@ -51,7 +51,8 @@ Status read_listener_field(const FileField& field, tcp::Listener& listener) {
         return expect_kind(field, FileKind::boolean);
     }
     if (field.key != "address" && field.key != "stream" && field.key != "format") {
-        const std::string meant = nearest(field.key, {"address", "stream", "format", "from", "tls", "proxy_protocol", "events_per_second", "bytes_per_second"});
+        const std::string meant = nearest(field.key, {"address", "stream", "format", "from", "tls", "proxy_protocol",
+                                                      "events_per_second", "bytes_per_second"});
         return bad_listener("unknown key " + printable(field.key) +
                             (meant.empty() ? "" : "; did you mean " + meant + "?"));
     }

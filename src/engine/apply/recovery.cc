@@ -1,4 +1,5 @@
 // Opening a shard at its checkpoint, before the log after it is replayed.
+#include "apply/activity_tables.h"
 #include "apply/applier.h"
 #include "apply/detail/state.h"
 #include "apply/field_sampler.h"
@@ -296,6 +297,7 @@ Status Applier::open_database() {
     TRY(database_->exec(tables_ddl));
     TRY(database_->exec(group_tables_ddl));
     TRY(database_->exec(resent_ddl));
+    TRY(database_->exec(activity_ddl));
     TRY(database_->exec(fields_ddl));
     auto read = TRY(database_->prepare("PRAGMA user_version"));
     const bool is_told = TRY(read->step()) && read->column(0).integer == tables_version;

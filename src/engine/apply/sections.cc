@@ -179,7 +179,8 @@ class Applier::Sections {
     }
 
     Status operator()(const log::ActivityRows& rows) {
-        write_later([rows, at_ms = append_ms_](store::Database& database) { return write_activity(database, rows, at_ms); });
+        write_later(
+            [rows, at_ms = append_ms_](store::Database& database) { return write_activity(database, rows, at_ms); });
         return answer({});
     }
 

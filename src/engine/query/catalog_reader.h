@@ -149,6 +149,7 @@ class CatalogReader {
     std::vector<TableRows> server_tables_;
     sql::StreamScope scope_;
     std::string leader_;
+    bool is_admin_ = false;
     std::int64_t now_ms_ = 0;
     // Parsed definitions, kept from query to query: by id, checked by version, or by what they were made of.
     std::unordered_map<ObjectId, record::StreamPtr> streams_;

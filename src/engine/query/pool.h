@@ -31,6 +31,7 @@ struct QueryRequest {
     std::vector<TableRows> tables;  // that the caller brings; the pool adds the server tables that `sql` names
     sql::StreamScope scope = {};    // other streams do not exist for this query
     std::string leader = {};        // what system tables show as a stream's leader
+    bool is_admin = false;          // of all streams: it may read sys.audit
 };
 
 struct QueryColumn {

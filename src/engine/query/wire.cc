@@ -129,6 +129,7 @@ std::string query_frame(const QueryRequest& request) {
     writer.i64(request.now_ms);
     writer.i64(request.append_ms);
     writer.bytes(request.leader);
+    writer.u8(request.is_admin ? 1 : 0);
     writer.u32(static_cast<std::uint32_t>(request.scope.patterns().size()));
     for (const std::string& pattern : request.scope.patterns())
         writer.bytes(pattern);
@@ -164,6 +165,7 @@ Result<QueryRequest> read_query(std::string_view body) {
     request.now_ms = reader.i64();
     request.append_ms = reader.i64();
     request.leader = reader.bytes();
+    request.is_admin = reader.u8() != 0;
     std::vector<std::string> patterns;
     for (std::uint32_t left = reader.u32(); left > 0 && reader.ok(); --left)
         patterns.emplace_back(reader.bytes());

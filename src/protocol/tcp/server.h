@@ -33,7 +33,7 @@ struct Options {
     bool undeclared_streams = true;
     intake::Limits memory;
     std::size_t connections_max = tcp::connections_max;  // above: accepted and closed
-    auth::Activity* activity = nullptr;  // outlives the door; needed if a listener has a rate limit
+    auth::Activity* activity = nullptr;                  // outlives the door; needed if a listener has a rate limit
 };
 
 class Loop;

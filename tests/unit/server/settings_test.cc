@@ -143,6 +143,10 @@ TEST_CASE("every setting can be said in the file and by its variable, and shows 
              {"storage.wal_keep = \"1MiB\"", "WEIR_STORAGE_WAL_KEEP", "1MiB", "storage.wal_keep", "1MiB"},
              {"storage.fsync = \"quorum\"", "WEIR_STORAGE_FSYNC", "quorum", "storage.fsync", "quorum"},
              {"streams.undeclared = \"deny\"", "WEIR_STREAMS_UNDECLARED", "deny", "streams.undeclared", "deny"},
+             {"log.level = \"error\"", "WEIR_LOG_LEVEL", "error", "log.level", "error"},
+             {"log.format = \"json\"", "WEIR_LOG_FORMAT", "json", "log.format", "json"},
+             {"audit.reads = true", "WEIR_AUDIT_READS", "on", "audit.reads", "true"},
+             {"traces.one_in = 0", "WEIR_TRACES_ONE_IN", "0", "traces.one_in", "0"},
              {"ui.label = \"Läden 1\"", "WEIR_UI_LABEL", "Läden 1", "ui.label", "Läden 1"},
              {"ui.colour = \"red\"", "WEIR_UI_COLOUR", "red", "ui.colour", "red"},
              {"ui.read_only = true", "WEIR_UI_READ_ONLY", "on", "ui.read_only", "true"},
@@ -177,20 +181,20 @@ TEST_CASE("an unknown key is an error with its line, and what was perhaps meant"
     // A door that is not built has no key.
     says("[mqtt]\nlisten = \"127.0.0.1:1883\"",
          "w.toml:2: unknown key mqtt.listen; this version has the sections node, http, tls, tcp, kafka, cluster, auth, "
-         "limits, "
+         "alerts, limits, "
          "storage, "
-         "streams, ui");
+         "streams, log, audit, traces, ui");
     says("[mqtt]\n",
-         "w.toml:1: unknown section [mqtt]; there are node, http, tls, tcp, kafka, cluster, auth, limits, storage, "
-         "streams, "
-         "ui");
+         "w.toml:1: unknown section [mqtt]; there are node, http, tls, tcp, kafka, cluster, auth, alerts, limits, "
+         "storage, "
+         "streams, log, audit, traces, ui");
     says("[nodes]\n", "w.toml:1: unknown section [nodes]; did you mean [node]?");
     says("[[streams]]\nname = \"orders\"", "w.toml:1: streams is a section: write [streams], once");
     says("[\"a\\u001b\"]\nb = 1",
          "w.toml:2: unknown key a\\x1b.b; this version has the sections node, http, tls, tcp, kafka, cluster, auth, "
-         "limits, "
+         "alerts, limits, "
          "storage, "
-         "streams, ui");
+         "streams, log, audit, traces, ui");
     says("[http]\nlisten.port = 1",
          "w.toml:2: http.listen: expected a string (an address such as 127.0.0.1:8080 or [::1]:8080), not a table");
 }
@@ -229,6 +233,10 @@ TEST_CASE("a wrong type, unit or range in the file says file:line, the key and w
               "_ . ~ /, without a trailing slash")
                  .c_str());
     }
+    says("log.level = \"loud\"", "w.toml:1: log.level = \"loud\": expected auto, debug, info, warning or error");
+    says("traces.to = \"otel\"",
+         "w.toml:1: traces.to: there is no connection named otel: add [connections.otel] to the settings of every "
+         "node, then run `weir config reload`");
     says("ui.colour = \"pink\"", "w.toml:1: ui.colour = \"pink\": expected none, red, orange, green, blue or violet");
     says("ui.label = \"a\\nb\"", "w.toml:1: ui.label = \"a\\nb\": expected up to 40 characters on one line");
     says("ui.label = \"" + std::string(41, 'x') + "\"",
@@ -372,7 +380,7 @@ TEST_CASE("a key that is wrong is told by its line and name, never by its digest
          "w.toml:4: auth.keys: " + words + "; the key b is the same key as a");
     says("{nam=\"a\", role=\"admin\", sha256=\"$A\"}",
          "w.toml:3: unknown key auth.keys.nam; did you mean name? (an API key has name, role, sha256 and optionally "
-         "streams and groups)");
+         "streams, groups and rate limits)");
     says("{name=\"a\", role=7, sha256=\"$A\"}", "w.toml:3: auth.keys.role: expected a string, not an integer");
     says("\"$A\"", "w.toml:3: auth.keys: expected { name = \"...\", role = \"...\", sha256 = \"...\" }, not a string");
     CHECK(mistakes({}, {}, std::string("auth.keys = \"") + digest_a + '"') ==

@@ -258,8 +258,10 @@ bool Connections::mute_for_debt(Peer& peer) {
 
 void Connections::begin(Peer& peer) {
     const bool is_produce = peer.login->is_done && key_of_frame(peer.waiting.front()) == Key::produce;
-    // A new connection must not be a way around the limit.
-    if (is_produce && !std::exchange(peer.has_produced, true) && mute_for_debt(peer)) return;
+    // A new connection must not be a way around the limit. But its request waits in memory that all keys share, so it
+    // goes ahead, and adds to the debt, if waiting could stop the other connections.
+    const bool may_wait = held_bytes_ <= request_share_bytes / 2 && favoured_ != peer.connection.id();
+    if (is_produce && !std::exchange(peer.has_produced, true) && may_wait && mute_for_debt(peer)) return;
     std::string frame = std::move(peer.waiting.front());
     peer.waiting.pop_front();
     if (peer.login->next == Login::Step::bare_token) {

@@ -78,7 +78,8 @@ Status Loop::open_port(Listener& listener) {
     port.datagrams.id = ports_.size();
     port.datagrams.port = &port;
     port.datagrams.memory = budget_.lease(intake::Account::bodies);
-    if (const auth::RateLimit limit{listener.events_per_second, listener.bytes_per_second}; limit != auth::RateLimit()) {
+    if (const auth::RateLimit limit{listener.events_per_second, listener.bytes_per_second};
+        limit != auth::RateLimit()) {
         port.meter = &options_.activity->meter("tcp:" + listener.address.text());
         port.meter->set_limit(limit);
     }

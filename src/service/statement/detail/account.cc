@@ -1,6 +1,7 @@
 // What a statement leaves in sys.audit and sys.usage.
 #include "auth/activity.h"
 #include "sql/rewrite.h"
+#include "sql/tokens.h"
 #include "statement/detail/run.h"
 
 #include <set>
