@@ -193,8 +193,11 @@ void Watcher::check_built_in() {
     built_in_checked_us_ = now_us_;
     (void)has_come(now_us_ + reloadable_.settings.every_ms * 1000);
     read_node_health(parts_, health_);
-    const bool knows_shard =
-        parts_.statements.catalog.home().ready() && read_shard_health(parts_, leads_, health_).has_value();
+    bool knows_shard = parts_.statements.catalog.home().ready();
+    if (const Status read = knows_shard ? read_shard_health(parts_, leads_, health_) : Status(); !read) {
+        knows_shard = false;
+        obs::log(obs::Level::warning, "built_in_alerts_not_checked", {{"error", read.error().detail}});
+    }
     for (auto& [name, alert] : tracked_) {
         if (alert.built_in == nullptr || !(knows_shard || alert.is_of_node())) continue;
         if (const Findings findings = alert.built_in->check(health_, alert.state))
