@@ -287,7 +287,7 @@ std::vector<Line> option_lines(const std::vector<OptionInfo>& options) {
 
 // The settings without an option, by name only: the help must fit into 24 lines.
 std::string settings_without_option() {
-    constexpr std::size_t width = 110;
+    constexpr std::size_t width = 100;
     std::string text = "Settings without an option (`weir config schema` describes them):\n";
     std::string line = " ";
     for (const server::SettingRecord& record : server::setting_records()) {
