@@ -74,6 +74,8 @@ def test_demo_has_something_to_show_and_leaves_nothing():
         assert sorted(row[0] for row in demo.sql("SELECT sql FROM sys.queries")) == sorted(tries)  # the page has them too
         assert demo.sql("SELECT DISTINCT region FROM regions_1m ORDER BY 1") == [["Americas"], ["Asia"], ["Europe"]]
         assert demo.sql("SELECT max(n) > 1 FROM visits") == [[1]]
+        table = re.search(r"Iceberg table in (\S+)", demo.log()).group(1)
+        wait_for(lambda: os.path.exists(table + "/metadata/version-hint.text"), "the Iceberg table", 60)
         # It goes on, and orders are of requests that there are.
         wait_for(lambda: demo.sql("SELECT received FROM sys.counters WHERE stream = 'requests'")[0][0] > received, "more events")
         assert demo.sql("SELECT count(*) FROM orders WHERE request_id NOT IN (SELECT event_id FROM requests WHERE event_id IS NOT NULL)") == [[0]]

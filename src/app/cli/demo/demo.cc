@@ -11,6 +11,8 @@
 #include <arpa/inet.h>
 #include <array>
 #include <cstdlib>
+#include <filesystem>
+#include <fstream>
 #include <netinet/in.h>
 #include <optional>
 #include <poll.h>
@@ -86,15 +88,40 @@ void show_in_browser(const std::string& url) {
     if (pid > 0) waitpid(pid, nullptr, 0);
 }
 
+// A temporary folder for the demo's sink, and in it the settings that name it as the connection `lake`.
+class DemoLake {
+  public:
+    explicit DemoLake(const std::string& parent_dir) {
+        std::error_code ignored;
+        std::string folder = (std::filesystem::absolute(parent_dir, ignored) / "weir-demo-lake-XXXXXX").string();
+        if (::mkdtemp(folder.data()) == nullptr) return;
+        folder_ = folder;
+        std::ofstream(settings_file()) << "[connections.lake]\nurl = " << to_text(Json("file://" + folder_)) << "\n";
+    }
+    DemoLake(const DemoLake&) = delete;
+    DemoLake& operator=(const DemoLake&) = delete;
+    ~DemoLake() {
+        std::error_code ignored;
+        if (!folder_.empty()) std::filesystem::remove_all(folder_, ignored);
+    }
+
+    const std::string& folder() const { return folder_; }  // "": it could not be made
+    std::string settings_file() const { return folder_ + "/weir.toml"; }
+
+  private:
+    std::string folder_;
+};
+
 struct Counts {
     std::int64_t accepted = 0, duplicates = 0, rejected = 0;
 };
 
 class Demo {
   public:
-    Demo(const Console& console, const DemoOptions& options, OwnNodes nodes)
+    Demo(const Console& console, const DemoOptions& options, const DemoLake& lake, OwnNodes nodes)
         : console_(console),
           options_(options),
+          lake_(lake),
           clock_(*console.clock),
           nodes_(std::move(nodes)),
           asked_(nodes_.size() - 1),
@@ -124,6 +151,7 @@ class Demo {
 
     const Console& console_;
     const DemoOptions& options_;
+    const DemoLake& lake_;
     Clock& clock_;
     OwnNodes nodes_;
     std::size_t asked_;  // the node that client_ talks to
@@ -161,6 +189,8 @@ Result<Exit> Demo::prepare() {
     }
     for (const std::string& statement : demo_statements())
         TRY(ask(statement));
+    TRY(ask("DROP SINK IF EXISTS history"));  // of an earlier run, whose lake is gone
+    TRY(ask("CREATE SINK history FROM orders INTO lake('orders') FORMAT ICEBERG EVERY 3s"));
     if (TRY(ask("SELECT 1 FROM countries LIMIT 1")).rows.empty()) TRY(send("countries", demo_countries()));
     counts_ = {};  // of the traffic alone
     const RowSet counters = TRY(ask("SELECT received FROM sys.counters WHERE stream = 'requests'"));
@@ -182,11 +212,14 @@ void Demo::print_banner(const std::string& url, std::size_t leader) const {
     std::string brokers;
     for (std::size_t i = 0; i < nodes_.size(); ++i)
         brokers += (i == 0 ? "" : ",") + nodes_[i].kafka_address();
-    console_.say("  Page       " + first_screen(url) + "\n  HTTP       " + url +
-                 "/v1/streams/requests/events\n  Kafka      " + brokers + "\n  Streams    requests, orders\n" +
+    console_.say("  Page       " + first_screen(url) + "\n  Dashboard  " + url + "/dashboards/" + demo_dashboard_name +
+                 "\n  HTTP       " + url + "/v1/streams/requests/events\n  Kafka      " + brokers +
+                 "\n  Streams    requests, orders\n" +
                  "  Table      countries\n"
-                 "  Views      requests_1m, paths_10m, revenue_1m, regions_1m (joins countries), visits (sessions)\n\n"
-                 "  Try, in another terminal:");
+                 "  Views      requests_1m, paths_10m, revenue_1m, regions_1m (joins countries), visits (sessions)\n"
+                 "  Alert      checkout_fails\n"
+                 "  Sink       history: orders as an Iceberg table in " +
+                 lake_.folder() + "/orders\n\n  Try, in another terminal:");
     for (const Question& question : questions)
         console_.say("    weir sql" + server + " \"" + question.sql + "\"");
     console_.say("    weir tail requests -f" + server + " --where 'status >= 500'\n    weir status" + server);
@@ -291,7 +324,7 @@ Status Demo::save_dashboard() {
 }
 
 std::string Demo::first_screen(const std::string& url) const {
-    return failover_ ? url + "/cluster" : url + "/dashboards/" + demo_dashboard_name;
+    return url + (failover_ ? "/cluster" : "/");
 }
 
 Status Demo::send_history() {
@@ -372,7 +405,13 @@ std::int64_t DemoPace::due(std::int64_t passed_us) {
 }
 
 Exit run_demo(const Console& console, const DemoOptions& options) {
+    const DemoLake lake(options.parent_dir);
+    if (lake.folder().empty()) {
+        console.error("cannot create a folder in " + printable(options.parent_dir), "TMPDIR=/var/tmp weir demo");
+        return Exit::failed;
+    }
     OwnServer::Options start;
+    start.arguments = {"--config", lake.settings_file()};
     start.name = "demo";
     start.parent_dir = options.parent_dir;
     start.data_dir = options.data_dir;
@@ -389,7 +428,7 @@ Exit run_demo(const Console& console, const DemoOptions& options) {
         console.error(nodes.error().detail);
         return Exit::failed;
     }
-    Demo demo(console, options, std::move(nodes).value());
+    Demo demo(console, options, lake, std::move(nodes).value());
     return demo.run();
 }
 

@@ -42,8 +42,7 @@ class DemoTraffic {
     std::array<std::string, kept_lines> kept_;  // good lines, by number modulo kept_lines
 };
 
-// The streams requests and orders, the table countries, and views over them; each statement does nothing where its
-// thing is there already.
+// The streams requests and orders, the table countries, views and an alert. Each statement can be repeated.
 std::vector<std::string> demo_statements();
 // The streams and tables that those make.
 constexpr std::array<std::string_view, 3> demo_streams{"requests", "orders", "countries"};

@@ -1,5 +1,6 @@
 #include "cli/demo/own_server.h"
 
+#include "base/number_text.h"
 #include "cli/exit_code.h"
 #include "server/settings.h"
 
@@ -39,9 +40,7 @@ std::int64_t number_behind(std::string_view text, std::string_view word) {
     std::size_t at = text.find(word);
     if (at == std::string_view::npos) return 0;
     at = text.find_first_of("0123456789", at + word.size());
-    std::int64_t value = 0;
-    if (at != std::string_view::npos) std::from_chars(text.data() + at, text.data() + text.size(), value);
-    return value;
+    return at == std::string_view::npos ? 0 : leading_number<std::int64_t>(text.substr(at));
 }
 
 struct Stat {
@@ -66,11 +65,7 @@ Stat stat_of(int pid) {
         rest.remove_prefix(end);
     }
     if (fields.size() < 15) return stat;
-    const auto number = [&](std::size_t field) {
-        std::int64_t value = 0;
-        std::from_chars(fields[field - 3].data(), fields[field - 3].data() + fields[field - 3].size(), value);
-        return value;
-    };
+    const auto number = [&](std::size_t field) { return leading_number<std::int64_t>(fields[field - 3]); };
     stat.parent = static_cast<int>(number(4));
     // Own time, and that of children which have ended: queries that were killed count too.
     stat.ticks = number(14) + number(15) + number(16) + number(17);
@@ -95,13 +90,14 @@ ProcessUse use_of(int pid) {
 }
 
 // This process's, without what would give the server another settings file, API keys that nobody here knows, a
-// certificate or a cluster.
+// certificate, a cluster, or other systems to write to.
 std::vector<std::string> environment_of_own_server() {
     std::vector<std::string> variables;
     for (const auto& [name, value] : server::process_environment()) {
         const bool is_foreign = name == "WEIR_CONFIG" || name.starts_with("WEIR_AUTH_") ||
                                 name.starts_with("WEIR_TLS_") || name.starts_with("WEIR_KAFKA_") ||
-                                name.starts_with("WEIR_CLUSTER_");
+                                name.starts_with("WEIR_CLUSTER_") || name.starts_with("WEIR_ALERTS_") ||
+                                name == "WEIR_CONNECTIONS";
         if (!is_foreign) variables.push_back(name + "=" + value);
     }
     return variables;
