@@ -12,7 +12,7 @@ fail() { echo "error: $*" >&2; exit 1; }
 
 # expect WHAT TEXT COMMAND...: waits until the command prints this text.
 expect() {
-  local got end=$((SECONDS + 180))
+  local got end=$((SECONDS + 300))
   until got=$("${@:3}" 2> expect.log) && [ "$got" = "$2" ]; do
     [ $SECONDS -lt $end ] || fail "$1: expected"$'\n'"$2"$'\n'"but got"$'\n'"$got$(cat expect.log)"
     sleep 0.5
