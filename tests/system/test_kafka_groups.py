@@ -92,7 +92,7 @@ def test_kafka_lag_is_shown_and_a_stopped_group_is_reset() -> None:
         for where, want in ("--to=end", 10), ("--to=1h", 0), ("--offset=99", 10), ("--offset=8", 8):
             assert group_command(server, "reset", "a/b c", where)[0]["committed"] == want
         assert group_command(server, "reset", "a/b c", "--to", "beginning", "--dry-run")[0]["lag"] == 10
-        assert [server.cli("group", "reset", "a/b c", *words).returncode for words in ([], ["--to", "soon"])] == [1, 1]
+        assert [server.cli("group", "reset", "a/b c", *words).returncode for words in ([], ["--to", "soon"])] == [2, 1]
         assert kcat(server.kafka, "-G", "a/b c", "-e", "-q", "s") == b'{"n": 8}\n{"n": 9}\n'
         wait_for(lambda: server.cli("group", "rm", "a/b c").returncode == 0, "the group's end")
         assert wire.groups() == [] and server.cli("group", "info", "a/b c").returncode == 5
