@@ -261,6 +261,8 @@ def test_only_an_empty_or_a_lost_shard_is_removed() -> None:
         fails(home, 6, "nobody can tell whether it is empty", "shard", "rm", "2")
         home.command("shard", "rm", "2", "--force")
         home.sql("CREATE STREAM b (n INTEGER)")
+        refusal = attempt(home, "CREATE STREAM IF NOT EXISTS c (n INTEGER) SHARD 2")[1]
+        assert "there is no shard 2" in refusal, refusal
         cluster.forget(second)
         cluster.form([third])
         cluster.wait_until_whole()
@@ -279,6 +281,7 @@ def test_each_shard_is_restored_from_its_own_copy() -> None:
         home.command("backup", "create", backup)
         assert home.cli("backup", "verify", backup).stderr.count(b"intact") == 2
         fails(home, 1, "shard-0", "backup", "restore", backup, "--data", backup + ".restored")
+        fails(home, 5, "there is no backup in", "backup", "verify", home.dir)
 
         def restore(node: Node, shard: int, *more: str) -> None:
             node.wipe()

@@ -286,8 +286,12 @@ Status Local::check_shard(const CatalogSnapshot& present, const sql::CreateStrea
     const bool is_here = present.streams.find(beside) != nullptr || present.views.find(beside) != nullptr;
     if ((beside.empty() || is_here) && (statement.shard < 0 || statement.shard == shard_->id().value)) return {};
     const std::string own = "shard " + std::to_string(shard_->id().value);
-    if (claims_.take ||
-        !apply::objects_of(*present.objects, *apply::find_catalog_kind(apply::shard_kind_name)).empty()) {
+    const auto records = apply::objects_of(*present.objects, *apply::find_catalog_kind(apply::shard_kind_name));
+    const auto is_in_use = [](const auto& named) {
+        const std::string& phase = named.second->body[1];
+        return phase == apply::shard_forming || phase == apply::shard_ready;
+    };
+    if (claims_.take || std::ranges::any_of(records, is_in_use)) {
         if (present.streams.find(statement.name) != nullptr)
             return Error{Errc::conflict, statement.name + " is in " + own +
                                              ", and a stream cannot move: leave SHARD out, or DROP it first"};

@@ -78,9 +78,15 @@ std::string describe_backup(const shard::CopyManifest& manifest) {
            (last_ms == INT64_MIN ? "" : " of " + record::format_rfc3339(last_ms));
 }
 
+// A data directory has an entry `shards` too.
+Result<bool> has_backup_of_shards(os::Disk& disk, const std::string& dir) {
+    if (!TRY(disk.exists(dir + "/shards"))) return false;
+    return disk.exists(dir + "/shard-0");
+}
+
 Result<shard::CopyManifest> read_backup(os::Disk& disk, const std::string& dir) {
     if (auto manifest = TRY(shard::read_complete(disk, dir))) return std::move(*manifest);
-    if (TRY(disk.exists(dir + "/shards")))
+    if (TRY(has_backup_of_shards(disk, dir)))
         return Error{Errc::invalid_argument,
                      dir + " has a backup of each shard: name one of them, such as " + dir + "/shard-0"};
     if (TRY(disk.exists(dir + "/files")) || TRY(disk.exists(dir + "/shard-0")))
@@ -103,7 +109,7 @@ Status claim_backup_folder(os::Disk& disk, const std::string& dir, bool is_of_sh
     namespace fs = std::filesystem;
     TRY(disk.make_dirs(dir));
     const std::string marker = dir + '/' + std::string(backup_marker);
-    if (TRY(disk.exists(dir + "/complete")) || TRY(disk.exists(dir + "/shards")))
+    if (TRY(disk.exists(dir + "/complete")) || TRY(has_backup_of_shards(disk, dir)))
         return Error{Errc::conflict, dir + " holds a backup already: choose a new folder"};
     const auto marked = os::read_file(disk, marker, backup_marker_text.size());
     const bool is_ours = marked && marked.value() == backup_marker_text;
