@@ -44,9 +44,9 @@ class CompressedSegment final : public os::File {
             size_ += inflated;
         }
         if (frames == 0 || starts_.back() + seek_head_bytes + entries_bytes + seek_foot_bytes != stored) return broken;
-        // Nothing above confirms the size of the last frame.
+        // Nothing above confirms the size of the last frame. If its header is damaged, only the table knows the size.
         const auto last = TRY(frame_at(starts_[frames - 1], frame_head_bytes_max));
-        return last && (frames - 1) * zstd_frame_bytes + last->inflated == size_ ? Status() : broken;
+        return !last || (frames - 1) * zstd_frame_bytes + last->inflated == size_ ? Status() : broken;
     }
 
     // A frame that is damaged as well becomes the last one, and reading it fails.

@@ -124,6 +124,18 @@ TEST_CASE("damage to a compressed segment is found") {
     CHECK(log::PartitionLog::open(p.disk, p.dir, p.state, p.options).error().code == Errc::corrupt);
 }
 
+TEST_CASE("a damaged header of the last frame does not stop a start") {
+    SealedPartition p;
+    test::ok(p.compress(0));
+    const std::string path = p.path(0) + ".zst";
+    std::string damaged = test::ok(os::read_file(p.disk, path, 1 << 20));
+    damaged[damaged.rfind(damaged.substr(0, 4))] ^= 4;  // zstd's magic number
+    test::ok(os::replace_file(p.disk, path, damaged));
+    p.reopen();
+    CHECK(p.reads_back().error().code == Errc::corrupt);
+    CHECK(test::ok(p.reads_back(100)));
+}
+
 TEST_CASE("a damaged table of frames neither stops a start nor loses an event") {
     SealedPartition p;
     test::ok(p.compress(0));
