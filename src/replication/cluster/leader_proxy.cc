@@ -170,7 +170,7 @@ class Relaying final : public LeaderProxy {
     std::int64_t next_fence_us_ = 0;
     std::map<std::string, Callers> callers_;  // the thread weir-links', as are the next two
     os::FreeMemory free_memory_;
-    std::weak_ptr<int> large_call_;  // lives until the newest large call is answered
+    std::weak_ptr<int> large_call_;  // lives until all large calls are answered
     std::jthread thread_;
 };
 
@@ -315,8 +315,10 @@ void Relaying::begin(const OpenPtr& open, const WriteHealth& health) {
         if (now_us - health.failing_since_us >= refuse_after_us) return finish(open, {}, health.may_write);
         return waiting_.push_back(open);
     }
-    if (now_us >= open->until_us)
-        return finish(open, {}, Error{Errc::not_leader, "the nodes have no leader; nothing was stored: send it again"});
+    if (now_us >= open->until_us) {
+        const std::string why = open->not_before_us > 0 ? "the leader is overloaded" : "the nodes have no leader";
+        return finish(open, {}, Error{Errc::not_leader, why + "; nothing was stored: send it again"});
+    }
     if (now_us < open->not_before_us) return waiting_.push_back(open);
     if (shard_->raft().leads()) return submit_here(open);
     const consensus::NodeId leader = shard_->raft().leader();
@@ -506,10 +508,11 @@ void Relaying::called(IncomingCall call) {
     std::shared_ptr<int> large;
     if (bytes.size() >= large_call_bytes) {
         // It will be here decoded, as an entry, and on its way to each follower. One alone is always taken.
-        const bool is_alone = large_call_.expired() && shard_->backlog_bytes() < large_call_bytes;
+        large = large_call_.lock();
+        const bool is_alone = !large && shard_->backlog_bytes() < large_call_bytes;
         if (!is_alone && !free_memory_.fits(4 * bytes.size()))
             return answer(Error{Errc::overloaded, "the leader is short of memory; nothing was stored"});
-        large_call_ = large = std::make_shared<int>();
+        if (!large) large_call_ = large = std::make_shared<int>();
     }
     auto request = request_of(in.take(in.left()), seen);
     if (!request) return answer(request.error());
