@@ -471,7 +471,12 @@ void Loop::answer(Connection& c, Answer reply) {
 }
 
 void Loop::finish(Connection& c) {
-    if (c.guest != nullptr) return end_guest(c, c.keep_alive || draining_ ? PassEnd::done : PassEnd::done_and_close);
+    if (c.guest != nullptr) {
+        // A response to events says "Connection: close" when this node stops. Its client then sends again what it has
+        // pipelined, so the other node must not store that. A pool's response may have promised to keep the connection.
+        const bool has_events = c.route != nullptr && c.route->place == Place::ingest;
+        return end_guest(c, c.keep_alive || (draining_ && !has_events) ? PassEnd::done : PassEnd::done_and_close);
+    }
     const RouteId id = c.route != nullptr ? c.route->id : RouteId::none;
     const std::int64_t now = parts_.clock.monotonic_us();
     metrics_.answered(id, c.status, static_cast<double>(now - c.began_us) / 1e6);

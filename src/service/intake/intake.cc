@@ -255,6 +255,9 @@ void Intake::State::make_stream(Ticket ticket, Job& job) {
     TaskThread& thread = stream_threads_[std::hash<std::string>()(name) % stream_threads];
     const bool is_taken = thread.post([this, ticket, name, first = job.work->first] {
         Result<record::StreamPtr> stream = ensure_stream(parts_.catalog, name, first);
+        // If another shard has claimed the name first, the directory must know it for the events to go there.
+        if (!stream && stream.error().code == Errc::not_leader && cluster::is_sharded(parts_.shards))
+            (void)parts_.shards->refresh();
         // The fate of the stream is unknown, but that of the events is not.
         if (!stream && stream.error().code == Errc::timed_out)
             stream = Error{Errc::overloaded, "stream " + name + " could not be created in time; nothing was stored"};
@@ -294,6 +297,8 @@ void Intake::State::on_refreshed(Ticket ticket, Job& job, const Status& status) 
 }
 
 void Intake::State::pass(Ticket ticket, Job& job, ShardId shard) {
+    // Two nodes that pass large bodies to each other would otherwise each wait for the other's turn to end.
+    job.large.resize(0);
     job.place = Place::other_shard;
     job.since_us = parts_.clock.monotonic_us();
     parts_.shards->call(shard, cluster::ShardCall::events, encode_events(*job.work), pass_patience,
