@@ -194,6 +194,13 @@ def test_routing_other_formats_tcp_and_new_streams() -> None:
         assert [row[:2] for row in made] == [[f"new{i}", 3] for i in range(9)]
         assert len({row[2] for row in made}) > 1, made
 
+        # Two nodes pass a large body to each other at once.
+        large = f'cpu note="{"x" * 50_000}"\n' * 100
+        with ThreadPoolExecutor(2) as pool:
+            crossing = [pool.submit(node.request, "POST", f"/write?db={name}", large)
+                        for node, name in ((nodes[1], "lines"), (nodes[2], "far"))]
+            assert [one.result()[0] for one in crossing] == [204, 204]
+
 
 def test_routing_tails_and_subscriptions_follow_other_shards() -> None:
     with three_shards() as (cluster, nodes):
@@ -296,8 +303,11 @@ def test_routing_sinks_and_alerts_live_with_their_stream() -> None:
             os.mkdir(os.path.join(folder, "in"))
             with open(os.path.join(folder, "in", "a.ndjson"), "w") as file:
                 file.write(numbered(range(200, 205)))
-            first.sql("CREATE SOURCE feed FROM files('in/*.ndjson') INTO s2")
+            with open(os.path.join(folder, "in", "cut.gz"), "wb") as damaged:
+                damaged.write(gzip.compress(b"{}\n")[:-4])
+            first.sql("CREATE SOURCE feed FROM files('in/*') INTO s2")
             wait_for(lambda: owner.sql("SELECT count(*) FROM s2") == [[35]], "the source reads", PATIENCE)
+            wait_for(lambda: first.sql("SELECT key FROM sys.source_errors") == [["in/cut.gz"]], "its error", PATIENCE)
 
             first.sql("CREATE ALERT many AS SELECT count(*) FROM s1 JOIN v2 USING (g) EVERY 100ms")
             firing = "SELECT state FROM sys.alerts WHERE name = 'many'"

@@ -25,10 +25,10 @@ namespace weir::statement {
 namespace {
 
 // Each shard has its own rows of these. Tables that are in neither list describe the node that runs the query.
-constexpr auto tables_of_every_shard =
-    std::to_array<std::string_view>({"sys.streams", "sys.counters", "sys.views", "sys.watermarks", "sys.open_windows",
-                                     "sys.resent", "sys.changes", "sys.fields", "sys.lineage", "sys.sinks",
-                                     "sys.sources", "sys.sink_errors", "sys.alerts", "sys.audit", "sys.usage"});
+constexpr auto tables_of_every_shard = std::to_array<std::string_view>(
+    {"sys.streams", "sys.counters", "sys.views", "sys.watermarks", "sys.open_windows", "sys.resent", "sys.changes",
+     "sys.fields", "sys.lineage", "sys.sinks", "sys.sources", "sys.sink_errors", "sys.source_errors", "sys.alerts",
+     "sys.audit", "sys.usage"});
 // These, and the tables of catalog objects.
 constexpr auto tables_of_first_shard =
     std::to_array<std::string_view>({"sys.groups", "sys.group_members", "sys.schemas"});
