@@ -45,8 +45,9 @@ FLOWS = {
     "filter": Flow(0.8, "CREATE STREAM result AS SELECT * FROM orders WHERE kind = 0", 0.1),
     "map": Flow(0.5, "CREATE STREAM result AS SELECT id, sku, cents * 2 AS doubled, ts FROM orders"),
     "lookup": Flow(0.6, view("TUMBLE(orders, 1m) o JOIN products p ON p.sku = o.sku", "window_start, p.shelf")),
+    # Payments are up to ten seconds out of order, and requests overtake each other.
     "join": Flow(0.3, "CREATE STREAM result AS SELECT o.id, p.cents FROM orders o JOIN payments p "
-                      "ON p.id = o.id AND p.ts BETWEEN o.ts AND o.ts + 10s LATENESS 20s"),  # payments are up to 10 s out of order
+                      "ON p.id = o.id AND p.ts BETWEEN o.ts AND o.ts + 10s LATENESS 20s"),
 }
 
 
