@@ -287,14 +287,13 @@ std::vector<Line> option_lines(const std::vector<OptionInfo>& options) {
 
 // The settings without an option, by name only: the help must fit into 24 lines.
 std::string settings_without_option() {
-    constexpr std::size_t width = 100;
-    std::string text = "Settings without an option (`weir config schema` describes them):\n";
-    std::string line = " ";
+    constexpr std::size_t width = 110;
+    std::string text, line = "Settings without an option (`weir config schema` describes them):";
     for (const server::SettingRecord& record : server::setting_records()) {
         if (record.flag[0] != '\0') continue;
         const std::string name = server::setting_name(record);
-        if (line.size() + 1 + name.size() > width) text += std::exchange(line, " ") + "\n";
-        line += " " + name;
+        if (line.size() + 1 + name.size() > width) text += std::exchange(line, "") + "\n";
+        line += (line.empty() ? "" : " ") + name;
     }
     return text + line + "\n";
 }
