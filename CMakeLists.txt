@@ -153,6 +153,8 @@ function(room_test name)
   endif()
   # A test's own code runs once: to optimise it costs more than it brings. What it tests keeps its preset's level.
   target_compile_options(${name} PRIVATE -O0)
+  # No try block around each assertion: our code throws nothing.
+  target_compile_definitions(${name} PRIVATE CATCH_CONFIG_FAST_COMPILE)
   target_link_options(${name} PRIVATE $<TARGET_OBJECTS:test_strings>)
   set_target_properties(${name} PROPERTIES LINK_DEPENDS $<TARGET_OBJECTS:test_strings>)
   add_dependencies(${name} test_strings)
