@@ -317,6 +317,11 @@ def test_routing_sinks_and_alerts_live_with_their_stream() -> None:
             assert first.sql(firing) == []
 
 
+def metadata_of(node: Node) -> Any:
+    with contextlib.closing(Wire(kafka_address(node.output()))) as wire:
+        return wire.metadata()
+
+
 def test_routing_kafka_clients_find_leaders_groups_and_schemas() -> None:
     with three_shards(extra=["--kafka", "127.0.0.1:0"], env={"WEIR_STREAMS_SPREAD": "true"}) as (cluster, nodes):
         addresses = [kafka_address(node.output()) for node in nodes]
@@ -357,6 +362,11 @@ def test_routing_kafka_clients_find_leaders_groups_and_schemas() -> None:
         wider = avro(("city", "string"), ("zip", "string", ""))
         assert names_shard(nodes[0].request("POST", f"/registry/subjects/{topic}-value/versions", json.dumps(wider)), 2)
         assert register(nodes[1], "other-value", wider) > 0
+        cluster.kill(1)
+        nodes[1].start()
+        wait_for(lambda: nodes[1].is_ready() and "Kafka " in nodes[1].output(), "its restart", PATIENCE)
+        wait_for(lambda: "s2" in metadata_of(nodes[1])["codes"], "a restarted node lists all topics", PATIENCE)
+        assert metadata_of(nodes[1])["codes"]["s2"] == LEADER_NOT_AVAILABLE
         cluster.start()
         wait_for(lambda: nodes[0].sql_answer(f"SELECT zip FROM {topic}")[0] == 200, "it catches up", PATIENCE)
         for wire in wires:

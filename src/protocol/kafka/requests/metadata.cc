@@ -1,4 +1,5 @@
 // Metadata and DescribeCluster. Any node answers them, once it shows what is committed.
+#include "cluster/shards.h"
 #include "kafka/detail/broker.h"
 #include "kafka/detail/topics.h"
 #include "kafka/requests/readers.h"
@@ -23,6 +24,7 @@ struct TopicAsked {
 struct MetadataAsked {
     bool wants_all = false, may_create = false;
     std::vector<TopicAsked> topics;
+    std::shared_ptr<const cluster::Directory> directory;  // holds some of their names
 };
 
 using ShardBrokers = std::map<ShardId, Brokers>;
@@ -104,6 +106,14 @@ void find_topics(const Call& call, MetadataAsked& asked, Freshness freshness) {
     const auto present = catalog::within(call.names(), scope);
     for (const auto& stream : present->streams)
         asked.topics.push_back({{}, std::nullopt, {Code::none, stream.value}});
+    if (!call.survey) return;
+    // Of a shard that has been down since this node started, only the names are known.
+    asked.directory = call.broker.options.shards->directory();
+    for (const auto& owned : asked.directory->names) {
+        if (owned.value.type == apply::NameType::stream && call.survey->is_silent(owned.value.shard) &&
+            !call.names()->stream(owned.name) && scope.has(owned.name))
+            asked.topics.push_back({{}, owned.name, {Code::leader_not_available}});
+    }
 }
 
 bool is_unknown_topic(const TopicAsked& topic) {
