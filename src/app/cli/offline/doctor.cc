@@ -52,12 +52,7 @@ constexpr std::string_view skip_mark = "nothing: ";
 
 class Doctor {
   public:
-    Doctor(os::Disk& disk, const std::string& data_dir)
-        : disk_(disk),
-          data_dir_(data_dir),
-          shard_(server::shard_of_directory(disk, data_dir)),
-          shard_dir_(data_dir + '/' + shard_folder()) {
-        parts_.dir = shard_dir_;
+    Doctor(os::Disk& disk, const std::string& data_dir) : disk_(disk), data_dir_(data_dir) {
         parts_.wal_dir = data_dir + "/wal";
     }
 
@@ -111,7 +106,7 @@ class Doctor {
 
     os::Disk& disk_;
     const std::string& data_dir_;
-    const ShardId shard_;
+    ShardId shard_;
     std::string shard_dir_;
     std::vector<DoctorCheck> checks_;
     apply::Parts parts_;        // what the first checks found
@@ -148,7 +143,7 @@ Result<std::string> Doctor::check_identity() {
     if (TRY(disk_.exists(dir + "/weir.identity"))) dir = os::parent_of(TRY(TRY(copies())->file("weir.identity")));
     const server::Identity identity = TRY(server::load_identity(disk_, dir));
     return "node " + identity.id + ", data " + format_text(identity.format) +
-           (shard_ == ShardId() ? "" : ", shard " + std::to_string(shard_.value));
+           (identity.shard == ShardId() ? "" : ", shard " + std::to_string(identity.shard.value));
 }
 
 // Reading it checks every record's CRC and that the files follow on each other; here each entry is read as apply would.
@@ -508,6 +503,8 @@ Result<std::string> Doctor::check_view(ObjectId id, const apply::ViewRecord& vie
 
 std::vector<DoctorCheck> Doctor::examine() {
     note("identity", restore, [this] { return check_identity(); });
+    shard_ = server::shard_of_directory(disk_, data_dir_);
+    parts_.dir = shard_dir_ = data_dir_ + '/' + shard_folder();
     note("write-ahead log", restore, [this] { return check_wal(); });
     // No fault for sure: a first start that ended early leaves the same.
     if (const Result<bool> is_bare = server::has_only_identity(disk_, data_dir_); is_bare && is_bare.value()) {
