@@ -38,7 +38,7 @@ step "1/5 install what the build needs (Debian packages)"
 [ "$deps_only" = 0 ] || exit 0
 
 cd "$root"
-if [ -x build/release/weir ]; then step "2/5 build"; else step "2/5 build (the first time takes about four minutes on two cores)"; fi
+if [ -x build/release/weir ]; then step "2/5 build"; else step "2/5 build (the first time takes about ten minutes on two cores)"; fi
 log=$(mktemp)
 if ! { cmake --preset release -DWEIR_TESTS=OFF && cmake --build --preset release --target weir; } >"$log" 2>&1; then
   tail -n 40 "$log" >&2
