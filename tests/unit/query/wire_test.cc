@@ -93,7 +93,7 @@ TEST_CASE("frames: several at once, and what is none") {
 
     for (const std::string_view bad :
          {std::string_view("\0\0\0\0", 4), std::string_view("\1\0\0\0\0", 5), std::string_view("\1\0\0\0\x08", 5),
-          std::string_view("\xff\xff\xff\xff", 4), std::string_view("\1\0\0\4", 4)}) {
+          std::string_view("\xff\xff\xff\xff", 4), std::string_view("\1\0\x40\6", 4)}) {
         FrameBuffer fresh;
         feed(fresh, bad);
         CHECK(fresh.next().error().code == Errc::corrupt);
