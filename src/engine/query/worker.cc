@@ -385,6 +385,10 @@ class QueryWorker {
         if (!ran && is_changed && ((pushed && pushed->keeps_order) || !sink.has_rows()) &&
             ran.error().code != Errc::deadline && ran.error().code != Errc::too_large)
             ran = reader_->run(query.sql, parameters, read_limits, sink);
+        if (!ran && ran.error().detail == "out of memory")
+            return Error{Errc::too_large,
+                         "the query exceeded its memory limit: read fewer events with WHERE, use approx_quantile for "
+                         "percentiles, or aggregate in a view"};
         if (!ran) return in_users_text(std::move(ran).error());
         if (!sink.fault().empty()) return Error{Errc::too_large, sink.fault()};
         sink.finish();
