@@ -38,10 +38,10 @@ std::vector<Result<std::string>> ask_each(Shards& shards, ShardCall kind,
                                           std::vector<std::pair<ShardId, std::string>> asked,
                                           std::chrono::milliseconds timeout) {
     std::vector<std::future<Result<std::string>>> coming;
-    for (auto& [shard, request] : asked) {
+    for (std::pair<ShardId, std::string>& one : asked) {
         const auto answered = std::make_shared<std::promise<Result<std::string>>>();
         coming.push_back(answered->get_future());
-        shards.call(shard, kind, std::move(request), timeout,
+        shards.call(one.first, kind, std::move(one.second), timeout,
                     [answered](Result<std::string> answer) { answered->set_value(std::move(answer)); });
     }
     std::vector<Result<std::string>> answers;
