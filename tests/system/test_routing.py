@@ -280,7 +280,7 @@ def test_routing_survives_a_restart_of_the_owners_leader() -> None:
         first = cluster.shards[0][0]
         first.sql(f"CREATE STREAM s {COLUMNS} SHARD 1")
         assert first.post("s", numbered(range(10)))[0] == 200
-        for node in cluster.shards[1]:  # followers pass requests on, too
+        for node in cluster.shards[1]:  # including followers
             assert node.request("GET", "/v1/queries")[0] == 200
         cluster.leader(cluster.shards[1]).kill()
         wait_for(lambda: first.post("s", numbered(range(20)))[0] == 200, "another node takes it", PATIENCE)

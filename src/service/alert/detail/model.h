@@ -27,7 +27,7 @@ inline constexpr const char* state_kind = "alert_state";
 
 // An object of one of these kinds. A write must have the next revision.
 struct Stored {
-    std::int64_t revision = 0;  // 0: there is no such object
+    std::int64_t revision = 0;  // 0: it is not stored
     std::string text = {};
 
     apply::ObjectBody followed_by(std::string next) const;
