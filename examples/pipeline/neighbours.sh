@@ -60,6 +60,8 @@ start_neighbours() {
   for program in weir initdb redis-server java javac mvn jq; do
     command -v $program > /dev/null || fail "$program is missing; see $here/README.md"
   done
+  command -v mongod > /dev/null || command -v micromamba > /dev/null ||
+    fail "mongod is missing, and so is micromamba, which would download it; see $here/README.md"
   for port in 18000 18017 1808{1..3} 1809{0..3} 18379 1840{1..3} 18432; do
     ! (: < "/dev/tcp/127.0.0.1/$port") 2> /dev/null || fail "port $port is in use"
   done

@@ -3,6 +3,7 @@
 #
 # usage: examples/pipeline/run.sh [--keep]      --keep: at the end, everything keeps running until Ctrl-C
 set -euo pipefail
+[ "$*" = "" ] || [ "$*" = --keep ] || { echo "usage: examples/pipeline/run.sh [--keep]" >&2; exit 2; }
 here=$(dirname "$(realpath "$0")")
 # shellcheck source=examples/pipeline/neighbours.sh
 . "$here/neighbours.sh"
@@ -39,7 +40,8 @@ trade "$here/order.avsc" &
 morning=$!
 expect "orders arrive" 1 rows 'SELECT count(*) >= 250 FROM orders'
 leader=$(cluster leader)
-kill -9 "$(cat "$leader.pid")" && rm "$leader.pid"
+kill -9 "$(cat "$leader.pid")"
+rm "$leader.pid"
 echo "killed $leader"
 wait $morning
 
@@ -69,11 +71,13 @@ expect "MongoDB" "$books" totals mongodb revenue country orders cents
 expect "Redis" "$books" totals redis revenue country orders cents
 expect "clicks in PostgreSQL" "$(totals cat clicks.csv)" totals pg 'SELECT country, clicks, errors FROM traffic'
 expect "the history is written" 1000 rows "SELECT written FROM sys.sinks WHERE name = 'history'"
-spark lake/sales 'SELECT country, count(*), sum(cents), count(coupon) FROM history GROUP BY 1' > history.csv
+spark lake/sales 'SELECT country, count(*), sum(cents), count(coupon) FROM history GROUP BY 1' > history.csv ||
+  fail "Spark cannot read the history: $(tail spark.log)"
 expect "Iceberg, read by Spark" "$books" totals cat history.csv
 expect "its new column" 100 jq -Rn '[inputs | split(",")[3] | tonumber] | add' history.csv
-expect "the webhook has the alert" checkout_fails grep -m1 -o checkout_fails webhook.log
-grep -m1 checkout_fails webhook.log
+fired='[FIRING] checkout_fails: errors='  # an alert whose query fails also fires, but with another text
+expect "the webhook has the alert" "$fired" grep -m1 -oF "$fired" webhook.log
+grep -m1 -F "$fired" webhook.log
 
 step "Every target has the same totals"
 weir sql "SELECT stream, received, stored, duplicate FROM sys.counters WHERE stream IN ('clicks', 'orders')"
