@@ -211,8 +211,11 @@ export async function accessible(page, only) {
   await fits(page);
 }
 
-// Nothing is wider than the window, but what scrolls by itself.
+// Nothing is wider than the window, but what scrolls by itself. The grid of a list has a column for each cell.
 export async function fits(page) {
+  const wrapped = await page.evaluate(() => [...document.querySelectorAll(".rows-head .rows-row")].flatMap((row) =>
+    [...row.children].filter((cell) => cell.offsetParent).slice(getComputedStyle(row).gridTemplateColumns.split(" ").length).map((cell) => cell.textContent)));
+  assert.deepEqual(wrapped, [], `in a second line in a window of ${page.viewportSize().width} at ${page.url()}`);
   const over = await page.evaluate(() => {
     if (document.documentElement.scrollWidth <= innerWidth) return [];
     return [...document.querySelectorAll("main *")].filter((e) => e.getBoundingClientRect().right > innerWidth + 1 && !e.closest(".scroll-x, .tabs, .chart-box, pre")).slice(0, 5).map((e) => `${e.tagName}.${e.className} ${Math.round(e.getBoundingClientRect().right)}`);
