@@ -142,6 +142,7 @@ export interface Definition {
   size: string;
   withholds: boolean; // EMIT FINAL: an open window has no rows yet
   measures: Map<string, string>; // column -> what combines its values across keys: sum, min, max; or "", if nothing does
+  primaryKey?: string[]; // of a table
 }
 // The items of the SELECT list: up to the FROM that stands outside of parentheses and quotes.
 function selected(statement: string): string[] {
@@ -155,6 +156,8 @@ function selected(statement: string): string[] {
   }
   return items;
 }
+const unquoted = (name: string) => name.replace(/^"|"$/g, "").replaceAll('""', '"');
+export const isKey = (d: Definition, column: string) => d.primaryKey?.includes(column) ?? (!d.measures.has(column) && !/^window_(start|end)$/.test(column));
 const aggregate = /\b(count|sum|total|min|max|avg|first|last|approx_\w+|arg_?m(?:in|ax)|m(?:in|ax)_by|(?:first|last)_value|var\w*|stddev\w*)\s*\(/i;
 export function readDefinition(lines: string[]): Definition {
   const stored = lines.find((l) => /^CREATE\s/i.test(l)) ?? "";
@@ -165,12 +168,13 @@ export function readDefinition(lines: string[]): Definition {
     let outer = expression;
     while (/\([^()]*\)/.test(outer)) outer = outer.replace(/\([^()]*\)/g, "");
     const alone = /\bDISTINCT\b/i.test(expression) ? "" : /^(count|sum|total|min|max)(\s+FILTER\s*)?$/i.exec(outer)?.[1]?.toLowerCase() ?? "";
-    measures.set(name.replace(/^"|"$/g, "").replaceAll('""', '"'), alone === "count" || alone === "total" ? "sum" : alone);
+    measures.set(unquoted(name), alone === "count" || alone === "total" ? "sum" : alone);
   }
   return {
     lines: lines.filter((l) => l !== stored),
     statement: shownStatement(stored),
     measures,
+    primaryKey: /^CREATE TABLE\b[^]*?\bPRIMARY KEY \(((?:"[^"]*"|[^")])*)\)/.exec(stored)?.[1]?.match(/"(?:[^"]|"")+"|[^\s,]+/g)?.map(unquoted),
     lateness: /\bLATENESS (\w+)/.exec(stored)?.[1] ?? "",
     size: /\bFROM\s+(?:TUMBLE|HOP)\s*\((?:"[^"]*"|[^,])*,\s*(\w+)/i.exec(stored)?.[1] ?? "",
     withholds: /\bEMIT FINAL\b/.test(stored),

@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import fs from "node:fs";
 import test from "node:test";
 import { accessible, assertWalk, everyLook, narrow, Node, noFaults, saved, shot, tab, visit, walk } from "./harness.mjs";
 
@@ -15,6 +16,22 @@ const done = (page) => page.locator("section[aria-label=Result] .status.ok, sect
 
 test("nothing asked yet: examples from the catalog, in every look", async () => {
   await everyLook(`${node.url}/sql`, "sql-empty", (page) => page.getByRole("button", { name: /The newest events of orders/ }).waitFor());
+});
+
+test("a table is listed as one and its preview runs; every system table of the manual is listed", async () => {
+  const own = await Node.start();
+  await own.sql("CREATE TABLE countries (code TEXT PRIMARY KEY, name TEXT)");
+  await own.sql("CREATE STREAM visits (code TEXT)");
+  await own.send("countries", [{ code: "DE", name: "Germany" }]);
+  const page = await tab(`${own.url}/sql`);
+  await page.getByRole("button", { name: /The newest events of visits/ }).waitFor();
+  const manual = fs.readFileSync(new URL("../manual/sql.md", import.meta.url), "utf8");
+  assert.deepEqual(await page.locator(".sql-table[aria-label^='sys.']").allTextContents(), manual.match(/(?<=^\| `)sys\.\w+/gm).sort());
+  await page.getByTitle("countries, table").click();
+  await page.getByRole("button", { name: "Preview", exact: true }).click();
+  await page.locator(".grid-table tbody tr", { hasText: "Germany" }).waitFor();
+  noFaults(page);
+  await page.context().close();
 });
 
 test("rows, in every look", async () => {

@@ -271,7 +271,7 @@ function Tables({ names, failed, insert, open }: { names: Table[]; failed?: stri
       <summary>Tables</summary>
       {names.length > 12 && <input type="search" placeholder="Filter" aria-label="Filter tables" value={filter.value} onInput={(e) => (filter.value = e.currentTarget.value)} />}
       {failed && names.length === 0 && <p class="dim pad">{failed}</p>}
-      {(["Streams", "Views", "Server"] as const).map((group) => {
+      {(["Streams", "Tables", "Views", "Server"] as const).map((group) => {
         const mine = fit.filter((t) => t.group === group);
         return mine.length > 0 && (
           <div key={group}>

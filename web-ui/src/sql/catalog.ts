@@ -6,7 +6,7 @@ import { quoted } from "./lex.ts";
 export interface Table {
   name: string;
   about: string;
-  group: "Streams" | "Views" | "Server";
+  group: "Streams" | "Tables" | "Views" | "Server";
   under?: string[]; // it is listed below these tables, not by itself
 }
 export interface Column {
@@ -19,7 +19,11 @@ export interface Catalog {
 }
 
 const mostTables = 2000;
-const system = ["streams", "counters", "views", "watermarks", "open_windows", "changes", "queries", "query_log", "nodes", "config", "metrics", "history", "history_day", "lineage", "schemas", "fields", "dashboards"];
+const system = [
+  "alerts", "audit", "changes", "config", "connections", "counters", "dashboard_links", "dashboards", "fields", "group_members", "group_offsets",
+  "groups", "history", "history_day", "lineage", "metrics", "nodes", "open_windows", "queries", "query_log", "resent", "schemas", "shards",
+  "sink_errors", "sinks", "source_errors", "sources", "streams", "usage", "views", "watermarks",
+];
 
 export const catalog = signal<Catalog>({ tables: [], columns: new Map() });
 const asked = new Map<string, Promise<void>>();
@@ -30,9 +34,12 @@ export async function loadCatalog(abort?: AbortSignal): Promise<Catalog> {
     get<{ views: { name: string; stream: string; kind: string }[] }>("/v1/views", { signal: abort }),
   ]);
   const tables: Table[] = [];
+  // A table is in both lists. SQL reads its rows, which have no _append_time.
+  const keyed = new Set(views.views.filter((v) => v.kind === "table").map((v) => v.name));
   for (const s of streams.streams) {
-    tables.push({ name: s.name, about: "stream", group: "Streams" });
-    tables.push({ name: `${s.name}_dead_letters`, about: "dead letters", group: "Streams", under: [s.name] });
+    const [about, group] = keyed.has(s.name) ? (["table", "Tables"] as const) : (["stream", "Streams"] as const);
+    tables.push({ name: s.name, about, group });
+    tables.push({ name: `${s.name}_dead_letters`, about: "dead letters", group, under: [s.name] });
   }
   for (const v of views.views.filter((one) => one.kind === "view").slice(0, mostTables)) {
     tables.push({ name: v.name, about: `view of ${v.stream}`, group: "Views" });

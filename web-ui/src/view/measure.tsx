@@ -11,7 +11,7 @@ import { Chart } from "../ui/chart.tsx";
 import { Choice } from "../ui/choice.tsx";
 import { linesOf, windowEnds } from "../ui/lines.ts";
 import { Failed } from "../ui/states.tsx";
-import type { Definition, Standing } from "../views.ts";
+import { type Definition, isKey, type Standing } from "../views.ts";
 
 const windowsShown = 120;
 const totalsShown = 16;
@@ -50,7 +50,7 @@ function Pick({ name, of, now, set }: { name: string; of: [string, string][]; no
 // `tick` changes when rows have changed.
 export function Measure({ s, columns, d, tick }: { s: Standing; columns: Column[]; d: Definition; tick: { value: number } }) {
   const measures = columns.filter((c) => /^(INTEGER|REAL|)$/.test(c.type) && d.measures.has(c.name)).map((c) => c.name);
-  const keys = columns.filter((c) => !/^window_(start|end)$/.test(c.name) && !d.measures.has(c.name)).map((c) => c.name);
+  const keys = columns.filter((c) => isKey(d, c.name)).map((c) => c.name);
   const hasWindows = s.view.windows !== "session" && columns.some((c) => c.name === "window_start");
   const y = measures.find((name) => name === query.value.get("y")) ?? measures[0];
   const how = d.measures.get(y ?? "") ?? "";

@@ -11,7 +11,7 @@ import { Link, query, setQuery, windowPath } from "../router.tsx";
 import { Icon } from "../ui/icons.tsx";
 import { Empty, Shown } from "../ui/states.tsx";
 import { Status, Time, Wide } from "../ui/values.tsx";
-import { type Definition, hasFixedWindows, type Standing } from "../views.ts";
+import { type Definition, hasFixedWindows, isKey, type Standing } from "../views.ts";
 import { Measure } from "./measure.tsx";
 import { OneWindow } from "./windows.tsx";
 
@@ -137,7 +137,7 @@ function RowTable({ p, d, name, linksWindows }: { p: Page; d: Definition; name: 
     <Wide name="Rows">
       <table class="table live-rows">
         <thead>
-          <tr>{p.columns.map((c) => <th key={c.name} class={isNumber(c.type) ? "right" : ""} title={c.type}>{c.name}{c.type === "TIMESTAMP" && ` (${f.zoneName()})`}{!d.measures.has(c.name) && !/^window_(start|end)$/.test(c.name) && <span class="dim"> key</span>}</th>)}</tr>
+          <tr>{p.columns.map((c) => <th key={c.name} class={isNumber(c.type) ? "right" : ""} title={c.type}>{c.name}{c.type === "TIMESTAMP" && ` (${f.zoneName()})`}{isKey(d, c.name) && <span class="dim"> key</span>}</th>)}</tr>
         </thead>
         <tbody>
           {p.rows.map((row, i) => (
