@@ -121,3 +121,20 @@ test("a follower shows the cluster's rate, and links to the other nodes when it 
   assert.equal(await page.getByRole("alert").getByRole("link", { name: leader }).getAttribute("href"), `${nodes[leader].url}/?span=5m`);
   await page.context().close();
 });
+
+test("a source that fails and an alert that fires need attention, until they are paused and silenced", async () => {
+  const own = await Node.start({ env: { WEIR_CONNECTIONS: '{ lake = { url = "file:///nonexistent/weir-lake" } }' } });
+  await own.send("orders", [{ a: 1 }]);
+  await own.sql("CREATE SOURCE drops FROM lake('*.csv') INTO orders");
+  await own.sql("CREATE ALERT any_order AS SELECT count(*) AS n FROM orders EVERY 100ms");
+  const page = await tab(`${own.url}/`);
+  const attention = page.getByRole("region", { name: "Needs attention" });
+  await page.getByText("The source drops is retrying.").waitFor();
+  await attention.getByText("is retrying: cannot open the folder").waitFor();
+  await attention.getByText("any_order is firing: n=1").waitFor();
+  await own.sql("PAUSE SOURCE drops");
+  await own.sql("SILENCE ALERT any_order FOR 1h");
+  await page.getByText("Everything is working.").waitFor();
+  noFaults(page);
+  await page.context().close();
+});

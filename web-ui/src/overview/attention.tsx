@@ -17,6 +17,28 @@ interface Item {
   to: string;
 }
 
+// A connector that is retrying or has stopped, or an alert that fires.
+export interface Fault {
+  kind: "sink" | "source" | "alert";
+  name: string;
+  state: string;
+  message: string | null;
+}
+
+// The built-in alerts that are left out repeat what the overview finds by itself.
+export const loadFaults = (signal: AbortSignal) => rows<Fault>(`SELECT 'sink' AS kind, name, state, error AS message FROM sys.sinks WHERE state IN ('retrying', 'stopped')
+UNION ALL SELECT 'source', name, state, error FROM sys.sources WHERE state IN ('retrying', 'stopped')
+UNION ALL SELECT 'alert', name || coalesce(' for ' || object, ''), state, message FROM sys.alerts WHERE state = 'firing' AND silenced_until IS NULL
+  AND name NOT IN ('sys.connector_failing', 'sys.dead_letters', 'sys.late_events', 'sys.view_lag', 'sys.view_stopped')`, { signal });
+
+export const stateInWords = ({ state }: Fault) => (state === "stopped" ? "has stopped" : `is ${state}`);
+
+function itemOf(fault: Fault): Item {
+  const text = `${stateInWords(fault)}${fault.message ? `: ${fault.message.slice(0, 160)}` : "."}`;
+  if (fault.kind === "alert") return { icon: "bell", subject: fault.name, text, button: "Show alerts", to: "/alerts" };
+  return { icon: "warn", subject: fault.name, text, button: `Show the ${fault.kind}`, to: "/connectors" };
+}
+
 const shownMax = 5;
 const streamsAsked = 5; // for their dead letters: a query each
 
@@ -39,7 +61,7 @@ export function diskFullInS(history: History | undefined): number | undefined {
 
 export const isDiskLow = (history: History | undefined) => (now("disk_free_bytes", history) ?? Infinity) < 1024 ** 3 || (diskFullInS(history) ?? Infinity) < 6 * 3600;
 
-export function Attention({ streams, views, history }: { streams: StreamRow[]; views: Lagging[]; history: History | undefined }) {
+export function Attention({ streams, views, faults, history }: { streams: StreamRow[]; views: Lagging[]; faults: Fault[]; history: History | undefined }) {
   const showsAll = useSignal(false);
   const withDead = streams.filter((s) => s.dead_lettered > 0).sort((a, b) => b.dead_lettered - a.dead_lettered);
   const asked = useSignal("");
@@ -47,6 +69,7 @@ export function Attention({ streams, views, history }: { streams: StreamRow[]; v
   const dead = useResource(async (signal) => (await Promise.all(asked.value.split(" ").filter(Boolean).map((name) => deadLetters(name, signal)))).flat(), 30_000);
   const items: Item[] = [];
   if (isDiskLow(history)) items.push({ icon: "warn", subject: "The disk", text: "will soon be full, and ingest stops then. Free some space or lower RETAIN.", button: "Show the largest streams", to: "/streams?sort=-bytes" });
+  items.push(...faults.map(itemOf));
   for (const v of views) {
     const why = slowness(v);
     if (why) items.push({ icon: "warn", subject: v.name, text: `${why}.`, button: "Show the view", to: viewPath(v.name, v.state === "live" ? "windows" : "") });
@@ -66,7 +89,7 @@ export function Attention({ streams, views, history }: { streams: StreamRow[]; v
       </div>
       <ul>
         {items.slice(0, showsAll.value ? undefined : shownMax).map((item) => (
-          <li key={item.to}>
+          <li key={`${item.to} ${item.subject}`}>
             <Icon name={item.icon} />
             <span><b>{item.subject}</b> {item.text}</span>
             <Link to={item.to} class="button small">{item.button}</Link>

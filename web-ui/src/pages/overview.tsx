@@ -6,7 +6,7 @@ import * as f from "../format.ts";
 import { type History, historyPath, loadHistory, now, spans, usePresent } from "../history.ts";
 import { type Lagging, loadLags } from "../lag.ts";
 import { socketBlocked } from "../live.ts";
-import { Attention, diskFullInS, isDiskLow } from "../overview/attention.tsx";
+import { Attention, diskFullInS, type Fault, isDiskLow, loadFaults, stateInWords } from "../overview/attention.tsx";
 import { type Edge, inOrder, loadEdges, Tree, useGraph } from "../pipeline/tree.tsx";
 import { Link, streamPath } from "../router.tsx";
 import { busiestFirst, everyMs, isSilent, lastEvent, loadStreams, rateOf, type StreamRow } from "../streams.ts";
@@ -44,14 +44,15 @@ function Body({ list }: { list: StreamRow[] }) {
   const past = useResource((s) => loadHistory(spanNow(), shownSeries, s), () => spans[spanNow()].everyMs);
   const views = useResource(loadLags, 4_000).data.value;
   const edges = useResource(loadEdges, list.length > 1000 ? 30_000 : 4_000).data.value;
+  const faults = useResource(loadFaults, 5_000).data.value ?? [];
   const history = past.data.value;
   // A key for some streams cannot read the server's metrics. It sees what the counters of its streams tell.
   const isLimited = past.error.value?.status === 403;
   return (
     <>
-      <Health list={list} history={history} isLimited={isLimited} />
+      <Health list={list} faults={faults} history={history} isLimited={isLimited} />
       <Path list={list} history={history} views={views} isLimited={isLimited} />
-      <Attention streams={list} views={views ?? []} history={history} />
+      <Attention streams={list} views={views ?? []} faults={faults} history={history} />
       {edges && views && <TopPipelines edges={edges} list={list} views={views} />}
       <TopStreams list={list} since={isLimited ? 0 : history && (history.times[0] ?? Date.now())} />
       {history && <Machine list={list} history={history} />}
@@ -64,7 +65,7 @@ const sum = (values: (number | null)[]) => values.reduce<number>((a, b) => a + (
 const measuredRate = (list: StreamRow[]) => (list.some((s) => rateOf(s.name) !== null) ? sum(list.map((s) => rateOf(s.name))) : null);
 
 // One sentence: is all well, and if not, what is not.
-function Health({ list, history, isLimited }: { list: StreamRow[]; history: History | undefined; isLimited: boolean }) {
+function Health({ list, faults, history, isLimited }: { list: StreamRow[]; faults: Fault[]; history: History | undefined; isLimited: boolean }) {
   const ready = useResource(async (s) => {
     const answer = await ask("/readyz", { signal: s });
     return { ok: answer.ok, text: answer.ok ? "" : await answer.text() };
@@ -91,6 +92,9 @@ function Health({ list, history, isLimited }: { list: StreamRow[]; history: Hist
   } else if (lag > 1000) {
     tone = "warn";
     head = `SQL and views lag ${f.count(lag)} entries behind ingest.`;
+  } else if (faults[0]) {
+    tone = "warn";
+    head = `The ${faults[0].kind} ${faults[0].name} ${stateInWords(faults[0])}.`;
   } else if (isAlarming(dead, received)) {
     tone = "warn";
     // A count made of rates is not exact, and a share of few events alarms for nothing.
@@ -255,7 +259,7 @@ function Machine({ list, history }: { list: StreamRow[]; history: History }) {
   const peak = Math.max(cores ?? 0, ...valuesOf(history, "cpu_cores").map((v) => v ?? 0));
   return (
     <section class="machine" aria-label="Resources of this node">
-      <Meter name="Disk" value={`${f.bytes(free)} free`} of={used / (used + (free ?? Infinity))} bad={isDiskLow(history)} note={`events take ${f.bytes(used)}${fullInS < 30 * 86_400 ? `; full in ${f.seconds(fullInS)} at this pace` : ""}`} />
+      <Meter name="Disk" value={`${f.bytes(free)} free`} of={used / (used + (free ?? Infinity))} bad={isDiskLow(history)} note={`events and the WAL take ${f.bytes(used)}${fullInS < 30 * 86_400 ? `; full in ${f.seconds(fullInS)} at this pace` : ""}`} />
       <Meter name="Memory" value={f.bytes(memory)} of={(memory ?? 0) / (f.sizeBytes(limit ?? "") ?? Infinity)} note={`limit for caches and queues: ${f.bytes(f.sizeBytes(limit ?? ""))}`} />
       <Meter name="CPU" value={f.withUnit(cores, "cores")} of={(cores ?? 0) / Math.max(1, Math.ceil(peak))} note={`peak: ${f.withUnit(peak, "cores")}`} />
     </section>
