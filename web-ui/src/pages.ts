@@ -18,6 +18,7 @@ export interface Page {
   manual?: string; // where the manual explains it, below /manual/
 }
 
+// A phone's rail has room for the first five that have an icon.
 export const pages: Page[] = [
   { id: "overview", title: "Overview", path: "/", rail: "overview", key: "o", about: "rates, latency, and what needs attention", manual: "monitoring" },
   { id: "streams", title: "Streams", path: "/streams", rail: "streams", key: "s", about: "every stream, its rate and size", manual: "streams" },
@@ -25,11 +26,11 @@ export const pages: Page[] = [
   { id: "views", title: "Views", path: "/views", rail: "views", key: "v", about: "windows that are counted and summed", manual: "windows" },
   { id: "view", title: "View", path: "/v/", of: "views", about: "one view: rows, open windows, late rows", manual: "windows#when-a-window-is-complete" },
   { id: "dead-letters", title: "Dead letters", path: "/dead-letters", rail: "dead", key: "d", about: "rejected events, by reason", manual: "exploring#fix-dead-letters" },
-  { id: "schemas", title: "Schemas", path: "/schemas", rail: "schema", key: "r", about: "the registry's subjects, and what changed between versions", manual: "schemas" },
   { id: "find", title: "Find", path: "/find", about: "a value in all events, dead letters and late rows", manual: "exploring#find-a-value" },
   { id: "sql", title: "SQL", path: "/sql", rail: "sql", key: "q", about: "ask anything", manual: "sql" },
   { id: "dashboards", title: "Dashboards", path: "/dashboards/", rail: "dashboard", key: "a", about: "charts side by side, for the team and the wall", manual: "dashboards" },
   { id: "pipeline", title: "Pipeline", path: "/pipeline", rail: "pipeline", key: "p", about: "what feeds what, with rates and lag", manual: "monitoring" },
+  { id: "schemas", title: "Schemas", path: "/schemas", rail: "schema", key: "r", about: "the registry's subjects, and what changed between versions", manual: "schemas" },
   { id: "consumers", title: "Consumers", path: "/consumers/", rail: "consumers", key: "u", about: "Kafka consumer groups and their lag", manual: "kafka#consumer-groups" },
   { id: "connectors", title: "Connectors", path: "/connectors", rail: "send", key: "n", about: "sinks and sources, with their lag and errors", manual: "connectors" },
   { id: "queries", title: "Saved queries", path: "/queries", rail: "saved", key: "b", about: "queries that were kept", manual: "sql#saved-queries" },
