@@ -457,10 +457,10 @@ Status CsvReader::State::check_header(const std::vector<FieldProfile>& profiles)
                                         "); correct the names, or " + without_header};
     if (options.has_header) return {};
     std::optional<std::string> value = value_in_header(names, profiles);
-    const TextHeader as_text = value ? TextHeader::names : judge_text_header(names, profiles);
-    if (as_text != TextHeader::names) value = names[0];
+    const TextHeader as_text = value ? TextHeader() : judge_text_header(names, profiles);
+    if (!value) value = as_text.unfamiliar;
     if (!value) return {};
-    if (as_text != TextHeader::values && !sure_value_in(names, profiles)) {
+    if (!as_text.is_like_a_row && !sure_value_in(names, profiles)) {
         table.note(where + "read as the header, although " + listed({*value}) + " may be data; " + without_header);
         return {};
     }

@@ -227,6 +227,8 @@ TEST_CASE("each column has its own decimal mark") {
           "2: {\"temp\":7.5,\"lat\":52.520}\n3: {\"temp\":1000,\"lat\":48.1}\n");
     CHECK(rows_of("temp;n\n7,5;1.250\n", {}, {reals[0], column_at("n", ColumnType::integer)}) ==
           "2: {\"temp\":7.5,\"n\":1250}\n");
+    CHECK(rows_of("temp;n\n7,5;15,000\n", {}, {reals[0], column_at("n", ColumnType::integer)})
+              .find("column n: 15,000 is ambiguous") != std::string::npos);
 }
 
 TEST_CASE("a column that nobody declared has one type") {
@@ -251,9 +253,12 @@ TEST_CASE("in a table of nothing but text, the words tell a header from a row") 
     CHECK(rows_of("name,city\nbob,paris\n") == "2: {\"name\":\"bob\",\"city\":\"paris\"}\n");
     CHECK(rows_of("fruit,taste\napple,sweet\n", {.has_header = true}) ==
           "2: {\"fruit\":\"apple\",\"taste\":\"sweet\"}\n");
-    for (const char* table : {"Vorname;Ort\nAnna;Bonn\n", "orderId,flavour\nabc,sweet\n", "a,b\nx,y\n", "col1\nval1\n"})
+    for (const char* table :
+         {"Vorname;Ort\nAnna;Bonn\n", "orderId,First Name\nabc,Ann\n", "a,b\nx,y\n", "col1\nval1\n"})
         CHECK(rows_of(table).find("line 1") == std::string::npos);
-    CHECK(rows_of("ann,user,berlin\nbob,guest,paris\n").find("read as the header, although") != std::string::npos);
+    for (const char* table : {"ann,user\nbob,guest\n", "Acme Company,Main Street\nGlobex Inc,High Street\n",
+                              "user_login,home\nuser_logout,cart\n", "ann,N/A\nbob,41\n"})
+        CHECK(rows_of(table).find("line 1: read as the header, although") != std::string::npos);
     CHECK(rows_of("fruit\nApple\n").starts_with("2: {\"fruit\":\"Apple\"}\n# line 1: read as the header, although"));
 }
 

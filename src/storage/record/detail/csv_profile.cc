@@ -44,21 +44,24 @@ bool is_capital_letter(char c) {
 }
 
 // order_id, orderId and "Order ID" have the words order and id.
-bool has_column_word(std::string_view name) {
-    const auto is_listed = [](const std::string& word) {
-        return column_words.find(' ' + word + ' ') != column_words.npos;
-    };
-    std::string word;
-    for (std::size_t i = 0; i <= name.size(); ++i) {
-        const char c = i < name.size() ? name[i] : ' ';
-        const bool goes_on = is_small_letter(c) || (is_capital_letter(c) && (i == 0 || !is_small_letter(name[i - 1])));
-        if (!goes_on && !word.empty()) {
-            if (is_listed(word) || (word.ends_with('s') && is_listed(word.substr(0, word.size() - 1)))) return true;
-            word.clear();
-        }
-        if (is_small_letter(c) || is_capital_letter(c)) word += static_cast<char>(c | ' ');
+std::vector<std::string> words_of(std::string_view name) {
+    std::vector<std::string> words;
+    char before = ' ';
+    for (const char c : name) {
+        const bool is_letter = is_small_letter(c) || is_capital_letter(c);
+        const bool goes_on = is_capital_letter(before) || (is_small_letter(before) && is_small_letter(c));
+        if (is_letter && !goes_on) words.emplace_back();
+        if (is_letter) words.back() += static_cast<char>(c | ' ');
+        before = c;
     }
-    return false;
+    return words;
+}
+
+bool is_column_word(std::string_view word) {
+    const auto is_listed = [](std::string_view text) {
+        return column_words.find(' ' + std::string(text) + ' ') != column_words.npos;
+    };
+    return is_listed(word) || (word.ends_with('s') && is_listed(word.substr(0, word.size() - 1)));
 }
 
 // u17 and u3 both give u9.
@@ -214,18 +217,20 @@ std::optional<std::string> value_in_header(const std::vector<std::string>& heade
 }
 
 TextHeader judge_text_header(const std::vector<std::string>& header, const std::vector<FieldProfile>& profiles) {
-    bool is_alike = true;
-    std::size_t with_word = 0;
+    bool is_alike = true, has_column_word = false;
+    std::optional<std::string> unfamiliar;
     for (std::size_t i = 0; i < header.size(); ++i) {
         const FieldProfile& below = profiles[i];
         const bool has_types = below.numbers + below.exponents + below.booleans > 0 || parse_time(below.first);
-        if (has_types) return TextHeader::names;
-        with_word += has_column_word(header[i]) ? 1 : 0;
+        if (has_types && !is_missing_word(header[i])) return {};
+        const std::vector<std::string> words = words_of(header[i]);
+        const bool is_familiar =
+            header[i].size() <= 1 || (!words.empty() && std::ranges::all_of(words, is_column_word));
+        if (!is_familiar && !unfamiliar) unfamiliar = header[i];
+        has_column_word = has_column_word || std::ranges::any_of(words, is_column_word);
         is_alike = is_alike && is_spelled_alike(header[i], below.first);
     }
-    if (std::ranges::all_of(header, [](const std::string& name) { return name.size() <= 1; })) return TextHeader::names;
-    if (with_word * 2 >= header.size()) return TextHeader::names;
-    return is_alike && with_word == 0 ? TextHeader::values : TextHeader::doubtful;
+    return {unfamiliar, is_alike && !has_column_word};
 }
 
 }  // namespace weir::record

@@ -50,7 +50,10 @@ std::optional<std::string> value_in_header(const std::vector<std::string>& heade
                                            const std::vector<FieldProfile>& profiles);
 
 // In a table of nothing but text, no type tells a header from a row. Then the words and their spelling have to.
-enum class TextHeader : std::uint8_t { names, doubtful, values };
+struct TextHeader {
+    std::optional<std::string> unfamiliar;  // the first field that is not made of common column words
+    bool is_like_a_row = false;             // it has no such word at all, and is spelled like the row below
+};
 TextHeader judge_text_header(const std::vector<std::string>& header, const std::vector<FieldProfile>& profiles);
 
 }  // namespace weir::record
