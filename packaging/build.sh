@@ -66,8 +66,9 @@ apt_source() {
     versions=("${source#*=}")
     [[ $source != postgresql-* ]] || mapfile -tO 1 versions < <(apt-cache "${options[@]}" madison "${source%=*}" | awk '{print $3}')
     for version in "${versions[@]}"; do
-      (cd "$work/apt" && quietly apt-get "${options[@]}" source "${source%=*}=$version") && continue 2
+      (cd "$work/apt" && apt-get "${options[@]}" source "${source%=*}=$version") >"$work/log" 2>&1 && continue 2
     done
+    tail -n 40 "$work/log" >&2
     return 1
   done
 }
@@ -90,8 +91,7 @@ if [ "$(cat "$libraries/versions" 2>/dev/null)" != "${wanted[*]}" ]; then
   echo "${wanted[*]}" >"$libraries/versions"
 fi
 
-echo "== build (a first time takes about four minutes on two cores)" >&2
-export CCACHE_BASEDIR=$PWD CCACHE_NOHASHDIR=1
+echo "== build (about ten minutes on two cores, unless the program was built before)" >&2
 quietly cmake --preset release -B "$build" -DWEIR_TESTS=OFF -DWEIR_LIBRARY_SOURCES="$libraries"
 quietly cmake --build "$build" --target weir weir_static
 

@@ -100,9 +100,6 @@ script() { # name command...
   if [ "$code" != 0 ] && [ "$3" = 0 ]; then fail "$name ended with $code"; fi
 }
 
-# Another clone of the same sources finds what this one compiled: no object holds the folder that it was made in.
-export CCACHE_BASEDIR=$PWD CCACHE_NOHASHDIR=1
-
 page_tests() {
   (cd web-ui && npm ci --ignore-scripts --no-audit --no-fund --loglevel=error) || return 1
   WEIR=build/release/weir node web-ui/test/run.mjs
