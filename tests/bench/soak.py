@@ -5,7 +5,8 @@ usage: soak.py path/to/weir [MINUTES [RATE]]
 
 The default is 60 minutes, with 100 events per second through each of eight ways in. Every few minutes n1 or n2 is
 killed, mostly as the leader. n3 is never killed and leads for the rest of the time, so a leak shows there: its last
-quarter is compared with its second. Needs Debian's postgresql, redis-server and python3-confluent-kafka.
+quarter is compared with its second. Needs Debian's postgresql, redis-server, python3-confluent-kafka and
+python3-pymongo, and `mongod` in PATH.
 """
 import concurrent.futures
 import contextlib
@@ -30,8 +31,10 @@ import time
 
 import confluent_kafka
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "system"))
+TESTS = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
+sys.path[:0] = os.path.join(TESTS, "system"), os.path.join(TESTS, "interop")
 import harness  # noqa: E402
+from connectors import Mongo  # noqa: E402
 from targets import PostgresTarget, Receiver, Redis, becomes, settings  # noqa: E402
 from three_nodes import PATIENCE, Cluster, reserve_port  # noqa: E402
 
@@ -52,6 +55,9 @@ CREATE STREAM points (n INTEGER FROM '$.fields.n', {ONCE}) RETAIN 10m;
 CREATE STREAM lines (n INTEGER, {TIMED}) RETAIN 10m;
 CREATE STREAM orders (n INTEGER) PARTITIONS 2 RETAIN 10m SCHEMA 'orders-value';
 CREATE STREAM drops (n INTEGER) RETAIN 10m;
+CREATE STREAM copies (n INTEGER) RETAIN 10m;
+CREATE STREAM echoes (n INTEGER, {ONCE}) RETAIN 10m;
+CREATE STREAM otel_traces (name TEXT) RETAIN 10m;
 CREATE STREAM syslog (message TEXT) RETAIN 10m;
 CREATE TABLE users (id INTEGER PRIMARY KEY, tier INTEGER);
 CREATE STREAM enriched AS SELECT c.n, u.tier FROM clicks c LEFT JOIN users u ON u.id = c.user;
@@ -63,13 +69,16 @@ CREATE MATERIALIZED VIEW hops AS SELECT window_start, count(DISTINCT user) AS us
 CREATE MATERIALIZED VIEW visits AS SELECT window_start, user, count(*) AS events
   FROM SESSION(clicks, 2s) GROUP BY window_start, user LATENESS 1m KEEP 5m;
 CREATE SOURCE files FROM lake('in/*.csv') INTO drops;
+CREATE SOURCE from_kafka FROM broker('imports') INTO copies FROM BEGINNING;
+CREATE SINK to_kafka FROM imports INTO broker('echoes');
+CREATE SINK to_mongodb FROM rare INTO mongodb('rare');
 CREATE SINK to_postgres FROM enriched INTO postgres('enriched');
 CREATE SINK to_redis FROM by_user INTO redis('user');
 CREATE SINK to_webhook FROM rare INTO hook;
 CREATE SINK to_iceberg FROM orders INTO lake('orders') FORMAT ICEBERG EVERY 10s;
 CREATE ALERT flapping AS SELECT events FROM clicks_total WHERE events / 1000 % 2 = 1 TO ops
 """
-COUNTED = FED + ["enriched", "pairs"]
+COUNTED = FED + ["enriched", "pairs", "copies", "echoes"]
 TOTALS = "".join(f"CREATE MATERIALIZED VIEW {name}_total AS SELECT count(*) AS events, sum(n) AS total FROM {name};"
                  for name in COUNTED)
 QUERIES = ["SELECT user, count(*) FROM clicks GROUP BY 1", "SELECT * FROM hops ORDER BY window_start DESC LIMIT 5",
@@ -261,12 +270,13 @@ class Soak:
             finally:
                 self.has_failed.set()
 
-    def check(self, postgres, redis, hook, ops):
+    def check(self, postgres, redis, mongo, hook, ops):
         count, total = self.count, sum(range(self.count))
         for name in COUNTED:
             becomes(lambda: self.cluster.same_rows(f"SELECT * FROM {name}_total"), [[count, total]], name)
-        for query in "SELECT * FROM sys.counters WHERE stream <> 'syslog' ORDER BY 1", "SELECT * FROM users ORDER BY 1":
-            self.cluster.same_rows(query)
+        self.cluster.same_rows("SELECT * FROM sys.counters WHERE stream NOT IN ('syslog', 'otel_traces') ORDER BY 1")
+        self.cluster.same_rows("SELECT * FROM users ORDER BY 1")
+        assert self.sql("SELECT count(*) > 0 FROM otel_traces") == [[1]], "no trace"
         assert self.sql(UNBALANCED) == [] and self.sql("SELECT name FROM sys.views WHERE state <> 'live'") == []
         [counters] = self.sql("SELECT duplicate, dead_lettered FROM sys.counters WHERE stream = 'clicks'")
         assert min(counters) >= self.seconds, counters
@@ -275,6 +285,7 @@ class Soak:
                  "n = n + redis.call('HGET', k, 'events') end return n"
         becomes(lambda: redis.ask("EVAL", script, "0"), count, "Redis")
         becomes(hook.numbers, list(range(0, count, 100)), "the webhook")
+        becomes(lambda: sorted(row["n"] for row in mongo.database.rare.find()), list(range(0, count, 100)), "MongoDB")
         becomes(self.iceberg_rows, count, "Iceberg")
         assert count < 3000 or any(json.loads(body)["alert"] == "flapping" for _, body in ops.messages), "no alert"
 
@@ -310,24 +321,30 @@ def main():
     rate = int(sys.argv[3]) if len(sys.argv) > 3 else 100
     os.environ["WEIR_API_KEY"] = KEY
     with tempfile.TemporaryDirectory(prefix="weir-soak-") as lake, PostgresTarget() as postgres, Redis() as redis, \
-            Receiver() as hook, Receiver() as ops:
+            Mongo() as mongo, Receiver() as hook, Receiver() as ops:
         os.mkdir(f"{lake}/in")
         config = f"{lake}/weir.toml"
         with open(config, "w") as file:
-            file.write(f'alerts.to = "ops"\naudit.reads = true\nauth.keys = [{{ name = "soak", role = "admin", '
+            file.write(f'alerts.to = "ops"\naudit.reads = true\ntraces = {{ to = "otel", one_in = 10 }}\n'
+                       f'cluster.secret_file = "{lake}/otel.secret"\nauth.keys = [{{ name = "soak", role = "admin", '
                        f'sha256 = "{hashlib.sha256(KEY.encode()).hexdigest()}", events_per_second = {50 * rate} }}]\n')
-        env = settings(lake, postgres=postgres.url, redis=redis.url, hook=hook.url, ops=ops.url, lake=f"file://{lake}")
-        with Cluster({**env, "WEIR_CONFIG": config}, {"Authorization": f"Bearer {KEY}"}) as cluster:
+        with Cluster({"WEIR_CONFIG": config}, {"Authorization": f"Bearer {KEY}"}) as cluster:
+            steady = cluster.nodes[2]
             for node in cluster.nodes:
                 add_listeners(node)
+            # The cluster is its own Kafka and its own collector of traces, and its one key is also its secret.
+            env = settings(lake, postgres=postgres.url, redis=redis.url, mongodb=mongo.url, hook=hook.url, ops=ops.url,
+                           lake=f"file://{lake}", broker=(f"kafka://soak@127.0.0.1:{steady.kafka_port}", KEY),
+                           otel=(f"http://127.0.0.1:{steady.port}", KEY))
+            for node in cluster.nodes:
+                node.env.update(env)
             cluster.start()
-            steady = cluster.nodes[2]
             cluster.make_leader(steady)
             assert steady.cli("schema", "register", "orders-value", "-", "--type", "avro", input=AVRO.encode()).stdout
-            steady.command("sql", PIPELINE.replace("CREATE SOURCE", TOTALS + "CREATE SOURCE"))
+            steady.command("sql", PIPELINE.replace("CREATE SOURCE", TOTALS + "CREATE SOURCE", 1))
             soak = Soak(cluster, lake, seconds, rate)
             soak.run()
-            soak.check(postgres, redis, hook, ops)
+            soak.check(postgres, redis, mongo, hook, ops)
             for node in cluster.nodes:
                 node.stop()
                 doctor = subprocess.run([harness.WEIR, "doctor", "--data", node.dir], capture_output=True, text=True)
