@@ -85,6 +85,7 @@ void CsvValues::choose_mark(std::string_view unclear, std::int64_t line, CsvConv
     } else {
         is_clear = table.shown_mark == own || (own == '.' && table.separator == ',');
         mark_ = is_clear || own == '.' ? own : '\0';
+        is_clear = is_clear && !is_integer;  // whole numbers are more often written 15,000 for fifteen thousand
     }
     if (is_clear && !has_both) return;
     const std::optional<std::string> number = column_number_of(unclear, mark_.value_or('\0'));
