@@ -31,6 +31,10 @@ split_part(name, '-', 2) | position('-' IN name) | strpos(name, 'a') | substring
 substring(name FROM '[0-9]+') | trim(both 'a' FROM name) | concat(name, '/', qty) | concat_ws(',', name, NULL, id)
 regexp_replace(name, '[a-e]', '_', 'g') | regexp_replace(name, '(.)-', '\\1+') | greatest(qty, 5) | least(ts, done)
 qty ^ 2 | round(qty * 37, -1) | coalesce(done, '2026-01-01') | CASE WHEN paid THEN qty ELSE 0 END::text
+'2026-03-06 10:00'::timestamp AT TIME ZONE 'Europe/Berlin' | ts::timestamp AT TIME ZONE 'UTC' AT TIME ZONE 'Asia/Tokyo'
+extract(epoch FROM (done - ts) / 2) | coalesce(done, ts::date) | CASE WHEN paid THEN ts ELSE '2026-01-01' END
+substring(name, '[0-9]+') | '[1, 2, 3]'::jsonb->>-1 | sum(qty) OVER (ORDER BY ts RANGE INTERVAL '7 days' PRECEDING)
+sum(qty) OVER (ORDER BY ts::date RANGE BETWEEN INTERVAL '6 days' PRECEDING AND CURRENT ROW)
 """
 # Asked as the WHERE of a list of ids.
 CONDITIONS = """
@@ -43,6 +47,8 @@ name ILIKE 'émile%' | name ~ '^[A-Z]' | name ~* '^a' | name !~ '[0-9]' | name !
 starts_with(name, 'bo') | paid = 'true' | paid | NOT paid | payload->>'paid' = 'true' | payload->>'user' = '42'
 payload->>'user' IN ('41', '43') | payload->>'user' <> '42' | (payload->>'score')::int > 9 | qty = '3'
 qty IS DISTINCT FROM 3 | done IS NULL | ts::date BETWEEN '2026-02-01' AND '2026-02-28'
+ts::time BETWEEN '9:00' AND '17:00' | ts::time < '9:30'::time | paid::text = 'true' | lower(payload->>'paid') = 'true'
+payload->>'paid' ILIKE 'TRUE'
 """
 # Asked of all rows, and of each group.
 AGGREGATES = """
@@ -66,10 +72,17 @@ OWN_WORDS = [
     ("min(strftime('%G-%V', ts))", "min(to_char(ts, 'IYYY-IW'))"),
     ("min(date(ts, '-1 week'))", "min(ts)::date - 7"),
     ("min(CAST(ts AS STRING)), min(json_object('t', ts)->>'t')", "min(ts), min(ts)"),
+    ("min(strftime(ts, '%Y-%m'))", "min(to_char(ts, 'YYYY-MM'))"),
+    ("min(date((payload->>'at')::bigint))", "min(ts)::date"),
+    ("countIf(payload->>'at' > DATE '2026-03-06' - 7)", "count(*) FILTER (WHERE ts > '2026-02-27')"),
+    ("min(payload->>'score' || '/' || payload->>'user')", "min((payload->>'score') || '/' || (payload->>'user'))"),
+    ("countIf(coalesce(qty::text, '0') > 9)", "count(*) FILTER (WHERE qty > 9)"),
 ]
 REFUSED = [
     ("SELECT CAST(qty AS money) FROM o", "money", "INTEGER, REAL"),
     ("SELECT id FROM o WHERE ts > 2027-01-01", "2027", "quotes"),
+    ("SELECT id FROM o WHERE ts > 03/06/2026", "03", "quotes"),
+    ("CREATE MATERIALIZED VIEW v AS SELECT countIf(paid) AS n FROM o", "countIf", "the aggregates are"),
     ("SELECT ts::date, to_char(ts, 'YYYY') FROM o", "to_char", "strftime"),
     ("SELECT DISTINCT ON (name) id FROM o", "DISTINCT", "arg_max"),
     ("SELECT id FROM o FETCH FIRST 3 ROWS ONLY", "FETCH", "LIMIT"),
@@ -117,9 +130,16 @@ def test_everyday_questions_have_postgresqls_answers():
         texts += [f"SELECT {aggregate} FROM o", f"SELECT paid, {aggregate} FROM o GROUP BY 1 ORDER BY 1"]
     texts.append("SELECT d + 1, n FROM (SELECT CAST(ts AS DATE) d, count(*) n FROM o GROUP BY 1) x ORDER BY 1")
     texts.append("SELECT stddev(qty) OVER (ORDER BY id ROWS 3 PRECEDING) FROM o ORDER BY id")
+    texts.append("SELECT extract(epoch FROM gap) FROM (SELECT id, ts - lag(ts) OVER (ORDER BY id) AS gap FROM o) x "
+                 "ORDER BY id")
+    texts.append("SELECT extract(epoch FROM wait)::int FROM (SELECT avg(done - ts) AS wait FROM o) x")
     questions = [(text, text) for text in texts] + [(f"SELECT {a} FROM o", f"SELECT {b} FROM o") for a, b in OWN_WORDS]
     questions.append(("SELECT id FROM o ORDER BY payload->>'score' DESC, id",
                       "SELECT id FROM o ORDER BY (payload->>'score')::int DESC, id"))
+    questions.append(("SELECT payload->>'score' FROM o ORDER BY qty > 0, 1;",
+                      "SELECT (payload->>'score')::int FROM o ORDER BY 1"))
+    questions.append(("SELECT strftime('%H', ts) AS h FROM o GROUP BY h HAVING h > 20 ORDER BY 1",
+                      "SELECT DISTINCT to_char(ts, 'HH24') FROM o WHERE extract(hour FROM ts) > 20 ORDER BY 1"))
     assert len(questions) >= 150
     with Server() as server, Postgres() as postgres:
         load(server)
@@ -151,6 +171,13 @@ def test_errors_and_warnings_name_our_spelling():
         mixed = "SELECT sum(value) FROM json_each('[\"1,200.50\", 300]')"
         answer = json.loads(server.sql_answer(mixed)[2])
         assert answer["rows"] == [[300]] and "'1,200.50'" in answer["warnings"][0], answer
+        for text, warning in [
+            ("SELECT date_trunc('day', ts) AS ts FROM o GROUP BY ts", "GROUP BY 1"),
+            ("SELECT id FROM o WHERE ts > now() - 100 * 86400", "milliseconds"),
+            ("SELECT -value FROM json_each('[\"1,200.50\"]')", "'1,200.50'"),
+            ("CREATE ALERT recent AS SELECT id FROM o WHERE ts > now() - 300", "INTERVAL '300 seconds'"),
+        ]:
+            assert warning in " ".join(json.loads(server.sql_answer(text)[2])["warnings"]), text
         for output in ("table", "csv"):
             done = server.cli("sql", "SELECT count(*) FROM o WHERE ts > now() - 3600", "-o", output)
             assert done.returncode == 0 and "INTERVAL '3600 seconds'" in str(done.stderr), done
@@ -168,6 +195,24 @@ def test_a_view_gives_the_rows_of_the_same_query():
         wait_live(server, "v")
         want = server.sql(f"SELECT {items} FROM o {rest.format('')} ORDER BY 1")
         assert len(want) > 5 and server.sql("SELECT * FROM v ORDER BY 1") == want
+
+
+def test_everyday_views_know_their_days_durations_and_texts() -> None:
+    items = ("strftime('%H', ts) AS h, max(ts::date) - min(ts::date) AS days, max(done - ts) AS longest, "
+             "extract(epoch FROM avg(done - ts)) AS seconds, avg(done - ts) AS wait")
+    query = f"SELECT {items} FROM o GROUP BY h HAVING h > 9 AND max((payload->>'at')::timestamp) > '2026-02-01'"
+    outer = "SELECT h, days, longest, seconds, extract(epoch FROM wait) FROM {} WHERE h < 22 ORDER BY 1"
+    with Server() as server:
+        load(server)
+        server.sql(f"CREATE MATERIALIZED VIEW v AS {query}")
+        wait_live(server, "v")
+        rows = server.sql(outer.format("v"))
+        assert len(rows) == 5 and rows == server.sql(outer.format(f"({query})")), rows
+        assert all(9 < int(h) < 22 and (seconds or 0) < 300_000 and seconds == wait for h, _, _, seconds, wait in rows)
+        ends = "SELECT id, coalesce(done, ts::date) AS ended FROM o"
+        server.sql(f"CREATE STREAM d AS {ends}")
+        wait_live(server, "d")
+        assert server.sql("SELECT * FROM d ORDER BY id") == server.sql(f"{ends} ORDER BY id")
 
 
 def test_everyday_json_values_are_ordered_and_tested_by_what_they_say():

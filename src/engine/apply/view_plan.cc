@@ -6,6 +6,7 @@
 
 #include <algorithm>
 #include <cctype>
+#include <map>
 #include <utility>
 
 namespace weir::apply {
@@ -149,6 +150,27 @@ struct SlotType {
     std::string told;    // by its text
 };
 
+// Whether only a slot's text tells that it is a time, a day, a length of time or text.
+bool is_told_only(const SlotType& type) {
+    return type.told != type.stored && (type.told == "TIMESTAMP" || type.told == sql::some_date ||
+                                        type.told == sql::some_duration || type.told == sql::some_text);
+}
+
+// Puts the terms in the place of the names that stood for them.
+Result<Placed> with_terms(const Placed& expression, const std::map<std::string, std::string, std::less<>>& terms) {
+    std::string out;
+    sql::Places places{{0, 0}};
+    std::size_t copied = 0;
+    for (const sql::Token& token : TRY(sql::tokenize(expression.sql))) {
+        const auto term = terms.find(token.text);
+        if (term == terms.end()) continue;
+        out += expression.sql.substr(copied, token.position - copied) + term->second;
+        copied = token.end();
+        places.emplace_back(out.size(), copied);
+    }
+    return Placed{out + expression.sql.substr(copied), sql::through(places, expression.places)};
+}
+
 // HAVING or a computed column as an expression over the operator's row; times are compared in time. `what` starts an
 // error message.
 Result<std::string> over_row(const record::Schema& schema, const stream::AggregationPlan& plan,
@@ -156,6 +178,7 @@ Result<std::string> over_row(const record::Schema& schema, const stream::Aggrega
                              const std::string& what) {
     sql::TableShape row;
     Placed whole;
+    std::map<std::string, std::string, std::less<>> named_terms;  // the rewriter knows the types of names only
     for (const auto& piece : pieces) {
         whole.sql += whole.sql.empty() ? "" : " ";
         for (const auto& [at, origin] : piece.places)
@@ -167,12 +190,20 @@ Result<std::string> over_row(const record::Schema& schema, const stream::Aggrega
         const std::size_t slot = piece.slot(plan.keys.size());
         const std::string term = stream::row_term(schema, plan, slot);
         const SlotType& type = types.at(slot);
+        if (plan.semantics >= store::Semantics::third && is_told_only(type)) {
+            const std::string name = "weir_slot_" + std::to_string(slot);
+            named_terms.emplace(name, term);
+            row.columns.emplace_back(name, type.told);
+            whole.sql += name;
+            continue;
+        }
         row.columns.emplace_back(term, type.stored);
         // The call changes no value. It marks the term as one from JSON, which is compared as it is in a query.
         const bool is_json = type.told == sql::some_json || type.told == "JSON";
         whole.sql += is_json && plan.semantics != store::Semantics::first ? "weir_json_like(" + term + ", NULL)" : term;
     }
     Placed expression = TRY(rewritten(whole.sql, whole.places, row, plan.semantics));
+    if (!named_terms.empty()) expression = TRY(with_terms(expression, named_terms));
     auto checked = stream::check_row_expression(schema, plan, expression.sql);
     if (checked) return std::move(expression.sql);
     Error error = placed(std::move(checked).error(), expression.places);
@@ -282,8 +313,10 @@ Result<ViewPlan> plan_view(const record::Stream& stream, const sql::CreateView& 
         TRY(filter(item, has_by ? aggregate.by : aggregate.input));
         aggregate.quantile = item.quantile;
         aggregation.aggregates.push_back(std::move(aggregate));
+        const std::string told = told_type(item.argument_sql);
+        const bool is_duration = told == sql::some_duration && sql::keeps_duration(item.aggregate);
         slot_types.push_back(
-            {aggregate_type(item.aggregate, type), aggregate_type(item.aggregate, told_type(item.argument_sql))});
+            {aggregate_type(item.aggregate, type), is_duration ? told : aggregate_type(item.aggregate, told)});
         return {};
     };
     for (const auto& item : statement.items) {

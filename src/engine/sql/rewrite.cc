@@ -240,15 +240,23 @@ void explain_hidden_column(Error& error) {
 }
 
 std::string expression_type(const std::string& text, const TableShape& shape, int semantics) {
-    const auto translated = semantics >= 3 ? translate(text) : Result<Translated>(Translated{text, {}});
+    const auto scopes_of = [&shape](const Cursor& cursor) { return Scopes::of_expression(cursor, shape); };
+    std::vector<std::string> unread;
+    const auto translated =
+        semantics >= 3 ? with_meanings(text, scopes_of, unread) : Result<Translated>(Translated{text, {}});
     if (!translated) return {};
     auto tokens = tokenize(translated.value().text);
     if (!tokens) return {};
     const Cursor cursor(std::move(tokens).value());
-    const auto scopes = Scopes::of_expression(cursor, shape);
+    const auto scopes = scopes_of(cursor);
     if (!scopes) return {};
     const Operands operands(cursor, scopes.value());
     return operands.count() > 0 ? operands.type_of({0, operands.count()}) : std::string();
+}
+
+bool keeps_duration(AggregateKind kind) {
+    return kind != AggregateKind::count_star && kind != AggregateKind::count && kind != AggregateKind::count_distinct &&
+           kind != AggregateKind::var_samp && kind != AggregateKind::var_pop;
 }
 
 namespace {
@@ -268,6 +276,9 @@ std::vector<std::string> row_types(const CreateView& view, const record::Schema&
             if (item.aggregate == AggregateKind::count_star || item.aggregate == AggregateKind::count ||
                 item.aggregate == AggregateKind::count_distinct) {
                 type = "INTEGER";
+            } else if (keeps_duration(item.aggregate) &&
+                       expression_type(item.argument_sql, stream, view.semantics) == some_duration) {
+                type = some_duration;
             } else if (item.aggregate == AggregateKind::percentile_disc) {
                 type = expression_type(item.argument_sql, stream, view.semantics);
                 if (type != "INTEGER" && type != "REAL" && type != "TIMESTAMP") type = some_number;

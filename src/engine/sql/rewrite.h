@@ -24,6 +24,8 @@ inline constexpr std::string_view some_time = "TIMESTAMP?";
 inline constexpr std::string_view some_json = "JSON?";
 // The type of a column that is computed and always a number: INTEGER or REAL, row by row.
 inline constexpr std::string_view some_number = "NUMBER?";
+// The type of a column that is computed and always text. Unlike a TEXT column, it has no affinity.
+inline constexpr std::string_view some_text = "TEXT?";
 // The type of a day, which is text such as '2026-03-06', and of a length of time in milliseconds.
 inline constexpr std::string_view some_date = "DATE?";
 inline constexpr std::string_view some_duration = "DURATION?";
@@ -47,6 +49,8 @@ TableShape stream_shape(const std::string& name, const record::Schema& schema);
 TableShape view_shape(const CreateView& view, const record::Schema& schema);
 // The type of an expression over one table's columns, as far as its text tells; else "".
 std::string expression_type(const std::string& text, const TableShape& shape, int semantics = view_semantics);
+// Whether this aggregate of lengths of time is a length of time.
+bool keeps_duration(AggregateKind kind);
 bool is_hidden_column(std::string_view name);
 // What SQLite says of an expression over events (a view's, a CHECK) that names a hidden column is "no such column":
 // from here on why there is none, and what to do. Other errors stay as they are.

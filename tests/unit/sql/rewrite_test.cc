@@ -638,7 +638,7 @@ TEST_CASE("shapes of streams and views") {
     for (const auto& [name, type] : view_shape(std::get<CreateView>(view), schema).columns)
         got += name + ":" + type + " ";
     CHECK(got ==
-          "window_end:TIMESTAMP c:TEXT l: m:TIMESTAMP n:INTEGER sum(a):INTEGER sum(b):REAL sum(c):NUMBER? "
+          "window_end:TIMESTAMP c:TEXT l:TEXT? m:TIMESTAMP n:INTEGER sum(a):INTEGER sum(b):REAL sum(c):NUMBER? "
           "min(t):TIMESTAMP "
           "max(c):TEXT avg(a):REAL o:TIMESTAMP p:REAL ");
     CHECK(view_shape(std::get<CreateView>(view), schema).hidden == 0);

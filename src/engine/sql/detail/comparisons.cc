@@ -237,7 +237,7 @@ class Converter {
     // Values of different kinds, none of them a time. SQLite puts all text above all numbers.
     void by_what_they_say(const std::vector<TokenSpan>& parts, Asks asks) {
         std::vector<TokenSpan> literals, json, texts;
-        bool has_number = false, has_truth = false, has_date = false;
+        bool has_number = false, has_truth = false, has_date = false, has_clock = false;
         for (const TokenSpan part : parts) {
             const TokenSpan value = operands_.bare(part);
             if (value.empty() || (asks == Asks::set && part.first == parts.back().first && operands_.is_query(part)))
@@ -247,11 +247,13 @@ class Converter {
             if (operands_.is_json(value)) json.push_back(value);
             // An equality with a TEXT column converts by itself, and may use an index.
             if (operands_.is_text(value) &&
-                (asks == Asks::order || scopes_.reference_at(value.first).last != value.last))
+                (asks == Asks::order || scopes_.reference_at(value.first).last != value.last ||
+                 scopes_.type_of(value) == some_text))
                 texts.push_back(value);
             has_number = has_number || (operands_.is_number(value) && !operands_.is_json(value));
-            has_truth =
-                has_truth || (value.last == value.first + 1 && (first.is_word("true") || first.is_word("false")));
+            has_truth = has_truth || scopes_.type_of(value) == "BOOLEAN" ||
+                        (value.last == value.first + 1 && (first.is_word("true") || first.is_word("false")));
+            has_clock = has_clock || (first.is_word("time") && token(value.first + 1).is("("));
             has_date = has_date || operands_.measure_of(value) == Measure::date ||
                        (first.is_word("datetime") && operands_.is_text(value));
         }
@@ -260,9 +262,24 @@ class Converter {
             return record::parse_time(says(literal)) && !record::number_of_text(says(literal));
         };
         const bool are_times = !literals.empty() && std::ranges::all_of(literals, says_time);
-        if (are_times && (has_date || (!json.empty() && asks == Asks::order))) {
+        const bool orders_json = !json.empty() && asks == Asks::order;
+        const bool are_truths = !literals.empty() && std::ranges::all_of(literals, [this](TokenSpan literal) {
+            return says_truth(token(literal.first));
+        });
+        if ((are_times && (has_date || orders_json)) || (has_date && orders_json && literals.empty())) {
             for (const TokenSpan part : parts)
                 wrap(operands_.bare(part), "weir_try_timestamp");
+        } else if (has_clock && !literals.empty()) {
+            for (const TokenSpan literal : literals) {
+                const Token& text = token(literal.first);
+                if (auto clock = padded_clock(text))
+                    edits_.push_back({Edit::Order::opens, text.position, text.end(), std::move(*clock)});
+            }
+        } else if (are_truths && asks == Asks::equality && texts.size() == 1 && may_spell_boolean(texts[0])) {
+            std::string words;
+            for (const TokenSpan literal : literals)
+                words += (words.empty() ? "" : " ") + says(literal);
+            wrap(texts[0], "weir_json_like(weir_json_order", "), " + quote_string(words));
         } else if (has_date && has_number) {
             warn("a date is compared with a number; write a date as '2026-03-01'");
         } else if (!json.empty()) {
@@ -293,6 +310,17 @@ class Converter {
             for (const TokenSpan literal : literals)
                 say_number(token(literal.first));
         }
+    }
+
+    static bool says_truth(const Token& literal) {
+        return literal.kind == TokenKind::string &&
+               (same_word(token_value(literal), "true") || same_word(token_value(literal), "false"));
+    }
+    // In lower(payload->>'paid') and paid::text, true has become '1'.
+    bool may_spell_boolean(TokenSpan text) const {
+        for (std::size_t i = text.first; i < text.last; ++i)
+            if (token(i).is("->>") || scopes_.type_of({i, i + 1}) == "BOOLEAN") return true;
+        return false;
     }
 
     // count(*) > '5', paid = 'true', b - a > '5 minutes'
@@ -361,6 +389,8 @@ class Converter {
         if (token(at).is_word("not")) ++at;
         if (is_word(token(at), pattern_words)) {
             if (operands_.kind_of(left) != TimeKind::no) wrap(left, "rfc3339");
+            if (is_third_ && says_truth(token(at + 1)) && operands_.is_json(left))
+                wrap(left, "weir_json_like", ", " + std::string(token(at + 1).text));
             return {};
         }
         if (token(at).is_word("between")) {
@@ -489,6 +519,14 @@ class Converter {
 
 bool is_comparison(const Token& token) {
     return is_op(token, order_comparisons) || is_op(token, equalities);
+}
+
+std::optional<std::string> padded_clock(const Token& literal) {
+    std::string text = token_value(literal);
+    if (text.find(':') == 1) text.insert(0, "0");
+    if (text.size() == 5) text += ":00";
+    if (text.size() != 8 || text[2] != ':' || text[5] != ':') return std::nullopt;
+    return quote_string(text);
 }
 
 Status convert_compared(const Cursor& cursor, const Scopes& scopes, int semantics, std::vector<Edit>& edits,

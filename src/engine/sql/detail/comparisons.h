@@ -18,12 +18,15 @@
 #include "sql/detail/edits.h"
 #include "sql/detail/scopes.h"
 
+#include <optional>
 #include <string>
 #include <vector>
 
 namespace weir::sql {
 
 bool is_comparison(const Token& token);
+// The literal '09:30:00' for '9:30', as time() writes it. nullopt: it is not a time of day.
+std::optional<std::string> padded_clock(const Token& literal);
 
 // `semantics`: from 2 on text from JSON too; from 3 on all values are compared by what they say. Errors:
 // invalid_argument (a literal that is no time), unsupported (a form that cannot be converted), with position.

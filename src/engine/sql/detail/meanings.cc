@@ -1,6 +1,7 @@
 #include "sql/detail/meanings.h"
 
 #include "record/time.h"
+#include "sql/detail/comparisons.h"
 #include "sql/detail/operands.h"
 #include "sql/tokens.h"
 
@@ -14,10 +15,28 @@
 namespace weir::sql {
 namespace {
 
-constexpr auto read_as_text = std::to_array<std::string_view>(
-    {"json_object", "json_array", "json_group_array", "json_group_object", "json_quote", "json_set", "json_insert",
-     "json_replace", "group_concat", "concat", "concat_ws", "weir_left", "weir_right", "split_part", "starts_with",
-     "regexp_like", "regexp_extract", "regexp_replace"});
+constexpr auto read_as_text = std::to_array<std::string_view>({"json_object",
+                                                               "json_array",
+                                                               "json_group_array",
+                                                               "json_group_object",
+                                                               "json_quote",
+                                                               "json_set",
+                                                               "json_insert",
+                                                               "json_replace",
+                                                               "group_concat",
+                                                               "concat",
+                                                               "concat_ws",
+                                                               "weir_left",
+                                                               "weir_right",
+                                                               "split_part",
+                                                               "starts_with",
+                                                               "ends_with",
+                                                               "lpad",
+                                                               "rpad",
+                                                               "weir_regexp_substring",
+                                                               "regexp_like",
+                                                               "regexp_extract",
+                                                               "regexp_replace"});
 constexpr auto read_as_numbers = std::to_array<std::string_view>(
     {"abs", "round", "ceil", "ceiling", "floor", "trunc", "sign", "sqrt", "pow", "power", "exp", "ln", "log", "mod"});
 constexpr auto time_first =
@@ -32,7 +51,9 @@ constexpr auto before_condition =
 constexpr auto behind_condition = std::to_array<std::string_view>(
     {"and",    "or",    "then",  "else",  "end",    "as",        "from", "where", "group", "having",
      "window", "order", "limit", "union", "except", "intersect", "join", "left",  "inner", "cross"});
-constexpr auto behind_sort_term = std::to_array<std::string_view>({"asc", "desc", "nulls", "limit", "rows", "range"});
+constexpr auto behind_sort_term = std::to_array<std::string_view>({"asc", "desc", "nulls", "rows", "range", "groups"});
+constexpr auto behind_terms =
+    std::to_array<std::string_view>({"having", "order", "limit", "union", "except", "intersect"});
 
 class TypeConverter {
   public:
@@ -43,6 +64,8 @@ class TypeConverter {
     Status run() {
         for (std::size_t i = 0; i < operands_.count(); ++i) {
             if (token(i).is_word("order") && token(i + 1).is_word("by")) sort_terms(i);
+            if (token(i).is_word("group") && token(i + 1).is_word("by")) group_terms(i);
+            if (token(i).is_word("case")) choose_among_times(operands_.choices({i, operands_.case_end(i) + 1}));
             note_comparing_words(i);
             if (operands_.begins_operand(i)) condition({i, operands_.operand_end(i)});
             if (operands_.begins_operand(i)) computed({i, operands_.operand_end(i)});
@@ -123,9 +146,10 @@ class TypeConverter {
         else if (name.is_word("rfc3339") && !arguments[0].empty() && operands_.kind_of(arguments[0]) != TimeKind::time)
             wrap(arguments[0], "weir_milliseconds(");
         if (is_word(name, sqlite_dates)) date_argument(name, arguments);
-        if (name.is_word("date_part") && arguments.size() == 2 &&
-            operands_.measure_of(arguments[1]) == Measure::duration)
+        if (name.is_word("date_part") && arguments.size() == 2 && is_scaled_duration(arguments[1])) {
             replace(at, "weir_duration_part");
+            return {};
+        }
         for (std::size_t i = 0; i < arguments.size(); ++i) {
             if (is_word(name, read_as_text)) show(arguments[i]);
             if (is_word(name, read_as_numbers)) read_as_number(arguments[i]);
@@ -136,14 +160,26 @@ class TypeConverter {
         }
         if (is_word(name, row_pickers) && arguments.size() == (name.text.size() > 5 ? 2U : 1U))
             add_event_order(at, close);
-        // coalesce(ts, '2026-03-01') chooses among times.
-        if (is_word(name, extremes) || name.is_word("coalesce") || name.is_word("ifnull") || name.is_word("nullif")) {
-            if (std::ranges::none_of(arguments, [this](TokenSpan a) { return operands_.kind_of(a) == TimeKind::time; }))
-                return {};
-            for (const TokenSpan argument : arguments)
-                if (is_string(argument) && check_time(argument)) wrap(argument, "weir_timestamp(");
-        }
+        choose_among_times(name.is_word("nullif") ? arguments : operands_.choices({at, close + 1}));
         return {};
+    }
+
+    // coalesce(ts, '2026-03-01') and coalesce(ts, current_date) are times.
+    void choose_among_times(const std::vector<TokenSpan>& values) {
+        if (std::ranges::none_of(values, [this](TokenSpan v) { return operands_.kind_of(v) == TimeKind::time; }))
+            return;
+        for (const TokenSpan value : values)
+            if ((is_string(value) && check_time(value)) || operands_.measure_of(value) == Measure::date)
+                enclose(value, "weir_timestamp(");
+    }
+
+    // Only extract() takes (b - a) / 2 for a length of time. Elsewhere (b - a) / 86400000 is a number of days.
+    bool is_scaled_duration(TokenSpan span) const {
+        span = operands_.bare(span);
+        const auto is_duration = [this](TokenSpan part) { return operands_.measure_of(part) == Measure::duration; };
+        return is_duration(span) ||
+               (operands_.terms(span).empty() &&
+                std::ranges::any_of(Operands::pieces(span, operands_.operators(span)), is_duration));
     }
 
     // It chooses among keys, and the chosen key gives its value back. SQLite's own min() and max() stay, because the
@@ -189,10 +225,13 @@ class TypeConverter {
         const std::size_t which = name.is_word("strftime") ? 1 : 0;
         if (which >= arguments.size()) return;
         const TokenSpan time = arguments[which];
+        if (name.is_word("time") && is_string(time)) {
+            if (const auto clock = padded_clock(token(time.first))) replace(time.first, *clock);
+        }
         const TokenSpan next = which + 1 < arguments.size() ? arguments[which + 1] : TokenSpan{};
         const bool says_seconds = is_string(next) && same_word(token_value(token(next.first)), "unixepoch");
         if (says_seconds && operands_.type_of(time) == "TIMESTAMP") replace(next.first, "'+0 days'");
-        if (!says_seconds && (operands_.is_json(time) || scopes_.type_of(time) == "INTEGER"))
+        if (!says_seconds && (operands_.is_json(time) || operands_.measure_of(time) == Measure::number))
             wrap(time, "weir_time_text(");
     }
 
@@ -209,7 +248,7 @@ class TypeConverter {
     void computed(TokenSpan span) {
         std::vector<std::size_t> between = operands_.operators(span);
         std::erase_if(between, [this](std::size_t at) { return !is_op(token(at), arithmetic); });
-        if (between.empty()) return;
+        if (between.empty() && !token(span.first).is("-")) return;
         const std::vector<Operands::Term> terms = operands_.terms(span);
         const Operands::Sum sum = operands_.sum_of(terms);
         if (sum.counts_days) wrap(span, sum.measure == Measure::date ? "weir_date(" : "weir_duration_part('day', ");
@@ -223,11 +262,14 @@ class TypeConverter {
             else if (sum.measure == Measure::time)
                 check_milliseconds(term.span);
         }
-        for (const TokenSpan piece : Operands::pieces(span, between))
+        for (TokenSpan piece : Operands::pieces(span, between)) {
+            while (!piece.empty() && token(piece.first).is("-"))
+                ++piece.first;
             read_as_number(piece);
+        }
     }
 
-    // now() - 3600 is 3.6 seconds ago. Multiples of five seconds are taken to be meant.
+    // now() - 3600 is 3.6 seconds ago. Multiples of five seconds are taken to be meant, except 100 * 86400.
     void check_milliseconds(TokenSpan term) {
         term = operands_.bare(term);
         std::uint64_t ms = 1;
@@ -240,22 +282,62 @@ class TypeConverter {
                 return;
             ms *= factor;
         }
-        if (ms % 5000 == 0 || ms == 1000) return;
+        const bool looks_like_days = ms % 86'400 == 0 && ms % 3'600'000 != 0;
+        if ((ms % 5000 == 0 && !looks_like_days) || ms == 1000) return;
         const std::string number = std::to_string(ms);
         warn("a number added to or subtracted from a time is milliseconds, and so is " + number +
              "; for other units write INTERVAL '" + number + " seconds' or INTERVAL '7 days'");
     }
 
+    // The terms of the GROUP BY or ORDER BY at `clause` that are one operand each.
+    std::vector<TokenSpan> clause_terms(std::size_t clause) const {
+        std::size_t end = clause + 2;
+        for (; end < operands_.count() && !token(end).is(")") && !token(end).is(";"); ++end) {
+            if (is_word(token(end), behind_terms)) break;
+            if (token(end).is("(")) end = scopes_.closing(end);
+        }
+        std::vector<TokenSpan> out;
+        for (const TokenSpan term : operands_.split({clause + 2, end})) {
+            const std::size_t last = operands_.operand_end(term.first);
+            if (last > term.first && (last == term.last || is_word(token(last), behind_sort_term)))
+                out.push_back({term.first, last});
+        }
+        return out;
+    }
+
+    // ClickHouse and views take the alias here; SQLite and PostgreSQL take the column.
+    void group_terms(std::size_t group) {
+        for (const TokenSpan term : clause_terms(group)) {
+            if (term.last != term.first + 1 || !token(term.first).is_name() || !scopes_.names_table_column(term.first))
+                continue;
+            const TokenSpan item = scopes_.item_named(term.first);
+            const std::string name = token_value(token(term.first));
+            const Token& alias = token(token(item.last).is_word("as") ? item.last + 1 : item.last);
+            if (!item.empty() && scopes_.reference_at(item.first).last != item.last &&
+                same_word(token_value(alias), name))
+                warn("GROUP BY " + name + " groups by the table's column, not by the expression that is named " + name +
+                     "; for that, write its number, such as GROUP BY 1");
+        }
+    }
+
     void sort_terms(std::size_t order) {
-        for (std::size_t at = order + 2;; ++at) {
-            const TokenSpan term{at, operands_.operand_end(at)};
-            const Token& next = token(term.last);
-            if (term.empty()) return;
-            if (next.kind == TokenKind::end || next.is(",") || next.is(")") || is_word(next, behind_sort_term))
-                sort_term(term);
-            for (at = term.last; token(at).kind == TokenKind::word && !token(at).is_word("limit");)
-                ++at;
-            if (!token(at).is(",")) return;
+        for (const TokenSpan term : clause_terms(order)) {
+            sort_term(term);
+            if (operands_.measure_of(term) >= Measure::date) frame_of_times(term);
+        }
+    }
+
+    // RANGE INTERVAL '7 days' PRECEDING. SQLite wants a number there, and numbers to sort by.
+    void frame_of_times(TokenSpan term) {
+        std::size_t at = term.last;
+        while (token(at).kind == TokenKind::word && !token(at).is_word("range"))
+            ++at;
+        if (!token(at).is_word("range")) return;
+        for (; at < operands_.count() && !token(at).is(")"); ++at) {
+            if (token(at).is("(")) at = scopes_.closing(at);
+            if (!token(at).is_word("weir_interval") || token(at + 2).kind != TokenKind::number) continue;
+            replace(at, "");
+            if (operands_.measure_of(term) == Measure::date) enclose(term, "weir_timestamp(");
         }
     }
 

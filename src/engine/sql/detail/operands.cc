@@ -299,14 +299,21 @@ Measure Operands::measure_of(TokenSpan span, int layer) const {
     return is_number(span, layer) ? Measure::number : Measure::other;
 }
 
-bool Operands::is_text(TokenSpan span) const {
+bool Operands::is_text(TokenSpan span, int layer) const {
     span = bare(span);
-    if (!is_operand(span)) return false;
+    if (layer > layers_max || !is_operand(span)) return false;
     const std::vector<std::size_t> between = operators(span);
     if (!between.empty())
         return token(between.back()).is("||") &&
                std::ranges::all_of(between, [&](std::size_t at) { return is_op(token(at), gives_text); });
-    return scopes_.type_of(span) == "TEXT" || (is_word(token(span.first), text_results) && is_call(span));
+    if (const std::string type = scopes_.type_of(span); type == "TEXT" || type == some_text) return true;
+    if (is_word(token(span.first), text_results) && is_call(span)) return true;
+    if (token(span.first).is_word("cast") && is_call(span)) return token(span.last - 2).is_word("text");
+    std::vector<TokenSpan> values = choices(span);
+    std::erase_if(values, [this](TokenSpan value) {
+        return is_null(value) || (value.last == value.first + 1 && token(value.first).kind == TokenKind::string);
+    });
+    return !values.empty() && std::ranges::all_of(values, [&](TokenSpan value) { return is_text(value, layer + 1); });
 }
 
 bool Operands::begins_operand(std::size_t i) const {
@@ -393,11 +400,12 @@ bool Operands::is_number(TokenSpan span, int layer) const {
 
 std::string Operands::type_of(TokenSpan span) const {
     std::string type = scopes_.type_of(span);
+    if (type == "REAL" && measure_of(span) == Measure::duration) return std::string(some_duration);  // avg()
     if (!type.empty()) return type;
     if (kind_of(span) != TimeKind::no) return chooses_time(span, 0) ? "TIMESTAMP" : std::string(some_time);
     if (const Measure measure = measure_of(span); measure == Measure::date || measure == Measure::duration)
         return std::string(measure == Measure::date ? some_date : some_duration);
-    return std::string(is_json(span) ? some_json : is_number(span) ? some_number : "");
+    return std::string(is_json(span) ? some_json : is_number(span) ? some_number : is_text(span) ? some_text : "");
 }
 
 std::vector<TokenSpan> Operands::case_values(std::size_t at) const {

@@ -74,7 +74,9 @@ class Operands {
     };
     Sum sum_of(const std::vector<Term>& terms, int layer = 0) const;
     // Whether it is text that is not from JSON: a TEXT column, or what a function of text gives.
-    bool is_text(TokenSpan span) const;
+    bool is_text(TokenSpan span, int layer = 0) const;
+    // The values that a CASE or a function such as coalesce() answers with one of; empty: it is something else.
+    std::vector<TokenSpan> choices(TokenSpan span) const;
     // Whether an operand may begin at token `i`. Where one cannot, operand_end() finds nothing that is compared.
     bool begins_operand(std::size_t i) const;
 
@@ -107,8 +109,6 @@ class Operands {
     bool is_null(TokenSpan span) const;
     bool is_call(TokenSpan span) const;
     std::vector<TokenSpan> case_values(std::size_t at) const;
-    // The values that a CASE or a function such as coalesce() answers with one of; empty: it is something else.
-    std::vector<TokenSpan> choices(TokenSpan span) const;
     // Whether it is one of several times as they are, or NULL: no sum, which is a number of milliseconds.
     bool chooses_time(TokenSpan span, int layer) const;
 

@@ -241,6 +241,7 @@ class Scopes::Builder {
             }
             if (type != other && (is_time(type) || is_time(other))) type = some_time;
             if (type == some_number && !is_number_type(other)) type.clear();
+            if (type == some_text && other != some_text && other != "TEXT") type.clear();
         }
     }
 
@@ -285,6 +286,10 @@ class Scopes::Builder {
             const std::size_t name_at = cursor_.token(alias_at).is_word("as") ? alias_at + 1 : alias_at;
             // Anything else behind the expression, such as "OVER () + 1", makes another type of it.
             if (alias_at == at || name_at + 1 == at) item.span = {rest.first, end};
+            if (const std::size_t whole = operands_.operand_end(rest.first); alias_at > end && whole + 2 >= at) {
+                const std::size_t behind = cursor_.token(whole).is_word("as") ? whole + 1 : whole;
+                if (whole == at || behind + 1 == at) item.windowed = {rest.first, whole};
+            }
             if (last.is_name()) item.name = token_value(last);  // an alias, or a, t.a
         }
         out_.scopes_[static_cast<std::size_t>(frame.scope)].items.push_back(std::move(item));
@@ -310,12 +315,17 @@ class Scopes::Builder {
         return behind;
     }
 
+    std::string item_type(const Item& item) const {
+        const std::string type = operands_.type_of(item.span);
+        return type.empty() && !item.windowed.empty() ? operands_.type_of(item.windowed) : type;
+    }
+
     void finish_types(int index) {
         Scope& scope = out_.scopes_[static_cast<std::size_t>(index)];
         if (!scope.alias_types.empty()) return;
         for (const Item& item : scope.items) {
             if (!item.star.empty() || item.name.empty()) continue;
-            std::string type = operands_.type_of(item.span);
+            std::string type = item_type(item);
             if (!type.empty()) scope.alias_types.emplace(lower_ascii(item.name), std::move(type));
         }
     }
@@ -329,7 +339,7 @@ class Scopes::Builder {
         Scope& scope = out_.scopes_[static_cast<std::size_t>(index)];
         for (const Item& item : scope.items) {
             if (item.star.empty()) {
-                scope.outputs.emplace_back(item.name, operands_.type_of(item.span));
+                scope.outputs.emplace_back(item.name, item_type(item));
                 continue;
             }
             if (scope.using_join) inexact(scope);
@@ -702,6 +712,13 @@ bool Scopes::is_compound(std::size_t token) const {
 
 bool Scopes::is_in_compound(std::size_t token) const {
     return scope_of_[token] >= 0 && scopes_[static_cast<std::size_t>(scope_of_[token])].follows_another;
+}
+
+bool Scopes::names_table_column(std::size_t token) const {
+    if (scope_of_[token] < 0) return false;
+    const std::string name = lower_ascii(token_value(cursor_->token(token)));
+    return std::ranges::any_of(scopes_[static_cast<std::size_t>(scope_of_[token])].tables,
+                               [&](const Table& table) { return table.types.contains(name); });
 }
 
 TokenSpan Scopes::item_named(std::size_t token) const {

@@ -52,6 +52,8 @@ class Scopes {
     bool is_compound(std::size_t token) const;
     // Whether `token` is in a SELECT that follows UNION, INTERSECT or EXCEPT.
     bool is_in_compound(std::size_t token) const;
+    // Whether the name at `token` is a column of a table of its SELECT, and not only an alias.
+    bool names_table_column(std::size_t token) const;
     // The item of its SELECT that the number or name at `token` means in ORDER BY; empty: none.
     TokenSpan item_named(std::size_t token) const;
     // ", key, key": what orders the rows of the first table of the SELECT around `token` in time; empty: nothing.
@@ -72,8 +74,9 @@ class Scopes {
     };
     struct Item {
         TokenSpan span;
-        std::string name;  // alias or column name
-        std::string star;  // "*": all, "t.*": lower-case t
+        TokenSpan windowed;  // all of an operand that has FILTER or OVER; `span` ends before the first
+        std::string name;    // alias or column name
+        std::string star;    // "*": all, "t.*": lower-case t
     };
     struct Scope {
         int parent = -1;

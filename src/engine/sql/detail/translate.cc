@@ -54,6 +54,7 @@ struct Phrase {
     // Of an interval, `bits` are the count of its unit. Mixed literals have milliseconds there.
     enum class Counts : unsigned char { nothing, ms, months } counts = Counts::nothing;
     std::optional<record::Interval> constant;
+    std::optional<bool> has_zone;  // of a cast to a timestamp, and of AT TIME ZONE 'UTC'
 
     void add(Phrase other) { std::ranges::move(other.bits, std::back_inserter(bits)); }
 };
@@ -317,15 +318,35 @@ class Translator {
         return formed("pow($1, $2)", first, {plain(std::move(left)), plain(chain())});
     }
 
-    // Operands joined by ||, -> and ->>, with what follows them. x->>'a'::int casts the member.
+    // Operands joined by ||. In 'id-' || x->>'a' the member is x's, which SQLite would look for in the joined text.
     Phrase chain() {
-        const std::size_t first = at_;
-        Phrase left = signed_operand(true);
-        while (peek().is("||") || peek().is("->") || peek().is("->>")) {
-            const bool is_member = !peek().is("||") && peek(1).kind == TokenKind::string;
+        const std::size_t start = at_;
+        Phrase left = members(start, signed_operand(true));
+        while (peek().is("||")) {
             left = plain(std::move(left));
             left.add(take());
-            left.add(plain(signed_operand(!is_member)));
+            const std::size_t first = at_;
+            Phrase right = signed_operand(true);
+            const bool needs_parentheses = is_arrow(peek()) && token(first).is_name();
+            right = plain(members(first, std::move(right)));
+            left.add(needs_parentheses ? formed("($1)", first, {std::move(right)}) : std::move(right));
+        }
+        return left;
+    }
+
+    static bool is_arrow(const Token& op) { return op.is("->") || op.is("->>"); }
+    // The -> and ->> behind an operand, with what follows them. x->>'a'::int casts the member.
+    Phrase members(std::size_t first, Phrase left) {
+        while (is_arrow(peek())) {
+            const bool is_member = peek(1).kind == TokenKind::string;
+            left = plain(std::move(left));
+            left.add(take());
+            if (peek().is("-") && peek(1).kind == TokenKind::number) {  // counts from the end of an array
+                left.add(formed("'$[#-" + std::string(peek(1).text) + "]'", at_));
+                at_ += 2;
+            } else {
+                left.add(plain(signed_operand(!is_member)));
+            }
             if (is_member) left = suffixed(std::move(left), first);
         }
         return left;
@@ -356,12 +377,12 @@ class Translator {
             } else if (peek().is_word("at") && peek(1).is_word("time") && peek(2).is_word("zone")) {
                 at_ += 3;
                 // As in PostgreSQL, what a local clock shows is converted back.
-                const bool is_local =
-                    token(first).is_word("timestamp") ||
-                    std::ranges::any_of(operand.bits, [](const Phrase::Bit& bit) { return bit.text == "weir_local("; });
+                const bool is_local = !operand.has_zone.value_or(std::ranges::none_of(
+                    operand.bits, [](const Phrase::Bit& bit) { return bit.text == "weir_local("; }));
                 if (peek().kind == TokenKind::string && same_word(token_value(peek()), "utc")) {
                     ++at_;
                     operand = formed("weir_timestamp($1)", first, {plain(std::move(operand))});
+                    operand.has_zone = true;
                     continue;
                 }
                 operand = formed(is_local ? "weir_utc($1, $2)" : "weir_local($1, $2)", first,
@@ -385,21 +406,25 @@ class Translator {
         if (const auto text = literal(operand); text && name == "interval") return interval_of(*text, first);
         operand = plain(std::move(operand));
         if (rounds && form == cast_form("integer")) return formed("weir_integer($1)", first, {std::move(operand)});
-        if ((name != "numeric" && name != "decimal") || !token(type + 1).is("("))
-            return formed(form, first, {std::move(operand)});
+        if ((name != "numeric" && name != "decimal") || !token(type + 1).is("(")) {
+            Phrase out = formed(form, first, {std::move(operand)});
+            if (name == "timestamp" && !token(type + 1).is_word("with")) out.has_zone = false;
+            return out;
+        }
         const std::string digits(
             token(type + 3).is(",") && token(type + 4).kind == TokenKind::number ? token(type + 4).text : "0");
         return formed("weir_decimal($1, " + digits + ")", first, {std::move(operand)});
     }
 
     bool is_unquoted_date() const {
+        const std::size_t year = peek().text.size() == 4 ? 0 : 4;
         for (std::size_t i = 0; i < 5; ++i) {
             const bool fits = i % 2 == 0 ? peek(i).kind == TokenKind::number &&
-                                               (i == 0 ? peek().text.size() == 4 : peek(i).text.size() <= 2)
+                                               (i == year ? peek(i).text.size() == 4 : peek(i).text.size() <= 2)
                                          : (peek(i).is("-") || peek(i).is("/")) && peek(i).text == peek(1).text;
             if (!fits || (i > 0 && peek(i - 1).end() != peek(i).position)) return false;
         }
-        return peek().text.starts_with("19") || peek().text.starts_with("20");
+        return peek(year).text.starts_with("19") || peek(year).text.starts_with("20");
     }
 
     Phrase primary() {
@@ -439,6 +464,7 @@ class Translator {
         Phrase inner = sequence(Stop::none);
         out.counts = inner.counts;
         out.constant = inner.constant;
+        out.has_zone = inner.has_zone;
         out.add(std::move(inner));
         out.add(take());
         return out;
@@ -551,6 +577,9 @@ class Translator {
             form = values.size() == 3   ? "substr($1, $2, $3)"
                    : literal(values[1]) ? "weir_regexp_substring($1, $2)"
                                         : "substr($1, $2)";
+        if (name == "substring" && values.size() == 2 &&
+            literal(values[1]).value_or("").find_first_not_of("-0123456789") != std::string::npos)
+            form = "weir_regexp_substring($1, $2)";
         if (!values.empty() && (name == "ago" || name == "time_bucket" || name.ends_with("trunc")) && name != "trunc")
             values[0] = size(std::move(values[0]), name);
         if (values.size() > 1 && (name == "bucket" || name == "tostartofinterval"))
@@ -641,8 +670,9 @@ class Translator {
         Phrases& values = given.values;
         const bool has_format = token(first).is_word("strftime") && !values.empty();
         // DuckDB has the format last.
-        if (has_format && values.size() == 2 && literal(values[1]).value_or("").find('%') != std::string::npos)
-            std::swap(values[0], values[1]);
+        const bool is_swapped =
+            has_format && values.size() == 2 && literal(values[1]).value_or("").find('%') != std::string::npos;
+        if (is_swapped) std::swap(values[0], values[1]);
         for (std::size_t i = has_format ? 2 : 1; i < values.size(); ++i) {
             const auto text = literal(values[i]);
             if (!text) {
@@ -661,6 +691,7 @@ class Translator {
         for (std::size_t i = format.find('%'); i != std::string::npos; i = format.find('%', i + 2))
             is_known = is_known && i + 1 < format.size() &&
                        std::string_view("dfHjJmMsSwWY%").find(format[i + 1]) != std::string_view::npos;
+        if (is_known && is_swapped) return formed("strftime($1, $2)", first, std::move(values));
         if (is_known) return as_written(first, std::move(given));
         if (const auto tried = record::format_time(format, 0); !tried)
             return fail(values[0].bits[0].token, tried.error().detail);

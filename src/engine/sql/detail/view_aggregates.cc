@@ -35,8 +35,26 @@ constexpr std::array<std::pair<std::string_view, AggregateKind>, 22> aggregates 
     {"quantile", AggregateKind::percentile_disc},
 }};
 // Aggregates of SQLite and of the dialect's plan that views do not have yet.
-constexpr std::array<std::string_view, 5> other_aggregates = {"total", "group_concat", "string_agg", "json_group_array",
-                                                              "json_group_object"};
+constexpr auto other_aggregates = std::to_array<std::string_view>({"total",
+                                                                   "group_concat",
+                                                                   "string_agg",
+                                                                   "json_group_array",
+                                                                   "json_group_object",
+                                                                   "array_agg",
+                                                                   "mode",
+                                                                   "corr",
+                                                                   "bool_and",
+                                                                   "bool_or",
+                                                                   "count_if",
+                                                                   "countif",
+                                                                   "sumif",
+                                                                   "avgif",
+                                                                   "uniq",
+                                                                   "any_value",
+                                                                   "argmax",
+                                                                   "argmin",
+                                                                   "max_by",
+                                                                   "min_by"});
 
 bool is_call(const Cursor& cursor, std::size_t at) {
     return cursor.token(at).kind == TokenKind::word && cursor.token(at + 1).is("(");
