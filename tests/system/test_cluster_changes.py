@@ -2,6 +2,7 @@
 import json
 import os
 import shutil
+import socket
 import threading
 
 from harness import Server, wait_for
@@ -217,3 +218,26 @@ def test_cluster_a_node_waits_until_its_own_name_resolves():
         node.start()
         node.wait_for_output("does not resolve to this machine yet")
         node.stop()
+
+
+def test_cluster_a_node_on_all_addresses_accepts_the_host_that_its_status_shows():
+    def check(node, host):
+        assert node.state()["nodes"][0]["address"] == f"{host}:{node.port}"
+        for _ in range(2):
+            assert node.request("GET", "/v1/streams", headers={"Host": f"{host}:{node.port}"})[0] == 200
+            assert node.request("GET", "/v1/streams", headers={"Host": "other.example"})[0] == 421
+            node.command("config", "reload")
+
+    with Cluster({"WEIR_CLUSTER_SECRET": "0123456789abcdef0123456789"}, count=1) as cluster:
+        node = cluster.nodes[0]
+        node.host, node.extra = "0.0.0.0", ["--insecure"]
+        node.start()  # with a list of one, it is a single node
+        wait_for(node.is_ready, "the single node", PATIENCE)
+        check(node, socket.gethostname())
+        node.stop()
+        address = f"n1..invalid:{node.peer_port}"
+        node.members = f"n1@{address}"
+        node.extra += ["--advertise", address, "--peer", f"127.0.0.1:{node.peer_port}"]
+        node.start()
+        wait_for(node.is_ready, "the cluster of one", PATIENCE)
+        check(node, "n1..invalid")

@@ -2,6 +2,7 @@
 import re
 
 from harness import Server, wait_for
+from sharded import Sharded
 from three_nodes import PATIENCE, Cluster
 
 
@@ -32,3 +33,17 @@ def test_stream_metrics_are_on_every_node_of_a_cluster() -> None:
         wait_for(lambda: cluster.leader().post("orders", '{"event_id":"1"}')[0] == 200, "an event is stored", PATIENCE)
         series = 'weir_stream_events_total{result="stored",stream="orders"}'
         wait_for(lambda: [node.metric(series) for node in cluster.nodes] == [1, 1, 1], "all nodes count it", PATIENCE)
+
+
+def test_cluster_events_are_counted_once_on_the_nodes_of_every_shard() -> None:
+    with Sharded((3, 1)) as cluster:
+        cluster.start()
+        home, far = cluster.nodes[0], cluster.nodes[-1]
+        assert "Only one node votes" in far.state()["outlook"]
+        for stream, shard, count in ("near", 0, 2), ("far", 1, 5):
+            home.sql(f"CREATE STREAM {stream} (n INTEGER) SHARD {shard}")
+            assert home.post(stream, '{"n":1}\n' * count + "not JSON\n")[1]["accepted"] == count
+
+        def counts(result: str) -> list[float | None]:
+            return [node.metric(f'weir_cluster_events_total{{result="{result}"}}') for node in cluster.nodes]
+        wait_for(lambda: counts("stored") == [7] * 4 and counts("dead_lettered") == [2] * 4, "all count", PATIENCE)

@@ -166,7 +166,11 @@ Status ClusterMember::connect(bool is_empty, cluster::Listener listener, Clock& 
     const auto removed = [this](std::string why) { interrupt(Interruption::Kind::removed, std::move(why)); };
     shards_ = std::make_unique<cluster::ShardSet>(
         cluster::ShardSetOptions{settings_.node_id, settings_.data_dir + "/directory", settings_.spreads_streams,
-                                 removed},
+                                 removed,
+                                 [this] {
+                                     const shard::LocalShard* shard = shard_;
+                                     return shard == nullptr ? shard::EventCounts() : shard->applied_events();
+                                 }},
         *peers_, disk_, !identity_.cluster_id.empty());
 
     cluster::ControllerOptions controller{

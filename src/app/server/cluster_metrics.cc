@@ -49,6 +49,20 @@ void register_cluster_metrics(obs::Metrics& metrics, const std::string& self, co
             [](const NodeState& node) { return static_cast<double>(node.clock_offset_ms) / 1000; });
 }
 
+void register_cluster_events(obs::Metrics& metrics, const shard::LocalShard& own, const cluster::ShardSet* others) {
+    const auto read = [&own, others] {
+        const shard::EventCounts here = own.applied_events();
+        const shard::EventCounts elsewhere = others == nullptr ? shard::EventCounts() : others->others_events();
+        std::vector<obs::Metrics::Sample> samples;
+        samples.reserve(here.size());
+        for (std::size_t i = 0; i < here.size(); ++i)
+            samples.push_back({{{"result", shard::event_results[i]}}, static_cast<double>(here[i] + elsewhere[i])});
+        return samples;
+    };
+    metrics.on_scrape("weir_cluster_events_total", "Events received by any node, by outcome. Every node counts all.",
+                      true, read);
+}
+
 void register_shard_states(obs::Metrics& metrics, const cluster::ReadShards& shards) {
     const auto by_shard = [&](const char* name, const char* help, auto read) {
         metrics.on_scrape(name, help, false, [shards, read] {

@@ -61,14 +61,26 @@ alert::Reloadable alert_settings(const Settings& settings) {
     return now;
 }
 
-// No client can connect to 0.0.0.0.
-std::string with_host_name(const std::string& address) {
-    const Result<os::HostPort> bound = os::parse_host_port(address);
+// No client can connect to 0.0.0.0, so the status shows this host instead. "": it shows the address as it is.
+std::string shown_host(const Settings& settings) {
+    const Result<os::HostPort> bound = os::parse_host_port(settings.http_listen);
+    if (!bound || (bound.value().host != "0.0.0.0" && bound.value().host != "::")) return {};
+    if (settings.is_clustered()) {
+        if (settings.cluster_advertise) return settings.cluster_advertise->host;
+        return settings.cluster_nodes.find(settings.node_id)->address.host;
+    }
     std::array<char, 256> name{};
-    if (!bound || (bound.value().host != "0.0.0.0" && bound.value().host != "::") ||
-        ::gethostname(name.data(), name.size() - 1) != 0)
-        return address;
-    return os::HostPort{name.data(), bound.value().port}.text();
+    return ::gethostname(name.data(), name.size() - 1) == 0 ? name.data() : "";
+}
+
+std::string with_host(const std::string& address, const std::string& host) {
+    const Result<os::HostPort> bound = os::parse_host_port(address);
+    return bound && !host.empty() ? os::HostPort{host, bound.value().port}.text() : address;
+}
+
+http::AccessRules allowing_host(http::AccessRules rules, const std::string& host) {
+    if (!host.empty()) rules.hosts.push_back(host);
+    return rules;
 }
 
 }  // namespace
@@ -223,7 +235,8 @@ Result<std::unique_ptr<Node>> Node::start(const LoadedSettings& loaded, ReadSett
     http.listen = settings.http_listen;
     if (waiting) http.socket = waiting->hand_over();
     if (is_reload_due()) (void)reload_settings(node->settings_, read_again);  // after a mistake, the old ones stay
-    http.rules = node->settings_.now()->settings.door;
+    const std::string host = shown_host(settings);
+    http.rules = allowing_host(node->settings_.now()->settings.door, host);
     http.memory.memory_bytes = memory_bytes;
     http.undeclared_streams = settings.undeclared_streams;
     http.node_id = settings.node_id;
@@ -261,17 +274,18 @@ Result<std::unique_ptr<Node>> Node::start(const LoadedSettings& loaded, ReadSett
                                       node->tail_queries_.get(), node->history_.get(), node->own_queries_.get(),
                                       node->short_reads_.get(), &node->ledger_, &node->feed_, &activity}));
     node->reloader_ = std::make_unique<Reloader>(node->settings_, activity, std::move(read_again),
-                                                 [n = node.get()](http::AccessRules rules) {
+                                                 [n = node.get(), host](http::AccessRules rules) {
                                                      if (n->tcp_) n->tcp_->set_certificate(rules.tls);
                                                      if (n->kafka_) n->kafka_->change(rules.keys, rules.tls);
-                                                     n->http_->change(std::move(rules));
+                                                     n->http_->change(allowing_host(std::move(rules), host));
                                                  });
-    self->address = with_host_name(node->http_->address());
+    self->address = with_host(node->http_->address(), host);
     node->alerts_ = std::make_shared<alert::Alerts>(alert::Parts{
         node->http_->statements(), *node->alert_queries_, *node->shard_, node->feed_, *node->metrics_, *node->disk_,
         settings.node_id, state, [&now = node->settings_] { return alert_settings(now.now()->settings); },
         connect::connector_tables(connector_parts)});
     register_cluster_metrics(*node->metrics_, settings.node_id, state);
+    register_cluster_events(*node->metrics_, *node->shard_, shards);
     register_shard_states(*node->metrics_, shard_states);
     if (node->member_) {
         node->member_->controller().set_http(node->http_->address());

@@ -84,6 +84,8 @@ std::string outlook_of(const ClusterView& view, std::uint32_t spare_voters) {
         return "Writes have stopped: they need room on " + majority_text(view) + ". Queries continue.";
     if (!writes)
         return "Writes have stopped: they need " + majority_text(view) + ". Queries continue, and may miss events.";
+    if (view.members.voters.size() == 1 && std::ranges::count(view.nodes, Role::voter, &SeenNode::role) == 1)
+        return "Only one node votes: if it fails, writes stop.";
     if (view.members.voters.size() == 1) return "Not yet highly available: the other nodes are getting their copies.";
     return "If one more node fails, writes stop and queries continue.";
 }

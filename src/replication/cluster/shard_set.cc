@@ -14,7 +14,7 @@
 namespace weir::cluster {
 namespace {
 
-constexpr std::int64_t status_every_us = 400'000;
+constexpr std::int64_t status_every_us = 200'000;  // often enough for a steady rate of events per second
 constexpr std::int64_t status_old_after_us = 1'500'000;
 constexpr std::int64_t settle_every_us = 1'000'000;
 constexpr std::chrono::milliseconds directory_look_every{250}, home_catch_up_max{3'000};
@@ -178,8 +178,22 @@ void ShardSet::on_status(const Link& link, std::string_view bytes) {
     const bool is_news =
         status && status.value().state.id == ShardId() && status.value().directory_print != directory_print_;
     if (status) (*next)[link.peer] = std::make_shared<Heard>(Heard{std::move(status).value(), clock_.monotonic_us()});
+    if (const auto now = next->find(link.peer); now != next->end() && before->contains(link.peer)) {
+        const ShardStatus& told = now->second->status;
+        // All nodes of a shard apply the same events, so only one of them counts.
+        if (told.state.id != own() && best_of(*next, told.state.id) == &*now)
+            count_events(before->at(link.peer)->status, told);
+    }
     heard_.set(std::move(next));
     if (is_news) refreshes_.interrupt();
+}
+
+// A node's counts begin at its own start, so only their growth means the same everywhere.
+void ShardSet::count_events(const ShardStatus& before, const ShardStatus& now) {
+    auto sums = std::make_shared<shard::EventCounts>(others_events());
+    for (std::size_t i = 0; i < sums->size(); ++i)
+        (*sums)[i] += now.events[i] - std::min(before.events[i], now.events[i]);
+    others_events_.set(std::move(sums));
 }
 
 void ShardSet::on_tick(const Roster& roster) {
@@ -187,8 +201,13 @@ void ShardSet::on_tick(const Roster& roster) {
     if (!was_sharded_ || attached == nullptr) return;
     if (Members nodes = roster_members(roster); nodes.size() > 0 && nodes != *roster_nodes_.get())
         roster_nodes_.set(std::make_shared<Members>(std::move(nodes)));
-    ShardStatus status{attached->identity.cluster_id, home_id(), directory_print_, records(), own_state(),
-                       attached->identity.hash_seed};
+    ShardStatus status{attached->identity.cluster_id,
+                       home_id(),
+                       directory_print_,
+                       records(),
+                       own_state(),
+                       attached->identity.hash_seed,
+                       options_.applied_events()};
     const std::vector<Link> listeners = peers_.outsiders();
     std::string matters = status.state.cluster.leader + ' ' + status.state.state + std::to_string(directory_print_);
     for (const Link& link : listeners)

@@ -43,6 +43,7 @@ struct ShardSetOptions {
     std::string cache_path;  // of the directory's copy
     bool spreads = false;    // streams.spread
     std::function<void(std::string why)> removed;
+    std::function<shard::EventCounts()> applied_events;  // of this node's shard, once it is attached
 };
 
 constexpr std::chrono::milliseconds directory_call_max{5'000};
@@ -69,6 +70,8 @@ class ShardSet final : public Shards {
               Done done) override;
     void handle(ShardCall kind, Handler handler) override;
     std::string home_id() const override;
+    // What the other shards have applied while this node heard from them. Any thread.
+    shard::EventCounts others_events() const { return *others_events_.get(); }
 
     // For a node that is in no cluster yet: the shards as the others tell them. `home_id` "": nobody has.
     struct Layout {
@@ -128,6 +131,7 @@ class ShardSet final : public Shards {
         ClusterIdentity identity;
     };
 
+    void count_events(const ShardStatus& before, const ShardStatus& now);
     void work();
     Status update_directory(bool must_be_current);
     void build_directory();
@@ -170,6 +174,7 @@ class ShardSet final : public Shards {
     os::Snapshot<Directory> directory_;
     std::atomic<std::uint64_t> directory_print_{0};
     os::Snapshot<HeardByNode> heard_;
+    os::Snapshot<shard::EventCounts> others_events_{std::make_shared<shard::EventCounts>()};
     os::Snapshot<Members> roster_nodes_;
     std::atomic<std::uint32_t> contested_{0};  // names that another shard has too
     os::Inbox<std::function<void(Status)>> refreshes_{SIZE_MAX};

@@ -69,6 +69,8 @@ std::string ShardStatus::encode() const {
     for (const NodeState& node : state.cluster.nodes)
         out.bytes(encode_node_state(node));
     out.u64(hash_seed);
+    for (const std::uint64_t count : events)
+        out.u64(count);
     return bytes;
 }
 
@@ -88,6 +90,8 @@ Result<ShardStatus> ShardStatus::decode(std::string_view bytes) {
     for (std::uint32_t left = in.u32(); left > 0 && in.ok(); left--)
         told.cluster.nodes.push_back(TRY(decode_node_state(in.bytes(), told.id)));
     status.hash_seed = in.u64();
+    for (std::uint64_t& count : status.events)
+        count = in.u64();
     if (!in.ok() || !is_random_id(status.cluster_id) || !is_random_id(status.home_id))
         return Error{Errc::corrupt, "the status of a shard cannot be read"};
     return status;

@@ -8,6 +8,7 @@
 #include "cluster/directory.h"
 #include "cluster/state.h"
 
+#include <array>
 #include <cstdint>
 #include <string>
 #include <string_view>
@@ -20,6 +21,8 @@ struct ShardStatus {
     ShardRecords shards = {};           // as its directory has them; its own with the nodes of its roster
     ShardState state = {};              // of its own shard
     std::uint64_t hash_seed = 0;        // a new shard takes it over, because Kafka's cluster id is made of it
+    // What the sender has applied since its start, as shard::EventCounts.
+    std::array<std::uint64_t, 4> events = {};
 
     std::string encode() const;
     static Result<ShardStatus> decode(std::string_view bytes);  // errors: corrupt

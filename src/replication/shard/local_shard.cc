@@ -146,6 +146,10 @@ class Shard final : public LocalShard {
     Format format() const override { return format_; }
     std::uint64_t logged_bytes() const override { return flusher_->counters().bytes; }
     LogIndex checkpointed() const override { return LogIndex(applier_->counters().checkpoint_index); }
+    EventCounts applied_events() const override {
+        const apply::ApplyCounters& all = applier_->counters();
+        return {all.stored, all.duplicate, all.dead_lettered, all.refused};
+    }
     bool can_read() const override { return recovered_; }
     std::int64_t last_append_ms() const override { return last_append_ms_; }
     std::string trouble() const override;

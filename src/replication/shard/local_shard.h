@@ -18,6 +18,7 @@
 #include "shard/handle.h"
 #include "stream/state_store.h"
 
+#include <array>
 #include <chrono>
 #include <cstdint>
 #include <functional>
@@ -26,6 +27,9 @@
 #include <string>
 
 namespace weir::shard {
+
+constexpr std::array event_results{"stored", "duplicate", "dead_lettered", "refused"};
+using EventCounts = std::array<std::uint64_t, event_results.size()>;
 
 // What a shard that several nodes keep needs of its node, and tells it. Callbacks run on the shard's threads.
 struct Replication {
@@ -87,6 +91,7 @@ class LocalShard : public shard::Handle {
     virtual Format format() const = 0;                      // in force, as of what it shows
     virtual LogIndex checkpointed() const = 0;              // a start never goes back before it
     virtual std::uint64_t logged_bytes() const = 0;         // written to the WAL since the start
+    virtual EventCounts applied_events() const = 0;         // since the start
     virtual bool can_read() const = 0;                      // it shows at least what it showed before the start
     virtual std::int64_t last_append_ms() const = 0;        // of what it shows; 0: nothing was appended
     virtual std::string trouble() const = 0;                // why another node should lead if one can; "": none

@@ -29,9 +29,6 @@ void register_metrics(obs::Metrics& metrics, const MetricSources& of) {
     metrics.on_scrape("weir_events_total", "Events received, by outcome.", true, [&admission] {
         return by_outcome(admission.accepted, admission.duplicates, admission.dead_lettered, admission.refused);
     });
-    metrics.on_scrape(
-        "weir_cluster_events_total", "Events received by any node, by outcome. Every node counts all.", true,
-        [&apply] { return by_outcome(apply.stored, apply.duplicate, apply.dead_lettered, apply.refused); });
     one("weir_bad_event_times_total",
         "Events of undeclared streams counted at their arrival time, because their timestamp is invalid or too far "
         "in the future.",

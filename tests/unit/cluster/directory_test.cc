@@ -114,7 +114,9 @@ TEST_CASE("only a shard that is forming is founded, and only when all its nodes 
 TEST_CASE("a shard's status reads as it was written") {
     ShardStatus status{test::random_id('a'), test::random_id('b'), 7, four_shards().shards, {ShardId(1), "ready"}, 9};
     status.state.cluster = {"n2", {{"n2", "h:8080", "leader", "1.0", 17}}};
+    status.events = {5, 6, 7, 8};
     const ShardStatus read = ShardStatus::decode(status.encode()).value();
+    CHECK(read.events == status.events);
     CHECK(read.encode() == status.encode());
     CHECK(read.state.cluster.nodes.at(0).applied == 17);
     CHECK(read.state.cluster.nodes.at(0).shard == ShardId(1));
