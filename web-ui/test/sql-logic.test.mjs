@@ -98,14 +98,14 @@ test("an answer is the same however it is cut into pieces", () => {
 test("files have every value as it came", () => {
   const result = { columns: [{ name: "a,b", type: "" }, { name: "c", type: "" }], rows: ['["x\\ny",1.0]', '["",null]', '[" s",{"k": 1}]'] };
   const all = (format) => [...files.parts(result, format)].join("");
-  assert.equal(all("csv"), '"a,b",c\r\n"x\ny",1.0\r\n"",\r\n" s","{""k"": 1}"\r\n');
+  assert.equal(all("csv"), '\uFEFF"a,b",c\r\n"x\ny",1.0\r\n"",\r\n" s","{""k"": 1}"\r\n');
   assert.equal(all("ndjson"), '{"a,b":"x\\ny","c":1.0}\n{"a,b":"","c":null}\n{"a,b":" s","c":{"k": 1}}\n');
   assert.equal(JSON.parse(all("json")).length, 3);
 });
 
 test("CSV keeps text that looks like a formula as text, and numbers as numbers", () => {
-  const result = { columns: [{ name: "=a", type: "" }], rows: ['["=1+1"]', '["@x"]', "[-1]"] };
-  assert.equal([...files.parts(result, "csv")].join(""), "'=a\r\n'=1+1\r\n'@x\r\n-1\r\n");
+  const result = { columns: [{ name: "=a", type: "" }], rows: ['["=1+1"]', '["@x"]', "[-1]", '[" =2"]', '["007"]', '["a;=3"]'] };
+  assert.equal([...files.parts(result, "csv")].join(""), `\uFEFF'=a\r\n'=1+1\r\n'@x\r\n-1\r\n' =2\r\n'007\r\n"a;=3"\r\n`);
 });
 
 test("columns of one name are told apart in every file, by a name that no other column has", () => {

@@ -157,7 +157,7 @@ test("integers of 64 bits, key order, doubles of keys and empty texts are as the
   const file = async (name) => (await saved(page, () => page.getByRole("button", { name: `Download as ${name}` }).click())).text;
   const raw = '{"b": 1.0,"a":1712238412889623552,"a":2}';
   const quotedRaw = `"${raw.replaceAll('"', '""')}"`;
-  assert.equal(await file("CSV"), `id,big,note,raw\r\no0,9223372036854775807,"a, ""b""\nc",${quotedRaw}\r\no1,9223372036854775807,"",${quotedRaw}\r\no2,9223372036854775807,,${quotedRaw}\r\n`);
+  assert.equal(await file("CSV"), `\uFEFFid,big,note,raw\r\no0,9223372036854775807,"a, ""b""\nc",${quotedRaw}\r\no1,9223372036854775807,"",${quotedRaw}\r\no2,9223372036854775807,,${quotedRaw}\r\n`);
   const served = await node.ask("/v1/sql?format=ndjson", { body: q, headers: { "Content-Type": "text/plain" } });
   assert.equal(await file("NDJSON"), served.text, "as the server writes it");
   assert.deepEqual(JSON.parse(await file("JSON")).map((r) => r.id), ["o0", "o1", "o2"]);

@@ -1,4 +1,4 @@
-// Files of a result: every value is the text that the server sent, except for formulas in CSV.
+// Files of a result: every value is the text that the server sent, except that CSV is for spreadsheets.
 import { unquote } from "../json.ts";
 import { save } from "../ui/save.ts";
 import { apart, cells } from "./answer.ts";
@@ -7,11 +7,11 @@ import type { Result } from "./run.ts";
 export type Format = "csv" | "ndjson" | "json";
 const types = { csv: "text/csv", ndjson: "application/x-ndjson", json: "application/json" };
 
-// RFC 4180, as ?format=csv: NULL is nothing, the empty text is "".
-// Spreadsheets would run text that begins like a formula, so it gets an apostrophe in front.
+// RFC 4180, as ?format=excel: NULL is nothing, the empty text is "".
+// Text that a spreadsheet would run as a formula, or change as a number, gets an apostrophe in front.
 function csvText(given: string): string {
-  const text = /^[=+\-@\t\r]/.test(given) ? `'${given}` : given;
-  const plain = text !== "" && !/[",\r\n]/.test(text) && !text.startsWith(" ") && !text.endsWith(" ");
+  const text = /^ *[=+\-@\t\r\n]|^(0\d+|\d{16,}|\d+[eE]\d+)$/.test(given) ? `'${given}` : given;
+  const plain = text !== "" && !/[",;\t\r\n]/.test(text) && !text.startsWith(" ") && !text.endsWith(" ");
   return plain ? text : `"${text.replaceAll('"', '""')}"`;
 }
 function csvValue(token: string): string {
@@ -23,7 +23,7 @@ function csvValue(token: string): string {
 export function* parts({ columns, rows }: Pick<Result, "columns" | "rows">, format: Format): Generator<string> {
   const names = apart(columns).map((c) => c.name);
   const keys = names.map((name) => JSON.stringify(name));
-  if (format === "csv") yield `${names.map(csvText).join(",")}\r\n`;
+  if (format === "csv") yield `\uFEFF${names.map(csvText).join(",")}\r\n`;
   if (format === "json") yield "[";
   for (let i = 0; i < rows.length; i++) {
     const values = cells(rows[i]!);
