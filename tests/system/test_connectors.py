@@ -234,6 +234,15 @@ def test_connectors_a_source_reads_each_file_once():
         assert follower.sql("SELECT count(*), count(DISTINCT n) FROM s WHERE n <> -2") == [[60_001, 60_001]]
 
 
+def test_connectors_a_source_reports_an_ambiguous_number():
+    with Folder() as files, Server(env=settings(None, drop=files.url)) as server:
+        put_file(files.path + "/a.csv", b"temp;lat\n7,5;52.520\n")
+        server.sql("CREATE STREAM s (temp REAL, lat REAL)")
+        server.sql("CREATE SOURCE drops FROM drop('*.csv') INTO s")
+        becomes(lambda: server.sql("SELECT key FROM sys.source_errors WHERE error LIKE '%52.520 is ambiguous%'"),
+                [["a.csv"]], "the note")
+
+
 def test_connectors_write_to_and_read_from_another_kafka_cluster():
     with KafkaServer() as other, Server(env=settings(None, kafka="kafka://" + other.kafka)) as server:
         for statement in [STREAM, VIEW, "CREATE STREAM back (n INTEGER)", "CREATE SINK a FROM s INTO kafka('events')",

@@ -21,6 +21,7 @@ struct FileInput {
     // Gets the next `count` events as NDJSON. The same file must give the same events in the same order.
     std::function<Status(std::string_view lines, std::int64_t count)> on_events;
     std::function<void(std::int64_t count, const std::string& why)> on_left_out;
+    std::function<void(const std::string& note)> on_note;  // what may not have been read as it was meant
 };
 // The formats are those of `weir produce`, so the command line brings the reader.
 // Errors: corrupt (the rest of the file cannot be read), io, and those of on_events.

@@ -16,6 +16,7 @@ Status read_source_file(const connect::FileInput& file) {
     InputOptions options;
     options.format = file.format.empty() ? event_format_of({file.name}) : TRY(parse_event_format(file.format));
     options.columns = file.columns;
+    options.tells_layout = false;
     EventInput input = EventInput::of_descriptor(file.descriptor, file.name, options);
     Status read;
     do {
@@ -26,6 +27,8 @@ Status read_source_file(const connect::FileInput& file) {
     } while (read && !input.is_at_end());
     for (const auto& [reason, left_out] : input.left_out())
         file.on_left_out(left_out.count, left_out.why);
+    for (const std::string& note : input.take_notes())
+        file.on_note(note);
     return read;
 }
 

@@ -60,7 +60,8 @@ FormatReader::FormatReader(const InputOptions& options, EventLines& out)
                                                                     : record::TextDecoder::StrayBytes::pass),
       json_(out),
       table_(options.table, options.columns, *this),
-      has_told_encoding_(options.encoding.has_value()) {}
+      has_told_layout_(!options.tells_layout),
+      has_told_encoding_(options.encoding.has_value() || !options.tells_layout) {}
 FormatReader::~FormatReader() = default;
 
 Status FormatReader::feed(std::string_view bytes) {

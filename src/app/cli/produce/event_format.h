@@ -34,6 +34,7 @@ struct InputOptions {
     std::optional<record::TextEncoding> encoding{};  // nullopt: told by the text
     record::CsvOptions table{};
     record::CsvColumns columns{};  // of the stream, for tables
+    bool tells_layout = true;      // notes also name the encoding and the layout that were detected
 };
 
 class FormatReader : private record::CsvSink {

@@ -160,7 +160,7 @@ class FileSource {
         progress_.version = file.version;
         std::int64_t skipped = progress_.position.passed, left_out = 0;
         std::string problems;
-        FileInput input{opened.value(), file.path, job_.definition.said.format, {}, {}, {}};
+        FileInput input{opened.value(), file.path, job_.definition.said.format, {}, {}, {}, {}};
         if (!stream->schema.lenient) input.columns = record::csv_columns(stream->schema);
         input.on_events = [&](std::string_view lines, std::int64_t count) {
             for (; skipped > 0 && count > 0; skipped--, count--)
@@ -172,9 +172,12 @@ class FileSource {
             left_out += count;
             problems += std::to_string(count) + " left out: " + why + "; ";
         };
+        std::string notes;
+        input.on_note = [&notes](const std::string& note) { notes += note + "; "; };
         Status done = read_file_(input);
         if (!done && done.error().code != Errc::corrupt) return done;
         if (!done) problems += "the rest cannot be read: " + done.error().detail + "; ";
+        problems += notes;
         if (!problems.empty()) TRY(report(file.path, problems.substr(0, problems.size() - 2)));
         TRY(remember(file));
         progress_.position.refused += left_out;
