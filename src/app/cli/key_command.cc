@@ -62,7 +62,7 @@ Result<Exit> run_key_create(const Console& console, const std::string& name, con
     console.flush();
     console.say(
         "The first line is the key: keep it now, it is stored nowhere.\n"
-        "The second line belongs into `keys` under [auth] in the configuration file. Then: weir config reload");
+        "The second line belongs in `keys` under [auth] in the configuration file. Then: weir config reload");
     return Exit::ok;
 }
 

@@ -81,7 +81,8 @@ Result<KeyInput> key_of(const ConfigFile& file, const FileItem& item) {
                 names.emplace_back(name);
             return mistake(file, field.value.line,
                            "unknown key auth.keys." + printable(field.key) + did_you_mean(nearest(field.key, names)) +
-                               " (an API key has name, role, sha256 and optionally streams, groups and rate limits)");
+                               " (an API key has name, role, sha256 and optionally streams, groups, events_per_second "
+                               "and bytes_per_second)");
         }
         if (field.value.kind != FileKind::text)
             return mistake(file, field.value.line,

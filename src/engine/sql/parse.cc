@@ -26,8 +26,9 @@ struct Refused {
 constexpr std::array<Refused, 17> refused = {{
     {"INSERT", "INSERT: send events with POST /v1/streams/{stream}/events"},
     {"REPLACE", "REPLACE: send events with POST /v1/streams/{stream}/events"},
-    {"UPDATE", "UPDATE: streams are append-only, and views are computed from them"},
-    {"DELETE", "DELETE: only RETAIN removes events"},
+    {"UPDATE",
+     "UPDATE: streams are append-only, and views are computed from them; to change a table's row, send it again"},
+    {"DELETE", R"(DELETE: only RETAIN removes events; to delete a table's row, send its key with "_deleted": true)"},
     {"TRUNCATE", "TRUNCATE: only RETAIN removes events; DROP removes a stream"},
     {"BEGIN", "BEGIN: there are no transactions; each query reads its own snapshot"},
     {"COMMIT", "COMMIT: there are no transactions; each query reads its own snapshot"},
@@ -76,11 +77,13 @@ Result<Statement> parse_create(Cursor& cursor) {
         return cursor.unsupported(where, "a sink or source cannot be replaced: drop it first");
     for (const std::string_view word : created_elsewhere) {
         if (!where.is_word(word)) continue;
-        const std::string hint = where.is_word("VIEW") ? "write CREATE MATERIALIZED VIEW"
-                                                       : "only streams, tables and materialized views can be created";
+        const std::string hint =
+            where.is_word("VIEW")
+                ? "write CREATE MATERIALIZED VIEW"
+                : "only streams, tables, materialized views, sinks, sources and alerts can be created";
         return cursor.unsupported(where, "CREATE " + std::string(word) + " is not supported: " + hint);
     }
-    return cursor.unexpected({"STREAM", "TABLE", "MATERIALIZED"});
+    return cursor.unexpected({"STREAM", "TABLE", "MATERIALIZED", "SINK", "SOURCE", "ALERT"});
 }
 
 Result<Statement> parse_drop(Cursor& cursor) {
@@ -94,7 +97,7 @@ Result<Statement> parse_drop(Cursor& cursor) {
     } else if (cursor.accept({"MATERIALIZED"})) {
         return cursor.unexpected({"VIEW"});
     } else {
-        return cursor.unexpected({"STREAM", "TABLE", "MATERIALIZED", "VIEW"});
+        return cursor.unexpected({"STREAM", "TABLE", "MATERIALIZED", "VIEW", "SINK", "SOURCE", "ALERT"});
     }
     drop.if_exists = cursor.accept({"IF", "EXISTS"});
     if (!drop.if_exists && cursor.accept({"IF"})) return cursor.unexpected({"EXISTS"});

@@ -253,8 +253,10 @@ void Loop::on_head(Connection& c) {
     if (match.route == nullptr) {
         Problem p;
         if (match.allow.empty()) {
-            p = problem_of({Errc::not_found,
-                            "there is nothing at " + std::string(path.substr(0, 200)) + "; GET / lists the routes"});
+            const bool wants_registry = path.starts_with("/subjects") || path.starts_with("/schemas/");
+            p = problem_of({Errc::not_found, "there is nothing at " + std::string(path.substr(0, 200)) +
+                                                 (wants_registry ? "; the schema registry's URL ends in /registry"
+                                                                 : "; GET / lists the routes")});
         } else {
             p.status = 405;
             p.code = "method_not_allowed";
