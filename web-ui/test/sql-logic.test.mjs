@@ -113,5 +113,5 @@ test("columns of one name are told apart in every file, by a name that no other 
   const all = (format) => [...files.parts(result, format)].join("");
   assert.equal(all("ndjson"), '{"a":1,"a_3":2,"a_2":3,"a_4":4,"b":5}\n');
   assert.deepEqual(JSON.parse(all("json")), [{ a: 1, a_3: 2, a_2: 3, a_4: 4, b: 5 }]);
-  assert.equal(all("csv"), "a,a_3,a_2,a_4,b\r\n1,2,3,4,5\r\n");
+  assert.equal(all("csv"), "\uFEFFa,a_3,a_2,a_4,b\r\n1,2,3,4,5\r\n");
 });
