@@ -139,7 +139,7 @@ TEST_CASE("CREATE STREAM: defaults, order of clauses, quotes") {
 
 TEST_CASE("CREATE STREAM: what is wrong, and where") {
     invalid("CREATE STREM s (a TEXT)", "STREM",
-            "near 'STREM': expected STREAM, TABLE, MATERIALIZED; did you mean STREAM?");
+            "near 'STREM': expected STREAM, TABLE, MATERIALIZED, SINK, SOURCE, ALERT; did you mean STREAM?");
     invalid("CREATE STREAM", "", "at the end: expected a name after STREAM");
     invalid("CREATE STREAM 1s (a TEXT)", "1s", "near '1s'");
     invalid("CREATE\u00A0STREAM s (a TEXT)", "CREATE\u00A0STREAM",
