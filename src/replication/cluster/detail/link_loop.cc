@@ -353,6 +353,12 @@ void LinkLoop::log_refusal(const Connection& connection, const std::string& why)
     obs::log(obs::Level::warning, "peer_refused", {{"address", connection.address()}, {"why", why}});
 }
 
+void LinkLoop::add_keepalive(Peer& peer) {
+    std::string clock;
+    WireWriter(clock).i64(clock_.wall_ms());
+    peer.link->writer().add({FrameType::keepalive, 0, ShardId(), 0, clock});
+}
+
 void LinkLoop::begin_link(Peer& peer, std::unique_ptr<Connection> connection) {
     CHECK(peer.link == nullptr);
     peer.attempt.reset();
@@ -362,7 +368,8 @@ void LinkLoop::begin_link(Peer& peer, std::unique_ptr<Connection> connection) {
     peer.trouble.clear();
     const auto hello = std::make_shared<const Hello>(peer.link->peer());
     if (peer.link->own() != said_) peer.link->writer().add({FrameType::hello, 0, ShardId(), 0, said_->encode()});
-    peer.said_us = 0;  // send a keepalive at once: it carries the clock
+    add_keepalive(peer);  // it carries the clock, which the peer must know before the first report
+    peer.said_us = 0;     // sends it at once
     publish(peer, "", hello);
     const std::uint64_t session = ++last_session_;
     peer.outlet->session = session;
@@ -513,10 +520,8 @@ void LinkLoop::tend(Peer& peer) {
         if (now_us_ - peer.outlet->heard_us > us(options_.silence_ms))
             return end_link(peer, peer.link->address() + ", silent for " + std::to_string(options_.silence_ms) + " ms");
         if (now_us_ - peer.said_us < us(options_.keepalive_ms)) return;
-        std::string clock;
-        WireWriter(clock).i64(clock_.wall_ms());
         peer.said_us = now_us_;
-        if (!peer.link->wants_to_write()) peer.link->writer().add({FrameType::keepalive, 0, ShardId(), 0, clock});
+        if (!peer.link->wants_to_write()) add_keepalive(peer);
         return flush(peer);
     }
     if (peer.attempt != nullptr && peer.attempt_until_us <= now_us_)

@@ -118,6 +118,7 @@ class LinkLoop {
     void on_guest_ready(std::size_t guest);
 
     void take_posts(Peer& peer);
+    void add_keepalive(Peer& peer);
     void take_frame(Peer& peer, Frame frame);
     void take_hello(Peer& peer, std::string_view bytes);
     void finish_call(Peer& peer, std::uint64_t call, Result<std::string> result);
