@@ -355,7 +355,8 @@ void ClusterMember::set_up(shard::LocalShardOptions& options, bool may_repair) {
                           return shard_ == nullptr ? UINT64_MAX : peers_->silent_ms(of, as_leader);
                       },
                   .is_contradicted =
-                      [this] { interrupt(Interruption::Kind::removed, contradicted(settings_.node_id)); }},
+                      [this] { interrupt(Interruption::Kind::removed, contradicted(settings_.node_id)); },
+                  .is_congested = [this](const Member& to) { return peers_->is_congested(to); }},
         .check_log = [this](std::uint64_t incarnation) { return check_log(settings_.node_id, identity_, incarnation); },
         .start = hello_.start,
         .relayed = [this](const log::Relayed& relayed, LogIndex index,

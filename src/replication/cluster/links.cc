@@ -95,6 +95,11 @@ bool Links::send(const Link& link, Message message) {
     return true;
 }
 
+std::size_t Links::queued_bytes(std::string_view peer) const {
+    const Outlet* outlet = loop_->outlet(peer);
+    return outlet == nullptr ? 0 : outlet->messages.bytes();
+}
+
 Status Links::call(std::string_view peer, Message request, std::int64_t timeout_ms, AnswerCallback done) {
     Outlet* outlet = loop_->outlet(peer);
     if (outlet == nullptr) return Error{Errc::not_found, "no other node is called " + std::string(peer)};

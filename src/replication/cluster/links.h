@@ -128,6 +128,7 @@ class Links {
     // Never blocks. False: dropped, because the session has ended or the queue is full. True: queued; it arrives unless
     // the connection breaks. CHECKed: at most link_bytes_max.
     bool send(const Link& link, Message message);
+    std::size_t queued_bytes(std::string_view peer) const;  // of messages that the socket has not taken yet
 
     // Never blocks. Sends a request to `peer`; `done` gets the result within about `timeout_ms`. If call() itself
     // returns an error, nothing was sent and `done` never runs. Errors: not_found (no such peer), too_large, overloaded

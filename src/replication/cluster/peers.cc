@@ -206,6 +206,13 @@ bool Peers::reaches(const Member& to) const {
     return peer_of(*peers_.get(), to) != nullptr;
 }
 
+bool Peers::is_congested(const Member& to) const {
+    constexpr std::size_t congested_bytes = 64 * limits::kib;
+    const auto peers = peers_.get();
+    const Peer* peer = peer_of(*peers, to);
+    return peer != nullptr && links_->queued_bytes(peer->link.peer) >= congested_bytes;
+}
+
 std::uint64_t Peers::silent_ms(const Member& of, bool as_leader) {
     const auto peers = peers_.get();
     const Peer* peer = peer_of(*peers, of);

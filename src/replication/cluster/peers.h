@@ -92,6 +92,7 @@ class Peers {
     std::string name_of(consensus::NodeId id) const;  // of a member that has sent a consensus message; else ""
 
     bool reaches(const Member& to) const;
+    bool is_congested(const Member& to) const;
     // One thread at a time.
     void send_raft(consensus::NodeId from, const Member& to, std::string&& bytes);
     std::uint64_t silent_ms(const Member& of, bool as_leader);  // see consensus::GroupOptions

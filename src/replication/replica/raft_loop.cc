@@ -209,14 +209,21 @@ void RaftLoop::send_due() {
         outgoing_.pop_front();
         const consensus::Membership::Member to = member(message.to);
         if (!outputs_.peers.reaches(to)) continue;  // before its entries are read
-        const auto last = large_sends_.find(to.id);
-        if (last != large_sends_.end() && message.entry_count > 0 && message.first_entry == last->second.first_entry &&
-            now_ms() < last->second.again_ms)
-            continue;
+        Sent& sent = sent_[to.id];
+        // Entries that are still on their way are not sent again. On a slow link, the repeats would delay the answers
+        // further, and so cause more repeats.
+        if (message.entry_count > 0 && message.first_entry < sent.next_entry) {
+            if (message.first_entry == sent.large_entry && now_ms() < sent.again_ms) continue;
+            if (outputs_.peers.is_congested && outputs_.peers.is_congested(to)) continue;
+        }
         auto bytes = group_->complete(message);
         if (bytes) {
-            if (bytes.value().size() >= large_send_bytes)
-                large_sends_[to.id] = {message.first_entry, now_ms() + large_send_again_ms};
+            if (message.entry_count > 0)
+                sent.next_entry = std::max(sent.next_entry, LogIndex(message.first_entry.value + message.entry_count));
+            if (bytes.value().size() >= large_send_bytes) {
+                sent.large_entry = message.first_entry;
+                sent.again_ms = now_ms() + large_send_again_ms;
+            }
             outputs_.peers.send(to, std::move(bytes).value());
         } else if (bytes.error().code != Errc::not_leader && bytes.error().code != Errc::not_found) {
             obs::log(obs::Level::error, "log_unreadable_for_peer",

@@ -122,9 +122,10 @@ struct PeerLinks {
     // The member needs a copy that reaches `index`: this leader no longer has the entries that it lacks, or it has lost
     // entries that it had acknowledged. Repeated at least every second.
     std::function<void(const Member&, LogIndex index)> is_behind = nullptr;
-    // These two may be null. See consensus::GroupOptions::silent_ms and consensus::Effects::is_contradicted.
+    // These three may be null. See consensus::GroupOptions::silent_ms and consensus::Effects::is_contradicted.
     std::function<std::uint64_t(const Member&, bool as_leader)> silent_ms = nullptr;
     std::function<void()> is_contradicted = nullptr;
+    std::function<bool(const Member&)> is_congested = nullptr;  // what send() took has not left this node yet
 };
 
 class RaftLoop {
@@ -227,11 +228,12 @@ class RaftLoop {
     std::uint64_t kept_bytes_ = 0;
     std::multimap<std::pair<LogIndex, Term>, Followed> lost_;  // truncated here; the log decides what became of them
     std::deque<Outgoing> outgoing_;
-    struct LargeSend {
-        LogIndex first_entry;
-        std::uint64_t again_ms = 0;  // not before
+    struct Sent {
+        LogIndex next_entry;         // behind the highest
+        LogIndex large_entry;        // the first of the last large message
+        std::uint64_t again_ms = 0;  // that one is not sent again before
     };
-    std::map<consensus::NodeId, LargeSend> large_sends_;               // the last to each peer
+    std::map<consensus::NodeId, Sent> sent_;                           // to each peer
     std::deque<std::pair<std::uint64_t, message::Confirm>> confirms_;  // by round
     std::uint64_t hard_states_begun_ = 0, hard_states_done_ = 0;
     using Memberships = std::vector<std::pair<LogIndex, consensus::Membership>>;  // committed, from each index on

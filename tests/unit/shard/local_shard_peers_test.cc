@@ -46,6 +46,13 @@ class ThreeShards {
             return condition();
         });
     }
+    consensus::NodeId id_of(const One* node) const { return static_cast<consensus::NodeId>(node - nodes_.data() + 1); }
+
+    // Messages to this node never arrive. The counts are of those that hold `section`, and of repeats held back.
+    const std::string section = log::encode_section(log::CatalogDrop{});
+    std::atomic<consensus::NodeId> slow{0};
+    std::atomic<bool> is_congested{true};
+    std::atomic<int> sent_to_slow{0}, held_back{0};
 
   private:
     void open(One& node, consensus::NodeId id) {
@@ -60,7 +67,16 @@ class ThreeShards {
         replication.self = std::to_string(id);
         replication.wal_keep = limits::mib;
         replication.peers.reaches = [](const Member&) { return true; };
+        replication.peers.is_congested = [this](const Member& to) {
+            const bool is_it = to.id == slow && is_congested;
+            held_back += is_it ? 1 : 0;
+            return is_it;
+        };
         replication.peers.send = [this, id](const Member& to, std::string&& bytes) {
+            if (to.id == slow) {
+                sent_to_slow += bytes.find(section) != std::string::npos ? 1 : 0;
+                return;
+            }
             (void)on_way_.post([this, id, to, bytes] { nodes_.at(to.id - 1).shard->receive(id, std::string(bytes)); });
         };
         replication.check_log = [](std::uint64_t) { return Status(); };
@@ -88,6 +104,19 @@ TEST_CASE("three shards: a leader whose disk hangs steps down, and answers for i
     CHECK(!is_applied);
     former->disk.flush.open();
     CHECK(three.deliver_until([&] { return is_applied && former->shard->trouble().empty(); }));
+}
+
+TEST_CASE("three shards: entries are not sent again while the link is congested") {
+    ThreeShards three;
+    ThreeShards::One* leader = three.next_leader(nullptr);
+    REQUIRE(leader != nullptr);
+    three.slow = three.id_of(leader) % 3 + 1;
+    REQUIRE(leader->shard->propose({three.section, [](LogIndex, const Status&) {}}));
+    REQUIRE(three.deliver_until([&] { return three.held_back >= 3; }));
+    const int sent = three.sent_to_slow;
+    CHECK(sent <= 1);
+    three.is_congested = false;
+    CHECK(three.deliver_until([&] { return three.sent_to_slow > sent; }));
 }
 
 }  // namespace weir::shard::test
