@@ -421,15 +421,18 @@ TEST_CASE("messages beyond the bound are dropped while a peer takes nothing") {
     const HandNode deaf(t, t.n1, t.n2);
     const Link link = t.link(t.n2, t.n1);
     std::size_t taken = 0;
-    while (t.n2.links->send(link, {0, ShardId(), std::string(100'000, 'x')})) {
-        REQUIRE(++taken < 10'000);  // a gigabyte: no kernel holds that much for us
-        std::this_thread::yield();
+    // The queue can be full before the socket is. Until both are, a request is sent and times out.
+    Errc told = Errc::timed_out;
+    for (std::size_t asked = 0; told == Errc::timed_out; ++asked) {
+        REQUIRE(asked < 10'000);
+        while (t.n2.links->send(link, {0, ShardId(), std::string(100'000, 'x')}))
+            REQUIRE(++taken < 10'000);  // a gigabyte: no kernel holds that much for us
+        REQUIRE(t.n2.links->call("n1", {0, ShardId(), "behind all that"}, 1, t.n2.heard.answer()));
+        REQUIRE(t.n2.heard.wait([&](const Told& now) { return now.answers.size() > asked; }));
+        told = t.n2.heard->answers[asked].error().code;
     }
     CHECK(taken >= 10);
-    // Who asks is told that it was not sent.
-    REQUIRE(t.n2.links->call("n1", {0, ShardId(), "behind all that"}, 1, t.n2.heard.answer()));
-    REQUIRE(t.n2.heard.wait([&](const Told& now) { return now.answers.size() == 1; }));
-    CHECK(t.n2.heard->answers[0].error().code == Errc::overloaded);
+    CHECK(told == Errc::overloaded);  // it was not sent
 }
 
 TEST_CASE("nodes that cannot work together are not connected, and both know why") {
