@@ -118,7 +118,7 @@ Status Links::call(std::string_view peer, Message request, std::int64_t timeout_
     return {};
 }
 
-void Links::answer(const IncomingCall& call, Result<std::string> result) {
+void Links::answer(const IncomingCall& call, Result<std::string> result, bool must_arrive) {
     Outlet* outlet = loop_->outlet(call.link.peer);
     if (outlet == nullptr || outlet->session != call.link.session) return;
     const auto failure = [&](Errc code, std::string detail) {
@@ -139,7 +139,7 @@ void Links::answer(const IncomingCall& call, Result<std::string> result) {
     const std::size_t weight = post.weight = weight_of(post.frame);
     if (!outlet->answers.post(std::move(post), weight)) {
         post.weight = 0;  // NOLINT(bugprone-use-after-move): a queue that refuses a value leaves it untouched
-        if (post.frame.bytes.size() > short_frame_bytes_max)
+        if (post.frame.bytes.size() > short_frame_bytes_max && !must_arrive)
             post.frame = failure(Errc::overloaded, "too many answers wait for the link");
         outlet->answers.post(std::move(post));
     }

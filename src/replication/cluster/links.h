@@ -137,8 +137,9 @@ class Links {
 
     // Answers a call. The code and detail of an Error reach the caller. If more than answer_bytes_max are queued, the
     // caller gets `overloaded` instead of an answer above 64 KiB, so answer requests that change something with less.
-    // Does nothing if the session has ended.
-    void answer(const IncomingCall& call, Result<std::string> result);
+    // `must_arrive` lifts that limit, for an answer that grows no faster than its request. Does nothing if the session
+    // has ended.
+    void answer(const IncomingCall& call, Result<std::string> result, bool must_arrive = false);
 
     // Replaces this node's hello and tells all connected peers (changed). Name and list of nodes must stay the same.
     void set_hello(Hello hello);

@@ -144,8 +144,10 @@ void ShardSet::handle(ShardCall kind, Handler handler) {
 void ShardSet::on_call(IncomingCall incoming) {
     std::string request = std::exchange(incoming.request.bytes, {});
     const std::size_t kind = request.empty() ? 0 : static_cast<std::uint8_t>(request.back());
-    const Done reply = [lent = links_, incoming](Result<std::string> answer) {
-        if (const auto links = lent->borrow()) (*links)->answer(incoming, std::move(answer));
+    // A receipt lists every rejected event. In its place, `overloaded` would say that the others were not stored.
+    const bool must_arrive = kind == static_cast<std::size_t>(ShardCall::events);
+    const Done reply = [lent = links_, incoming, must_arrive](Result<std::string> answer) {
+        if (const auto links = lent->borrow()) (*links)->answer(incoming, std::move(answer), must_arrive);
     };
     const auto handler = kind < handlers_.size() ? handlers_[kind].borrow() : nullptr;
     if (handler == nullptr) return reply(Error{Errc::not_leader, options_.node + " is not serving"});
