@@ -243,6 +243,19 @@ def test_connectors_a_source_reports_an_ambiguous_number():
                 [["a.csv"]], "the note")
 
 
+def test_connectors_warnings_hide_neither_a_damaged_file_nor_each_other():
+    with Folder() as files, Server(env=settings(None, drop=files.url)) as server:
+        put_file(files.path + "/a.gz", gzip.compress(b'{"temp":1}\n')[:-4])
+        for n in range(101):
+            put_file(files.path + f"/b{n:03}.csv", b"temp;lat;lon\n7,5;52.520;13.405\n")
+        server.sql("CREATE STREAM s (temp REAL, lat REAL, lon REAL)")
+        server.sql("CREATE SOURCE drops FROM drop('*') INTO s")
+        becomes(lambda: server.sql("SELECT key FROM sys.source_errors WHERE key = 'b100.csv'") != [], True, "all files")
+        assert server.sql("SELECT count(*) FROM sys.source_errors WHERE key = 'a.gz'") == [[1]]
+        whole = "SELECT count(*) FROM sys.source_errors WHERE key = 'b100.csv' AND error LIKE 'warning: %sets the mark'"
+        becomes(lambda: server.sql(whole), [[2]], "both warnings")
+
+
 def test_connectors_write_to_and_read_from_another_kafka_cluster():
     with KafkaServer() as other, Server(env=settings(None, kafka="kafka://" + other.kafka)) as server:
         for statement in [STREAM, VIEW, "CREATE STREAM back (n INTEGER)", "CREATE SINK a FROM s INTO kafka('events')",

@@ -172,13 +172,15 @@ class FileSource {
             left_out += count;
             problems += std::to_string(count) + " left out: " + why + "; ";
         };
-        std::string notes;
-        input.on_note = [&notes](const std::string& note) { notes += note + "; "; };
+        std::vector<std::string> notes;
+        input.on_note = [&notes](const std::string& note) { notes.push_back(note); };
         Status done = read_file_(input);
         if (!done && done.error().code != Errc::corrupt) return done;
         if (!done) problems += "the rest cannot be read: " + done.error().detail + "; ";
-        problems += notes;
+        for (const std::string& note : notes)
+            TRY(job_.warn(file.path, note));
         if (!problems.empty()) TRY(report(file.path, problems.substr(0, problems.size() - 2)));
+        if (!notes.empty()) TRY(job_.save_progress());
         TRY(remember(file));
         progress_.position.refused += left_out;
         progress_.file.clear();

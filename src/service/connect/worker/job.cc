@@ -1,6 +1,7 @@
 #include "connect/worker/job.h"
 
 #include "base/text.h"
+#include "base/utf8.h"
 #include "os/real_disk.h"
 
 #include <algorithm>
@@ -11,6 +12,7 @@ namespace {
 
 constexpr std::int64_t report_every_us = 1'000'000;
 constexpr std::size_t refusal_text_bytes_max = 300;
+constexpr std::string_view warning_prefix = "warning: ";
 
 }  // namespace
 
@@ -79,20 +81,29 @@ void Job::mark_healthy() {
 
 Status Job::refuse(Refusal refusal) {
     refusal.time_ms = clock.wall_ms();
-    refusal.key = printable(refusal.key.substr(0, refusal_text_bytes_max));
-    refusal.error = printable(connection.without_secrets(refusal.error).substr(0, refusal_text_bytes_max));
+    refusal.key = printable(cut_utf8(refusal.key, refusal_text_bytes_max));
+    refusal.error = printable(cut_utf8(connection.without_secrets(refusal.error), refusal_text_bytes_max));
     std::erase_if(refusals_, [&refusal](const Refusal& old) {  // a batch may be sent again
         return old.partition == refusal.partition && old.offset == refusal.offset && old.key == refusal.key &&
                old.error == refusal.error;
     });
-    if (refusals_.size() == refusals_kept) refusals_.erase(refusals_.begin());
     refusals_.push_back(std::move(refusal));
+    if (refusals_.size() > refusals_kept) {
+        // Every file may have the same warning, and this list is the only record of a damaged one.
+        const auto warning =
+            std::ranges::find_if(refusals_, [](const Refusal& one) { return one.error.starts_with(warning_prefix); });
+        refusals_.erase(warning != refusals_.end() ? warning : refusals_.begin());
+    }
     has_new_refusals_ = true;
     // Before the position moves past it, unless there are so many that the log would suffer.
     if (clock.monotonic_us() < next_refusals_us_) return {};
     next_refusals_us_ = clock.monotonic_us() + report_every_us / 10;
     has_new_refusals_ = false;
     return save(errors_part, encode_refusals(refusals_));
+}
+
+Status Job::warn(const std::string& key, const std::string& why) {
+    return refuse({0, -1, 0, key, std::string(warning_prefix) + why});
 }
 
 Result<record::StreamPtr> Job::find_stream() {

@@ -37,6 +37,7 @@ class Job {
 
     void mark_healthy();  // the other system has answered well
     Status refuse(Refusal refusal);
+    Status warn(const std::string& key, const std::string& why);  // listed with the refusals, which are kept longer
 
     // Calls `read` inside one snapshot of the shard's tables.
     template <class Read>
