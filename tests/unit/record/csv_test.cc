@@ -229,6 +229,8 @@ TEST_CASE("each column has its own decimal mark") {
           "2: {\"temp\":7.5,\"n\":1250}\n");
     CHECK(rows_of("temp;n\n7,5;15,000\n", {}, {reals[0], column_at("n", ColumnType::integer)})
               .find("column n: 15,000 is ambiguous") != std::string::npos);
+    CHECK(rows_of("n,m\n15.000,1\n", {}, {column_at("n", ColumnType::integer)}).find("It is read as 15;") !=
+          std::string::npos);
 }
 
 TEST_CASE("a column that nobody declared has one type") {

@@ -88,7 +88,9 @@ void CsvValues::choose_mark(std::string_view unclear, std::int64_t line, CsvConv
         is_clear = is_clear && !is_integer;  // whole numbers are more often written 15,000 for fifteen thousand
     }
     if (is_clear && !has_both) return;
-    const std::optional<std::string> number = column_number_of(unclear, mark_.value_or('\0'));
+    std::optional<std::string> number = column_number_of(unclear, mark_.value_or('\0'));
+    // Otherwise the note would say that 15.000 is read as 15.000.
+    if (number && number->ends_with(".000")) number->resize(number->find('.'));
     table.note("line " + std::to_string(line) + ", column " + name_ + ": " + std::string(unclear) +
                " is ambiguous, and the column's other numbers do not show the decimal mark. It is read as " +
                number.value_or("text") + "; weir produce --decimal, or decimal in Content-Type, sets the mark");
