@@ -113,7 +113,8 @@ constexpr std::array command_words{
                  "  weir status -o json | jq .ready\n"
                  "  weir status -o json | jq .cluster.highly_available\n",
                  "Rates are measured over one second. Exit code 0: healthy; 1: not ready; 3: the server cannot be\n"
-                 "reached; 6: its cluster has no leader or no majority, so writes fail.\n"},
+                 "reached; 6: its cluster has no leader or no majority, so writes fail. Failing sinks and sources and\n"
+                 "firing alerts are listed, and do not change the exit code.\n"},
     CommandWords{
         "node", "ls | add | rm | replace | transfer-leader | force-reconfigure",
         "  weir node ls                    roles, lag, and what another failure would do\n"

@@ -125,6 +125,52 @@ TEST_CASE("status is healthy, for people and programs") {
     close(stop[1]);
 }
 
+TEST_CASE("status names failing connectors and firing alerts, if the server tells them") {
+    for (const int status : {200, 400, 403}) {  // 400: an older server does not know the statements
+        test::FakeServer server([status](const test::FakeRequest& request) {
+            test::FakeReply reply = answer(request);
+            const std::string connectors = R"({"columns":[{"name":"name"},{"name":"state"},{"name":"error"}],"rows":)";
+            if (request.body == "SHOW SOURCES") {
+                reply.body = connectors + R"([["in","retrying","no folder"],["idle","paused",null]]})";
+            } else if (request.body == "SHOW SINKS") {
+                reply.body = connectors + R"([["fine","running",null],["out","stopped",null]]})";
+            } else if (request.body == "SHOW ALERTS") {
+                reply.body = R"({"columns":[{"name":"name"},{"name":"object"},{"name":"state"},{"name":"message"},
+                    {"name":"silenced_until"}],"rows":[["rows",null,"firing","n=1\nn=2",null],
+                    ["quiet",null,"firing","n=1","2026-01-01T00:00:00Z"],["soon",null,"pending","n=1",null],
+                    ["long",null,"firing",")" +
+                             std::string(161, 'x') + R"(",null],
+                    ["sys.connector_failing","in","firing","again",null],["sys.dead_letters","a","firing","\u001b",null],
+                    ["sys.dead_letters","b","firing","many",null]]})";
+            } else {
+                return reply;
+            }
+            reply.status = status;
+            return reply;
+        });
+        Client client(server.choice());
+        int stop[2];
+        REQUIRE(pipe(stop) == 0);
+        REQUIRE(write(stop[1], "x", 1) == 1);
+        test::Capture table, json;
+        CHECK(run_status(table.console, client, OutputFormat::table, stop[0]) == Exit::ok);
+        CHECK(run_status(json.console, client, OutputFormat::json, stop[0]) == Exit::ok);
+        const std::string lines =
+            "source in is retrying: no folder\nsink out has stopped\n"
+            "alert rows is firing: n=1 ...\nalert long is firing: " +
+            std::string(160, 'x') + " ...\nalert sys.dead_letters for a is firing: " + printable("\x1b") +
+            "\nand 1 more: see SHOW SOURCES, SHOW SINKS and SHOW ALERTS in weir sql\n";
+        INFO(table.out() << json.out());
+        CHECK(table.out().find(" ev/s\n" + (status == 200 ? lines : "") + "\nname ") != std::string::npos);
+        CHECK(table.err().empty());
+        const char* const last =
+            R"({"kind":"alert","name":"sys.dead_letters","object":"b","state":"firing","message":"many"}],)";
+        CHECK(json.out().find(status == 200 ? last : R"("faults":null,)") != std::string::npos);
+        close(stop[0]);
+        close(stop[1]);
+    }
+}
+
 TEST_CASE("status counts the streams that the list has no place for") {
     for (const bool is_told : {true, false}) {
         test::FakeServer server([&](const test::FakeRequest& request) {

@@ -1,11 +1,15 @@
 #include "cli/client/status.h"
 
 #include "base/encodings.h"
+#include "base/utf8.h"
 #include "cli/client/node_command.h"
 #include "cli/detail/json.h"
 
 #include <algorithm>
+#include <optional>
 #include <poll.h>
+#include <span>
+#include <tuple>
 
 namespace weir::cli {
 namespace {
@@ -13,6 +17,7 @@ namespace {
 constexpr std::int64_t rate_over_ms = 1000;
 constexpr std::int64_t status_timeout_ms = 15'000;               // Ctrl-C is looked at between requests
 constexpr const char* streams_path = "/v1/streams?limit=10000";  // as many as the server lists at once
+constexpr std::size_t fault_lines_max = 5, fault_message_bytes_max = 160;
 
 std::string plain_text(const Json& value) {
     return printable(value.is_string() ? string_of(value) : to_text(value));
@@ -53,19 +58,75 @@ RowSet streams_of(Client& client) {
     return rows ? std::move(rows).value() : RowSet();
 }
 
-RowSet views_of(Client& client) {
-    const Client::Outcome answer = client.post("/v1/sql", "text/plain", "SHOW VIEWS");
-    if (!answer.ok()) return {};
+std::optional<RowSet> rows_of(Client& client, const char* statement) {
+    const Client::Outcome answer = client.post("/v1/sql", "text/plain", statement);
+    if (!answer.ok()) return std::nullopt;
     Result<RowSet> rows = parse_sql_answer(answer.answer.body);
-    return rows ? std::move(rows).value() : RowSet();
+    return rows ? std::optional(std::move(rows).value()) : std::nullopt;
+}
+
+// A connector that is retrying or has stopped, or an alert that fires and is not silenced.
+struct Fault {
+    std::string kind, name, object, state, message;
+};
+
+// Nothing: the server does not say, because it is older or cannot answer now. Users' queries cannot hold up SHOW, as
+// they could a SELECT.
+std::optional<std::vector<Fault>> faults_of(Client& client) {
+    std::vector<Fault> faults;
+    for (const auto& [kind, statement, message] : {std::tuple{"source", "SHOW SOURCES", "error"},
+                                                   {"sink", "SHOW SINKS", "error"},
+                                                   {"alert", "SHOW ALERTS", "message"}}) {
+        const std::optional<RowSet> shown = rows_of(client, statement);
+        if (!shown) return std::nullopt;
+        for (const std::vector<Cell>& row : shown->rows) {
+            const auto text = [&](const char* name) {
+                const auto at = static_cast<std::size_t>(std::ranges::find(shown->names, name) - shown->names.begin());
+                return at < row.size() && row[at].kind != Cell::Kind::null ? row[at].text : std::string();
+            };
+            Fault fault{kind, text("name"), text("object"), text("state"), text(message)};
+            const bool is_bad = fault.state == "retrying" || fault.state == "stopped" || fault.state == "firing";
+            const bool is_repeat = fault.name == "sys.connector_failing";
+            if (is_bad && !is_repeat && text("silenced_until").empty()) faults.push_back(std::move(fault));
+        }
+    }
+    return faults;
+}
+
+Json faults_as_json(const std::vector<Fault>& faults) {
+    const auto or_null = [](const std::string& text) { return text.empty() ? Json() : Json(text); };
+    Json all = Json::array();
+    for (const Fault& fault : faults) {
+        all.push_back({{"kind", fault.kind},
+                       {"name", fault.name},
+                       {"object", or_null(fault.object)},
+                       {"state", fault.state},
+                       {"message", or_null(fault.message)}});
+    }
+    return all;
+}
+
+std::string format_faults(const std::vector<Fault>& faults) {
+    std::string text;
+    for (const Fault& fault : std::span(faults).first(std::min(faults.size(), fault_lines_max))) {
+        std::string line = fault.kind + " " + fault.name + (fault.object.empty() ? "" : " for " + fault.object) +
+                           (fault.state == "stopped" ? " has " : " is ") + fault.state;
+        const std::string_view start =
+            cut_utf8(fault.message, std::min(fault.message.find('\n'), fault_message_bytes_max));
+        if (!start.empty()) line += ": " + std::string(start) + (start.size() < fault.message.size() ? " ..." : "");
+        text += printable(line) + "\n";
+    }
+    if (faults.size() > fault_lines_max) {
+        text += "and " + people_count(static_cast<std::int64_t>(faults.size() - fault_lines_max)) +
+                " more: see SHOW SOURCES, SHOW SINKS and SHOW ALERTS in weir sql\n";
+    }
+    return text;
 }
 
 // How many streams there are, also where `listed` has not all of them. -1: the server does not say.
 std::int64_t count_streams(Client& client, const RowSet& listed) {
     if (!listed.truncated) return static_cast<std::int64_t>(listed.rows.size());
-    const Client::Outcome answer = client.post("/v1/sql", "text/plain", "SELECT count(*) FROM sys.streams");
-    if (!answer.ok()) return -1;
-    const Result<RowSet> rows = parse_sql_answer(answer.answer.body);
+    const std::optional<RowSet> rows = rows_of(client, "SELECT count(*) FROM sys.streams");
     if (!rows || rows.value().rows.size() != 1 || rows.value().rows[0].size() != 1) return -1;
     const Cell& count = rows.value().rows[0][0];
     return count.kind == Cell::Kind::number ? std::strtoll(count.text.c_str(), nullptr, 10) : -1;
@@ -229,7 +290,8 @@ Exit run_status(const Console& console, Client& client, OutputFormat format, int
     pollfd stop{stop_fd, POLLIN, 0};
     ::poll(&stop, 1, static_cast<int>(rate_over_ms));
     const RowSet streams = streams_of(client);
-    const RowSet views = views_of(client);
+    const std::optional<RowSet> shown_views = rows_of(client, "SHOW VIEWS");
+    const RowSet views = shown_views.value_or(RowSet());
     const double seconds = std::max(0.001, static_cast<double>(console.clock->monotonic_us() - start_us) / 1e6);
 
     const auto rate_of = [&](const char* counter) {
@@ -241,6 +303,8 @@ Exit run_status(const Console& console, Client& client, OutputFormat format, int
     const double duplicate = rate_of("duplicate");
     const double dead = rate_of("dead_lettered");
     const std::int64_t stream_count = count_streams(client, streams);
+    // A server that did not answer one SHOW would only make the caller wait again.
+    const std::optional<std::vector<Fault>> faults = shown_views ? faults_of(client) : std::nullopt;
     const std::string address = client.choice().address.text();
     const std::string cluster_body = client.get("/v1/cluster").answer.body;
     const Result<ClusterReport> cluster = parse_cluster(cluster_body);
@@ -261,7 +325,8 @@ Exit run_status(const Console& console, Client& client, OutputFormat format, int
         add("stored_per_s", rate(stored));
         add("duplicate_per_s", rate(duplicate));
         add("dead_lettered_per_s", rate(dead));
-        // CSV has no place for lists: `weir stream ls` and SHOW VIEWS have them.
+        // CSV has no place for lists: `weir stream ls` and SHOW have them.
+        if (format != OutputFormat::csv) add("faults", faults ? cell_of(faults_as_json(*faults)) : Cell());
         const auto all_of = [&](const RowSet& members, std::int64_t count) {
             if (format != OutputFormat::csv) return Cell{Cell::Kind::json, format_array(members)};
             return count < 0 ? Cell() : Cell{Cell::Kind::number, std::to_string(count)};
@@ -287,6 +352,7 @@ Exit run_status(const Console& console, Client& client, OutputFormat format, int
         if (dead >= 0) head += "   dead letters " + people_count(static_cast<std::int64_t>(dead)) + " ev/s";
         head += "\n";
     }
+    if (faults) head += format_faults(*faults);
     if (const Result<Json> said = parse_json(cluster_body);
         said && member(said.value(), "format_waits_for").is_string()) {
         head += "data format " + std::to_string(integer_of(member(said.value(), "format"))) +

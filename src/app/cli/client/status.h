@@ -11,7 +11,8 @@ namespace weir::cli {
 
 // Exit codes of status: 0 healthy, 1 it answers and is not ready, 3 nothing answers, 6 its cluster accepts no writes.
 // Rates are measured over one second; `stop_fd` readable ends that second early. json, ndjson: one document on one
-// line, with all streams and views and the answer of /v1/cluster; csv: one row, with their numbers.
+// line, with all streams and views and the answer of /v1/cluster; csv: one row, with their numbers. Failing connectors
+// and firing alerts are named (not in csv), and do not change the exit code.
 Exit run_status(const Console& console, Client& client, OutputFormat format, int stop_fd);
 Exit run_stream_list(const Console& console, Client& client, const std::string& prefix, OutputFormat format);
 // csv: a row a member, by its path.
