@@ -6,6 +6,7 @@ import { binary, noFaults, shot, tab, visit } from "./harness.mjs";
 // What is there only when the view shows the demo's data.
 const views = {
   "/": ".bar-key b:not(:text-is('0'))",
+  "/pipeline": ".flow-box >> text=checkout_fails",
   "/streams": ".rows-box a >> text=requests",
   "/s/requests": ".tail-row >> text=GET",
   "/s/requests/schema": ".misfit",

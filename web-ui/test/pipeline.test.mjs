@@ -1,6 +1,9 @@
 import assert from "node:assert/strict";
+import { execFile } from "node:child_process";
+import { createHash } from "node:crypto";
 import test from "node:test";
-import { looks, Node, tab } from "./harness.mjs";
+import { promisify } from "node:util";
+import { binary, looks, Node, noFaults, tab, until } from "./harness.mjs";
 
 test("the pipeline has the edges of sys.lineage, and the view that lags stands out", async () => {
   const node = await Node.start();
@@ -31,4 +34,88 @@ test("the overview's pipeline reaches to the sinks, and one that cannot write st
   await page.getByRole("link", { name: "show all" }).click();
   await page.getByText("One sink lags.").waitFor();
   await page.context().close();
+});
+
+const noLake = '{ lake = { url = "file:///nonexistent/weir-lake" } }';
+const step = (page, text) => page.getByRole("region", { name: "Pipeline" }).locator(".flow-step", { hasText: text });
+
+test("sources are drawn before their stream, and alerts after what they read, each with its state", async () => {
+  const node = await Node.start({ env: { WEIR_CONNECTIONS: noLake } });
+  for (const statement of [
+    "CREATE STREAM orders (n INTEGER)",
+    "CREATE STREAM imports (n INTEGER)",
+    "CREATE MATERIALIZED VIEW totals AS SELECT n, count(*) AS orders FROM orders GROUP BY n",
+    "CREATE SOURCE drops FROM lake('*.csv') INTO imports",
+    "CREATE SOURCE archive FROM lake('old/*.csv') INTO imports",
+    "PAUSE SOURCE archive",
+    "CREATE ALERT any_order AS SELECT orders FROM Totals EVERY 100ms",
+    "CREATE ALERT rejected AS SELECT 1 FROM orders_dead_letters",
+    "CREATE ALERT never AS SELECT 1 FROM sys.streams WHERE 0",
+  ]) await node.sql(statement);
+  await node.send("orders", [{ n: 1 }]);
+  const page = await tab(`${node.url}/`);
+  for (const text of [/drops\s*source · cannot read from lake/, /archive\s*source · from lake, paused/, /any_order\s*alert · is firing/, /rejected\s*alert · ok/]) await step(page, text).waitFor();
+  await step(page, /totals\s*view · 1 row/).waitFor();
+  const drawn = await page.locator(".flow a").evaluateAll((all) => all.map((a) => {
+    const own = a.closest("li"), other = a.closest(".flow-sources") ? own : own.parentElement.closest("li");
+    return `${a.title} ${other?.querySelector(":scope > .flow-step a").title ?? "-"} ${a.pathname}${a.closest(".slow > .flow-step") ? " !" : ""}`;
+  }));
+  assert.deepEqual(drawn.sort(), ["any_order totals /alerts !", "archive imports /connectors", "drops imports /connectors !", "imports - /s/imports", "orders - /s/orders", "rejected orders /alerts", "totals orders /v/totals"]);
+  await page.getByRole("link", { name: "show all" }).click();
+  await page.getByText("2 steps need attention.").waitFor();
+  await looks(page, "pipeline-sources");
+  await page.getByLabel("Filter by name").fill("drops");
+  await step(page, "totals").waitFor({ state: "detached" });
+  await step(page, "imports").waitFor();
+  await looks(page, "pipeline-source-first");
+  await page.getByLabel("Filter by name").fill("");
+  await node.sql("PAUSE SOURCE drops");
+  await page.getByText("One alert needs attention.").waitFor();
+  await node.sql("SILENCE ALERT any_order FOR 1h");
+  await step(page, /any_order\s*alert · silenced/).waitFor();
+  await page.getByText("Everything keeps up.").waitFor();
+  noFaults(page);
+  await page.context().close();
+});
+
+test("the overview, the pipeline and weir status show a reader everything, and a limited key only its own", async () => {
+  const entry = (name, role, rest = "") => `${name}:${role}:${createHash("sha256").update(name).digest("hex")}${rest}`;
+  const node = await Node.start({ env: { WEIR_CONNECTIONS: noLake, WEIR_AUTH_KEYS: [entry("ops", "admin"), entry("all", "reader"), entry("shop", "reader", ":shop_*")].join() } });
+  const post = async (target, body) => {
+    const answer = await node.ask(target, { key: "ops", body });
+    assert.equal(answer.status, 200, answer.text);
+  };
+  for (const team of ["shop", "payroll"]) {
+    await post("/v1/sql", `CREATE STREAM ${team}_in (n INTEGER)`);
+    await post("/v1/sql", `CREATE MATERIALIZED VIEW ${team}_sum AS SELECT n, count(*) AS c FROM ${team}_in GROUP BY n`);
+    await post("/v1/sql", `CREATE ALERT ${team}_any AS SELECT n FROM ${team}_sum EVERY 100ms`);
+    await post(`/v1/streams/${team}_in/events`, '[{"n":1},{"n":"text"}]');
+  }
+  await post("/v1/sql", "CREATE ALERT both_teams AS SELECT 1 AS n FROM shop_sum, payroll_sum EVERY 100ms");
+  await post("/v1/sql", "CREATE SOURCE payroll_files FROM lake('*.csv') INTO payroll_in");
+  await post("/v1/sql", "CREATE SINK payroll_out FROM payroll_in INTO lake('out') EVERY 10ms");
+  const status = async (key, ...words) => (await promisify(execFile)(binary, ["status", "--server", node.url, "--api-key", key, ...words])).stdout;
+  const faults = async (key) => JSON.parse(await status(key, "-o", "json")).faults?.map((one) => one.name).filter((name) => !name.startsWith("sys.")).join();
+  await until(async () => (await faults("all")) === "payroll_files,payroll_out,both_teams,payroll_any,shop_any", "the reader's status names all that fails");
+
+  // Only the other team's stream gets events from here on, so every rate of the limited key is 0.
+  const seen = {};
+  for (const key of ["all", "shop"]) {
+    const page = await tab(node.url, { expectErrors: key === "shop", first: (p) => p.addInitScript((k) => sessionStorage.setItem("weir.key", k), key) });
+    const whileSending = (what) => until(async () => (await post("/v1/streams/payroll_in/events", '{"n":1}'), (await what.count()) > 0), `${key}: ${what}`);
+    await whileSending(key === "all" ? step(page, /^[\d.]*[1-9][\d.]* ev\/s.*payroll_in/) : page.locator(".path .tile-value", { hasText: /^0 ev\/s$/ }));
+    await page.getByRole("region", { name: "Needs attention" }).getByText("is firing").first().waitFor();
+    await page.getByRole("link", { name: "shop_in", exact: true }).waitFor();
+    await step(page, /shop_any\s*alert · is firing/).waitFor();
+    seen[key] = await page.locator("main").innerText();
+    await page.getByRole("link", { name: "show all", exact: true }).click();
+    await page.getByRole("heading", { name: "Pipeline", level: 1 }).waitFor();
+    await whileSending(step(page, /^0 ev\/s.*shop_in/));
+    seen[key] += (await page.locator("main").innerText()) + (await status(key)) + (await status(key, "-o", "json"));
+    noFaults(page);
+    await page.context().close();
+  }
+  assert.match(seen.all, /source · cannot read from lake[^]*^source payroll_files is retrying: cannot open the folder/m);
+  assert.match(seen.shop, /^ingest 0 ev\/s.*\nalert shop_any is firing: n=1$/m);
+  assert.doesNotMatch(seen.shop, /payroll|both_teams|lake|not allowed/);
 });

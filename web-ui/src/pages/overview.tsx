@@ -161,7 +161,7 @@ function Path({ list, history, views, isLimited }: { list: StreamRow[]; history:
   );
 }
 
-// The busiest streams that feed something. Nothing while none does.
+// The busiest streams that feed something or have a source. Nothing while there is none.
 function TopPipelines({ edges, list, views }: { edges: Edge[]; list: StreamRow[]; views: Lagging[] }) {
   const g = useGraph(edges, list, views);
   const box = useRef<HTMLElement>(null);

@@ -42,7 +42,7 @@ function Picture({ edges, streams, views }: { edges: Edge[]; streams: StreamRow[
   if (all.length === 0)
     return (
       <Empty title="Nothing flows yet" icon="pipeline">
-        <p>Streams, and the views, sinks and consumers that read them, appear here with their rates and lag.</p>
+        <p>Streams, their sources, and the views, sinks, consumers and alerts that read them appear here with their rates and lag.</p>
         <Link to="/" class="button primary">Send the first event</Link>
       </Empty>
     );
@@ -52,7 +52,7 @@ function Picture({ edges, streams, views }: { edges: Edge[]; streams: StreamRow[
   return (
     <>
       {slow[0] ? (
-        <Says tone="warn" head={slow.length === 1 ? `One ${slow[0].kind} lags.` : `${f.full(slow.length)} steps lag.`}>{slow[0].target} {trouble(g, slow[0])}.</Says>
+        <Says tone="warn" head={slow.length === 1 ? `One ${slow[0].kind} ${slow[0].kind === "alert" ? "needs attention" : "lags"}.` : `${f.full(slow.length)} steps need attention.`}>{slow[0].target} {trouble(g, slow[0])}.</Says>
       ) : (
         <Says tone="ok" head="Everything keeps up.">{f.full(streams.length, "streams")} and {f.full(views.length, "views")}.</Says>
       )}

@@ -1,5 +1,7 @@
-// The pipeline as a tree: a box for each stream, view, connector and consumer group, and an arrow to it with its rate and lag.
+// The pipeline as a tree: a box for each stream, view, connector, consumer group and alert, and an arrow to it with its
+// rate and lag.
 import { useMemo, useRef } from "preact/hooks";
+import { tablesRead } from "../alerts/reads.ts";
 import { rows } from "../api.ts";
 import * as f from "../format.ts";
 import { now } from "../history.ts";
@@ -9,30 +11,42 @@ import { busiestFirst, isSilent, rateOf, type StreamRow } from "../streams.ts";
 import { Icon, type IconName } from "../ui/icons.tsx";
 import { Name } from "../ui/values.tsx";
 
-// `count` only grows, so it gives a rate. Sinks and groups have names of their own, and feed nothing.
-export const statement = `SELECT source, target, kind, NULL AS place, NULL AS state, NULL AS count, NULL AS lag_ms FROM sys.lineage
-UNION ALL SELECT relation, name, 'sink', connection, state, written, lag_ms FROM sys.sinks
-UNION ALL SELECT stream, group_name, 'consumer group', NULL, NULL, sum(committed), max(lag_ms) FROM sys.group_offsets GROUP BY 1, 2`;
+// `count` only grows, so it gives a rate. Connectors, groups and alerts have names of their own, and are leaves of the tree:
+// a source is filed under the stream that it fills.
+export const statement = `SELECT source, target, kind, NULL AS place, NULL AS state, NULL AS count, NULL AS lag_ms, NULL AS statement FROM sys.lineage
+UNION ALL SELECT relation, name, 'sink', connection, state, written, lag_ms, NULL FROM sys.sinks
+UNION ALL SELECT relation, name, 'source', connection, state, written, lag_ms, NULL FROM sys.sources
+UNION ALL SELECT NULL, name, 'alert', connection, iif(silenced_until IS NULL, state, 'silenced'), NULL, NULL, statement FROM sys.alerts WHERE statement IS NOT NULL
+UNION ALL SELECT stream, group_name, 'consumer group', NULL, NULL, sum(committed), max(lag_ms), NULL FROM sys.group_offsets GROUP BY 1, 2`;
 
 export interface Edge {
   source: string | null; // null: producers
   target: string;
   kind: string;
-  place: string | null; // a sink's connection
+  place: string | null; // the connection of a connector or an alert
   state: string | null;
   count: f.Num;
   lag_ms: f.Num;
+  statement: string | null; // of an alert
 }
 export interface Graph {
   edges: Map<string | null, Edge[]>; // by source
   streams: Map<string, StreamRow>;
   views: Map<string, Lagging>;
   viewRates: Map<string, number>;
-  outletRates: Map<string, number>; // by keyOf()
+  leafRates: Map<string, number>; // by keyOf()
 }
 
-export const loadEdges = (signal: AbortSignal) => rows<Edge>(statement, { signal });
-const isOutlet = (e: Edge) => e.kind === "sink" || e.kind === "consumer group";
+const isLeaf = (e: Edge) => ["sink", "source", "alert", "consumer group"].includes(e.kind);
+
+// An alert gets an edge from each stream, view or table that it reads, also through dead letters or late rows.
+export async function loadEdges(signal: AbortSignal): Promise<Edge[]> {
+  const all = await rows<Edge>(statement, { signal });
+  const names = new Map(all.filter((e) => !isLeaf(e)).map((e) => [e.target.toLowerCase(), e.target]));
+  const ownerOf = (table: string) => names.get(table) ?? names.get(table.replace(/_(dead_letters|late)$/, "")) ?? [];
+  return all.flatMap((e) => (e.statement === null ? e : [...new Set(tablesRead(e.statement).flatMap(ownerOf))].map((source) => ({ ...e, source }))));
+}
+
 const keyOf = (e: Edge) => `${e.kind} ${e.source} ${e.target}`;
 
 // Per second, how much each item's counter grew since the list before this one.
@@ -48,24 +62,26 @@ function useRates<T>(list: T[], counter: (item: T) => [key: string, count: f.Num
 
 export function useGraph(all: Edge[], streams: StreamRow[], views: Lagging[]): Graph {
   const viewRates = useRates(views, (v) => [v.name, v.seen]);
-  const outletRates = useRates(all, (e) => [keyOf(e), e.count]);
+  const leafRates = useRates(all, (e) => [keyOf(e), e.count]);
   return useMemo(() => {
     const edges: Graph["edges"] = new Map();
     for (const edge of all) edges.set(edge.source, edges.get(edge.source) ?? []).get(edge.source)!.push(edge);
-    return { edges, streams: new Map(streams.map((s) => [s.name, s])), views: new Map(views.map((v) => [v.name, v])), viewRates, outletRates };
+    return { edges, streams: new Map(streams.map((s) => [s.name, s])), views: new Map(views.map((v) => [v.name, v])), viewRates, leafRates };
   }, [all, streams, views]);
 }
 
-// Why a box does not keep up; nothing if it does.
+// Why a box needs attention; nothing if it does not.
 export function trouble(g: Graph, e: Edge): string | undefined {
-  if (e.kind === "sink") return e.state === "retrying" ? `cannot write to ${e.place}` : e.state === "stopped" ? "has stopped" : undefined;
-  const view = isOutlet(e) ? undefined : g.views.get(e.target);
+  if (e.state === "retrying") return `cannot ${e.kind === "sink" ? "write to" : "read from"} ${e.place}`;
+  if (e.state === "stopped") return "has stopped";
+  if (e.state === "firing") return "is firing";
+  const view = isLeaf(e) ? undefined : g.views.get(e.target);
   return view && slowness(view);
 }
 
 // An arrow and all that follow it. `above` ends a cycle.
 export const edgesFrom = (g: Graph, e: Edge, above: Edge[] = []): Edge[] =>
-  above.includes(e) ? [] : [e, ...(isOutlet(e) ? [] : (g.edges.get(e.target) ?? [])).flatMap((next) => edgesFrom(g, next, [...above, e]))];
+  above.includes(e) ? [] : [e, ...(isLeaf(e) ? [] : (g.edges.get(e.target) ?? [])).flatMap((next) => edgesFrom(g, next, [...above, e]))];
 
 // Those with trouble first, then the busiest.
 export function inOrder(g: Graph, roots: Edge[]): Edge[] {
@@ -75,10 +91,10 @@ export function inOrder(g: Graph, roots: Edge[]): Edge[] {
 }
 
 export const Tree = ({ g, roots }: { g: Graph; roots: Edge[] }) => (
-  <div class="flow" tabIndex={0} role="region" aria-label="Pipeline">
-    <div class="flow-box source">
+  <div class={roots.some((root) => g.edges.get(root.target)?.some((e) => e.kind === "source")) ? "flow with-sources" : "flow"} tabIndex={0} role="region" aria-label="Pipeline">
+    <div class="flow-box producers">
       <b>Producers</b>
-      <small>HTTP, Kafka, TCP, sources</small>
+      <small>HTTP, Kafka, TCP</small>
     </div>
     <Branches g={g} edges={roots} above={[]} />
   </div>
@@ -87,9 +103,12 @@ export const Tree = ({ g, roots }: { g: Graph; roots: Edge[] }) => (
 interface Box { icon: IconName; kind: string; facts?: string; to?: string; rate: number | null; lagS: number | null }
 
 function boxOf(g: Graph, e: Edge): Box {
-  if (isOutlet(e)) {
-    const flow = { kind: e.kind, rate: g.outletRates.get(keyOf(e)) ?? null, lagS: e.lag_ms === null ? null : Number(e.lag_ms) / 1000 };
-    if (e.kind === "sink") return { ...flow, icon: "send", facts: `into ${e.place}${e.state === "paused" ? ", paused" : ""}`, to: "/connectors" };
+  if (isLeaf(e)) {
+    const flow = { kind: e.kind, rate: g.leafRates.get(keyOf(e)) ?? null, lagS: e.lag_ms === null ? null : Number(e.lag_ms) / 1000 };
+    const paused = e.state === "paused";
+    if (e.kind === "sink") return { ...flow, icon: "send", facts: `into ${e.place}${paused ? ", paused" : ""}`, to: "/connectors" };
+    if (e.kind === "source") return { ...flow, icon: "send", facts: `from ${e.place}, ${paused ? "paused" : f.withUnit(flow.rate, "events/s")}`, to: "/connectors" };
+    if (e.kind === "alert") return { ...flow, rate: null, icon: "bell", facts: `${e.state}${e.place ? `, notifies ${e.place}` : ""}`, to: "/alerts" };
     return { ...flow, icon: "consumers", to: `/consumers/${encodeURIComponent(e.target)}` };
   }
   const stream = e.kind === "table" ? undefined : g.streams.get(e.target), view = g.views.get(e.target);
@@ -99,31 +118,42 @@ function boxOf(g: Graph, e: Edge): Box {
   return { ...flow, icon: "views", facts: view && f.withUnit(view.rows, "rows"), to: view && viewPath(e.target) };
 }
 
+function Card({ e, box: { icon, kind, facts, to }, why }: { e: Edge; box: Box; why: string | undefined }) {
+  const inner = (
+    <>
+      <b><Icon name={why ? "warn" : icon} /> <Name of={e.target} /></b>
+      <small>{[kind, why ?? facts].filter(Boolean).join(" · ")}</small>
+    </>
+  );
+  return to ? <Link to={to} class="flow-box" title={e.target}>{inner}</Link> : <div class="flow-box">{inner}</div>;
+}
+
+function Source({ g, e }: { g: Graph; e: Edge }) {
+  const box = boxOf(g, e), why = trouble(g, e);
+  return <div class={why ? "slow" : box.rate ? "flowing" : ""}><div class="flow-step"><Card e={e} box={box} why={why} /></div></div>;
+}
+
 function Branches({ g, edges, above }: { g: Graph; edges: Edge[]; above: Edge[] }) {
   return (
     <ul class="flow-branches">
       {edges.filter((e) => !above.includes(e)).map((e) => {
-        const { icon, kind, facts, to, rate, lagS } = boxOf(g, e);
+        const box = boxOf(g, e), { rate, lagS } = box;
         const why = trouble(g, e);
         // A view that joins a table is below its stream too, and is followed from there.
-        const isJoin = g.views.get(e.source ?? "")?.kind === "table" && !isOutlet(e);
-        const next = isOutlet(e) || isJoin ? undefined : g.edges.get(e.target);
-        const inner = (
-          <>
-            <b><Icon name={why ? "warn" : icon} /> <Name of={e.target} /></b>
-            <small>{[kind, why ?? facts].filter(Boolean).join(" · ")}</small>
-          </>
-        );
+        const isJoin = g.views.get(e.source ?? "")?.kind === "table" && !isLeaf(e);
+        const around = (isLeaf(e) || isJoin ? undefined : g.edges.get(e.target)) ?? [];
+        const sources = around.filter((n) => n.kind === "source"), next = around.filter((n) => n.kind !== "source");
         return (
           <li key={keyOf(e)} class={why ? "slow" : rate && !isJoin ? "flowing" : ""}>
+            {sources.length > 0 && <div class="flow-sources">{sources.map((s) => <Source key={s.target} g={g} e={s} />)}</div>}
             <div class="flow-step">
               <p class="flow-arrow num">
-                <b>{isJoin ? "joined by" : f.withUnit(rate, e.kind === "sink" ? "rows/s" : "events/s")}</b>
+                <b>{isJoin ? "joined by" : e.kind === "alert" ? "checked by" : f.withUnit(rate, e.kind === "sink" ? "rows/s" : "events/s")}</b>
                 <span>{lagS !== null && !isJoin && `lag ${f.seconds(lagS)}`}</span>
               </p>
-              {to ? <Link to={to} class="flow-box" title={e.target}>{inner}</Link> : <div class="flow-box">{inner}</div>}
+              <Card e={e} box={box} why={why} />
             </div>
-            {next && <Branches g={g} edges={next} above={[...above, e]} />}
+            {next.length > 0 && <Branches g={g} edges={next} above={[...above, e]} />}
           </li>
         );
       })}
