@@ -223,7 +223,6 @@ def test_cluster_a_node_waits_until_its_own_name_resolves():
 def test_cluster_a_node_on_all_addresses_accepts_the_host_that_its_status_shows():
     def check(node, host):
         assert node.state()["nodes"][0]["address"] == f"{host}:{node.port}"
-        node.wait_for_output(f"Page       http://{host}:{node.port}/\n")
         for _ in range(2):
             assert node.request("GET", "/v1/streams", headers={"Host": f"{host}:{node.port}"})[0] == 200
             assert node.request("GET", "/v1/streams", headers={"Host": "other.example"})[0] == 421

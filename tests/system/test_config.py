@@ -5,7 +5,6 @@ import os
 import re
 import shutil
 import signal
-import socket
 import subprocess
 import tempfile
 import time
@@ -118,8 +117,7 @@ def test_config_an_address_that_others_can_reach_needs_keys_or_the_word_insecure
                 wait_for(lambda: "ready in" in open(log).read() or process.poll() is not None, "the server is ready", 60)
                 text = open(log).read()
                 assert process.poll() is None, text
-                port = int(re.search(r"Listening  0\.0\.0\.0:(\d+) ", text).group(1))
-                assert set(re.findall(r"http://([^/\s]+)", text)) == {f"{socket.gethostname()}:{port}"}, text
+                port = int(re.search(r"http://0\.0\.0\.0:(\d+)/v1/streams", text).group(1))
                 connection = http.client.HTTPConnection("127.0.0.1", port, timeout=30)
                 connection.request("GET", "/v1/streams", headers=headers)
                 status = connection.getresponse().status

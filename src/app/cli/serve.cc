@@ -173,11 +173,8 @@ class Process {
 
     // Until a signal asks for the end (null), or the node cannot go on.
     Result<std::shared_ptr<const server::Interruption>> watch(server::Node& node) {
-        const std::string address = node.client_address();
-        const std::string bound =
-            address == node.http_address() ? "" : "  Listening  " + node.http_address() + " (HTTP, all addresses)\n";
-        print_banner(node.settings().settings, address,
-                     bound + server::kafka_banner(node.kafka_server()) + server::tcp_banner(node.tcp_server()));
+        print_banner(node.settings().settings, node.http_address(),
+                     server::kafka_banner(node.kafka_server()) + server::tcp_banner(node.tcp_server()));
         // Nodes of a cluster wait for each other, so the start of one must not.
         manager_.tell(is_clustered() ? "READY=1\nSTATUS=joining the cluster" : "STATUS=recovering: reading the log");
         const int idle_ms = is_clustered() ? interruption_look_every_ms : watch_every_ms_ > 0 ? watch_every_ms_ : -1;
@@ -188,7 +185,7 @@ class Process {
                 say_or_log(obs::Level::info, "ready",
                            "ready in " + std::to_string((clock_.monotonic_us() - started_us_) / 1000) + " ms");
                 const std::string scheme = loaded_.settings.door.tls ? "https://" : "http://";
-                manager_.tell("READY=1\nSTATUS=serving " + scheme + address);
+                manager_.tell("READY=1\nSTATUS=serving " + scheme + node.http_address());
             }
             if (signal == SIGHUP)
                 node.reload();

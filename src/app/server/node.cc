@@ -61,7 +61,7 @@ alert::Reloadable alert_settings(const Settings& settings) {
     return now;
 }
 
-// No client can connect to 0.0.0.0, so the status and the banner show this host. "": the address as it is.
+// No client can connect to 0.0.0.0, so the status shows this host instead. "": it shows the address as it is.
 std::string shown_host(const Settings& settings) {
     const Result<os::HostPort> bound = os::parse_host_port(settings.http_listen);
     if (!bound || (bound.value().host != "0.0.0.0" && bound.value().host != "::")) return {};
@@ -297,10 +297,6 @@ Result<std::unique_ptr<Node>> Node::start(const LoadedSettings& loaded, ReadSett
     node->alerts_->start();
     node->sampler_ = std::make_unique<Sampler>(*node->history_, clock);
     return node;
-}
-
-std::string Node::client_address() const {
-    return with_host(http_->address(), shown_host(settings_.now()->settings));
 }
 
 Node::~Node() {

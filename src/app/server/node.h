@@ -51,7 +51,6 @@ class Node {
     std::shared_ptr<const Interruption> interruption() const { return member_ ? member_->interruption() : nullptr; }
     LoadedSettings settings() const { return *settings_.now(); }
     std::string http_address() const { return http_->address(); }
-    std::string client_address() const;  // the same, with a host that clients can use in place of 0.0.0.0
     const tcp::Server* tcp_server() const { return tcp_.get(); }
     const kafka::Server* kafka_server() const { return kafka_.get(); }
     void reload() { reloader_->ask(); }  // has the settings read again; the log tells what came of it

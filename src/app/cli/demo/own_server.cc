@@ -199,8 +199,7 @@ Status OwnServer::restart() {
 
 Status OwnServer::begin_again() {
     stop();
-    // Only the port: the banner's host is not the one to listen on if that is 0.0.0.0.
-    options_.http_listen.replace(options_.http_listen.rfind(':') + 1, std::string::npos, std::to_string(address_.port));
+    options_.http_listen = address_.authority();
     if (!kafka_address_.empty()) options_.kafka_listen = kafka_address_;
     return launch();
 }
