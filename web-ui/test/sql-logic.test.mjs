@@ -11,7 +11,7 @@ const src = path.join(path.dirname(fileURLToPath(import.meta.url)), "../src/sql"
 const folder = fs.mkdtempSync(path.join(os.tmpdir(), "weir-sql-"));
 test.after(() => fs.rmSync(folder, { recursive: true }));
 async function load(name) {
-  const out = path.join(folder, `${path.basename(name)}.mjs`);
+  const out = path.join(folder, `${name}.mjs`);
   buildSync({ entryPoints: [path.join(src, name)], bundle: true, format: "esm", outfile: out, logLevel: "error" });
   return import(pathToFileURL(out).href);
 }
@@ -114,15 +114,4 @@ test("columns of one name are told apart in every file, by a name that no other 
   assert.equal(all("ndjson"), '{"a":1,"a_3":2,"a_2":3,"a_4":4,"b":5}\n');
   assert.deepEqual(JSON.parse(all("json")), [{ a: 1, a_3: 2, a_2: 3, a_4: 4, b: 5 }]);
   assert.equal(all("csv"), "\uFEFFa,a_3,a_2,a_4,b\r\n1,2,3,4,5\r\n");
-});
-
-test("the tables that an alert reads are those of its FROM clauses", async () => {
-  const { tablesRead } = await load("../alerts/reads.ts");
-  const f = (query, ...want) => assert.deepEqual(tablesRead(`CREATE ALERT a AS ${query} EVERY 10s TO ops`), want, query);
-  f("SELECT sum(orders), clicks FROM Revenue orders GROUP BY country, clicks", "revenue");
-  f('SELECT 1 FROM a x, "shop.b""" LEFT JOIN c USING (k, l), d', "a", 'shop.b"', "c", "d");
-  f("SELECT (SELECT k, l FROM a), m FROM (SELECT k, l FROM b) n, (c JOIN d ON max(k, l)) WHERE k IN (SELECT k FROM a)", "a", "b", "c", "d");
-  f("SELECT 1 FROM TUMBLE(a, ts, 1m), b", "a", "b");
-  f("SELECT 1 FROM a UNION SELECT k, l FROM b", "a", "b");
-  f("SELECT 'FROM a', k IS DISTINCT FROM l, m /* FROM b */ FROM sys.streams");
 });

@@ -1,7 +1,6 @@
 // The pipeline as a tree: a box for each stream, view, connector, consumer group and alert, and an arrow to it with its
 // rate and lag.
 import { useMemo, useRef } from "preact/hooks";
-import { tablesRead } from "../alerts/reads.ts";
 import { rows } from "../api.ts";
 import * as f from "../format.ts";
 import { now } from "../history.ts";
@@ -13,11 +12,11 @@ import { Name } from "../ui/values.tsx";
 
 // `count` only grows, so it gives a rate. Connectors, groups and alerts have names of their own, and are leaves of the tree:
 // a source is filed under the stream that it fills.
-export const statement = `SELECT source, target, kind, NULL AS place, NULL AS state, NULL AS count, NULL AS lag_ms, NULL AS statement FROM sys.lineage
-UNION ALL SELECT relation, name, 'sink', connection, state, written, lag_ms, NULL FROM sys.sinks
-UNION ALL SELECT relation, name, 'source', connection, state, written, lag_ms, NULL FROM sys.sources
-UNION ALL SELECT NULL, name, 'alert', connection, iif(silenced_until IS NULL, state, 'silenced'), NULL, NULL, statement FROM sys.alerts WHERE statement IS NOT NULL
-UNION ALL SELECT stream, group_name, 'consumer group', NULL, NULL, sum(committed), max(lag_ms), NULL FROM sys.group_offsets GROUP BY 1, 2`;
+export const statement = `SELECT source, target, kind, NULL AS place, NULL AS state, NULL AS count, NULL AS lag_ms FROM sys.lineage
+UNION ALL SELECT relation, name, 'sink', connection, state, written, lag_ms FROM sys.sinks
+UNION ALL SELECT relation, name, 'source', connection, state, written, lag_ms FROM sys.sources
+UNION ALL SELECT r.value, name, 'alert', connection, iif(silenced_until IS NULL, state, 'silenced'), NULL, NULL FROM sys.alerts, json_each(reads) r
+UNION ALL SELECT stream, group_name, 'consumer group', NULL, NULL, sum(committed), max(lag_ms) FROM sys.group_offsets GROUP BY 1, 2`;
 
 export interface Edge {
   source: string | null; // null: producers
@@ -27,7 +26,6 @@ export interface Edge {
   state: string | null;
   count: f.Num;
   lag_ms: f.Num;
-  statement: string | null; // of an alert
 }
 export interface Graph {
   edges: Map<string | null, Edge[]>; // by source
@@ -38,15 +36,7 @@ export interface Graph {
 }
 
 const isLeaf = (e: Edge) => ["sink", "source", "alert", "consumer group"].includes(e.kind);
-
-// An alert gets an edge from each stream, view or table that it reads, also through dead letters or late rows.
-export async function loadEdges(signal: AbortSignal): Promise<Edge[]> {
-  const all = await rows<Edge>(statement, { signal });
-  const names = new Map(all.filter((e) => !isLeaf(e)).map((e) => [e.target.toLowerCase(), e.target]));
-  const ownerOf = (table: string) => names.get(table) ?? names.get(table.replace(/_(dead_letters|late)$/, "")) ?? [];
-  return all.flatMap((e) => (e.statement === null ? e : [...new Set(tablesRead(e.statement).flatMap(ownerOf))].map((source) => ({ ...e, source }))));
-}
-
+export const loadEdges = (signal: AbortSignal) => rows<Edge>(statement, { signal });
 const keyOf = (e: Edge) => `${e.kind} ${e.source} ${e.target}`;
 
 // Per second, how much each item's counter grew since the list before this one.

@@ -1,5 +1,7 @@
 #include "alert/detail/status.h"
 
+#include "alert/detail/json.h"
+
 #include <algorithm>
 #include <cstdint>
 #include <map>
@@ -75,7 +77,8 @@ std::vector<query::OwnedValue> alert_row(const AlertStatus& status, const std::s
             text_or_null(state.delivery_error),
             text_or_null(status.built_in != nullptr ? status.built_in->about : ""),
             text_or_null(status.definition ? status.definition->key : ""),
-            text_or_null(status.definition ? status.definition->statement() : "")};
+            text_or_null(status.definition ? status.definition->statement() : ""),
+            text_or_null(status.definition ? json_text(status.definition->reads) : "")};
 }
 
 // Leaves only what is about the streams and views that a limited key sees.
@@ -102,7 +105,8 @@ query::TableColumns alert_columns() {
             {"delivery_error", "TEXT"},
             {"about", "TEXT"},
             {"key", "TEXT"},
-            {"statement", "TEXT"}};
+            {"statement", "TEXT"},
+            {"reads", "JSON"}};
 }
 
 std::vector<std::vector<query::OwnedValue>> alert_rows(const Parts& parts, const Watcher& watcher,
