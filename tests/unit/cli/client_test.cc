@@ -1,6 +1,7 @@
 #include "cli/client/client.h"
 
 #include "fake_server.h"
+#include "support/reserved_port.h"
 
 #include <catch2/catch_test_macros.hpp>
 
@@ -83,11 +84,8 @@ TEST_CASE("a request carries the key and brings the answer back") {
 }
 
 TEST_CASE("nobody there: exit 3 and the address") {
-    ServerChoice choice;
-    {
-        test::FakeServer gone([](const test::FakeRequest&) { return test::FakeReply(); });
-        choice = gone.choice();
-    }
+    const weir::test::ReservedPort port;
+    const ServerChoice choice{{"127.0.0.1", port.number(), ""}, ""};
     Client client(choice);
     const auto outcome = client.get("/readyz");
     CHECK_FALSE(outcome.answered);

@@ -1,6 +1,6 @@
 #include "cli/client/pipe.h"
 
-#include "fake_server.h"
+#include "support/reserved_port.h"
 
 #include <catch2/catch_test_macros.hpp>
 
@@ -83,12 +83,8 @@ TEST_CASE("a request's head names the server and the key") {
 }
 
 TEST_CASE("nobody there is an error that says so") {
-    std::uint16_t free_port = 0;
-    {
-        test::FakeServer gone([](const test::FakeRequest&) { return test::FakeReply(); });
-        free_port = gone.choice().address.port;
-    }
-    const auto made = Pipe::connect({"127.0.0.1", free_port, ""}, 1000);
+    const weir::test::ReservedPort port;
+    const auto made = Pipe::connect({"127.0.0.1", port.number(), ""}, 1000);
     REQUIRE_FALSE(made);
     CHECK(made.error().code == Errc::io);
 }

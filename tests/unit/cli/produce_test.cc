@@ -3,10 +3,12 @@
 #include "capture.h"
 #include "fake_server.h"
 #include "support/packed.h"
+#include "support/reserved_port.h"
 
 #include <catch2/catch_test_macros.hpp>
 
 #include <algorithm>
+#include <atomic>
 #include <cstdlib>
 #include <fcntl.h>
 #include <unistd.h>
@@ -46,6 +48,14 @@ EventInput input_of(const std::string& text) {
     return EventInput::of_descriptor(fd, "test");
 }
 
+// A refusal that comes before the end of the input was read is reported with "at least".
+EventInput read_to_its_end(const std::string& text) {
+    EventInput input = input_of(text);
+    while (!input.is_at_end())
+        REQUIRE(input.read_some());
+    return input;
+}
+
 std::string lines(int count) {
     std::string text;
     for (int i = 0; i < count; ++i)
@@ -70,8 +80,7 @@ ProduceOptions quick() {
     return options;
 }
 
-RanProduce ran_produce(const std::string& text, const ProduceOptions& options,
-                       const test::FakeServer::Handler& handler) {
+RanProduce ran_produce(EventInput input, const ProduceOptions& options, const test::FakeServer::Handler& handler) {
     std::string kept;
     RanProduce result{};
     {
@@ -81,13 +90,18 @@ RanProduce ran_produce(const std::string& text, const ProduceOptions& options,
             return reply;
         });
         test::Capture capture;
-        result.exit = run_produce(capture.console, server.choice(), input_of(text), options);
+        result.exit = run_produce(capture.console, server.choice(), std::move(input), options);
         result.out = capture.out();
         result.err = capture.err();
         result.seen = server.seen();
     }
     result.stored = kept;
     return result;
+}
+
+RanProduce ran_produce(const std::string& text, const ProduceOptions& options,
+                       const test::FakeServer::Handler& handler) {
+    return ran_produce(input_of(text), options, handler);
 }
 
 bool says(const std::string& document, const std::string& key, std::int64_t value) {
@@ -428,7 +442,7 @@ TEST_CASE("an answer in many pieces") {
 
 TEST_CASE("a refusal that waiting does not help ends it") {
     int count = 0;
-    const RanProduce r = ran_produce(lines(60), quick(), [&](const test::FakeRequest& request) {
+    const RanProduce r = ran_produce(read_to_its_end(lines(60)), quick(), [&](const test::FakeRequest& request) {
         if (++count == 1) return stored(request);
         test::FakeReply refused;
         refused.status = 404;
@@ -451,7 +465,7 @@ TEST_CASE("a refusal that waiting does not help ends it") {
 
 TEST_CASE("what was on its way behind a final refusal is counted as it was answered") {
     int count = 0;
-    const RanProduce r = ran_produce(lines(40), quick(), [&](const test::FakeRequest& request) {
+    const RanProduce r = ran_produce(read_to_its_end(lines(40)), quick(), [&](const test::FakeRequest& request) {
         test::FakeReply reply = stored(request);
         if (++count == 2) {
             reply.status = 413;
@@ -485,13 +499,33 @@ TEST_CASE("retries end when nothing moves for --retry-for, and the server's reas
     }
 }
 
+// Stands still until the second request, which proves that the client has read a refusal. Otherwise a slow first answer
+// would use up --retry-for before a progress line could show the reason.
+class RefusalClock final : public os::RealClock {
+  public:
+    std::int64_t monotonic_us() override {
+        const std::int64_t began_us = began_us_;
+        return began_us < 0 ? 0 : os::RealClock::monotonic_us() - began_us;
+    }
+    test::FakeReply refuse(const std::string& why) {
+        if (++requests_ == 2) began_us_ = os::RealClock::monotonic_us();
+        return later(requests_ == 1 ? 0 : 1, "recovering", why);
+    }
+
+  private:
+    int requests_ = 0;
+    std::atomic<std::int64_t> began_us_{-1};
+};
+
 TEST_CASE("the progress line says what the server waits for, also when it closes after each answer") {
-    test::FakeServer server([](const test::FakeRequest&) {
-        test::FakeReply busy = later(1, "recovering", "the log is read");
+    RefusalClock clock;
+    test::FakeServer server([&](const test::FakeRequest&) {
+        test::FakeReply busy = clock.refuse("the log is read");
         busy.hang_up_after = true;
         return busy;
     });
     test::Capture capture;
+    capture.console.clock = &clock;
     capture.console.err_is_terminal = true;
     ProduceOptions options = quick();
     options.retry_for_ms = 300;
@@ -500,8 +534,10 @@ TEST_CASE("the progress line says what the server waits for, also when it closes
 }
 
 TEST_CASE("the progress line does not wrap") {
-    test::FakeServer server([](const test::FakeRequest&) { return later(1, "recovering", std::string(100, 'o')); });
+    RefusalClock clock;
+    test::FakeServer server([&](const test::FakeRequest&) { return clock.refuse(std::string(100, 'o')); });
     test::Capture capture;
+    capture.console.clock = &clock;
     capture.console.err_is_terminal = true;
     ProduceOptions options = quick();
     options.retry_for_ms = 300;
@@ -556,11 +592,8 @@ TEST_CASE("who gives up half way says why, whatever was stored or rejected: 7 wo
 }
 
 TEST_CASE("nobody there at the start: exit 3 at once") {
-    ServerChoice choice;
-    {
-        test::FakeServer gone([](const test::FakeRequest&) { return test::FakeReply(); });
-        choice = gone.choice();
-    }
+    const weir::test::ReservedPort port;
+    const ServerChoice choice{{"127.0.0.1", port.number(), ""}, ""};
     test::Capture capture;
     CHECK(run_produce(capture.console, choice, input_of(lines(10)), quick()) == Exit::unreachable);
     CHECK(capture.err().find("try: weir serve") != std::string::npos);

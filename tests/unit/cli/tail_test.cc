@@ -251,10 +251,11 @@ TEST_CASE("following ends when the reader of the output has gone, also without a
     REQUIRE(bind(listener, reinterpret_cast<sockaddr*>(&address), length) == 0);
     REQUIRE(listen(listener, 1) == 0);
     getsockname(listener, reinterpret_cast<sockaddr*>(&address), &length);
-    std::thread server([listener] {
+    const std::string reply = "HTTP/1.1 200 OK\r\nContent-Type: text/event-stream\r\n\r\n" + stream_event(0);
+    ssize_t sent = 0, printed = 0;  // checked after the joins: Catch2's assertions are not thread-safe
+    std::thread server([&] {
         const int fd = accept(listener, nullptr, nullptr);
-        const std::string reply = "HTTP/1.1 200 OK\r\nContent-Type: text/event-stream\r\n\r\n" + stream_event(0);
-        CHECK(send(fd, reply.data(), reply.size(), MSG_NOSIGNAL) == static_cast<ssize_t>(reply.size()));
+        sent = send(fd, reply.data(), reply.size(), MSG_NOSIGNAL);
         char byte = 0;
         while (recv(fd, &byte, 1, 0) > 0) {
         }
@@ -266,12 +267,14 @@ TEST_CASE("following ends when the reader of the output has gone, also without a
     Client client({{"127.0.0.1", ntohs(address.sin_port), ""}, ""});
     std::thread reader([&] {
         char byte = 0;
-        CHECK(read(out[0], &byte, 1) == 1);
+        printed = read(out[0], &byte, 1);
         close(out[0]);
     });
     CHECK(run_tail(console, client, {.streams = {"s"}, .from = "end", .follow = true}) == Exit::ok);
     reader.join();
     server.join();
+    CHECK(sent == static_cast<ssize_t>(reply.size()));
+    CHECK(printed == 1);
     close(listener);
     fclose(console.out);
 }

@@ -3,6 +3,7 @@
 #include "cluster/detail/connection.h"
 #include "hellos.h"
 #include "os/clock.h"
+#include "support/reserved_port.h"
 
 #include <catch2/catch_test_macros.hpp>
 
@@ -70,8 +71,14 @@ class Heard {
     Told told_;
 };
 
+struct SkippingClock final : os::RealClock {
+    std::int64_t monotonic_us() override { return os::RealClock::monotonic_us() + skipped_ms * 1000; }
+    std::atomic<std::int64_t> skipped_ms{0};
+};
+
 struct TestNode {
     std::string name;
+    weir::test::ReservedPort port;  // also while the node does not listen
     std::string address;
     std::unique_ptr<Listener> listener;
     Heard heard;
@@ -80,8 +87,8 @@ struct TestNode {
 
 // Three nodes with real sockets on loopback; ports are the kernel's choice.
 struct TestCluster {
-    os::RealClock clock;
-    TestNode n1{"n1", {}, {}, {}, {}}, n2{"n2", {}, {}, {}, {}}, n3{"n3", {}, {}, {}, {}};
+    SkippingClock clock;
+    TestNode n1{"n1", {}, {}, {}, {}, {}}, n2{"n2", {}, {}, {}, {}, {}}, n3{"n3", {}, {}, {}, {}, {}};
     Members members;
     LinksOptions options;             // of all; hello and members come from here
     std::atomic<bool> echoes = true;  // calls are answered with their own bytes
@@ -89,7 +96,7 @@ struct TestCluster {
     TestCluster() {
         std::string list;
         for (TestNode* node : {&n1, &n2, &n3}) {
-            Result<Listener> listener = Listener::open("127.0.0.1:0");
+            Result<Listener> listener = Listener::open("127.0.0.1:" + std::to_string(node->port.number()));
             REQUIRE(listener);
             node->listener = std::make_unique<Listener>(std::move(listener).value());
             node->address = node->listener->address();
@@ -388,11 +395,13 @@ TEST_CASE("nothing of an old connection arrives after a new one has begun") {
 
 TEST_CASE("a peer that says nothing is given up") {
     TestCluster t;
-    t.start(t.n2, [](LinksOptions& options) { options.silence_ms = 50; });
+    t.start(t.n2);
     HandNode silent(t, t.n1, t.n2);
+    t.link(t.n2, t.n1);
+    t.clock.skipped_ms = long_ms;  // a short silence_ms would also limit the handshake
     REQUIRE(t.n2.heard.wait([&](const Told& now) { return now.story.size() == 2; }));
     CHECK(t.n2.heard->story == std::vector<std::string>{"+n1", "-n1"});
-    CHECK(t.n2.heard->reasons.front().find("silent for 50 ms") != std::string::npos);
+    CHECK(t.n2.heard->reasons.front().find("silent for 60000 ms") != std::string::npos);
     silent.read_to_end();
 }
 

@@ -13,6 +13,15 @@ using namespace weir::http::test;
 using weir::http::Server;
 using weir::http::ServerOptions;
 
+namespace {
+
+// The loop accepts a new connection in one turn and reads it in a later one, so it has read what was sent before.
+void wait_until_read(const Door& door) {
+    REQUIRE(door.ask(request("GET", "/livez")).status == 200);
+}
+
+}  // namespace
+
 TEST_CASE("A head has 10 seconds, an idle connection 75") {
     Door door;
     Client slow = door.client();
@@ -20,7 +29,8 @@ TEST_CASE("A head has 10 seconds, an idle connection 75") {
     CHECK(idle.ask(request("GET", "/livez")).status == 200);
     slow.send("GET / HTTP/1.1\r\nHo");
     CHECK_FALSE(slow.heard(1000));  // at 0 s
-    REQUIRE(door.turn_until_heard(slow, 6));
+    wait_until_read(door);
+    door.clock.advance_s(11);
     const Response late = slow.receive();
     CHECK(late.status == 408);
     CHECK(has(late.body, "\"retryable\":true"));
@@ -53,6 +63,7 @@ TEST_CASE("A body must move 1 KiB a second") {
         "40000\r\n\r\n");
     CHECK(client.receive().status == 100);
     client.send(std::string(20'000, ' '));
+    wait_until_read(door);
     door.clock.advance_s(11);
     CHECK_FALSE(client.heard(1000));  // fast enough so far: another window
     client.send(std::string(100, ' '));

@@ -209,8 +209,8 @@ TEST_CASE("Reads wait for their own writes, and for min_index") {
 }
 
 TEST_CASE("Large results are streamed at the client's pace", "[large]") {
+    std::atomic<std::int64_t> produced{0};  // the last query runs until the door has gone
     Door door;
-    std::atomic<std::int64_t> produced{0};
     constexpr std::int64_t rows = 3000;
     door.pool.script([&](const query::QueryRequest&, query::ResultSink& sink) -> Result<query::QuerySummary> {
         produced = 0;

@@ -327,6 +327,8 @@ TEST_CASE("an idle tail beats, with a place that retention does not pass so soon
     w.files.entry(*w.access, 100, {}, 40);
     w.files.commit();
     w.door->catalog.shard.commit(40, {});
+    // The live thread refuses this after it has seen the commit.
+    CHECK(w.door->ask(request("GET", "/v1/streams/none/tail")).status == 404);
     REQUIRE(w.door->turn_until_heard(tail, 8));
     CHECK(tail.read_until("\n\n") == ":\nid: 0:41:0\n\n");
     REQUIRE(w.door->turn_until_heard(tail, 8));

@@ -231,13 +231,13 @@ TEST_CASE("pings are answered, and a peer that answers none has gone") {
     ws.frame(0x89, "hello");
     CHECK(ws.next() == 10);
     CHECK(ws.payload == "hello");
-    REQUIRE(w.door->turn_until_heard(ws.client(), 2));  // far below 45 s between two looks of the loop
+    w.door->clock.advance_s(16);
     CHECK(ws.next() == 9);
     ws.frame(0x8a, "");
     // Silent from here on.
     int opcode = 0;
     while (opcode >= 0) {
-        REQUIRE(w.door->turn_until_heard(ws.client(), 2));  // far below 45 s between two looks of the loop
+        REQUIRE(w.door->turn_until_heard(ws.client(), 2));
         opcode = ws.next();
         CHECK((opcode == 9 || opcode == -1));
     }
@@ -253,6 +253,7 @@ TEST_CASE("a WebSocket whose client is slow to come to a ping stays open") {
     SocketClient other(w.door->client());
     slow.say(R"({"op":"sub","id":1,"topic":"streams/access","from":"beginning","credit":1000000})");
     CHECK(has(slow.hear(), "subscribed"));
+    REQUIRE(slow.client().heard(20'000));  // until events wait for it, it is only silent
     // The other's pings tell that the loop has looked at both.
     const auto turn = [&] {
         w.door->clock.advance_s(16);
@@ -346,7 +347,7 @@ TEST_CASE("a client that subscribes without end and reads nothing is not heard, 
             ws.say(subscribe);
             ws.say(R"({"op":"unsub","id":1})");
         }
-        ws.frame(0x89, "done");
+        ws.say(R"({"op":"last","id":2})");  // a ping gets no pong while much is unsent
     });
     // It comes to a stop, far from its last message.
     const auto unsent = [&] { return w.door->metrics.read("weir_tail_unsent_bytes").value; };
@@ -360,15 +361,17 @@ TEST_CASE("a client that subscribes without end and reads nothing is not heard, 
     }
     enough = true;
     // What it said is heard as it reads, in order, and nothing is left out.
-    int opcode = 0;
     bool on = false;
-    while ((opcode = ws.next()) != 10) {
-        REQUIRE(opcode == 1);
+    while (true) {
+        REQUIRE(ws.next() == 1);
+        if (ws.payload.starts_with(R"({"op":"error","id":2,)")) break;
         CHECK(has(ws.payload, "subscribed"));
         on = true;
     }
     talker.join();
     CHECK(on);
+    ws.frame(0x89, "done");
+    CHECK(ws.next() == 10);
     CHECK(ws.payload == "done");
 }
 
@@ -387,12 +390,12 @@ TEST_CASE("steps of filtered tails that have gone take their places until they a
     const std::string sub = R"({"op":"sub","id":1,"topic":"streams/access","where":"status = 200"})";
     for (std::size_t i = 0; i < filtered_max; ++i) {
         ws.say(sub);
+        while (runs == 0)  // until its thread is held in a step, it frees the places of those that have gone
+            std::this_thread::yield();
         ws.say(R"({"op":"unsub","id":1})");
     }
     ws.say(sub);
     CHECK(has(ws.hear(), R"({"op":"end","id":1,"code":"overloaded")"));
-    while (runs == 0)  // its thread may not have come to it yet
-        std::this_thread::yield();
     CHECK(runs == 1);
     go = true;
     std::string heard;

@@ -303,7 +303,9 @@ TEST_CASE("pool: a worker whose files fail is not asked again") {
 
 TEST_CASE("pool: a slow reader holds the worker back until the deadline") {
     PoolShard s;
-    auto pool = Pool::make(options_for(s.shard.dir()));
+    PoolOptions options = options_for(s.shard.dir());
+    options.grace_ms = 600'000;  // a worker that gets no CPU for a while is not killed before its first row
+    auto pool = Pool::make(options);
     CHECK(run(*pool, "SELECT 1") == "1");  // its worker is there, and has all of the second for rows
     QueryRequest request = request_for(endless_rows, 1000);
     request.rows_max = INT64_MAX;
@@ -390,6 +392,7 @@ TEST_CASE("rule: a large SQLite log holds new reads: an idle worker reads nothin
     PoolShard s;
     PoolOptions options = options_for(s.shard.dir());
     options.workers_max = 1;
+    options.grace_ms = 600'000;  // the worker ends the endless query itself, however late it gets a CPU
     auto pool = Pool::make(options);
     const auto leaves_no_snapshot = [&](const QueryRequest& request, const std::string& want) {
         INFO(request.sql);

@@ -168,9 +168,10 @@ struct Life {
     bool see_everything() { return shard->wait_visible(shard->committed(), std::chrono::seconds(60)); }
 
     // Whatever was posted before has been looked at by admission, and what that led to is committed and answered, when
-    // two entries that change nothing are committed, one after the other. Works while apply stands still.
+    // four entries are committed: the one in flight, one that admission began before it saw the post, the post's own,
+    // and one more, because an entry counts as committed before its answers leave. Works while apply stands still.
     void settle_admission(ObjectId stream) {
-        for (int i = 0; i < 2; i++) {
+        for (int i = 0; i < 4; i++) {
             const auto before = shard->committed();
             shard::Control nothing;
             nothing.section = log::encode_section(log::Retain{stream, INT64_MIN, -1, INT64_MIN});

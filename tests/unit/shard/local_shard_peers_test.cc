@@ -9,6 +9,12 @@
 namespace weir::shard::test {
 namespace {
 
+struct TurnedClock final : Clock {
+    std::int64_t wall_ms() override { return t0 + us / 1000; }
+    std::int64_t monotonic_us() override { return us += look_us; }
+    std::atomic<std::int64_t> us{1'000'000}, look_us{0};
+};
+
 class ThreeShards {
   public:
     struct One {
@@ -23,6 +29,7 @@ class ThreeShards {
             open(nodes_[id - 1], id);
     }
     ~ThreeShards() {
+        clock_.look_us = 1'000;  // a stop waits for deadlines
         for (One& node : nodes_)
             node.disk.flush.open();
     }
@@ -43,6 +50,7 @@ class ThreeShards {
             on_way_.drain(deliveries);
             for (const auto& deliver : deliveries)
                 deliver();
+            turn_clock();
             return condition();
         });
     }
@@ -55,6 +63,16 @@ class ThreeShards {
     std::atomic<int> sent_to_slow{0}, held_back{0};
 
   private:
+    // Time passes only when each raft loop has had a turn, so a thread that gets no CPU causes no election.
+    void turn_clock() {
+        for (One& node : nodes_) {
+            const auto turned = std::make_shared<os::Progress>();
+            node.shard->tell(
+                replica::message::ListUncommitted{[turned](LogIndex, const auto&) { turned->advance(1); }});
+            REQUIRE(turned->wait_for(1, std::chrono::seconds(60)));
+        }
+        clock_.us += 2'000;
+    }
     void open(One& node, consensus::NodeId id) {
         LocalShardOptions options = Life::small();
         options.data_dir = node.dir.path();
@@ -84,7 +102,7 @@ class ThreeShards {
         node.shard->start();
     }
 
-    os::RealClock clock_;
+    TurnedClock clock_;
     os::Inbox<std::function<void()>> on_way_{SIZE_MAX};
     std::array<One, 3> nodes_;
 };

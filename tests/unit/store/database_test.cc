@@ -116,7 +116,7 @@ TEST_CASE("the log is emptied when nobody reads it, and nobody is waited for") {
             REQUIRE(db->exec("INSERT INTO t VALUES (2)"));
             const auto start = std::chrono::steady_clock::now();
             CHECK_FALSE(emptied());
-            CHECK(std::chrono::steady_clock::now() - start < std::chrono::seconds(1));  // the busy timeout is 5 s
+            CHECK(std::chrono::steady_clock::now() - start < std::chrono::seconds(4));  // the busy timeout is 5 s
             CHECK(one(*reader, "SELECT count(*) FROM t") == before);
         } else {
             REQUIRE(db->exec("INSERT INTO t VALUES (3)"));
