@@ -35,6 +35,7 @@ qty ^ 2 | round(qty * 37, -1) | coalesce(done, '2026-01-01') | CASE WHEN paid TH
 extract(epoch FROM (done - ts) / 2) | coalesce(done, ts::date) | CASE WHEN paid THEN ts ELSE '2026-01-01' END
 substring(name, '[0-9]+') | '[1, 2, 3]'::jsonb->>-1 | sum(qty) OVER (ORDER BY ts RANGE INTERVAL '7 days' PRECEDING)
 sum(qty) OVER (ORDER BY ts::date RANGE BETWEEN INTERVAL '6 days' PRECEDING AND CURRENT ROW)
+lag(ts, 1, '2026-01-01') OVER (ORDER BY id) | extract(epoch FROM ts - lag(ts, 1, '2025-12-01') OVER (ORDER BY id))
 """
 # Asked as the WHERE of a list of ids.
 CONDITIONS = """
@@ -76,6 +77,12 @@ OWN_WORDS = [
     ("min(date((payload->>'at')::bigint))", "min(ts)::date"),
     ("countIf(payload->>'at' > DATE '2026-03-06' - 7)", "count(*) FILTER (WHERE ts > '2026-02-27')"),
     ("min(payload->>'score' || '/' || payload->>'user')", "min((payload->>'score') || '/' || (payload->>'user'))"),
+    ("median(ts), median(ts)::text",
+     "to_timestamp(percentile_cont(0.5) WITHIN GROUP (ORDER BY extract(epoch FROM ts))), "
+     "to_timestamp(percentile_cont(0.5) WITHIN GROUP (ORDER BY extract(epoch FROM ts)))"),
+    ("min(coalesce(done, 'open')), min(format('%s', ts))", "min(done), min(ts)"),
+    ("min(date(epoch_ms(ts), 'unixepoch')), min(date(ts / 1000, 'unixepoch'))", "min(ts)::date, min(ts)::date"),
+    ("countIf(split_part(name, '-', 2) <> 12)", "count(*) FILTER (WHERE split_part(name, '-', 2) <> '12')"),
     ("countIf(coalesce(qty::text, '0') > 9)", "count(*) FILTER (WHERE qty > 9)"),
 ]
 REFUSED = [
@@ -88,6 +95,9 @@ REFUSED = [
     ("SELECT id FROM o FETCH FIRST 3 ROWS ONLY", "FETCH", "LIMIT"),
     ("SELECT strftime('%Q', ts) FROM o", "'%Q'", "%Y"),
     ("SELECT date(ts, 'start of week') FROM o", "'start", "date_trunc"),
+    ("SELECT * FROM (VALUES (1, 2)) AS t(a, b)", "(a", "WITH t(a, b)"),
+    ("SELECT ts::date FROM o EXCEPT SELECT date_trunc('day', ts) FROM o", "EXCEPT", "epoch_ms(x)"),
+    ("SHOW COLUMNS FROM o", "COLUMNS", "DESCRIBE"),
     ("SELECT ts::date, ts + interval '1 day', nope FROM o", "nope", "no such column"),
 ]
 
@@ -133,6 +143,12 @@ def test_everyday_questions_have_postgresqls_answers():
     texts.append("SELECT extract(epoch FROM gap) FROM (SELECT id, ts - lag(ts) OVER (ORDER BY id) AS gap FROM o) x "
                  "ORDER BY id")
     texts.append("SELECT extract(epoch FROM wait)::int FROM (SELECT avg(done - ts) AS wait FROM o) x")
+    texts += ["VALUES (TIMESTAMP '2026-03-06', 1)", "SELECT NULL UNION ALL SELECT max(ts) FROM o",
+              "WITH t(a) AS (VALUES (NULL), (TIMESTAMP '2026-03-06')) SELECT a, a > '2026-01-01' FROM t",
+              "SELECT * FROM (SELECT max(ts) FROM o UNION ALL SELECT NULL) x",
+              "SELECT extract(epoch FROM column1) FROM (VALUES (INTERVAL '1 hour'), (NULL)) x",
+              "WITH l AS (SELECT id, ts AT TIME ZONE 'Asia/Tokyo' AS t FROM o) "
+              "SELECT t::timestamp AT TIME ZONE 'Asia/Tokyo' FROM l ORDER BY id"]
     questions = [(text, text) for text in texts] + [(f"SELECT {a} FROM o", f"SELECT {b} FROM o") for a, b in OWN_WORDS]
     questions.append(("SELECT id FROM o ORDER BY payload->>'score' DESC, id",
                       "SELECT id FROM o ORDER BY (payload->>'score')::int DESC, id"))
@@ -175,6 +191,16 @@ def test_errors_and_warnings_name_our_spelling():
             ("SELECT date_trunc('day', ts) AS ts FROM o GROUP BY ts", "GROUP BY 1"),
             ("SELECT id FROM o WHERE ts > now() - 100 * 86400", "milliseconds"),
             ("SELECT -value FROM json_each('[\"1,200.50\"]')", "'1,200.50'"),
+            ("SELECT t AT TIME ZONE 'Asia/Tokyo' FROM (SELECT ts AT TIME ZONE 'Asia/Tokyo' AS t FROM o)",
+             "t::timestamp"),
+            ("SELECT format('{} of {}', id, name) FROM o", "take %s"),
+            ("SELECT format('%s %L', id, name) FROM o", "take %s"),
+            ("SELECT strftime(ts, '%H:%M:%S.%f') FROM o", "write %f"),
+            ("SELECT qty * 100 || '%' FROM o", "(a * 100) ||"),
+            ("SELECT done::time - ts::time FROM o", "INTERVAL"),
+            ("SELECT id FROM o WHERE ts::date > '03/01/2026'", "'2026-03-01'"),
+            ("SELECT id FROM o WHERE ts::time > '5 pm'", "'17:00'"),
+            ("SELECT sum(qty) OVER (ORDER BY ts::date RANGE 7 PRECEDING) FROM o", "INTERVAL '7 days'"),
             ("CREATE ALERT recent AS SELECT id FROM o WHERE ts > now() - 300", "INTERVAL '300 seconds'"),
         ]:
             assert warning in " ".join(json.loads(server.sql_answer(text)[2])["warnings"]), text
@@ -213,6 +239,38 @@ def test_everyday_views_know_their_days_durations_and_texts() -> None:
         server.sql(f"CREATE STREAM d AS {ends}")
         wait_live(server, "d")
         assert server.sql("SELECT * FROM d ORDER BY id") == server.sql(f"{ends} ORDER BY id")
+
+
+def test_everyday_times_are_shown_in_queries_and_views_keep_their_milliseconds() -> None:
+    items = "median(ts) AS a, min(printf('%s %d', ts, ts)) AS b, min(coalesce(done, 'open')) AS c"
+    shown, ms = "2026-03-06T00:00:00.000Z", 1772755200000
+    with Server() as server:
+        server.sql("CREATE STREAM s (ts TIMESTAMP, done TIMESTAMP)")
+        server.sql(f"CREATE MATERIALIZED VIEW v AS SELECT {items}, avg(done - ts) AS wait FROM s")
+        server.post("s", json.dumps({"ts": shown, "done": shown}))
+        wait_live(server, "v")
+        assert server.sql(f"SELECT {items} FROM s") == [[shown, f"{shown} {ms}", shown]]
+        assert server.sql("SELECT * FROM v") == [[ms, f"{ms} {ms}", ms, 0]]
+        assert server.sql("SELECT c - ts, c / 1000, c = ts FROM (SELECT ts, coalesce(done, '') AS c FROM s)") == [
+            [0, ms // 1000, 1]]
+        assert server.sql("SELECT upper(coalesce(nullif(done, ts), 'open')) || '!' FROM s") == [["OPEN!"]]
+        assert server.sql("SELECT 'total' UNION ALL SELECT ts FROM s") == [["total"], [shown]]
+        assert server.sql("SELECT date(253402300799, 'unixepoch')") == [["9999-12-31"]]
+        assert server.sql("DESCRIBE v")[3] == ["wait", "REAL"]  # a sink makes its column from this type
+
+
+def test_everyday_show_tables_and_describe() -> None:
+    with Server() as server:
+        server.sql('CREATE STREAM "my-s" (n INTEGER, ts TIMESTAMP)')
+        server.sql("CREATE TABLE t (k TEXT, PRIMARY KEY (k))")
+        server.sql('CREATE MATERIALIZED VIEW v AS SELECT count(*) AS n FROM "my-s"')
+        assert server.sql("SHOW TABLES") == [["my-s", "stream"], ["t", "table"], ["v", "view"]]
+        assert server.sql("SHOW CONNECTIONS") == []
+        for text in "DESCRIBE my-s", 'describe stream "my-s";':
+            assert server.sql(text) == [["n", "INTEGER"], ["ts", "TIMESTAMP"]]
+        assert server.sql("DESCRIBE TABLE t") == [["k", "TEXT"]]
+        assert server.sql("DESCRIBE sys.connections")[0] == ["name", "TEXT"]
+        assert server.sql_answer("DESCRIBE nope")[0] == 404
 
 
 def test_everyday_json_values_are_ordered_and_tested_by_what_they_say():

@@ -322,7 +322,8 @@ def test_a_limited_key_reads_a_flow_only_if_it_reads_all_its_inputs() -> None:
             assert status == 403 and "secret" not in answer and "shop_j" not in answer, (statement, answer)
         for name in ("shop_d", "shop_chain", "shop_t", "shop_v", "shop_j"):
             assert ops.attempt(f"SELECT * FROM {name}")[0] == 200
-            for statement in ("SELECT * FROM %", "SELECT * FROM %_dead_letters", "EXPLAIN VIEW %", "DROP STREAM %",
+            for statement in ("SELECT * FROM %", "SELECT * FROM %_dead_letters", "EXPLAIN VIEW %", "DESCRIBE %",
+                              "DROP STREAM %",
                               "CREATE STREAM shop_x AS SELECT * FROM %",
                               "CREATE OR REPLACE STREAM % AS SELECT * FROM shop_s",
                               "CREATE STREAM shop_x AS SELECT s.id FROM shop_s s JOIN % t ON t.id = s.id"):

@@ -20,7 +20,8 @@ namespace weir::query {
 // What EXPLAIN stands before; EXPLAIN QUERY PLAN is no such statement, the engine answers that itself.
 struct ExplainStatement {
     bool is_view = false;
-    std::string text;  // the query, its word EXPLAIN blanked so that positions stay; or the view's name
+    std::string text;          // the query, its word EXPLAIN blanked so that positions stay; or the name
+    bool is_describe = false;  // DESCRIBE name
 };
 std::optional<ExplainStatement> read_explain(std::string_view statement);
 

@@ -339,10 +339,26 @@ class QueryWorker {
         return Done{catalog_->applied(), false};
     }
 
+    Result<Done> describe(const std::string& name) {
+        const sql::TableShape* shape = catalog_->find(name);
+        TRY(Status(catalog_->status()));
+        if (shape == nullptr)
+            return Error{Errc::not_found, "there is no stream, view or table " + name + "; SHOW TABLES lists them"};
+        const std::vector<std::string> types;
+        ChannelSink sink(channel_, types);
+        sink.columns({{"name", "TEXT"}, {"type", "TEXT"}});
+        for (const auto& [column, type] : std::span(shape->columns).first(shape->columns.size() - shape->hidden))
+            (void)sink.row({store::Value::of(std::string_view(column)),
+                            store::Value::of(std::string_view(sql::shown_type(type)))});
+        sink.finish();
+        return Done{catalog_->applied(), false};
+    }
+
     Result<Done> run_in_snapshot(const QueryRequest& request, std::int64_t deadline_us) {
         TRY(catalog_->begin(request));
         const auto explain = read_explain(request.sql);
         if (explain && explain->is_view) return answer_lines(TRY(catalog_->explain_view(explain->text)));
+        if (explain && explain->is_describe) return describe(explain->text);
         std::vector<std::string> notes;
         if (explain) catalog_->explain_into(&notes);
         auto rewritten = sql::rewrite_query(explain ? explain->text : request.sql,

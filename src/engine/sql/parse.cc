@@ -126,7 +126,13 @@ Result<Statement> parse_show(Cursor& cursor) {
     if (cursor.accept({"SINKS"})) return Statement(Show{Show::What::sinks});
     if (cursor.accept({"SOURCES"})) return Statement(Show{Show::What::sources});
     if (cursor.accept({"ALERTS"})) return Statement(Show{Show::What::alerts});
-    return cursor.unexpected({"STREAMS", "VIEWS", "WATERMARKS", "QUERIES", "SINKS", "SOURCES", "ALERTS"});
+    if (cursor.accept({"TABLES"})) return Statement(Show{Show::What::tables});
+    if (cursor.accept({"CONNECTIONS"})) return Statement(Show{Show::What::connections});
+    if (cursor.sees({"COLUMNS"}) || cursor.sees({"CREATE"}))
+        return cursor.unsupported(cursor.peek(),
+                                  "DESCRIBE name lists columns; `weir stream info` and EXPLAIN VIEW show definitions");
+    return cursor.unexpected(
+        {"STREAMS", "VIEWS", "WATERMARKS", "QUERIES", "SINKS", "SOURCES", "ALERTS", "TABLES", "CONNECTIONS"});
 }
 
 Result<Statement> parse_cancel(Cursor& cursor) {
@@ -157,6 +163,8 @@ Result<Statement> parse_query(Cursor& cursor, std::string_view text) {
             if (!begins_query(cursor)) return cursor.unexpected({"SELECT", "WITH", "VALUES", "VIEW"});
         }
     }
+    if (cursor.sees({"DESCRIBE"}) && !cursor.peek(1).is_name())
+        return cursor.error(cursor.peek(1), "expected a stream, view or table after DESCRIBE");
     std::size_t to = from;
     while (cursor.peek().kind != TokenKind::end && !cursor.peek().is(";")) {
         to = cursor.peek().end();
@@ -176,11 +184,12 @@ Result<Statement> parse_first(Cursor& cursor, std::string_view text) {
     if (cursor.accept({"SHOW"})) return parse_show(cursor);
     if (cursor.accept({"CANCEL"})) return parse_cancel(cursor);
     if (cursor.accept({"FLUSH"})) return Statement(FlushView{TRY(cursor.name("a view after FLUSH"))});
-    if (begins_query(cursor) || cursor.sees({"EXPLAIN"})) return parse_query(cursor, text);
+    if (begins_query(cursor) || cursor.sees({"EXPLAIN"}) || cursor.sees({"DESCRIBE"})) return parse_query(cursor, text);
     for (const Refused& statement : refused) {
         if (first.is_word(statement.word)) return cursor.unsupported(first, statement.why);
     }
-    return cursor.unexpected({"SELECT", "CREATE", "ALTER", "DROP", "FLUSH", "SHOW", "WITH", "VALUES", "EXPLAIN"});
+    return cursor.unexpected(
+        {"SELECT", "CREATE", "ALTER", "DROP", "FLUSH", "SHOW", "WITH", "VALUES", "EXPLAIN", "DESCRIBE"});
 }
 
 constexpr std::size_t nesting_max = 200;  // SQLite's parser gives up at half of that
@@ -275,6 +284,12 @@ std::string show_sql(const Show& statement) {
             return "SELECT iif(view IN (SELECT name FROM sys.views WHERE kind = 'view'), view, view || ' (' || stream "
                    "|| "
                    "')') AS view, partition, watermark, max_event_time, idle FROM sys.watermarks ORDER BY 1, 2";
+        case Show::What::tables:  // to a query, streams and views are tables too
+            return "SELECT name, kind FROM sys.views UNION ALL SELECT name, 'stream' FROM sys.streams WHERE name NOT "
+                   "IN "
+                   "(SELECT name FROM sys.views) ORDER BY name";
+        case Show::What::connections:
+            return "SELECT * FROM sys.connections ORDER BY name";
         case Show::What::sinks:
             return "SELECT * FROM sys.sinks ORDER BY name";
         case Show::What::sources:

@@ -276,9 +276,6 @@ std::vector<std::string> row_types(const CreateView& view, const record::Schema&
             if (item.aggregate == AggregateKind::count_star || item.aggregate == AggregateKind::count ||
                 item.aggregate == AggregateKind::count_distinct) {
                 type = "INTEGER";
-            } else if (keeps_duration(item.aggregate) &&
-                       expression_type(item.argument_sql, stream, view.semantics) == some_duration) {
-                type = some_duration;
             } else if (item.aggregate == AggregateKind::percentile_disc) {
                 type = expression_type(item.argument_sql, stream, view.semantics);
                 if (type != "INTEGER" && type != "REAL" && type != "TIMESTAMP") type = some_number;
@@ -289,6 +286,9 @@ std::vector<std::string> row_types(const CreateView& view, const record::Schema&
                 const bool number = type == "INTEGER" || type == "REAL";
                 if (item.aggregate == AggregateKind::sum && !number) type = some_number;
             }
+            if (keeps_duration(item.aggregate) &&
+                expression_type(item.argument_sql, stream, view.semantics) == some_duration)
+                type = type == "REAL" ? real_duration : some_duration;
         }
     }
     return types;

@@ -29,8 +29,10 @@ inline constexpr std::string_view some_text = "TEXT?";
 // The type of a day, which is text such as '2026-03-06', and of a length of time in milliseconds.
 inline constexpr std::string_view some_date = "DATE?";
 inline constexpr std::string_view some_duration = "DURATION?";
-// What people are told: a column of these has no single type, except that a day is text.
+inline constexpr std::string_view real_duration = "REAL DURATION?";  // such as an average
+// What people are told: a column of these has no single type, except a day and a real_duration.
 inline std::string shown_type(std::string_view type) {
+    if (type == real_duration) return "REAL";
     return std::string(type == some_date ? "TEXT" : type.ends_with('?') ? "" : type);
 }
 

@@ -238,7 +238,17 @@ struct ChangeAlert {
 };
 
 struct Show {
-    enum class What : std::uint8_t { streams, views, watermarks, queries, sinks, sources, alerts } what = What::streams;
+    enum class What : std::uint8_t {
+        streams,
+        views,
+        watermarks,
+        queries,
+        sinks,
+        sources,
+        alerts,
+        tables,
+        connections
+    } what = What::streams;
 };
 
 struct CancelQuery {
@@ -246,7 +256,7 @@ struct CancelQuery {
 };
 
 struct Select {
-    std::string text;  // SELECT, WITH, VALUES; EXPLAIN and EXPLAIN QUERY PLAN before one; EXPLAIN VIEW name
+    std::string text;  // SELECT, WITH, VALUES; EXPLAIN and EXPLAIN QUERY PLAN before one; EXPLAIN VIEW; DESCRIBE
 };
 
 using Statement = std::variant<CreateStream, CreateView, AlterStream, DropObject, FlushView, Show, Select, CancelQuery,

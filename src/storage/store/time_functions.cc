@@ -8,6 +8,8 @@
 //   weir_timestamp(x)            CAST: a number is seconds, ms, us or ns by its size, as at ingest. Text that is not a
 //                                time is an error; for weir_try_timestamp(x) it is NULL with a warning
 //   weir_time_text(x)            RFC 3339 where x is a time by the same rules, else x
+//   weir_shown_time(t)           rfc3339(t), but other text stays. sql/ still compares it as a time
+//   weir_seconds(x)              x, but in seconds if it is too large to be seconds: for SQLite's 'unixepoch'
 //   weir_milliseconds(x)         x, with a warning if it has the size of epoch seconds
 //   weir_date(t)                 '2026-03-06'
 //   weir_interval(x)             a length of time in whole ms, from a number or from text such as '2 days'
@@ -94,6 +96,21 @@ void time_as_text(sqlite3_context* context, int, sqlite3_value** arguments) {
     const std::optional<std::int64_t> ms = is_small ? std::nullopt : time_by_size(value);
     if (!ms) return sqlite3_result_value(context, arguments[0]);
     give_string(context, record::format_rfc3339(*ms));
+}
+
+void show_time(sqlite3_context* context, int, sqlite3_value** arguments) {
+    const Value value = value_of(arguments[0]);
+    if (value.type == ValueType::text && !record::parse_time(value.text))
+        return sqlite3_result_value(context, arguments[0]);
+    if (const auto ms = time_argument(context, arguments[0])) give_string(context, record::format_rfc3339(*ms));
+}
+
+void as_seconds(sqlite3_context* context, int, sqlite3_value** arguments) {
+    constexpr double year_10000_s = 253'402'300'800;
+    const double number = sqlite3_value_double(arguments[0]);
+    const auto ms = number < year_10000_s ? std::nullopt : time_by_size(Value::of(number));
+    if (!ms) return sqlite3_result_value(context, arguments[0]);
+    sqlite3_result_double(context, static_cast<double>(*ms) / 1000);
 }
 
 void warn_of_seconds(sqlite3_context* context, int, sqlite3_value** arguments) {
@@ -219,6 +236,8 @@ Status register_time_functions(sqlite3* db, Warnings* warnings, bool bad_time_is
         {"weir_interval", 1, cast_to_interval},
         {"weir_local", 2, change_clock<true>},
         {"weir_milliseconds", 1, warn_of_seconds},
+        {"weir_seconds", 1, as_seconds},
+        {"weir_shown_time", 1, show_time},
         {"weir_strftime", 2, write_time},
         {"weir_time_text", 1, time_as_text},
         {"weir_timestamp", 1, bad_time_is_null ? cast_to_timestamp<true> : cast_to_timestamp<false>},

@@ -282,8 +282,10 @@ TEST_CASE("rewrite: whatever a TIMESTAMP is compared with becomes a time, or is 
           "a.ts > -5");
     // A time in what answers with one of its arguments, and in sums.
     where("coalesce(a.ts, 0) >= '2015-05-18'", "coalesce(a.ts, 0) >= weir_time('2015-05-18')");
-    where("coalesce(path, a.ts) < '2015-05-18'", "weir_time(coalesce(path, a.ts)) < weir_time('2015-05-18')");
-    where("CASE WHEN 1 THEN a.ts ELSE path END < 5", "weir_time(CASE WHEN 1 THEN a.ts ELSE path END) < 5");
+    where("coalesce(path, a.ts) < '2015-05-18'",
+          "weir_time(coalesce(path, weir_shown_time(a.ts))) < weir_time('2015-05-18')");
+    where("CASE WHEN 1 THEN a.ts ELSE path END < 5",
+          "weir_time(CASE WHEN 1 THEN weir_shown_time(a.ts) ELSE path END) < 5");
     where("iif(1, a.ts, now()) > ?", "iif(1, a.ts, now()) > weir_timestamp(?)");
     where("a.ts + 1000 > '2015-05-18'", "a.ts + 1000 > weir_time('2015-05-18')");
     where("(a.ts + 1) * 2 > 'x'", "(a.ts + 1) * 2 > 'x'");
@@ -327,7 +329,8 @@ TEST_CASE("rewrite: whatever a TIMESTAMP is compared with becomes a time, or is 
     where("strftime('%Y', a.ts) = '2015'", "strftime('%Y', rfc3339(a.ts)) = '2015'");
     where("time(a.ts - a._append_time) = 'x'", "time(rfc3339(a.ts - a._append_time)) = 'x'");
     where("datetime(a.ts / 1000, 'unixepoch') = 'x' AND datetime(a.ts, 'unixepoch') = 'x' AND date(path) = 'x'",
-          "datetime(a.ts / 1000, 'unixepoch') = 'x' AND datetime(rfc3339(a.ts), '+0 days') = 'x' AND date(path) = 'x'");
+          "datetime(weir_seconds(a.ts / 1000), 'unixepoch') = 'x' AND datetime(rfc3339(a.ts), '+0 days') = 'x' AND "
+          "date(path) = 'x'");
     // The answer of another comparison is no time.
     same("'x' = (a.ts > 5) AND 'x' = a.ts > 5 AND 5 < a.ts = 'x' AND 'x' = (a.ts + 1 > 5)");
     where("CASE WHEN 1 THEN a.ts > '2015-05-18' ELSE '2015-05-19' END = '2015-05-19'",
@@ -455,7 +458,7 @@ TEST_CASE("rewrite: what a query gives on may hold times, and is compared as one
         rewrites(inner + condition, inner + want);
     };
     outside("ts + 1", "x > '2020-01-01'", "weir_time(x) > weir_time('2020-01-01')");
-    outside("coalesce(path, ts)", "x < '2020-01-01'", "weir_time(x) < weir_time('2020-01-01')");
+    outside("coalesce(path, weir_shown_time(ts))", "x < '2020-01-01'", "weir_time(x) < weir_time('2020-01-01')");
     outside("CASE WHEN status = 1 THEN ts END", "x = ?", "x = weir_timestamp(?)");
     outside("iif(ts > 5, 'a', 'b')", "x = 'a'", "x = 'a'");
     outside("CASE WHEN ts > 5 THEN 'a' END", "x = 'a'", "x = 'a'");
@@ -562,7 +565,7 @@ TEST_CASE("rewrite: types of the result's columns") {
     types("SELECT ts FROM access UNION SELECT 1", {"TIMESTAMP"});
     types("SELECT max(ts) OVER (), min(ts, 5), max(ts) OVER w + 1 AS x, min(ts) FILTER (WHERE 1) OVER w y FROM access",
           {"TIMESTAMP", "", "", "TIMESTAMP"});
-    types("VALUES (1)", {});
+    types("VALUES (1, now())", {"", "TIMESTAMP"});
     types("EXPLAIN QUERY PLAN SELECT ts FROM access", {});
 }
 

@@ -266,6 +266,15 @@ class Converter {
         const bool are_truths = !literals.empty() && std::ranges::all_of(literals, [this](TokenSpan literal) {
             return says_truth(token(literal.first));
         });
+        for (const TokenSpan literal : literals) {
+            const std::string text = says(literal);
+            // '2026' and '2026-03' sort correctly among dates, and '09' among times of day.
+            if (has_date && text.size() > 4 && text[4] != '-' && !says_time(literal))
+                warn("a date is compared as text, " + place_of(token(literal.first)) +
+                     "; write a date as '2026-03-01'");
+            if (has_clock && text.find_first_not_of("0123456789:.") != std::string::npos)
+                warn("a time of day is compared as text, " + place_of(token(literal.first)) + "; write it as '17:00'");
+        }
         if ((are_times && (has_date || orders_json)) || (has_date && orders_json && literals.empty())) {
             for (const TokenSpan part : parts)
                 wrap(operands_.bare(part), "weir_try_timestamp");
@@ -303,8 +312,9 @@ class Converter {
                     warn("-> gives JSON, in which text has quotes; use ->> to compare with text");
             }
         } else if (has_number && literals.empty()) {
+            // Text that is no number is unequal to it, but neither less nor greater.
             for (const TokenSpan text : texts)
-                wrap(text, "weir_json_number");
+                wrap(text, asks != Asks::order && scopes_.is_query() ? "weir_json_order" : "weir_json_number");
         } else if (has_number && literals.size() + 1 <= parts.size() &&
                    operands_.is_number(parts[is_text(operands_.bare(parts[0])) ? 1 : 0])) {
             for (const TokenSpan literal : literals)
@@ -388,7 +398,7 @@ class Converter {
         }
         if (token(at).is_word("not")) ++at;
         if (is_word(token(at), pattern_words)) {
-            if (operands_.kind_of(left) != TimeKind::no) wrap(left, "rfc3339");
+            show(left);
             if (is_third_ && says_truth(token(at + 1)) && operands_.is_json(left))
                 wrap(left, "weir_json_like", ", " + std::string(token(at + 1).text));
             return {};
@@ -464,7 +474,9 @@ class Converter {
 
     // As text a TIMESTAMP is what it shows: `substr(ts, 1, 10)` is its day.
     void show(TokenSpan span) {
-        if (operands_.kind_of(span) != TimeKind::no) wrap(span, "rfc3339");
+        const TimeKind kind = operands_.kind_of(span);
+        if (kind != TimeKind::no)
+            wrap(span, kind == TimeKind::mixed && scopes_.is_query() ? "weir_shown_time" : "rfc3339");
     }
     void text_call(std::size_t at) {
         for (const TokenSpan argument : operands_.split({at + 2, scopes_.closing(at + 1)}))

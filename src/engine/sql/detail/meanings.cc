@@ -101,8 +101,10 @@ class TypeConverter {
         const TimeKind kind = operands_.kind_of(span);
         if (kind != TimeKind::no) wrap(span, kind == TimeKind::time ? "rfc3339(" : "weir_time_text(");
     }
-    void read_as_number(TokenSpan span) {
+    // In a sum, the next step converts what may be a time.
+    void read_as_number(TokenSpan span, bool is_in_sum = false) {
         if (operands_.is_json(span) || operands_.is_text(span)) wrap(span, "weir_number(");
+        if (!is_in_sum && scopes_.is_query() && operands_.kind_of(span) == TimeKind::mixed) wrap(span, "epoch_ms(");
     }
     void sort_by_number(TokenSpan span) {
         if (operands_.is_json(span)) wrap(span, "weir_json_order(");
@@ -161,16 +163,67 @@ class TypeConverter {
         if (is_word(name, row_pickers) && arguments.size() == (name.text.size() > 5 ? 2U : 1U))
             add_event_order(at, close);
         choose_among_times(name.is_word("nullif") ? arguments : operands_.choices({at, close + 1}));
+        if (scopes_.is_query()) query_call(at, arguments);
         return {};
     }
 
-    // coalesce(ts, '2026-03-01') and coalesce(ts, current_date) are times.
+    void query_call(std::size_t at, const std::vector<TokenSpan>& arguments) {
+        const Token& name = token(at);
+        if (operands_.is_middle_time({at, at + 1})) {  // its REAL becomes whole milliseconds
+            const std::size_t end = token(last_of_call(at)).end();
+            replace(at, "bucket(" + std::string(name.text));
+            edits_.push_back({Edit::Order::closes, end, end, ", '1ms')", end});  // before outer ones
+        }
+        if ((name.is_word("lag") || name.is_word("lead")) && arguments.size() == 3)
+            choose_among_times({arguments[0], arguments[2]});
+        if (name.is_word("weir_local") && !token(at + 2).is_word("weir_timestamp")) {
+            for (std::size_t i = arguments[0].first; i < arguments[0].last; ++i)
+                if (scopes_.names_local_time(i))
+                    warn(std::string(token(i).text) +
+                         " is already a local time, and AT TIME ZONE takes it for UTC; "
+                         "to convert it back, write " +
+                         std::string(token(i).text) + "::timestamp AT TIME ZONE ...");
+        }
+        if (!is_string(arguments[0])) return;
+        const std::string format = token_value(token(arguments[0].first));
+        if (name.is_word("printf") || name.is_word("format")) format_values(format, arguments);
+        if ((name.is_word("strftime") || name.is_word("weir_strftime")) && format.find("%S.%f") != std::string::npos)
+            warn("in strftime(), %f is the seconds with their fraction; write %f instead of %S.%f");
+    }
+
+    // A time is text for %s and milliseconds for %d.
+    void format_values(const std::string& format, const std::vector<TokenSpan>& arguments) {
+        std::size_t next = 1;
+        for (std::size_t i = format.find('%'); i < format.size(); i = format.find('%', i + 1)) {
+            i = format.find_first_not_of("-+ #!,.0123456789l", i + 1);
+            if (i == std::string::npos || format[i] == '*') return;
+            if (format[i] == '%') continue;
+            if (std::string_view("cdeEfgGiopqQrsuwxXz").find(format[i]) == std::string_view::npos) {
+                next = 1;  // SQLite stops here
+                break;
+            }
+            if (next < arguments.size() && std::string_view("sqQwz").find(format[i]) != std::string_view::npos)
+                show(arguments[next]);
+            ++next;
+        }
+        if (next == 1 && arguments.size() > 1)
+            warn("format() and printf() take %s, %d, %.2f and %Q; they do not know {}, %L, %I or %1$s");
+    }
+
+    // coalesce(ts, '2026-03-01') and coalesce(ts, current_date) are times. Beside other text, a time is shown as text.
     void choose_among_times(const std::vector<TokenSpan>& values) {
         if (std::ranges::none_of(values, [this](TokenSpan v) { return operands_.kind_of(v) == TimeKind::time; }))
             return;
-        for (const TokenSpan value : values)
+        bool has_text = false;
+        for (const TokenSpan value : values) {
             if ((is_string(value) && check_time(value)) || operands_.measure_of(value) == Measure::date)
                 enclose(value, "weir_timestamp(");
+            else
+                has_text = has_text || is_string(value) || operands_.is_text(value);
+        }
+        if (!has_text || !scopes_.is_query()) return;
+        for (const TokenSpan value : values)
+            if (operands_.kind_of(value) == TimeKind::time) enclose(value, "weir_shown_time(");
     }
 
     // Only extract() takes (b - a) / 2 for a length of time. Elsewhere (b - a) / 86400000 is a number of days.
@@ -182,15 +235,21 @@ class TypeConverter {
                 std::ranges::any_of(Operands::pieces(span, operands_.operators(span)), is_duration));
     }
 
+    // With its FILTER and OVER.
+    std::size_t last_of_call(std::size_t at) const {
+        std::size_t last = scopes_.closing(at + 1);
+        while ((token(last + 1).is_word("filter") && token(last + 2).is("(")) || token(last + 1).is_word("over"))
+            last = token(last + 2).is("(") ? scopes_.closing(last + 2) : last + 2;
+        return last;
+    }
+
     // It chooses among keys, and the chosen key gives its value back. SQLite's own min() and max() stay, because the
     // other columns of a group come from the row that they choose.
     void extreme(std::size_t at, const std::vector<TokenSpan>& arguments) {
         if (std::ranges::none_of(arguments, [this](TokenSpan a) { return operands_.is_json(a); })) return;
         for (const TokenSpan argument : arguments)
             enclose(argument, "weir_json_key(");
-        std::size_t last = scopes_.closing(at + 1);
-        while ((token(last + 1).is_word("filter") && token(last + 2).is("(")) || token(last + 1).is_word("over"))
-            last = token(last + 2).is("(") ? scopes_.closing(last + 2) : last + 2;
+        const std::size_t last = last_of_call(at);
         replace(at, "weir_json_value(" + std::string(token(at).text));
         edits_.push_back({Edit::Order::closes, token(last).end(), token(last).end(), ")"});
     }
@@ -230,7 +289,10 @@ class TypeConverter {
         }
         const TokenSpan next = which + 1 < arguments.size() ? arguments[which + 1] : TokenSpan{};
         const bool says_seconds = is_string(next) && same_word(token_value(token(next.first)), "unixepoch");
-        if (says_seconds && operands_.type_of(time) == "TIMESTAMP") replace(next.first, "'+0 days'");
+        if (says_seconds && operands_.type_of(time) == "TIMESTAMP")
+            replace(next.first, "'+0 days'");
+        else if (says_seconds && scopes_.is_query() && !time.empty())
+            enclose(time, "weir_seconds(");
         if (!says_seconds && (operands_.is_json(time) || operands_.measure_of(time) == Measure::number))
             wrap(time, "weir_time_text(");
     }
@@ -247,12 +309,18 @@ class TypeConverter {
 
     void computed(TokenSpan span) {
         std::vector<std::size_t> between = operands_.operators(span);
+        const bool joins_texts = std::ranges::any_of(between, [this](std::size_t at) { return token(at).is("||"); });
         std::erase_if(between, [this](std::size_t at) { return !is_op(token(at), arithmetic); });
         if (between.empty() && !token(span.first).is("-")) return;
+        if (joins_texts && !between.empty()) warn("|| is computed before + - * and /; write (a * 100) || '%'");
         const std::vector<Operands::Term> terms = operands_.terms(span);
         const Operands::Sum sum = operands_.sum_of(terms);
         if (sum.counts_days) wrap(span, sum.measure == Measure::date ? "weir_date(" : "weir_duration_part('day', ");
         for (const Operands::Term& term : terms) {
+            if (token(term.span.first).is_word("time") && token(term.span.first + 1).is("("))
+                warn(
+                    "a time of day is text, so only its hour is added or subtracted; compute with TIMESTAMPs and "
+                    "INTERVALs, such as ts::date + INTERVAL '10:30:00'");
             const Measure measure = operands_.measure_of(term.span);
             if (measure == Measure::date ||
                 (measure == Measure::other && (sum.has_bare_time || (sum.counts_days && is_string(term.span)))))
@@ -265,7 +333,7 @@ class TypeConverter {
         for (TokenSpan piece : Operands::pieces(span, between)) {
             while (!piece.empty() && token(piece.first).is("-"))
                 ++piece.first;
-            read_as_number(piece);
+            read_as_number(piece, !terms.empty());
         }
     }
 
@@ -335,6 +403,9 @@ class TypeConverter {
         if (!token(at).is_word("range")) return;
         for (; at < operands_.count() && !token(at).is(")"); ++at) {
             if (token(at).is("(")) at = scopes_.closing(at);
+            if (token(at).kind == TokenKind::number && operands_.measure_of(term) == Measure::date &&
+                (token(at + 1).is_word("preceding") || token(at + 1).is_word("following")))
+                warn("a RANGE of dates does not count days; write RANGE INTERVAL '7 days' PRECEDING");
             if (!token(at).is_word("weir_interval") || token(at + 2).kind != TokenKind::number) continue;
             replace(at, "");
             if (operands_.measure_of(term) == Measure::date) enclose(term, "weir_timestamp(");

@@ -59,6 +59,7 @@ constexpr auto number_functions = std::to_array<std::string_view>({"abs",
                                                                    "var_samp",
                                                                    "var_pop"});
 constexpr auto keep_durations = std::to_array<std::string_view>({"avg", "sum", "abs", "median", "percentile_cont"});
+constexpr auto interpolating = std::to_array<std::string_view>({"median", "percentile_cont", "approx_quantile"});
 constexpr auto text_results =
     std::to_array<std::string_view>({"strftime", "weir_strftime", "datetime", "substr", "substring", "replace", "trim",
                                      "ltrim", "rtrim", "lower", "upper", "split_part", "weir_left", "weir_right",
@@ -83,7 +84,8 @@ bool is_op(const Token& token, Words ops) {
 }
 
 bool is_number_type(std::string_view type) {
-    return type == "INTEGER" || type == "REAL" || type == "BOOLEAN" || type == some_number || type == some_duration;
+    return type == "INTEGER" || type == "REAL" || type == "BOOLEAN" || type == some_number || type == some_duration ||
+           type == real_duration;
 }
 
 bool is_word(const Token& token, Words words) {
@@ -283,6 +285,7 @@ Measure Operands::measure_of(TokenSpan span, int layer) const {
     if (layer > layers_max || !is_operand(span)) return Measure::other;
     if (const std::vector<Term> added = terms(span); !added.empty()) return sum_of(added, layer).measure;
     if (operators(span).empty()) {
+        if (is_middle_time(span, layer)) return Measure::time;
         if (is_word(token(span.first), keep_durations) && token(span.first + 1).is("(")) {
             const std::vector<TokenSpan> values = split({span.first + 2, scopes_.closing(span.first + 1)});
             return !values.empty() && measure_of(values[0], layer + 1) == Measure::duration ? Measure::duration
@@ -290,7 +293,8 @@ Measure Operands::measure_of(TokenSpan span, int layer) const {
         }
         const std::string type = scopes_.type_of(span);
         if (kind_of_type(type) != TimeKind::no) return Measure::time;
-        if (type == some_date || type == some_duration) return type == some_date ? Measure::date : Measure::duration;
+        if (type == some_date) return Measure::date;
+        if (type == some_duration || type == real_duration) return Measure::duration;
         Measure chosen = Measure::other;
         for (const TokenSpan value : choices(span))
             chosen = std::max(chosen, measure_of(value, layer + 1));
@@ -326,12 +330,20 @@ bool Operands::begins_operand(std::size_t i) const {
     return opens || (before.kind == TokenKind::op && !before.is(")"));  // a sign, not what stands between two
 }
 
+bool Operands::is_middle_time(TokenSpan call, int layer) const {
+    if (!scopes_.is_query() || !is_word(token(call.first), interpolating) || !token(call.first + 1).is("("))
+        return false;
+    const std::vector<TokenSpan> values = split({call.first + 2, scopes_.closing(call.first + 1)});
+    return !values.empty() && chooses_time(values[0], layer + 1);
+}
+
 TimeKind Operands::kind_of(TokenSpan span, int layer) const {
     span = bare(span);
     if (layer > layers_max || !is_operand(span) || is_converted(span)) return TimeKind::no;
     if (const TimeKind kind = kind_of_type(scopes_.type_of(span)); kind != TimeKind::no) return kind;
     if (!operators(span).empty())
         return adds_up_to_time(span, layer) || is_shifted_time(span, layer) ? TimeKind::time : TimeKind::no;
+    if (is_middle_time(span, layer)) return TimeKind::time;
     const std::vector<TokenSpan> values = choices(span);
     bool time = false, other = false;
     for (const TokenSpan value : values) {
@@ -362,7 +374,7 @@ bool Operands::chooses_time(TokenSpan span, int layer) const {
     span = bare(span);
     if (layer > layers_max || !is_operand(span)) return false;
     if (!operators(span).empty()) return is_shifted_time(span, layer);
-    if (scopes_.type_of(span) == "TIMESTAMP") return true;
+    if (scopes_.type_of(span) == "TIMESTAMP" || is_middle_time(span, layer)) return true;
     const std::vector<TokenSpan> values = choices(span);
     return std::ranges::any_of(values, [&](TokenSpan value) { return !is_null(value); }) &&
            std::ranges::all_of(values,
@@ -400,7 +412,7 @@ bool Operands::is_number(TokenSpan span, int layer) const {
 
 std::string Operands::type_of(TokenSpan span) const {
     std::string type = scopes_.type_of(span);
-    if (type == "REAL" && measure_of(span) == Measure::duration) return std::string(some_duration);  // avg()
+    if (type == "REAL" && measure_of(span) == Measure::duration) return std::string(real_duration);  // avg()
     if (!type.empty()) return type;
     if (kind_of(span) != TimeKind::no) return chooses_time(span, 0) ? "TIMESTAMP" : std::string(some_time);
     if (const Measure measure = measure_of(span); measure == Measure::date || measure == Measure::duration)

@@ -46,6 +46,7 @@ class Operands {
     bool is_operand(TokenSpan span) const;
     std::size_t case_end(std::size_t i) const { return case_end_[i]; }  // of a CASE its END; `i`: it has none
 
+    bool is_null(TokenSpan span) const;
     bool is_parenthesised(TokenSpan span) const;
     bool is_query(TokenSpan span) const;
     bool is_converted(TokenSpan span) const;  // by weir_time()
@@ -82,6 +83,8 @@ class Operands {
 
     // Recursion ends 32 layers deep: what stands there is not taken for a time.
     TimeKind kind_of(TokenSpan span, int layer = 0) const;
+    // Whether a query's median or percentile of times begins here. In a view that is a number.
+    bool is_middle_time(TokenSpan call, int layer = 0) const;
     // Whether it is read out of JSON, and so a text or a number as it comes: `payload ->> '$.a'`, json_extract(), a
     // JSON column, `weir_json_like(x, NULL)`, and what chooses among such. What has an operator other than these is
     // not.
@@ -106,7 +109,6 @@ class Operands {
     bool adds_up_to_time(TokenSpan sum, int layer) const;
     bool is_shifted_time(TokenSpan sum, int layer) const;  // by an interval
     std::size_t primary_end(std::size_t at) const;         // 0: none
-    bool is_null(TokenSpan span) const;
     bool is_call(TokenSpan span) const;
     std::vector<TokenSpan> case_values(std::size_t at) const;
     // Whether it is one of several times as they are, or NULL: no sum, which is a number of milliseconds.

@@ -21,6 +21,8 @@ constexpr std::array<std::string_view, 4> compound_words = {"union", "intersect"
 // Functions whose answer has the type of their first argument.
 constexpr std::array<std::string_view, 5> first_argument = {"lag", "lead", "first_value", "last_value", "nth_value"};
 
+constexpr std::string_view null_type = "NULL?";  // in a compound it takes the type of the other SELECTs
+
 constexpr std::size_t tables_max = 500;  // mentions; SQLite joins 64 in one SELECT
 constexpr int scope_depth_max = 64;      // how far out a column is looked for
 constexpr int peeled_max = 16;           // of min(max((x))) that are peeled off
@@ -38,7 +40,7 @@ bool touches(const Token& left, const Token& right) {
 // One open query (a top level, or between two parentheses), or the parentheses of a join.
 struct Scopes::Frame {
     enum class Kind : std::uint8_t { query, cte, from_subquery, scalar, plain } kind = Kind::query;
-    enum class Part : std::uint8_t { start, with, items, from, on, rest } part = Part::start;
+    enum class Part : std::uint8_t { start, with, items, from, on, values, rest } part = Part::start;
     int scope = -1;        // of the SELECT that is read now
     int first_scope = -1;  // the first of a compound: names the columns
     int parent = -1;       // scope outside
@@ -121,7 +123,7 @@ class Scopes::Builder {
     void keyword(Frame& frame, const Token& token, std::size_t at) {
         if (frame.part == Frame::Part::start) {
             if (token.is_word("with")) frame.part = Frame::Part::with;
-            if (token.is_word("values")) frame.part = Frame::Part::rest;
+            if (token.is_word("values")) frame.part = Frame::Part::values;
             return;
         }
         if (joins_selects(token)) {
@@ -180,12 +182,16 @@ class Scopes::Builder {
         return frame.item_start;
     }
 
-    // Returns the token to go on with: its first table, or its first item.
-    std::size_t begin_scope(Frame& frame, std::size_t at) {
+    void add_scope(Frame& frame) {
         frame.scope = static_cast<int>(out_.scopes_.size());
         if (frame.first_scope < 0) frame.first_scope = frame.scope;
         out_.scopes_.emplace_back();
         out_.scopes_.back().parent = frame.parent;
+    }
+
+    // Returns the token to go on with: its first table, or its first item.
+    std::size_t begin_scope(Frame& frame, std::size_t at) {
+        add_scope(frame);
         out_.scope_of_[at] = frame.scope;
         frame.part = Frame::Part::items;
         frame.item_start = at + 1;
@@ -218,7 +224,9 @@ class Scopes::Builder {
 
     static bool is_time(std::string_view type) { return type == "TIMESTAMP" || type == some_time; }
     static bool never_equal(std::string_view a, std::string_view b) {
-        const auto is_text = [](std::string_view type) { return type == "TEXT" || type == "JSON"; };
+        const auto is_text = [](std::string_view type) {
+            return type == "TEXT" || type == "JSON" || type == some_date || type == some_text;
+        };
         return (a == "TIMESTAMP" && is_text(b)) || (b == "TIMESTAMP" && is_text(a));
     }
     void refuse(const Token& where, const std::string& what, std::string_view instead) {
@@ -234,6 +242,12 @@ class Scopes::Builder {
         for (std::size_t i = 0; i < std::min(first.exact_count, scope.exact_count); ++i) {
             std::string& type = first.given[i].second;
             const std::string& other = scope.outputs[i].second;
+            std::string& shown = first.outputs[i].second;
+            if (other == null_type) continue;
+            if (type == null_type) shown = type = other;
+            if (shown.empty() && other == "TIMESTAMP" && i < first.items.size() &&
+                cursor_.token(first.items[i].span.first).kind == TokenKind::string)
+                shown = other;  // SELECT 'total' UNION ALL SELECT ts
             if (frame.compares_at > 0 && never_equal(type, other)) {
                 const Token& word = cursor_.token(frame.compares_at);
                 refuse(word, std::string(word.text) + ", in column " + std::to_string(i + 1) + ",",
@@ -316,6 +330,7 @@ class Scopes::Builder {
     }
 
     std::string item_type(const Item& item) const {
+        if (operands_.is_null(item.span)) return std::string(null_type);
         const std::string type = operands_.type_of(item.span);
         return type.empty() && !item.windowed.empty() ? operands_.type_of(item.windowed) : type;
     }
@@ -370,6 +385,7 @@ class Scopes::Builder {
     Result<std::size_t> open(std::size_t at) {
         Frame& around = query();
         const Token& next = cursor_.token(at + 1);
+        if (around.part == Frame::Part::values) add_scope(around);  // each row counts as a SELECT of a compound
         Frame frame;
         frame.open = at;
         frame.parent = around.scope;
@@ -410,6 +426,12 @@ class Scopes::Builder {
         Frame& around = query();
         out_.scope_of_[at] = around.scope;
         if (frame.join_parentheses) around.expect_table = false;
+        if (around.part == Frame::Part::values) {
+            std::vector<Item>& items = out_.scopes_[static_cast<std::size_t>(around.scope)].items;
+            for (const TokenSpan value : operands_.split({frame.open + 1, at}))
+                items.push_back({value, {}, "column" + std::to_string(items.size() + 1), {}});
+            end_scope(at);
+        }
         const Scope* scope = frame.kind != Frame::Kind::plain && frame.first_scope >= 0
                                  ? &out_.scopes_[static_cast<std::size_t>(frame.first_scope)]
                                  : nullptr;
@@ -419,6 +441,9 @@ class Scopes::Builder {
         if (frame.kind != Frame::Kind::from_subquery || around.scope < 0) return at + 1;
         std::string name;
         const std::size_t next = alias(at + 1, name);
+        if (cursor_.token(next).is("("))
+            return cursor_.unsupported(cursor_.token(next),
+                                       "an alias cannot name columns: write WITH t(a, b) AS (...) SELECT ... FROM t");
         out_.shapes_.push_back(std::make_unique<Columns>());
         if (scope != nullptr) *out_.shapes_.back() = scope->given;
         add_table(around.scope, name, out_.shapes_.back().get(), scope != nullptr && scope->outputs_exact);
@@ -460,7 +485,7 @@ class Scopes::Builder {
         const Token& token = cursor_.token(at);
         if (token.is_word("select")) return begin_scope(frame, at);
         if (token.is_word("values")) {
-            frame.part = Frame::Part::rest;
+            frame.part = Frame::Part::values;
         } else if (token.is_name() && !token.is_word("as") && !token.is_word("recursive") &&
                    !token.is_word("materialized") && !token.is_word("not")) {
             pending_cte_ = token_value(token);
@@ -591,6 +616,7 @@ Status Scopes::match_parentheses() {
 
 Result<Scopes> Scopes::of_query(const Cursor& cursor, const Find& find) {
     Scopes scopes(cursor);
+    scopes.is_query_ = true;
     TRY(scopes.match_parentheses());
     TRY(Builder(scopes, find).build());
     return scopes;
@@ -675,6 +701,7 @@ std::string Scopes::type_of_in(TokenSpan span, int scope) const {
         if (first.is_word("count") || first.is_word("epoch_ms") || first.is_word("length")) return "INTEGER";
         if (first.is_word("weir_date") || first.is_word("date")) return std::string(some_date);
         if (first.is_word("weir_interval")) return std::string(some_duration);
+        if (first.is_word("weir_shown_time")) return std::string(some_time);
         if (first.is_word("weir_boolean")) return "BOOLEAN";
         if (first.is_word("rfc3339")) return "TEXT";
         if (first.is_word("avg")) return "REAL";
@@ -721,6 +748,20 @@ bool Scopes::names_table_column(std::size_t token) const {
                                [&](const Table& table) { return table.types.contains(name); });
 }
 
+bool Scopes::names_local_time(std::size_t token) const {
+    if (scope_of_[token] < 0 || !cursor_->token(token).is_name()) return false;
+    const std::string name = lower_ascii(token_value(cursor_->token(token)));
+    const Scope& own = scopes_[static_cast<std::size_t>(scope_of_[token])];
+    const auto is_local = [&](const Item& item) {
+        if (!same_word(item.name, name)) return false;
+        const std::string text = cursor_->text(item.span);
+        return text.find("weir_local(") < text.find("weir_utc(");
+    };
+    return std::ranges::any_of(own.tables, [&](const Table& t) { return t.hidden == 0 && t.types.contains(name); }) &&
+           std::ranges::any_of(scopes_,
+                               [&](const Scope& s) { return &s != &own && std::ranges::any_of(s.items, is_local); });
+}
+
 TokenSpan Scopes::item_named(std::size_t token) const {
     if (scope_of_[token] < 0) return {};
     const Token& name = cursor_->token(token);
@@ -755,10 +796,11 @@ std::string Scopes::event_order(std::size_t token) const {
 Columns Scopes::result_columns() const {
     // The first SELECT outside of all parentheses: the bodies of WITH stand inside some.
     for (std::size_t i = 0; cursor_->token(i).kind != TokenKind::end; ++i) {
+        const int index = scope_of_[cursor_->token(i).is_word("values") ? i + 1 : i];  // of VALUES its first row
         if (cursor_->token(i).is("(")) {
             i = partner_[i];
-        } else if (cursor_->token(i).is_word("select") && scope_of_[i] >= 0) {
-            const Scope& scope = scopes_[static_cast<std::size_t>(scope_of_[i])];
+        } else if ((cursor_->token(i).is_word("select") || cursor_->token(i).is_word("values")) && index >= 0) {
+            const Scope& scope = scopes_[static_cast<std::size_t>(index)];
             Columns columns(scope.outputs.begin(),
                             scope.outputs.begin() + static_cast<std::ptrdiff_t>(scope.exact_count));
             for (auto& [name, type] : columns)

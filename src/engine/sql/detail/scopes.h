@@ -32,6 +32,9 @@ class Scopes {
     // An expression over one table's columns.
     static Result<Scopes> of_expression(const Cursor& cursor, const TableShape& shape);
 
+    // Stored expressions must replay as they ran, so a rule that is newer than their SEMANTICS is for queries only.
+    bool is_query() const { return is_query_; }
+
     // A run of tokens that names a catalog table, and the name as SQL wants it.
     struct TableName {
         TokenSpan span;
@@ -54,6 +57,8 @@ class Scopes {
     bool is_in_compound(std::size_t token) const;
     // Whether the name at `token` is a column of a table of its SELECT, and not only an alias.
     bool names_table_column(std::size_t token) const;
+    // Whether the name at `token` seems to be a column that another SELECT made with AT TIME ZONE.
+    bool names_local_time(std::size_t token) const;
     // The item of its SELECT that the number or name at `token` means in ORDER BY; empty: none.
     TokenSpan item_named(std::size_t token) const;
     // ", key, key": what orders the rows of the first table of the SELECT around `token` in time; empty: nothing.
@@ -101,6 +106,7 @@ class Scopes {
     std::string column_type(int scope, std::string_view qualifier, std::string_view column) const;
 
     const Cursor* cursor_;
+    bool is_query_ = false;
     std::vector<std::size_t> partner_;  // per token: the other parenthesis
     std::vector<int> scope_of_;         // per token
     std::vector<Scope> scopes_;

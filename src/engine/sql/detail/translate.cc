@@ -178,7 +178,7 @@ class Translator {
         if (depth_ >= translated_depth_max) return fail(at_, "the expression is nested too deeply");
         ++depth_;
         Phrase out;
-        enum class Part : unsigned char { items, tables, other } part = Part::other;
+        enum class Part : unsigned char { items, tables, rows, other } part = Part::other;
         std::size_t item = 0;        // the first token of the present item of SELECT
         std::size_t item_bits = 0;   // its first bit
         bool after_operand = false;  // else one is due
@@ -198,12 +198,17 @@ class Translator {
             refuse_missing();
             if (is_clause || next.is(";")) part = next.is_word("from") ? Part::tables : Part::other;
             if (next.is_word("select")) part = Part::items;
+            if (next.is_word("values")) part = Part::rows;
             if (next.is_word("select") || next.is(",") || is_clause || next.is_word("join")) {
                 out.add(take(next.is_word("select") && peek(1).is_word("distinct") && !peek(2).is_word("on") ? 2 : 1));
                 if (part == Part::tables) out.add(table_name());
                 item = at_;
                 item_bits = out.bits.size();
                 has_alias = after_operand = false;
+            } else if (part == Part::rows && next.is("(")) {  // an interval stays within its row's parentheses
+                out.add(take());
+                out.add(plain(sequence(Stop::none)));
+                out.add(take());
             } else if (next.is_word("as") && peek(1).is_name()) {
                 out.add(take(2));
                 has_alias = true;

@@ -24,7 +24,7 @@ std::string in_shard(const PlacedTable& table) {
 // What stands where a table's name can, without the names that WITH defines.
 std::vector<std::string> table_names(const std::string& text) {
     const auto explain = query::read_explain(text);
-    if (explain && explain->is_view) return {explain->text};
+    if (explain && (explain->is_view || explain->is_describe)) return {explain->text};
     // The rewriter tries a, then a-b, and asks once more for the longest. It may fail later, for lack of columns.
     std::vector<std::string> names;
     sql::TableShape last;
