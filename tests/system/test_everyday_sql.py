@@ -201,6 +201,9 @@ def test_errors_and_warnings_name_our_spelling():
             ("SELECT id FROM o WHERE ts::date > '03/01/2026'", "'2026-03-01'"),
             ("SELECT id FROM o WHERE ts::time > '5 pm'", "'17:00'"),
             ("SELECT sum(qty) OVER (ORDER BY ts::date RANGE 7 PRECEDING) FROM o", "INTERVAL '7 days'"),
+            ("SELECT avg(ts) FROM o", "avg(ts)::timestamp"),
+            ("SELECT date_trunc('hour', done - ts) FROM o", "/ 3600000"),
+            ("SELECT 1 UNION SELECT (2) INTERSECT SELECT 2", "(b INTERSECT c)"),
             ("CREATE ALERT recent AS SELECT id FROM o WHERE ts > now() - 300", "INTERVAL '300 seconds'"),
         ]:
             assert warning in " ".join(json.loads(server.sql_answer(text)[2])["warnings"]), text
@@ -241,22 +244,56 @@ def test_everyday_views_know_their_days_durations_and_texts() -> None:
         assert server.sql("SELECT * FROM d ORDER BY id") == server.sql(f"{ends} ORDER BY id")
 
 
-def test_everyday_times_are_shown_in_queries_and_views_keep_their_milliseconds() -> None:
-    items = "median(ts) AS a, min(printf('%s %d', ts, ts)) AS b, min(coalesce(done, 'open')) AS c"
+def test_everyday_views_streams_and_checks_have_the_rules_of_queries() -> None:
+    values = ["printf('%s %d', ts, ts)", "coalesce(done, 'open')", "date(ms, 'unixepoch')", "substr(name, 3) <> 12",
+              "upper(coalesce(nullif(done, ts), 'open'))"]
+    shown, ms = "2026-03-06T00:00:00.000Z", 1772755200000
+    items = ", ".join(f"{value} AS c{i}" for i, value in enumerate(values))
+    least = ", ".join(f"min({value}) AS c{i}" for i, value in enumerate(values))
+    with Server() as server:
+        server.sql("CREATE STREAM s (ts TIMESTAMP, done TIMESTAMP, name TEXT, "
+                   "ms INTEGER CHECK (date(ms, 'unixepoch') IS NOT NULL))")
+        server.sql(f"CREATE STREAM d AS SELECT {items} FROM s")
+        server.sql(f"CREATE MATERIALIZED VIEW v AS SELECT {least} FROM s")
+        server.sql(f"CREATE MATERIALIZED VIEW old AS SELECT {least}, approx_quantile(ts, 1) AS q "
+                   "FROM TUMBLE(s, 1d) GROUP BY window_start SEMANTICS 2")
+        server.sql("CREATE MATERIALIZED VIEW w AS SELECT percentile_disc(ts, 0.5) AS t, coalesce(max(done), 'open') "
+                   "AS ended FROM s")
+        server.post("s", json.dumps({"ts": shown, "done": shown, "ms": ms, "name": "a-x"}))
+        want = [[f"{shown} {ms}", shown, "2026-03-06", 1, "OPEN"]]
+        for name in "d", "v", "old", "w":
+            wait_live(server, name)
+        for text in f"SELECT {items} FROM s", "SELECT * FROM d", "SELECT * FROM v":
+            assert server.sql(text) == want, text
+        assert server.sql("SELECT c0, c1, c2, c3, c4 FROM old") == [[f"{ms} {ms}", ms, None, 1, None]]
+        assert server.sql("SELECT * FROM w") == [[shown, shown]]
+        for call in "median(ts)", "approx_quantile(ts, 0.9)", "percentile_cont(done, 0.9) - min(ts)":
+            refusal = server.sql_answer(f"CREATE MATERIALIZED VIEW x AS SELECT {call} AS x FROM s")
+            assert "percentile_disc" in str(refusal), call
+
+
+def test_everyday_a_computed_modifier_can_say_unixepoch() -> None:
+    with Server() as server:
+        assert server.sql("SELECT date(n, m), strftime('%Y', n, 'unix' || 'epoch'), time(3600, m), "
+                          "date(n, 1 || ' day') FROM (SELECT 1772755200 AS n, 'unixepoch' AS m)") == [
+            ["2026-03-06", "2026", "01:00:00", "2026-03-07"]]
+
+
+def test_everyday_times_are_shown_as_times() -> None:
     shown, ms = "2026-03-06T00:00:00.000Z", 1772755200000
     with Server() as server:
         server.sql("CREATE STREAM s (ts TIMESTAMP, done TIMESTAMP)")
-        server.sql(f"CREATE MATERIALIZED VIEW v AS SELECT {items}, avg(done - ts) AS wait FROM s")
+        server.sql("CREATE MATERIALIZED VIEW v AS SELECT avg(done - ts) AS wait FROM s")
         server.post("s", json.dumps({"ts": shown, "done": shown}))
         wait_live(server, "v")
-        assert server.sql(f"SELECT {items} FROM s") == [[shown, f"{shown} {ms}", shown]]
-        assert server.sql("SELECT * FROM v") == [[ms, f"{ms} {ms}", ms, 0]]
+        assert server.sql("SELECT median(ts), median(DISTINCT ts), min(DISTINCT ts), avg(ts)::timestamp FROM s") == [
+            [shown] * 4]
         assert server.sql("SELECT c - ts, c / 1000, c = ts FROM (SELECT ts, coalesce(done, '') AS c FROM s)") == [
             [0, ms // 1000, 1]]
         assert server.sql("SELECT upper(coalesce(nullif(done, ts), 'open')) || '!' FROM s") == [["OPEN!"]]
         assert server.sql("SELECT 'total' UNION ALL SELECT ts FROM s") == [["total"], [shown]]
         assert server.sql("SELECT date(253402300799, 'unixepoch')") == [["9999-12-31"]]
-        assert server.sql("DESCRIBE v")[3] == ["wait", "REAL"]  # a sink makes its column from this type
+        assert server.sql("DESCRIBE v") == [["wait", "REAL"]]  # a sink makes its column from this type
 
 
 def test_everyday_show_tables_and_describe() -> None:

@@ -133,6 +133,8 @@ constexpr KnownFunction known_functions[] = {
     {"weir_milliseconds", Takes::values, GivesReal::passes},
     {"weir_regexp_substring", Takes::text, GivesReal::never},
     {"weir_right", Takes::first_text, GivesReal::never},
+    {"weir_seconds", Takes::values, GivesReal::maybe},
+    {"weir_shown_time", Takes::values, GivesReal::never},
     {"weir_strftime", Takes::values, GivesReal::never},
     {"weir_time_text", Takes::values, GivesReal::passes},
     {"weir_timestamp", Takes::values, GivesReal::never},

@@ -314,7 +314,7 @@ class Converter {
         } else if (has_number && literals.empty()) {
             // Text that is no number is unequal to it, but neither less nor greater.
             for (const TokenSpan text : texts)
-                wrap(text, asks != Asks::order && scopes_.is_query() ? "weir_json_order" : "weir_json_number");
+                wrap(text, asks != Asks::order ? "weir_json_order" : "weir_json_number");
         } else if (has_number && literals.size() + 1 <= parts.size() &&
                    operands_.is_number(parts[is_text(operands_.bare(parts[0])) ? 1 : 0])) {
             for (const TokenSpan literal : literals)
@@ -475,8 +475,7 @@ class Converter {
     // As text a TIMESTAMP is what it shows: `substr(ts, 1, 10)` is its day.
     void show(TokenSpan span) {
         const TimeKind kind = operands_.kind_of(span);
-        if (kind != TimeKind::no)
-            wrap(span, kind == TimeKind::mixed && scopes_.is_query() ? "weir_shown_time" : "rfc3339");
+        if (kind != TimeKind::no) wrap(span, kind == TimeKind::mixed && is_third_ ? "weir_shown_time" : "rfc3339");
     }
     void text_call(std::size_t at) {
         for (const TokenSpan argument : operands_.split({at + 2, scopes_.closing(at + 1)}))

@@ -66,6 +66,7 @@ class TypeConverter {
             if (token(i).is_word("order") && token(i + 1).is_word("by")) sort_terms(i);
             if (token(i).is_word("group") && token(i + 1).is_word("by")) group_terms(i);
             if (token(i).is_word("case")) choose_among_times(operands_.choices({i, operands_.case_end(i) + 1}));
+            if (token(i).is_word("intersect")) check_precedence(i);
             note_comparing_words(i);
             if (operands_.begins_operand(i)) condition({i, operands_.operand_end(i)});
             if (operands_.begins_operand(i)) computed({i, operands_.operand_end(i)});
@@ -104,7 +105,7 @@ class TypeConverter {
     // In a sum, the next step converts what may be a time.
     void read_as_number(TokenSpan span, bool is_in_sum = false) {
         if (operands_.is_json(span) || operands_.is_text(span)) wrap(span, "weir_number(");
-        if (!is_in_sum && scopes_.is_query() && operands_.kind_of(span) == TimeKind::mixed) wrap(span, "epoch_ms(");
+        if (!is_in_sum && operands_.kind_of(span) == TimeKind::mixed) wrap(span, "epoch_ms(");
     }
     void sort_by_number(TokenSpan span) {
         if (operands_.is_json(span)) wrap(span, "weir_json_order(");
@@ -163,12 +164,19 @@ class TypeConverter {
         if (is_word(name, row_pickers) && arguments.size() == (name.text.size() > 5 ? 2U : 1U))
             add_event_order(at, close);
         choose_among_times(name.is_word("nullif") ? arguments : operands_.choices({at, close + 1}));
-        if (scopes_.is_query()) query_call(at, arguments);
+        call_with_times(at, arguments);
         return {};
     }
 
-    void query_call(std::size_t at, const std::vector<TokenSpan>& arguments) {
+    void call_with_times(std::size_t at, const std::vector<TokenSpan>& arguments) {
         const Token& name = token(at);
+        if (name.is_word("avg") && operands_.kind_of(arguments[0]) == TimeKind::time &&
+            !(at >= 2 && token(at - 2).is_word("weir_timestamp")))
+            warn("avg() of times is a number of milliseconds; for a time, write avg(ts)::timestamp");
+        if (name.is_word("bucket") && operands_.measure_of(arguments[0]) == Measure::duration)
+            warn(
+                "date_trunc() and bucket() take a length of time for a time in 1970; for whole hours, write (b - a) / "
+                "3600000");
         if (operands_.is_middle_time({at, at + 1})) {  // its REAL becomes whole milliseconds
             const std::size_t end = token(last_of_call(at)).end();
             replace(at, "bucket(" + std::string(name.text));
@@ -221,7 +229,7 @@ class TypeConverter {
             else
                 has_text = has_text || is_string(value) || operands_.is_text(value);
         }
-        if (!has_text || !scopes_.is_query()) return;
+        if (!has_text) return;
         for (const TokenSpan value : values)
             if (operands_.kind_of(value) == TimeKind::time) enclose(value, "weir_shown_time(");
     }
@@ -252,6 +260,16 @@ class TypeConverter {
         const std::size_t last = last_of_call(at);
         replace(at, "weir_json_value(" + std::string(token(at).text));
         edits_.push_back({Edit::Order::closes, token(last).end(), token(last).end(), ")"});
+    }
+
+    void check_precedence(std::size_t intersect) {
+        for (std::size_t i = intersect; i-- > 0 && !token(i).is("(") && !token(i).is_word("intersect");) {
+            if (token(i).is(")")) i = scopes_.closing(i);
+            if (token(i).is_word("union") || token(i).is_word("except"))
+                return warn(
+                    "UNION, EXCEPT and INTERSECT are computed from left to right; to intersect first, write "
+                    "a UNION SELECT * FROM (b INTERSECT c)");
+        }
     }
 
     // No condition follows the AND of BETWEEN, the NOT of IS NOT, or a WHEN of CASE x.
@@ -291,9 +309,13 @@ class TypeConverter {
         const bool says_seconds = is_string(next) && same_word(token_value(token(next.first)), "unixepoch");
         if (says_seconds && operands_.type_of(time) == "TIMESTAMP")
             replace(next.first, "'+0 days'");
-        else if (says_seconds && scopes_.is_query() && !time.empty())
+        else if (says_seconds && !time.empty())
             enclose(time, "weir_seconds(");
-        if (!says_seconds && (operands_.is_json(time) || operands_.measure_of(time) == Measure::number))
+        // A computed modifier may be 'unixepoch', unless it ends as n || ' days' does.
+        const bool may_say_seconds =
+            says_seconds || (!next.empty() && token(next.first).is_word("weir_date_modifier") &&
+                             !(token(next.last - 3).is("||") && token(next.last - 2).text.starts_with("' ")));
+        if (!may_say_seconds && (operands_.is_json(time) || operands_.measure_of(time) == Measure::number))
             wrap(time, "weir_time_text(");
     }
 

@@ -331,9 +331,9 @@ bool Operands::begins_operand(std::size_t i) const {
 }
 
 bool Operands::is_middle_time(TokenSpan call, int layer) const {
-    if (!scopes_.is_query() || !is_word(token(call.first), interpolating) || !token(call.first + 1).is("("))
-        return false;
-    const std::vector<TokenSpan> values = split({call.first + 2, scopes_.closing(call.first + 1)});
+    if (!is_word(token(call.first), interpolating) || !token(call.first + 1).is("(")) return false;
+    const std::size_t first = call.first + (token(call.first + 2).is_word("distinct") ? 3 : 2);
+    const std::vector<TokenSpan> values = split({first, scopes_.closing(call.first + 1)});
     return !values.empty() && chooses_time(values[0], layer + 1);
 }
 

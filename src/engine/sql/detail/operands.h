@@ -83,7 +83,7 @@ class Operands {
 
     // Recursion ends 32 layers deep: what stands there is not taken for a time.
     TimeKind kind_of(TokenSpan span, int layer = 0) const;
-    // Whether a query's median or percentile of times begins here. In a view that is a number.
+    // Whether a median or percentile of times begins here.
     bool is_middle_time(TokenSpan call, int layer = 0) const;
     // Whether it is read out of JSON, and so a text or a number as it comes: `payload ->> '$.a'`, json_extract(), a
     // JSON column, `weir_json_like(x, NULL)`, and what chooses among such. What has an operator other than these is

@@ -616,7 +616,6 @@ Status Scopes::match_parentheses() {
 
 Result<Scopes> Scopes::of_query(const Cursor& cursor, const Find& find) {
     Scopes scopes(cursor);
-    scopes.is_query_ = true;
     TRY(scopes.match_parentheses());
     TRY(Builder(scopes, find).build());
     return scopes;
@@ -713,7 +712,7 @@ std::string Scopes::type_of_in(TokenSpan span, int scope) const {
             continue;
         }
         if (!first.is_word("min") && !first.is_word("max")) return {};
-        span = {span.first + 2, span.last - 1};
+        span = {span.first + (cursor_->token(span.first + 2).is_word("distinct") ? 3 : 2), span.last - 1};
         // Of one argument; of several only the first would be looked at.
         for (std::size_t i = span.first; i < span.last; ++i) {
             if (cursor_->token(i).is("("))

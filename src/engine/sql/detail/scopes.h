@@ -32,9 +32,6 @@ class Scopes {
     // An expression over one table's columns.
     static Result<Scopes> of_expression(const Cursor& cursor, const TableShape& shape);
 
-    // Stored expressions must replay as they ran, so a rule that is newer than their SEMANTICS is for queries only.
-    bool is_query() const { return is_query_; }
-
     // A run of tokens that names a catalog table, and the name as SQL wants it.
     struct TableName {
         TokenSpan span;
@@ -106,7 +103,6 @@ class Scopes {
     std::string column_type(int scope, std::string_view qualifier, std::string_view column) const;
 
     const Cursor* cursor_;
-    bool is_query_ = false;
     std::vector<std::size_t> partner_;  // per token: the other parenthesis
     std::vector<int> scope_of_;         // per token
     std::vector<Scope> scopes_;
