@@ -76,6 +76,31 @@ def test_connectors_postgres_gets_types_names_and_kept_rows():
         wait_for(lambda: not workers_of(server.pid()), "the processes end")
 
 
+def test_connectors_computed_numbers_stay_numbers() -> None:
+    with PostgresTarget() as postgres, Folder() as files, \
+            Server(env=settings(None, pg=postgres.url, out=files.url)) as server:
+        server.sql("CREATE STREAM s (price INTEGER, quantity INTEGER, ts TIMESTAMP, EVENT TIME ts) PARTITIONS 1")
+        server.sql("CREATE MATERIALIZED VIEW v AS SELECT window_start, sum(price * quantity) AS revenue "
+                   "FROM TUMBLE(s, 1d) GROUP BY window_start EMIT FINAL")
+
+        def send(day: int, price: int | None) -> None:
+            server.post("s", json.dumps({"ts": f"2020-01-0{day}", "price": price, "quantity": 1}))
+
+        send(1, None)  # the first row does not show the type
+        send(2, 5)
+        postgres.rows("CREATE TABLE old (window_start timestamptz PRIMARY KEY, revenue text)")
+        for name, target in ("a", "pg('new')"), ("b", "pg('old')"), ("c", "out('lake') FORMAT ICEBERG EVERY 10ms"):
+            server.sql(f"CREATE SINK {name} FROM v INTO {target}")
+            becomes(lambda: state_of(server, name, "written"), [1], name)
+        send(3, 2**53 + 1)
+        send(4, 0)
+        becomes(lambda: postgres.rows("SELECT sum(revenue) FROM new"), [str(2**53 + 6)], "an exact numeric")
+        becomes(lambda: postgres.rows("SELECT max(revenue) FROM old"), [str(2**53 + 1)], "an existing table")
+        becomes(lambda: state_of(server, "c", "written, refused"), [2, 1], "a double would round it")
+        with open(files.path + "/lake/metadata/v1.metadata.json") as metadata:
+            assert json.load(metadata)["schemas"][0]["fields"][1]["type"] == "double"
+
+
 def test_connectors_write_tables_and_derived_streams():
     with Redis() as redis, Server(env=settings(None, cache=redis.url)) as server:
         for statement in [STREAM, "CREATE STREAM big AS SELECT n FROM s WHERE n > 2",

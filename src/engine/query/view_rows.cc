@@ -68,8 +68,10 @@ class ShardViewRows final : public ViewRows {
         const Error none{Errc::not_found, "there is no view " + name};
         if (found == nullptr || !catalog_.is_view(name)) return none;
         ViewShape view;
-        for (const auto& [column, type] : found->columns)
+        for (const auto& [column, type] : found->columns) {
             view.columns.push_back({column, sql::shown_type(type)});
+            if (type == sql::some_number || type == sql::some_duration) view.numbers.push_back(column);
+        }
         std::string state;
         double progress = 0;
         TRY(reader_->query_internal("SELECT id, state, progress FROM main._objects WHERE name = ?1",

@@ -23,6 +23,7 @@ namespace weir::query {
 struct ViewShape {
     ObjectId id;
     std::vector<QueryColumn> columns;
+    std::vector<std::string> numbers = {};  // the columns without a type that can only hold numbers, such as sum(a * b)
 };
 
 // Owner: one thread.

@@ -193,14 +193,16 @@ class ShardViewReader final : public ViewReader {
         return {};
     }
 
-    // A column without a declared type is text, unless its first values are all numbers. The target's table is made
-    // from that, so a new sink waits for the first row, and later runs keep its choice.
+    // A column without a declared type is text, unless its expression or its first values show that it holds numbers.
+    // The target's table is made from that, so a new sink may wait for the first row, and later runs keep its choice.
     Status sample_types() {
         std::vector<std::size_t> untyped;
         for (std::size_t c = 0; c < relation_.columns.size(); c++)
             if (c < shape_.columns.size() ? shape_.columns[c].type.empty() : c != relation_.time_column)
                 untyped.push_back(c);
         std::map<std::string, bool>& are_numbers = job_.progress.are_numbers;
+        for (const std::string& name : shape_.numbers)
+            are_numbers.try_emplace(name, true);
         const auto is_known = [&](std::size_t c) { return are_numbers.contains(relation_.columns[c].name); };
         if (!std::ranges::all_of(untyped, is_known)) TRY(sample_numbers(untyped));
         for (const std::size_t c : untyped)

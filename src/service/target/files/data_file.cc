@@ -11,7 +11,8 @@ namespace {
 constexpr std::int64_t ms_a_day = 86'400'000;
 constexpr std::uint64_t data_bytes_max = 128'000'000;
 constexpr std::size_t open_days_max = 64;
-constexpr std::int64_t time_ms_max = 253'402'300'800'000;  // the year 10000
+constexpr std::int64_t time_ms_max = 253'402'300'800'000;          // the year 10000
+constexpr std::int64_t exact_integer_max = std::int64_t{1} << 53;  // in a double
 
 // The columns of a view can hold any value.
 bool fits_column(Type type, const store::Value& value) {
@@ -19,6 +20,7 @@ bool fits_column(Type type, const store::Value& value) {
         return true;
     if (value.type != store::ValueType::integer)
         return value.type == store::ValueType::real && (type == Type::real || type == Type::number);
+    if (type == Type::number) return value.integer >= -exact_integer_max && value.integer <= exact_integer_max;
     return type != Type::timestamp || (value.integer > -time_ms_max && value.integer < time_ms_max);
 }
 
