@@ -34,7 +34,7 @@ test("the statement at the caret: semicolons in texts, names and comments part n
 });
 
 test("what only reads is run by a link; what deletes names what it deletes", () => {
-  for (const reads of ["select 1", "/* x */ WITH a AS (SELECT 1) SELECT * FROM a", "SHOW STREAMS", "explain view v", "VALUES (1)"]) assert.ok(lex.onlyReads(reads), reads);
+  for (const reads of ["select 1", "/* x */ WITH a AS (SELECT 1) SELECT * FROM a", "SHOW STREAMS", "explain view v", "DESCRIBE s", "VALUES (1)"]) assert.ok(lex.onlyReads(reads), reads);
   for (const writes of ["DROP STREAM a", "create stream a (b TEXT)", "ALTER STREAM a SET RETAIN 1h", "FLUSH v", "-- SELECT\nDROP STREAM a", ""]) assert.ok(!lex.onlyReads(writes), writes);
   assert.equal(lex.dangerOf('drop materialized view if exists "a.b-c"').name, "a.b-c");
   assert.equal(lex.dangerOf("DROP STREAM orders CASCADE").name, "orders");

@@ -428,7 +428,7 @@ void plant_inspect(Tree& tree, Words& words) {
 // For things that have statements instead of a command.
 std::string hint_at_sql(const std::string& word) {
     for (const auto& [thing, list] : {std::pair{"view", "VIEWS"},
-                                      {"table", "VIEWS"},
+                                      {"table", "TABLES"},
                                       {"sink", "SINKS"},
                                       {"source", "SOURCES"},
                                       {"alert", "ALERTS"}}) {

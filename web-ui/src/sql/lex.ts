@@ -57,7 +57,7 @@ export function statementAt(text: string, caret: number): Statement | undefined 
 
 const code = (statement: string) => tokens(statement).filter(isCode);
 
-export const onlyReads = (statement: string) => isWord(code(statement)[0], "SELECT", "WITH", "VALUES", "SHOW", "EXPLAIN");
+export const onlyReads = (statement: string) => isWord(code(statement)[0], "SELECT", "WITH", "VALUES", "SHOW", "EXPLAIN", "DESCRIBE");
 
 // What takes something away for good is asked about first; of a DROP the name is asked for. `stream`: whose events go.
 export function dangerOf(statement: string): { about: string; name?: string; stream?: string } | undefined {
