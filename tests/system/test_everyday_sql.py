@@ -259,17 +259,16 @@ def test_everyday_views_streams_and_checks_have_the_rules_of_queries() -> None:
                    "FROM TUMBLE(s, 1d) GROUP BY window_start SEMANTICS 2")
         server.sql("CREATE MATERIALIZED VIEW w AS SELECT percentile_disc(ts, 0.5) AS t, coalesce(max(done), 'open') "
                    "AS ended FROM s")
+        server.sql("CREATE MATERIALIZED VIEW numbers AS SELECT median(ts) AS m, approx_quantile(ts, 1) AS q FROM s")
         server.post("s", json.dumps({"ts": shown, "done": shown, "ms": ms, "name": "a-x"}))
         want = [[f"{shown} {ms}", shown, "2026-03-06", 1, "OPEN"]]
-        for name in "d", "v", "old", "w":
+        for name in "d", "v", "old", "w", "numbers":
             wait_live(server, name)
         for text in f"SELECT {items} FROM s", "SELECT * FROM d", "SELECT * FROM v":
             assert server.sql(text) == want, text
         assert server.sql("SELECT c0, c1, c2, c3, c4 FROM old") == [[f"{ms} {ms}", ms, None, 1, None]]
         assert server.sql("SELECT * FROM w") == [[shown, shown]]
-        for call in "median(ts)", "approx_quantile(ts, 0.9)", "percentile_cont(done, 0.9) - min(ts)":
-            refusal = server.sql_answer(f"CREATE MATERIALIZED VIEW x AS SELECT {call} AS x FROM s")
-            assert "percentile_disc" in str(refusal), call
+        assert server.sql("SELECT * FROM numbers") == [[ms, ms]]  # as approx_quantile() was released
 
 
 def test_everyday_a_computed_modifier_can_say_unixepoch() -> None:

@@ -314,12 +314,6 @@ Result<ViewPlan> plan_view(const record::Stream& stream, const sql::CreateView& 
         aggregate.quantile = item.quantile;
         aggregation.aggregates.push_back(std::move(aggregate));
         const std::string told = told_type(item.argument_sql);
-        if (statement.semantics >= 3 && told == "TIMESTAMP" &&
-            (item.aggregate == sql::AggregateKind::percentile_cont ||
-             item.aggregate == sql::AggregateKind::approx_quantile))
-            return Error{Errc::unsupported,
-                         "a view cannot interpolate between times; write percentile_disc(ts, 0.5) for a time, or use "
-                         "epoch_ms(ts) for milliseconds"};
         const bool is_duration = told == sql::some_duration && sql::keeps_duration(item.aggregate);
         slot_types.push_back(
             {aggregate_type(item.aggregate, type), is_duration ? told : aggregate_type(item.aggregate, told)});
