@@ -438,6 +438,11 @@ def fill(point):
     return ballast
 
 
+def is_allocated(reserve):
+    """The file is empty while its blocks are allocated, and a kill at that moment leaves it so."""
+    return os.path.exists(reserve) and os.path.getsize(reserve) == 32 << 20
+
+
 def turned_away(server, stream):
     status, answer = server.post(stream, '{"event_id":"during"}')
     return status == 503 and answer["code"] == "disk_full"
@@ -506,7 +511,7 @@ def test_a_start_on_a_full_disk_serves_reads_and_heals():
         server.sql("CREATE MATERIALIZED VIEW v AS SELECT window_start, count(*) AS n FROM TUMBLE(t, 1h) GROUP BY window_start")
         sent = 0
         for end in (server.stop, server.kill):
-            wait_for(lambda: os.path.exists(reserve), "room kept for a start", 10)
+            wait_for(lambda: is_allocated(reserve), "room kept for a start", 10)
             events = [json.dumps({"event_id": f"e{sent + i}", "ts": "2024-01-01T00:00:00Z"}) for i in range(5000)]
             assert server.post("t", "\n".join(events))[1]["accepted"] == 5000
             sent += 5000
@@ -531,7 +536,7 @@ def test_a_start_without_any_room_waits_for_it_or_says_how_much():
     with small_disk("320m") as point, Waiting(data=point) as server:
         reserve = os.path.join(point, "d", "weir.reserve")
         wait_for(lambda: server.post("t", '{"event_id":"a"}')[0] == 200, "the server to be ready")
-        wait_for(lambda: os.path.exists(reserve), "room kept for a start", 10)
+        wait_for(lambda: is_allocated(reserve), "room kept for a start", 10)
         assert server.post("t", '{"event_id":"b"}')[0] == 200
         server.kill()
         os.unlink(reserve)
@@ -547,7 +552,7 @@ def test_a_start_without_any_room_waits_for_it_or_says_how_much():
         os.unlink(ballast)
         wait_for(lambda: server.request("GET", "/readyz")[0] == 200, "room again", 10)
         assert sorted(server.sql("SELECT event_id FROM t")) == [["a"], ["b"]]
-        wait_for(lambda: os.path.exists(reserve), "room kept again", 10)
+        wait_for(lambda: is_allocated(reserve), "room kept again", 10)
         assert server.stop() == 0
         os.unlink(reserve)
         ballast = fill(point)
