@@ -17,7 +17,7 @@
 
 namespace weir::query {
 
-// What EXPLAIN stands before; EXPLAIN QUERY PLAN is no such statement, the engine answers that itself.
+// What EXPLAIN or DESCRIBE stands before; EXPLAIN QUERY PLAN is no such statement, the engine answers that itself.
 struct ExplainStatement {
     bool is_view = false;
     std::string text;          // the query, its word EXPLAIN blanked so that positions stay; or the name

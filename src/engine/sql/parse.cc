@@ -285,9 +285,8 @@ std::string show_sql(const Show& statement) {
                    "|| "
                    "')') AS view, partition, watermark, max_event_time, idle FROM sys.watermarks ORDER BY 1, 2";
         case Show::What::tables:  // to a query, streams and views are tables too
-            return "SELECT name, kind FROM sys.views UNION ALL SELECT name, 'stream' FROM sys.streams WHERE name NOT "
-                   "IN "
-                   "(SELECT name FROM sys.views) ORDER BY name";
+            return "SELECT name, kind FROM sys.views UNION ALL SELECT name, 'stream' FROM sys.streams "
+                   "WHERE name NOT IN (SELECT name FROM sys.views) ORDER BY name";
         case Show::What::connections:
             return "SELECT * FROM sys.connections ORDER BY name";
         case Show::What::sinks:
