@@ -16,9 +16,10 @@ namespace weir {
 
 enum class Format : std::uint32_t {
     v2 = 2,  // everything that version 0.1 reads
-    v3 = 3,
+    v3 = 3,  // version 0.2
+    v4 = 4,
 };
-constexpr Format format_newest = Format::v3;
+constexpr Format format_newest = Format::v4;
 
 inline std::string format_text(Format format) {
     return "format " + std::to_string(static_cast<std::uint32_t>(format));
