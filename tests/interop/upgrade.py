@@ -20,9 +20,10 @@ sys.path.insert(0, str(ROOT / "tests" / "system"))
 import harness  # noqa: E402
 from harness import Server, wait_for  # noqa: E402
 from run import run_all  # noqa: E402
+from sharded import Sharded  # noqa: E402
 from three_nodes import PATIENCE, Cluster, Load, Node  # noqa: E402
 
-RELEASE = "533dc04"
+RELEASE = "ab9975a"
 HOLD = "WEIR_STORAGE_HOLD_FORMAT"
 
 # Both programs accept these, and must give the same rows for them. {} is a prefix for the names.
@@ -32,17 +33,16 @@ SHARED_STATEMENTS = [
     "CREATE MATERIALIZED VIEW {}sums AS SELECT window_start, ok, count(*) AS events, sum(n / 4) AS part,"
     " avg(price) AS mean, count(DISTINCT note) AS notes, approx_quantile(price, 0.5) AS median"
     " FROM TUMBLE({}typed, 1h) WHERE note NOT LIKE 'X%' GROUP BY window_start, ok HAVING events > 0",
+    "CREATE MATERIALIZED VIEW {}hops AS SELECT window_start, sum(n) / 4 AS part, max(ts) AS latest"
+    " FROM HOP({}typed, 1h, 30m) GROUP BY window_start",
+    "CREATE STREAM {}derived AS SELECT id, n > 1 AS large, least(price, 3) / 2 AS half, ts + INTERVAL '1 day' AS due,"
+    " json_object('ok', ok) AS details FROM {}typed",
+    "CREATE TABLE {}latest AS SELECT ok, id, price FROM {}typed WHERE ok IS NOT NULL PRIMARY KEY (ok)",
     "ALTER STREAM {}typed ADD COLUMN later TEXT DEFAULT 'none'",
 ]
-# Only the new program knows these. They must wait for format 3.
-NEW_REQUESTS: list[tuple[str, str, dict[str, object]]] = [
-    ("PUT", "/v1/dashboards/board", {"title": "Board", "tiles": [{"title": "One", "sql": "SELECT 1"}]}),
-    ("PUT", "/v1/queries/shown", {"sql": "SELECT 1", "display": {"unit": "ms"}}),
-    *(("POST", "/v1/sql", {"query": "CREATE MATERIALIZED VIEW " + view}) for view in (
-        "{}hops AS SELECT window_start, count(*) AS events FROM HOP({}typed, 1h, 10m) GROUP BY window_start",
-        "{}total AS SELECT ok, sum(n) / 4 AS part FROM {}typed GROUP BY ok",
-        "{}third AS SELECT window_start, count(*) AS events FROM TUMBLE({}typed, 1h) GROUP BY window_start SEMANTICS 3",
-    )),
+# Only the new program knows these. They must wait for format 4.
+NEW_STATEMENTS = [
+    "CREATE STREAM {}prices (price REAL FORMAT 'money')",
 ]
 
 JSON_EVENTS = """\
@@ -109,22 +109,23 @@ def use_everything(server: Server, prefix: str) -> list[str]:
         query = json.dumps({"sql": f"SELECT * FROM {prefix}sums", "description": name})
         assert server.request("PUT", f"/v1/queries/{prefix}{name}", query)[0] == 200
     assert server.request("DELETE", f"/v1/queries/{prefix}dropped")[0] == 200
-    harness.wait_live(server, prefix + "sums")
+    for flow in "sums", "hops", "derived", "latest":
+        harness.wait_live(server, prefix + flow)
     return [*(f"SELECT *, _value FROM {prefix}{name} ORDER BY _partition, _offset"
               for name in ("typed", "loose", "table")),
             f"SELECT reason, raw FROM {prefix}typed_dead_letters ORDER BY 2",
-            f"SELECT * FROM {prefix}sums ORDER BY 1, 2",
+            *(f"SELECT * FROM {prefix}{flow} ORDER BY 1, 2" for flow in ("sums", "hops", "derived", "latest")),
             f"SELECT name, sql, description, created_at FROM sys.queries WHERE name LIKE '{prefix}%'"]
 
 
 def use_new_features(server: Server, prefix: str) -> Iterator[tuple[int, dict[str, str], bytes]]:
-    for method, path, body in NEW_REQUESTS:
-        yield server.request(method, path, json.dumps(body).replace("{}", prefix), {"Content-Type": "application/json"})
+    for statement in NEW_STATEMENTS:
+        yield server.request("POST", "/v1/sql", statement.replace("{}", prefix))
 
 
 def new_features_wait(server: Server, prefix: str) -> None:
     for status, headers, body in use_new_features(server, prefix):
-        assert status == 503 and "retry-after" in headers and b"needs data format 3" in body, (status, body)
+        assert status == 503 and "retry-after" in headers and b"needs data format 4" in body, (status, body)
 
 
 def new_features_work(server: Server, prefix: str) -> None:
@@ -138,10 +139,10 @@ def old_program_refuses(data: str, backup: str) -> None:
         return {path: path.stat().st_mtime_ns for path in Path(data).rglob("*") if path.name != "LOCK"}
     before = files()
     ran = old_program("serve", "--data", data, "--http", "127.0.0.1:0")
-    assert ran.returncode != 0 and "not readable by this version" in ran.stderr, ran
+    assert ran.returncode != 0 and "has data format 4" in ran.stderr, ran
     assert files() == before
     ran = old_program("backup", "restore", backup, "--data", backup + ".restored")
-    assert ran.returncode != 0 and "has format 3" in ran.stderr, ran
+    assert ran.returncode != 0 and "has format 4" in ran.stderr, ran
 
 
 def test_a_single_node_can_go_back_while_it_holds_the_format() -> None:
@@ -216,7 +217,7 @@ def test_a_cluster_is_upgraded_under_load_one_node_at_a_time() -> None:
         restart(n1, Programs.new)
         restart(n3, Programs.new)
 
-        wait_for(lambda: n1.sql("SELECT min(format) FROM sys.nodes") == [[3]], "format 3 on all nodes", PATIENCE)
+        wait_for(lambda: n1.sql("SELECT min(format) FROM sys.nodes") == [[4]], "format 4 on all nodes", PATIENCE)
         use(through=n3, leader=n2, prefix="f_")
         new_features_work(n2, "d_")
         load.check()
@@ -229,7 +230,24 @@ def test_a_cluster_is_upgraded_under_load_one_node_at_a_time() -> None:
         n3.wipe()  # not even with an empty directory does the old program get in
         with running(Programs.old):
             n3.start()
-        wait_for(lambda: "n3 reads only up to format 2" in n1.view_of(n3)["problem"], "its refusal", PATIENCE)
+        wait_for(lambda: "n3 reads only up to format 3" in n1.view_of(n3)["problem"], "its refusal", PATIENCE)
+
+
+def test_the_format_waits_for_the_old_nodes_of_another_shard() -> None:
+    with Sharded() as cluster:
+        with running(Programs.old):
+            cluster.start()
+        first, second = cluster.nodes
+        first.sql("CREATE STREAM far (n INTEGER) SHARD 1")
+        first.stop()
+        cluster.start()
+        reason = f"{second.name} runs an older version"
+        wait_for(lambda: first.get("/v1/cluster").get("format_waits_for") == reason, reason, PATIENCE)
+        assert first.post("far", '{"n":1}')[1]["accepted"] == 1
+        second.stop()
+        cluster.start()
+        wait_for(lambda: first.sql("SELECT min(format) FROM sys.nodes") == [[4]], "format 4 on all nodes", PATIENCE)
+        assert first.sql("SELECT n FROM far") == [[1]]
 
 
 def main() -> int:
@@ -238,9 +256,7 @@ def main() -> int:
         return 2
     harness.WEIR = Programs.new = os.path.abspath(sys.argv[1])
     Programs.old = os.path.abspath(sys.argv[2]) if len(sys.argv) == 3 else build_release()
-    tests = test_a_single_node_can_go_back_while_it_holds_the_format, \
-        test_a_cluster_is_upgraded_under_load_one_node_at_a_time
-    return run_all([(test.__name__, test) for test in tests], [])
+    return run_all([(name, test) for name, test in globals().items() if name.startswith("test_")], [])
 
 
 if __name__ == "__main__":

@@ -3,7 +3,8 @@
 released/COMMIT/ belongs to the program built from that commit. clean.tar.xz is a data directory whose server was stopped with SIGTERM,
 killed.tar.xz one whose server was killed. answers.json.gz maps statements to the rows that both gave, help.json.gz is `weir --help=json`.
 From 533dc04 on, answers.killed.json.gz is that of the killed server. cluster.tar.xz has the directories n1, n2 and n3 of a cluster and a backup of it,
-with answers.cluster.json.gz.
+with answers.cluster.json.gz. From ab9975a on, after.*.ndjson are events that meet open joins, sessions and windows, and answers.after.json.gz
+has the rows after them.
 """
 import gzip
 import json
@@ -20,6 +21,7 @@ from three_nodes import Cluster
 
 RELEASED = os.path.join(harness.ROOT, "tests", "system", "released", "efb9b14")
 WITH_CLUSTERS = os.path.join(harness.ROOT, "tests", "system", "released", "533dc04")
+WITH_FLOWS = os.path.join(harness.ROOT, "tests", "system", "released", "ab9975a")
 
 # Answers that a later change altered on purpose: statement -> (the rows now, why).
 CHANGED = {}
@@ -59,10 +61,10 @@ def unpack(release, kind, folder):
 def opens(release, kind, keyed_at, answers="answers.json.gz"):
     with tempfile.TemporaryDirectory(prefix="weir-test-") as folder:
         age = unpack(release, kind, os.path.join(folder, "d"))
-        serves(folder, age, recorded(answers, release), keyed_at)
+        serves(release, folder, age, recorded(answers, release), keyed_at)
 
 
-def serves(folder, age, answers, keyed_at):
+def serves(release, folder, age, answers, keyed_at):
     """`keyed_at`: the index of the request with an Idempotency-Key."""
     check_health(folder)
     clock = {"LD_PRELOAD": preloaded(folder, CLOCK_SOURCE), "WEIR_TEST_SECONDS_BACK": str(age)}
@@ -70,6 +72,7 @@ def serves(folder, age, answers, keyed_at):
         gives_the_recorded_answers(server, answers)
         knows_its_events(server, keyed_at)
         takes_new_events(server)
+        continues_its_flows(server, release)
         assert server.stop() == 0
     check_health(folder)
 
@@ -110,45 +113,68 @@ def takes_new_events(server):
         assert (status, answer["accepted"]) == (200, 1), answer
 
 
+def continues_its_flows(server, release):
+    if release != WITH_FLOWS:
+        return
+    for stream in "payments", "orders":
+        with open(os.path.join(release, f"after.{stream}.ndjson")) as events:
+            status, answer = server.post(stream, events.read())
+        assert (status, answer["rejected"]) == (200, 0), answer
+    gives_the_recorded_answers(server, recorded("answers.after.json.gz", release))
+
+
 def test_released_clean_data_open_with_the_same_answers():
     opens(RELEASED, "clean", "0:81")
     opens(WITH_CLUSTERS, "clean", "0:87")
+    opens(WITH_FLOWS, "clean", "KEYED")
 
 
 def test_released_killed_data_open_with_the_same_answers():
     opens(RELEASED, "killed", "0:81")
     opens(WITH_CLUSTERS, "killed", "0:87", "answers.killed.json.gz")
+    opens(WITH_FLOWS, "killed", "KEYED", "answers.killed.json.gz")
 
 
-def test_released_backup_is_restored_with_the_same_answers():
+def restores(release, keyed_at):
     with tempfile.TemporaryDirectory(prefix="weir-test-") as folder:
-        age = unpack(WITH_CLUSTERS, "cluster", folder)
+        age = unpack(release, "cluster", folder)
         subprocess.run([harness.WEIR, "backup", "restore", os.path.join(folder, "backup"), "--data", os.path.join(folder, "d")], capture_output=True, check=True)
-        serves(folder, age, recorded("answers.cluster.json.gz", WITH_CLUSTERS), "0:92")
+        serves(release, folder, age, recorded("answers.cluster.json.gz", release), keyed_at)
 
 
-def test_released_cluster_starts_with_the_same_answers():
+def starts_as_a_cluster(release, keyed_at):
     with Cluster(with_faults=True) as cluster:
         unpacked = os.path.join(cluster.folder, "released")
-        age = unpack(WITH_CLUSTERS, "cluster", unpacked)
+        age = unpack(release, "cluster", unpacked)
         for node in cluster.nodes:
             shutil.move(os.path.join(unpacked, node.name), node.dir)
             node.env["WEIR_TEST_SECONDS_AHEAD"] = str(-age)
         cluster.start()
         for node in cluster.nodes:
-            harness.wait_for(lambda: node.view_of(node)["format"] == 3, "format 3", 60)
-            gives_the_recorded_answers(node, recorded("answers.cluster.json.gz", WITH_CLUSTERS))
+            harness.wait_for(lambda: node.view_of(node)["format"] == 4, "format 4", 60)
+            gives_the_recorded_answers(node, recorded("answers.cluster.json.gz", release))
         follower = cluster.roles()[1]
-        knows_its_events(follower, "0:92")
+        knows_its_events(follower, keyed_at)
         takes_new_events(follower)
+        continues_its_flows(follower, release)
         for node in cluster.nodes:
             node.stop()
             check_health(node.data)
 
 
+def test_released_backup_is_restored_with_the_same_answers():
+    restores(WITH_CLUSTERS, "0:92")
+    restores(WITH_FLOWS, "KEYEDC")
+
+
+def test_released_cluster_starts_with_the_same_answers():
+    starts_as_a_cluster(WITH_CLUSTERS, "0:92")
+    starts_as_a_cluster(WITH_FLOWS, "KEYEDC")
+
+
 def test_released_commands_and_flags_are_still_known():
     now = {command["name"]: command for command in json.loads(subprocess.run([harness.WEIR, "--help=json"], capture_output=True, check=True).stdout)["commands"]}
-    for command in recorded("help.json.gz")["commands"] + recorded("help.json.gz", WITH_CLUSTERS)["commands"]:
+    for command in (command for release in (RELEASED, WITH_CLUSTERS, WITH_FLOWS) for command in recorded("help.json.gz", release)["commands"]):
         assert command["name"] in now, command["name"]
         options = {name: option for option in now[command["name"]]["options"] for name in option["names"]}
         for option in command["options"]:

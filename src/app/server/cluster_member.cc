@@ -192,7 +192,8 @@ Status ClusterMember::connect(bool is_empty, cluster::Listener listener, Clock& 
         .compresses = settings_.cluster_compresses,
         .shard_nodes = [this] { return shards_->own_nodes(); },
         .all_nodes = [this] { return shards_->all_nodes(); },
-        .ticked = [this](const cluster::Roster& roster) { shards_->on_tick(roster); }};
+        .ticked = [this](const cluster::Roster& roster) { shards_->on_tick(roster); },
+        .shards = [this] { return *shards_->states(); }};
     controller_ = std::make_unique<cluster::Controller>(std::move(controller), *peers_);
     leader_proxy_ =
         cluster::LeaderProxy::make({.start = hello_.start,

@@ -162,6 +162,10 @@ ObjectStore::RowChange ObjectStore::changed(const ObjectName& name) {
 
 ObjectStore::RowChange ObjectStore::raise_format(Format to) {
     CHECK(to > format_);
+    if (format_ != Format::v2) {  // only that format keeps saved queries in a place of their own
+        format_ = to;
+        return [](store::Database&) { return Status(); };
+    }
     for (const auto& [name, object] : objects_)
         changed_.insert(name);
     for (const ObjectName& name : changed_)  // also those that were dropped since the last checkpoint

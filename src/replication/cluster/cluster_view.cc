@@ -281,7 +281,25 @@ std::string ClusterView::format_waits_for() const {
         if (one.report.format_max < format_newest) return one.name + " runs an older version";
         if (one.report.holds_format) return one.name + " has storage.hold_format set";
     }
+    for (const ShardState& other : shards) {
+        if (other.id == shard) continue;
+        if (other.cluster.nodes.empty()) return "shard " + std::to_string(other.id.value) + " is away";
+        for (const NodeState& one : other.cluster.nodes) {
+            if (one.version.empty() || one.role == "away") return one.name + " is away";
+            if (one.format_max < format_newest) return one.name + " runs an older version";
+            if (one.holds_format) return one.name + " has storage.hold_format set";
+        }
+    }
     return {};
+}
+
+Format ClusterView::format_wanted() const {
+    if (format_waits_for().empty()) return format_newest;
+    Format highest = Format::v2;
+    for (const ShardState& other : shards)
+        for (const NodeState& one : other.cluster.nodes)
+            if (other.id != shard && !one.version.empty()) highest = std::max(highest, one.format);
+    return std::min(highest, format_newest);
 }
 
 // Ids only grow, so a membership from before this node was added has removed no id as high as its own.
@@ -330,7 +348,8 @@ ClusterState ClusterView::state() const {
                                .clock_offset_ms = one.clock_offset_ms,
                                .warning = warning_of(one),
                                .kafka = client_address_of(one, report.kafka),
-                               .shard = shard});
+                               .shard = shard,
+                               .holds_format = report.holds_format});
     }
     state.format = std::ranges::max(state.nodes, {}, &NodeState::format).format;
     if (state.format < format_newest) state.format_waits_for = format_waits_for();

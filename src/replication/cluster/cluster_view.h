@@ -46,6 +46,7 @@ struct ClusterView {
     Roster roster = {};                                  // in force
     std::vector<SeenNode> strangers = {};                // the other nodes that it has heard from
     ShardId shard = {};
+    std::vector<ShardState> shards = {};  // all of them; only while the format is not the newest
 
     // `others`: in any order. `list`: cluster.nodes.
     static ClusterView of(SeenNode own, std::vector<SeenNode> others, consensus::Membership latest,
@@ -72,8 +73,9 @@ struct ClusterView {
     LogIndex others_applied() const;                 // see replica::AdmissionBoard
     std::vector<ObjectId> views_to_go_live() const;  // built on every voter that keeps up
     // Why the format cannot be raised to the newest now; "": it can. Absent nodes and learners count, because they
-    // will get the entry too.
+    // will get the entry too. Other shards count, because a node has no link to one whose format it cannot read.
     std::string format_waits_for() const;
+    Format format_wanted() const;  // the newest if nothing waits, else the highest that any shard has in force
     bool has_been_removed(consensus::NodeId own_id) const;
     std::string newer_log_at() const;  // a node that `weir node force-reconfigure` has taken away; "": none
     LogIndex known_committed() const;  // the highest that any node has reported

@@ -175,6 +175,7 @@ ClusterView Controller::take_view() const {
     cluster_view.shard = id;
     cluster_view.progress = raft.progress;
     cluster_view.leader = leader_name();
+    if (shard != nullptr && report_.format < format_newest && options_.shards) cluster_view.shards = options_.shards();
     return cluster_view;
 }
 
@@ -239,7 +240,7 @@ void Controller::lead(const ClusterView& cluster_view) {
         if (node.is_reachable && node.lost_up_to.value != 0 && shard.ready())
             peers_.tell_behind(node.name, std::max(node.lost_up_to, report_.log_end));
     // Before any change of membership, so that a new cluster has the newest format when it becomes ready.
-    if (report_.format < format_newest && cluster_view.format_waits_for().empty()) return raise_format();
+    if (const Format wanted = cluster_view.format_wanted(); report_.format < wanted) return raise_format(wanted);
     if (auto change = cluster_view.next_change()) {
         change->proposed = [kind = change->kind, name = member_name(change->member.address)](const Status& proposed) {
             constexpr const char* events[] = {"node_admitted", "node_votes", "node_removed"};
@@ -267,12 +268,12 @@ void Controller::lead(const ClusterView& cluster_view) {
     if (std::ranges::any_of(cluster_view.nodes, needs_entry)) propose(shard, log::CatalogDrop{});
 }
 
-void Controller::raise_format() {
+void Controller::raise_format(Format to) {
     shard::LocalShard& shard = *shard_;
     const std::int64_t now_us = clock_.monotonic_us();
     if (!shard.ready() || now_us < next_raise_us_) return;
     next_raise_us_ = now_us + second_us;
-    propose(shard, log::RaiseFormat{format_newest});
+    propose(shard, log::RaiseFormat{to});
 }
 
 void Controller::hand_over(consensus::NodeId to, std::string reason, std::function<void(Status)> begun) {

@@ -58,6 +58,7 @@ struct ControllerOptions {
     std::function<Members()> shard_nodes = nullptr;  // in the place of hello.members, for a shard other than 0
     std::function<std::vector<Member>()> all_nodes = nullptr;
     std::function<void(const Roster&)> ticked = nullptr;
+    ReadShards shards = nullptr;
 };
 
 constexpr std::chrono::milliseconds hand_over_max{1'000};
@@ -100,7 +101,7 @@ class Controller {
     void stop_if_removed(const ClusterView& cluster_view) const;
     void log_warnings(const ClusterState& state);
     void lead(const ClusterView& cluster_view);
-    void raise_format();
+    void raise_format(Format to);
     void hand_over(consensus::NodeId to, std::string reason, std::function<void(Status)> begun);
     void carry_out(const Command& command, const std::function<void(Status)>& done);
     void change_roster(const ClusterView& cluster_view, const Command& command,

@@ -37,6 +37,7 @@ struct NodeState {
     std::string warning = {};           // something that does not affect its work yet
     std::string kafka = {};             // the address for Kafka clients; "": its port is off
     ShardId shard = {};
+    bool holds_format = false;  // storage.hold_format
 };
 
 struct Election {

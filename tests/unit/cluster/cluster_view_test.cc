@@ -67,7 +67,7 @@ TEST_CASE("view: the format is raised only when every node can read it, absent o
     ClusterView upgraded = healthy_view();
     CHECK(upgraded.state().format_waits_for == "n1 runs an older version");
     for (SeenNode& node : upgraded.nodes)
-        node.report.format_max = Format::v3;
+        node.report.format_max = format_newest;
     const auto waits_for = [&upgraded](auto&& change) {
         ClusterView changed = upgraded;
         change(changed);
@@ -81,10 +81,32 @@ TEST_CASE("view: the format is raised only when every node can read it, absent o
     CHECK(waits_for([](ClusterView& v) { v.members.voters = {{1, "self"}}; }).empty());  // a founder
 
     CHECK(upgraded.state().format == Format::v2);
-    upgraded.nodes[1].report.format = Format::v3;
+    upgraded.nodes[1].report.format = format_newest;
     upgraded.nodes[2].is_reachable = false;
-    CHECK(upgraded.state().format == Format::v3);
+    CHECK(upgraded.state().format == format_newest);
     CHECK(upgraded.state().format_waits_for.empty());
+}
+
+TEST_CASE("view: the format waits for the nodes of other shards, and a new shard follows them") {
+    ClusterView view = healthy_view();
+    for (SeenNode& node : view.nodes)
+        node.report.format_max = format_newest;
+    view.shards = {{ShardId(1), "ready"}};
+    CHECK(view.format_waits_for() == "shard 1 is away");
+    NodeState& other = view.shards[0].cluster.nodes.emplace_back(NodeState{"n4", "", "away", ""});
+    CHECK(view.format_waits_for() == "n4 is away");
+    CHECK(view.format_wanted() == Format::v2);
+
+    other.role = "leader";
+    other.version = "0.2.0";
+    other.format = other.format_max = Format::v3;
+    CHECK(view.format_waits_for() == "n4 runs an older version");
+    CHECK(view.format_wanted() == Format::v3);
+    other.format_max = format_newest;
+    other.holds_format = true;
+    CHECK(view.format_waits_for() == "n4 has storage.hold_format set");
+    other.holds_format = false;
+    CHECK(view.format_wanted() == format_newest);
 }
 
 TEST_CASE("view: writes need room on two working voters") {
