@@ -8,6 +8,7 @@
 #include "os/address.h"
 #include "os/clock.h"
 #include "shard/copy.h"
+#include "store/database.h"
 
 #include <algorithm>
 #include <cerrno>
@@ -176,6 +177,7 @@ Status ClusterMember::connect(bool is_empty, cluster::Listener listener, Clock& 
     cluster::ControllerOptions controller{
         .hello = hello_,
         .version = WEIR_VERSION,
+        .sqlite = store::Database::engine_version(),
         .wal_keep = wal_keep_,
         .is_building =
             [this](ObjectId id) {

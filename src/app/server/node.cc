@@ -16,6 +16,7 @@
 #include "server/server_tables.h"
 #include "server/stream_metrics.h"
 #include "shard/copy.h"
+#include "store/database.h"
 #include "tls/context.h"
 
 #include <algorithm>
@@ -150,7 +151,8 @@ Result<std::unique_ptr<Node>> Node::start(const LoadedSettings& loaded, ReadSett
              .address = {},
              .role = "leader",
              .version = WEIR_VERSION,
-             .started_at_ms = clock.wall_ms()};
+             .started_at_ms = clock.wall_ms(),
+             .sqlite = store::Database::engine_version()};
     const cluster::ReadState state = [n = node.get(), self, holds = settings.hold_format] {
         if (n->member_) return *n->member_->controller().state();
         cluster::ClusterState alone{self->name, {*self}};

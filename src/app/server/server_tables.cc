@@ -61,7 +61,8 @@ query::ServerTable nodes_table(cluster::ReadShards shards) {
              {"voter", "BOOLEAN"},
              {"format", "INTEGER"},
              {"format_max", "INTEGER"},
-             {"shard", "INTEGER"}},
+             {"shard", "INTEGER"},
+             {"sqlite", "TEXT"}},
             [shards = std::move(shards)] {
                 std::vector<cluster::NodeState> nodes;
                 for (const cluster::ShardState& shard : shards())
@@ -82,7 +83,8 @@ query::ServerTable nodes_table(cluster::ReadShards shards) {
                          node.problem.empty() ? query::OwnedValue() : text_value(node.problem),
                          number(static_cast<std::int64_t>(node.lag_entries)),
                          node.lag_ms < 0 ? query::OwnedValue() : number(node.lag_ms), number(node.is_voter ? 1 : 0),
-                         format(node.format), format(node.format_max), number(node.shard.value)});
+                         format(node.format), format(node.format_max), number(node.shard.value),
+                         node.sqlite.empty() ? query::OwnedValue() : text_value(node.sqlite)});
                 }
                 return rows;
             }};

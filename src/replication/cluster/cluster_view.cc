@@ -349,7 +349,8 @@ ClusterState ClusterView::state() const {
                                .warning = warning_of(one),
                                .kafka = client_address_of(one, report.kafka),
                                .shard = shard,
-                               .holds_format = report.holds_format});
+                               .holds_format = report.holds_format,
+                               .sqlite = report.sqlite});
     }
     state.format = std::ranges::max(state.nodes, {}, &NodeState::format).format;
     if (state.format < format_newest) state.format_waits_for = format_waits_for();

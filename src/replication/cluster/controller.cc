@@ -48,6 +48,7 @@ Controller::Controller(ControllerOptions options, Peers& peers)
       write_health_(nullptr),
       state_(nullptr) {
     report_.version = options_.version;
+    report_.sqlite = options_.sqlite;
     report_.started_at_ms = clock_.wall_ms();
     report_.wal_keep = options_.wal_keep;
     report_.format_max = options_.hello.format_max;

@@ -47,7 +47,7 @@ struct WriteHealth {
 
 struct ControllerOptions {
     Hello hello;
-    std::string version;
+    std::string version, sqlite;
     std::uint64_t wal_keep = 0;
     std::function<bool(ObjectId view)> is_building;  // as of the shard's visible index
     std::function<void()> finish_statements;         // on the leader, once a second

@@ -30,6 +30,7 @@ std::string Report::encode() const {
     out.u8(holds_format ? 1 : 0);
     out.bytes(kafka);
     out.u16(shard.value);
+    out.bytes(sqlite);
     return bytes;
 }
 
@@ -63,6 +64,7 @@ Result<Report> Report::decode(std::string_view bytes) {
         report.kafka = in.bytes();
         report.shard = ShardId(in.u16());
     }
+    if (in.ok() && !in.at_end()) report.sqlite = in.bytes();
     if (!in.ok() || report.phase > Phase::serving) return Error{Errc::corrupt, "a node's report cannot be read"};
     return report;
 }

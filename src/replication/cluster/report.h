@@ -43,6 +43,8 @@ struct Report {
     bool holds_format = false;       // storage.hold_format
     std::string kafka = {};          // the address for Kafka clients; "": its port is off
     ShardId shard = {};              // that it serves
+    // Programs that read up to format 3 end here.
+    std::string sqlite = {};  // its version of SQLite
 
     std::string encode() const;
     static Result<Report> decode(std::string_view bytes);  // errors: corrupt

@@ -21,6 +21,7 @@ std::string encode_node_state(const NodeState& node) {
     out.u32(static_cast<std::uint32_t>(node.format_max));
     out.u32(node.number);
     out.u8(node.holds_format ? 1 : 0);
+    out.bytes(node.sqlite);
     return bytes;
 }
 
@@ -38,7 +39,10 @@ Result<NodeState> decode_node_state(std::string_view bytes, ShardId shard) {
     node.format = static_cast<Format>(in.u32());
     node.format_max = static_cast<Format>(in.u32());
     node.number = in.u32();
-    node.holds_format = !in.at_end() && in.u8() != 0;  // version 0.2 does not send it
+    if (in.ok() && !in.at_end()) {  // version 0.2 ends before this
+        node.holds_format = in.u8() != 0;
+        node.sqlite = in.bytes();
+    }
     node.shard = shard;
     if (!in.ok() || !is_node_name(node.name)) return Error{Errc::corrupt, "the state of a node cannot be read"};
     return node;

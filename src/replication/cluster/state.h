@@ -38,6 +38,7 @@ struct NodeState {
     std::string kafka = {};             // the address for Kafka clients; "": its port is off
     ShardId shard = {};
     bool holds_format = false;  // storage.hold_format
+    std::string sqlite = {};    // its version of SQLite; "": not known
 };
 
 struct Election {

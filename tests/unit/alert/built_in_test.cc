@@ -48,6 +48,20 @@ TEST_CASE("a disk alerts by its trend, but not for one large file") {
     CHECK(disk(0.25, 0, firing) == "ok");
 }
 
+TEST_CASE("another SQLite alerts, but not a node that does not report its version") {
+    const auto beside = [](const char* sqlite) {
+        Health health;
+        health.node = "n1";
+        health.cluster.nodes = {{"n1", "", "leader", ""}, {"n2", "", "follower", ""}};
+        health.cluster.nodes[0].sqlite = "3.40.1";
+        health.cluster.nodes[1].sqlite = sqlite;
+        return verdict("sys.sqlite_version", health);
+    };
+    CHECK(beside("3.40.1") == "ok");
+    CHECK(beside("") == "ok");
+    CHECK(beside("3.46.1").starts_with("Node n2 has SQLite 3.46.1, and n1 has 3.40.1"));
+}
+
 TEST_CASE("dead letters need a count and a share, and a whole minute to compare with") {
     const auto dead = [](std::int64_t checks, std::int64_t received, std::int64_t rejected) {
         return verdict("sys.dead_letters", stream_history(checks, [=](std::int64_t i) {

@@ -27,7 +27,8 @@ Report full_report() {
             .format = Format::v3,
             .format_max = Format::v3,
             .holds_format = true,
-            .shard = ShardId(2)};
+            .shard = ShardId(2),
+            .sqlite = "3.40.1"};
 }
 
 }  // namespace
@@ -43,7 +44,11 @@ TEST_CASE("report: one that is cut, or has an unknown phase, is corrupt") {
     std::string bytes = full_report().encode();
     for (std::size_t size = 0; size < bytes.size(); size++) {
         const auto cut = Report::decode(std::string_view(bytes).substr(0, size));
-        if (size == bytes.size() - 15) {  // as a program of format 2 sends it
+        if (size == bytes.size() - 10) {  // as a program of format 3 sends it
+            CHECK(weir::test::ok(Report::decode(bytes.substr(0, size))).sqlite.empty());
+            continue;
+        }
+        if (size == bytes.size() - 25) {  // as a program of format 2 sends it
             CHECK(weir::test::ok(Report::decode(bytes.substr(0, size))).format_max == Format::v2);
             continue;
         }

@@ -48,6 +48,22 @@ Findings check_nodes(const Health& health, const State&) {
     return found;
 }
 
+// Each node computes its views by itself, and versions of SQLite can differ in a last digit.
+Findings check_sqlite(const Health& health, const State&) {
+    const auto& nodes = health.cluster.nodes;
+    const auto own = std::ranges::find(nodes, health.node, &cluster::NodeState::name);
+    if (own == nodes.end()) return std::nullopt;
+    Found found;
+    for (const cluster::NodeState& node : nodes) {
+        if (node.sqlite.empty() || node.sqlite == own->sqlite) continue;
+        found.push_back({node.name, "Node " + node.name + " has SQLite " + foreign(node.sqlite) + ", and " + own->name +
+                                        " has " + own->sqlite +
+                                        ", so their views can get different values. Use the same package, or the "
+                                        "same release of Debian, on all nodes."});
+    }
+    return found;
+}
+
 Findings check_majority(const Health& health, const State&) {
     if (!health.cluster.leader.empty()) return Found();
     std::string away;
@@ -254,6 +270,7 @@ Findings check_connectors(const Health& health, const State&) {
 constexpr std::array all_built_in{
     BuiltIn{"sys.node_down", "A node is down", Subject::server, check_nodes},
     BuiltIn{"sys.no_majority", "A node has no majority", Subject::own_node, check_majority},
+    BuiltIn{"sys.sqlite_version", "Nodes have different versions of SQLite", Subject::server, check_sqlite},
     BuiltIn{"sys.disk_space", "A disk will be full", Subject::own_node, check_disk},
     BuiltIn{"sys.certificate", "A certificate expires", Subject::own_node, check_certificate},
     BuiltIn{"sys.query_lag", "Views and queries lag behind ingest", Subject::own_node, check_query_lag},
