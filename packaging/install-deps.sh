@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Installs what building needs, from Debian alone; with --tests also what testing needs, with --package what
+# Installs what building needs, from Debian 12 or 13 alone; with --tests also what testing needs, with --package what
 # packaging/build.sh needs. Says what it does, and does nothing when all is there. On Debian 12, libraft 0.22 and Catch2 3
 # come from bookworm-backports, taken from the mirror that apt uses already.
 set -euo pipefail
@@ -10,8 +10,10 @@ build_packages=(g++ cmake ninja-build ccache pkg-config libuv1-dev liblmdb-dev l
   libprotobuf-dev libprotoc-dev ca-certificates)
 backports_packages=(libraft-dev)
 run_packages=(curl jq)
-test_packages=(clang-14 lld-14 clang-format-14 clang-tidy-14 libclang-rt-14-dev libhttp-parser-dev python3 strace
+test_packages=(libhttp-parser-dev python3 strace zsh
   flake8 mypy shellcheck git openssl kcat python3-confluent-kafka python3-psycopg python3-avro)
+# For `tests/run.sh --deep`. Its findings and its layout belong to this version of clang, which only Debian 12 has.
+clang_packages=(clang-14 lld-14 clang-format-14 clang-tidy-14 libclang-rt-14-dev)
 # Servers that some tests run next to Weirhouse. Debian also starts them as services, so they are only installed on request.
 neighbour_packages=(nginx-light rsyslog rsyslog-elasticsearch rsyslog-openssl bsdutils postgresql redis-server prometheus)
 test_backports_packages=(catch2)
@@ -49,6 +51,10 @@ for argument in "$@"; do
     *) echo "usage: packaging/install-deps.sh [--tests] [--package] [--neighbours]" >&2; exit 2 ;;
   esac
 done
+
+# shellcheck source=/dev/null
+system=$(. /etc/os-release 2>/dev/null && echo "${PRETTY_NAME:-}:${VERSION_CODENAME:-}") || system=$(uname -s):
+release=${system##*:}
 packages=("${build_packages[@]}" "${run_packages[@]}")
 backports=("${backports_packages[@]}")
 [ "$neighbours" = 0 ] || packages+=("${neighbour_packages[@]}")
@@ -56,6 +62,11 @@ backports=("${backports_packages[@]}")
 if [ "$tests" = 1 ]; then
   packages+=("${test_packages[@]}")
   backports+=("${test_backports_packages[@]}")
+  [ "$release" != bookworm ] || packages+=("${clang_packages[@]}")
+fi
+if [ "$release" != bookworm ]; then
+  packages+=("${backports[@]}")
+  backports=()
 fi
 
 # The page's tests: a node and an npm that are there already serve, whoever packed them.
@@ -85,6 +96,18 @@ if [ "${#missing[@]}" = 0 ] && [ "${#missing_backports[@]}" = 0 ]; then
   exit 0
 fi
 
+if [ "$release" != bookworm ] && [ "$release" != trixie ]; then
+  cat >&2 <<TEXT
+error: Weirhouse builds on Debian 12 and 13, and this is ${system%:*}. Nothing was installed.
+Build it in a container instead:
+
+  docker run --rm -it -v "\$PWD:/weirhouse" -w /weirhouse debian:12 packaging/build.sh --out packages
+
+The archive in packages/ then has a portable program for any x86-64 Linux. See web-ui/manual/install.md.
+TEXT
+  exit 1
+fi
+
 sudo=()
 if [ "$(id -u)" != 0 ]; then
   command -v sudo >/dev/null || { echo "error: packages are missing (${missing[*]} ${missing_backports[*]}) and neither root nor sudo is here" >&2; exit 1; }
@@ -93,7 +116,7 @@ fi
 export DEBIAN_FRONTEND=noninteractive
 apt_get() { "${sudo[@]}" env DEBIAN_FRONTEND=noninteractive apt-get -qq -o Dpkg::Use-Pty=0 "$@"; }
 
-if [ "${#missing_backports[@]}" -gt 0 ] && [ "$(. /etc/os-release && echo "${VERSION_CODENAME:-}")" = bookworm ]; then
+if [ "${#missing_backports[@]}" -gt 0 ]; then
   list=/etc/apt/sources.list.d/weirhouse-backports.list
   added=0
   if ! grep -rqsE '^[^#]*bookworm-backports' /etc/apt/sources.list /etc/apt/sources.list.d/; then

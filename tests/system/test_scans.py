@@ -1,13 +1,13 @@
 """Column files, compressed segments and results as Parquet, on a running server."""
 import glob
-import importlib
 import json
 import os
 import shutil
+import subprocess
 import tempfile
 from typing import Any
 
-from harness import Server, Skip, wait_for
+from harness import ROOT, Server, wait_for
 
 # MAX makes segments of 256 KiB.
 STREAM = "CREATE STREAM s (id TEXT, n INTEGER, DEDUP KEY (id) WITHIN 1d) PARTITIONS 1 RETAIN 7d MAX 2MiB"
@@ -63,6 +63,14 @@ def test_scans_of_a_compacted_stream_survive_a_kill_damage_and_a_backup() -> Non
         assert server.sql(QUESTION.format("")) == want
 
 
+def read_parquet(file: bytes) -> Any:
+    """With an implementation that shares no code with ours."""
+    folder = os.path.join(ROOT, "tests", "system", "parquet")
+    if not os.path.isdir(os.path.join(folder, "node_modules")):
+        subprocess.run(["npm", "ci", "--ignore-scripts", "--no-audit", "--no-fund", "--silent"], cwd=folder, check=True)
+    return json.loads(subprocess.check_output(["node", "read.mjs"], input=file, cwd=folder))
+
+
 def test_result_as_parquet() -> None:
     with Server() as server:
         server.sql("CREATE STREAM t (n INTEGER, ok BOOLEAN, ts TIMESTAMP)")
@@ -74,11 +82,8 @@ def test_result_as_parquet() -> None:
                      f"SELECT iif(i < 2000, i, 'x') AS v, '{'x' * 5000}' AS filler FROM c")
         status, _, answer = server.request("POST", "/v1/sql?format=parquet", late_text)
         assert status == 400 and b"column v changes its type in row 2000" in answer, answer
-        try:
-            arrow, parquet = importlib.import_module("pyarrow"), importlib.import_module("pyarrow.parquet")
-        except ImportError:
-            raise Skip("no pyarrow to read the file with")
-        table = parquet.read_table(arrow.BufferReader(done.stdout))
-        assert " ".join(map(str, table.schema.types)) == "int64 bool timestamp[ms, tz=UTC] int64 double string"
-        assert table.drop_columns("ts").to_pylist() == [{"n": 1, "ok": True, "n_4": 1, "x": 1.0, "y": "1"},
-                                                        {"n": 2, "ok": None, "n_4": 2, "x": 2.5, "y": "a"}]
+        read = read_parquet(done.stdout)
+        assert [column["type"] for column in read["columns"]] == "INT64 BOOLEAN INT64 INT64 DOUBLE BYTE_ARRAY".split()
+        assert read["columns"][2]["logical_type"] == {"type": "TIMESTAMP", "isAdjustedToUTC": True, "unit": "MILLIS"}
+        assert read["rows"] == [{"n": 1, "ok": True, "ts": "2026-03-01T00:00:00.000Z", "n_4": 1, "x": 1.0, "y": "1"},
+                                {"n": 2, "ok": None, "ts": None, "n_4": 2, "x": 2.5, "y": "a"}]
