@@ -181,16 +181,16 @@ ClusterView Controller::take_view() const {
 }
 
 void Controller::stop_if_removed(const ClusterView& cluster_view) const {
-    const std::string start_empty = "move it away and start the node with an empty one";
+    const std::string advice = "move it away and start the node with an empty one";
     if (const std::string forced = cluster_view.newer_log_at(); !forced.empty()) {
         options_.removed(forced +
                          " has a newer log of this cluster, since `weir node force-reconfigure`, so this data " +
-                         "directory cannot be used any more: " + start_empty);
+                         "directory cannot be used any more: " + advice);
     } else if (cluster_view.has_been_removed(shard_.load()->raft().self())) {
         options_.removed(
             "`weir node rm` or `weir node replace` has removed this data directory from the cluster. To "
             "use " +
-            cluster_view.self + " again, " + start_empty);
+            cluster_view.self + " again, " + advice);
     }
 }
 

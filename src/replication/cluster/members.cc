@@ -14,7 +14,7 @@ std::string_view without_spaces(std::string_view text) {
     return text.substr(from, text.find_last_not_of(" \t\r\n") - from + 1);
 }
 
-std::string quoted(std::string_view item) {
+std::string in_quotes(std::string_view item) {
     const bool is_cut = item.size() > item_shown_bytes_max;
     std::string text = "\"";
     for (const char c : item.substr(0, item_shown_bytes_max))
@@ -24,7 +24,7 @@ std::string quoted(std::string_view item) {
 
 Result<Member> parse_member(std::string_view item) {
     const auto wrong = [&item](const std::string& why) {
-        return Error{Errc::invalid_argument, quoted(item) + ' ' + why};
+        return Error{Errc::invalid_argument, in_quotes(item) + ' ' + why};
     };
     const std::size_t at = item.find('@');
     if (at == std::string_view::npos) return wrong("has no name: write NAME@HOST:PORT, such as n1@10.0.0.1:7400");
@@ -68,7 +68,7 @@ Result<Members> Members::parse(const std::vector<std::string>& items) {
                                 : other.address == member.value().address ? " has the same address as "
                                                                           : nullptr;
             if (twice != nullptr)
-                return Error{Errc::invalid_argument, quoted(item) + twice + quoted(other.text()), 0, at};
+                return Error{Errc::invalid_argument, in_quotes(item) + twice + in_quotes(other.text()), 0, at};
         }
         parsed.members_.push_back(std::move(member).value());
         if (parsed.size() > nodes_max)
