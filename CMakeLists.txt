@@ -191,7 +191,7 @@ enable_testing()
 # A room comes after the rooms that it uses.
 foreach(dir IN ITEMS
     platform/base platform/obs platform/os platform/tls platform/net
-    storage/record storage/schemas storage/parquet storage/log storage/dedup storage/store
+    storage/record storage/syntax storage/schemas storage/parquet storage/log storage/dedup storage/store
     engine/sql engine/stream engine/apply engine/query
     replication/consensus replication/replica replication/shard replication/cluster
     service/dialect service/auth service/connection service/catalog service/feed service/intake service/statement service/target service/connect service/alert

@@ -1,8 +1,10 @@
 set(sql_sources
-    alter.cc tokens.cc detail/cursor.cc detail/parse_alert.cc detail/parse_connector.cc detail/edits.cc detail/parse_stream.cc detail/parse_view.cc detail/parse_window.cc detail/parse_having.cc
+    alter.cc detail/cursor.cc detail/parse_alert.cc detail/parse_connector.cc detail/edits.cc detail/parse_stream.cc detail/parse_view.cc detail/parse_window.cc detail/parse_having.cc
     detail/view_aggregates.cc detail/operands.cc detail/scopes.cc detail/comparisons.cc parse.cc canonical.cc
     detail/meanings.cc detail/spellings.cc detail/translate.cc places.cc flow.cc joined_row.cc detail/parse_flow.cc rewrite.cc detail/scan_terms.cc detail/select_tree.cc pushdown.cc stream_scope.cc topic.cc)
 room(sql LEVEL 4
   SOURCES ${sql_sources}
   DECODERS ${sql_sources}
-  USES base record)
+  USES base record syntax)
+# tokens.h includes a header of syntax, so the rooms that use this one must find it.
+file(CREATE_LINK ${CMAKE_SOURCE_DIR}/src/storage/syntax ${CMAKE_BINARY_DIR}/rooms/sql/syntax SYMBOLIC)

@@ -2,7 +2,6 @@
 
 #include "base/ascii.h"
 #include "base/check.h"
-#include "base/utf8.h"
 #include "record/time.h"
 #include "sql/detail/translate.h"
 
@@ -61,14 +60,6 @@ std::string joined(std::initializer_list<std::string_view> words, std::string_vi
 }
 
 }  // namespace
-
-std::string place_of(const Token& token) {
-    if (token.kind == TokenKind::end) return "at the end";
-    // Copied from a page or a document, it looks like a space and is part of a name.
-    const bool holds_space = token.kind == TokenKind::word && token.text.find("\u00A0") != std::string_view::npos;
-    return "near '" + std::string(cut_utf8(token.text, 40)) +
-           (holds_space ? "', which contains a no-break space" : "'");
-}
 
 std::string_view nearest_word(std::string_view written, const std::vector<std::string_view>& candidates) {
     const std::string folded = lower_ascii(written);

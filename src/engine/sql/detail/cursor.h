@@ -13,13 +13,6 @@
 
 namespace weir::sql {
 
-// Tokens [first, last) of the cursor's statement.
-struct TokenSpan {
-    std::size_t first = 0;
-    std::size_t last = 0;
-    bool empty() const { return first == last; }
-};
-
 class Cursor {
   public:
     // `tokens` as tokenize() makes them: an `end` token last.
@@ -71,8 +64,6 @@ class Cursor {
 constexpr std::int64_t duration_ms_max =
     36'500LL * 86'400'000;  // a century: sums of times and durations stay far from overflow
 
-// "near 'FORM'", "at the end".
-std::string place_of(const Token& token);
 // The candidate (a word) that a slip of the pen makes `written`; empty: none is near.
 std::string_view nearest_word(std::string_view written, const std::vector<std::string_view>& candidates);
 

@@ -1,16 +1,17 @@
-#include "sql/tokens.h"
+#include "syntax/tokens.h"
 
 #include "base/ascii.h"
 #include "base/encodings.h"
 #include "base/limits.h"
 #include "base/name_map.h"
+#include "base/utf8.h"
 #include "record/calendar.h"
 #include "record/time.h"
 
 #include <algorithm>
 #include <array>
 
-namespace weir::sql {
+namespace weir::syntax {
 namespace {
 
 bool is_hex(char c) {
@@ -131,6 +132,12 @@ bool all_hex(std::string_view digits) {
     return digits.size() % 2 == 0 && std::ranges::all_of(digits, is_hex);
 }
 
+bool ends_with_array(const std::vector<Token>& tokens) {
+    if (tokens.size() < 3 || !tokens.back().is_word("array") || !tokens[tokens.size() - 2].is("(")) return false;
+    const Token& before = tokens[tokens.size() - 3];
+    return before.is_word("any") || before.is_word("some") || before.is_word("all");
+}
+
 constexpr std::array<std::string_view, 13> long_operators = {"!~*", "!~", "~*", "->>", "->", "||", "<<",
                                                              ">>",  "<=", ">=", "<>",  "!=", "=="};
 constexpr std::string_view short_operators = "+-*/%&|~<>=,().;^";
@@ -159,7 +166,7 @@ bool run_together(char left, char right) {
 }
 
 bool same_word(std::string_view a, std::string_view b) {
-    return compare_names(a, b) == 0;
+    return a.size() == b.size() && compare_names(a, b) == 0;
 }
 
 bool Token::is_word(std::string_view word) const {
@@ -188,7 +195,10 @@ Token next_token(std::string_view text, std::size_t position) {
             ++at;
         return make(TokenKind::word, text, from, at);
     }
-    if (text.substr(from, 2) == "::") return make(TokenKind::op, text, from, from + 2);
+    const std::string_view two = text.substr(from, 2);
+    // In a <@b the @ begins a parameter.
+    if (two == "::" || two == "@>" || (two == "<@" && (from + 2 == text.size() || !continues_word(text[from + 2]))))
+        return make(TokenKind::op, text, from, from + 2);
     switch (c) {
         case '\'':
             return quoted_token(text, from, from, '\'', TokenKind::string);
@@ -227,6 +237,14 @@ std::string bad_token_reason(const Token& token) {
     return "unexpected byte 0x" + to_hex({&c, 1});
 }
 
+std::string place_of(const Token& token) {
+    if (token.kind == TokenKind::end) return "at the end";
+    // Copied from a page or a document, it looks like a space and is part of a name.
+    const bool holds_space = token.kind == TokenKind::word && token.text.find("\u00A0") != std::string_view::npos;
+    return "near '" + std::string(cut_utf8(token.text, 40)) +
+           (holds_space ? "', which contains a no-break space" : "'");
+}
+
 Result<std::vector<Token>> tokenize(std::string_view text) {
     if (text.size() > limits::sql_bytes_max) {
         return Error{Errc::too_large, "a statement may have " + std::to_string(limits::sql_bytes_max) +
@@ -239,8 +257,13 @@ Result<std::vector<Token>> tokenize(std::string_view text) {
     }
     std::vector<Token> tokens;
     std::size_t at = 0;
+    bool is_in_array = false;
     while (true) {
-        const Token token = next_token(text, at);
+        Token token = next_token(text, at);
+        if (is_in_array ? token.text == "]" : token.text.starts_with('[') && ends_with_array(tokens)) {
+            token = make(TokenKind::op, text, token.position, token.position + 1);
+            is_in_array = !is_in_array;
+        }
         if (token.kind == TokenKind::bad) {
             return Error{Errc::invalid_argument, bad_token_reason(token), 0, static_cast<std::int64_t>(token.position)};
         }
@@ -306,4 +329,4 @@ std::string quote_string(std::string_view text) {
     return in_sql_quotes(text, '\'');
 }
 
-}  // namespace weir::sql
+}  // namespace weir::syntax

@@ -1,4 +1,4 @@
-#include "sql/tokens.h"
+#include "syntax/tokens.h"
 
 #include "base/limits.h"
 
@@ -8,7 +8,7 @@
 #include <vector>
 
 using namespace weir;
-using namespace weir::sql;
+using namespace weir::syntax;
 
 namespace {
 

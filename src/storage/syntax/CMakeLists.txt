@@ -1,0 +1,5 @@
+set(syntax_sources parser.cc tokens.cc tree.cc)
+room(syntax LEVEL 2
+  SOURCES ${syntax_sources}
+  DECODERS ${syntax_sources}
+  USES base record)

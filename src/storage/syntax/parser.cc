@@ -1,0 +1,992 @@
+// Recursive descent, with precedence climbing for operators. It follows parse.y of SQLite 3.40, and accepts a little
+// more: SQLite still reads the text, and reports what is left.
+#include "syntax/parser.h"
+
+#include "base/ascii.h"
+#include "base/name_map.h"
+#include "base/number_text.h"
+#include "record/time_math.h"
+
+#include <algorithm>
+#include <array>
+#include <initializer_list>
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+namespace weir::syntax {
+namespace {
+
+// The keywords that SQLite never takes for a name, in alphabetical order.
+constexpr auto never_names = std::to_array<std::string_view>(
+    {"add",     "all",     "alter",      "and",    "as",      "autoincrement", "between", "case",       "check",
+     "collate", "commit",  "constraint", "create", "default", "deferrable",    "delete",  "distinct",   "drop",
+     "else",    "escape",  "except",     "exists", "foreign", "from",          "group",   "having",     "in",
+     "index",   "insert",  "intersect",  "into",   "is",      "isnull",        "join",    "limit",      "not",
+     "nothing", "notnull", "null",       "on",     "or",      "order",         "primary", "references", "returning",
+     "select",  "set",     "table",      "then",   "to",      "transaction",   "union",   "unique",     "update",
+     "using",   "values",  "when",       "where"});
+static_assert(std::ranges::is_sorted(never_names));
+constexpr auto join_words =
+    std::to_array<std::string_view>({"cross", "full", "inner", "left", "natural", "outer", "right"});
+constexpr auto clock_words = std::to_array<std::string_view>({"current_date", "current_time", "current_timestamp"});
+constexpr auto frame_units = std::to_array<std::string_view>({"rows", "range", "groups"});
+constexpr auto literal_types = std::to_array<std::string_view>({"date", "timestamp", "timestamptz"});
+constexpr auto later_type_words =
+    std::to_array<std::string_view>({"precision", "varying", "character", "big", "int", "integer"});
+
+constexpr std::array<std::array<std::string_view, 3>, 3> missing_clauses = {{
+    {"fetch", "first", "LIMIT n"},
+    {"similar", "to", "x ~ 'pattern', or LIKE"},
+    {"grouping", "sets", "ROLLUP (a, b), or one query for each set, joined by UNION ALL"},
+}};
+
+// What can follow an operand.
+struct Infix {
+    std::string_view text;
+    Binding binding;
+    Op op = Op::none;
+    Kind kind = Kind::binary;
+    bool is_ours = false;
+};
+constexpr Infix infixes[] = {
+    {"or", Binding::any_of, Op::none, Kind::any_of},
+    {"and", Binding::all_of, Op::none, Kind::all_of},
+    {"=", Binding::equality, Op::equal},
+    {"==", Binding::equality, Op::equal},
+    {"<>", Binding::equality, Op::not_equal},
+    {"!=", Binding::equality, Op::not_equal},
+    {"is", Binding::equality, Op::is},
+    {"in", Binding::equality, Op::none, Kind::in_list},
+    {"between", Binding::equality, Op::none, Kind::between},
+    {"isnull", Binding::equality, Op::none, Kind::is_null},
+    {"notnull", Binding::equality, Op::none, Kind::is_null},
+    {"like", Binding::equality, Op::like},
+    {"glob", Binding::equality, Op::glob},
+    {"regexp", Binding::equality, Op::regexp},
+    {"match", Binding::equality, Op::match},
+    {"ilike", Binding::equality, Op::ilike, Kind::binary, true},
+    {"~", Binding::equality, Op::regexp, Kind::binary, true},
+    {"!~", Binding::equality, Op::regexp, Kind::binary, true},
+    {"~*", Binding::equality, Op::iregexp, Kind::binary, true},
+    {"!~*", Binding::equality, Op::iregexp, Kind::binary, true},
+    {"<", Binding::order, Op::less},
+    {"<=", Binding::order, Op::less_equal},
+    {">", Binding::order, Op::greater},
+    {">=", Binding::order, Op::greater_equal},
+    {"&", Binding::bits, Op::bit_and},
+    {"|", Binding::bits, Op::bit_or},
+    {"<<", Binding::bits, Op::shift_left},
+    {">>", Binding::bits, Op::shift_right},
+    {"?", Binding::bits, Op::has_member, Kind::binary, true},
+    {"@>", Binding::bits, Op::contains, Kind::binary, true},
+    {"<@", Binding::bits, Op::contained_in, Kind::binary, true},
+    {"+", Binding::sum, Op::add},
+    {"-", Binding::sum, Op::subtract},
+    {"*", Binding::product, Op::multiply},
+    {"/", Binding::product, Op::divide},
+    {"%", Binding::product, Op::remainder},
+    {"^", Binding::power, Op::power, Kind::binary, true},
+    {"||", Binding::concat, Op::concat},
+    {"->", Binding::concat, Op::member},
+    {"->>", Binding::concat, Op::member_value},
+    {"collate", Binding::collate, Op::none, Kind::collate},
+};
+constexpr Infix not_null = {"null", Binding::equality, Op::none, Kind::is_null};
+
+// Quoted tokens have their quotes in their text, so they equal no keyword or operator.
+bool reads(const Token& token, std::string_view text) {
+    return token.text.size() == text.size() && same_word(token.text, text);
+}
+
+bool is_identifier(const Token& token) {
+    return token.kind == TokenKind::quoted ||
+           (token.kind == TokenKind::word && !std::ranges::binary_search(never_names, token.text, NameLess{}));
+}
+
+// Where only a name can stand, SQLite takes a string for one.
+bool can_be_name(const Token& token) {
+    return token.kind == TokenKind::string || is_identifier(token);
+}
+
+bool is_arrow(const Token& token) {
+    return token.is("->") || token.is("->>");
+}
+
+bool is_unit(const Token& token) {
+    return token.kind == TokenKind::word && token.text.size() >= 3 && record::interval_of_unit(token.text);
+}
+
+bool takes_pattern(Op op) {
+    return op == Op::like || op == Op::ilike || op == Op::glob || op == Op::regexp || op == Op::match;
+}
+
+bool compares(Op op) {
+    return op == Op::equal || op == Op::not_equal || binding_of(op) == Binding::order;
+}
+
+class Parser {
+  public:
+    Parser(Tree& tree, Grammar grammar, std::size_t first)
+        : tree_(tree), has_additions_(grammar == Grammar::weir), at_(first) {}
+
+    Result<const Query*> whole_query() {
+        const Query* whole = query();
+        const bool has_semicolon = sees(";");
+        while (take(";")) {
+        }
+        if (has_semicolon && peek().kind != TokenKind::end)
+            refuse(at_ - 1, "one statement at a time: text follows the ';'");
+        if (peek().kind != TokenKind::end) expected("the end of the query");
+        if (fault_) return std::move(*fault_);
+        return whole;
+    }
+
+    Result<const Expr*> one_expression(bool is_all) {
+        const Expr* whole = expression();
+        if (is_all && peek().kind != TokenKind::end) expected("the end of the expression");
+        if (fault_) return std::move(*fault_);
+        return whole;
+    }
+
+  private:
+    // The first fault is reported. After it there are no more tokens, which ends every loop, so no caller has to look.
+    const Token& peek(std::size_t ahead = 0) const {
+        return tree_.tokens[fault_ ? tree_.tokens.size() - 1 : std::min(at_ + ahead, tree_.tokens.size() - 1)];
+    }
+    void refuse(std::size_t token, std::string why) {
+        if (!fault_) fault_ = tree_.error(token, std::move(why));
+    }
+    void fail(std::size_t token, std::string_view why) {
+        if (!fault_) refuse(token, place_of(tree_.tokens[token]) + ": " + std::string(why));
+    }
+    void expected(std::string_view what) {
+        for (const auto& [first, second, instead] : missing_clauses) {
+            for (const std::size_t at : {at_, at_ - 1})  // the first word may have passed as a name
+                if (at < tree_.tokens.size() - 1 && reads(tree_.tokens[at], first) &&
+                    reads(tree_.tokens[at + 1], second))
+                    fail(at, "this clause is not supported: write " + std::string(instead));
+        }
+        fail(at_, "syntax error, expected " + std::string(what));
+    }
+    bool sees(std::string_view text, std::size_t ahead = 0) const { return reads(peek(ahead), text); }
+    const Token& next() {
+        const Token& token = peek();
+        if (token.kind != TokenKind::end) ++at_;
+        return token;
+    }
+    bool take(std::string_view text) {
+        if (!sees(text)) return false;
+        ++at_;
+        return true;
+    }
+    void expect(std::string_view text) {
+        if (!take(text)) expected(text.size() == 1 ? "'" + std::string(text) + "'" : std::string(text));
+    }
+    bool take_with_by(std::string_view word) {
+        if (!take(word)) return false;
+        expect("BY");
+        return true;
+    }
+    std::string one_of(std::initializer_list<std::string_view> words, std::string_view what) {
+        for (const std::string_view word : words)
+            if (take(word)) return std::string(word);
+        expected(what);
+        return {};
+    }
+    std::string name() {
+        if (!can_be_name(peek())) expected("a name");
+        return token_value(next());
+    }
+    std::vector<std::string> names() {
+        std::vector<std::string> out;
+        expect("(");
+        do
+            out.push_back(name());
+        while (take(","));
+        expect(")");
+        return out;
+    }
+    bool touches() const { return peek().position == tree_.tokens[at_ - 1].end(); }
+    bool sees_query() const { return sees("(") && (sees("SELECT", 1) || sees("WITH", 1) || sees("VALUES", 1)); }
+    bool begins_operand(std::size_t ahead) const {
+        const Token& token = peek(ahead);
+        if (token.kind == TokenKind::op) return token.is("(") || token.is("-") || token.is("+") || token.is("~");
+        if (token.kind != TokenKind::word) return token.kind != TokenKind::end;
+        return is_identifier(token) || reads(token, "NOT") || reads(token, "NULL") || reads(token, "CASE") ||
+               reads(token, "EXISTS");
+    }
+
+    // Every cycle of calls passes one of these.
+    class Nested {
+      public:
+        explicit Nested(Parser& parser) : parser_(parser) {
+            if (++parser.depth_ > nesting_max) parser.fail(parser.at_, "the expression is nested too deeply");
+        }
+        Nested(const Nested&) = delete;
+        ~Nested() { --parser_.depth_; }
+
+      private:
+        Parser& parser_;
+    };
+
+    // Queries.
+
+    const Query* query() {
+        const Nested nested(*this);
+        const std::uint32_t outside = std::exchange(highest_, 0);
+        Query out;
+        out.span.first = at_;
+        if (take("WITH")) {
+            out.is_recursive = take("RECURSIVE");
+            do
+                out.with.push_back(common_table());
+            while (take(","));
+        }
+        Compound compound = Compound::none;
+        do {
+            out.selects.push_back(select(compound));
+            compound = take("UNION")       ? (take("ALL") ? Compound::union_all : Compound::union_distinct)
+                       : take("INTERSECT") ? Compound::intersect
+                       : take("EXCEPT")    ? Compound::except
+                                           : Compound::none;
+        } while (compound != Compound::none);
+        if (take_with_by("ORDER")) out.order_by = sorts();
+        out.order_end = at_;
+        if (take("LIMIT")) {
+            out.limit = expression();
+            if (take("OFFSET"))
+                out.offset = expression();
+            else if (take(","))
+                out.offset = std::exchange(out.limit, expression());
+        }
+        out.span.last = at_;
+        out.height = highest_ + 1;
+        highest_ = std::max(outside, out.height);
+        return &tree_.queries.emplace_back(std::move(out));
+    }
+
+    const Query* query_in_parentheses() {
+        expect("(");
+        if (fault_) return nullptr;
+        const Query* inner = query();
+        expect(")");
+        return inner;
+    }
+
+    CommonTable common_table() {
+        CommonTable out;
+        out.token = at_;
+        out.name = name();
+        if (sees("(")) out.columns = names();
+        expect("AS");
+        if (sees("NOT") || sees("MATERIALIZED")) {
+            out.is_materialized = !take("NOT");
+            expect("MATERIALIZED");
+        }
+        out.query = query_in_parentheses();
+        return out;
+    }
+
+    const Select* select(Compound compound) {
+        Select out;
+        out.compound = compound;
+        out.span.first = at_;
+        if (take("VALUES")) {
+            do
+                out.rows.push_back(list_in_parentheses());
+            while (take(","));
+        } else {
+            expect("SELECT");
+            clauses(out);
+        }
+        out.span.last = at_;
+        return &tree_.selects.emplace_back(std::move(out));
+    }
+
+    void clauses(Select& out) {
+        if (!take("ALL") && take("DISTINCT")) {
+            out.is_distinct = !(has_additions_ && take("ON"));
+            if (!out.is_distinct) out.distinct_on = list_in_parentheses();
+        }
+        do
+            out.items.push_back(item());
+        while (take(","));
+        out.items_end = at_;
+        if (take("FROM")) out.from = tables();
+        out.from_end = at_;
+        if (take("WHERE")) out.where = expression();
+        out.where_end = at_;
+        if (take_with_by("GROUP")) {
+            out.groups_by_all = has_additions_ && take("ALL");
+            if (!out.groups_by_all) list(out.group_by);
+            out.has_rollup = has_additions_ && take("WITH");
+            if (out.has_rollup) expect("ROLLUP");
+        }
+        out.group_end = at_;
+        if (take("HAVING")) out.having = expression();
+        if (take("WINDOW")) {
+            do {
+                std::string given = name();
+                expect("AS");
+                out.windows.push_back(window(std::move(given)));
+            } while (take(","));
+        }
+        if (has_additions_ && take("QUALIFY")) out.qualify = expression();
+    }
+
+    Item item() {
+        Item out;
+        out.span.first = at_;
+        std::size_t ahead = 0;
+        while (can_be_name(peek(ahead)) && sees(".", ahead + 1))
+            ahead += 2;
+        if (!sees("*", ahead)) out.value = expression();
+        while (out.value == nullptr && !take("*")) {
+            out.table.push_back(part());
+            ++at_;
+        }
+        out.span.last = at_;
+        if (out.value != nullptr) out.alias = alias();
+        return out;
+    }
+
+    bool sees_window_clause(std::size_t ahead) const { return sees("WINDOW", ahead) && sees("AS", ahead + 2); }
+    bool sees_join(std::size_t ahead) const {
+        while (ahead < 5 && (peek(ahead).is_one_of(join_words) || sees("ASOF", ahead)))
+            ++ahead;
+        return sees("JOIN", ahead);
+    }
+
+    // Our own clauses begin with words that are names to SQLite. They stay names wherever no such clause can be meant.
+    bool sees_our_clause() const {
+        if (sees("ASOF")) return sees_join(1);
+        return sees("QUALIFY") && begins_operand(1) && !sees_join(1) && !sees_window_clause(1) &&
+               !(sees("NOT", 1) && sees("INDEXED", 2)) && !(sees("INDEXED", 1) && sees("BY", 2));
+    }
+
+    std::optional<std::string> alias() {
+        if (take("AS")) return name();
+        if (!can_be_name(peek()) || peek().is_one_of(join_words) || sees("INDEXED") || sees_window_clause(0) ||
+            (has_additions_ && sees_our_clause()))
+            return std::nullopt;
+        return name();
+    }
+
+    std::vector<Table> tables() {
+        const Nested nested(*this);
+        std::vector<Table> out;
+        Table entry;
+        do {
+            source(entry);
+            entry.alias = alias();
+            if (has_additions_ && entry.alias && sees("(")) entry.columns = names();
+            if (take_with_by("INDEXED")) entry.indexed_by = name();
+            entry.is_not_indexed = take("NOT");
+            if (entry.is_not_indexed) expect("INDEXED");
+            entry.end = at_;
+            if (take("ON"))
+                entry.on = expression();
+            else if (take("USING"))
+                entry.using_columns = names();
+            out.push_back(std::exchange(entry, {}));
+        } while (join(entry));
+        return out;
+    }
+
+    bool join(Table& out) {
+        out.join_span.first = at_;
+        if (!take(",")) {
+            bool keeps_left = false, keeps_right = false, is_cross = false;
+            for (; peek().is_one_of(join_words) || (has_additions_ && sees("ASOF")); ++at_) {
+                keeps_left = keeps_left || sees("LEFT") || sees("FULL");
+                keeps_right = keeps_right || sees("RIGHT") || sees("FULL");
+                is_cross = is_cross || sees("CROSS");
+                out.is_natural = out.is_natural || sees("NATURAL");
+                out.is_asof = out.is_asof || sees("ASOF");
+            }
+            if (at_ == out.join_span.first && !sees("JOIN")) return false;
+            expect("JOIN");
+            out.join = keeps_left    ? (keeps_right ? Join::full : Join::left)
+                       : keeps_right ? Join::right
+                       : is_cross    ? Join::cross
+                                     : Join::inner;
+        }
+        out.join_span.last = at_;
+        return true;
+    }
+
+    void source(Table& out) {
+        out.span.first = at_;
+        if (sees_query()) {
+            out.form = Table::Form::query;
+            out.query = query_in_parentheses();
+        } else if (take("(")) {
+            out.form = Table::Form::group;
+            out.tables = tables();
+            expect(")");
+        } else {
+            out.name = table_name();
+            if (take("(")) {
+                out.form = Table::Form::function;
+                if (!sees(")")) list(out.args);
+                expect(")");
+            }
+        }
+        out.span.last = at_;
+    }
+
+    // my-stream-1h and logs.2026 are names.
+    std::string table_name() {
+        if (!can_be_name(peek())) expected("the name of a table");
+        std::string joined = token_value(next());
+        for (bool is_after_mark = false; peek().kind != TokenKind::end;) {
+            const bool is_close = has_additions_ && touches();
+            const bool is_mark = sees(".") || (is_close && sees("-"));
+            const bool is_part = peek().kind != TokenKind::op && peek().kind != TokenKind::parameter &&
+                                 (is_after_mark || (is_close && peek().text[0] == '.'));
+            if (!is_mark && !is_part) break;
+            joined += token_value(next());
+            is_after_mark = is_mark;
+        }
+        return joined;
+    }
+
+    std::vector<Sort> sorts() {
+        std::vector<Sort> out;
+        do {
+            Sort sort{expression()};
+            sort.is_descending = !take("ASC") && take("DESC");
+            if (take("NULLS")) sort.has_nulls_first = one_of({"FIRST", "LAST"}, "FIRST or LAST") == "FIRST";
+            out.push_back(sort);
+        } while (take(","));
+        return out;
+    }
+
+    const Window* window(std::string given) {
+        Window out{.name = std::move(given)};
+        out.is_bare = !take("(");
+        if (out.is_bare || (can_be_name(peek()) && !sees("PARTITION") && !peek().is_one_of(frame_units)))
+            out.base = name();
+        if (!out.is_bare) {
+            if (take_with_by("PARTITION")) list(out.partition_by);
+            if (take_with_by("ORDER")) out.order_by = sorts();
+            if (peek().is_one_of(frame_units)) frame(out);
+            expect(")");
+        }
+        return &tree_.windows.emplace_back(std::move(out));
+    }
+
+    void frame(Window& out) {
+        out.unit = one_of({"ROWS", "RANGE", "GROUPS"}, "ROWS");
+        const bool has_two = take("BETWEEN");
+        out.bounds.push_back(bound());
+        if (has_two) {
+            expect("AND");
+            out.bounds.push_back(bound());
+        }
+        if (!take("EXCLUDE")) return;
+        out.exclude = one_of({"NO", "CURRENT", "GROUP", "TIES"}, "NO OTHERS, CURRENT ROW, GROUP or TIES");
+        if (out.exclude == "NO") out.exclude += " " + one_of({"OTHERS"}, "OTHERS");
+        if (out.exclude == "CURRENT") out.exclude += " " + one_of({"ROW"}, "ROW");
+    }
+
+    Window::Bound bound() {
+        if (take("CURRENT")) return {nullptr, "CURRENT " + one_of({"ROW"}, "ROW")};
+        const Expr* distance = take("UNBOUNDED") ? nullptr : expression();
+        const std::string side = one_of({"PRECEDING", "FOLLOWING"}, "PRECEDING or FOLLOWING");
+        return {distance, distance == nullptr ? "UNBOUNDED " + side : side};
+    }
+
+    // Expressions.
+
+    void list(std::vector<const Expr*>& out) {
+        do
+            out.push_back(expression());
+        while (take(","));
+    }
+    std::vector<const Expr*> list_in_parentheses() {
+        std::vector<const Expr*> out;
+        expect("(");
+        list(out);
+        expect(")");
+        return out;
+    }
+
+    Expr begun(Kind kind) const { return {.kind = kind, .span = {at_, at_}, .token = at_}; }
+    Expr begun(Kind kind, const Expr* left) const {
+        return {.kind = kind, .span = {left->span.first, at_}, .token = at_, .args = {left}};
+    }
+    const Expr* add(Expr& node) {
+        node.span.last = at_;
+        node.id = static_cast<std::uint32_t>(tree_.exprs.size());
+        const auto rise_above = [&node](const std::vector<const Expr*>& parts) {
+            for (const Expr* part : parts)
+                node.height = std::max(node.height, part->height + 1);
+        };
+        if (node.kind == Kind::call)
+            rise_above(parts_of(node));
+        else
+            rise_above(node.args);
+        if (node.query != nullptr) node.height = std::max(node.height, node.query->height + 1);
+        if (node.height > height_max) fail(node.token, "the expression is nested too deeply");
+        highest_ = std::max(highest_, node.height);
+        return &tree_.exprs.emplace_back(std::move(node));
+    }
+
+    // The operator that comes next, if there is one.
+    const Infix* infix() const {
+        const bool has_not = sees("NOT");
+        const Token& token = peek(has_not ? 1 : 0);
+        if (token.kind == TokenKind::end || token.is(",") || token.is(")")) return nullptr;
+        if (has_not && reads(token, "NULL")) return &not_null;
+        for (const Infix& known : infixes) {
+            if (!reads(token, known.text)) continue;
+            if (known.is_ours && !(has_additions_ && begins_operand(has_not ? 2 : 1))) return nullptr;
+            const bool allows_not =
+                takes_pattern(known.op) || known.kind == Kind::in_list || known.kind == Kind::between;
+            return !has_not || allows_not ? &known : nullptr;
+        }
+        return nullptr;
+    }
+
+    // An expression of operators that bind tighter than `above`.
+    const Expr* expression(Binding above = Binding::loosest) {
+        const Nested nested(*this);
+        return continued(prefixed(), above);
+    }
+
+    const Expr* continued(const Expr* left, Binding above) {
+        for (const Infix* found = infix(); found != nullptr && found->binding > above; found = infix())
+            left = operation(left, *found);
+        return left;
+    }
+
+    const Expr* operation(const Expr* left, const Infix& found) {
+        Expr node = begun(found.kind, left);
+        node.op = found.op;
+        node.is_negated = take("NOT") || found.text == "notnull" || found.text.starts_with("!~");
+        ++at_;
+        if (found.kind == Kind::all_of || found.kind == Kind::any_of) {
+            do
+                node.args.push_back(expression(found.binding));
+            while (take(found.text));
+        } else if (found.kind == Kind::collate) {
+            node.text = name();
+        } else if (found.kind == Kind::between) {
+            node.args.push_back(expression(Binding::all_of));
+            expect("AND");
+            node.args.push_back(expression(found.binding));
+        } else if (found.kind == Kind::in_list) {
+            candidates(node);
+        } else if (has_additions_ && is_arrow(tree_.tokens[node.token]) && sees_cast_member(0)) {
+            node.args.push_back(primary());
+            return suffixed(add(node));
+        } else if (has_additions_ && compares(node.op) && (sees("ANY") || sees("SOME") || sees("ALL")) &&
+                   sees("(", 1)) {
+            quantified(node);
+        } else if (found.kind == Kind::binary) {
+            right_operand(node, found.binding);
+        }
+        return add(node);
+    }
+
+    void right_operand(Expr& node, Binding binding) {
+        if (node.op == Op::is) {
+            node.is_negated = take("NOT");
+            if (take("DISTINCT")) {
+                expect("FROM");
+                node.is_negated = !node.is_negated;
+            }
+        }
+        const bool begins_with_name = peek().is_name();
+        const Expr* right = expression(binding);
+        if (has_additions_ && node.op == Op::concat && right->kind != Kind::collate) {
+            const bool takes_members = begins_with_name || sees_cast_members();
+            while (takes_members && is_arrow(peek()))
+                right = operation(right, *infix());
+        }
+        node.args.push_back(right);
+        if (takes_pattern(node.op) && take("ESCAPE")) node.args.push_back(expression(binding));
+    }
+
+    void candidates(Expr& node) {
+        if (sees_query()) {
+            node.query = query_in_parentheses();
+        } else if (take("(")) {
+            if (!sees(")")) list(node.args);
+            expect(")");
+            return;
+        } else {
+            Select all{.items = {Item{.span = {at_, at_}}}, .from = {Table{}}};
+            Table& table = all.from[0];
+            source(table);
+            all.span = table.span;
+            all.items_end = table.span.first;
+            all.from_end = all.where_end = all.group_end = table.end = at_;
+            Query whole{.span = table.span, .height = highest_ + 1, .order_end = at_};
+            whole.selects = {&tree_.selects.emplace_back(std::move(all))};
+            node.query = &tree_.queries.emplace_back(std::move(whole));
+        }
+        node.kind = Kind::in_query;
+    }
+
+    void quantified(Expr& node) {
+        node.kind = Kind::quantified;
+        node.text = reads(next(), "ALL") ? "all" : "any";
+        if (sees_query()) {
+            node.query = query_in_parentheses();
+            return;
+        }
+        expect("(");
+        if (sees("ARRAY") && sees("[", 1)) {
+            Expr array = begun(Kind::array);
+            at_ += 2;
+            if (!sees("]")) list(array.args);
+            expect("]");
+            node.args.push_back(add(array));
+        } else {
+            node.args.push_back(expression());
+        }
+        expect(")");
+    }
+
+    const Expr* prefixed() {
+        const Op op = sees("NOT") ? Op::logical_not
+                      : sees("-") ? Op::negate
+                      : sees("+") ? Op::unary_plus
+                      : sees("~") ? Op::bit_not
+                                  : Op::none;
+        if (op == Op::none) return suffixed(primary());
+        Expr node = begun(Kind::unary);
+        node.op = op;
+        ++at_;
+        node.args.push_back(expression(binding_of(op)));
+        return add(node);
+    }
+
+    bool sees_time_zone(std::size_t ahead) const {
+        return sees("AT", ahead) && sees("TIME", ahead + 1) && sees("ZONE", ahead + 2);
+    }
+    // The 'a'::int of x->>'a'::int.
+    bool sees_cast_member(std::size_t ahead) const {
+        return peek(ahead).kind == TokenKind::string && (sees("::", ahead + 1) || sees_time_zone(ahead + 1));
+    }
+
+    bool sees_cast_members() const {
+        std::size_t ahead = 0;
+        while (is_arrow(peek(ahead)) && !sees_cast_member(ahead + 1))
+            ahead += 2;
+        return is_arrow(peek(ahead));
+    }
+
+    const Expr* suffixed(const Expr* operand) {
+        if (!has_additions_) return operand;
+        while (sees("::") || sees_time_zone(0)) {
+            Expr node = begun(sees("::") ? Kind::cast : Kind::at_time_zone, operand);
+            at_ += node.kind == Kind::cast ? 1 : 3;
+            if (node.kind == Kind::cast) {
+                node.cast_form = CastForm::colons;
+                node.type = type_after_colons();
+            } else {
+                const Nested nested(*this);
+                node.args.push_back(primary());
+            }
+            operand = add(node);
+        }
+        if (peek().text.starts_with('[') && touches() && peek().text.find_first_of("0123456789'") == 1)
+            fail(at_, "there are no arrays or subscripts: write x IN (1, 2), or x->>0 for JSON");
+        return operand;
+    }
+
+    // Up to the ')' that has no '(' from here on.
+    void skip_to_close() {
+        for (std::size_t open = 0; peek().kind != TokenKind::end && (open > 0 || !sees(")")); ++at_) {
+            if (sees("(")) ++open;
+            if (sees(")")) --open;
+        }
+    }
+
+    const TypeName* type_since(std::size_t first) {
+        TypeName type{.span = {first, at_}};
+        for (std::size_t i = first; i < at_; ++i) {
+            const Token& token = tree_.tokens[i];
+            if (i == first) type.word = lower_ascii(token.text);
+            if (token.kind == TokenKind::number) type.numbers.emplace_back(token.text);
+            type.has_zone = type.has_zone || reads(token, "WITH");
+        }
+        return &tree_.types.emplace_back(std::move(type));
+    }
+
+    // An alias may follow, so only known words belong to the type.
+    const TypeName* type_after_colons() {
+        const std::size_t first = at_;
+        if (!is_identifier(peek())) expected("a type");
+        next();
+        while (peek().is_one_of(later_type_words))
+            ++at_;
+        if (take("(")) {
+            skip_to_close();
+            expect(")");
+        }
+        if ((sees("WITH") || sees("WITHOUT")) && sees("TIME", 1) && sees("ZONE", 2)) at_ += 3;
+        return type_since(first);
+    }
+
+    // 2026-03-01 or 1/3/2026
+    bool sees_unquoted_date() const {
+        const std::size_t year = peek().text.size() == 4 ? 0 : 4;
+        for (std::size_t i = 0; i < 5; ++i) {
+            const bool fits = i % 2 == 0 ? peek(i).kind == TokenKind::number &&
+                                               (i == year ? peek(i).text.size() == 4 : peek(i).text.size() <= 2)
+                                         : (peek(i).is("-") || peek(i).is("/")) && peek(i).text == peek(1).text;
+            if (!fits || (i > 0 && peek(i - 1).end() != peek(i).position)) return false;
+        }
+        return peek(year).text.starts_with("19") || peek(year).text.starts_with("20");
+    }
+
+    const Expr* leaf(Kind kind) {
+        Expr node = begun(kind);
+        node.text = token_value(next());
+        if (kind == Kind::clock) node.text = lower_ascii(node.text);
+        if (kind == Kind::parameter) node.number = parameter_number(node.text);
+        return add(node);
+    }
+
+    std::uint32_t parameter_number(const std::string& text) {
+        if (text == "?") return ++parameter_last_;
+        if (text[0] != '?') {
+            const auto [named, is_new] = parameter_names_.emplace(text, parameter_last_ + 1);
+            parameter_last_ += is_new ? 1 : 0;
+            return named->second;
+        }
+        const std::uint32_t number = number_from<std::uint16_t>(std::string_view(text).substr(1)).value_or(0);
+        parameter_last_ = std::max(parameter_last_, number);
+        return number;
+    }
+
+    const Expr* primary() {
+        const Token& token = peek();
+        if (token.kind == TokenKind::number) {
+            if (has_additions_ && sees_unquoted_date())
+                fail(at_, "a date needs quotes, such as '2027-01-01'; without them it is arithmetic");
+            return leaf(Kind::number);
+        }
+        if (token.kind == TokenKind::string) return sees(".", 1) ? column() : leaf(Kind::string);
+        if (token.kind == TokenKind::blob) return leaf(Kind::blob);
+        if (token.kind == TokenKind::parameter) return leaf(Kind::parameter);
+        if (token.kind == TokenKind::duration && has_additions_) return leaf(Kind::duration);
+        if (token.is("(") || sees("EXISTS")) return in_parentheses();
+        if (sees("NULL")) return leaf(Kind::null);
+        if (sees("CASE")) return choice();
+        if (!is_identifier(token)) {
+            expected("an expression");
+            return leaf(Kind::null);
+        }
+        if (token.is_one_of(clock_words)) return leaf(Kind::clock);
+        if (has_additions_ && sees("INTERVAL") && sees_interval()) return interval();
+        if (has_additions_ && peek(1).kind == TokenKind::string && token.is_one_of(literal_types))
+            return typed_literal();
+        if (!sees("(", 1)) return column();
+        return sees("CAST") || (has_additions_ && sees("TRY_CAST")) ? cast() : call();
+    }
+
+    Name part() {
+        const Token& token = next();
+        return {token_value(token), token.kind == TokenKind::word || token.text.empty() ? '\0' : token.text[0]};
+    }
+
+    const Expr* column() {
+        Expr node = begun(Kind::column);
+        do {
+            // A member may have any name: event.from
+            if (!can_be_name(peek()) && !(has_additions_ && peek().is_name() && touches())) expected("a name");
+            node.path.push_back(part());
+        } while (take("."));
+        return add(node);
+    }
+
+    const Expr* in_parentheses() {
+        Expr node = begun(Kind::subquery);
+        if (take("EXISTS")) node.kind = Kind::exists;
+        if (node.kind == Kind::exists || sees_query()) {
+            node.query = query_in_parentheses();
+        } else {
+            node.args = list_in_parentheses();
+            node.kind = node.args.size() == 1 ? Kind::parentheses : Kind::row;
+        }
+        return add(node);
+    }
+
+    const Expr* choice() {
+        Expr node = begun(Kind::choice);
+        ++at_;
+        node.has_subject = !sees("WHEN");
+        if (node.has_subject) node.args.push_back(expression());
+        do {
+            expect("WHEN");
+            node.args.push_back(expression());
+            expect("THEN");
+            node.args.push_back(expression());
+        } while (sees("WHEN"));
+        node.has_else = take("ELSE");
+        if (node.has_else) node.args.push_back(expression());
+        expect("END");
+        return add(node);
+    }
+
+    const Expr* cast() {
+        Expr node = begun(Kind::cast);
+        node.cast_form = sees("CAST") ? CastForm::cast : CastForm::try_cast;
+        at_ += 2;
+        node.args.push_back(expression());
+        expect("AS");
+        const std::size_t first = at_;
+        skip_to_close();
+        node.type = type_since(first);
+        expect(")");
+        return add(node);
+    }
+
+    const Expr* typed_literal() {
+        Expr node = begun(Kind::cast);
+        node.cast_form = CastForm::literal;
+        node.type = type_since(at_++);
+        node.args.push_back(leaf(Kind::string));
+        return add(node);
+    }
+
+    // The word may be a column: SELECT interval, day
+    bool sees_interval() const {
+        const Token& count = peek(1);
+        if (count.kind == TokenKind::string || count.is("(")) return true;
+        const bool joins = std::ranges::any_of(infixes, [&](const Infix& known) { return reads(count, known.text); });
+        const bool is_count = count.kind == TokenKind::number || count.kind == TokenKind::parameter ||
+                              (is_identifier(count) && !joins && !reads(count, "END"));
+        return is_count && is_unit(peek(2));
+    }
+
+    // INTERVAL '1 day', INTERVAL '1' DAY, INTERVAL 1 DAY, INTERVAL (n) DAY
+    const Expr* interval() {
+        const Nested nested(*this);
+        Expr node = begun(Kind::interval);
+        ++at_;
+        const Expr* count = primary();
+        node.args.push_back(count);
+        const bool is_text = count->kind == Kind::string;
+        if (is_unit(peek()) && !(is_text && record::parse_interval(count->text)))
+            node.text = lower_ascii(next().text);
+        else if (!is_text)
+            fail(at_, "expected the interval's unit, such as DAY");
+        return add(node);
+    }
+
+    const Expr* call() {
+        Expr node = begun(Kind::call);
+        node.text = lower_ascii(token_value(peek()));
+        at_ += 2;
+        node.is_distinct = !take("ALL") && take("DISTINCT");
+        node.has_star = take("*");
+        if (!node.has_star && !sees(")")) {
+            if (has_additions_)
+                arguments(node);
+            else
+                list(node.args);
+        }
+        expect(")");
+        if (has_additions_ && node.text.starts_with("quantile") && node.args.size() == 1 && take("(")) {
+            node.call_form = CallForm::two_lists;
+            node.args.push_back(expression());
+            expect(")");
+        }
+        if (has_additions_ && node.order_by.empty() && sees("WITHIN") && sees("GROUP", 1) && sees("(", 2)) {
+            at_ += 3;
+            node.is_within_group = true;
+            if (!take_with_by("ORDER")) expected("ORDER BY");
+            node.order_by = sorts();
+            expect(")");
+        }
+        if (sees("FILTER") && sees("(", 1)) {
+            at_ += 2;
+            expect("WHERE");
+            node.filter = expression();
+            expect(")");
+        }
+        if (sees("OVER") && (sees("(", 1) || can_be_name(peek(1)))) {
+            ++at_;
+            node.over = window({});
+        }
+        return add(node);
+    }
+
+    // With the keywords that some functions have in place of commas.
+    void arguments(Expr& node) {
+        if (node.text == "trim" &&
+            (sees("FROM", 1) || (begins_operand(1) && !sees("-", 1) && !sees("+", 1) && !sees("NOT", 1))))
+            node.call_form = take("BOTH")       ? CallForm::both
+                             : take("LEADING")  ? CallForm::leading
+                             : take("TRAILING") ? CallForm::trailing
+                                                : CallForm::plain;
+        if (node.text == "extract" && sees("FROM", 1)) {
+            node.args.push_back(leaf(Kind::field));
+        } else if (node.text == "position") {
+            const Expr* sought = expression(Binding::equality);
+            const bool has_in = take("IN");
+            node.args.push_back(has_in ? sought : continued(sought, Binding::loosest));
+            if (has_in) {
+                node.call_form = CallForm::in;
+                node.args.push_back(expression());
+            }
+        } else if (node.call_form == CallForm::plain || !sees("FROM")) {
+            node.args.push_back(expression());
+        }
+        if (node.call_form != CallForm::plain && node.call_form != CallForm::in && !sees("FROM")) expected("FROM");
+        while (sees(",") || sees("FROM") || sees("FOR")) {
+            if (!next().is(",") && node.call_form == CallForm::plain) node.call_form = CallForm::from;
+            node.args.push_back(expression());
+        }
+        if (take_with_by("ORDER")) node.order_by = sorts();
+    }
+
+    Tree& tree_;
+    const bool has_additions_;
+    std::size_t at_;
+    std::size_t depth_ = 0;
+    std::uint32_t highest_ = 0;  // of the nodes of the present query
+    std::uint32_t parameter_last_ = 0;
+    std::map<std::string, std::uint32_t> parameter_names_;
+    std::optional<Error> fault_;
+};
+
+}  // namespace
+
+Result<const Query*> parse_query(Tree& tree, Grammar grammar, std::size_t first) {
+    return Parser(tree, grammar, first).whole_query();
+}
+
+Result<const Expr*> parse_expression(Tree& tree, Grammar grammar) {
+    return Parser(tree, grammar, 0).one_expression(true);
+}
+
+Result<const Expr*> parse_expression_at(Tree& tree, Grammar grammar, std::size_t first) {
+    return Parser(tree, grammar, first).one_expression(false);
+}
+
+Binding binding_of(Op op) {
+    if (op == Op::none) return Binding::operand;
+    if (op == Op::logical_not) return Binding::negation;
+    const Infix* found = std::ranges::find(infixes, op, &Infix::op);
+    return found == std::end(infixes) ? Binding::sign : found->binding;
+}
+
+Binding binding_of(const Expr& expr) {
+    if (expr.op != Op::none) return binding_of(expr.op);
+    const Infix* found =
+        std::ranges::find(infixes, expr.kind == Kind::in_query ? Kind::in_list : expr.kind, &Infix::kind);
+    return found == std::end(infixes) ? Binding::operand : found->binding;
+}
+
+}  // namespace weir::syntax

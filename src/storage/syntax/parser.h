@@ -1,0 +1,49 @@
+// Tokens to a tree: SQLite's grammar of SELECT and of expressions, and our additions to it. This is the one place that
+// knows the precedence of operators.
+//
+// Errors: invalid_argument with position.
+#pragma once
+
+#include "base/result.h"
+#include "syntax/tree.h"
+
+#include <cstddef>
+#include <cstdint>
+
+namespace weir::syntax {
+
+enum class Grammar : std::uint8_t {
+    sqlite,  // exactly as SQLite reads the text
+    // With the additions. Two of them change how SQLite's own operators bind: in 'id-' || x->>'a' the member is that
+    // of x, if x begins with a name, and x->>'a'::int casts the member.
+    weir,
+};
+
+// The query that all tokens from `first` on make, apart from ';' at the end.
+Result<const Query*> parse_query(Tree& tree, Grammar grammar, std::size_t first = 0);
+// The expression that all tokens make.
+Result<const Expr*> parse_expression(Tree& tree, Grammar grammar);
+// The longest expression that begins at token `first`.
+Result<const Expr*> parse_expression_at(Tree& tree, Grammar grammar, std::size_t first);
+
+// For printers. How tightly SQLite binds an operator; all of two operands bind from left to right.
+enum class Binding : std::uint8_t {
+    loosest,
+    any_of,
+    all_of,
+    negation,
+    equality,  // also IS, IN, LIKE, BETWEEN and ISNULL
+    order,
+    bits,
+    sum,
+    product,
+    power,
+    concat,  // also -> and ->>
+    collate,
+    sign,
+    operand,  // names, literals, calls, CASE and whatever has its own parentheses
+};
+Binding binding_of(Op op);
+Binding binding_of(const Expr& expr);
+
+}  // namespace weir::syntax

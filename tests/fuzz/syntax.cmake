@@ -1,0 +1,1 @@
+fuzz_target(syntax SOURCE syntax.cc USES syntax record base)

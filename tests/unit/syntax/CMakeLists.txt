@@ -1,0 +1,1 @@
+room_test(syntax_test SOURCES generated_test.cc parser_test.cc tokens_test.cc USES syntax record base LIBS sqlite3)
