@@ -408,7 +408,7 @@ def test_contract_statements_are_answered_404_409_400_with_position_and_408():
             assert problem(server.sql_answer(statement))[:2] == (409, "already_exists"), (statement, server.sql_answer(statement))
         assert problem(server.sql_answer("DROP STREAM a"))[:2] == (409, "conflict")       # the view depends on it
         for statement, at in (("SELECT FROM a", 7), ("SELECT 1 +", 10), ("SELECT * FROM a WHERE ", 21), ("SELECT 'x", 7), ("SELEKT 1", 0), ("SELECT 1; SELECT 2", 10),
-                              ("CREATE STREAM x (a TEXT, b TXT)", 27), ("CREATE STREAM x_late (a TEXT)", 14), ("CREATE STREAM x (a TEXT, DEDUP KEY (a) WITHIN 8d)", 46),
+                              ("CREATE STREAM x (a TEXT, b TXT)", 27), ("CREATE STREAM sqlite_x (a TEXT)", 14), ("CREATE STREAM x (a TEXT, DEDUP KEY (a) WITHIN 8d)", 46),
                               ("CREATE STREAM x (a TEXT, DEDUP KEY (a) WITHIN 61m) RETAIN 1h", 46), ("CREATE STREAM x (a TEXT) PARTITIONS 4 BY b", 41),
                               ("CREATE STREAM x (a TEXT CHECK (b > 1))", 31), ("CREATE STREAM x (a TEXT CHECK (1 +))", 34), ("CREATE STREAM x (a TEXT CHECK (random() > 1))", 31), ("CREATE STREAM x (a TEXT, n TEXT CHECK (a IN (SELECT 1)))", 45),
                               ("", 0), ("INSERT INTO a VALUES (1)", 0), ("PRAGMA user_version", 0), ("SHOW NOTHING", 5)):
@@ -471,7 +471,7 @@ def test_contract_an_undeclared_stream_is_created_on_the_first_event_where_the_s
             assert server.post("u", more)[1]["accepted"] == 4
             windows()
         assert server.sql("SELECT count(*) FROM v")[0][0] >= 2
-        for name in ("-a", "x_late", "sys", "a%2Fb", "x" * 250):
+        for name in ("-a", "v_late", "u_dead_letters", "sys", "a%2Fb", "x" * 250):
             assert server.post(name, "{}")[0] == 400, name
         for name in ("x" * 249, "a.b-c", "_"):
             assert server.post(name, "{}")[1].get("accepted") == 1 and server.sql(f'SELECT count(*) FROM "{name}"') == [[1]], name

@@ -178,3 +178,4 @@ def test_kafka_a_failover_causes_no_rebalance() -> None:
         other.kill()
         wire = Wire(ports[last])
         wait_for(lambda: wire.metadata("s")["partitions"]["s"][0][:3] == [5, 0, -1], "no leader", PATIENCE)
+        assert wire.ask(kafka.LIST_GROUPS, 0, b"", "h[SS]") == [14, []]

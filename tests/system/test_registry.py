@@ -135,7 +135,8 @@ def test_registry_respects_roles_and_scopes():
 
 
 def test_registry_cannot_be_filled_for_good_by_a_sender() -> None:
-    keys = [f"{name}:{name}:{hashlib.sha256(name.encode()).hexdigest()}" for name in ("admin", "sender")]
+    keys = [f"{name}:{'admin' if name == 'admin' else 'sender'}:{hashlib.sha256(name.encode()).hexdigest()}"
+            for name in ("admin", "sender", "b", "c", "d")]
 
     def fill(server: Server, key: str, prefix: str) -> list[int]:
         ids: list[int] = []
@@ -146,7 +147,8 @@ def test_registry_cannot_be_filled_for_good_by_a_sender() -> None:
         assert ids.pop() == -42209
         return ids
     with Server(env={"WEIR_AUTH_KEYS": ",".join(keys)}) as server:
-        assert fill(server, "sender", "s") == list(range(1, 49))
+        assert [fill(server, key, prefix) for key, prefix in (("sender", "s"), ("b", "t"), ("c", "u"), ("d", "v"))] == [
+            list(range(1, 17)), list(range(17, 33)), list(range(33, 49)), []]
         assert fill(server, "admin", "a") == list(range(49, 65))
         for subject in "s0", "s1", "a15":
             for how in "", "?permanent=true":

@@ -209,16 +209,8 @@ Result<Exit> do_produce(const Console& console, const Words& words, const Server
 
 Result<Exit> do_tail(const Console& console, const Words& words, const ServerChoice& server) {
     TailOptions options;
-    for (const std::string& stream : words.streams) {
-        for (const auto& [suffix, what] :
-             {std::pair{"_dead_letters", "dead letters"}, std::pair{"_late", "late events"}}) {
-            if (!stream.ends_with(suffix)) continue;
-            console.error(std::string(what) + " are a table, not a stream",
-                          "weir sql 'SELECT * FROM " + sql_name(printable(stream)) + "'");
-            return Exit::usage;
-        }
+    for (const std::string& stream : words.streams)
         TRY(sql::check_name(stream));
-    }
     options.streams = words.streams;
     if (options.streams.size() > tail_streams_max)
         return Error{Errc::invalid_argument, "tail takes at most " + std::to_string(tail_streams_max) + " streams"};

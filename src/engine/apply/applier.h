@@ -11,6 +11,7 @@
 
 #include "apply/change_notes.h"
 #include "apply/checkpoint.h"
+#include "apply/claims.h"
 #include "apply/copy.h"
 #include "apply/definitions.h"
 #include "apply/group_store.h"
@@ -228,6 +229,9 @@ class Applier {
     void change_within(Stream& stream, std::int64_t from_ms, std::int64_t to_ms);
     // claims.cc
     Status check_new_name(const std::string& kind, const std::string& name, std::uint64_t claim_epoch) const;
+    Status check_new_definition(const log::CatalogPut& put) const;  // its name, and those of its companions
+    Status check_beside(const std::string& name, Companions wanted) const;
+    Status check_share(const log::CatalogPut& put) const;
     Status put_object(const log::ObjectPut& put, std::int64_t append_ms);
     Status put_claim(const log::ObjectPut& put, std::int64_t append_ms);
     Status put_shard(const log::ObjectPut& put, std::int64_t append_ms);

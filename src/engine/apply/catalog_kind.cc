@@ -27,7 +27,8 @@ const CatalogKind* find_catalog_kind(std::string_view name) {
 
 Status check_object(const CatalogKind& kind, std::string_view name, const ObjectBody& body, Format in_force) {
     CHECK(body.size() == kind.members.size());
-    if (!kind.plural.empty()) TRY(sql::check_new_name(name, in_force));
+    if (!kind.plural.empty() || (kind.is_claimed && !sql::companion_suffix(name).empty()))
+        TRY(sql::check_new_name(name, in_force));
     for (std::size_t i = 0; i < body.size(); i++) {
         const CatalogKind::Member& member = kind.members[i];
         if (member.is_required && body[i].find_first_not_of(" \t\r\n") == std::string::npos)

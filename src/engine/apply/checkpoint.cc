@@ -206,6 +206,7 @@ std::string CatalogRecord::encode() const {
     out.bytes(name);
     out.bytes(statement);
     out.u8(was_defined ? 1 : 0);
+    if (!owner.empty()) out.bytes(owner);
     return bytes;
 }
 
@@ -216,6 +217,7 @@ Result<CatalogRecord> CatalogRecord::decode(std::string_view bytes) {
     record.name = std::string(in.bytes());
     record.statement = std::string(in.bytes());
     record.was_defined = in.u8() != 0;
+    if (in.ok() && !in.at_end()) record.owner = in.bytes();
     if (!in.ok() || !in.at_end()) return Error{Errc::corrupt, "a catalog record in the checkpoint is malformed"};
     return record;
 }

@@ -124,6 +124,7 @@ struct CatalogRecord {
     std::string name;
     std::string statement;
     bool was_defined = false;  // the definition has been applied once: absent now means that it is being dropped
+    std::string owner = {};    // see log::CatalogPut
     std::string encode() const;
     static Result<CatalogRecord> decode(std::string_view bytes);
 };

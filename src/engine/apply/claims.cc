@@ -5,10 +5,12 @@
 #include "apply/kinds/kinds.h"
 #include "base/limits.h"
 #include "base/number_text.h"
+#include "sql/statement.h"
 
 #include <algorithm>
 #include <cstddef>
 #include <utility>
+#include <variant>
 
 namespace weir::apply {
 namespace {
@@ -26,6 +28,19 @@ Claim decode_claim(std::string_view key, const ObjectBody& body) {
 const ObjectBody* body_in(const ObjectMap& objects, const std::string& kind, const std::string& name) {
     const auto at = objects.find({kind, name});
     return at == objects.end() ? nullptr : &at->second->body;
+}
+
+Companions claimed_companions(const ObjectMap& objects, const std::string& name) {
+    const std::string key = Claim{{}, name}.key();
+    const ObjectBody* body = body_in(objects, claim_kind_name, key);
+    return body == nullptr ? Companions() : companions_of(decode_claim(key, *body).type);
+}
+
+Companions defined_companions(log::ObjectKind kind, const std::string& statement) {
+    if (kind == log::ObjectKind::view) return companions_of(NameType::view);
+    const auto parsed = sql::parse(statement);
+    const auto* create = parsed ? std::get_if<sql::CreateStream>(&parsed.value()) : nullptr;
+    return companions_of(NameType::stream, create != nullptr && create->query);
 }
 
 CatalogKind directory_kind(const char* name, const char* noun, const char* nouns, std::size_t count_max,
@@ -131,6 +146,43 @@ Status check_unclaimed(const ObjectMap& objects, const Claim& wanted) {
     return body == nullptr ? Status() : Status(claimed_by(decode_claim(key, *body)));
 }
 
+Companions companions_in(const Definitions& definitions, const std::string& name) {
+    const bool is_flow = definitions.views.find(name) != nullptr;
+    if (definitions.streams.find(name) != nullptr) return companions_of(NameType::stream, is_flow);
+    return is_flow ? companions_of(NameType::view) : claimed_companions(*definitions.objects, name);
+}
+
+Status check_companions(const std::string& name, Companions wanted, const FindCompanions& find) {
+    for (const std::string_view suffix : {sql::dead_letters_suffix, sql::late_suffix}) {
+        const bool is_late = suffix == sql::late_suffix;
+        const auto takes_it = [is_late](Companions of) { return is_late ? of.has_late_rows : of.has_dead_letters; };
+        const std::string what = is_late ? "late rows" : "dead letters";
+        const std::string stem = name.substr(0, name.size() - std::min(name.size(), suffix.size()));
+        if (sql::companion_suffix(name) == suffix && takes_it(find(stem)))
+            return Error{Errc::invalid_argument,
+                         "the name " + name + " is reserved for the " + what + " of " + stem + ": choose another"};
+        if (const std::string longer = name + std::string(suffix); takes_it(wanted) && find(longer).exists)
+            return Error{Errc::invalid_argument, name + " needs the name " + longer + " for its " + what +
+                                                     ", and that is taken: drop it first, or choose another name"};
+    }
+    return {};
+}
+
+// Before format 4 no name has a companion's suffix, so nothing is refused that version 0.2 accepts.
+Status Applier::check_beside(const std::string& name, Companions wanted) const {
+    return check_companions(name, wanted, [this](const std::string& other) {
+        const auto named = names_.find(other);
+        if (named == names_.end()) return claimed_companions(objects_.all(), other);
+        const CatalogRecord& record = catalog_.at(named->second.back());
+        return defined_companions(record.kind, record.statement);
+    });
+}
+
+Status Applier::check_new_definition(const log::CatalogPut& put) const {
+    TRY(check_new_name({}, put.name, put.claim_epoch));
+    return check_beside(put.name, defined_companions(put.kind, put.statement));
+}
+
 Status Applier::check_new_name(const std::string& kind, const std::string& name, std::uint64_t claim_epoch) const {
     if (claim_epoch != 0 && claim_epoch < epoch_in(objects_.all()))
         return Error{Errc::cancelled, "the claim to the name " + name + " has lapsed; send the statement again"};
@@ -161,6 +213,7 @@ Status Applier::put_claim(const log::ObjectPut& put, std::int64_t append_ms) {
     if (wanted.kind.empty() ? names_.contains(wanted.name)
                             : body_in(objects_.all(), wanted.kind, wanted.name) != nullptr)
         return claimed_by({wanted.kind, wanted.name});
+    if (body == nullptr && wanted.kind.empty()) TRY(check_beside(wanted.name, companions_of(wanted.type)));
     const ObjectBody* record = body_in(objects_.all(), shard_kind_name, put.body[0]);
     if (record == nullptr || (*record)[1] != shard_ready)
         return Error{Errc::conflict, "shard " + put.body[0] + " takes no new names now: see `weir shard ls`"};

@@ -17,6 +17,7 @@
 #include "log/entry.h"
 
 #include <cstdint>
+#include <functional>
 #include <string>
 #include <vector>
 
@@ -58,6 +59,20 @@ log::ObjectPut raise_epoch(std::uint64_t to);  // a lower one changes nothing
 // already_exists, for a name that `claim` holds.
 Error claimed_by(const Claim& claim);
 Status check_unclaimed(const ObjectMap& objects, const Claim& wanted);  // errors: that one
+// The tables that come with a name, and so take the name with their suffix (sql::companion_suffix()).
+struct Companions {
+    bool exists = false;  // false: nothing has the name
+    bool has_dead_letters = false, has_late_rows = false;
+};
+// `is_flow`: of a stream or table. A claim does not say that.
+constexpr Companions companions_of(NameType type, bool is_flow = false) {
+    return {true, type != NameType::view, type == NameType::view || is_flow};
+}
+using FindCompanions = std::function<Companions(const std::string& name)>;
+Companions companions_in(const Definitions& definitions, const std::string& name);  // also of shard 0's claims
+// Errors: invalid_argument, if the new name is that of a companion, or one of its companions' names is taken.
+Status check_companions(const std::string& name, Companions wanted, const FindCompanions& find);
+
 // conflict, for a shard that cannot be removed because of `held`.
 Error not_empty(const std::vector<Claim>& held);
 

@@ -67,7 +67,7 @@ Status Applier::put_catalog(const log::CatalogPut& put) {
         const auto& present = catalog_.at(named->second.back());
         if (present.kind != put.kind || !is_replacement(put)) return name_taken(present.kind, present.name, put.name);
     } else {
-        TRY(check_new_name({}, put.name, put.claim_epoch));
+        TRY(check_new_definition(put));
     }
     const bool stream = put.kind == log::ObjectKind::stream;
     std::size_t& count = catalog_counts_[stream ? 0 : 1];
@@ -77,14 +77,32 @@ Status Applier::put_catalog(const log::CatalogPut& put) {
                                           ", which is the limit for one server: drop some first"};
     }
     if (stream) TRY(check_definition_bytes(put.statement.size(), 0));
+    TRY(check_share(put));
     const ObjectId id{options_.shard, applied_};
-    catalog_[id] = {put.kind, put.name, put.statement, false};
+    catalog_[id] = {put.kind, put.name, put.statement, false, put.owner};
     ++count;
     names_[put.name].push_back(id);
     loose_.insert(id);
     catalog_changed_.push_back(id);
     definitions_changed_ = true;
     return {};
+}
+
+// One faulty sender must not use up the streams of all.
+Status Applier::check_share(const log::CatalogPut& put) const {
+    if (put.owner.empty()) return {};
+    constexpr std::size_t count_max = limits::streams_max / shares, bytes_max = limits::definitions_bytes_max / shares;
+    std::size_t count = 0, bytes = put.statement.size();
+    for (const auto& [id, record] : catalog_) {
+        if (record.owner != put.owner) continue;
+        ++count;
+        bytes += record.statement.size();
+    }
+    if (count < count_max && bytes <= bytes_max) return {};
+    return Error{Errc::too_large, "API key " + put.owner + " has created " + std::to_string(count) +
+                                      " streams, and a key's share is " + std::to_string(count_max) + " with " +
+                                      std::to_string(bytes_max / limits::mib) + " MiB of SQL: ask an admin to create " +
+                                      put.name + ", or to drop others"};
 }
 
 // Each costs several times its text in memory: columns, their paths, expressions.

@@ -1,5 +1,5 @@
 // Lists are members of the objects, as JSON arrays of arrays:
-//   versions                [[version, id, created_at, deleted], ...]
+//   versions                [[version, id, created_at, deleted, owner if it has one], ...]
 //   references, imports     [[name, subject, version, id], ...]
 //   ids                     [[id, retired, offset of partition 0, ...], ...]
 #include "apply/registry.h"
@@ -133,9 +133,9 @@ std::shared_ptr<const CatalogObject> object_of_members(const std::vector<store::
 Subject Subject::of(const CatalogObject* object) {
     if (object == nullptr) return {};
     Subject subject{object->body[0], {}, object->body[2], object->body[3]};
-    for (const ListRow& row : read_list(object->body[1], 4)) {
+    for (const ListRow& row : read_list(object->body[1], 5)) {
         subject.versions.push_back({leading_number<std::int32_t>(row[0]), leading_number<std::int32_t>(row[1]),
-                                    leading_number<std::int64_t>(row[2]), row[3] == "1"});
+                                    leading_number<std::int64_t>(row[2]), row[3] == "1", row[4]});
     }
     return subject;
 }
@@ -143,8 +143,10 @@ Subject Subject::of(const CatalogObject* object) {
 ObjectBody Subject::body() const {
     std::string list;
     for (const SubjectVersion& one : versions) {
-        append_list_row(list, std::to_string(one.version) + "," + std::to_string(one.id) + "," +
-                                  std::to_string(one.created_at_ms) + (one.is_deleted ? ",1" : ",0"));
+        std::string cells = std::to_string(one.version) + "," + std::to_string(one.id) + "," +
+                            std::to_string(one.created_at_ms) + (one.is_deleted ? ",1" : ",0");
+        if (!one.owner.empty()) record::append_json_string(one.owner, cells += ',');
+        append_list_row(list, cells);
     }
     return {revision, list, compatibility, mode};
 }

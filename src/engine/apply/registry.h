@@ -36,6 +36,8 @@ constexpr const char* stream_schemas_kind_name = "stream_schemas";
 constexpr std::size_t registry_versions_max = 10'000;  // of all subjects; also the most subjects, and the most ids
 constexpr std::size_t subject_versions_max = 1'000;
 constexpr std::size_t subject_bytes_max = 255;
+// An API key that is not an admin's gets one of so many shares of the registry, and of the streams.
+constexpr std::size_t shares = 4;
 
 // Returns null if there is no such object.
 using FindObject = std::function<Result<std::shared_ptr<const CatalogObject>>(const ObjectName&)>;
@@ -51,6 +53,7 @@ struct SubjectVersion {
     std::int32_t id = 0;
     std::int64_t created_at_ms = 0;
     bool is_deleted = false;  // softly: it keeps its number, and is listed on request
+    std::string owner = {};   // the API key whose share it counts against; "": none
 };
 
 struct Subject {

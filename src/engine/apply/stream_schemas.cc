@@ -129,6 +129,9 @@ Status Applier::bind_schemas(Stream& stream, std::int64_t append_ms) {
     }
     for (StreamBinding::Version& version : binding.versions)
         version.is_retired = !listed.contains(version.id);
+    // No stored event can need a version that came and went while the stream got none.
+    if (format() >= Format::v4)
+        std::erase_if(binding.versions, [&ends](const auto& one) { return one.is_retired && one.from == ends; });
     binding.latest = subject.latest() != nullptr ? subject.latest()->id : 0;
     if (before != nullptr && before->body == binding.body()) return {};
     TRY(change_objects(objects_.put({name.first, name.second, binding.body()}, append_ms)));

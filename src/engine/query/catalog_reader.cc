@@ -26,8 +26,8 @@ using store::Value;
 using Row = std::vector<Value>;
 
 constexpr std::size_t kept_definitions_max = 1'000;
-constexpr std::string_view dead_letters_suffix = "_dead_letters";
-constexpr std::string_view late_suffix = "_late";
+using sql::dead_letters_suffix;
+using sql::late_suffix;
 
 // Columns and, where the table is SQL over internal tables, its text. A stream's or view's name comes by join: rows of
 // what was dropped a moment ago are not shown.
@@ -580,12 +580,16 @@ Status CatalogReader::add_system_table(const std::string& name) {
         if (TRY(is_in_scope(id))) visible.insert(flow);
     TRY(reader_.query_internal(select, [&](const Row& row) {
         if (!visible.contains(row[system->object_column].text)) return;
-        if (name == "sys.changes" &&
-            !scope_.has_change(row[0].text, row[3].text, visible.contains(row[3].text), row[4].text))
-            return;
-        auto& kept = rows.emplace_back();
+        std::vector<OwnedValue> kept;
         for (const Value& value : row)
             kept.push_back({value.type, value.integer, value.real, std::string(value.text)});
+        if (name == "sys.changes") {
+            const auto sees = [&visible](std::string_view other) { return visible.contains(other); };
+            std::optional<std::string> shown = scope_.shown_change(row[0].text, row[3].text, row[4].text, sees);
+            if (!shown) return;
+            kept[4].text = std::move(*shown);
+        }
+        rows.push_back(std::move(kept));
     }));
     if (has_stored_bytes) {
         std::map<ObjectId, std::int64_t> differences = read_stored_differences(disk_, shard_dir_);

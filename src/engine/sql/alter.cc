@@ -8,6 +8,7 @@
 #include "sql/settle_stream.h"
 #include "sql/statement.h"
 #include "sql/tokens.h"
+#include "sql/topic.h"
 
 #include <algorithm>
 #include <array>
@@ -271,6 +272,8 @@ Status settle_stream(CreateStream& statement, const record::Schema* present, For
     if (statement.schema.keeps_all()) TRY(require_format(in_force, Format::v3, "ON ERROR KEEP"));
     if (!statement.schema.subject.empty()) TRY(require_format(in_force, Format::v3, "SCHEMA"));
     if (!statement.schema.topic_configs.empty()) TRY(require_format(in_force, Format::v3, "WITH (...)"));
+    for (const auto& [name, value] : statement.schema.topic_configs)
+        if (present == nullptr || present->topic_config(name) != value) TRY(check_honoured(name, value));
     if (statement.or_replace && present != nullptr && statement.schema.partitions > present->partitions)
         TRY(require_format(in_force, Format::v3, "adding partitions"));
     return check_retain(statement.retain_ms, in_force);
@@ -285,12 +288,16 @@ Status settle_stream(AlterStream& statement, Format in_force) {
     if (statement.subject) TRY(require_format(in_force, Format::v3, "SET SCHEMA"));
     if (statement.partitions) TRY(require_format(in_force, Format::v3, "SET PARTITIONS"));
     if (!statement.configs.empty()) TRY(require_format(in_force, Format::v3, "setting a topic config"));
+    for (const ConfigChange& change : statement.configs)
+        TRY(check_honoured(change.name, change.value.value_or("")));
     if (!statement.zone_table.empty()) TRY(require_format(in_force, Format::v3, "SET ZONE VERSION"));
     return statement.retain_ms ? check_retain(statement.retain_ms->value, in_force) : Status{};
 }
 
 Status check_new_name(std::string_view name, Format in_force) {
     TRY(check_name(name));
+    if (!companion_suffix(name).empty())
+        TRY(require_format(in_force, Format::v4, "a name that ends in " + std::string(companion_suffix(name))));
     if (name[0] < '0' || name[0] > '9') return {};
     return require_format(in_force, Format::v3, "a name that begins with a digit");
 }

@@ -331,11 +331,12 @@ Status check_name(std::string_view name) {
     if (same_word(name, "sys") || same_word(name.substr(0, 4), "sys."))
         return refuse("sys is reserved for system tables");
     if (same_word(name.substr(0, 7), "sqlite_")) return refuse("names that begin with sqlite_ are reserved");
-    for (const std::string_view suffix : {"_dead_letters", "_late"}) {
-        if (ends_with_word(name, suffix))
-            return refuse("names that end in " + std::string(suffix) +
-                          " are reserved for tables that come with a stream or view");
-    }
+    return {};
+}
+
+std::string_view companion_suffix(std::string_view name) {
+    for (const std::string_view suffix : {dead_letters_suffix, late_suffix})
+        if (ends_with_word(name, suffix)) return suffix;
     return {};
 }
 

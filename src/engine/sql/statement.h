@@ -23,6 +23,7 @@ namespace weir::sql {
 struct Sent {
     std::string key;  // its name; "": unknown, or the server has no keys
     std::string text;
+    std::string owner = {};  // of a new stream: see log::CatalogPut
 };
 
 struct CreateStream {
@@ -315,5 +316,8 @@ std::string depends_text(const std::string& stream, std::vector<std::string> vie
 // A stream name, view name: [A-Za-z0-9_][A-Za-z0-9_.-]{0,248}. Names of tables that come by themselves (sys, sys.*,
 // sqlite_*, *_dead_letters, *_late) are refused too. Errors: invalid_argument, says what is wrong.
 Status check_name(std::string_view name);
+// A stream's dead letters and a view's late rows are tables whose names end in these: its companions.
+inline constexpr std::string_view dead_letters_suffix = "_dead_letters", late_suffix = "_late";
+std::string_view companion_suffix(std::string_view name);  // the one that it ends in, in any case; "": neither
 
 }  // namespace weir::sql

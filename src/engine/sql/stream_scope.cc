@@ -44,16 +44,30 @@ bool StreamScope::has(std::string_view stream) const {
     return !is_limited() || std::ranges::any_of(*patterns_, matches);
 }
 
-bool StreamScope::has_change(std::string_view stream, std::string_view object, bool is_object_visible,
-                             std::string_view statement) const {
-    if (!is_limited()) return true;
-    if (object == stream) return !statement.starts_with("-- the new fields");  // this note names a flow that joins
-    if (is_object_visible) return true;
-    // It was dropped, or it joins something that is hidden.
-    for (Token token = next_token(statement, 0); token.kind != TokenKind::end;
-         token = next_token(statement, token.end()))
-        if (token.is_word("join")) return false;
-    return has(object);
+std::optional<std::string> StreamScope::shown_change(std::string_view stream, std::string_view object,
+                                                     std::string_view statement, const Sees& sees) const {
+    if (!is_limited()) return std::string(statement);
+    if (object == stream && statement.starts_with("-- the new fields")) return std::nullopt;  // names a flow that joins
+    const bool is_visible = object == stream || sees(object);  // otherwise it was dropped, or joins something hidden
+    if (!is_visible && !has(object)) return std::nullopt;
+    std::string shown;
+    std::size_t copied = 0;
+    for (Token token = next_token(statement, 0); token.kind != TokenKind::end;) {
+        const Token next = next_token(statement, token.end()), third = next_token(statement, next.end());
+        if (token.is_word("join")) {
+            // An earlier definition of a visible flow may have joined something else.
+            const bool is_table = next.is_name() && !next.is_word("lateral") && !third.is("(");
+            if (!is_visible || (is_table && !has(token_value(next)))) return std::nullopt;
+        }
+        if (token.is_word("shard") && next.is_word("of") && third.is_name() && !sees(token_value(third))) {
+            shown += statement.substr(copied, token.position - copied);
+            copied = third.end();
+            token = next_token(statement, copied);
+        } else {
+            token = next;
+        }
+    }
+    return shown.append(statement.substr(copied));
 }
 
 std::span<const std::string> StreamScope::patterns() const {

@@ -7,7 +7,9 @@
 #include "base/result.h"
 
 #include <cstddef>
+#include <functional>
 #include <memory>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -27,9 +29,11 @@ class StreamScope {
     // Also true of the pattern `*`: such a key uses every stream, but nothing that concerns the whole server.
     bool is_limited() const { return patterns_ != nullptr; }
     bool has(std::string_view stream) const;
-    // Whether it may see a recorded change of `object`, which is `stream` or one of its views, present or dropped.
-    bool has_change(std::string_view stream, std::string_view object, bool is_object_visible,
-                    std::string_view statement) const;
+    // What it may see of a recorded change of `object`, which is `stream` or one of its views, present or dropped:
+    // nothing, or the statement without a SHARD OF that names something hidden. `sees`: a present stream or view.
+    using Sees = std::function<bool(std::string_view name)>;
+    std::optional<std::string> shown_change(std::string_view stream, std::string_view object,
+                                            std::string_view statement, const Sees& sees) const;
     std::span<const std::string> patterns() const;  // empty: not limited
     std::string text(std::string_view separator) const;
 

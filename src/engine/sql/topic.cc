@@ -1,5 +1,6 @@
 #include "sql/topic.h"
 
+#include "base/limits.h"
 #include "base/number_text.h"
 #include "base/utf8.h"
 #include "sql/detail/parse_stream.h"
@@ -25,6 +26,7 @@ constexpr std::string_view long_max = "9223372036854775807";
 constexpr const char* retention_ms = "retention.ms";
 constexpr const char* retention_bytes = "retention.bytes";
 constexpr const char* future_ms = "message.timestamp.after.max.ms";
+constexpr const char* message_bytes = "max.message.bytes";
 constexpr std::size_t config_bytes_max = 4096;
 constexpr std::int64_t partition_bytes_max = std::int64_t{1} << 50;  // more means no limit
 
@@ -45,7 +47,7 @@ constexpr std::array<KnownConfig, 36> known_configs = {{
     {"local.retention.bytes", ConfigType::long_integer, "-2", -2},
     {"local.retention.ms", ConfigType::long_integer, "-2", -2},
     {"max.compaction.lag.ms", ConfigType::long_integer, long_max, 1},
-    {"max.message.bytes", ConfigType::integer, "10000000"},
+    {message_bytes, ConfigType::integer, "10000000"},
     {"message.downconversion.enable", ConfigType::boolean, "true"},
     {"message.format.version", ConfigType::string, "3.0-IV1"},
     {future_ms, ConfigType::long_integer, "3600000"},
@@ -164,6 +166,13 @@ Status check_topic_config(const ConfigChange& change) {
     return Error{Errc::invalid_argument, "topic config " + change.name + " must be " + needed};
 }
 
+Status check_honoured(std::string_view name, std::string_view value) {
+    if (name != message_bytes || config_number<std::size_t>(value).value_or(0) <= limits::event_bytes_max) return {};
+    return Error{Errc::invalid_argument, "topic config max.message.bytes can be at most " +
+                                             std::to_string(limits::event_bytes_max) +
+                                             ", the size of the largest record: lower it, or leave it out"};
+}
+
 std::vector<TopicConfig> topic_configs(const record::Stream& stream) {
     const record::Schema& schema = stream.schema;
     std::vector<TopicConfig> configs;
@@ -176,6 +185,8 @@ std::vector<TopicConfig> topic_configs(const record::Stream& stream) {
             value = retention_bytes_text(stream.retain_bytes, schema);
         if (known.name == future_ms && schema.event_time >= 0) value = std::to_string(schema.max_future_ms);
         if (known.name == "message.timestamp.type" && schema.event_time < 0) value = "LogAppendTime";
+        if (known.name == message_bytes && max_message_bytes(schema) > limits::event_bytes_max)
+            value = std::to_string(limits::event_bytes_max);  // version 0.2 stored any number
         const bool is_default = !is_stored && value == known.default_value;
         configs.push_back({known.name, std::move(value), known.default_value, known.type, is_default});
     }
@@ -187,7 +198,7 @@ bool only_compacts(const record::Schema& schema) {
 }
 
 std::size_t max_message_bytes(const record::Schema& schema) {
-    return static_cast<std::size_t>(number_of_config(schema, "max.message.bytes"));
+    return static_cast<std::size_t>(number_of_config(schema, message_bytes));
 }
 
 bool uses_append_time(const record::Schema& schema) {

@@ -24,6 +24,8 @@ std::string alter_topic_sql(std::string_view name, std::span<const ConfigChange>
 
 // Errors: invalid_argument (Kafka has no such config, or it cannot have this value).
 Status check_topic_config(const ConfigChange& change);
+// For a value that is set now; a stored statement may have one that the server cannot honour. Errors: invalid_argument.
+Status check_honoured(std::string_view name, std::string_view value);
 
 // With the numbers of Kafka's DescribeConfigs.
 enum class ConfigType : std::uint8_t { boolean = 1, string = 2, integer = 3, long_integer = 5, real = 6, list = 7 };

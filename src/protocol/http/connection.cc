@@ -289,6 +289,7 @@ void Loop::on_head(Connection& c) {
     } else if (!coding_of(head.content_encoding)) {
         return refuse(c, unsupported_coding(head.content_encoding), Refusal::media_type);
     }
+    c.plan.owner = c.caller.owner();
     const std::size_t bytes_max = match.route->body_bytes_max;
     if (head.content_length.value_or(0) > bytes_max) return refuse(c, too_large(bytes_max), Refusal::too_large);
     if (match.route->place == Place::ingest && !is_guest && (!c.foreign || c.plan.translate)) {

@@ -48,6 +48,7 @@ enum class Code : std::int16_t {
     duplicate_sequence_number = 46,
     invalid_producer_epoch = 47,
     transactional_id_authorization_failed = 53,
+    security_disabled = 54,
     kafka_storage_error = 56,
     sasl_authentication_failed = 58,
     unknown_producer_id = 59,

@@ -34,6 +34,9 @@ constexpr auto api_table = std::to_array<Api>({
     {Key::delete_records, "DeleteRecords", 0, 2, 2, read_delete_records},
     {Key::init_producer_id, "InitProducerId", 0, 4, 2, read_init_producer_id},
     {Key::offset_for_leader_epoch, "OffsetForLeaderEpoch", 2, 4, 4, read_offset_for_leader_epoch},
+    {Key::describe_acls, "DescribeAcls", 1, 3, 2, read_describe_acls},
+    {Key::create_acls, "CreateAcls", 1, 3, 2, read_create_acls},
+    {Key::delete_acls, "DeleteAcls", 1, 3, 2, read_delete_acls},
     {Key::describe_configs, "DescribeConfigs", 1, 4, 4, read_describe_configs},
     {Key::alter_configs, "AlterConfigs", 0, 2, 2, read_alter_configs},
     {Key::describe_log_dirs, "DescribeLogDirs", 1, 4, 2, read_describe_log_dirs},
@@ -44,6 +47,7 @@ constexpr auto api_table = std::to_array<Api>({
     {Key::list_partition_reassignments, "ListPartitionReassignments", 0, 0, 0, read_list_partition_reassignments},
     {Key::offset_delete, "OffsetDelete", 0, 0, never_flexible, read_offset_delete},
     {Key::describe_cluster, "DescribeCluster", 0, 1, 0, read_describe_cluster},
+    {Key::consumer_group_heartbeat, "ConsumerGroupHeartbeat", 0, 1, 0, read_consumer_group_heartbeat},
 });
 
 }  // namespace

@@ -37,6 +37,9 @@ enum class Key : std::int16_t {
     delete_records = 21,
     init_producer_id = 22,
     offset_for_leader_epoch = 23,
+    describe_acls = 29,
+    create_acls = 30,
+    delete_acls = 31,
     describe_configs = 32,
     alter_configs = 33,
     describe_log_dirs = 35,
@@ -47,6 +50,7 @@ enum class Key : std::int16_t {
     list_partition_reassignments = 46,
     offset_delete = 47,
     describe_cluster = 60,
+    consumer_group_heartbeat = 68,
 };
 
 class Call;

@@ -213,7 +213,8 @@ class Admission {
                    std::vector<dedup::Index::Found>& found);
     void admit_events(StreamState& state, IngestRequest& request, IngestOutcome& outcome, LogIndex& wait_on);
     void admit_batch(StreamState& state, IngestRequest& request, IngestOutcome& outcome, LogIndex& wait_on);
-    bool is_in_sequence(const log::Produced& produced, IngestOutcome& outcome, LogIndex& wait_on);
+    bool is_in_sequence(const log::Produced& produced, bool follows_unstored, IngestOutcome& outcome,
+                        LogIndex& wait_on);
     Status store_batch(StreamState& state, IngestRequest& request, IngestOutcome& outcome, LogIndex& wait_on);
     bool is_duplicate(StreamState& state, const record::Fingerprint& id, dedup::Place place, dedup::Index::Found& hit);
     std::int64_t time_of(std::int64_t event_time_ms, IngestOutcome& outcome) const;

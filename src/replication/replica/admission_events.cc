@@ -34,6 +34,18 @@ bool closes_batches(record::ReaderVersion reader) {
     return reader > record::ReaderVersion::second;
 }
 
+// A Kafka producer is not told of dead letters, and nobody chose them for a stream that nobody declared. A source has
+// nobody to refuse a record to.
+bool refuses_bad_events(const IngestRequest& request) {
+    const record::Schema& schema = request.stream->schema;
+    return schema.on_error == record::OnError::reject || (schema.lenient && request.batch && !request.source);
+}
+
+// Kafka's LogAppendTime.
+bool stamps_arrival(const record::Schema& schema) {
+    return schema.event_time < 0 || schema.topic_config("message.timestamp.type") == "LogAppendTime";
+}
+
 std::int32_t epoch_of(Term term) {
     return static_cast<std::int32_t>(term.value & 0x7fffffff);
 }
@@ -220,6 +232,9 @@ void Admission::close_batch(const StreamState& state, PartitionTail& tail) const
     batch.max_time_ms = builder.max_timestamp_ms();
     builder.finish(batch.base_offset, epoch_of(term_), record::Codec::none, state.reader);
     batch.bytes = builder.take();
+    // Consumers give all records of such a batch its latest time.
+    const bool has_arrival = batch.min_time_ms == pending_->append_ms && batch.max_time_ms == pending_->append_ms;
+    if (has_arrival && stamps_arrival(state.stream->schema)) record::mark_append_time(batch.bytes);
 }
 
 void Admission::close_if_full(const StreamState& state, PartitionTail& tail, std::size_t record_bytes) const {
@@ -247,7 +262,7 @@ void Admission::keep_rejected(StreamState& state, const IngestRequest& request, 
     const record::Schema& schema = request.stream->schema;
     list_rejected(events, outcome);
     if (outcome.rejected == 0) return;
-    if (schema.on_error == record::OnError::reject) {
+    if (refuses_bad_events(request)) {
         if (request.batch) outcome.rejected = static_cast<std::uint32_t>(request.batch->count);  // all or nothing
         state.refused += outcome.rejected;
         counters_.refused.fetch_add(outcome.rejected, std::memory_order_relaxed);
@@ -289,8 +304,8 @@ void Admission::admit_batch(StreamState& state, IngestRequest& request, IngestOu
                            batch.producer,       batch.epoch,
                            batch.first_sequence, log::sequence_after(batch.first_sequence, batch.count - 1)};
     // Before dedup: a retry would consist of duplicates, and must get the first answer.
-    if (is_idempotent && !is_in_sequence(produced, outcome, wait_on)) return;
-    if (request.stream->schema.on_error == record::OnError::reject && !request.events->rejected.empty()) {
+    if (is_idempotent && !is_in_sequence(produced, batch.follows_unstored, outcome, wait_on)) return;
+    if (refuses_bad_events(request) && !request.events->rejected.empty()) {
         keep_rejected(state, request, *request.events, outcome);
         outcome.fault = BatchFault::invalid_record;
         outcome.status = Error{Errc::invalid_argument, "record " + std::to_string(outcome.errors[0].index) + ": " +
@@ -308,12 +323,19 @@ void Admission::admit_batch(StreamState& state, IngestRequest& request, IngestOu
 }
 
 // False: the batch is answered without being stored.
-bool Admission::is_in_sequence(const log::Produced& produced, IngestOutcome& outcome, LogIndex& wait_on) {
+bool Admission::is_in_sequence(const log::Produced& produced, bool follows_unstored, IngestOutcome& outcome,
+                               LogIndex& wait_on) {
     using Kind = log::Producers::Verdict::Kind;
     const log::Producers::Verdict verdict = producers_.check(produced);
     switch (verdict.kind) {
         case Kind::next:
             return true;
+        case Kind::unknown:
+            // To refuse it for good is fatal for some clients. To store it after a refused batch would leave that one
+            // out of order for ever (KAFKA-15591).
+            if (!follows_unstored) return true;
+            outcome.status = Error{Errc::overloaded, "the batch before this one was not stored; send both again"};
+            break;
         case Kind::repeated:
             outcome.base_offset = verdict.first.base_offset;
             wait_on = verdict.first.index;

@@ -113,6 +113,7 @@ struct ClientBatch {
     std::int64_t producer = -1;  // -1: it is not idempotent
     std::int16_t epoch = 0;
     std::int32_t first_sequence = 0;
+    bool follows_unstored = false;  // the producer's batch before it was refused, or has no outcome yet
     // By DecodedEvents::index. Empty: the stream takes any record as it is, and the request has no events.
     std::vector<record::Record> records;
     record::RecordIterator reader;  // has the bytes that they point into, if the body is compressed

@@ -35,6 +35,9 @@ struct Caller {
     bool only_reads = false;  // a read-only page: it changes nothing, whatever its key may do
     sql::StreamScope groups = {};
     Meter* meter = nullptr;  // of its key; null: it has none
+
+    // The key whose share of streams and schemas this caller uses; "": an admin, who has no such limit.
+    std::string owner() const { return role == Role::admin ? std::string() : name; }
 };
 
 class Activity;

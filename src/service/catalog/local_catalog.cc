@@ -510,8 +510,9 @@ Result<Changed> Local::create(const sql::CreateStream& as_written) {
         TRY(check_shard(*present, statement));
         const apply::NameType type = settled.is_table ? apply::NameType::table : apply::NameType::stream;
         const std::uint64_t epoch = TRY(claim({{}, settled.name, type}, false, statement.if_not_exists));
-        auto changed =
-            create_object({log::ObjectKind::stream, settled.name, sql::canonical(settled), epoch}, {}, settled.sent);
+        const std::string owner = present->format >= Format::v4 ? settled.sent.owner : "";
+        auto changed = create_object({log::ObjectKind::stream, settled.name, sql::canonical(settled), epoch, owner}, {},
+                                     settled.sent);
         if (has_lapsed(changed, epoch)) continue;
         if (changed && settled.query) TRY(wait_built(changed.value().id, settled.name));
         if (changed || !statement.if_not_exists || changed.error().code != Errc::already_exists) return changed;
@@ -788,6 +789,8 @@ Result<record::StreamPtr> stream_to_be(const CatalogSnapshot& present, std::stri
     TRY(sql::check_name(name));
     if (const auto view = present.view(name)) return takes_no_events(*view);
     if (present.streams.find(name) != nullptr || present.views.find(name) != nullptr) return differs_in_case(name);
+    TRY(apply::check_companions(std::string(name), apply::companions_of(apply::NameType::stream),
+                                [&present](const std::string& other) { return apply::companions_in(present, other); }));
     sql::CreateStream statement = undeclared_stream(name, kind);
     auto stream = std::make_shared<record::Stream>();
     stream->name = std::string(name);
@@ -829,6 +832,9 @@ std::shared_ptr<const CatalogSnapshot> within(std::shared_ptr<const CatalogSnaps
 
 Error no_stream(const CatalogSnapshot& present, std::string_view name) {
     std::string text = "there is no stream " + std::string(name);
+    if (const std::string_view suffix = sql::companion_suffix(name); !suffix.empty())
+        text += std::string(suffix == sql::late_suffix ? "; late events" : "; dead letters") +
+                " are a table, not a stream: SELECT * FROM " + sql::quoted_if_needed(name);
     if (present.view(name) != nullptr)
         text = std::string(name) + " is a view, not a stream: read its rows with SQL, or follow them at /v1/views/" +
                std::string(name) + "/tail";

@@ -37,12 +37,14 @@ struct Plan {
     Coding coding = Coding::identity;
     std::string key;                // makes the whole body safe to send again; empty: none
     std::string principal;          // whose key it is; empty if there are no API keys
+    std::string owner{};            // of a stream that these events create: auth::Caller::owner()
     bool needs_serializer = false;  // set by the intake: the stream takes only Avro or Protobuf
     bool dry_run = false;           // only report what would become of the events
     // Set if the body is only part of one event. Gets the decompressed body, on any thread.
     std::function<MadeEvent(std::string_view body)> make_event;
-    // Set if the body is a Kafka record batch for this partition. Only `stream` counts beside it.
+    // Set if the body is a Kafka record batch for this partition. Only `stream` and the next count beside it.
     std::optional<std::int32_t> partition = std::nullopt;
+    bool follows_unstored = false;  // see replica::ClientBatch
     // Set if the body is in another format. Gets the decompressed body, on any thread. After too_large it may be called
     // again, with a higher limit.
     std::function<Result<record::Translated>(std::string_view body, std::size_t bytes_max)> translate{};

@@ -93,7 +93,7 @@ Outcome execute(const Context& context, const auth::Caller& caller, const Reques
     const std::int64_t began_us = context.clock.monotonic_us();
     Outcome outcome = std::visit(
         [&](auto& one) {
-            if constexpr (requires { one.sent; }) one.sent = {caller.name, request.text};
+            if constexpr (requires { one.sent; }) one.sent = {caller.name, request.text, request.owner};
             return perform(run, one);
         },
         parsed.value());

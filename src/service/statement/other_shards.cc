@@ -24,6 +24,7 @@ Result<std::string> answer_change(const Context& context, std::string_view bytes
     WireReader in(bytes);
     const auth::Caller caller = TRY(read_caller(in));
     Request request{.text = std::string(in.bytes())};
+    if (!in.at_end()) request.owner = in.bytes();
     request.arrived_us = context.clock.monotonic_us();
     request.committed = context.catalog.home().committed();
     NoRows sink;
@@ -73,11 +74,13 @@ Result<auth::Caller> read_caller(WireReader& in) {
     return caller;
 }
 
-Status change_in_shard(cluster::Shards& shards, ShardId shard, const auth::Caller& caller, std::string_view text) {
+Status change_in_shard(cluster::Shards& shards, ShardId shard, const auth::Caller& caller, std::string_view text,
+                       std::string_view owner) {
     std::string bytes;
     WireWriter out(bytes);
     write_caller(out, caller);
     out.bytes(text);
+    if (!owner.empty()) out.bytes(owner);  // version 0.2 does not read so far
     const Result<std::string> answer = shards.ask(shard, cluster::ShardCall::statement, bytes, change_patience);
     if (answer) return {};
     return answer.error().code == Errc::timed_out ? answer.error() : cluster::failed_in(shard, answer.error());

@@ -160,7 +160,8 @@ void write_body(WireWriter& out, const Section& section) {
             out.u8(static_cast<std::uint8_t>(s.kind));
             out.bytes(s.name);
             out.bytes(s.statement);
-            if (s.claim_epoch != 0) out.u64(s.claim_epoch);
+            if (s.claim_epoch != 0 || !s.owner.empty()) out.u64(s.claim_epoch);
+            if (!s.owner.empty()) out.bytes(s.owner);
         }
         void operator()(const CatalogDrop& s) const { out.u64(s.id.packed()); }
         void operator()(const DefineStream& s) const {
@@ -295,8 +296,10 @@ Result<Section> read_body(SectionType type, std::string_view body) {
             s.kind = static_cast<ObjectKind>(kind);
             s.name = std::string(in.bytes());
             s.statement = std::string(in.bytes());
-            if (in.ok() && !in.at_end() && (s.claim_epoch = in.u64()) == 0)
+            if (in.ok() && !in.at_end() && (s.claim_epoch = in.u64()) == 0 && in.at_end())
                 return Error{Errc::corrupt, "an entry has a claim without an epoch"};
+            if (in.ok() && !in.at_end() && (s.owner = in.bytes()).empty())
+                return Error{Errc::corrupt, "an entry has an owner without a name"};
             return whole(std::move(s));
         }
         case SectionType::catalog_drop:

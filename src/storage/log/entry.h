@@ -8,6 +8,7 @@
 //   counts:   stream u64 | duplicate u64 | refused u64          since the entry before
 //             | bad times u64 (none where it is 0, and in entries of before it was counted)
 //   catalog put:   kind u8 | name | statement                   (strings: u32 length, bytes); gives the id shard:index
+//                  may go on with: claim epoch u64 | owner
 //                  | claim epoch u64 (none where it is 0)
 //   catalog drop:  id u64
 //   define stream: id u64 | version u32 | name | statement | author
@@ -90,6 +91,7 @@ struct CatalogPut {
     std::string name;
     std::string statement;
     std::uint64_t claim_epoch = 0;  // see apply/claims.h; 0: this shard needs no claims
+    std::string owner = {};         // the API key whose share a stream counts against; "": none. Needs format 4
 };
 struct CatalogDrop {
     ObjectId id;

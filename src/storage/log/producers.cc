@@ -21,19 +21,10 @@ std::uint64_t index_of_producer(std::int64_t id) {
 
 }  // namespace
 
-// A producer that we no longer know goes on with its sequence, and refusing that is fatal for some clients. That also
-// happens when its topic was dropped and created again.
-bool Producers::may_be_forgotten(const Produced& batch) const {
-    const std::uint64_t index = index_of_producer(batch.producer);
-    return (evicted_ > 0 && index <= evicted_) ||
-           (dropped_ > 0 && index <= dropped_ && index < batch.stream.index.value);
-}
-
 Producers::Verdict Producers::check(const Produced& batch) const {
     using Kind = Verdict::Kind;
     const auto pair = pairs_.find({batch.stream, batch.partition, batch.producer});
-    if (pair == pairs_.end())
-        return {batch.first_sequence == 0 || may_be_forgotten(batch) ? Kind::next : Kind::out_of_order};
+    if (pair == pairs_.end()) return {batch.first_sequence == 0 ? Kind::next : Kind::unknown};
     const Recent& recent = pair->second;
     if (batch.epoch < recent.epoch) return {Kind::old_epoch};
     if (batch.epoch > recent.epoch) return {batch.first_sequence == 0 ? Kind::next : Kind::out_of_order};

@@ -47,7 +47,9 @@ class Producers {
         LogIndex index;  // of its entry
     };
     struct Verdict {
-        enum class Kind : std::uint8_t { next, repeated, out_of_order, old_epoch } kind = Kind::next;
+        // unknown: the producer has no batch here, and does not begin with 0. It was evicted, its topic was created
+        // again, or the server was emptied.
+        enum class Kind : std::uint8_t { next, unknown, repeated, out_of_order, old_epoch } kind = Kind::next;
         Batch first = {};           // of one that is repeated
         std::int32_t expected = 0;  // sequence, of one that is out of order
     };
@@ -81,13 +83,13 @@ class Producers {
     };
     using Pairs = std::map<Key, Recent>;
 
-    bool may_be_forgotten(const Produced& batch) const;
     Pairs::iterator erase(Pairs::iterator pair, std::uint64_t& highest);
 
     std::size_t pairs_max_;
     Pairs pairs_;
     std::set<std::pair<LogIndex, Key>> by_use_;
-    // The highest index in the id of a producer that was evicted, or whose stream was dropped.
+    // The highest index in the id of a producer that was evicted, or whose stream was dropped. Version 0.2 needs
+    // them in a checkpoint that it copies or goes back to.
     std::uint64_t evicted_ = 0, dropped_ = 0;
     bool is_tracked_ = false;
     std::set<Key> changed_;

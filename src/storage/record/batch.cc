@@ -266,6 +266,16 @@ void adopt_batch(std::string& batch, std::int64_t max_timestamp_ms, ReaderVersio
     std::memcpy(batch.data(), &header, sizeof header);
 }
 
+void mark_append_time(std::string& batch) {
+    CHECK(batch.size() >= batch_header_bytes);
+    BatchHeader header;
+    std::memcpy(&header, batch.data(), sizeof header);
+    header.attributes = static_cast<std::int16_t>(header.attributes | log_append_time_bit);
+    std::memcpy(batch.data(), &header, sizeof header);
+    header.crc = crc32c(0, std::string_view(batch).substr(crc_begin));
+    std::memcpy(batch.data(), &header, sizeof header);
+}
+
 void place_batch(std::string& batch, std::int64_t base_offset, std::int32_t leader_epoch) {
     CHECK(batch.size() >= batch_header_bytes);
     BatchHeader header;

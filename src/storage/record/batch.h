@@ -40,6 +40,7 @@ struct BatchHeader {
 };
 static_assert(sizeof(BatchHeader) == 61 && alignof(BatchHeader) == 1);
 
+constexpr int log_append_time_bit = 0x08;  // of `attributes`
 constexpr std::size_t batch_header_bytes = sizeof(BatchHeader);
 // Where batches that we build are closed: Kafka's consumers ask for this much of a partition at a time.
 constexpr std::size_t batch_bytes_target = std::size_t{1} << 20;
@@ -103,6 +104,8 @@ Result<BatchView> read_batch(std::string_view bytes);
 Status check_crc(const BatchView& batch);
 // Makes a client's valid batch one of ours: it names its reader, and its records' real latest time. The CRC follows.
 void adopt_batch(std::string& batch, std::int64_t max_timestamp_ms, ReaderVersion reader);
+// Says that the records' time is that of their arrival (Kafka's LogAppendTime). The CRC follows.
+void mark_append_time(std::string& batch);
 // Sets the fields that the CRC does not cover.
 void place_batch(std::string& batch, std::int64_t base_offset, std::int32_t leader_epoch);
 

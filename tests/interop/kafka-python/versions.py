@@ -24,7 +24,8 @@ VALUES: dict[str, Any] = {
 }
 EXPECTED = {"Produce": {2, 87}, "JoinGroup": {79}, "SyncGroup": {25}, "Heartbeat": {25}, "LeaveGroup": {25},
             "CreateTopics": {36}, "DeleteTopics": {3}, "DeleteGroups": {69}, "SaslAuthenticate": {34},
-            "CreatePartitions": {37, 39}, "OffsetDelete": {69}}
+            "CreatePartitions": {37, 39}, "OffsetDelete": {69}, "DescribeAcls": {54}, "CreateAcls": {54},
+            "DeleteAcls": {54}, "ConsumerGroupHeartbeat": {35}}
 
 
 def holds(versions: str, version: int) -> bool:

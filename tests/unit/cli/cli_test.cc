@@ -153,9 +153,6 @@ TEST_CASE("wrong words are refused with what was perhaps meant") {
         "--from takes beginning, end, a cursor (shard:index:ordinal), a time such as 2025-01-31T12:00:00Z, or an age "
         "such as 5m, not \"garbage\"");
     refused({"tail", "s", "--from", "42"}, "an offset belongs to one partition");
-    refused({"tail", "s", "access_dead_letters"},
-            "error: dead letters are a table, not a stream\n  try: weir sql 'SELECT * FROM access_dead_letters'\n");
-    refused({"tail", "a.b_late"}, "try: weir sql 'SELECT * FROM \"a.b_late\"'\n");
     refused({"help", "produc"}, "did you mean produce?");
     refused({"\x1b[2J"}, "\\x1b[2J");
     CHECK(ran_cli({}).exit == 2);

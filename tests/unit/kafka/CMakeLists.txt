@@ -1,2 +1,2 @@
-room_test(kafka_test SOURCES coordinator_test.cc wire_test.cc
+room_test(kafka_test SOURCES coordinator_test.cc pipelines_test.cc wire_test.cc
   USES kafka log record base)

@@ -30,7 +30,9 @@ struct GroupBench : Clock {
     std::vector<log::GroupGeneration> stored;
     std::unique_ptr<Coordinator> coordinator;
 
-    GroupBench() { fail_over(); }
+    std::int32_t first_delay_ms;
+
+    explicit GroupBench(std::int32_t delay_ms = 0) : first_delay_ms(delay_ms) { fail_over(); }
     std::int64_t wall_ms() override { return now_us / 1000; }
     std::int64_t monotonic_us() override { return now_us; }
     void fail_over() {
@@ -39,7 +41,8 @@ struct GroupBench : Clock {
         const auto store = [this](log::GroupGeneration group, std::function<void(Code)> done) {
             proposed.emplace_back(std::move(group), std::move(done));
         };
-        coordinator = std::make_unique<Coordinator>(stored, store, *this, static_cast<std::uint64_t>(++now_us));
+        coordinator =
+            std::make_unique<Coordinator>(stored, store, *this, static_cast<std::uint64_t>(++now_us), first_delay_ms);
     }
     void commit(Code code = Code::none) {
         for (auto& [group, done] : std::exchange(proposed, {})) {
@@ -87,6 +90,33 @@ struct GroupBench : Clock {
 };
 
 }  // namespace
+
+TEST_CASE("coordinator: an empty group waits after each new member, and a group with members does not") {
+    GroupBench bench(3'000);
+    TestMember a, b, c;
+    bench.join(a);
+    bench.pass(2);
+    bench.join(b);
+    bench.pass(2);
+    CHECK((!a.joined && !b.joined));
+    bench.pass(1);
+    CHECK((a.generation == 1 && b.generation == 1));
+    bench.join(c);
+    bench.join(a);
+    bench.join(b);
+    CHECK(c.generation == 2);
+}
+
+TEST_CASE("coordinator: new members cannot delay the first rebalance beyond its timeout") {
+    GroupBench bench(3'000);
+    std::deque<TestMember> members;
+    for (int i = 0; i < 15; ++i) {
+        CHECK((members.empty() || !members.front().joined));
+        bench.join(members.emplace_back());
+        bench.pass(2);
+    }
+    CHECK(members.front().generation == 1);
+}
 
 TEST_CASE("coordinator: nobody gets an assignment before it is stored") {
     GroupBench bench;

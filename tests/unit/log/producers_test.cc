@@ -19,7 +19,7 @@ Produced ten_from(std::int32_t sequence, std::int16_t epoch = 0, std::int64_t pr
 
 TEST_CASE("producers: the last five batches are answered again, and only the next one is stored") {
     Producers producers;
-    CHECK(producers.check(ten_from(10)).kind == VerdictKind::out_of_order);
+    CHECK(producers.check(ten_from(10)).kind == VerdictKind::unknown);
     for (std::int32_t sequence = 0; sequence < 60; sequence += 10) {
         REQUIRE(producers.check(ten_from(sequence)).kind == VerdictKind::next);
         producers.note(ten_from(sequence), LogIndex(20 + static_cast<std::uint64_t>(sequence)));
@@ -42,7 +42,7 @@ TEST_CASE("producers: the last five batches are answered again, and only the nex
     CHECK(producers.check(ten_from(5, 1)).kind == VerdictKind::next);
 }
 
-TEST_CASE("producers: the longest unused is evicted, and may go on with any sequence") {
+TEST_CASE("producers: the longest unused is evicted, and is then unknown") {
     Producers producers(2);
     producers.note(ten_from(0, 0, 7), LogIndex(20));
     producers.note(ten_from(0, 0, 8), LogIndex(21));
@@ -50,20 +50,16 @@ TEST_CASE("producers: the longest unused is evicted, and may go on with any sequ
     producers.note(ten_from(0, 0, 9), LogIndex(23));
     CHECK(producers.size() == 2);
     CHECK(producers.check(ten_from(10, 0, 7)).kind == VerdictKind::repeated);
-    CHECK(producers.check(ten_from(30, 0, 8)).kind == VerdictKind::next);
-    CHECK(producers.check(ten_from(30, 0, 10)).kind == VerdictKind::out_of_order);
+    CHECK(producers.check(ten_from(0, 0, 8)).kind == VerdictKind::next);
+    CHECK(producers.check(ten_from(30, 0, 8)).kind == VerdictKind::unknown);
 }
 
-TEST_CASE("producers: one whose topic was dropped and created again goes on") {
+TEST_CASE("producers: one whose topic was dropped is unknown") {
     Producers producers;
     producers.note(ten_from(0), LogIndex(20));
     producers.forget(a_topic);
     CHECK(producers.size() == 0);
-    Produced next = ten_from(10);
-    next.stream.index = LogIndex(30);
-    CHECK(producers.check(next).kind == VerdictKind::next);
-    next.stream.index = LogIndex(2);
-    CHECK(producers.check(next).kind == VerdictKind::out_of_order);
+    CHECK(producers.check(ten_from(10)).kind == VerdictKind::unknown);
 }
 
 TEST_CASE("producers: a checkpoint has what changed, and gives the same table back") {
@@ -87,7 +83,7 @@ TEST_CASE("producers: a checkpoint has what changed, and gives the same table ba
     }
     CHECK(restored.check(ten_from(0, 3, 9)).first.base_offset == 1000);
     CHECK(restored.check(ten_from(0, 2, 9)).kind == VerdictKind::old_epoch);
-    CHECK(restored.check(ten_from(50, 3, 7)).kind == VerdictKind::next);
+    CHECK(restored.check(ten_from(50, 3, 7)).kind == VerdictKind::unknown);
     restored.note(ten_from(0, 0, 10), LogIndex(40));
     CHECK(restored.check(ten_from(0, 3, 9)).kind == VerdictKind::repeated);
 }

@@ -149,7 +149,7 @@ TEST_CASE("CREATE STREAM: what is wrong, and where") {
     invalid("CREATE STREAM my-stream (a TEXT)", "-", "double quotes");
     invalid("CREATE STREAM \"a b\" (a TEXT)", "\"a b\"", "letters, digits");
     invalid("CREATE STREAM sys (a TEXT)", "sys", "reserved");
-    invalid("CREATE STREAM x_late (a TEXT)", "x_late", "_late are reserved");
+    invalid("CREATE STREAM sqlite_x (a TEXT)", "sqlite_x", "are reserved");
     invalid_columns(")", ")", "expected a column, EVENT TIME or DEDUP KEY");
     invalid_columns("a TEXT,)", ")", "expected a column");
     invalid_columns("a TEXT", "", "expected ',' or ')'");
@@ -285,7 +285,7 @@ TEST_CASE("CREATE MATERIALIZED VIEW: what is wrong, and where") {
     const std::string start = "CREATE MATERIALIZED VIEW v AS SELECT ";
     invalid("CREATE MATERIALIZED VEW v AS SELECT 1", "VEW", "expected VIEW; did you mean VIEW?");
     invalid("CREATE MATERIALIZED VIEW v SELECT 1", "SELECT", "expected AS");
-    invalid("CREATE MATERIALIZED VIEW v_late AS SELECT 1", "v_late", "reserved");
+    invalid("CREATE MATERIALIZED VIEW sqlite_v AS SELECT 1", "sqlite_v", "reserved");
     invalid(start + "n FORM TUMBLE(s, 1h)", "FORM", "near 'FORM': expected FROM");
     invalid(start + "count(*) FORM TUMBLE(s, 1h)", "FORM", "did you mean FROM?");
     invalid(start + "* FROM TUMBLE(s, 1h)", "*", "SELECT *");
@@ -639,9 +639,10 @@ TEST_CASE("names") {
     CHECK_FALSE(good("SYS.x"));
     CHECK(good("system"));
     CHECK_FALSE(good("sqlite_x"));
-    CHECK_FALSE(good("a_late"));
-    CHECK_FALSE(good("a_DEAD_LETTERS"));
-    CHECK(good("late"));
+    CHECK(good("a_late"));
+    CHECK(companion_suffix("a_late") == late_suffix);
+    CHECK(companion_suffix("a_DEAD_LETTERS") == dead_letters_suffix);
+    CHECK(companion_suffix("late").empty());
 }
 
 TEST_CASE("FROM NOW and FLUSH") {

@@ -141,6 +141,17 @@ TEST_CASE("topic: its clauses wait for format 3") {
     }
     CHECK(check_new_name("1a", Format::v2).error().code == Errc::recovering);
     CHECK(check_new_name("1a", Format::v3));
+    CHECK(check_new_name("a_late", Format::v3).error().code == Errc::recovering);
+    CHECK(check_new_name("a_late", Format::v4));
+}
+
+TEST_CASE("topic: a max.message.bytes that is too large is refused, unless the stream has it already") {
+    CreateStream stream = topic_from("CREATE STREAM s (a TEXT) WITH ('max.message.bytes' = '10000001')");
+    CHECK(settle_stream(stream, nullptr, Format::v4).error().code == Errc::invalid_argument);
+    const record::Stream stored = stream_of(stream, "");
+    CHECK(settle_stream(stream, &stored.schema, Format::v4));
+    for (const TopicConfig& config : topic_configs(stored))
+        if (config.name == "max.message.bytes") CHECK(config.value == "10000000");
 }
 
 }  // namespace

@@ -25,6 +25,13 @@ std::string subject_text(std::string_view name) {
     return "subject '" + std::string(cut_utf8(name, apply::subject_bytes_max)) + "'";
 }
 
+std::size_t schema_bytes(const apply::ObjectBody& body) {
+    std::size_t bytes = 0;
+    for (const std::string& member : body)
+        bytes += member.size();
+    return bytes;
+}
+
 std::string Subject::*member_of(RegistrySetting which) {
     return which == RegistrySetting::compatibility ? &Subject::compatibility : &Subject::mode;
 }
@@ -250,19 +257,40 @@ Status Registry::put(const char* kind, const std::string& name, apply::ObjectBod
                                                    : changed.error();
 }
 
-// A stream keeps the schemas that it ever had, so what a sender has filled may not be possible to free.
+// A version counts against the key that registered it, until it is deleted permanently.
+Status Registry::check_share(const Candidate& candidate, const std::string& owner, const Subjects& all) {
+    constexpr std::size_t count_max = apply::registry_versions_max / apply::shares;
+    const std::size_t bytes_max = apply::find_catalog_kind(apply::schema_kind_name)->bytes_max / apply::shares;
+    std::size_t count = 0, bytes = schema_bytes(candidate.stored.body());
+    std::set<std::int32_t> ids;
+    for (const auto& [name, own] : all) {
+        for (const SubjectVersion& one : own.versions) {
+            if (one.owner != owner) continue;
+            ++count;
+            if (!ids.insert(one.id).second) continue;
+            const auto object = TRY(find_({apply::schema_kind_name, std::to_string(one.id)}));
+            if (object != nullptr && object->body[apply::StoredSchema::digest_member] != candidate.stored.digest)
+                bytes += schema_bytes(object->body);
+        }
+    }
+    if (count < count_max && bytes <= bytes_max) return {};
+    return refuse(RegistryCode::too_large, "API key " + owner + " has registered " + std::to_string(count) +
+                                               " versions, and a key's share is " + std::to_string(count_max) +
+                                               " with " + std::to_string(bytes_max / limits::mib) +
+                                               " MiB; ask an admin to register this schema, or to delete others "
+                                               "permanently");
+}
+
+// A stream keeps the schemas that its events may have, so what a sender has filled may not be possible to free.
 Status Registry::check_reserve(const Candidate& candidate) {
     const apply::CatalogKind& kind = *apply::find_catalog_kind(apply::schema_kind_name);
     const std::vector<std::int32_t> unused = apply::unused_schemas(*objects_);
-    std::size_t count = 1, bytes = 0;
-    for (const std::string& member : candidate.stored.body())
-        bytes += member.size();
+    std::size_t count = 1, bytes = schema_bytes(candidate.stored.body());
     for (const auto& [name, object] : apply::objects_of(*objects_, kind)) {
         if (std::ranges::binary_search(unused, parse_unsigned(name, INT32_MAX).value_or(0))) continue;
         if (object->body[apply::StoredSchema::digest_member] == candidate.stored.digest) return {};
         ++count;
-        for (const std::string& member : object->body)
-            bytes += member.size();
+        bytes += schema_bytes(object->body);
     }
     if (count <= kind.count_max / 4 * 3 && bytes <= kind.bytes_max / 4 * 3) return {};
     return refuse(RegistryCode::too_large,
@@ -288,7 +316,7 @@ Result<std::int32_t> Registry::id_for(const Candidate& candidate, std::int32_t w
     return id;
 }
 
-Result<SubjectVersion> Registry::add(const std::string& name, const SentSchema& sent, bool is_admin) {
+Result<SubjectVersion> Registry::add(const std::string& name, const SentSchema& sent, const std::string& owner) {
     TRY(check_name(name));
     Subject own = stored_subject(name);
     const Candidate candidate = TRY(prepare(sent));
@@ -308,7 +336,8 @@ Result<SubjectVersion> Registry::add(const std::string& name, const SentSchema& 
         return refuse(RegistryCode::incompatible, std::move(message));
     }
     std::size_t versions = 0;
-    for (const auto& other : all_subjects())
+    const Subjects all = all_subjects();
+    for (const auto& other : all)
         versions += other.second.versions.size();
     const std::int32_t last = own.versions.empty() ? 0 : own.versions.back().version;
     if (versions >= apply::registry_versions_max || own.versions.size() >= apply::subject_versions_max ||
@@ -321,7 +350,11 @@ Result<SubjectVersion> Registry::add(const std::string& name, const SentSchema& 
     if (place != own.versions.end() && place->version == added.version)
         return refuse(RegistryCode::not_permitted,
                       subject_text(name) + " has a version " + std::to_string(added.version));
-    if (!is_admin) TRY(check_reserve(candidate));
+    if (!owner.empty()) {
+        TRY(check_share(candidate, owner, all));
+        TRY(check_reserve(candidate));
+        if (catalog_.snapshot()->format >= Format::v4) added.owner = owner;
+    }
     added.id = TRY(id_for(candidate, sent.id));
     own.versions.insert(place, added);
     TRY(put(apply::subject_kind_name, name, own.body()));

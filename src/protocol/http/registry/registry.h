@@ -81,7 +81,8 @@ class Registry {
     // Why it could not be registered; empty: it could. `which` not empty: compared with that version alone.
     Result<std::vector<std::string>> test(const std::string& name, const SentSchema& sent, std::string_view which);
 
-    Result<apply::SubjectVersion> add(const std::string& name, const SentSchema& sent, bool is_admin);
+    // `owner`: auth::Caller::owner().
+    Result<apply::SubjectVersion> add(const std::string& name, const SentSchema& sent, const std::string& owner);
     // `which` empty: all versions. Returns their numbers.
     Result<std::vector<std::int32_t>> remove(const std::string& name, std::string_view which, bool is_permanent);
 
@@ -107,6 +108,7 @@ class Registry {
                                          bool with_deleted) const;
     Result<std::vector<std::string>> conflicts(const apply::Subject& own, const Candidate& candidate,
                                                const apply::SubjectVersion* only) const;
+    Status check_share(const Candidate& candidate, const std::string& owner, const Subjects& all);
     Status check_reserve(const Candidate& candidate);
     Result<std::int32_t> id_for(const Candidate& candidate, std::int32_t wanted);
     Status put(const char* kind, const std::string& name, apply::ObjectBody body);

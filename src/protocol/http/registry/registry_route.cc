@@ -240,8 +240,8 @@ class RegistryCall {
             return describe(name, TRY(registry_.look_up(name, TRY(sent_schema()), with_deleted)));
         if (is("POST", {"*", "*", "versions"})) {
             TRY(may_change(false, "registering a schema"));
-            const bool is_admin = call_.caller.role == auth::Role::admin;
-            return "{\"id\":" + std::to_string(TRY(registry_.add(name, TRY(sent_schema()), is_admin)).id) + "}";
+            const apply::SubjectVersion added = TRY(registry_.add(name, TRY(sent_schema()), call_.caller.owner()));
+            return "{\"id\":" + std::to_string(added.id) + "}";
         }
         if (is("DELETE", {"*", "*"}) || is("DELETE", {"*", "*", "versions", "*"})) {
             TRY(may_change(true, "deleting a schema"));

@@ -220,10 +220,22 @@ Result<std::string> reset_group(const RouteContext& context, const Call& call, c
     return out + "]}\n";
 }
 
+// A limited key must not delete offsets in streams that it does not see.
+Status check_sees_all_offsets(const RouteContext& context, const Call& call) {
+    if (!call.caller.streams.is_limited()) return {};
+    const GroupsRead read = TRY(read_visible_groups(context, call, call.parameter));
+    const std::vector<query::GroupPosition> all = TRY(
+        cluster::is_sharded(context.options.shards) ? statement::group_positions(context.statements, call.parameter, {})
+                                                    : query::read_positions(*read.reader, call.parameter, {}));
+    if (all.size() <= read.positions.size()) return {};
+    return context.statements.auth.check_unlimited(call.caller, "deleting a group that has offsets in other streams");
+}
+
 Result<std::string> drop_group(const RouteContext& context, const Call& call) {
     TRY(check_ready(context));
     TRY(context.statements.auth.check_group(call.caller, call.parameter, call.route->name));
     TRY(log::check_group_name(call.parameter));
+    TRY(check_sees_all_offsets(context, call));
     TRY(change_group(context, log::GroupDrop{call.parameter}));
     std::string out = "{";
     append_member(out, "name", call.parameter);

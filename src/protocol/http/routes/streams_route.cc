@@ -101,8 +101,9 @@ Result<StreamState> read_stream_state(const RouteContext& context, const record:
     TRY(reader->query_internal(
         "SELECT time, key, object, statement FROM _changes WHERE stream = " + id + " ORDER BY number",
         [&](const std::vector<store::Value>& row) {
-            if (scope.has_change(stream.name, row[2].text, visible.view(row[2].text) != nullptr, row[3].text))
-                append_change(state.changes, row);
+            const auto sees = [&visible](std::string_view name) { return visible.stream(name) || visible.view(name); };
+            if (const auto shown = scope.shown_change(stream.name, row[2].text, row[3].text, sees))
+                append_change(state.changes, {row[0], row[1], row[2], store::Value::of(std::string_view(*shown))});
         }));
     TRY(reader->query_internal("SELECT idx FROM _applied", [&](const std::vector<store::Value>& row) {
         state.applied = LogIndex(static_cast<std::uint64_t>(row[0].integer));

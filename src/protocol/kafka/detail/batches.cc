@@ -11,7 +11,8 @@ constexpr std::size_t waiting_batches_max = 20'000;
 
 }  // namespace
 
-void Batches::store(std::string_view topic, PartitionNo partition, std::string_view batch, Done done) {
+void Batches::store(std::string_view topic, PartitionNo partition, std::string_view batch, bool follows_unstored,
+                    Done done) {
     if (waiting_.size() >= waiting_batches_max) {
         replica::IngestOutcome refused;
         refused.status = Error{Errc::overloaded, "too many batches are waiting; nothing was stored"};
@@ -20,6 +21,7 @@ void Batches::store(std::string_view topic, PartitionNo partition, std::string_v
     intake::Plan plan;
     plan.stream = topic;
     plan.partition = partition;
+    plan.follows_unstored = follows_unstored;
     std::string body;
     body.reserve(batch.size() + record::JsonDecoder::padding_bytes);
     body = batch;

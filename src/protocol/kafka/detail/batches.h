@@ -20,7 +20,7 @@ class Batches {
 
     // Batches are stored in the order of these calls, even if their connection ends. `done` runs on the loop, perhaps
     // at once.
-    void store(std::string_view topic, PartitionNo partition, std::string_view batch, Done done);
+    void store(std::string_view topic, PartitionNo partition, std::string_view batch, bool follows_unstored, Done done);
 
     int descriptor() const { return intake_.descriptor(); }
     void on_readable();

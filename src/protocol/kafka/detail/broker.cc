@@ -13,6 +13,7 @@ namespace {
 
 constexpr std::chrono::milliseconds catch_up_max{3'000};  // an election may come first
 constexpr std::int64_t soon_us = 500'000;
+constexpr std::int64_t warning_every_us = 1'000'000;
 constexpr std::int64_t in_sync_lag_ms_max = 10'000;
 
 // As Kafka prints its ids: base64url without padding.
@@ -177,6 +178,13 @@ void Broker::read(std::function<void(Tables&)> task) {
 
 void Broker::change(std::function<void()> task) {
     changers_.post([work = std::move(task)](std::size_t) { work(); });
+}
+
+bool Broker::may_warn() {
+    const std::int64_t now_us = parts.clock.monotonic_us();
+    if (now_us < next_warning_us_) return false;
+    next_warning_us_ = now_us + warning_every_us;
+    return true;
 }
 
 void Broker::start() {

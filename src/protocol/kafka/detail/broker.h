@@ -14,6 +14,7 @@
 #include "kafka/detail/call.h"
 #include "kafka/detail/fetches.h"
 #include "kafka/detail/groups.h"
+#include "kafka/detail/pipelines.h"
 #include "kafka/detail/survey.h"
 #include "kafka/detail/tables.h"
 #include "kafka/detail/workers.h"
@@ -65,6 +66,7 @@ class Broker {
     auth::Authenticator auth;
     intake::Budget budget;
     Batches batches;
+    Pipelines pipelines;
     Fetches fetches;
     Groups groups;
 
@@ -91,6 +93,7 @@ class Broker {
     void soon(std::function<void()> task);  // on the loop, within a second
     void read(std::function<void(Tables&)> task);
     void change(std::function<void()> task);
+    bool may_warn();  // true at most once a second, so that no client can fill the log
 
     // For the connections.
     void start();
@@ -108,7 +111,7 @@ class Broker {
     std::atomic<bool> is_stopping_{false};
     std::vector<std::function<void(Freshness)>> next_catch_up_;  // came after the running one began
     std::vector<std::function<void()>> soon_;
-    std::int64_t next_soon_us_ = 0;
+    std::int64_t next_soon_us_ = 0, next_warning_us_ = 0;
     bool is_catching_up_ = false;
     std::deque<Tables> tables_;                                // one for each of readers_
     std::vector<std::function<void(SurveyPtr)>> next_survey_;  // as next_catch_up_

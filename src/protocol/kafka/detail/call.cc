@@ -48,20 +48,23 @@ Code Call::check(Need need) const {
 
 Code Call::check_topic(std::string_view name, Need need) const {
     const bool may = check(need) == Code::none && broker.auth.check_stream(client->caller, name, header.api->name);
-    if (!may) return Code::topic_authorization_failed;
-    if (!client->caller.streams.is_limited()) return Code::none;
-    // A derived stream also needs all that it is computed from.
+    return may ? Code::none : Code::topic_authorization_failed;
+}
+
+bool Call::sees(std::string_view name) const {
+    const sql::StreamScope& scope = client->caller.streams;
+    if (!scope.has(name)) return false;
+    if (!scope.is_limited()) return true;
     const auto present = names();
     const record::StreamPtr stream = present->stream(name);
-    const bool is_hidden =
-        stream && stream->is_derived && !catalog::within(present, client->caller.streams)->stream(name);
-    return is_hidden ? Code::topic_authorization_failed : Code::none;
+    return !stream || !stream->is_derived || catalog::within(present, scope)->stream(name) != nullptr;
 }
 
 FoundTopic Call::find_topic(std::string_view name, Need need) const {
     if (const Code code = check_topic(name, need); code != Code::none) return {code};
     const auto present = names();
     if (record::StreamPtr stream = present->stream(name)) {
+        if (!sees(name)) return {Code::unknown_topic_or_partition};
         const catalog::ViewPtr flow = need == Need::read && stream->is_derived ? present->flow(name) : nullptr;
         if (flow != nullptr && flow->state == "building") return {Code::leader_not_available};
         return {Code::none, std::move(stream)};
@@ -75,8 +78,8 @@ FoundTopic Call::find_topic(std::string_view name, Need need) const {
     return {broker.home().ready() ? Code::unknown_topic_or_partition : Code::leader_not_available};
 }
 
-Code Call::check_group(std::string_view name) const {
-    if (check(Need::read) != Code::none || !broker.auth.check_group(client->caller, name, header.api->name))
+Code Call::check_group(std::string_view name, Need need) const {
+    if (check(need) != Code::none || !broker.auth.check_group(client->caller, name, header.api->name))
         return Code::group_authorization_failed;
     return log::check_group_name(name) ? Code::none : Code::invalid_group_id;
 }

@@ -95,7 +95,10 @@ class Call {
     Code check(Need need) const;  // cluster_authorization_failed
     Code check_topic(std::string_view name, Need need) const;
     FoundTopic find_topic(std::string_view name, Need need) const;
-    Code check_group(std::string_view name) const;  // also invalid_group_id
+    Code check_group(std::string_view name, Need need = Need::read) const;  // also invalid_group_id
+    // False for a name outside of the key's scope, and for a flow that is computed from one. find_topic() does not find
+    // such a flow.
+    bool sees(std::string_view name) const;
 
     // Lists a change in sys.audit, with the request's name. Does not wait until that is stored.
     void audit(std::string_view action, std::string_view object, std::string_view detail = {}) const;

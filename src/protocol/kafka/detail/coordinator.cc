@@ -41,8 +41,9 @@ std::size_t Coordinator::Member::bytes() const {
     return stored.bytes() + protocols_bytes(protocols);
 }
 
-Coordinator::Coordinator(std::vector<log::GroupGeneration> stored, Store store, Clock& clock, std::uint64_t seed)
-    : store_(std::move(store)), clock_(clock), prng_(seed) {
+Coordinator::Coordinator(std::vector<log::GroupGeneration> stored, Store store, Clock& clock, std::uint64_t seed,
+                         std::int32_t first_delay_ms)
+    : store_(std::move(store)), clock_(clock), prng_(seed), first_delay_us_(std::int64_t{first_delay_ms} * 1000) {
     for (log::GroupGeneration& last : stored) {
         Group& group = groups_[last.group];
         group = {last.group,      last.members.empty() ? GroupState::empty : GroupState::stable,
@@ -113,6 +114,8 @@ Code Coordinator::check_join(const Group& group, const Join& request, const Memb
 
 void Coordinator::add_member(Group& group, Join request, std::function<void(const Joined&)> done) {
     if (group.invited.erase(request.member.id) == 0) request.member.id = new_id(request.member);
+    if (group.state == GroupState::empty || group.gathers_until_us != 0)
+        group.gathers_until_us = clock_.monotonic_us() + first_delay_us_;
     group.protocol_type = request.protocol_type;
     if (group.leader.empty()) group.leader = request.member.id;
     Member& member = group.members[request.member.id];
@@ -179,8 +182,12 @@ void Coordinator::begin_rebalance(Group& group) {
 
 void Coordinator::try_completing(Group& group) {
     const auto is_joining = [](const auto& member) { return member.second.joining != nullptr; };
-    const bool has_all = group.invited.empty() && std::ranges::all_of(group.members, is_joining);
-    if (group.state != GroupState::preparing || (!has_all && clock_.monotonic_us() < group.deadline_us)) return;
+    const std::int64_t now_us = clock_.monotonic_us();
+    if (now_us >= std::min(group.gathers_until_us, group.deadline_us) || group.members.empty())
+        group.gathers_until_us = 0;
+    const bool has_all =
+        group.gathers_until_us == 0 && group.invited.empty() && std::ranges::all_of(group.members, is_joining);
+    if (group.state != GroupState::preparing || (!has_all && now_us < group.deadline_us)) return;
     // Static members stay until their session ends, and get partitions meanwhile.
     std::erase_if(group.members, [](const auto& member) {
         return !member.second.joining && member.second.stored.instance_id.empty();
@@ -357,7 +364,7 @@ void Coordinator::expire(Group& group, std::int64_t now_us) {
         return !member.joining && !member.syncing && (is_silent || (sync_is_over && !member.has_synced));
     });
     if (sync_is_over) group.deadline_us = INT64_MAX;
-    if (removed == 0 && uninvited == 0 && !is_due) return;
+    if (removed == 0 && uninvited == 0 && !is_due && group.gathers_until_us == 0) return;
     removed > 0 ? begin_rebalance(group) : try_completing(group);
     count_bytes(group);
 }

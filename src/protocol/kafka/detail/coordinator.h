@@ -27,6 +27,9 @@ namespace weir::kafka {
 inline constexpr std::size_t group_members_max = 1'000;
 inline constexpr std::size_t member_bytes_max = limits::mib;  // of its protocols, and of its assignment
 inline constexpr std::int32_t session_timeout_ms_min = 1'000, session_timeout_ms_max = 1'800'000;
+// An empty group waits so long after each new member before it rebalances (KIP-134). Consumers that start together then
+// rebalance once, and their leader has had time to learn the topics' partitions.
+inline constexpr std::int32_t first_rebalance_delay_ms = 500;
 
 enum class GroupState : std::uint8_t { empty, preparing, completing, stable };
 const char* state_name(GroupState state);  // Kafka's
@@ -80,7 +83,8 @@ class Coordinator {
     using Store = std::function<void(log::GroupGeneration generation, std::function<void(Code)> done)>;
 
     // The members of `stored` get a whole session to find this coordinator.
-    Coordinator(std::vector<log::GroupGeneration> stored, Store store, Clock& clock, std::uint64_t seed);
+    Coordinator(std::vector<log::GroupGeneration> stored, Store store, Clock& clock, std::uint64_t seed,
+                std::int32_t first_delay_ms);
 
     void join(Join request, std::function<void(const Joined&)> done);
     void sync(Sync request, std::function<void(const Synced&)> done);
@@ -113,6 +117,7 @@ class Coordinator {
         std::map<std::string, Member> members = {};
         std::map<std::string, std::int64_t> invited = {};  // ids that were handed out, and until when they can join
         std::int64_t deadline_us = INT64_MAX;              // for all to join, or to sync
+        std::int64_t gathers_until_us = 0;                 // the end of its first delay; 0: that is over
         bool is_storing = false;                           // the leader's sync
         bool is_stored = false;                            // the log has the group, so it tells when that ends
         std::size_t bytes = 0;
@@ -140,6 +145,7 @@ class Coordinator {
     Store store_;
     Clock& clock_;
     Prng prng_;
+    const std::int64_t first_delay_us_;
     std::map<std::string, Group> groups_;
     std::size_t bytes_ = 0;  // of all groups
 };

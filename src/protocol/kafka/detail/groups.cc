@@ -101,7 +101,7 @@ void Groups::on_loaded(Term term, Result<std::vector<log::GroupGeneration>> stor
             [this](log::GroupGeneration generation, std::function<void(Code)> done) {
                 store(std::move(generation), std::move(done));
             },
-            broker_.parts.clock, os::random_u64());
+            broker_.parts.clock, os::random_u64(), first_rebalance_delay_ms);
     }
     const Code failed = now.is_here ? Code::coordinator_load_in_progress : Code::not_coordinator;
     for (const Work& work : std::exchange(waiting_, {}))

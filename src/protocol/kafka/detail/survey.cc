@@ -82,8 +82,9 @@ Result<Survey::Shard> read_survey(const Result<std::string>& answer, const Surve
 bool needs_survey(Key key) {
     constexpr auto keys = std::to_array<Key>(
         {Key::metadata, Key::describe_cluster, Key::find_coordinator, Key::sync_group, Key::offset_commit,
-         Key::offset_fetch, Key::offset_delete, Key::create_topics, Key::delete_topics, Key::create_partitions,
-         Key::describe_configs, Key::alter_configs, Key::incremental_alter_configs});
+         Key::offset_fetch, Key::offset_delete, Key::list_groups, Key::describe_groups, Key::delete_groups,
+         Key::create_topics, Key::delete_topics, Key::create_partitions, Key::describe_configs, Key::alter_configs,
+         Key::incremental_alter_configs});
     return std::ranges::count(keys, key) > 0;
 }
 

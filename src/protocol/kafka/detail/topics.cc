@@ -1,5 +1,6 @@
 #include "kafka/detail/topics.h"
 
+#include "apply/claims.h"
 #include "auth/activity.h"
 #include "kafka/detail/broker.h"
 #include "sql/settle_stream.h"
@@ -25,8 +26,20 @@ template <class Statement>
 Result<Statement> topic_statement(const Call& call, const std::string& text) {
     if (call.broker.is_stopping()) return Error{Errc::shutting_down, "the server is stopping"};
     auto parsed = std::get<Statement>(TRY(sql::parse(text)));
-    parsed.sent = {call.client->caller.name, text};
+    parsed.sent = {call.client->caller.name, text, call.client->caller.owner()};
     return parsed;
+}
+
+// Apply checks it again, but its error could be about a config too.
+Status check_companion_names(const Call& call, std::string_view name) {
+    const auto present = call.names();
+    const auto directory = call.survey ? call.broker.options.shards->directory() : nullptr;
+    const auto find = [&](const std::string& other) {
+        const apply::Companions known = apply::companions_in(*present, other);
+        const auto* owner = directory && !known.exists ? directory->owner(other) : nullptr;
+        return owner == nullptr ? known : apply::companions_of(owner->type);
+    };
+    return apply::check_companions(std::string(name), apply::companions_of(apply::NameType::stream), find);
 }
 
 Status create_stream_of(const Call& call, const NewTopic& topic) {
@@ -75,7 +88,7 @@ Refusal config_refusal(const Status& status) {
 Status change_elsewhere(const Call& call, ShardId shard, std::string_view text) {
     auth::Caller caller = call.client->caller;
     caller.role = auth::Role::admin;  // as SQL needs; the request has checked what it needs itself
-    return statement::change_in_shard(*call.broker.options.shards, shard, caller, text);
+    return statement::change_in_shard(*call.broker.options.shards, shard, caller, text, call.client->caller.owner());
 }
 
 Refusal refusal_of(const Error& error) {
@@ -91,13 +104,16 @@ Refusal create_topic(const Call& call, const NewTopic& topic) {
     const auto check_taken = [&]() -> Refusal {
         const auto present = call.names();
         const std::string name(topic.name);
-        if (present->stream(name)) return {Code::topic_already_exists, "topic " + name + " already exists"};
+        if (present->stream(name) && call.sees(name))
+            return {Code::topic_already_exists, "topic " + name + " already exists"};
         if (present->streams.find(name) == nullptr && present->views.find(name) == nullptr) return {};
         return {Code::invalid_topic,
                 "the name " + name + " is taken by a view, or by a name that differs only in case"};
     };
     if (const Status good = sql::check_name(topic.name); !good) return {Code::invalid_topic, good.error().detail};
     if (Refusal taken = check_taken(); taken.code != Code::none) return taken;
+    if (const Status free = check_companion_names(call, topic.name); !free)
+        return {Code::invalid_topic, free.error().detail};
     if (topic.partitions < 1 || topic.partitions > limits::partitions_max)
         return {Code::invalid_partitions, "a topic has 1 to " + std::to_string(limits::partitions_max) + " partitions"};
     if (Refusal wrong = check_topic_configs(topic.configs); wrong.code != Code::none) return wrong;

@@ -14,16 +14,24 @@ struct Deleting {
     Uuid id{};
 };
 
+Refusal refusal_of_drop(const Call& call, const Error& error) {
+    // The catalog's message names them, and a limited key may not see them all. Another shard says `forbidden` then.
+    if ((error.code == Errc::conflict || error.code == Errc::forbidden) && call.client->caller.streams.is_limited())
+        return refusal_of(Error{Errc::conflict, "flows depend on this topic; drop them first (see sys.lineage)"});
+    return error.code == Errc::not_found ? refusal_of(Code::unknown_topic_or_partition) : refusal_of(error);
+}
+
 // A stream that views read stays: no Kafka client knows of them, so none can have meant to drop them.
 Refusal delete_topic(const Call& call, std::string_view name) {
     if (const Code code = call.check_topic(name, Need::admin); code != Code::none) return refusal_of(code);
     if (call.broker.is_stopping()) return {Code::request_timed_out, "the server is stopping"};
+    if (!call.sees(name)) return refusal_of(Code::unknown_topic_or_partition);
     if (call.survey) {
         const FoundTopic found = call.find_topic(name, Need::admin);
         if (!found.stream) return refusal_of(found.code);
         if (const ShardId shard = found.stream->id.shard; shard != call.broker.home().id()) {
             const Status gone = change_elsewhere(call, shard, "DROP STREAM " + sql::quoted_if_needed(name));
-            return gone ? Refusal() : refusal_of(gone.error());
+            return gone ? Refusal() : refusal_of_drop(call, gone.error());
         }
     }
     sql::DropObject drop;
@@ -35,11 +43,7 @@ Refusal delete_topic(const Call& call, std::string_view name) {
         call.broker.auth.activity().store();
         return {};
     }
-    // The catalog's message names them, and a limited key may not see them all.
-    if (dropped.error().code == Errc::conflict && call.client->caller.streams.is_limited())
-        return refusal_of(Error{Errc::conflict, "flows depend on this topic; drop them first (see sys.lineage)"});
-    return dropped.error().code == Errc::not_found ? refusal_of(Code::unknown_topic_or_partition)
-                                                   : refusal_of(dropped.error());
+    return refusal_of_drop(call, dropped.error());
 }
 
 }  // namespace

@@ -27,6 +27,7 @@ std::vector<sql::TopicConfig> broker_configs(const Call& call) {
             config("broker.id", Type::integer, std::to_string(broker.node_number())),
             config("default.replication.factor", Type::integer, std::to_string(nodes)),
             config("delete.topic.enable", Type::boolean, "true"),
+            config("group.initial.rebalance.delay.ms", Type::integer, std::to_string(first_rebalance_delay_ms)),
             config("group.max.session.timeout.ms", Type::integer, std::to_string(session_timeout_ms_max)),
             config("group.min.session.timeout.ms", Type::integer, std::to_string(session_timeout_ms_min)),
             config("log.retention.ms", Type::long_integer, std::to_string(record::Stream().retain_ms)),

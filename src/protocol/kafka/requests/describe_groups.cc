@@ -1,6 +1,7 @@
 // DescribeGroups and ListGroups. The coordinator knows the groups that have members; view.db also has those that only
 // have offsets, and tells which of the empty ones still exist.
 #include "kafka/detail/broker.h"
+#include "kafka/detail/shown_groups.h"
 #include "kafka/requests/readers.h"
 #include "sql/tokens.h"
 
@@ -62,6 +63,48 @@ void write_description(Writer& out, std::string_view name, Code code, const std:
     if (out.since(3)) out.i32(operations_unknown);
 }
 
+using ListedGroups = std::map<std::string, GroupDescription>;
+
+// Clients ask every broker and add the lists up. So an empty list is right if another node coordinates, but without a
+// coordinator it would say that there are no groups.
+bool is_whole_list(const Call& call, Code code, Freshness freshness) {
+    const Broker& broker = call.broker;
+    if (broker.home().ready() && broker.parts.catalog.snapshot()->format < Format::v3) return true;
+    if (broker.home().id() == cluster::first_shard && freshness == Freshness::unknown) return false;
+    if (code != Code::not_coordinator) return code == Code::none;
+    const std::int32_t coordinator = call.brokers_by_shard()[cluster::first_shard].leader.id;
+    return coordinator >= 0 && coordinator != broker.node_number();
+}
+
+ListedGroups list_groups(const Call& call, const Coordinator& coordinator, const StoredGroups& stored,
+                         const std::vector<std::string_view>& states) {
+    ListedGroups listed;
+    if (call.check(Need::read) != Code::none) return listed;
+    const auto add = [&](const std::string& name) {
+        const auto now = describe_group(coordinator, stored, name, false);
+        const auto is_it = [&](std::string_view state) { return sql::same_word(state, state_name(now->state)); };
+        if (now && call.client->caller.groups.has(name) && (states.empty() || std::ranges::any_of(states, is_it)))
+            listed.emplace(name, *now);
+    };
+    for (const std::string& name : coordinator.names())
+        add(name);
+    for (const auto& [name, type] : stored)
+        add(name);
+    return listed;
+}
+
+void answer_list(Call& call, Code code, const ListedGroups& listed) {
+    Writer out = call.response();
+    if (out.since(1)) out.i32(call.throttle_ms);
+    out.code(code);
+    out.structs(listed, [&out](const auto& one) {
+        out.string(one.first);
+        out.string(one.second.group.protocol_type);
+        if (out.since(4)) out.string(state_name(one.second.state));
+    });
+    call.answer(std::move(out));
+}
+
 }  // namespace
 
 Action read_describe_groups(Reader& in) {
@@ -71,8 +114,9 @@ Action read_describe_groups(Reader& in) {
             if (out.since(1)) out.i32(call->throttle_ms);
             out.structs(names, [&](std::string_view name) {
                 const Code checked = call->check_group(name), code = checked == Code::none ? refused : checked;
-                write_description(out, name, code,
-                                  code == Code::none ? describe_group(*coordinator, stored, name, true) : std::nullopt);
+                auto now = code == Code::none ? describe_group(*coordinator, stored, name, true) : std::nullopt;
+                if (now) hide_other_topics(*call, now->group);
+                write_description(out, name, code, now);
             });
             call->answer(std::move(out));
         });
@@ -81,33 +125,13 @@ Action read_describe_groups(Reader& in) {
 
 Action read_list_groups(Reader& in) {
     return [states = in.since(4) ? in.strings() : std::vector<std::string_view>()](const CallPtr& call) {
-        with_groups(call->broker, [call, states](Code code, Coordinator* coordinator, const StoredGroups& stored) {
-            std::map<std::string, GroupDescription> listed;
-            const auto add = [&](const std::string& name) {
-                const auto now = describe_group(*coordinator, stored, name, false);
-                const auto is_it = [&](std::string_view state) {
-                    return sql::same_word(state, state_name(now->state));
-                };
-                if (now && call->client->caller.groups.has(name) &&
-                    (states.empty() || std::ranges::any_of(states, is_it)))
-                    listed.emplace(name, *now);
-            };
-            if (coordinator != nullptr && call->check(Need::read) == Code::none) {
-                for (const std::string& name : coordinator->names())
-                    add(name);
-                for (const auto& [name, type] : stored)
-                    add(name);
-            }
-            Writer out = call->response();
-            if (out.since(1)) out.i32(call->throttle_ms);
-            // Clients ask every broker and add the lists up, so a follower's is empty and no error.
-            out.code(code == Code::coordinator_load_in_progress ? code : Code::none);
-            out.structs(listed, [&out](const auto& one) {
-                out.string(one.first);
-                out.string(one.second.group.protocol_type);
-                if (out.since(4)) out.string(state_name(one.second.state));
+        call->broker.catch_up([call, states](Freshness freshness) {
+            with_groups(call->broker, [=](Code code, Coordinator* coordinator, const StoredGroups& stored) {
+                const bool is_whole = is_whole_list(*call, code, freshness);
+                answer_list(*call, is_whole ? Code::none : Code::coordinator_load_in_progress,
+                            is_whole && coordinator != nullptr ? list_groups(*call, *coordinator, stored, states)
+                                                               : ListedGroups());
             });
-            call->answer(std::move(out));
         });
     };
 }

@@ -5,6 +5,8 @@
 #include "kafka/requests/readers.h"
 #include "log/producers.h"
 
+#include <functional>
+#include <string>
 #include <utility>
 
 namespace weir::kafka {
@@ -39,7 +41,9 @@ Action read_init_producer_id(Reader& in) {
         const auto done = [call](LogIndex index, const Status& status) {
             if (!status) return answer_producer_id(*call, try_again);
             const shard::Handle& home = call->broker.home();
-            answer_producer_id(*call, Code::none, log::producer_id(current_log(home.logs()), home.id(), index));
+            // Producers outlive a server that is emptied, and its new log has the same number and indexes.
+            const auto salt = static_cast<std::uint32_t>(std::hash<std::string>()(call->broker.cluster_id()));
+            answer_producer_id(*call, Code::none, log::producer_id(current_log(home.logs()) + salt, home.id(), index));
         };
         broker.propose(log::NewProducer{}, done, /*gives_id=*/true);
     };

@@ -43,7 +43,9 @@ Action read_offset_delete(Reader& in) {
     const std::string group(in.string());
     const auto topics = std::make_shared<Forgettings>(in.topics([&in] { return Forgetting{in.i32()}; }));
     return [group, topics](const CallPtr& call) {
-        call->broker.groups.coordinate(*call, group, [=](Code code, Coordinator* coordinator) {
+        if (const Code refused = call->check_group(group, Need::write); refused != Code::none)
+            return answer_offset_delete(*call, *topics, refused);
+        call->broker.groups.coordinate([=](Code code, Coordinator* coordinator) {
             if (coordinator == nullptr) return answer_offset_delete(*call, *topics, code);
             const GroupDescription now = coordinator->describe(group, true).value_or(GroupDescription{});
             const auto in_use = topics_in_use(now.group);

@@ -1,7 +1,9 @@
+#include "cluster/shards.h"
 #include "kafka/detail/broker.h"
+#include "kafka/detail/shown_groups.h"
 #include "kafka/requests/readers.h"
 
-#include <map>
+#include <algorithm>
 #include <memory>
 #include <utility>
 
@@ -14,51 +16,30 @@ struct OffsetsAsked {
     std::vector<Topic<std::int32_t>> topics;
 };
 
-struct Committed {
-    std::int64_t offset = -1;
-    std::int32_t leader_epoch = -1;
-    std::string metadata = {};
-};
-using CommittedByTopic = std::map<std::string, std::map<PartitionNo, Committed>, std::less<>>;
-
-// Only of the streams that the caller may read.
-Result<CommittedByTopic> read_committed(const Call& call, Tables& tables, std::string_view group) {
-    CommittedByTopic all;
-    const auto present = call.names();
-    const auto visible = catalog::within(present, call.client->caller.streams);
-    std::map<ObjectId, std::string_view> names;
-    for (const auto& stream : present->streams)
-        names.emplace(stream.value->id, stream.name);
-    bool lacks_name = false;
-    store::Reader* reader = TRY(tables.snapshot());
-    TRY(reader->query_internal(
-        "SELECT stream, partition, committed, leader_epoch, metadata FROM main._group_offsets WHERE name = ?1",
-        [&](const std::vector<store::Value>& row) {
-            const ObjectId id = ObjectId::from_packed(static_cast<std::uint64_t>(row[0].integer));
-            const auto name = names.find(id);
-            lacks_name |= name == names.end() && call.survey && call.survey->is_silent(id.shard);
-            if (name == names.end() || visible->stream(name->second) == nullptr) return;
-            all[std::string(name->second)][static_cast<PartitionNo>(row[1].integer)] = {
-                row[2].integer, static_cast<std::int32_t>(row[3].integer), std::string(row[4].text)};
-        },
-        {store::Value::of(group)}));
-    // Without its offset, a consumer would start again.
-    if (lacks_name) return Error{Errc::not_leader, "a group has offsets in a shard that does not answer"};
-    return all;
+// Whether an offset that has no name now may be one of those asked for. Without it, a consumer would start again.
+bool needs_silent_shard(const Call& call, const OffsetsAsked& asked, const ShownOffsets& shown) {
+    if (shown.unnamed.empty()) return false;
+    const auto directory = call.broker.options.shards->directory();
+    const auto is_there = [&](const auto& topic) {
+        const auto* owner = directory->owner(topic.name);
+        return owner != nullptr && shown.unnamed.contains(owner->shard) && call.client->caller.streams.has(topic.name);
+    };
+    if (!asked.wants_all) return std::ranges::any_of(asked.topics, is_there);
+    for (const auto& owned : directory->names)
+        if (is_there(owned)) return true;
+    return false;
 }
 
-void write_group_offsets(Writer& out, const Call& call, Tables& tables, const OffsetsAsked& asked, Code code) {
+void write_group_offsets(Writer& out, const Call& call, Tables& tables, const OffsetReader& offsets,
+                         const OffsetsAsked& asked, Code code) {
     if (const Code refused = call.check_group(asked.group); refused != Code::none) code = refused;
-    CommittedByTopic stored;
-    if (code == Code::none) {
-        auto read = read_committed(call, tables, asked.group);
-        if (read) {
-            stored = std::move(read).value();
-        } else {
-            tables.report(read.error());
-            code = Code::coordinator_not_available;
-        }
+    Result<ShownOffsets> shown = code == Code::none ? offsets.read(asked.group) : ShownOffsets();
+    if (!shown) tables.report(shown.error());
+    if (!shown || needs_silent_shard(call, asked, shown.value())) {
+        code = Code::coordinator_not_available;
+        shown = ShownOffsets();
     }
+    const auto& stored = shown.value().by_topic;
     std::vector<Topic<std::int32_t>> topics = asked.topics;
     for (auto at = stored.begin(); asked.wants_all && at != stored.end(); ++at) {
         topics.push_back({at->first, {}});
@@ -94,8 +75,9 @@ Action read_offset_fetch(Reader& in) {
         const auto answer = [call, groups](Code code) {
             call->broker.read([call, groups, code](Tables& tables) {
                 Writer out = call->response();
+                const OffsetReader offsets(*call, tables);
                 const auto write = [&](const OffsetsAsked& asked) {
-                    write_group_offsets(out, *call, tables, asked, code);
+                    write_group_offsets(out, *call, tables, offsets, asked, code);
                 };
                 if (out.since(3)) out.i32(call->throttle_ms);
                 out.since(8) ? out.structs(*groups, write) : write(groups->front());

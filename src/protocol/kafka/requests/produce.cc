@@ -110,12 +110,15 @@ void store_batches(const std::shared_ptr<Producing>& producing, Code refusal) {
         topic.name = producing->names.emplace_back(topic.name);
         const FoundTopic found = refusal == Code::none ? call.find_topic(topic.name, Need::send) : FoundTopic{refusal};
         for (SentBatch& batch : topic.partitions) {
+            const Pipelines::Sent sent =
+                call.broker.pipelines.on_sent(call.client->caller.peer, topic.name, batch.partition, batch.bytes);
             batch.code = found.code_at(batch.partition);
             if (batch.code != Code::none) continue;
             ++producing->open;
             charge_batch(call, batch.bytes);
-            call.broker.batches.store(topic.name, batch.partition, batch.bytes,
-                                      [producing, &batch](replica::IngestOutcome&& outcome) {
+            call.broker.batches.store(topic.name, batch.partition, batch.bytes, sent.follows_unstored,
+                                      [producing, &batch, sent](replica::IngestOutcome&& outcome) {
+                                          if (outcome.status) producing->call->broker.pipelines.on_stored(sent);
                                           note_outcome(batch, std::move(outcome));
                                           if (--producing->open == 0) answer_produce(*producing);
                                       });

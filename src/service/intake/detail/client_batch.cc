@@ -20,7 +20,6 @@ using replica::BatchFault;
 constexpr std::size_t inflated_bytes_max = 16 * limits::mib;
 constexpr std::size_t usual_compression = 8;
 constexpr std::chrono::seconds schemas_wait{2};
-constexpr int log_append_time_bit = 0x08;
 
 Step refuse_batch(Work& work, Error error, BatchFault fault = BatchFault::none) {
     work.outcome.status = std::move(error);
@@ -39,7 +38,7 @@ Step refuse_size(Work& work, const char* what, std::size_t limit, const char* un
 // What the header says that Kafka would not accept from a producer; null: nothing.
 const char* header_fault(const record::BatchView& view, std::size_t bytes) {
     if (view.bytes.size() != bytes) return "a request has exactly one record batch for each partition";
-    if ((view.header.attributes & log_append_time_bit) != 0) return "only a broker may set LogAppendTime";
+    if ((view.header.attributes & record::log_append_time_bit) != 0) return "only a broker may set LogAppendTime";
     if (view.header.producer_id >= 0 && (view.header.producer_epoch < 0 || view.header.base_sequence < 0))
         return "a batch with a producer id needs an epoch and a sequence number";
     return nullptr;
@@ -99,6 +98,7 @@ Step Decoder::decode_batch(Work& work) {
     batch->producer = std::max<std::int64_t>(view.header.producer_id, -1);
     batch->epoch = view.header.producer_epoch;
     batch->first_sequence = view.header.base_sequence;
+    batch->follows_unstored = work.plan.follows_unstored;
     bool has_null = false, has_keyless = false;
     std::size_t value_bytes = 0;
     auto valid = record::validate(view, std::min(bytes_max_, inflated_bytes_max), [&](const record::Record& record) {

@@ -188,6 +188,7 @@ Step Decoder::find_stream(Work& work) {
         work.first = look_at_first_event(work.shape, work.json(), name);
         if (work.plan.has_documents) prefer_document_members(work.json(), work.first);
     }
+    work.first.owner = work.plan.owner;
     if (!work.plan.dry_run && !is_view) return Step::wants_stream;
     if (!names_known) return end_with(work, home.not_ready());
     work.is_unmade = true;

@@ -149,10 +149,11 @@ void prefer_document_members(std::string_view body, FirstEvent& first) {
 }
 
 Result<record::StreamPtr> ensure_stream(catalog::Catalog& catalog, std::string_view name, const FirstEvent& first) {
-    const bool has_own_members = !first.time.empty() || !first.id.empty();
-    if (has_own_members && catalog.snapshot()->view(name) == nullptr && !catalog.home().disk_full()) {
+    const bool is_special = !first.time.empty() || !first.id.empty() || !first.owner.empty();
+    if (is_special && catalog.snapshot()->view(name) == nullptr && !catalog.home().disk_full()) {
         sql::CreateStream statement = catalog::undeclared_stream(name, first.kind);
         statement.if_not_exists = true;
+        statement.sent.owner = first.owner;
         use_members(first, statement.schema);
         TRY(catalog.create(statement));
     }

@@ -17,7 +17,8 @@ struct FirstEvent {
     std::string maybe_id{};  // without an id: a member that may be one; empty: there is none
     std::string time{};      // the member that has the event time; empty: timestamp
     bool lacks_time = false;
-    std::string id{};  // the member that has the id; empty: as `kind` says
+    std::string id{};     // the member that has the id; empty: as `kind` says
+    std::string owner{};  // Plan::owner
 };
 
 // So much of a body is searched for an id that occurs twice.

@@ -4,6 +4,7 @@
 #include "sql/settle_stream.h"
 #include "statement/detail/run.h"
 #include "statement/freshness.h"
+#include "statement/other_shards.h"
 #include "statement/schemas.h"
 
 #include <algorithm>
@@ -46,6 +47,15 @@ std::optional<Outcome> check_new_name(const Run& run, const std::string& name, b
     if (all->views.find(name) != nullptr && visible->views.find(name) == nullptr)
         return Outcome{Error{Errc::already_exists, "the name " + name + " is taken; choose another"}};
     return std::nullopt;
+}
+
+// The message is the one that a node of several shards has for a name that does not exist.
+Status check_shard_of(const Run& run, const sql::CreateStream& create) {
+    if (!run.caller.streams.is_limited() || create.shard_of.empty()) return {};
+    const Snapshot all = run.context.catalog.snapshot();
+    if (has_name(*all, create.name) && !create.or_replace) return {};  // nothing is created
+    if (has_name(*catalog::within(all, run.caller.streams), create.shard_of)) return {};
+    return Error{Errc::not_found, "there is no stream or table named " + create.shard_of};
 }
 
 // CASCADE would drop flows that the key does not see, with their events and rows, and the refusal would name them.
@@ -118,6 +128,7 @@ Outcome perform(const Run& run, const sql::CreateStream& create) {
     if (create.query)
         if (auto absent = check_sources(run, create.query->stream, create.query->joins)) return std::move(*absent);
     if (auto refused = check_new_name(run, create.name, false)) return std::move(*refused);
+    if (const Status known = check_shard_of(run, create); !known) return {known.error()};
     catalog::Catalog& catalog = run.context.catalog;
     const bool writes = !create.if_not_exists || catalog.snapshot()->streams.find(create.name) == nullptr;
     if (const Status space = check_disk_space(run.context); writes && !space) return {space.error()};

@@ -125,7 +125,9 @@ class ChangePlacer {
     Result<ShardId> operator()(const sql::CreateStream& create) const {
         if (create.query) return for_flow(create.name, create.shard, create.query->stream, create.query->joins);
         if (!run_.caller.streams.has(create.name)) return shards_.own();  // which refuses it
-        if (!create.shard_of.empty() && !names_.find(create.shard_of)) {
+        // Only its own shard knows whether a view is hidden, so a taken name must come first for a limited key.
+        const bool is_taken = run_.caller.streams.is_limited() && names_.find(create.name);
+        if (!create.shard_of.empty() && !is_taken && !names_.find(create.shard_of)) {
             TRY(Status(refreshed_));
             return Error{Errc::not_found, "there is no stream or table named " + create.shard_of};
         }
