@@ -124,7 +124,9 @@ mkdir -p "$folder/data"
 install -m 755 "$build/weir_static" "$folder/weir"
 strip "$folder/weir"
 cp LICENSE config/{weir.toml,prometheus-rules.yml,grafana-dashboard.json} packaging/Dockerfile "$folder/"
-sed 's#^ExecStart=/usr/bin/weir #ExecStart=/usr/local/bin/weir #' systemd/weir.service >"$folder/weir.service"
+for unit in weir.service weir-follow@.service; do
+  sed 's#^ExecStart=/usr/bin/weir #ExecStart=/usr/local/bin/weir #' "systemd/$unit" >"$folder/$unit"
+done
 third_party >"$folder/THIRD-PARTY"
 tar -C "$work" --sort=name --owner=0 --group=0 --numeric-owner --mtime="@$SOURCE_DATE_EPOCH" -c "$name" | gzip -9n >"$out/$name.tar.gz"
 
@@ -135,7 +137,7 @@ mkdir -p "$deb/usr/share/zsh/vendor-completions" "$deb/usr/share/doc/weir" "$deb
 mv "$deb/usr/share/zsh/site-functions/_weir" "$deb/usr/share/zsh/vendor-completions/"
 rmdir "$deb/usr/share/zsh/site-functions"
 gzip -9n "$deb/usr/share/man/man1/weir.1"
-install -m 644 systemd/weir.service "$deb/usr/lib/systemd/system/"
+install -m 644 systemd/*.service "$deb/usr/lib/systemd/system/"
 sed 's#^data_dir = "./weir-data"  #data_dir = "/var/lib/weir"#' config/weir.toml >"$deb/usr/share/weir/weir.toml"
 grep -q '^data_dir = "/var/lib/weir"' "$deb/usr/share/weir/weir.toml"
 install -m 644 config/{prometheus-rules.yml,grafana-dashboard.json} "$deb/usr/share/weir/"

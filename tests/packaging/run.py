@@ -124,6 +124,8 @@ def test_the_package_and_the_portable_program_contain_every_client_library():
 def test_the_portable_archive_has_a_unit_for_the_place_that_the_manual_names():
     unit = output("tar", "-xzOf", package("*.tar.gz"), "--wildcards", "*/weir.service")
     assert "\nExecStart=/usr/local/bin/weir serve " in unit, unit
+    unit = output("tar", "-xzOf", package("*.tar.gz"), "--wildcards", "*/weir-follow@.service")
+    assert "\nExecStart=/usr/local/bin/weir produce " in unit, unit
 
 
 def test_both_packages_have_the_prometheus_rules_and_the_dashboard():

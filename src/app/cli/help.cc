@@ -56,8 +56,11 @@ constexpr std::array command_words{
                  "  echo 'SELECT 1' | weir sql -\n",
                  ""},
     CommandWords{
-        "produce", "STREAM [FILE...|-]", "  weir produce orders monday.ndjson.gz tuesday.ndjson.gz\n",
-        "Exit code 7: some lines were rejected. Retries can store an event twice if the stream has no DEDUP KEY.\n"},
+        "produce", "STREAM [FILE...|-]",
+        "  weir produce orders monday.ndjson.gz tuesday.ndjson.gz\n"
+        "  weir produce access --follow /var/log/nginx/access.log --format combined\n",
+        "Exit code 7: some lines were rejected. Retries can store an event twice if the stream has no DEDUP KEY,\n"
+        "except with --follow.\n"},
     CommandWords{
         "tail", "STREAM...",
         "  weir tail access                            the last 10 events\n"

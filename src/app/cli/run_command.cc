@@ -17,6 +17,7 @@
 #include "cli/offline/doctor.h"
 #include "cli/offline/force_reconfigure.h"
 #include "cli/offline/inspect.h"
+#include "cli/produce/follow.h"
 #include "cli/produce/produce.h"
 #include "cli/produce/stream_columns.h"
 #include "cli/shell/sql_command.h"
@@ -179,7 +180,26 @@ Result<InputOptions> produce_input(const Words& words) {
     return input;
 }
 
+Result<Exit> do_follow(const Console& console, const Words& words, const ServerChoice& server,
+                       const server::TextMap& environment) {
+    TRY(sql::check_name(words.stream));
+    if (words.files.empty()) return Error{Errc::invalid_argument, "--follow needs a file; a pipe has no position"};
+    if (words.dry_run || words.rate > 0 || !words.output.empty())
+        return Error{Errc::invalid_argument, "--follow cannot be combined with --dry-run, --rate or --output"};
+    std::string state_home = server::variable_of(environment, "XDG_STATE_HOME");
+    if (const std::string home = server::variable_of(environment, "HOME"); state_home.empty() && !home.empty())
+        state_home = home + "/.local/state";
+    InputOptions input = TRY(produce_input(words));
+    os::StopSignals stop = TRY(os::StopSignals::take());
+    const Exit exit = TRY(
+        run_follow(console, server,
+                   {words.stream, words.files, words.data_dir, state_home, std::move(input), words.batch, stop.fd()}));
+    TRY(unless_stopped(stop, exit));  // a stop is its normal end
+    return exit;
+}
+
 Result<Exit> do_produce(const Console& console, const Words& words, const ServerChoice& server) {
+    if (!words.data_dir.empty()) return Error{Errc::invalid_argument, "--state needs --follow"};
     ProduceOptions options;
     TRY(sql::check_name(words.stream));
     options.stream = words.stream;
@@ -323,6 +343,7 @@ Result<Exit> run_one_command(const Console& console, const Tree& tree, const Wor
     if (tree.schema->parsed()) return do_schema(console, tree, words, server);
     if (tree.dashboard->parsed()) return do_dashboard(console, tree, words, server);
     if (tree.query->parsed()) return do_query(console, tree, words, server);
+    if (tree.produce->parsed() && words.follow) return do_follow(console, words, server, environment);
     if (tree.produce->parsed()) return do_produce(console, words, server);
     if (tree.tail->parsed()) return do_tail(console, words, server);
     const OutputFormat format = TRY(parse_output_format(words.output.empty() ? "table" : words.output));

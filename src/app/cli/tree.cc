@@ -214,6 +214,9 @@ void plant_client_commands(Tree& tree, Words& words) {
         ->check(from_1_to(256));
     value(tree.produce, "--retry-for", words.retry_for, "TIME",
           "once connected, how long to retry without progress; default 30s");
+    tree.produce->add_flag("--follow", words.follow, "keep sending what is appended, each line once, through rotation");
+    value(tree.produce, "--state", words.data_dir, "DIR",
+          "where --follow keeps its position; default in ~/.local/state/weir");
     tree.produce->add_flag("--dry-run", words.dry_run, "check the events and report the outcome without storing them");
     value(tree.produce, "-o,--output", words.output, "FORMAT",
           "table (default); json, ndjson, csv: one row with the counts");

@@ -222,6 +222,7 @@ struct ChangeConnector {
     std::int64_t every_ms = 0;  // 0: not said
     enum class From : std::uint8_t { unsaid, beginning, now, time } from = From::unsaid;
     std::int64_t from_ms = 0;
+    bool follows = false;  // a source reads what is appended to its files
 };
 
 // CREATE, DROP or SILENCE of an alert, or TEST of a connection for alerts.

@@ -9,7 +9,7 @@
 namespace weir::connect {
 namespace {
 
-Result<std::string> work(const Channel& channel, ReadFile read_file) {
+Result<std::string> work(const Channel& channel, const FileReaders& readers) {
     TRY(os::die_with_parent());
     const Message order = TRY(channel.receive());
     connection::Connection connection = TRY(connection::make_connection("", order.text(0)));
@@ -19,18 +19,19 @@ Result<std::string> work(const Channel& channel, ReadFile read_file) {
     Job job(channel, std::move(connection), order);
     TRY(job.begin());
     if (!job.definition.said.is_source) return run_sink(job);
-    return job.connection.kind == connection::Kind::kafka ? run_kafka_source(job) : run_file_source(job, read_file);
+    if (job.definition.said.follows) return run_follow_source(job, readers);
+    return job.connection.kind == connection::Kind::kafka ? run_kafka_source(job) : run_file_source(job, readers);
 }
 
 }  // namespace
 
-int worker_main(int socket, ReadFile read_file) {
+int worker_main(int socket, const FileReaders& readers) {
     // A terminal sends these to the server too, which then decides.
     for (const int number : {SIGINT, SIGHUP})
         std::signal(number, SIG_IGN);
     std::signal(SIGPIPE, SIG_IGN);  // a peer that closes its socket must give an error that says so
     const Channel channel(socket, [] { return false; });
-    const Result<std::string> outcome = work(channel, read_file);
+    const Result<std::string> outcome = work(channel, readers);
     Message end{Message::Kind::end, {"", outcome ? outcome.value() : outcome.error().detail}};
     if (!outcome) end.texts[0] = std::to_string(static_cast<int>(outcome.error().code));
     return channel.send(end) ? 0 : 1;

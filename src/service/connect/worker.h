@@ -2,6 +2,7 @@
 #pragma once
 
 #include "base/result.h"
+#include "connect/follower.h"
 #include "record/csv.h"
 
 #include <cstddef>
@@ -23,11 +24,19 @@ struct FileInput {
     std::function<void(std::int64_t count, const std::string& why)> on_left_out;
     std::function<void(const std::string& note)> on_note;  // what may not have been read as it was meant
 };
-// The formats are those of `weir produce`, so the command line brings the reader.
-// Errors: corrupt (the rest of the file cannot be read), io, and those of on_events.
-using ReadFile = Status (*)(const FileInput& input);
+
+// The formats are those of `weir produce`, so the command line brings the readers. A `format` of "" goes by the name.
+struct FileReaders {
+    // Errors: corrupt (the rest of the file cannot be read), io, and those of on_events.
+    Status (*read_file)(const FileInput& input) = nullptr;
+    bool (*is_table)(const std::string& format, const std::string& path) = nullptr;
+    // Errors: corrupt.
+    Result<AppendedEvents> (*read_appended)(const Appended& piece, const std::string& format,
+                                            const record::CsvColumns& columns) = nullptr;
+    Unpack unpack = nullptr;
+};
 
 // The process's whole life: talks to the server on `socket`. Returns the exit code.
-int worker_main(int socket, ReadFile read_file);
+int worker_main(int socket, const FileReaders& readers);
 
 }  // namespace weir::connect

@@ -9,6 +9,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -16,9 +17,19 @@ namespace weir::target {
 
 struct StoredFile {
     std::string path;
-    std::string version;  // the ETag, or size and time of modification
+    std::string version = {};  // the ETag, or size and time of modification
     std::int64_t bytes = 0;
     bool is_settled = true;  // false: somebody may still be writing it
+    // In a folder only. A time of birth of 0 is unknown.
+    std::uint64_t inode = 0;
+    std::int64_t born_ns = 0, changed_ms = 0;
+};
+
+// What a listing does not look into.
+struct Obstacle {
+    std::string path;
+    bool is_folder = false;
+    std::string why;
 };
 
 class FileStore {
@@ -31,9 +42,11 @@ class FileStore {
     virtual Result<std::string> get(const std::string& path) = 0;  // Errors: also not_found
     virtual Status remove(const std::string& path) = 0;            // a missing file is no error
     // The files whose paths begin with `prefix`, in any order. Symbolic links are not followed.
-    virtual Status list(const std::string& prefix, const std::function<Status(const StoredFile&)>& on_file) = 0;
+    virtual Status list(const std::string& prefix, const std::function<Status(const StoredFile&)>& on_file,
+                        const std::function<Status(const Obstacle&)>& on_obstacle = {}) = 0;
     // A descriptor that the caller closes. A download goes to a nameless file in `scratch_dir`.
-    // Errors: also not_found (it is gone, or has another version now).
+    // A folder takes the version "" for any. Errors: also not_found (it is gone, or has another version now),
+    // forbidden (this file cannot be read now, but others may).
     virtual Result<int> open(const StoredFile& file, const std::string& scratch_dir) = 0;
     virtual std::string uri(const std::string& path) const = 0;  // as other programs name it
 };
@@ -44,6 +57,10 @@ std::unique_ptr<FileStore> s3_store(const connection::Connection& connection);
 inline std::unique_ptr<FileStore> file_store(const connection::Connection& connection) {
     return connection.kind == connection::Kind::s3 ? s3_store(connection) : folder_store(connection);
 }
+
+// A regular file of this machine; symbolic links are followed. nullopt: there is none.
+std::optional<StoredFile> describe_file(const std::string& path);
+Result<StoredFile> describe_open_file(int descriptor, const std::string& path);
 
 // Errors: invalid_argument.
 Status check_path(std::string_view path);

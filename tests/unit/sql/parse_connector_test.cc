@@ -24,6 +24,8 @@ TEST_CASE("statements about sinks and sources") {
     CHECK(connector_of("CREATE SINK h FROM orders INTO hook").target.empty());
     const ChangeConnector source = connector_of("CREATE SOURCE d FROM lake('in/*.csv') INTO orders");
     CHECK((source.is_source && source.relation == "orders" && source.target == "in/*.csv"));
+    CHECK_FALSE(source.follows);
+    CHECK(connector_of("CREATE SOURCE d FROM logs('app.log') INTO app FOLLOW FORMAT RAW").follows);
     CHECK(connector_of("RESUME SINK h FROM '1970-01-02'").from_ms == 86'400'000);
     CHECK(connector_of("PAUSE SOURCE d").verb == ChangeConnector::Verb::pause);
     CHECK(connector_of("DROP SINK IF EXISTS h").is_optional);

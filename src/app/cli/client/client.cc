@@ -497,6 +497,13 @@ Client::Outcome Client::post(const std::string& path, const std::string& content
     return state_->ask("POST", path, content_type, body);
 }
 
+Client::Outcome Client::post_once(const std::string& path, const std::string& content_type, const std::string& body,
+                                  const std::string& key) {
+    std::string request = request_head(state_->choice, path, content_type, body.size());
+    request.insert(request.size() - 2, "Idempotency-Key: " + key + "\r\n");
+    return state_->exchange(request + body, "", nullptr, true);
+}
+
 Client::Outcome Client::put(const std::string& path, const std::string& content_type, const std::string& body) {
     return state_->ask("PUT", path, content_type, body);
 }

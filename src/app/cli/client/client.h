@@ -98,6 +98,9 @@ class Client {
     // An answer that is not JSON is not weir's, but for those of /readyz.
     Outcome get(const std::string& path);
     Outcome post(const std::string& path, const std::string& content_type, const std::string& body);
+    // With an Idempotency-Key, so that it may be repeated after any failure.
+    Outcome post_once(const std::string& path, const std::string& content_type, const std::string& body,
+                      const std::string& key);
     Outcome put(const std::string& path, const std::string& content_type, const std::string& body);
     Outcome remove(const std::string& path);
 

@@ -3,10 +3,13 @@
 #include "base/encodings.h"
 #include "base/limits.h"
 #include "cli/detail/json.h"
+#include "cli/produce/appended_events.h"
 #include "cli/produce/event_input.h"
 #include "cli/shell/sql_command.h"
 #include "connect/worker.h"
 #include "os/process.h"
+
+#include <utility>
 
 namespace weir::cli {
 namespace {
@@ -32,6 +35,18 @@ Status read_source_file(const connect::FileInput& file) {
     return read;
 }
 
+bool is_source_table(const std::string& format, const std::string& path) {
+    return format.empty() ? event_format_of({path}) == EventFormat::csv : format == "csv";
+}
+
+Result<connect::AppendedEvents> read_source_lines(const connect::Appended& piece, const std::string& format,
+                                                  const record::CsvColumns& columns) {
+    InputOptions options;
+    if (!format.empty()) options.format = TRY(parse_event_format(format));
+    options.columns = columns;
+    return appended_events(piece, std::move(options));
+}
+
 }  // namespace
 
 Exit run_connection_list(const Console& console, Client& client, OutputFormat format) {
@@ -51,7 +66,8 @@ Exit run_connection_test(const Console& console, Client& client, const std::stri
 }
 
 int run_connector_worker() {
-    return connect::worker_main(os::SpawnOptions().socket_number, read_source_file);
+    return connect::worker_main(os::SpawnOptions().socket_number,
+                                {read_source_file, is_source_table, read_source_lines, unpack_file});
 }
 
 }  // namespace weir::cli

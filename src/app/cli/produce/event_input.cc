@@ -1,6 +1,7 @@
 #include "cli/produce/event_input.h"
 
 #include "base/limits.h"
+#include "cli/produce/binary_format.h"
 
 #include <algorithm>
 #include <array>
@@ -10,6 +11,7 @@
 #include <fcntl.h>
 #include <sys/stat.h>
 #include <unistd.h>
+#include <utility>
 #include <zlib.h>
 #include <zstd.h>
 
@@ -46,6 +48,7 @@ struct EventInput::State {
     std::int64_t read = 0;
     std::size_t made = 0;  // bytes of events, of the files before this one
     bool file_ended = false;
+    bool has_text = false;  // of this file
     bool failed = false;
 
     // Compressed input.
@@ -136,7 +139,7 @@ void EventInput::State::take_file(int descriptor, std::string path) {
     if (fd > STDIN_FILENO) ::close(fd);
     fd = descriptor;
     name = std::move(path);
-    file_ended = in_member = false;
+    file_ended = has_text = in_member = false;
     packing.reset();
     raw.clear();
     raw_at = 0;
@@ -260,6 +263,13 @@ Status EventInput::read_some() {
     return read;
 }
 
+Result<std::string> EventInput::read_unpacked() {
+    std::string text;
+    while (text.empty() && !state_->file_is_read())
+        TRY(state_->read_text(text));
+    return text;
+}
+
 Status EventInput::State::read_more() {
     if (file_is_read()) {
         if (to_come.empty() || !lines.empty()) return {};  // what is there is taken first
@@ -267,7 +277,8 @@ Status EventInput::State::read_more() {
     }
     std::string text;
     TRY(read_text(text));
-    Status done = format->feed(text);
+    Status done = std::exchange(has_text, has_text || !text.empty()) ? Status() : refuse_binary_format(text);
+    if (done) done = format->feed(text);
     if (done && file_is_read()) done = format->finish();
     return understood(done);
 }

@@ -42,6 +42,8 @@ class EventInput {
     // off; what FormatReader cannot read), and those of open. After an error nothing more is read, and a last line
     // without LF is not given: it may be half of one.
     Status read_some();
+    // Instead of read_some(), of one file: its next bytes, unpacked; "" at its end. Errors: io, corrupt.
+    Result<std::string> read_unpacked();
     // The next events: up to `events_max` and, unless one alone is longer, `bytes_max`. nullopt: not enough is there
     // yet; with `take_less` whatever there is. A batch is of one file. Errors: as read_some.
     Result<std::optional<LineBatch>> take(std::int64_t events_max, std::size_t bytes_max, bool take_less);

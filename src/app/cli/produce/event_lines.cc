@@ -6,6 +6,7 @@
 namespace weir::cli {
 
 void EventLines::add(std::string_view event, std::int64_t line) {
+    if (line < first_line_) return;
     text_ += event;
     text_ += '\n';
     bytes_added_ += event.size() + 1;
@@ -13,6 +14,7 @@ void EventLines::add(std::string_view event, std::int64_t line) {
 }
 
 void EventLines::leave_out(const std::string& reason, std::int64_t line, std::string_view why) {
+    if (line < first_line_) return;
     LeftOut& left = left_out_[reason];
     if (left.count++ > 0) return;
     left.first_line = line;

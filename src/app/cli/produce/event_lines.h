@@ -30,6 +30,10 @@ class EventLines {
     // Longer ones are left out: no request may hold them.
     static constexpr std::size_t event_bytes_max = std::size_t{60} << 20;
 
+    EventLines() = default;
+    // Lines before `first_line` are read only to understand the others, and are ignored here.
+    explicit EventLines(std::int64_t first_line) : first_line_(first_line) {}
+
     // `event` has no LF.
     void add(std::string_view event, std::int64_t line);
     void leave_out(const std::string& reason, std::int64_t line, std::string_view why);
@@ -47,6 +51,7 @@ class EventLines {
         std::size_t end = 0;  // in text_, behind its LF
         std::int64_t line = 1;
     };
+    std::int64_t first_line_ = 0;
     std::string text_;
     std::vector<Event> events_;
     std::size_t first_ = 0;  // of events_ that was not taken

@@ -59,6 +59,8 @@ Status parse_connector_definition(Cursor& cursor, ChangeConnector& change) {
         } else if (!change.is_source && change.every_ms == 0 && cursor.accept({"EVERY"})) {
             change.every_ms = TRY(cursor.duration("EVERY"));
             if (change.every_ms == 0) return cursor.error(clause, "EVERY must be longer than 0");
+        } else if (change.is_source && !change.follows && cursor.accept({"FOLLOW"})) {
+            change.follows = true;
         } else if (change.from == ChangeConnector::From::unsaid && cursor.accept({"FROM"})) {
             TRY(parse_start(cursor, change));
         } else {

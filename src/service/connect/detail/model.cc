@@ -20,14 +20,14 @@ void members_of_definition(D& d, const Visit& visit) {
     visit("every_ms", d.said.every_ms), visit("from", d.said.from), visit("from_ms", d.said.from_ms);
     visit("id", d.id), visit("revision", d.revision), visit("is_paused", d.is_paused), visit("is_keyed", d.is_keyed);
     visit("columns", d.columns), visit("epoch", d.epoch), visit("relation_id", d.relation_id), visit("log", d.log);
-    visit("index", d.index);
+    visit("index", d.index), visit("follows", d.said.follows);
 }
 
 template <class P, class Visit>
 void members_of_progress(P& p, const Visit& visit) {
     visit("state", p.state), visit("error", p.error), visit("node", p.node), visit("revision", p.revision);
     visit("epoch", p.epoch), visit("until", p.until), visit("lag", p.lag), visit("offsets", p.offsets);
-    visit("are_numbers", p.are_numbers);
+    visit("are_numbers", p.are_numbers), visit("followed", p.followed);
 }
 
 template <class R, class Visit>
@@ -82,6 +82,7 @@ std::string Definition::statement() const {
     std::string text = (said.is_source ? "CREATE SOURCE " : "CREATE SINK ") + sql::quoted_if_needed(said.name) +
                        " FROM " + (said.is_source ? there + " INTO " + here : here + " INTO " + there);
     if (!said.format.empty()) text += " FORMAT " + said.format;
+    if (said.follows) text += " FOLLOW";
     if (said.every_ms > 0) text += " EVERY " + record::format_duration(said.every_ms);
     if (said.from == From::now) text += " FROM NOW";
     if (said.from == From::time) text += " FROM '" + record::format_rfc3339(said.from_ms) + '\'';

@@ -69,6 +69,7 @@ struct Progress {
     std::int64_t until = 0;                   // above position.passed: the end of the range that is being sent
     std::int64_t lag = 0;                     // of views and sources
     std::string file, version;                // that a source is reading; position.passed counts its events
+    std::string followed;                     // the position of a source with FOLLOW (connect/follower.h)
     std::vector<std::int64_t> offsets;        // of a Kafka source, by partition
     std::map<std::string, bool> are_numbers;  // a view's columns without a type, once they were sampled
     bool operator==(const Progress&) const = default;

@@ -1,6 +1,7 @@
 #include "connect/detail/statements.h"
 
 #include "base/encodings.h"
+#include "base/format.h"
 #include "base/wire.h"
 #include "connect/detail/model.h"
 #include "os/clock.h"
@@ -40,6 +41,8 @@ Status check_endpoint(const Change& said, Kind kind) {
     };
     if (said.is_source && !has_files(kind) && kind != Kind::kafka)
         return invalid_connector(of_kind + " cannot be a source: sources read files or Kafka");
+    if (said.follows && kind != Kind::folder)
+        return invalid_connector("FOLLOW is only for files in a folder, and " + of_kind + " has none");
     if (kind == Kind::webhook && !said.target.empty())
         return invalid_connector("a webhook has no target, because its whole URL is in the settings: write INTO " +
                                  said.connection);
@@ -101,6 +104,7 @@ Result<Kind> kind_of_endpoint(const Parts& parts, const Change& said) {
 
 Result<Definition> new_definition(const Parts& parts, const Change& said) {
     const Kind kind = TRY(kind_of_endpoint(parts, said));
+    if (said.follows) TRY(require_format(parts.catalog.snapshot()->format, Format::v4, "FOLLOW"));
     Definition definition;
     definition.said = said;
     definition.id = random_id();

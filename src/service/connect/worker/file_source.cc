@@ -1,12 +1,12 @@
 // Reads each file that matches a pattern once. The file that is being read, and the number of its events that are
 // stored, go into the same entry as those events. A finished file is remembered as hashes of its name and version, in
 // one of 64 objects, so that remembering one more does not write them all.
+#include "connect/follow/file_names.h"
 #include "connect/worker/job.h"
 #include "os/digest.h"
 #include "target/file_store.h"
 
 #include <algorithm>
-#include <fnmatch.h>
 #include <iterator>
 #include <map>
 #include <optional>
@@ -22,11 +22,23 @@ constexpr std::size_t files_remembered_max = 100'000;
 constexpr std::size_t files_at_once = 10'000;
 constexpr std::size_t name_digits = 20, version_digits = 12;
 constexpr int file_lists = 64;
+constexpr std::int64_t retry_ms_max = 3'600'000, busy_ms_max = 15'000;
+constexpr const char* has_changed =
+    "the file has changed since it was read, and is not read again. A source with FOLLOW reads what is appended";
+constexpr const char* keeps_changing =
+    "the file keeps changing, and is not read until it stops. A source with FOLLOW reads it while it grows";
+
+// A file that matches and was not read.
+struct Unread {
+    std::string version;  // that could not be opened
+    std::int64_t since_ms = 0, retry_at_ms = 0;
+    bool is_reported = false;
+};
 
 class FileSource {
   public:
-    FileSource(Job& job, ReadFile read_file)
-        : job_(job), progress_(job.progress), read_file_(read_file), store_(target::file_store(job.connection)) {}
+    FileSource(Job& job, const FileReaders& readers)
+        : job_(job), progress_(job.progress), readers_(readers), store_(target::file_store(job.connection)) {}
 
     Error run() {
         for (int list = 0; list < file_lists; list++) {
@@ -39,7 +51,7 @@ class FileSource {
             job_.mark_healthy();
             for (const auto& [path, file] : waiting_) {
                 TRY(read(file));
-                progress_.lag--;
+                if (!unread_.contains(path)) progress_.lag--;
                 TRY(job_.report());
             }
             TRY(job_.report());
@@ -55,6 +67,7 @@ class FileSource {
   private:
     static std::string part_of(int list) { return "files." + std::to_string(list); }
     static int list_of(const std::string& name) { return std::stoi(name.substr(0, 2), nullptr, 16) % file_lists; }
+    std::int64_t now_ms() { return job_.clock.monotonic_us() / 1000; }
     std::string hash(const std::string& text, std::size_t digits) {
         return os::hex_of(sha256_.of(text)).substr(0, digits);
     }
@@ -79,15 +92,28 @@ class FileSource {
         return save_list(list_of(name));
     }
 
-    bool matches(const std::string& path) const {
-        const std::string& pattern = job_.definition.said.target;
-        const std::size_t deep = pattern.find("**/");
-        if (path.starts_with('.') || path.find("/.") != std::string::npos) return false;  // unfinished, by custom
-        if (deep == std::string::npos) return ::fnmatch(pattern.c_str(), path.c_str(), FNM_PATHNAME) == 0;
-        std::string expanded = std::string(pattern).erase(deep, 3);
-        for (auto depth = std::ranges::count(path, '/') - std::ranges::count(expanded, '/'); depth > 0; depth--)
-            expanded.insert(deep, "*/");
-        return ::fnmatch(expanded.c_str(), path.c_str(), FNM_PATHNAME) == 0;
+    bool is_due(const StoredFile& file) {
+        const auto known = unread_.find(file.path);
+        return known == unread_.end() || known->second.version != file.version || now_ms() >= known->second.retry_at_ms;
+    }
+
+    // A file that cannot be opened must not hold up the others. It is tried again, less and less often.
+    Status put_off(const StoredFile& file, const Error& why) {
+        if (unread_.size() >= files_remembered_max) return why;
+        Unread& unread = unread_[file.path];
+        if (unread.version != file.version) unread = {file.version, now_ms()};
+        const bool is_first = unread.retry_at_ms == 0;
+        unread.retry_at_ms = now_ms() + std::min(now_ms() - unread.since_ms, retry_ms_max);
+        if (why.code == Errc::not_found && is_first) return {};  // the next listing tells what became of it
+        return std::exchange(unread.is_reported, true) ? Status() : report(file.path, "not read yet: " + why.detail);
+    }
+
+    // Reports once that a file has stayed unread for `patience_ms`.
+    Status note_unread(const std::string& path, std::int64_t patience_ms, const std::string& why) {
+        if (unread_.size() >= files_remembered_max) return {};
+        Unread& unread = unread_.try_emplace(path, Unread{"", now_ms()}).first->second;
+        if (now_ms() - unread.since_ms < patience_ms) return {};
+        return std::exchange(unread.is_reported, true) ? Status() : report(path, why);
     }
 
     // Fills waiting_, after finishing the file that an earlier run began.
@@ -98,25 +124,40 @@ class FileSource {
         std::optional<StoredFile> begun;
         waiting_.clear();
         progress_.lag = 0;
-        TRY(store_->list(pattern.substr(0, pattern.find_first_of("*?[\\")), [&](const StoredFile& file) {
-            if (!matches(file.path)) return Status();
+        std::set<std::string> still_unread;
+        const auto on_file = [&](const StoredFile& file) -> Status {
+            if (!matches_pattern(pattern, file.path)) return {};
             const std::string name = hash(file.path, name_digits);
             const auto& list = lists_[list_of(name)];
             if (const auto known = list.find(name); known != list.end()) {
                 present.insert(name);
-                if (file.is_settled && known->second != hash(file.version, version_digits)) changed.push_back(file);
+                if (known->second == hash(file.version, version_digits)) return {};
+                if (file.is_settled)
+                    changed.push_back(file);
+                else
+                    TRY(note_unread(file.path, 0, has_changed));
             } else if (file.path == progress_.file) {
                 begun = file;
             } else {
                 progress_.lag++;
-                if (file.is_settled) waiting_.emplace(file.path, file);
+                if (!file.is_settled) TRY(note_unread(file.path, busy_ms_max, keeps_changing));
+                if (file.is_settled && is_due(file)) waiting_.emplace(file.path, file);
                 if (waiting_.size() > files_at_once) waiting_.erase(std::prev(waiting_.end()));
             }
-            return Status();
-        }));
+            if (unread_.contains(file.path)) still_unread.insert(file.path);
+            return {};
+        };
+        const auto on_obstacle = [&](const target::Obstacle& one) {
+            if (!(one.is_folder ? may_match_below : matches_pattern)(pattern, one.path)) return Status();
+            still_unread.insert(one.path);
+            return note_unread(one.path, 0, one.why);
+        };
+        TRY(store_->list(pattern.substr(0, pattern.find_first_of("*?[\\")), on_file, on_obstacle));
+        std::erase_if(unread_, [&still_unread](const auto& item) { return !still_unread.contains(item.first); });
         for (const StoredFile& file : changed) {
-            TRY(report(file.path, "the file has changed since it was read, and is not read again"));
+            TRY(report(file.path, has_changed));
             TRY(remember(file));
+            unread_.erase(file.path);
         }
         if (remembered() + waiting_.size() > files_remembered_max) TRY(forget_all_but(present));
         if (progress_.file.empty()) return {};
@@ -151,10 +192,11 @@ class FileSource {
     Status read(const StoredFile& file) {
         const record::StreamPtr stream = TRY(job_.in_snapshot([this] { return job_.stream(); }));
         const Result<int> opened = store_->open(file, job_.shard_dir);
-        if (!opened) {  // the next listing tells what became of it
-            if (opened.error().code == Errc::not_found && progress_.file.empty()) return {};
-            return opened.error();
+        if (!opened) {
+            const bool is_only_this = opened.error().code == Errc::not_found || opened.error().code == Errc::forbidden;
+            return is_only_this && progress_.file.empty() ? put_off(file, opened.error()) : opened.error();
         }
+        unread_.erase(file.path);
         if (progress_.file != file.path) progress_.position.passed = 0;
         progress_.file = file.path;
         progress_.version = file.version;
@@ -174,9 +216,10 @@ class FileSource {
         };
         std::vector<std::string> notes;
         input.on_note = [&notes](const std::string& note) { notes.push_back(note); };
-        Status done = read_file_(input);
+        Status done = readers_.read_file(input);
         if (!done && done.error().code != Errc::corrupt) return done;
-        if (!done) problems += "the rest cannot be read: " + done.error().detail + "; ";
+        if (!done)
+            problems += (progress_.position.passed > 0 ? "the rest cannot be read: " : "") + done.error().detail + "; ";
         for (const std::string& note : notes)
             TRY(job_.warn(file.path, note));
         if (!problems.empty()) TRY(report(file.path, problems.substr(0, problems.size() - 2)));
@@ -189,17 +232,18 @@ class FileSource {
 
     Job& job_;
     Progress& progress_;
-    const ReadFile read_file_;
+    const FileReaders readers_;
     const std::unique_ptr<target::FileStore> store_;
     os::Sha256 sha256_;
     std::map<int, std::map<std::string, std::string>> lists_;  // hashes of names and versions
     std::map<std::string, StoredFile> waiting_;                // by path
+    std::map<std::string, Unread> unread_;                     // by path
 };
 
 }  // namespace
 
-Error run_file_source(Job& job, ReadFile read_file) {
-    return FileSource(job, read_file).run();
+Error run_file_source(Job& job, const FileReaders& readers) {
+    return FileSource(job, readers).run();
 }
 
 }  // namespace weir::connect

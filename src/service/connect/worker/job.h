@@ -72,7 +72,8 @@ class Job {
 };
 
 Error run_sink(Job& job);
-Error run_file_source(Job& job, ReadFile read_file);
+Error run_file_source(Job& job, const FileReaders& readers);
+Error run_follow_source(Job& job, const FileReaders& readers);
 Error run_kafka_source(Job& job);
 
 }  // namespace weir::connect

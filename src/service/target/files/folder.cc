@@ -14,11 +14,15 @@
 #include <filesystem>
 #include <sys/stat.h>
 #include <system_error>
+#include <utility>
+#include <vector>
 
 namespace weir::target {
 namespace {
 
 constexpr std::int64_t settled_after_ms = 5'000;
+constexpr const char* link_is_not_followed =
+    "this is a symbolic link, which a source does not follow. Use a hard link or a copy, or a connection to its target";
 
 Error folder_error(const char* act, const std::string& path) {
     return {Errc::io, std::string("cannot ") + act + ' ' + path + ": " + std::strerror(errno), errno};
@@ -29,10 +33,20 @@ Status sync_folder_of(const std::string& path) {
     return folder.get() >= 0 && ::fsync(folder.get()) == 0 ? Status() : folder_error("sync the folder of", path);
 }
 
-StoredFile stored_file(std::string path, const struct stat& facts) {
-    const std::int64_t changed_ms = facts.st_mtim.tv_sec * 1000 + facts.st_mtim.tv_nsec / 1'000'000;
-    return {std::move(path), std::to_string(facts.st_size) + '-' + std::to_string(changed_ms), facts.st_size,
-            std::abs(os::RealClock().wall_ms() - changed_ms) >= settled_after_ms};
+// nullopt: it is no regular file, or see errno.
+std::optional<StoredFile> stored_file(int at, const std::string& name, int flags, std::string path) {
+    struct statx facts {};
+    if (::statx(at, name.c_str(), flags, STATX_BASIC_STATS | STATX_BTIME, &facts) != 0 || !S_ISREG(facts.stx_mode))
+        return std::nullopt;
+    const std::int64_t changed_ms = facts.stx_mtime.tv_sec * 1000 + facts.stx_mtime.tv_nsec / 1'000'000;
+    const bool has_birth = (facts.stx_mask & STATX_BTIME) != 0;
+    return StoredFile{.path = std::move(path),
+                      .version = std::to_string(facts.stx_size) + '-' + std::to_string(changed_ms),
+                      .bytes = static_cast<std::int64_t>(facts.stx_size),
+                      .is_settled = std::abs(os::RealClock().wall_ms() - changed_ms) >= settled_after_ms,
+                      .inode = facts.stx_ino,
+                      .born_ns = has_birth ? facts.stx_btime.tv_sec * 1'000'000'000 + facts.stx_btime.tv_nsec : 0,
+                      .changed_ms = changed_ms};
 }
 
 class FolderStore final : public FileStore {
@@ -73,29 +87,41 @@ class FolderStore final : public FileStore {
                                                                         : folder_error("remove", root_ + path);
     }
 
-    Status list(const std::string& prefix, const std::function<Status(const StoredFile&)>& on_file) override {
+    Status list(const std::string& prefix, const std::function<Status(const StoredFile&)>& on_file,
+                const std::function<Status(const Obstacle&)>& on_obstacle) override {
         TRY(enter_folders(prefix, false));
-        const std::string top = root_ + prefix.substr(0, prefix.rfind('/') + 1);
-        std::error_code failure;
-        std::filesystem::recursive_directory_iterator at(
-            top, std::filesystem::directory_options::skip_permission_denied, failure);
-        if (failure == std::errc::no_such_file_or_directory) return {};
-        for (; !failure && at != std::filesystem::recursive_directory_iterator(); at.increment(failure)) {
-            std::string path = at->path().string().substr(root_.size());
-            struct stat facts {};
-            if (!path.starts_with(prefix))
-                at.disable_recursion_pending();
-            else if (::lstat(at->path().c_str(), &facts) == 0 && S_ISREG(facts.st_mode))
-                TRY(on_file(stored_file(std::move(path), facts)));
+        const std::string top = prefix.substr(0, prefix.rfind('/') + 1);
+        for (std::vector<std::string> folders{top}; !folders.empty();) {
+            const std::string folder = std::move(folders.back());
+            folders.pop_back();
+            std::error_code failure, ignored;
+            for (std::filesystem::directory_iterator at(root_ + folder, failure), end; !failure && at != end;
+                 at.increment(failure)) {
+                const std::string path = folder + at->path().filename().string();
+                if (!path.starts_with(prefix)) continue;
+                if (at->is_symlink(ignored)) {
+                    if (on_obstacle) TRY(on_obstacle({path, at->is_directory(ignored), link_is_not_followed}));
+                } else if (at->is_directory(ignored)) {
+                    folders.push_back(path + '/');
+                } else if (const auto file = stored_file(AT_FDCWD, root_ + path, AT_SYMLINK_NOFOLLOW, path)) {
+                    TRY(on_file(*file));
+                }
+            }
+            if (!failure || failure == std::errc::no_such_file_or_directory) continue;
+            const std::string why = "cannot list " + root_ + folder + ": " + failure.message();
+            if (failure != std::errc::permission_denied || folder == top) return Error{Errc::io, why};
+            if (on_obstacle) TRY(on_obstacle({folder.substr(0, folder.size() - 1), true, why}));
         }
-        return failure ? Error{Errc::io, "cannot list " + top + ": " + failure.message()} : Status();
+        return {};
     }
 
     Result<int> open(const StoredFile& file, const std::string& /*scratch_dir*/) override {
-        Descriptor opened(TRY(open_file(file.path)));
-        struct stat facts {};
-        if (::fstat(opened.get(), &facts) != 0) return folder_error("read", root_ + file.path);
-        if (stored_file({}, facts).version != file.version) return Error{Errc::not_found, file.path + " has changed"};
+        Result<int> number = open_file(file.path);
+        if (!number && number.error().os_errno == EACCES) return Error{Errc::forbidden, number.error().detail};
+        Descriptor opened(TRY(std::move(number)));
+        const StoredFile found = TRY(describe_open_file(opened.get(), root_ + file.path));
+        if (!file.version.empty() && found.version != file.version)
+            return Error{Errc::not_found, file.path + " has changed"};
         return opened.release();
     }
 
@@ -134,6 +160,17 @@ class FolderStore final : public FileStore {
 
 std::unique_ptr<FileStore> folder_store(const connection::Connection& connection) {
     return std::make_unique<FolderStore>(connection);
+}
+
+std::optional<StoredFile> describe_file(const std::string& path) {
+    return stored_file(AT_FDCWD, path, 0, path);
+}
+
+Result<StoredFile> describe_open_file(int descriptor, const std::string& path) {
+    errno = EINVAL;
+    std::optional<StoredFile> file = stored_file(descriptor, "", AT_EMPTY_PATH, path);
+    if (!file) return folder_error("read", path);
+    return std::move(*file);
 }
 
 Status check_path(std::string_view path) {

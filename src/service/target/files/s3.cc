@@ -16,7 +16,9 @@
 #include <cstdlib>
 #include <cstring>
 #include <fcntl.h>
+#include <optional>
 #include <sys/statvfs.h>
+#include <system_error>
 #include <utility>
 
 namespace weir::target {
@@ -38,22 +40,37 @@ std::string_view xml_text(std::string_view xml, const std::string& name) {
     return xml.substr(0, xml.find("</" + name + '>'));
 }
 
+// Of "amp" or "#x9". nullopt: it is none, or no ASCII, which servers do not escape.
+std::optional<char> xml_entity(std::string_view name) {
+    constexpr auto named = std::to_array<std::pair<std::string_view, char>>(
+        {{"amp", '&'}, {"lt", '<'}, {"gt", '>'}, {"quot", '"'}, {"apos", '\''}});
+    for (const auto& [known, character] : named)
+        if (name == known) return character;
+    if (!name.starts_with('#')) return std::nullopt;
+    const bool is_hex = name.starts_with("#x");
+    std::int8_t code = 0;
+    const char* const end = name.data() + name.size();
+    const auto read = std::from_chars(name.data() + (is_hex ? 2 : 1), end, code, is_hex ? 16 : 10);
+    return read.ec == std::errc() && read.ptr == end ? std::optional(static_cast<char>(code)) : std::nullopt;
+}
+
 std::string xml_value(std::string_view xml, const std::string& name) {
-    constexpr auto entities = std::to_array<std::pair<std::string_view, char>>({{"&amp;", '&'},
-                                                                                {"&lt;", '<'},
-                                                                                {"&gt;", '>'},
-                                                                                {"&quot;", '"'},
-                                                                                {"&#34;", '"'},
-                                                                                {"&apos;", '\''},
-                                                                                {"&#39;", '\''}});
     std::string out;
     for (std::string_view text = xml_text(xml, name); !text.empty();) {
-        const auto entity =
-            std::ranges::find_if(entities, [text](const auto& one) { return text.starts_with(one.first); });
-        out += entity == entities.end() ? text.front() : entity->second;
-        text.remove_prefix(entity == entities.end() ? 1 : entity->first.size());
+        const std::size_t end = text.front() == '&' ? text.find(';') : std::string_view::npos;
+        const auto entity = end == std::string_view::npos ? std::nullopt : xml_entity(text.substr(1, end - 1));
+        out += entity.value_or(text.front());
+        text.remove_prefix(entity ? end + 1 : 1);
     }
     return out;
+}
+
+// XML cannot hold every key, so listings are asked to encode them as forms do. Not every server does.
+std::string listed_key(std::string_view item, bool is_encoded) {
+    std::string key = xml_value(item, "Key");
+    if (!is_encoded) return key;
+    std::ranges::replace(key, '+', ' ');
+    return percent_decoded(key);
 }
 
 std::string s3_origin(const connection::Url& url, const std::string& region) {
@@ -95,17 +112,19 @@ class S3Store final : public FileStore {
         return !removed && removed.error().code == Errc::not_found ? Status() : removed;
     }
 
-    Status list(const std::string& prefix, const std::function<Status(const StoredFile&)>& on_file) override {
+    Status list(const std::string& prefix, const std::function<Status(const StoredFile&)>& on_file,
+                const std::function<Status(const Obstacle&)>& /*on_obstacle*/) override {
         std::string token;
         do {  // the parameters stand in the order that the signature needs
             const std::string query = (token.empty() ? "" : "continuation-token=" + percent_encoded(token) + '&') +
-                                      "list-type=2&prefix=" + percent_encoded(prefix_ + prefix);
+                                      "encoding-type=url&list-type=2&prefix=" + percent_encoded(prefix_ + prefix);
             const std::string page = TRY(fetch(bucket_path_ + "/?" + query, prefix));
             if (xml_text(page, "IsTruncated").empty()) return Error{Errc::io, origin_ + " does not answer as S3 does"};
+            const bool is_encoded = xml_text(page, "EncodingType") == "url";
             for (std::size_t at = page.find("<Contents>"); at != std::string::npos;
                  at = page.find("<Contents>", at + 1)) {
                 const std::string_view item = xml_text(std::string_view(page).substr(at), "Contents");
-                const std::string key = xml_value(item, "Key"), size = xml_value(item, "Size");
+                const std::string key = listed_key(item, is_encoded), size = xml_value(item, "Size");
                 if (!key.starts_with(prefix_) || key.ends_with('/')) continue;
                 StoredFile file{key.substr(prefix_.size()), xml_value(item, "ETag")};
                 std::from_chars(size.data(), size.data() + size.size(), file.bytes);
@@ -130,7 +149,7 @@ class S3Store final : public FileStore {
         ::unlink(name.c_str());
         connection::HttpRequest request{"GET", target_of(file.path), {{"if-match", file.version}}};
         request.on_body = [&](std::string_view bytes) { return copy.write(bytes) ? Status() : failure(); };
-        TRY(send(std::move(request), file.path));
+        TRY(send(std::move(request), file.path, Errc::forbidden));
         ::lseek(copy.get(), 0, SEEK_SET);
         return copy.release();
     }
@@ -153,7 +172,8 @@ class S3Store final : public FileStore {
         return body;
     }
 
-    Status send(connection::HttpRequest request, const std::string& path) {
+    // `refused`: the code for 400 and 403, as for an object that is archived or is encrypted with another key.
+    Status send(connection::HttpRequest request, const std::string& path, Errc refused = Errc::io) {
         if (key_id_.empty() || secret_.empty())
             return Error{
                 Errc::io,
@@ -165,6 +185,8 @@ class S3Store final : public FileStore {
         const std::string code = xml_value(response.body, "Code");
         Error failure{Errc::io, "S3: " + method + ' ' + uri(path) + ": " + std::to_string(response.status) + ' ' +
                                     code + ": " + xml_value(response.body, "Message")};
+        if (response.status == 400 || response.status == 403) failure.code = refused;
+        if (code == "InvalidObjectState") failure.detail += ". It is archived: restore it";
         if (response.status == 404 && code != "NoSuchBucket") failure.code = Errc::not_found;
         if (response.status == 412) failure.code = method == "PUT" ? Errc::already_exists : Errc::not_found;
         return failure;

@@ -1,0 +1,330 @@
+// The state file:
+//
+//   a line of JSON     stream, position (connect/follower.h); of a request without a response: key, sent_ms, file, crc
+//   the rest           that request's body
+#include "cli/produce/follow.h"
+
+#include "base/crc32c.h"
+#include "base/encodings.h"
+#include "base/limits.h"
+#include "cli/detail/json.h"
+#include "cli/produce/appended_events.h"
+#include "cli/produce/stream_columns.h"
+#include "connect/follower.h"
+#include "os/clock.h"
+#include "os/digest.h"
+#include "os/real_disk.h"
+
+#include <algorithm>
+#include <cerrno>
+#include <cstring>
+#include <fcntl.h>
+#include <filesystem>
+#include <fnmatch.h>
+#include <glob.h>
+#include <memory>
+#include <optional>
+#include <poll.h>
+#include <set>
+#include <sys/stat.h>
+#include <system_error>
+#include <utility>
+
+namespace weir::cli {
+namespace {
+
+constexpr std::int64_t follow_look_every_ms = 200;
+constexpr std::int64_t follow_retry_ms_max = 2'000, follow_retry_after_s_max = 30;
+constexpr std::int64_t follow_answer_timeout_ms = 15'000;
+constexpr std::int64_t key_remembered_ms = 24 * 3'600'000;
+constexpr std::size_t state_bytes_max = 128 * limits::mib;
+constexpr std::size_t notes_shown_max = 100;
+
+struct FollowRequest {
+    std::string key;  // "": there is none
+    std::int64_t sent_ms = 0;
+    std::string file, body;
+    std::vector<std::int64_t> lines;  // of the events; not known after a restart
+};
+
+Json json_or_null(std::string_view text) {
+    Result<Json> parsed = parse_json(text);
+    return parsed ? std::move(parsed).value() : Json();
+}
+
+bool is_named_by(const std::string& pattern, const std::string& path) {
+    return pattern == path || ::fnmatch(pattern.c_str(), path.c_str(), FNM_PATHNAME | FNM_PERIOD) == 0;
+}
+
+// All files of the folders that the patterns name. Symbolic links are followed.
+std::vector<target::StoredFile> files_beside(const std::vector<std::string>& patterns) {
+    std::set<std::string> folders;
+    for (const std::string& pattern : patterns) {
+        folders.insert(pattern.substr(0, pattern.rfind('/') + 1));
+        glob_t found{};
+        if (::glob(pattern.substr(0, pattern.rfind('/') + 1).c_str(), 0, nullptr, &found) == 0)
+            folders.insert(found.gl_pathv, found.gl_pathv + found.gl_pathc);
+        ::globfree(&found);
+    }
+    std::vector<target::StoredFile> files;
+    for (const std::string& folder : folders) {
+        std::error_code failure;
+        for (std::filesystem::directory_iterator at(folder, failure), end; !failure && at != end; at.increment(failure))
+            if (auto file = target::describe_file(at->path().string())) files.push_back(std::move(*file));
+    }
+    return files;
+}
+
+Result<int> open_followed(const std::string& path) {
+    const int descriptor = ::open(path.c_str(), O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+    if (descriptor >= 0) return descriptor;
+    const Errc code = errno == ENOENT ? Errc::not_found : errno == EACCES ? Errc::forbidden : Errc::io;
+    return Error{code, "cannot read " + path + ": " + std::strerror(errno), errno};
+}
+
+// The server could not be asked, or cannot answer now.
+bool is_worth_retrying(const Client::Outcome& outcome) {
+    const int status = outcome.answer.status;
+    return !outcome.answered || status >= 500 || status == 408 || status == 429 ||
+           outcome.problem.code == "idempotency_key_in_use";
+}
+
+class Shipper {
+  public:
+    Shipper(const Console& console, const ServerChoice& server, const FollowOptions& options)
+        : console_(console),
+          options_(options),
+          input_(options.input),
+          client_(server),
+          path_(options.state_dir + "/state") {
+        client_.set_read_timeout_ms(follow_answer_timeout_ms);
+    }
+
+    Result<Exit> run() {
+        TRY(load());
+        connect::Follower follower = TRY(connect::Follower::open(files(), position_));
+        TRY(look(follower));
+        tell_start();
+        if (input_.format == EventFormat::csv) TRY(fetch_columns(follower));
+        while (!is_stopped_ && !refusal_) {
+            if (!request_.key.empty()) TRY(send(follower));
+            if (is_stopped_ || refusal_) break;
+            if (now_ms() - looked_ms_ >= follow_look_every_ms) TRY(look(follower));
+            const bool has_more = TRY(
+                follower.read(options_.batch_lines, [this](const connect::Appended& piece) { return take(piece); }));
+            if (!request_.key.empty() || !has_more) TRY(save(follower));
+            pause(has_more ? 0 : looked_ms_ + follow_look_every_ms - now_ms());
+        }
+        TRY(save(follower));
+        console_.say(people_count(accepted_) + " accepted, " + people_count_of(duplicates_, "duplicate") + ", " +
+                     people_count(rejected_) + " rejected");
+        return refusal_ ? tell_problem(console_, *refusal_) : Exit::ok;
+    }
+
+  private:
+    std::int64_t now_ms() const { return console_.clock->monotonic_us() / 1000; }
+
+    bool is_wanted(const std::string& path) const {
+        return std::ranges::any_of(options_.patterns, [&path](const auto& one) { return is_named_by(one, path); });
+    }
+
+    connect::FollowedFiles files() {
+        return {.is_wanted = [this](const std::string& path) { return is_wanted(path); },
+                .is_table = [this](const std::string&) { return input_.format == EventFormat::csv; },
+                .open = open_followed,
+                .unpack = unpack_file,
+                .on_problem =
+                    [this](const std::string& path, const std::string& why) {
+                        console_.say("warning: " + printable(path + ": " + why));
+                        return Status();
+                    }};
+    }
+
+    void tell_start() const {
+        const std::vector<target::StoredFile> listing = files_beside(options_.patterns);
+        for (const std::string& pattern : options_.patterns)
+            if (std::ranges::none_of(listing, [&pattern](const auto& file) { return is_named_by(pattern, file.path); }))
+                console_.say("waiting for " + printable(pattern) + ": no such file yet, or its folder cannot be read");
+        console_.say("following; the position is kept in " + printable(options_.state_dir));
+    }
+
+    Status look(connect::Follower& follower) {
+        looked_ms_ = now_ms();
+        return follower.look(files_beside(options_.patterns), looked_ms_);
+    }
+
+    void pause(std::int64_t ms) {
+        pollfd stop{options_.stop_fd, POLLIN, 0};
+        if (::poll(&stop, 1, static_cast<int>(std::max<std::int64_t>(0, ms))) > 0) is_stopped_ = true;
+    }
+
+    // Files are still looked at and opened, so that rotation cannot take them away.
+    Status wait_for_server(connect::Follower& follower, const Problem& problem, std::int64_t retry_after_s) {
+        if (retry_ms_ == 0) console_.say(printable(problem.detail) + "; trying again until it works");
+        retry_ms_ = std::clamp(retry_ms_ * 2, follow_look_every_ms, follow_retry_ms_max);
+        const std::int64_t until_ms =
+            now_ms() + std::max(retry_ms_, std::min(retry_after_s, follow_retry_after_s_max) * 1000);
+        while (!is_stopped_ && now_ms() < until_ms) {
+            pause(follow_look_every_ms);
+            TRY(look(follower));
+            TRY(save(follower));
+        }
+        return {};
+    }
+
+    Status fetch_columns(connect::Follower& follower) {
+        while (!is_stopped_ && !refusal_) {
+            Problem problem;
+            if (auto columns = stream_columns(console_, client_, options_.stream, 0, problem)) {
+                input_.columns = std::move(*columns);
+                break;
+            }
+            if (problem.status == 0 || problem.status == 429 || problem.status >= 500)
+                TRY(wait_for_server(follower, problem, 0));
+            else
+                refusal_ = problem;
+        }
+        return {};
+    }
+
+    Status take(const connect::Appended& piece) {
+        Result<connect::AppendedEvents> read = appended_events(piece, input_);
+        if (!read)
+            return Error{Errc::io, piece.path + ", from line " + std::to_string(piece.lines_before + 1) + ": " +
+                                       read.error().detail};
+        connect::AppendedEvents& events = read.value();
+        for (const std::string& note : events.notes)
+            say_once(note, piece.path + ": " + note);
+        rejected_ += events.left_out;
+        if (events.left_out > 0) console_.say(printable(piece.path + ": " + events.why_left_out));
+        if (events.lines.empty()) return {};
+        request_ = {"follow-" + std::to_string(os::random_u64()) + '-' + std::to_string(os::random_u64()),
+                    console_.clock->wall_ms(), piece.path, std::move(events.events), std::move(events.lines)};
+        return {};
+    }
+
+    void say_once(const std::string& kind, const std::string& text) {
+        if (said_.size() < notes_shown_max && said_.insert(kind).second) console_.say(printable(text));
+    }
+
+    Status send(connect::Follower& follower) {
+        const std::string path = "/v1/streams/" + percent_encoded(options_.stream) + "/events";
+        while (!is_stopped_) {
+            const Client::Outcome outcome =
+                client_.post_once(path, "application/x-ndjson", request_.body, request_.key);
+            const Json answer = json_or_null(outcome.answer.body);
+            if (outcome.answered && member(answer, "rejected").is_number_integer()) {
+                count(answer);
+                request_ = {};
+                return {};
+            }
+            if (!is_worth_retrying(outcome)) {
+                refusal_ = outcome.ok() ? not_weir(client_.choice().address, outcome.answer) : outcome.problem;
+                return {};
+            }
+            if (!client_.choice().address.others.empty()) client_.turn_to_next_server();
+            TRY(wait_for_server(follower, outcome.problem, outcome.answer.retry_after_s));
+        }
+        return {};
+    }
+
+    void count(const Json& answer) {
+        if (std::exchange(retry_ms_, 0) > 0) console_.say("the server takes events again");
+        if (console_.clock->wall_ms() - request_.sent_ms > key_remembered_ms)
+            console_.say("warning: a request waited for more than 24 hours; its " +
+                         people_count_of(std::ranges::count(request_.body, '\n'), "event") + " may be stored twice");
+        accepted_ += integer_of(member(answer, "accepted"));
+        duplicates_ += integer_of(member(answer, "duplicates"));
+        const std::int64_t rejected = integer_of(member(answer, "rejected"));
+        rejected_ += rejected;
+        for (const Json& warning : member(answer, "warnings")) {
+            const std::string code = string_of(member(warning, "code"));
+            if (code != "no_event_id" && code != "no_dedup")  // nothing is resent without its key
+                say_once(code, "warning: " + code + ": " + string_of(member(warning, "message")));
+        }
+        const Json& errors = member(answer, "errors");
+        if (!errors.is_array() || errors.empty()) return;
+        const auto index = static_cast<std::size_t>(integer_of(member(errors[0], "index")));
+        console_.say(printable(
+            request_.file + (index < request_.lines.size() ? ", line " + std::to_string(request_.lines[index]) : "") +
+            ": " + string_of(member(errors[0], "code")) + ": " + string_of(member(errors[0], "message")) +
+            (rejected > 1 ? " (and " + people_count(rejected - 1) + " more rejected)" : "")));
+    }
+
+    Status load() {
+        const Result<std::string> text = os::read_file(*disk_, path_, state_bytes_max);
+        if (!text) return text.error().code == Errc::not_found ? Status() : text.error();
+        const std::size_t end = text.value().find('\n');
+        const Json head = json_or_null(text.value().substr(0, end));
+        position_ = string_of(member(head, "position"));
+        request_ = {string_of(member(head, "key")),
+                    integer_of(member(head, "sent_ms")),
+                    string_of(member(head, "file")),
+                    text.value().substr(end + 1),
+                    {}};
+        saved_key_ = request_.key;
+        if (integer_of(member(head, "crc"), -1) != crc32c(0, position_ + request_.body))
+            return Error{Errc::corrupt, path_ + " is damaged. Remove it to send the files again from their start"};
+        const std::string stream = string_of(member(head, "stream"));
+        if (stream == options_.stream) return {};
+        return Error{Errc::invalid_argument,
+                     options_.state_dir + " has the position for the stream " + stream + "; name another with --state"};
+    }
+
+    Status save(const connect::Follower& follower) {
+        std::string position = follower.position();
+        if (position == position_ && request_.key == saved_key_) return {};
+        const Json head{{"stream", options_.stream}, {"position", position},
+                        {"key", request_.key},       {"sent_ms", request_.sent_ms},
+                        {"file", request_.file},     {"crc", crc32c(0, position + request_.body)}};
+        TRY(os::replace_file(*disk_, path_, to_text(head) + '\n' + request_.body));
+        position_ = std::move(position);
+        saved_key_ = request_.key;
+        return {};
+    }
+
+    const Console& console_;
+    const FollowOptions& options_;
+    InputOptions input_;
+    Client client_;
+    const std::unique_ptr<os::Disk> disk_ = os::make_real_disk();
+    const std::string path_;
+    std::string position_, saved_key_;  // as in the state file
+    FollowRequest request_;             // that has no response yet
+    std::int64_t looked_ms_ = 0;
+    std::int64_t retry_ms_ = 0;  // 0: the last request was answered
+    bool is_stopped_ = false;
+    std::optional<Problem> refusal_;
+    std::int64_t accepted_ = 0, duplicates_ = 0, rejected_ = 0;
+    std::set<std::string> said_;
+};
+
+}  // namespace
+
+Result<Exit> run_follow(const Console& console, const ServerChoice& server, FollowOptions options) {
+    std::string all = options.stream;
+    for (std::string& pattern : options.patterns) {
+        std::error_code failure;
+        const std::filesystem::file_status status = std::filesystem::status(pattern, failure);
+        if (pattern.empty() || pattern == "-" || (exists(status) && !is_regular_file(status)))
+            return Error{Errc::invalid_argument, "--follow needs files, and \"" + printable(pattern) + "\" is none"};
+        pattern = std::filesystem::absolute(pattern, failure).lexically_normal().string();
+        all += '\n' + pattern;
+    }
+    if (options.state_dir.empty()) {
+        if (options.state_home.empty())
+            return Error{Errc::invalid_argument, "HOME is not set; name a folder for the position with --state"};
+        options.state_dir = options.state_home + "/weir/follow/" + options.stream + '-' +
+                            os::hex_of(os::Sha256().of(all)).substr(0, 12);
+    }
+    ::umask(0077);  // the state file holds lines of the log
+    TRY(os::make_real_disk()->make_dirs(options.state_dir));
+    const Result<os::DirLock> lock = os::DirLock::take(options.state_dir);
+    if (!lock && lock.error().code == Errc::conflict)
+        return Error{Errc::conflict, "another weir produce --follow uses " + options.state_dir +
+                                         "; stop it, or name another folder with --state"};
+    if (!lock) return lock.error();
+    return Shipper(console, server, options).run();
+}
+
+}  // namespace weir::cli

@@ -1,0 +1,19 @@
+// What the names of files say: which ones a source's pattern selects, and which log a rotated file comes from.
+#pragma once
+
+#include <string>
+#include <vector>
+
+namespace weir::connect {
+
+// `**/` stands for any number of folders. Unfinished files never match: those with a name or folder that begins with a
+// dot, and those below _temporary (Spark, Hadoop) unless the pattern names it.
+bool matches_pattern(const std::string& pattern, const std::string& path);
+// Whether a file below `folder` could match.
+bool may_match_below(const std::string& pattern, const std::string& folder);
+
+// `path`, and then the names that it may have had before it was compressed and rotated:
+// app-20260131.log.1.gz, app-20260131.log.1, app-20260131.log, app.log. Files of one log have the same last name.
+std::vector<std::string> earlier_names(const std::string& path);
+
+}  // namespace weir::connect
