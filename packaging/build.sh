@@ -107,12 +107,22 @@ third_party() {
     libzstd-dev liblz4-dev zlib1g-dev libsnappy-dev libxxhash-dev libcpp-httplib-dev libbrotli-dev libraft-dev \
     libre2-dev libprotobuf-dev libedit-dev libbsd-dev libmd-dev libncurses-dev prometheus-cpp-dev \
     libspdlog-dev libfmt-dev nlohmann-json3-dev libtomlplusplus-dev libcli11-dev libboost-dev \
-    libpq-dev libmongoc-dev libhiredis-dev librdkafka-dev; do
+    libpq-dev libmongoc-dev libhiredis-dev librdkafka-dev libmpfr-dev libgmp-dev; do
     file=/usr/share/doc/$package/copyright
     [ -f "$file" ] || { echo "error: $file is missing; the packages must contain it. Reinstall $package with its documentation" >&2; return 1; }
     printf '\n======== %s\n\n' "$(dpkg-query -W -f '${source:Package} ${source:Version}' "$package")"
     cat "$file"
   done
+  cat <<'TEXT'
+
+======== linking with other versions of MPFR and GMP
+
+These two libraries are used unchanged, under the GNU Lesser General Public License, version 3, which follows with the
+GNU General Public License that it refers to. Their sources are Debian's packages of the versions above. To link
+Weirhouse with your own versions, install them and run packaging/build.sh in its sources, which are under Apache-2.0.
+
+TEXT
+  cat /usr/share/common-licenses/{LGPL-3,GPL-3}
   printf '\n======== the web page\n\n'
   cat web-ui/dist/LICENSES.txt
 }

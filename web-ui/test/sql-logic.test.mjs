@@ -44,7 +44,7 @@ test("what only reads is run by a link; what deletes names what it deletes", () 
 });
 
 test("completion: tables behind FROM, columns of the tables that the statement names, nothing within texts", () => {
-  const catalog = { tables: [{ name: "orders", about: "stream", group: "Streams" }, { name: "a-b", about: "stream", group: "Streams" }, { name: "sys.streams", about: "", group: "Server" }], columns: new Map([["orders", [{ name: "cents", type: "INTEGER" }, { name: "group", type: "TEXT" }]]]) };
+  const catalog = { tables: [{ name: "orders", about: "stream", group: "Streams" }, { name: "a-b", about: "stream", group: "Streams" }, { name: "sys.streams", about: "", group: "Server" }], columns: new Map([["orders", [{ name: "cents", type: "INTEGER" }, { name: "group", type: "TEXT" }]]]), functions: [["arg_max(", ""], ["arg_min(", ""], ["approx_quantile(", ""]] };
   const offered = (text, at = text.length, asked = false) => lex.complete(text, at, catalog, asked).offers.map((o) => o.insert);
   assert.deepEqual(offered("SELECT * FROM or"), ["orders"]);
   assert.deepEqual(offered("SELECT * FROM ", undefined, true), ["orders", '"a-b"', "sys.streams"]);

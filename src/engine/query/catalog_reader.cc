@@ -13,6 +13,7 @@
 #include "sql/joined_row.h"
 #include "sql/tokens.h"
 #include "store/database.h"
+#include "types/functions.h"
 
 #include <algorithm>
 #include <array>
@@ -222,6 +223,15 @@ const SystemTable* system_table(std::string_view name) {
                                       {"schema", "TEXT"}},
                                      ""};  // read_schema_rows()
     if (sql::same_word(schemas.name, name)) return &schemas;
+    static const SystemTable functions{"sys.functions",
+                                       {{"name", "TEXT"},
+                                        {"call", "TEXT"},
+                                        {"kind", "TEXT"},
+                                        {"returns", "TEXT"},
+                                        {"in_flows", "BOOLEAN"},
+                                        {"help", "TEXT"}},
+                                       ""};  // function_list_rows()
+    if (sql::same_word(functions.name, name)) return &functions;
     static const SystemTable fields{
         "sys.fields",
         {{"stream", "TEXT"},
@@ -270,6 +280,28 @@ std::string_view stem(std::string_view name, std::string_view suffix) {
     if (name.size() <= suffix.size()) return {};
     const std::string_view end = name.substr(name.size() - suffix.size());
     return sql::same_word(end, suffix) ? name.substr(0, name.size() - suffix.size()) : std::string_view();
+}
+
+// Whether equal arguments give equal results throughout a query. With two arguments, min() and max() do.
+bool is_stable_scalar(std::string_view name) {
+    const types::Function* function = types::find_function(name, 2);
+    return function != nullptr && function->kind == types::Kind::scalar && function->flows != types::Flows::never &&
+           function->flows != types::Flows::chance;
+}
+
+std::vector<std::vector<OwnedValue>> function_list_rows() {
+    const auto text = [](std::string_view value) {
+        return OwnedValue{value.empty() ? store::ValueType::null : store::ValueType::text, 0, 0, std::string(value)};
+    };
+    std::vector<std::vector<OwnedValue>> rows;
+    for (const types::Listed& one : types::list_functions())
+        rows.push_back({text(one.name),
+                        text(one.call),
+                        text(one.kind),
+                        text(one.returns),
+                        {store::ValueType::integer, one.in_flows ? 1 : 0, 0, {}},
+                        text(one.help)});
+    return rows;
 }
 
 // Stops a statement once it is compiled.
@@ -553,6 +585,7 @@ Status CatalogReader::add_system_table(const std::string& name) {
         return add_rows(name, system->columns, TRY(group_offset_rows(reader_, disk_, shard_dir_, scope_, now_ms_)));
     if (name == "sys.audit" && !is_admin_)
         return Error{Errc::forbidden, "sys.audit needs an admin's key that is not limited to some streams"};
+    if (name == "sys.functions") return add_rows(name, system->columns, function_list_rows());
     if (name == "sys.schemas") return add_rows(name, system->columns, TRY(read_schema_rows(reader_, scope_)));
     std::string select = system->select;
     constexpr std::string_view leader = "?leader";
@@ -639,19 +672,6 @@ Result<StreamTableParts> CatalogReader::parts_of(const Table& table) {
     return parts;
 }
 
-Status CatalogReader::read_deterministic_scalars() {
-    constexpr std::int64_t is_deterministic = 0x800;  // SQLITE_DETERMINISTIC
-    std::set<std::string, std::less<>> others;
-    TRY(reader_.query_internal("PRAGMA function_list", [&](const Row& row) {  // name, builtin, type, enc, narg, flags
-        const bool is_scalar = row[2].text == "s" && (row[5].integer & is_deterministic) != 0;
-        (is_scalar ? deterministic_scalars_ : others).emplace(row[0].text);
-    }));
-    std::erase_if(deterministic_scalars_, [&](const std::string& name) { return others.contains(name); });
-    // The first two with several arguments; the others have one value throughout a query.
-    deterministic_scalars_.insert({"min", "max", "now", "ago"});
-    return {};
-}
-
 Result<std::optional<sql::Pushdown>> CatalogReader::push_down(const sql::RewrittenQuery& query,
                                                               const std::vector<Value>& parameters) {
     const auto stream = [this](const std::string& name) -> std::optional<sql::PushdownCatalog::Stream> {
@@ -661,10 +681,8 @@ Result<std::optional<sql::Pushdown>> CatalogReader::push_down(const sql::Rewritt
     };
     if (std::ranges::none_of(query.tables, [&](const std::string& name) { return stream(name).has_value(); }))
         return std::optional<sql::Pushdown>();
-    if (deterministic_scalars_.empty()) TRY(read_deterministic_scalars());
     auto pushed =
-        sql::push_down(query.sql, {[this](std::string_view name) { return find(name); }, stream,
-                                   [this](const auto& name) { return deterministic_scalars_.contains(name); }});
+        sql::push_down(query.sql, {[this](std::string_view name) { return find(name); }, stream, is_stable_scalar});
     // The authoriser sees the user's statement, and not the parts that scans evaluate.
     NoResult compiled;
     if (!pushed || !reader_.run(query.sql, parameters, {}, compiled)) return std::optional<sql::Pushdown>();

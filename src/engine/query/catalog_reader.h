@@ -123,7 +123,6 @@ class CatalogReader {
     Status add(const Table& table);
     Status decide_caching(const std::vector<std::string>& names);
     Result<StreamTableParts> parts_of(const Table& table);
-    Status read_deterministic_scalars();
     Status add_dead_letters(const Table& table);
     Status add_view(const Table& table);
     Status add_system_table(const std::string& name);
@@ -140,8 +139,7 @@ class CatalogReader {
     std::vector<std::string>* notes_ = nullptr;
     std::uint64_t cached_bytes_max_ = UINT64_MAX;
     ScanOptions scan_options_;
-    std::set<std::string, std::less<>> deterministic_scalars_;  // read when first needed
-    bool aside_ = false, met_damage_ = false;                   // of the present query
+    bool aside_ = false, met_damage_ = false;  // of the present query
     LogIndex applied_;
     Status status_;
     std::map<std::string, std::optional<Table>, std::less<>> tables_;         // by the name that was asked for

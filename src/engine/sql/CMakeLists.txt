@@ -5,6 +5,6 @@ set(sql_sources
 room(sql LEVEL 4
   SOURCES ${sql_sources}
   DECODERS ${sql_sources}
-  USES base record syntax)
+  USES base record syntax types)
 # tokens.h includes a header of syntax, so the rooms that use this one must find it.
 file(CREATE_LINK ${CMAKE_SOURCE_DIR}/src/storage/syntax ${CMAKE_BINARY_DIR}/rooms/sql/syntax SYMBOLIC)

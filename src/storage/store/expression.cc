@@ -259,7 +259,11 @@ class SqliteExpression final : public Expression {
         sqlite3_limit(db, SQLITE_LIMIT_ATTACHED, 0);
         TRY(register_functions(db, nullptr, use_ == Use::again, semantics_));
         TRY(detail::register_text_functions(db, semantics_));
-        if (semantics_ == Semantics::third) TRY(detail::register_third_semantics(db, nullptr, use_ == Use::again));
+        if (semantics_ >= Semantics::third) TRY(detail::register_third_semantics(db, nullptr, use_ == Use::again));
+        if (semantics_ >= Semantics::fourth) {
+            TRY(detail::register_fourth_semantics(db, nullptr));
+            TRY(detail::register_rounded_math(db));
+        }
         const int code = sqlite3_create_module_v2(db, "batch", &batch_module, &source_, nullptr);
         if (code != SQLITE_OK) return detail::error_of(db, code, "register batch");
         // The first use makes the table, which the authoriser would take for a CREATE.
@@ -449,7 +453,7 @@ class SqliteExpression final : public Expression {
             case SQLITE_FUNCTION: {
                 const std::string name = lower_ascii(second == nullptr ? "" : second);
                 if (detail::is_guard(name) || name == shorten) return true;
-                refused_ = detail::why_refused(name, use_);
+                refused_ = detail::why_refused(name, use_, semantics_);
                 if (refused_.empty()) return true;
                 refused_word_ = name;
                 return false;

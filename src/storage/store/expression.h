@@ -1,6 +1,6 @@
 // SQL expressions over a batch of decoded events: compiled once by SQLite over a virtual table of the batch, evaluated
 // a batch at a time (26 to 81 ns a row). Views, CHECK and DEFAULT use it, so that an expression means the same
-// everywhere. Functions come from an allow-list (store/known_functions.cc): all of SQLite's whose result depends on
+// everywhere. Functions come from an allow-list (types/function_rows.cc): all of SQLite's whose result depends on
 // nothing but their arguments. Where an argument decides that, it is looked at: date('now') and 'localtime' read the
 // machine, and may come inside of an event (detail/guards.h).
 //

@@ -41,6 +41,11 @@ Status register_third_semantics(sqlite3* db, Warnings* warnings, bool bad_time_i
     return register_regex_functions(db);
 }
 
+Status register_fourth_semantics(sqlite3* db, Warnings* warnings) {
+    TRY(register_byte_functions(db));
+    return register_later_string_functions(db, warnings);
+}
+
 void warn(sqlite3_context* context, Warnings::Kind kind, std::string_view value) {
     if (auto* warnings = static_cast<Warnings*>(sqlite3_user_data(context))) warnings->add(kind, value);
 }

@@ -11,6 +11,7 @@
 #include "store/detail/sum_functions.h"
 #include "store/detail/text_functions.h"
 #include "store/functions.h"
+#include "types/functions.h"
 
 #include <cctype>
 #include <climits>
@@ -99,6 +100,9 @@ class SqliteReader final : public Reader {
         TRY(register_functions(db, &clock_));
         TRY(detail::register_text_functions(db, present_semantics));
         TRY(detail::register_third_semantics(db, &warnings_, false));
+        TRY(detail::register_fourth_semantics(db, &warnings_));
+        TRY(detail::register_quick_math(db));
+        TRY(detail::register_series_table(db));
         TRY(detail::register_sum_functions(db, &warnings_));
         TRY(detail::register_aggregate_functions(db, &warnings_));
         TRY(detail::register_source_module(db, &registry_));
@@ -106,7 +110,7 @@ class SqliteReader final : public Reader {
         TRY(detail::execute(db, "PRAGMA temp_store=MEMORY; PRAGMA mmap_size=0; PRAGMA cache_size=-4096"));
         TRY(detail::execute(db, "SELECT count(*) FROM sqlite_schema"));  // what is not a database says so now
         // The first use makes these tables, which the authoriser would take for a CREATE.
-        TRY(detail::execute(db, "SELECT 1 FROM json_each('[]'), json_tree('[]')"));
+        TRY(detail::execute(db, "SELECT 1 FROM json_each('[]'), json_tree('[]'), generate_series(1, 0)"));
         // Names of views are random ones, and the first takes its seed from a file, which later may not be opened.
         char seed = 0;
         sqlite3_randomness(1, &seed);
@@ -585,7 +589,8 @@ class SqliteReader final : public Reader {
         const bool is_main = lower_ascii(schema) == "main";  // of `count(*)`, it is spelled as the user did
         const auto added = names_.find(table);
         if (!is_main && added != names_.end() && added->second.in_use) return true;
-        if (table == "json_each" || table == "json_tree") return true;
+        const types::Function* function = types::find_function(table, 1);
+        if (function != nullptr && function->kind == types::Kind::table) return true;
         // No column of it is read: `count(*)`. SQLite says this of tables of a view that it merged into the statement,
         // and of a WITH, without telling which. The number of rows of a table that an added view stands on is no
         // secret.

@@ -59,7 +59,7 @@ class Reader {
     // The rows of a trusted statement, one by one, for a source of ours to read while the user's statement runs. They
     // have no row_id(). Gone before the reader is.
     virtual Result<std::unique_ptr<Scan>> open_rows(const std::string& sql, const std::vector<Value>& parameters) = 0;
-    // Names that the user's statement may use, beside nothing else (json_each and json_tree excepted): a source as a
+    // Names that the user's statement may use, beside nothing else (table functions excepted): a source as a
     // table, and SQL text of a view over our internal tables. Dropped by clear_names(). A name shadows an internal
     // table, so the view's text qualifies what it reads: `SELECT c0 AS window_start FROM main."v0_17"`; it holds no
     // WITH. Errors: already_exists, invalid_argument (the text).

@@ -1,13 +1,20 @@
-// The text functions of PostgreSQL that SQLite lacks, and lower() and upper() for all of Unicode (SEMANTICS 3).
-// Positions and lengths count characters.
+// The text functions of PostgreSQL that SQLite lacks, and lower() and upper() for all of Unicode (SEMANTICS 3
+// and 4). Positions and lengths count characters.
 #include "base/utf8.h"
+#include "record/json_look_up.h"
+#include "record/time.h"
+#include "record/time_math.h"
 #include "store/detail/function_table.h"
 #include "store/detail/letter_case.h"
 #include "store/detail/pattern.h"
+#include "store/detail/real_text.h"
+#include "store/detail/to_char.h"
 
 #include <algorithm>
 #include <cstring>
+#include <optional>
 #include <string>
+#include <utility>
 
 namespace weir::store::detail {
 namespace {
@@ -31,8 +38,8 @@ std::size_t front_bytes(std::string_view text, std::int64_t count) {
 }
 
 // Bytes that are not UTF-8 stay as they are.
-template <char32_t (*change)(char32_t)>
-void change_case(sqlite3_context* context, int count, sqlite3_value** arguments) {
+template <class Change>
+void give_changed(sqlite3_context* context, int count, sqlite3_value** arguments, Change change) {
     if (has_null(count, arguments)) return;
     const std::string_view text = argument_text(arguments[0]);
     std::string out;
@@ -47,6 +54,11 @@ void change_case(sqlite3_context* context, int count, sqlite3_value** arguments)
             append_code_point(out, changed);
     }
     give_string(context, out);
+}
+
+template <char32_t (*change)(char32_t)>
+void change_case(sqlite3_context* context, int count, sqlite3_value** arguments) {
+    give_changed(context, count, arguments, change);
 }
 
 // concat(a, ...) and concat_ws(separator, a, ...) leave NULLs out.
@@ -140,7 +152,78 @@ void reverse_text(sqlite3_context* context, int count, sqlite3_value** arguments
     give_string(context, out);
 }
 
+void repeat_text(sqlite3_context* context, int count, sqlite3_value** arguments) {
+    if (has_null(count, arguments)) return;
+    const std::string_view text = argument_text(arguments[0]);
+    const auto times = static_cast<std::size_t>(std::max<std::int64_t>(sqlite3_value_int64(arguments[1]), 0));
+    if (text.empty() || times == 0) return give_string(context, "");
+    const auto bytes_max =
+        static_cast<std::size_t>(sqlite3_limit(sqlite3_context_db_handle(context), SQLITE_LIMIT_LENGTH, -1));
+    if (times > bytes_max / text.size()) return sqlite3_result_error_toobig(context);
+    const std::size_t bytes = times * text.size();
+    std::string out(text);
+    out.reserve(bytes);
+    while (out.size() < bytes)
+        out.append(out, 0, bytes - out.size());
+    give_string(context, out);
+}
+
+void character_of_code(sqlite3_context* context, int count, sqlite3_value** arguments) {
+    if (has_null(count, arguments)) return;
+    const std::int64_t code = sqlite3_value_int64(arguments[0]);
+    if (code < 1 || code > 0x10ffff || (code >= 0xd800 && code <= 0xdfff))
+        return fail_with(context, "chr() takes a code point of Unicode, and " + std::to_string(code) + " is not one");
+    std::string out;
+    append_code_point(out, static_cast<char32_t>(code));
+    give_string(context, out);
+}
+
+// Beyond ASCII, all but the blocks of punctuation and symbols.
+bool is_in_word(char32_t c) {
+    if (c < 0x80) return lower_case(c) != upper_case(c) || (c >= '0' && c <= '9');
+    return c >= 0xc0 && c != 0xd7 && c != 0xf7 && (c < 0x2000 || c > 0x2bff) && (c < 0x3000 || c > 0x3020) &&
+           (c < 0x1f000 || c > 0x1faff);
+}
+
+void capitalise_words(sqlite3_context* context, int count, sqlite3_value** arguments) {
+    bool is_within = false;
+    give_changed(context, count, arguments, [&is_within](char32_t c) {
+        return std::exchange(is_within, is_in_word(c)) ? lower_case(c) : upper_case(c);
+    });
+}
+
+// A TIMESTAMP comes as its text. Text that says a number is one.
+void to_char(sqlite3_context* context, int count, sqlite3_value** arguments) {
+    if (has_null(count, arguments)) return;
+    constexpr std::size_t format_bytes_max = 1000;
+    const std::string_view format = argument_text(arguments[1]);
+    if (format.size() > format_bytes_max) return fail_with(context, "a format of to_char() has at most 1000 bytes");
+    const bool is_real = sqlite3_value_type(arguments[0]) == SQLITE_FLOAT;
+    const std::string text =
+        is_real ? real_text(sqlite3_value_double(arguments[0])) : std::string(unquoted(argument_text(arguments[0])));
+    const auto give = [context](const Result<std::string>& made) {
+        if (!made) return fail_with(context, made.error().detail);
+        give_string(context, made.value());
+    };
+    if (is_real) return give(number_to_char(text, format));
+    if (const auto number = record::number_of_text(text))
+        return give(
+            number_to_char(number->is_integer ? std::to_string(number->integer) : real_text(number->real), format));
+    const bool is_time_of_day = text.size() > 2 && text[2] == ':';
+    const std::optional<std::int64_t> ms = record::parse_time(is_time_of_day ? "1970-01-01 " + text : text);
+    if (!ms || !record::is_calendar_time(*ms)) return warn(context, Warnings::Kind::time, text);
+    give(time_to_char(*ms, format));
+}
+
 }  // namespace
+
+Status register_later_string_functions(sqlite3* db, Warnings* warnings) {
+    constexpr ScalarFunction functions[] = {{"chr", 1, character_of_code},
+                                            {"initcap", 1, capitalise_words},
+                                            {"repeat", 2, repeat_text},
+                                            {"to_char", 2, to_char}};
+    return register_scalars(db, functions, warnings);
+}
 
 Status register_string_functions(sqlite3* db) {
     constexpr ScalarFunction functions[] = {

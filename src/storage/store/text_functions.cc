@@ -256,7 +256,7 @@ Status register_text_functions(sqlite3* db, Semantics semantics) {
     TRY(semantics == Semantics::first ? add(first_functions) : add(whole_text_functions));
     constexpr Function unicode_functions[] = {{"like", 2, match_pattern<PatternKind::unicode_like, false>},
                                               {"like", 3, match_pattern<PatternKind::unicode_like, false>}};
-    return semantics == Semantics::third ? add(unicode_functions) : Status();
+    return semantics >= Semantics::third ? add(unicode_functions) : Status();
 }
 
 }  // namespace weir::store::detail

@@ -16,11 +16,12 @@ export interface Column {
 export interface Catalog {
   tables: Table[];
   columns: Map<string, Column[]>;
+  functions?: [start: string, about: string][]; // "lower(", "now()"
 }
 
 const mostTables = 2000;
 const system = [
-  "alerts", "audit", "changes", "config", "connections", "counters", "dashboard_links", "dashboards", "fields", "group_members", "group_offsets",
+  "alerts", "audit", "changes", "config", "connections", "counters", "dashboard_links", "dashboards", "fields", "functions", "group_members", "group_offsets",
   "groups", "history", "history_day", "lineage", "metrics", "nodes", "open_windows", "queries", "query_log", "resent", "schemas", "shards",
   "sink_errors", "sinks", "source_errors", "sources", "streams", "usage", "views", "watermarks",
 ];
@@ -28,10 +29,22 @@ const system = [
 export const catalog = signal<Catalog>({ tables: [], columns: new Map() });
 const asked = new Map<string, Promise<void>>();
 
+// Aggregates first, then short names: few offers are shown. A failure leaves only these offers out.
+const loadFunctions = () =>
+  sql("SELECT name, call, help FROM sys.functions WHERE kind <> 'alias' ORDER BY kind <> 'aggregate', length(name), name", { timeoutMs: 2000 }).then(
+    (a) =>
+      a.rows.map((row): [string, string] => {
+        const [name, call, help] = row.map(String) as [string, string, string];
+        return call.endsWith("()") ? [call, help] : [`${name}(`, `${call.slice(name.length)}: ${help}`];
+      }),
+    () => undefined,
+  );
+
 export async function loadCatalog(abort?: AbortSignal): Promise<Catalog> {
-  const [streams, views] = await Promise.all([
+  const [streams, views, functions] = await Promise.all([
     get<{ streams: { name: string }[] }>(`/v1/streams?limit=${mostTables}`, { signal: abort }),
     get<{ views: { name: string; stream: string; kind: string }[] }>("/v1/views", { signal: abort }),
+    catalog.peek().functions ?? loadFunctions(),
   ]);
   const tables: Table[] = [];
   // A table is in both lists. SQL reads its rows, which have no _append_time.
@@ -47,7 +60,7 @@ export async function loadCatalog(abort?: AbortSignal): Promise<Catalog> {
   }
   for (const name of system) tables.push({ name: `sys.${name}`, about: "of the server", group: "Server" });
   asked.clear();
-  return (catalog.value = { tables, columns: new Map() });
+  return (catalog.value = { tables, columns: new Map(), functions });
 }
 
 export function wantColumns(table: string): Promise<void> {

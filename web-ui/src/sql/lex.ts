@@ -83,13 +83,6 @@ const keywords = ("ADD ALL ALTER AND AS ASC BETWEEN BY CANCEL CASCADE CASE CAST 
 const known = new Set(keywords);
 export const isKeyword = (word: string) => known.has(word.toUpperCase());
 
-export const functions: Record<string, string> = {
-  "count(": "rows", "sum(": "of numbers", "avg(": "mean", "min(": "least", "max(": "greatest", "first(": "by event time", "last(": "by event time",
-  "arg_max(": "(x, y): x of the greatest y", "arg_min(": "(x, y): x of the least y", "approx_quantile(": "(x, 0.99), of a view",
-  "bucket(": "(ts, '1m'): its start", "ago(": "('15m'): then", "now()": "the time", "epoch_ms(": "of a time", "rfc3339(": "of epoch ms",
-  "coalesce(": "first that is not NULL", "ifnull(": "the other, of NULL", "json_extract(": "(json, '$.a')", "length(": "of a text", "lower(": "of a text",
-  "upper(": "of a text", "substr(": "(text, from, n)", "round(": "(x, digits)", "abs(": "of a number",
-};
 const hidden = ["_append_time", "_headers", "_key", "_offset", "_partition", "_value"];
 
 export interface Offer {
@@ -150,7 +143,7 @@ export function complete(text: string, caret: number, catalog: Catalog, asked: b
     for (const table of tablesIn(statement?.text ?? "", catalog))
       for (const c of catalog.columns.get(table) ?? []) offer(c.name, `${c.type.toLowerCase()}, ${table}`, quoted(c.name));
     if (word !== "") {
-      for (const [name, about] of Object.entries(functions)) offer(name, about);
+      for (const [name, about] of catalog.functions ?? []) offer(name, about);
       if (previous?.text !== ".") for (const k of keywords) offer(k, "", word === small ? k.toLowerCase() : k);
       if (word.startsWith("_")) for (const c of hidden) offer(c, "of every event");
     }

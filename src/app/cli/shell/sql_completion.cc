@@ -2,6 +2,7 @@
 
 #include "base/ascii.h"
 #include "sql/tokens.h"
+#include "types/functions.h"
 
 #include <algorithm>
 #include <array>
@@ -24,10 +25,6 @@ constexpr auto keywords = std::to_array<std::string_view>(
      "SET",     "SHOW",         "STREAM",     "STREAMS", "TEXT",       "THEN",     "TIME",    "TIMESTAMP", "TUMBLE",
      "UNION",   "USING",        "VIEW",       "VIEWS",   "WATERMARKS", "WHEN",     "WHERE",   "WITH",      "WITHIN",
      "ZONE"});
-constexpr auto functions = std::to_array<std::string_view>(
-    {"abs(",   "ago(",      "approx_quantile(", "arg_max(", "arg_min(", "avg(",    "bucket(", "coalesce(",
-     "count(", "epoch_ms(", "first(",           "ifnull(",  "last(",    "length(", "lower(",  "max(",
-     "min(",   "now()",     "rfc3339(",         "round(",   "stddev(",  "substr(", "sum(",    "upper("});
 constexpr auto hidden_columns =
     std::to_array<std::string_view>({"_append_time", "_headers", "_key", "_offset", "_partition", "_value"});
 // Behind these stands a table.
@@ -175,8 +172,9 @@ SqlCompletion complete_sql(std::string_view text, const SqlCatalog& catalog) {
         if (!word.empty()) {
             for (const std::string_view keyword : keywords)
                 offer(keyword, true);
-            for (const std::string_view function : functions)
-                offer(function, false);
+            for (const types::Listed& function : types::list_functions())
+                if (function.kind != "alias")
+                    offer(function.name + (function.call.ends_with("()") ? "()" : "("), false);
             if (word.front() == '_') {
                 for (const std::string_view column : hidden_columns)
                     offer(column, false);

@@ -36,7 +36,8 @@ constexpr auto read_as_text = std::to_array<std::string_view>({"json_object",
                                                                "weir_regexp_substring",
                                                                "regexp_like",
                                                                "regexp_extract",
-                                                               "regexp_replace"});
+                                                               "regexp_replace",
+                                                               "to_char"});
 constexpr auto read_as_numbers = std::to_array<std::string_view>(
     {"abs", "round", "ceil", "ceiling", "floor", "trunc", "sign", "sqrt", "pow", "power", "exp", "ln", "log", "mod"});
 constexpr auto time_first =

@@ -1,4 +1,4 @@
-// What the SQL functions of SEMANTICS 3 share: how they are registered, read their arguments and warn. Private to
+// What the SQL functions of SEMANTICS 3 and 4 share: how they are registered, read their arguments and warn. Private to
 // store/.
 #pragma once
 
@@ -67,6 +67,13 @@ std::shared_ptr<const T> compiled_argument(sqlite3_context* context, sqlite3_val
 
 // All scalar ones, in the place of the older ones with the same names.
 Status register_third_semantics(sqlite3* db, Warnings* warnings, bool bad_time_is_null);
+// What SEMANTICS 4 adds to them, but for mathematics.
+Status register_fourth_semantics(sqlite3* db, Warnings* warnings);
+Status register_byte_functions(sqlite3* db);
+Status register_later_string_functions(sqlite3* db, Warnings* warnings);
+Status register_rounded_math(sqlite3* db);  // for stored expressions
+Status register_quick_math(sqlite3* db);    // for queries
+Status register_series_table(sqlite3* db);  // for queries
 // `bad_time_is_null`: see register_functions().
 Status register_time_functions(sqlite3* db, Warnings* warnings, bool bad_time_is_null);
 Status register_value_functions(sqlite3* db, Warnings* warnings);

@@ -1,5 +1,5 @@
 // Which functions an expression over events may call, what they do with their arguments, and why others are refused.
-// Private to store/.
+// All of it follows from types/functions.h. Private to store/.
 #pragma once
 
 #include "store/expression.h"
@@ -34,13 +34,12 @@ struct KnownFunction {
     std::string_view name;
     Takes takes;
     GivesReal gives;
-    bool is_exact = true;  // false: its last digits are the mathematics library's, which is not everywhere the same
 };
 
 // `name` in lower case. Null: not one whose result depends on nothing but its arguments.
 const KnownFunction* known_function(std::string_view name);
 
 // Why an expression may not call `name`, for people; empty: it may.
-std::string why_refused(std::string_view name, Use use);
+std::string why_refused(std::string_view name, Use use, Semantics semantics = present_semantics);
 
 }  // namespace weir::store::detail

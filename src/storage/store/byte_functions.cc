@@ -1,0 +1,59 @@
+// PostgreSQL's md5(), sha256() and encode() (SEMANTICS 4). Text counts as its UTF-8. The hashes are libmd's, because
+// OpenSSL reads files when it is first used, and a query's process may not.
+#include "base/ascii.h"
+#include "base/encodings.h"
+#include "store/detail/function_table.h"
+
+#include <cstdint>
+#include <md5.h>
+#include <sha2.h>
+#include <string>
+
+namespace weir::store::detail {
+namespace {
+
+template <class State, std::size_t size, auto begin, auto add, auto finish>
+std::string hash_of(std::string_view bytes) {
+    State state;
+    std::string hash(size, '\0');
+    begin(&state);
+    add(&state, reinterpret_cast<const std::uint8_t*>(bytes.data()), bytes.size());
+    finish(reinterpret_cast<std::uint8_t*>(hash.data()), &state);
+    return hash;
+}
+
+void md5_in_hex(sqlite3_context* context, int count, sqlite3_value** arguments) {
+    if (has_null(count, arguments)) return;
+    const std::string_view bytes = argument_text(arguments[0]);
+    give_string(context, to_hex(hash_of<MD5_CTX, MD5_DIGEST_LENGTH, MD5Init, MD5Update, MD5Final>(bytes)));
+}
+
+void sha256_bytes(sqlite3_context* context, int count, sqlite3_value** arguments) {
+    if (has_null(count, arguments)) return;
+    const std::string hash =
+        hash_of<SHA2_CTX, SHA256_DIGEST_LENGTH, SHA256Init, SHA256Update, SHA256Final>(argument_text(arguments[0]));
+    set_result(context, Value::of_blob(hash), false);
+}
+
+void encode_bytes(sqlite3_context* context, int count, sqlite3_value** arguments) {
+    if (has_null(count, arguments)) return;
+    std::string_view bytes = argument_text(arguments[0]);
+    const std::string_view format = argument_text(arguments[1]);
+    if (same_text(format, "hex")) return give_string(context, to_hex(bytes));
+    if (!same_text(format, "base64")) return fail_with(context, "encode() knows the formats 'hex' and 'base64'");
+    constexpr std::size_t line_bytes = 57;  // PostgreSQL ends a line after 76 characters
+    std::string out;
+    for (; bytes.size() >= line_bytes; bytes.remove_prefix(line_bytes))
+        out += to_base64(bytes.substr(0, line_bytes)) + '\n';
+    give_string(context, out + to_base64(bytes));
+}
+
+}  // namespace
+
+Status register_byte_functions(sqlite3* db) {
+    constexpr ScalarFunction functions[] = {
+        {"encode", 2, encode_bytes}, {"md5", 1, md5_in_hex}, {"sha256", 1, sha256_bytes}};
+    return register_scalars(db, functions, nullptr);
+}
+
+}  // namespace weir::store::detail

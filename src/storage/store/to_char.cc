@@ -1,0 +1,279 @@
+#include "store/detail/to_char.h"
+
+#include "base/ascii.h"
+#include "record/time_math.h"
+
+#include <algorithm>
+#include <array>
+#include <charconv>
+#include <cstdlib>
+#include <optional>
+#include <span>
+#include <utility>
+#include <vector>
+
+namespace weir::store::detail {
+namespace {
+
+using record::TimeField;
+
+// A pattern of a format, or else text.
+struct FormatPiece {
+    std::string_view pattern;  // in capitals; empty: text
+    std::string_view written;
+};
+
+// Patterns are in capitals or in lower case. Names can also begin with a capital.
+bool is_pattern_at(std::string_view format, std::string_view pattern) {
+    const std::string_view written = format.substr(0, pattern.size());
+    if (!same_text(written, pattern)) return false;
+    const bool is_name = pattern.starts_with("MON") || pattern == "DAY" || pattern == "DY";
+    return written == pattern || written.substr(is_name ? 1 : 0) == lower_ascii(pattern.substr(is_name ? 1 : 0));
+}
+
+// `patterns`: a longer one stands before one that it begins with.
+std::vector<FormatPiece> format_pieces(std::string_view format, std::span<const std::string_view> patterns) {
+    std::vector<FormatPiece> pieces;
+    for (bool is_quoted = false; !format.empty();) {
+        if (format[0] == '"') {
+            is_quoted = !is_quoted;
+            format.remove_prefix(1);
+            continue;
+        }
+        const bool is_escaped = format[0] == '\\' && format.size() > 1 && (is_quoted || format[1] == '"');
+        format.remove_prefix(is_escaped ? 1 : 0);
+        const auto found = std::ranges::find_if(patterns, [&](auto one) { return is_pattern_at(format, one); });
+        const std::string_view pattern = is_quoted || found == patterns.end() ? "" : *found;
+        pieces.push_back({pattern, format.substr(0, std::max<std::size_t>(pattern.size(), 1))});
+        format.remove_prefix(pieces.back().written.size());
+    }
+    return pieces;
+}
+
+Error missing_pattern(std::string_view written) {
+    return {Errc::invalid_argument,
+            "to_char() does not have the pattern " + std::string(written) + "; put text in double quotes"};
+}
+
+constexpr auto time_patterns = std::to_array<std::string_view>(
+    {"A.D.", "A.M.", "AD",   "AM",  "B.C.",  "BC",    "CC",   "DAY", "DDD",  "DD",    "DY",  "D",
+     "FF1",  "FF2",  "FF3",  "FF4", "FF5",   "FF6",   "FM",   "FX",  "HH24", "HH12",  "HH",  "IDDD",
+     "ID",   "IW",   "IYYY", "IYY", "IY",    "I",     "J",    "MI",  "MM",   "MONTH", "MON", "MS",
+     "OF",   "P.M.", "PM",   "Q",   "RM",    "SSSSS", "SSSS", "SS",  "TH",   "TM",    "TZH", "TZM",
+     "TZ",   "US",   "WW",   "W",   "Y,YYY", "YYYY",  "YYY",  "YY",  "Y"});
+
+struct TimeNumber {
+    std::int64_t value = 0;
+    std::size_t width = 1;
+    bool is_fraction = false;  // FM leaves its zeros
+};
+
+std::optional<TimeNumber> time_number(std::string_view pattern, std::int64_t ms) {
+    const auto field = [ms](TimeField which) { return static_cast<std::int64_t>(record::field_of_time(which, ms)); };
+    const auto last_digits = [](std::int64_t value, std::size_t digits) {
+        constexpr std::array<std::int64_t, 5> tens = {1, 10, 100, 1'000, 10'000};
+        return TimeNumber{value % tens[digits], digits};
+    };
+    constexpr std::int64_t day_ms = 86'400'000, julian_day_of_1970 = 2'440'588;
+    const std::int64_t of_day = (ms % day_ms + day_ms) % day_ms;
+    if (pattern == "HH24") return TimeNumber{field(TimeField::hour), 2};
+    if (pattern.starts_with("HH")) return TimeNumber{(field(TimeField::hour) + 11) % 12 + 1, 2};
+    if (pattern == "MI") return TimeNumber{field(TimeField::minute), 2};
+    if (pattern == "SS") return TimeNumber{of_day / 1000 % 60, 2};
+    if (pattern.starts_with("SSSS")) return TimeNumber{of_day / 1000};
+    if (pattern == "MS" || pattern == "US" || pattern.starts_with("FF")) {
+        const int digits = pattern == "MS" ? 3 : pattern == "US" ? 6 : pattern[2] - '0';
+        std::int64_t fraction = of_day % 1000 * 1000;
+        for (int dropped = digits; dropped < 6; ++dropped)
+            fraction /= 10;
+        return TimeNumber{fraction, static_cast<std::size_t>(digits), true};
+    }
+    if (pattern == "MM") return TimeNumber{field(TimeField::month), 2};
+    if (pattern == "DDD") return TimeNumber{field(TimeField::day_of_year), 3};
+    if (pattern == "DD") return TimeNumber{field(TimeField::day), 2};
+    if (pattern == "D") return TimeNumber{field(TimeField::weekday) + 1};
+    if (pattern == "IDDD") return TimeNumber{(field(TimeField::week) - 1) * 7 + field(TimeField::iso_weekday), 3};
+    if (pattern == "ID") return TimeNumber{field(TimeField::iso_weekday)};
+    if (pattern == "IW") return TimeNumber{field(TimeField::week), 2};
+    if (pattern == "WW") return TimeNumber{(field(TimeField::day_of_year) + 6) / 7, 2};
+    if (pattern == "W") return TimeNumber{(field(TimeField::day) + 6) / 7};
+    if (pattern == "Q") return TimeNumber{field(TimeField::quarter)};
+    if (pattern == "CC") return TimeNumber{(field(TimeField::year) + 99) / 100, 2};
+    if (pattern == "J") return TimeNumber{(ms - of_day) / day_ms + julian_day_of_1970};
+    if (pattern.starts_with('I')) return last_digits(field(TimeField::iso_year), pattern.size());
+    if (pattern.starts_with('Y') && pattern != "Y,YYY") return last_digits(field(TimeField::year), pattern.size());
+    return std::nullopt;
+}
+
+// A word, in the letter case of its pattern.
+Result<std::string> time_word(const FormatPiece& piece, std::int64_t ms, bool is_padded) {
+    constexpr std::array<std::pair<std::string_view, std::string_view>, 14> as_strftime = {{{"MONTH", "%B"},
+                                                                                            {"MON", "%b"},
+                                                                                            {"DAY", "%A"},
+                                                                                            {"DY", "%a"},
+                                                                                            {"AM", "%p"},
+                                                                                            {"PM", "%p"},
+                                                                                            {"A.M.", "%p"},
+                                                                                            {"P.M.", "%p"},
+                                                                                            {"AD", "AD"},
+                                                                                            {"BC", "AD"},
+                                                                                            {"TZ", "UTC"},
+                                                                                            {"TZH", "+00"},
+                                                                                            {"TZM", "00"},
+                                                                                            {"OF", "+00"}}};
+    const auto* found = std::ranges::find(as_strftime, piece.pattern, [](const auto& row) { return row.first; });
+    if (found == as_strftime.end()) return missing_pattern(piece.written);
+    std::string word = TRY(record::format_time(found->second, ms));
+    if (piece.pattern.ends_with('.')) word = {word[0], '.', word[1], '.'};
+    constexpr std::size_t longest_name = 9;
+    if (is_padded && (piece.pattern == "MONTH" || piece.pattern == "DAY")) word.resize(longest_name, ' ');
+    if (piece.written == piece.pattern) return upper_ascii(word);
+    return piece.written[0] == piece.pattern[0] ? word : lower_ascii(word);
+}
+
+std::string ordinal_ending(std::int64_t number) {
+    constexpr std::array<std::string_view, 4> endings = {"TH", "ST", "ND", "RD"};
+    return std::string(endings[number % 10 > 3 || number / 10 % 10 == 1 ? 0 : static_cast<std::size_t>(number % 10)]);
+}
+
+constexpr auto number_patterns = std::to_array<std::string_view>(
+    {"9", "0", ".", ",", "B", "C", "D", "EEEE", "FM", "G", "L", "MI", "PL", "PR", "RN", "SG", "SP", "S", "TH", "V"});
+
+// What a format of a number says as a whole. Its places are numbered from the left.
+struct NumberLayout {
+    std::size_t before = 0, after = 0;                 // places, of the point
+    std::size_t first_zero = SIZE_MAX, zeros_end = 0;  // the places between these always show a digit
+    bool is_trimmed = false;                           // FM
+    std::string_view sign = {};                        // S, MI, SG or PR
+    bool is_sign_last = false;
+};
+
+Result<NumberLayout> layout_of(const std::vector<FormatPiece>& pieces) {
+    NumberLayout layout;
+    bool has_point = false;
+    for (const auto& [pattern, written] : pieces) {
+        if (pattern == "9" || pattern == "0") {
+            if (pattern == "0" && !has_point) layout.first_zero = std::min(layout.first_zero, layout.before);
+            ++(has_point ? layout.after : layout.before);
+            if (pattern == "0") layout.zeros_end = layout.before + layout.after;
+            layout.is_sign_last = false;
+        } else if (pattern == "." || pattern == "D") {
+            if (std::exchange(has_point, true)) return Error{Errc::invalid_argument, "to_char() has one decimal point"};
+        } else if (pattern == "S" || pattern == "MI" || pattern == "SG" || pattern == "PR") {
+            if (!layout.sign.empty()) return Error{Errc::invalid_argument, "to_char() has one of S, MI, SG and PR"};
+            layout.sign = pattern;
+            layout.is_sign_last = true;
+        } else if (pattern == "FM") {
+            layout.is_trimmed = true;
+        } else if (!pattern.empty() && pattern != "," && pattern != "G") {
+            return missing_pattern(written);
+        }
+    }
+    if (layout.before + layout.after > 0) return layout;
+    return Error{Errc::invalid_argument,
+                 "to_char() of a number needs 9 or 0 in its format; for a time write CAST(x AS TIMESTAMP)"};
+}
+
+// The digits of `number` down to `after` places behind the point, rounded half up, with one digit or more before it.
+std::string rounded_digits(std::string_view number, std::size_t after) {
+    const std::size_t exponent_at = std::min(number.find('e'), number.size());
+    int exponent = 0;
+    if (exponent_at < number.size()) {
+        const std::string_view text = number.substr(exponent_at + (number[exponent_at + 1] == '+' ? 2 : 1));
+        std::from_chars(text.data(), text.data() + text.size(), exponent);
+    }
+    std::string digits(number.substr(0, exponent_at));
+    const std::size_t point = std::min(digits.find('.'), digits.size());
+    digits.erase(point, 1);
+    digits.insert(0, 1 + static_cast<std::size_t>(std::max(-exponent, 0)), '0');
+    digits.resize(1 + point + static_cast<std::size_t>(std::max(exponent, 0)) + after + 1, '0');
+    bool carries = digits.back() >= '5';
+    digits.pop_back();
+    for (std::size_t i = digits.size(); carries && i-- > 0;) {
+        carries = digits[i] == '9';
+        digits[i] = carries ? '0' : static_cast<char>(digits[i] + 1);
+    }
+    return digits.erase(0, std::min(digits.find_first_not_of('0'), digits.size() - after - 1));
+}
+
+// A character for each place: a digit, '#' if the number is too large, or a space.
+std::string places_of(std::string digits, const NumberLayout& layout) {
+    const std::size_t all = layout.before + layout.after;
+    if (layout.after > 0 && digits.size() == layout.after + 1 && digits[0] == '0') digits.erase(0, 1);  // .5
+    if (digits.size() > all) return std::string(all, '#');
+    const std::size_t missing = all - digits.size(), blank = std::min(missing, layout.first_zero);
+    digits.insert(0, std::string(blank, ' ') + std::string(missing - blank, '0'));
+    if (!layout.is_trimmed) return digits;
+    for (std::size_t i = all; i > std::max(layout.before, layout.zeros_end) && digits[i - 1] == '0'; --i)
+        digits[i - 1] = ' ';
+    if (layout.before > 0 && digits.find_first_not_of(" 0") == std::string::npos && layout.zeros_end <= layout.before)
+        digits[layout.before - 1] = '0';
+    return digits;
+}
+
+}  // namespace
+
+Result<std::string> time_to_char(std::int64_t ms, std::string_view format) {
+    std::string out;
+    bool is_padded = true;
+    std::optional<TimeNumber> number;  // of the piece before
+    for (const FormatPiece& piece : format_pieces(format, time_patterns)) {
+        const std::optional<TimeNumber> before = std::exchange(number, time_number(piece.pattern, ms));
+        const bool pads = std::exchange(is_padded, piece.pattern != "FM" && piece.pattern != "TM");
+        if (!is_padded || piece.pattern == "FX") continue;
+        if (number) {
+            const std::string digits = std::to_string(number->value);
+            if (pads || number->is_fraction) out.append(number->width - std::min(number->width, digits.size()), '0');
+            out += digits;
+        } else if (piece.pattern == "TH" && before) {
+            out += piece.written == "TH" ? ordinal_ending(before->value) : lower_ascii(ordinal_ending(before->value));
+        } else if (piece.pattern.empty() || piece.pattern == "TH") {
+            out += piece.written;
+        } else {
+            out += TRY(time_word(piece, ms, pads));
+        }
+    }
+    return out;
+}
+
+Result<std::string> number_to_char(std::string_view number, std::string_view format) {
+    const std::vector<FormatPiece> pieces = format_pieces(format, number_patterns);
+    const NumberLayout layout = TRY(layout_of(pieces));
+    const bool has_minus = number.starts_with('-');
+    number.remove_prefix(has_minus ? 1 : 0);
+    const bool is_finite = !number.empty() && is_digit(number[0]);
+    const std::string digits =
+        is_finite ? rounded_digits(number, layout.after) : std::string(layout.before + layout.after + 1, '9');
+    const bool is_negative = has_minus && digits.find_first_not_of('0') != std::string::npos;
+    const std::string places = places_of(digits, layout);
+
+    const std::string_view blank = layout.is_trimmed ? "" : " ", minus = is_negative ? "-" : blank,
+                           plus_or_minus = is_negative ? "-" : "+";
+    std::string_view opening = layout.sign.empty() ? minus : "", closing;  // they touch the digits
+    if (layout.sign == "S") (layout.is_sign_last ? closing : opening) = plus_or_minus;
+    if (layout.sign == "PR") {
+        opening = is_negative ? "<" : blank;
+        closing = is_negative ? ">" : blank;
+    }
+    std::string out;
+    bool has_begun = false;
+    const auto write = [&](char c) {
+        if (!std::exchange(has_begun, true)) out += opening;
+        out += c;
+    };
+    std::size_t place = 0;
+    for (const auto& [pattern, written] : pieces) {
+        const bool is_place = pattern == "9" || pattern == "0", is_group = pattern == "," || pattern == "G";
+        if (is_place && places[place] != ' ') write(places[place]);
+        if (is_place && places[place] == ' ') out += blank;
+        if (is_place && ++place == places.size()) out += closing;
+        if (pattern == "." || pattern == "D") write('.');
+        if (is_group) out += has_begun ? "," : blank;
+        if (pattern == "MI") out += minus;
+        if (pattern == "SG") out += plus_or_minus;
+        if (pattern.empty()) out += written;
+    }
+    return out;
+}
+
+}  // namespace weir::store::detail

@@ -1,0 +1,62 @@
+#include "types/type.h"
+
+#include "base/ascii.h"
+#include "types/detail/words.h"
+
+#include <algorithm>
+#include <array>
+#include <string>
+
+namespace weir::types {
+namespace {
+
+using record::ColumnType;
+
+struct TypeRow {
+    Type type;
+    std::string_view name;
+    ColumnType stored_as;
+    std::string_view usual_names;
+};
+
+// A column has the first type that is stored as it is.
+constexpr auto type_rows = std::to_array<TypeRow>({
+    {Type::integer, "INTEGER", ColumnType::integer,
+     "integer int bigint smallint tinyint mediumint hugeint int2 int4 int8 int16 int32 int64 uint8 uint16 uint32 "
+     "uint64 signed unsigned ubigint uinteger"},
+    {Type::real, "REAL", ColumnType::real, "real float float4 float8 float32 float64 double numeric decimal"},
+    {Type::text, "TEXT", ColumnType::text,
+     "text varchar char character nvarchar string clob uuid nchar native varying varchar2 nvarchar2 tinytext "
+     "mediumtext longtext"},
+    {Type::boolean, "BOOLEAN", ColumnType::boolean, "boolean bool"},
+    {Type::timestamp, "TIMESTAMP", ColumnType::timestamp, "timestamp timestamptz datetime datetime64"},
+    {Type::json, "JSON", ColumnType::json, "json jsonb"},
+    {Type::blob, "BLOB", ColumnType::blob, "blob bytea tinyblob mediumblob longblob"},
+    {Type::date, "DATE", ColumnType::text, "date"},
+    {Type::time, "TIME", ColumnType::text, "time"},
+    {Type::interval, "INTERVAL", ColumnType::integer, "interval"},
+    {Type::any, "ANY", ColumnType::json, ""},
+});
+
+}  // namespace
+
+std::string_view name_of(Type type) {
+    return std::ranges::find(type_rows, type, &TypeRow::type)->name;
+}
+
+std::optional<Type> type_named(std::string_view name) {
+    const std::string word = lower_ascii(detail::take_word(name));
+    for (const TypeRow& row : type_rows)
+        if (detail::has_word(row.usual_names, word)) return row.type;
+    return std::nullopt;
+}
+
+Type type_of(record::ColumnType type) {
+    return std::ranges::find(type_rows, type, &TypeRow::stored_as)->type;
+}
+
+record::ColumnType stored_as(Type type) {
+    return std::ranges::find(type_rows, type, &TypeRow::type)->stored_as;
+}
+
+}  // namespace weir::types

@@ -1,0 +1,4 @@
+room_test(types_test
+  SOURCES functions_test.cc type_test.cc
+  READS_REPOSITORY functions_test.cc
+  USES types record base)
