@@ -3,4 +3,4 @@ room(query LEVEL 6
   member_joins.cc stream_table.cc view_joins.cc view_rows.cc where.cc wire.cc worker.cc
   compactor.cc pushed_table.cc scan_threads.cc scan/blocks.cc scan/column_builder.cc scan/column_file.cc scan/groups.cc scan/terms.cc scan/vector.cc
   DECODERS events.cc short_reads.cc wire.cc
-  USES base record types parquet schemas obs os log dedup store sql apply)
+  USES base record syntax types parquet schemas obs os log dedup store sql apply)

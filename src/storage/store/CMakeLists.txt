@@ -3,5 +3,5 @@ room(store LEVEL 3
           lexer.cc patient_vfs.cc pattern.cc reader.cc real_round.cc real_text.cc sqlite.cc sum_functions.cc table_source.cc text_functions.cc
           aggregate_functions.cc function_table.cc letter_case.cc native_functions.cc regex_functions.cc string_functions.cc time_functions.cc value_functions.cc
           byte_functions.cc math_functions.cc series_table.cc to_char.cc
-  USES base record types
+  USES base record syntax types
   LIBS sqlite3 re2 mpfr libmd)

@@ -30,6 +30,12 @@ constexpr auto never_names = std::to_array<std::string_view>(
      "select",  "set",     "table",      "then",   "to",      "transaction",   "union",   "unique",     "update",
      "using",   "values",  "when",       "where"});
 static_assert(std::ranges::is_sorted(never_names));
+// Those of them that expressions are made of, and those that begin a clause.
+constexpr auto operator_words =
+    std::to_array<std::string_view>({"and", "as", "between", "case", "collate", "distinct", "else", "escape", "exists",
+                                     "from", "in", "is", "isnull", "not", "notnull", "null", "or", "then", "when"});
+constexpr auto clause_words =
+    std::to_array<std::string_view>({"group", "having", "join", "limit", "on", "order", "select", "union", "where"});
 constexpr auto join_words =
     std::to_array<std::string_view>({"cross", "full", "inner", "left", "natural", "outer", "right"});
 constexpr auto clock_words = std::to_array<std::string_view>({"current_date", "current_time", "current_timestamp"});
@@ -216,8 +222,17 @@ class Parser {
         const Token& token = peek(ahead);
         if (token.kind == TokenKind::op) return token.is("(") || token.is("-") || token.is("+") || token.is("~");
         if (token.kind != TokenKind::word) return token.kind != TokenKind::end;
-        return is_identifier(token) || reads(token, "NOT") || reads(token, "NULL") || reads(token, "CASE") ||
-               reads(token, "EXISTS");
+        if (reads(token, "NOT") || reads(token, "NULL") || reads(token, "CASE") || reads(token, "EXISTS")) return true;
+        return is_identifier(token) || !(token.is_one_of(operator_words) || token.is_one_of(clause_words) ||
+                                         reads(token, "EXCEPT") || reads(token, "INTERSECT") || reads(token, "USING"));
+    }
+
+    // Stored flows name columns such as `to`, `index` and `order` without quotes, and quote them before SQLite sees
+    // them.
+    bool sees_keyword_as_column() const {
+        if (peek().kind != TokenKind::word || peek().is_one_of(operator_words) || sees("(", 1)) return false;
+        return !peek().is_one_of(clause_words) || peek(1).kind == TokenKind::op || peek(1).kind == TokenKind::end ||
+               peek(1).is_one_of(operator_words) || sees("LIKE", 1) || sees("END", 1);
     }
 
     // Every cycle of calls passes one of these.
@@ -354,7 +369,9 @@ class Parser {
         return out;
     }
 
-    bool sees_window_clause(std::size_t ahead) const { return sees("WINDOW", ahead) && sees("AS", ahead + 2); }
+    bool sees_window_clause(std::size_t ahead) const {
+        return sees("WINDOW", ahead) && can_be_name(peek(ahead + 1)) && sees("AS", ahead + 2);
+    }
     bool sees_join(std::size_t ahead) const {
         while (ahead < 5 && (peek(ahead).is_one_of(join_words) || sees("ASOF", ahead)))
             ++ahead;
@@ -783,6 +800,7 @@ class Parser {
         if (sees("NULL")) return leaf(Kind::null);
         if (sees("CASE")) return choice();
         if (!is_identifier(token)) {
+            if (sees_keyword_as_column()) return column();
             expected("an expression");
             return leaf(Kind::null);
         }
@@ -802,8 +820,7 @@ class Parser {
     const Expr* column() {
         Expr node = begun(Kind::column);
         do {
-            // A member may have any name: event.from
-            if (!can_be_name(peek()) && !(has_additions_ && peek().is_name() && touches())) expected("a name");
+            if (!peek().is_name() && peek().kind != TokenKind::string) expected("a name");
             node.path.push_back(part());
         } while (take("."));
         return add(node);
@@ -888,7 +905,7 @@ class Parser {
         Expr node = begun(Kind::call);
         node.text = lower_ascii(token_value(peek()));
         at_ += 2;
-        node.is_distinct = !take("ALL") && take("DISTINCT");
+        node.is_distinct = !(begins_operand(1) && take("ALL")) && take("DISTINCT");
         node.has_star = take("*");
         if (!node.has_star && !sees(")")) {
             if (has_additions_)
@@ -973,6 +990,22 @@ Result<const Expr*> parse_expression(Tree& tree, Grammar grammar) {
 
 Result<const Expr*> parse_expression_at(Tree& tree, Grammar grammar, std::size_t first) {
     return Parser(tree, grammar, first).one_expression(false);
+}
+
+Result<Parsed<Query>> read_query(std::string_view text, Grammar grammar) {
+    std::vector<Token> tokens = TRY(tokenize(text));
+    Tree tree(tokens);
+    const bool explains =
+        tokens.size() > 3 && reads(tokens[0], "EXPLAIN") && reads(tokens[1], "QUERY") && reads(tokens[2], "PLAN");
+    const Query* root = TRY(parse_query(tree, grammar, explains ? 3 : 0));
+    return Parsed<Query>{std::move(tokens), std::move(tree), root};
+}
+
+Result<Parsed<Expr>> read_expression(std::string_view text, Grammar grammar) {
+    std::vector<Token> tokens = TRY(tokenize(text));
+    Tree tree(tokens);
+    const Expr* root = TRY(parse_expression(tree, grammar));
+    return Parsed<Expr>{std::move(tokens), std::move(tree), root};
 }
 
 Binding binding_of(Op op) {

@@ -9,6 +9,8 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <string_view>
+#include <vector>
 
 namespace weir::syntax {
 
@@ -25,6 +27,17 @@ Result<const Query*> parse_query(Tree& tree, Grammar grammar, std::size_t first 
 Result<const Expr*> parse_expression(Tree& tree, Grammar grammar);
 // The longest expression that begins at token `first`.
 Result<const Expr*> parse_expression_at(Tree& tree, Grammar grammar, std::size_t first);
+
+// A tree with its tokens. The text must outlive it.
+template <class Node>
+struct Parsed {
+    std::vector<Token> tokens;
+    Tree tree;
+    const Node* root = nullptr;
+};
+// Errors: also those of tokenize(). EXPLAIN QUERY PLAN may stand before the query.
+Result<Parsed<Query>> read_query(std::string_view text, Grammar grammar);
+Result<Parsed<Expr>> read_expression(std::string_view text, Grammar grammar);
 
 // For printers. How tightly SQLite binds an operator; all of two operands bind from left to right.
 enum class Binding : std::uint8_t {

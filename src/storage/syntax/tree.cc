@@ -79,6 +79,15 @@ void walk(const Expr& expr, const std::function<bool(const Expr&)>& visit) {
         walk(*part, visit);
 }
 
+bool contains(const Expr& expr, const std::function<bool(const Expr&)>& test) {
+    bool is_found = false;
+    walk(expr, [&](const Expr& part) {
+        is_found = is_found || test(part);
+        return !is_found;
+    });
+    return is_found;
+}
+
 std::vector<const Expr*> conjuncts(const Expr* condition) {
     if (condition == nullptr) return {};
     const Expr& whole = condition->bare();

@@ -275,6 +275,8 @@ std::vector<const Expr*> parts_of(const Select& select);  // all clauses, with O
 // Calls `visit` for `expr` and all below it, parents first, except below a node for which it returns false, and
 // except in queries.
 void walk(const Expr& expr, const std::function<bool(const Expr&)>& visit);
+// Whether `expr` or a node below it, outside of queries, passes the test.
+bool contains(const Expr& expr, const std::function<bool(const Expr&)>& test);
 // The operands of AND at any depth, or the expression itself, without their parentheses. None for nullptr.
 std::vector<const Expr*> conjuncts(const Expr* condition);
 // The entries of a FROM clause, with those in parentheses in the place of their group.

@@ -12,8 +12,8 @@ using namespace weir::syntax;
 
 namespace {
 
-struct Parsed {
-    explicit Parsed(std::string sql) : text(std::move(sql)), tokens(tokenize(text).value()), tree(tokens) {}
+struct Text {
+    explicit Text(std::string sql) : text(std::move(sql)), tokens(tokenize(text).value()), tree(tokens) {}
     const Query& query() {
         const auto parsed = parse_query(tree, Grammar::weir);
         INFO(text << ": " << (parsed ? "" : parsed.error().detail));
@@ -31,7 +31,7 @@ struct Parsed {
 void binds(const std::string& want, Grammar grammar = Grammar::weir) {
     std::string text = want;
     std::erase_if(text, [](char c) { return c == '{' || c == '}'; });
-    Parsed parsed(text);
+    Text parsed(text);
     const auto expr = parse_expression(parsed.tree, grammar);
     CHECK((expr ? grouped(parsed.tree, *expr.value(), "{}") : text + ": " + expr.error().detail) == want);
 }
@@ -39,7 +39,7 @@ void binds(const std::string& want, Grammar grammar = Grammar::weir) {
 void refuses(const std::string& text, const std::string& from, const std::string& why,
              Grammar grammar = Grammar::weir) {
     INFO(text.substr(0, 200));
-    Parsed parsed(text);
+    Text parsed(text);
     const auto query = parse_query(parsed.tree, grammar);
     REQUIRE(!query);
     INFO(query.error().detail);
@@ -88,7 +88,7 @@ TEST_CASE("parser: our operators") {
 }
 
 TEST_CASE("parser: parameters have SQLite's numbers, and the operator ? has none") {
-    Parsed parsed("SELECT ?, j ? ?, ?7, :a, ?, :a, a <@b");
+    Text parsed("SELECT ?, j ? ?, ?7, :a, ?, :a, a <@b");
     parsed.query();
     std::vector<std::uint32_t> numbers;
     for (const Expr& expr : parsed.tree.exprs)
@@ -97,7 +97,7 @@ TEST_CASE("parser: parameters have SQLite's numbers, and the operator ? has none
 }
 
 TEST_CASE("parser: our clauses") {
-    Parsed parsed(
+    Text parsed(
         "SELECT DISTINCT ON (a, b) sys.streams.*, user.from f FROM my-stream-1h ASOF LEFT JOIN sys.streams s ON 1, "
         "logs.2026, generate_series(1, 3) g(i) GROUP BY ALL QUALIFY rank() OVER w = 1;");
     const Select& select = parsed.select();
@@ -109,20 +109,21 @@ TEST_CASE("parser: our clauses") {
     CHECK(select.from[2].name == "logs.2026");
     CHECK(select.from[3].columns == std::vector<std::string>{"i"});
     CHECK(parsed.tree.text(select.qualify->span) == "rank() OVER w = 1");
-    CHECK(Parsed("SELECT a FROM t GROUP BY a, b WITH ROLLUP").select().has_rollup);
-    CHECK(Parsed("SELECT a FROM t QUALIFY (a)").select().qualify != nullptr);
+    CHECK(Text("SELECT a FROM t GROUP BY a, b WITH ROLLUP").select().has_rollup);
+    CHECK(Text("SELECT a FROM t QUALIFY (a)").select().qualify != nullptr);
 }
 
 TEST_CASE("parser: our words are still names") {
-    CHECK(Parsed("SELECT 1 FROM t qualify LEFT JOIN u").select().from[0].alias == "qualify");
-    CHECK(Parsed("SELECT 1 FROM t asof, u").select().from[0].alias == "asof");
-    CHECK(Parsed("SELECT a ilike FROM t").select().items[0].alias == "ilike");
-    CHECK(Parsed("SELECT interval, day, interval - 1 day, trim(both), date FROM t").select().items.size() == 5);
-    CHECK(Parsed("SELECT INTERVAL '1 day' day").select().items[0].alias == "day");
+    CHECK(Text("SELECT 1 FROM t qualify LEFT JOIN u").select().from[0].alias == "qualify");
+    CHECK(Text("SELECT 1 FROM t asof, u").select().from[0].alias == "asof");
+    CHECK(Text("SELECT a ilike FROM t").select().items[0].alias == "ilike");
+    CHECK(Text("SELECT interval, day, interval - 1 day, trim(both), date FROM t").select().items.size() == 5);
+    CHECK(Text("SELECT INTERVAL '1 day' day").select().items[0].alias == "day");
+    binds("{{{to + sum(all)} + max(order, s.group)} > index}");
 }
 
 TEST_CASE("parser: an expression ends where nothing continues it") {
-    Parsed parsed("WHERE a IS DISTINCT FROM b::int LATENESS 5m");
+    Text parsed("WHERE a IS DISTINCT FROM b::int LATENESS 5m");
     CHECK(parsed.tree.text(parse_expression_at(parsed.tree, Grammar::weir, 1).value()->span) ==
           "a IS DISTINCT FROM b::int");
 }
@@ -143,9 +144,9 @@ TEST_CASE("parser: errors say what is expected, and where") {
 }
 
 TEST_CASE("parser: depth is bounded, and long chains are not deep") {
-    CHECK(Parsed("SELECT 1" + times(5000, " OR a = 1")).query().height == 4);
-    CHECK(Parsed("SELECT 1" + times(1000, " UNION ALL SELECT 1")).query().selects.size() == 1001);
-    CHECK(Parsed("SELECT " + times(99, "(") + "1" + times(400, " + 1") + times(99, ")")).query().height == 501);
+    CHECK(Text("SELECT 1" + times(5000, " OR a = 1")).query().height == 4);
+    CHECK(Text("SELECT 1" + times(1000, " UNION ALL SELECT 1")).query().selects.size() == 1001);
+    CHECK(Text("SELECT " + times(99, "(") + "1" + times(400, " + 1") + times(99, ")")).query().height == 501);
     for (const char* opens : {"(", "- ", "NOT ", "f(", "CASE ", "(SELECT ", "1 IN (", "INTERVAL (", "x AT TIME ZONE (",
                               "* FROM (SELECT ", "1 IN t(", "f() OVER (ORDER BY "})
         refuses("SELECT " + times(2000, opens), "", "nested too deeply");
