@@ -111,6 +111,11 @@ constexpr std::array command_words{
         "  weir connection test shop_db\n",
         "Connections are [connections.NAME] in the server's settings; sinks and sources name them. test needs an\n"
         "admin key, and says what is wrong: name, network, TLS, password or rights. Exit code 6: it does not work.\n"},
+    CommandWords{"sink", "resend NAME | discard NAME",
+                 "  weir sql 'SELECT sink, data, error FROM sys.sink_dead_letters'\n"
+                 "  weir sink resend orders_pg\n",
+                 "Sinks are created and listed in SQL: weir sql 'SHOW SINKS'. For a view or table, resend writes the\n"
+                 "current row of each key. Exit code 7: some rows were refused again, or still wait; they are kept.\n"},
     CommandWords{"status", "",
                  "  weir status\n"
                  "  weir status -o json | jq .ready\n"
@@ -196,6 +201,8 @@ constexpr auto effects = std::to_array<std::pair<std::string_view, const char*>>
     {"group reset", "write"},
     {"group rm", "destroy"},
     {"connection test", "write"},
+    {"sink resend", "write"},
+    {"sink discard", "destroy"},
     {"node add", "write"},
     {"node rm", "destroy"},
     {"node force-reconfigure", "destroy"},
@@ -333,7 +340,7 @@ std::vector<OptionInfo> options_of_parts(const std::vector<CommandInfo>& command
 std::string command_list(const std::vector<CommandInfo>& commands) {
     // These share a line, so that the list stays short.
     constexpr auto minor = std::to_array<std::string_view>(
-        {"dead-letters", "dashboard", "bench", "inspect", "completion", "man", "version", "help"});
+        {"dead-letters", "dashboard", "sink", "bench", "inspect", "completion", "man", "version", "help"});
     std::vector<Line> lines;
     std::string others;
     for (const CommandInfo& command : commands) {

@@ -10,6 +10,7 @@
 #include "cli/client/node_command.h"
 #include "cli/client/query_command.h"
 #include "cli/client/resend_command.h"
+#include "cli/client/sink_command.h"
 #include "cli/client/status.h"
 #include "cli/client/tail.h"
 #include "cli/config_command.h"
@@ -350,6 +351,8 @@ Result<Exit> run_one_command(const Console& console, const Tree& tree, const Wor
     Client client(server);
     if (tree.dead_letters_resend->parsed())
         return run_resend(console, client, {words.stream, words.where, words.edits, words.dry_run}, format);
+    if (tree.sink_resend->parsed()) return run_sink_resend(console, client, words.sink, format);
+    if (tree.sink_discard->parsed()) return run_sink_discard(console, client, words.sink, format);
     if (tree.connection_ls->parsed()) return run_connection_list(console, client, format);
     if (tree.connection_test->parsed()) return run_connection_test(console, client, words.connection);
     if (tree.config_reload->parsed()) return run_config_reload(console, client, format);

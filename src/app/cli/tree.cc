@@ -333,6 +333,16 @@ void plant_client_commands(Tree& tree, Words& words) {
     for (CLI::App* command : {tree.connection_ls, tree.connection_test})
         add_client_options(command, words);
 
+    CLI::App* sink = app.add_subcommand("sink", "resend or discard the rows that a sink's target has refused")
+                         ->require_subcommand(1);
+    tree.sink_resend = sink->add_subcommand("resend", "write a sink's dead letters to its target again");
+    tree.sink_discard = sink->add_subcommand("discard", "delete a sink's dead letters");
+    for (CLI::App* command : {tree.sink_resend, tree.sink_discard}) {
+        value(command, "NAME", words.sink, "", "name of the sink")->required();
+        value(command, "-o,--output", words.output, "FORMAT", output_text);
+        add_client_options(command, words);
+    }
+
     tree.status = app.add_subcommand("status", "show a server's health, cluster, streams, views and ingest rate");
     value(tree.status, "-o,--output", words.output, "FORMAT", output_text);
     for (CLI::App* command : {tree.sql, tree.produce, tree.tail, tree.stream_ls, tree.stream_info,
@@ -514,6 +524,7 @@ WrongCommand wrong_command(const Tree& tree, const std::vector<std::string>& wor
         if (found == parts.end()) {
             std::string hint = path.empty() ? hint_at_sql(word) : "";
             if (hint.empty()) hint = did_you_mean(word, names_of(*at));
+            if (hint.empty()) hint = hint_at_sql(at->get_name());
             return {"unknown command \"" + path + printable(word) + "\"" + hint,
                     path.substr(0, path.size() - (path.empty() ? 0 : 1))};
         }

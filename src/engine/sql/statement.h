@@ -209,9 +209,9 @@ struct FlushView {
     std::string name;
 };
 
-// CREATE, DROP, PAUSE or RESUME of a sink or a source.
+// CREATE, DROP, PAUSE or RESUME of a sink or a source; ALTER SINK, which resends or discards its dead letters.
 struct ChangeConnector {
-    enum class Verb : std::uint8_t { create, drop, pause, resume } verb = Verb::create;
+    enum class Verb : std::uint8_t { create, drop, pause, resume, resend, discard } verb = Verb::create;
     bool is_source = false;
     bool is_optional = false;  // IF EXISTS, IF NOT EXISTS
     std::string name;
@@ -223,6 +223,7 @@ struct ChangeConnector {
     enum class From : std::uint8_t { unsaid, beginning, now, time } from = From::unsaid;
     std::int64_t from_ms = 0;
     bool follows = false;  // a source reads what is appended to its files
+    bool overwrites = false, stops_on_error = false, skips = false;  // OVERWRITE, ON ERROR STOP, SKIP
 };
 
 // CREATE, DROP or SILENCE of an alert, or TEST of a connection for alerts.

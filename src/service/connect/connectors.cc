@@ -1,5 +1,6 @@
 #include "connect/connectors.h"
 
+#include "connect/detail/dead_letter.h"
 #include "connect/detail/runner.h"
 #include "connect/detail/statements.h"
 #include "connect/detail/status.h"
@@ -71,15 +72,24 @@ class Connectors::Supervisor {
         }
     }
 
-    // The state of connectors that were dropped.
+    // What connectors that were dropped have left, and dead letters that were discarded.
     void drop_orphans() {
-        for (const auto& [name, object] : apply::objects_of(*objects_, *apply::find_catalog_kind(state_kind))) {
-            const std::string& id = object->body[1];
-            if (runners_.contains(id) || std::ranges::count(definitions_, id, &Definition::id) > 0) continue;
-            const auto applied = [pending = drops_pending_](LogIndex, const Status&) { --*pending; };
-            ++*drops_pending_;
-            if (!shard_.propose({log::encode_section(log::ObjectDrop{state_kind, std::string(name)}), applied}))
-                --*drops_pending_;
+        std::map<std::string_view, std::int64_t> discarded;  // by id
+        for (const auto& [id, runner] : runners_)
+            discarded[id] = 0;
+        for (const Definition& definition : definitions_)
+            discarded[definition.id] = definition.discard_until;
+        for (const std::string_view kind : {state_kind, dead_letter_kind}) {
+            for (const auto& [name, object] : apply::objects_of(*objects_, *apply::find_catalog_kind(kind))) {
+                const auto owner = discarded.find(object->body[1]);
+                if (owner != discarded.end() && (kind == state_kind || number_of_letter(name) > owner->second))
+                    continue;
+                const auto applied = [pending = drops_pending_](LogIndex, const Status&) { --*pending; };
+                ++*drops_pending_;
+                if (!shard_.propose(
+                        {log::encode_section(log::ObjectDrop{std::string(kind), std::string(name)}), applied}))
+                    --*drops_pending_;
+            }
         }
     }
 

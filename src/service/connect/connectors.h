@@ -37,7 +37,7 @@ struct Parts {
     std::string node;                                                             // this one's name
 };
 
-// sys.sinks, sys.sources, sys.sink_errors, sys.source_errors and sys.connections.
+// sys.sinks, sys.sources, sys.sink_dead_letters, sys.sink_errors, sys.source_errors and sys.connections.
 std::vector<query::ServerTable> connector_tables(const Parts& parts);
 
 class Connectors {

@@ -78,6 +78,7 @@ Result<HttpResponse> HttpClient::send(HttpRequest request) {
     if (!is_whole && response.body.size() < HttpResponse::body_bytes_max)
         return Error{Errc::io, state_->why_not(error)};
     if (is_whole) response.status = in.status;  // a response without a body does not reach the handler
+    response.retry_after = in.get_header_value("Retry-After");
     return response;
 }
 

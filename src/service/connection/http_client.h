@@ -26,6 +26,7 @@ struct HttpResponse {
     static constexpr std::size_t body_bytes_max = 4096;  // the rest is not read
     int status = 0;
     std::string body;
+    std::string retry_after = {};  // the header
     bool is_success() const { return status >= 200 && status < 300; }
 };
 

@@ -2,9 +2,12 @@
 
 #include "base/check.h"
 #include "base/encodings.h"
+#include "base/number_text.h"
 #include "base/text.h"
 #include "os/hmac.h"
+#include "record/time.h"
 
+#include <algorithm>
 #include <optional>
 #include <utility>
 
@@ -26,6 +29,14 @@ std::optional<std::string> decoded_secret(std::string_view text) {
         out += static_cast<char>(bits >> count & 255);
     }
     return out;
+}
+
+// Retry-After has seconds or a date (RFC 9110, 10.2.3).
+std::int64_t retry_pause_ms(std::string_view header, std::int64_t now_ms) {
+    constexpr std::int64_t pause_s_max = 3600;
+    if (const auto seconds = number_from<std::int64_t>(header))
+        return std::clamp<std::int64_t>(*seconds, 0, pause_s_max) * 1000;
+    return std::clamp<std::int64_t>(record::parse_time(header).value_or(now_ms) - now_ms, 0, pause_s_max * 1000);
 }
 
 }  // namespace
@@ -53,16 +64,18 @@ Status WebhookSender::send(WebhookMessage message, std::int64_t now_ms) {
     if (!connection_.secret.empty())
         request.headers["webhook-signature"] = webhook_signature(connection_.secret, message, now_ms / 1000);
     request.body = std::move(message.body);
+    retry_after_ms_ = 0;
     const HttpResponse response = TRY(client_.send(std::move(request)));
     if (response.is_success()) return {};
+    retry_after_ms_ = retry_pause_ms(response.retry_after, now_ms);
     const int status = response.status;
     std::string detail = connection_.address() + " answered " + std::to_string(status);
     if (status >= 300 && status < 400)
         detail += ", and redirects are not followed";
     else if (!response.body.empty())
         detail += ": " + printable(connection_.without_secrets(response.body).substr(0, 200));
-    const Errc code = status == 400                    ? Errc::invalid_argument
-                      : status == 413 || status == 422 ? Errc::too_large
+    const Errc code = status == 400 || status == 422   ? Errc::invalid_argument
+                      : status == 413                  ? Errc::too_large
                       : status == 401 || status == 403 ? Errc::unauthorised
                                                        : Errc::io;
     return Error{code, std::move(detail)};

@@ -32,14 +32,16 @@ class WebhookSender {
     explicit WebhookSender(const Connection& connection);  // of Kind::webhook
 
     // One attempt; blocks as HttpClient::send() does. No error has the path or the secret.
-    // Errors: invalid_argument (status 400), too_large (413, 422: this body will never be accepted), unauthorised (401,
-    // 403), io (any other status but 2xx, or no response).
+    // Errors: invalid_argument (status 400, 422), too_large (413), unauthorised (401, 403), io (any other status but
+    // 2xx, or no response).
     Status send(WebhookMessage message, std::int64_t now_ms);
+    std::int64_t retry_after_ms() const { return retry_after_ms_; }  // of the last response; at most an hour
     void cancel() { client_.cancel(); }
 
   private:
     const Connection connection_;
     HttpClient client_;
+    std::int64_t retry_after_ms_ = 0;
 };
 
 }  // namespace weir::connection

@@ -9,13 +9,15 @@ namespace weir::target {
 using connection::Kind;
 
 std::string Position::text() const {
-    return std::to_string(passed) + ' ' + std::to_string(written) + ' ' + std::to_string(refused) + " @" + cursor;
+    return std::to_string(passed) + ' ' + std::to_string(written) + ' ' + std::to_string(refused) + " @" + cursor +
+           (resent == 0 ? "" : ' ' + std::to_string(resent));
 }
 
 std::optional<Position> Position::parse(std::string_view text) {
     std::istringstream in{std::string(text)};
     Position position;
     in >> position.passed >> position.written >> position.refused >> position.cursor;
+    if (!in.eof()) in >> position.resent;
     if (!in || !in.eof() || !position.cursor.starts_with('@')) return std::nullopt;
     position.cursor.erase(0, 1);
     return position;
@@ -41,6 +43,10 @@ Traits traits_of(Kind kind, FileFormat format) {
                     .reads_columns = format != FileFormat::ndjson};
     }
     return {};
+}
+
+Status check_names(Kind kind, const std::string& target, const std::vector<std::string>& columns) {
+    return kind == Kind::postgresql ? check_postgres_names(target, columns) : Status();
 }
 
 std::unique_ptr<Target> make_target(const Sink& sink) {

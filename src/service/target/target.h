@@ -1,9 +1,13 @@
 // What a sink writes to. The runner (connect/) owns positions, batches, retries and refused rows, so a target only
 // translates: one file of sinks/ each. A target lives for one run; after any error but a refusal, a new run begins.
 //
-// Errors mean the same in all calls:
-//   invalid_argument, too_large   write() only: some of these rows can never be written. The runner splits the batch
+// With these errors write() refuses rows. The runner splits the batch, down to the row that is at fault:
+//   invalid_argument, too_large   its data is wrong; it becomes a dead letter
+//   not_found                     it refers to a row that may still arrive; it is tried for a minute first
+//   forbidden                     either the row or the target is at fault; the sink waits until it is told to SKIP
+// The others mean the same in all calls:
 //   unsupported                   somebody has to act; the sink stops
+//   conflict                      this run cannot go on, for example because another has taken over
 //   any other                     try again later
 //
 // Calls block. Owner: the one thread of a connector's process.
@@ -55,12 +59,15 @@ struct Row {
     std::int64_t offset = 0;
     std::optional<std::string_view> value;  // as it is stored
     std::string_view headers;               // for record::read_headers()
+    std::int64_t arrived_ms = 0;            // when it was stored
+    std::string_view origin;                // of a dead letter, which may be older than Sink::origin
 };
 
 struct Position {
     std::string cursor;       // opaque; "": nothing was read yet
     std::int64_t passed = 0;  // events of the stream before the cursor, whoever wrote them
     std::int64_t written = 0, refused = 0;
+    std::int64_t resent = 0;  // the number of the last dead letter that was sent again; needs format 4
 
     std::string text() const;
     static std::optional<Position> parse(std::string_view text);
@@ -90,7 +97,9 @@ struct Sink {
     std::string epoch;   // random; a position of another epoch is void (RESUME ... FROM)
     std::string origin;  // the relation's id and the log's number
     std::uint32_t log = 0;
-    std::uint64_t run = 0;  // rises within a log
+    std::uint64_t run = 0;         // rises within a log
+    bool overwrites = true;        // false: a sink of keyed rows must not begin where others have written
+    std::string scratch_dir = {};  // for files without a name
 };
 
 struct Traits {
@@ -113,8 +122,13 @@ class Target {
     virtual Status sweep(const std::string& /*pass*/, std::int64_t /*kept_before_ms*/) { return {}; }
     virtual bool is_full() const { return false; }  // commit() is due
     virtual Status commit(const std::string& /*id*/, const Position& /*after*/) { return {}; }
-    virtual Status maintain() { return {}; }  // called about once a second
+    virtual Status maintain() { return {}; }                   // called about once a second
+    virtual std::string warning() const { return {}; }         // after begin(): what of the rows will not arrive
+    virtual std::int64_t retry_after_ms() const { return 0; }  // after an error: the pause that the target asked for
 };
+
+// Errors: invalid_argument, if the system would cut the name of the target or of a column.
+Status check_names(connection::Kind kind, const std::string& target, const std::vector<std::string>& columns);
 
 // `sink` outlives the target.
 std::unique_ptr<Target> make_target(const Sink& sink);

@@ -65,7 +65,7 @@ std::optional<RowSet> rows_of(Client& client, const char* statement) {
     return rows ? std::optional(std::move(rows).value()) : std::nullopt;
 }
 
-// A connector that is retrying or has stopped, or an alert that fires and is not silenced.
+// A connector that is retrying, has stopped or has dead letters, or an alert that fires and is not silenced.
 struct Fault {
     std::string kind, name, object, state, message;
 };
@@ -86,7 +86,12 @@ std::optional<std::vector<Fault>> faults_of(Client& client) {
             };
             Fault fault{kind, text("name"), text("object"), text("state"), text(message)};
             const bool is_bad = fault.state == "retrying" || fault.state == "stopped" || fault.state == "firing";
-            const bool is_repeat = fault.name == "sys.connector_failing";
+            const bool is_repeat = fault.name == "sys.connector_failing" || fault.name == "sys.sink_dead_letters";
+            if (const std::int64_t letters = std::strtoll(text("dead_letters").c_str(), nullptr, 10); letters > 0) {
+                faults.push_back({kind, fault.name, "", "incomplete",
+                                  people_count_of(letters, "refused row") +
+                                      " in sys.sink_dead_letters; weir sink resend " + fault.name});
+            }
             if (is_bad && !is_repeat && text("silenced_until").empty()) faults.push_back(std::move(fault));
         }
     }

@@ -43,6 +43,7 @@ struct Words {
     std::string query;
     std::string dashboard;
     std::string connection;
+    std::string sink;
     SchemaWords schema;
     std::string description;
     std::string key_name;
@@ -113,6 +114,8 @@ struct Tree {
     CLI::App* group_rm = nullptr;
     CLI::App* connection_ls = nullptr;
     CLI::App* connection_test = nullptr;
+    CLI::App* sink_resend = nullptr;
+    CLI::App* sink_discard = nullptr;
     CLI::App* status = nullptr;
     CLI::App* node = nullptr;
     CLI::App* node_ls = nullptr;

@@ -31,13 +31,39 @@ constexpr const char* shell_help =
     "  Tab completes, the arrow keys recall earlier statements, Ctrl-R searches them, Ctrl-C cancels a query.\n";
 
 // No table of the server lists these; a test compares them with the manual's.
-constexpr auto system_tables = std::to_array<std::string_view>(
-    {"sys.streams",   "sys.counters",      "sys.views",   "sys.watermarks",    "sys.open_windows",    "sys.queries",
-     "sys.nodes",     "sys.shards",        "sys.config",  "sys.connections",   "sys.sinks",           "sys.sink_errors",
-     "sys.sources",   "sys.source_errors", "sys.metrics", "sys.history",       "sys.history_day",     "sys.changes",
-     "sys.resent",    "sys.query_log",     "sys.groups",  "sys.group_members", "sys.group_offsets",   "sys.lineage",
-     "sys.functions", "sys.schemas",       "sys.fields",  "sys.dashboards",    "sys.dashboard_links", "sys.audit",
-     "sys.usage",     "sys.alerts"});
+constexpr auto system_tables = std::to_array<std::string_view>({"sys.streams",
+                                                                "sys.counters",
+                                                                "sys.views",
+                                                                "sys.watermarks",
+                                                                "sys.open_windows",
+                                                                "sys.queries",
+                                                                "sys.nodes",
+                                                                "sys.shards",
+                                                                "sys.config",
+                                                                "sys.connections",
+                                                                "sys.sinks",
+                                                                "sys.sink_errors",
+                                                                "sys.sink_dead_letters",
+                                                                "sys.sources",
+                                                                "sys.source_errors",
+                                                                "sys.metrics",
+                                                                "sys.history",
+                                                                "sys.history_day",
+                                                                "sys.changes",
+                                                                "sys.resent",
+                                                                "sys.query_log",
+                                                                "sys.groups",
+                                                                "sys.group_members",
+                                                                "sys.group_offsets",
+                                                                "sys.lineage",
+                                                                "sys.functions",
+                                                                "sys.schemas",
+                                                                "sys.fields",
+                                                                "sys.dashboards",
+                                                                "sys.dashboard_links",
+                                                                "sys.audit",
+                                                                "sys.usage",
+                                                                "sys.alerts"});
 
 class Shell {
   public:

@@ -41,4 +41,12 @@ CatalogKind connector_state_kind() {
     return revised_kind("connector_state", "connector's state", "states of connectors", 20'000);
 }
 
+// connect/ keeps them well below these limits, so that one can always be replaced.
+CatalogKind sink_dead_letter_kind() {
+    CatalogKind kind = revised_kind("sink_dead_letter", "sink's dead letter", "dead letters of sinks", 20'000);
+    kind.since = Format::v4;
+    kind.members.back().bytes_max = 64 * limits::mib;
+    return kind;
+}
+
 }  // namespace weir::apply

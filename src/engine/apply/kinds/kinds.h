@@ -17,6 +17,7 @@ CatalogKind subject_kind();
 CatalogKind stream_schemas_kind();
 CatalogKind connector_kind();
 CatalogKind connector_state_kind();
+CatalogKind sink_dead_letter_kind();
 // Of the directory of shards, in apply/claims.cc.
 CatalogKind claim_kind();
 CatalogKind claim_epoch_kind();

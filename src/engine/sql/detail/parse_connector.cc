@@ -63,22 +63,52 @@ Status parse_connector_definition(Cursor& cursor, ChangeConnector& change) {
             change.follows = true;
         } else if (change.from == ChangeConnector::From::unsaid && cursor.accept({"FROM"})) {
             TRY(parse_start(cursor, change));
+        } else if (!change.is_source && !change.overwrites && cursor.accept({"OVERWRITE"})) {
+            change.overwrites = true;
+        } else if (!change.is_source && !change.stops_on_error && cursor.accept({"ON"})) {
+            TRY(cursor.expect({"ERROR", "STOP"}));
+            change.stops_on_error = true;
         } else {
             return {};
         }
     }
 }
 
+Status parse_resume_clauses(Cursor& cursor, ChangeConnector& change) {
+    while (true) {
+        if (change.from == ChangeConnector::From::unsaid && cursor.accept({"FROM"}))
+            TRY(parse_start(cursor, change));
+        else if (!change.is_source && !change.skips && cursor.accept({"SKIP"}))
+            change.skips = true;
+        else if (!change.is_source && !change.overwrites && cursor.accept({"OVERWRITE"}))
+            change.overwrites = true;
+        else
+            return {};
+    }
+}
+
+// Behind ALTER SINK.
+Result<ChangeConnector> parse_alter_sink(Cursor& cursor) {
+    ChangeConnector change;
+    change.name = TRY(cursor.name("a name"));
+    const bool resends = cursor.accept({"RESEND"});
+    if (!resends && !cursor.accept({"DISCARD"})) return cursor.unexpected({"RESEND", "DISCARD"});
+    change.verb = resends ? ChangeConnector::Verb::resend : ChangeConnector::Verb::discard;
+    TRY(cursor.expect({"DEAD", "LETTERS"}));
+    return change;
+}
+
 }  // namespace
 
 bool begins_connector(const Cursor& cursor) {
-    if (cursor.sees({"PAUSE"}) || cursor.sees({"RESUME"})) return true;
+    if (cursor.sees({"PAUSE"}) || cursor.sees({"RESUME"}) || cursor.sees({"ALTER", "SINK"})) return true;
     return (cursor.sees({"CREATE"}) || cursor.sees({"DROP"})) &&
            (cursor.peek(1).is_word("SINK") || cursor.peek(1).is_word("SOURCE"));
 }
 
 Result<ChangeConnector> parse_connector(Cursor& cursor) {
     using Verb = ChangeConnector::Verb;
+    if (cursor.accept({"ALTER", "SINK"})) return parse_alter_sink(cursor);
     ChangeConnector change;
     change.verb = cursor.sees({"CREATE"})  ? Verb::create
                   : cursor.sees({"DROP"})  ? Verb::drop
@@ -93,7 +123,7 @@ Result<ChangeConnector> parse_connector(Cursor& cursor) {
     }
     change.is_optional = change.verb == Verb::drop && cursor.accept({"IF", "EXISTS"});
     change.name = TRY(cursor.name("a name"));
-    if (change.verb == Verb::resume && cursor.accept({"FROM"})) TRY(parse_start(cursor, change));
+    if (change.verb == Verb::resume) TRY(parse_resume_clauses(cursor, change));
     return change;
 }
 

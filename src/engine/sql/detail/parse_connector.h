@@ -1,4 +1,4 @@
-// CREATE, DROP, PAUSE and RESUME of sinks and sources. Private to sql/.
+// CREATE, DROP, PAUSE and RESUME of sinks and sources, and ALTER SINK. Private to sql/.
 #pragma once
 
 #include "sql/detail/cursor.h"

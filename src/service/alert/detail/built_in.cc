@@ -267,6 +267,18 @@ Findings check_connectors(const Health& health, const State&) {
     return found;
 }
 
+Findings check_sink_dead_letters(const Health& health, const State&) {
+    Found found;
+    for (const Consumer& one : health.consumers) {
+        if (one.dead_letters == 0) continue;
+        found.push_back(
+            {one.name, "The target of sink " + one.name + " has refused " + people_count_of(one.dead_letters, "row") +
+                           ". See why in sys.sink_dead_letters, correct the target, and run `weir sink resend " +
+                           one.name + "`."});
+    }
+    return found;
+}
+
 constexpr std::array all_built_in{
     BuiltIn{"sys.node_down", "A node is down", Subject::server, check_nodes},
     BuiltIn{"sys.no_majority", "A node has no majority", Subject::own_node, check_majority},
@@ -287,6 +299,7 @@ constexpr std::array all_built_in{
     BuiltIn{"sys.sink_lag", "A sink lags", Subject::server, check_lag<Consumer::Kind::sink>},
     BuiltIn{"sys.sink_retention", "A sink is about to miss events", Subject::server,
             check_retention<Consumer::Kind::sink>},
+    BuiltIn{"sys.sink_dead_letters", "A sink's target has refused rows", Subject::server, check_sink_dead_letters},
     BuiltIn{"sys.connector_failing", "A sink or source fails", Subject::server, check_connectors},
 };
 

@@ -116,6 +116,7 @@ void add_connectors(const query::ServerTable& table, Consumer::Kind kind, std::v
             connector.lag_ms -= said->every_ms;
         const std::string state = cell("state").text;
         if (state == "retrying" || state == "stopped") connector.error = state + ": " + cell("error").text;
+        connector.dead_letters = cell("dead_letters").integer;
         consumers.push_back(std::move(connector));
     }
 }

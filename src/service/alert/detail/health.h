@@ -48,8 +48,9 @@ struct Consumer {
     enum class Kind : std::uint8_t { group, sink, source } kind = Kind::group;
     std::string name, relation;
     std::int64_t lag_ms = 0;
-    double retain_used = 0;  // share of RETAIN or MAX
-    std::string error = {};  // why a connector is retrying or stopped
+    double retain_used = 0;         // share of RETAIN or MAX
+    std::string error = {};         // why a connector is retrying or stopped
+    std::int64_t dead_letters = 0;  // of a sink
 };
 
 struct Health {

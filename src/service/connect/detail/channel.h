@@ -8,6 +8,9 @@
 //   load    process   part                                            its text
 //   save    process   part, text                                      (once it is in the log)
 //   store   process   progress, events as NDJSON                      how many were rejected
+//   letters process   -                                               number and text of each dead letter
+//   keep    process   number, text of a dead letter, "new" or ""      "" once it is in the log, or why it cannot be
+//   forget  process   numbers of dead letters                         (once they are gone)
 //   wait    process   milliseconds at most                            keys of changed rows; or kind `gap`
 //   end     process   Errc as a number ("": success), text            -
 #pragma once
@@ -24,7 +27,20 @@
 namespace weir::connect {
 
 struct Message {
-    enum class Kind : std::uint8_t { test, run, load, save, store, wait, end, answer, gap } kind = Kind::answer;
+    enum class Kind : std::uint8_t {
+        test,
+        run,
+        load,
+        save,
+        store,
+        letters,
+        keep,
+        forget,
+        wait,
+        end,
+        answer,
+        gap
+    } kind = Kind::answer;
     std::vector<std::string> texts = {};
 
     std::string text(std::size_t at) const { return at < texts.size() ? texts[at] : ""; }

@@ -1,6 +1,7 @@
 #include "connect/detail/model.h"
 
 #include "base/encodings.h"
+#include "base/ids.h"
 #include "base/number_text.h"
 #include "record/time.h"
 #include "sql/tokens.h"
@@ -21,6 +22,9 @@ void members_of_definition(D& d, const Visit& visit) {
     visit("id", d.id), visit("revision", d.revision), visit("is_paused", d.is_paused), visit("is_keyed", d.is_keyed);
     visit("columns", d.columns), visit("epoch", d.epoch), visit("relation_id", d.relation_id), visit("log", d.log);
     visit("index", d.index), visit("follows", d.said.follows);
+    visit("overwrites", d.said.overwrites), visit("stops_on_error", d.said.stops_on_error);
+    visit("checks_target", d.checks_target), visit("skip_revision", d.skip_revision);
+    visit("resend_until", d.resend_until), visit("discard_until", d.discard_until);
 }
 
 template <class P, class Visit>
@@ -28,6 +32,7 @@ void members_of_progress(P& p, const Visit& visit) {
     visit("state", p.state), visit("error", p.error), visit("node", p.node), visit("revision", p.revision);
     visit("epoch", p.epoch), visit("until", p.until), visit("lag", p.lag), visit("offsets", p.offsets);
     visit("are_numbers", p.are_numbers), visit("followed", p.followed);
+    visit("warning", p.warning), visit("refused_in_a_row", p.refused_in_a_row), visit("skip_revision", p.skip_revision);
 }
 
 template <class R, class Visit>
@@ -86,7 +91,13 @@ std::string Definition::statement() const {
     if (said.every_ms > 0) text += " EVERY " + record::format_duration(said.every_ms);
     if (said.from == From::now) text += " FROM NOW";
     if (said.from == From::time) text += " FROM '" + record::format_rfc3339(said.from_ms) + '\'';
+    if (said.overwrites) text += " OVERWRITE";
+    if (said.stops_on_error) text += " ON ERROR STOP";
     return text;
+}
+
+std::string Definition::origin() const {
+    return ObjectId::from_packed(relation_id).file_text() + '-' + std::to_string(log);
 }
 
 target::FileFormat Definition::file_format() const {

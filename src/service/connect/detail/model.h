@@ -4,6 +4,7 @@
 //   kind connector_state   cID.progress    its Progress; only its runs write these
 //                          cID.errors      the last refusals
 //                          cID.files.N     the files that a source has read (worker/file_source.cc)
+//   kind sink_dead_letter  cID.NUMBER      a row that the target refused (dead_letter.h)
 #pragma once
 
 #include "apply/catalog_kind.h"
@@ -49,9 +50,13 @@ struct Definition {
     std::uint64_t relation_id = 0;  // packed
     std::uint32_t log = 0;          // its number
     std::uint64_t index = 0;        // the last entry that was committed then
+    bool checks_target = false;  // for rows of others. Sinks that version 0.2 created do not, nor those with OVERWRITE
+    std::int64_t skip_revision = 0;                    // of the last RESUME ... SKIP
+    std::int64_t resend_until = 0, discard_until = 0;  // the number of the last dead letter at these statements
 
     std::string noun() const { return said.is_source ? "source" : "sink"; }
     std::string statement() const;
+    std::string origin() const;  // for target::Sink
     target::FileFormat file_format() const;
 };
 std::string encode_definition(const Definition& definition);
@@ -72,6 +77,9 @@ struct Progress {
     std::string followed;                     // the position of a source with FOLLOW (connect/follower.h)
     std::vector<std::int64_t> offsets;        // of a Kafka source, by partition
     std::map<std::string, bool> are_numbers;  // a view's columns without a type, once they were sampled
+    std::string warning;                      // of a sink's target
+    std::int64_t refused_in_a_row = 0;
+    std::int64_t skip_revision = 0;  // of the last SKIP that was used, or was not needed
     bool operator==(const Progress&) const = default;
 };
 std::string encode_progress(const Progress& progress);

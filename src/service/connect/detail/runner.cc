@@ -2,6 +2,7 @@
 
 #include "base/limits.h"
 #include "base/text.h"
+#include "connect/detail/dead_letter.h"
 #include "intake/lines.h"
 #include "obs/log.h"
 #include "os/inbox.h"
@@ -175,7 +176,11 @@ Error Runner::serve(News& news, ObjectId watched) {
 
 Result<Message> Runner::answer(Message& question, News& news) {
     Message reply;
-    question.texts.resize(2);
+    if (question.kind == Message::Kind::forget) {
+        TRY(forget_letters(question.texts));
+        return reply;
+    }
+    question.texts.resize(3);
     if (question.kind == Message::Kind::load) {
         reply.texts = {part(question.texts[0]).text};
     } else if (question.kind == Message::Kind::save) {
@@ -183,6 +188,12 @@ Result<Message> Runner::answer(Message& question, News& news) {
         TRY(save(question.texts[0], std::move(question.texts[1])));
     } else if (question.kind == Message::Kind::store) {
         return store(std::move(question.texts[0]), std::move(question.texts[1]));
+    } else if (question.kind == Message::Kind::letters) {
+        const auto objects = parts_.catalog.snapshot()->objects;
+        for (const StoredLetter& letter : dead_letters_of(*objects, definition_))
+            reply.texts.insert(reply.texts.end(), {std::to_string(letter.number), std::string(letter.text)});
+    } else if (question.kind == Message::Kind::keep) {
+        return keep_letter(question.texts[0], std::move(question.texts[1]), !question.texts[2].empty());
     } else {
         if (!news.has_events) bell_->wait_for(milliseconds(question.number(0)));
         news.has_events = false;
@@ -210,11 +221,43 @@ std::string Runner::next_section(const std::string& name, std::string text) {
 }
 
 Result<LogIndex> Runner::save(const std::string& name, std::string text) {
+    return commit(next_section(name, std::move(text)));
+}
+
+Result<Message> Runner::keep_letter(const std::string& number, std::string text, bool is_new) {
+    const auto catalog = parts_.catalog.snapshot();
+    const auto because = [](std::string why) { return Message{Message::Kind::answer, {std::move(why)}}; };
+    const apply::CatalogKind& kind = *apply::find_catalog_kind(dead_letter_kind);
+    if (catalog->format < kind.since)
+        return because("dead letters need data " + format_text(kind.since) +
+                       ". Upgrade all nodes and switch storage.hold_format off");
+    if (text.size() > kind.members.back().bytes_max) return because("the row is too large for a dead letter");
+    if (const Status room = is_new ? check_room_for_letter(*catalog->objects, definition_) : Status(); !room)
+        return because(room.error().detail);
+    TRY(commit(log::encode_section(log::ObjectPut{dead_letter_kind, state_name(definition_.id, number),
+                                                  Revised{1, definition_.id, std::move(text)}.body()})));
+    return Message();
+}
+
+// Entries apply in order, so it waits only for the last one.
+Status Runner::forget_letters(const std::vector<std::string>& numbers) {
+    for (const std::string& number : numbers) {
+        std::string section =
+            log::encode_section(log::ObjectDrop{dead_letter_kind, state_name(definition_.id, number)});
+        if (&number == &numbers.back())
+            TRY(commit(std::move(section)));
+        else if (!shard_.propose({std::move(section), [](LogIndex, const Status&) {}}))
+            return runner_stopped();
+    }
+    return {};
+}
+
+Result<LogIndex> Runner::commit(std::string section) {
     const auto promise = std::make_shared<std::promise<Result<LogIndex>>>();
     const auto applied = [promise](LogIndex index, const Status& status) {
         promise->set_value(status ? Result<LogIndex>(index) : status.error());
     };
-    const bool is_taken = shard_.propose({next_section(name, std::move(text)), applied});
+    const bool is_taken = shard_.propose({std::move(section), applied});
     Result<LogIndex> saved = is_taken ? TRY(await_unless(promise->get_future(), is_stopping_)) : runner_stopped();
     if (!saved) return runner_stopped();  // the log's trouble cannot be recorded in the log
     return saved;

@@ -49,6 +49,9 @@ class Runner {
     Result<Message> answer(Message& question, News& news);
     Revised& part(const std::string& name);
     std::string next_section(const std::string& name, std::string text);
+    Result<LogIndex> commit(std::string section);
+    Result<Message> keep_letter(const std::string& number, std::string text, bool is_new);
+    Status forget_letters(const std::vector<std::string>& numbers);
     Result<LogIndex> save(const std::string& name, std::string text);
     Result<Message> store(std::string progress, std::string events);
     void record_failure(const Error& failure);

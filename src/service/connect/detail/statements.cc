@@ -3,6 +3,7 @@
 #include "base/encodings.h"
 #include "base/format.h"
 #include "base/wire.h"
+#include "connect/detail/dead_letter.h"
 #include "connect/detail/model.h"
 #include "os/clock.h"
 #include "record/json.h"
@@ -111,6 +112,8 @@ Result<Definition> new_definition(const Parts& parts, const Change& said) {
     if (has_files(kind) && !said.is_source && said.every_ms == 0) definition.said.every_ms = every_ms_default;
     TRY(bind_relation(parts, kind, definition));
     if (said.is_source || kind == Kind::webhook) return definition;
+    TRY(target::check_names(kind, said.target, definition.columns));
+    definition.checks_target = !said.overwrites;
     for (const Definition& other : definitions_in(*parts.catalog.snapshot()->objects)) {
         if (!other.said.is_source && other.said.connection == said.connection && other.said.target == said.target &&
             (other.is_keyed || definition.is_keyed))
@@ -119,6 +122,12 @@ Result<Definition> new_definition(const Parts& parts, const Change& said) {
                              " writes to that target already, and a sink of a view or table needs one of its own"};
     }
     return definition;
+}
+
+Status check_format(const Change& statement, Format in_force) {
+    if (statement.stops_on_error) return require_format(in_force, Format::v4, "ON ERROR STOP");
+    const bool is_alter = statement.verb == Change::Verb::resend || statement.verb == Change::Verb::discard;
+    return is_alter || statement.skips ? require_format(in_force, Format::v4, "a sink's dead letter") : Status();
 }
 
 }  // namespace
@@ -133,7 +142,9 @@ Status check_final(const sql::CreateView& view) {
 Result<catalog::Changed> change_connector(const Parts& parts, const Change& statement) {
     const apply::CatalogKind& kind = *apply::find_catalog_kind(definition_kind);
     TRY(parts.catalog.home().catch_up(leader_patience));
-    const Revised present = find_object(*parts.catalog.snapshot()->objects, definition_kind, statement.name);
+    const auto catalog = parts.catalog.snapshot();
+    TRY(check_format(statement, catalog->format));
+    const Revised present = find_object(*catalog->objects, definition_kind, statement.name);
     Definition definition = decode_definition(present.text);
     const bool exists = present.revision > 0 && definition.said.is_source == statement.is_source;
     if (statement.verb == Change::Verb::create) {
@@ -147,13 +158,24 @@ Result<catalog::Changed> change_connector(const Parts& parts, const Change& stat
                                           " named " + statement.name};
     } else if (statement.verb == Change::Verb::drop) {
         return parts.catalog.drop_object(kind, statement.name);
+    } else if (statement.verb == Change::Verb::resend || statement.verb == Change::Verb::discard) {
+        const std::vector<StoredLetter> letters = dead_letters_of(*catalog->objects, definition);
+        if (letters.empty()) return catalog::Changed{};
+        (statement.verb == Change::Verb::resend ? definition.resend_until : definition.discard_until) =
+            letters.back().number;
     } else if (statement.from != Change::From::unsaid) {
         definition.said.from = statement.from;
         definition.said.from_ms = statement.from_ms;
         TRY(bind_relation(parts, TRY(kind_of_endpoint(parts, definition.said)), definition));
     }
-    definition.is_paused = statement.verb == Change::Verb::pause;
+    if (statement.verb == Change::Verb::pause) definition.is_paused = true;
+    if (statement.verb == Change::Verb::resume) definition.is_paused = false;
     definition.revision = present.revision + 1;
+    if (statement.skips) definition.skip_revision = definition.revision;
+    if (statement.overwrites) {
+        definition.said.overwrites = true;
+        definition.checks_target = false;
+    }
     return parts.catalog.put_object(kind, statement.name,
                                     Revised{definition.revision, definition.id, encode_definition(definition)}.body());
 }

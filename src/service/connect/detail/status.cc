@@ -1,5 +1,8 @@
 #include "connect/detail/status.h"
 
+#include "base/text.h"
+#include "base/utf8.h"
+#include "connect/detail/dead_letter.h"
 #include "connect/detail/model.h"
 #include "query/events.h"
 #include "store/reader.h"
@@ -18,6 +21,7 @@ struct ConnectorStatus {
     Progress progress;
     std::optional<std::int64_t> lag = {}, lag_ms = {};
     std::optional<double> retain_used = {};
+    std::int64_t dead_letters = 0;
 };
 
 // Of a sink that reads a stream.
@@ -74,6 +78,7 @@ std::vector<ConnectorStatus> statuses(const Parts& parts, bool of_sources, bool 
         const record::StreamPtr stream = present->stream(definition.said.relation);
         const bool reads_stream = stream && stream->id.packed() == definition.relation_id && progress.start;
         ConnectorStatus status{std::move(definition), std::move(progress)};
+        status.dead_letters = std::ssize(dead_letters_of(*present->objects, status.definition));
         if (of_sources || status.definition.is_keyed)
             status.lag = status.progress.lag;
         else if (with_lag && reads_stream)
@@ -97,6 +102,7 @@ query::ServerTable status_table(const Parts& parts, bool of_sources) {
         {"node", "TEXT"}, {"written", "INTEGER"}, {"refused", "INTEGER"}, {"lag", "INTEGER"}, {"lag_ms", "INTEGER"}};
     if (!of_sources) columns.emplace_back("retain_used", "REAL");
     columns.insert(columns.end(), {{"error", "TEXT"}, {"statement", "TEXT"}});
+    if (!of_sources) columns.insert(columns.end(), {{"dead_letters", "INTEGER"}, {"warning", "TEXT"}});
     const auto rows_now = [parts, of_sources] {
         TableRows rows;
         for (const ConnectorStatus& one : statuses(parts, of_sources, true)) {
@@ -114,6 +120,7 @@ query::ServerTable status_table(const Parts& parts, bool of_sources) {
                                one.retain_used.value_or(0),
                                {}});
             row.insert(row.end(), {text_or_null(progress.error), text_or_null(one.definition.statement())});
+            if (!of_sources) row.insert(row.end(), {number_or_null(one.dead_letters), text_or_null(progress.warning)});
         }
         return rows;
     };
@@ -148,6 +155,68 @@ query::ServerTable refusals_table(const Parts& parts, bool of_sources) {
             rows_now};
 }
 
+// A query gets at most 16 MiB of system tables, so the longest texts are cut until these have half of that.
+void cut_longest_texts(TableRows& rows) {
+    constexpr std::size_t bytes_max = 8 << 20;
+    const auto bytes_within = [&rows](std::size_t limit) {
+        std::size_t bytes = 0;
+        for (const auto& row : rows)
+            for (const query::OwnedValue& value : row)
+                bytes += std::min(value.text.size(), limit);
+        return bytes;
+    };
+    std::size_t limit = bytes_max;
+    while (bytes_within(limit) > bytes_max)
+        limit /= 2;
+    for (auto& row : rows)
+        for (query::OwnedValue& value : row)
+            value.text.resize(cut_utf8(value.text, limit).size());
+}
+
+// A limited key sees a letter only while it can read the very relation that the row came from.
+TableRows dead_letter_rows(const Parts& parts, const sql::StreamScope& scope) {
+    const auto all = parts.catalog.snapshot(), visible = catalog::within(all, scope);
+    TableRows rows;
+    for (const Definition& sink : definitions_in(*all->objects)) {
+        const record::StreamPtr stream = visible->stream(sink.said.relation);
+        const apply::ViewPtr view = visible->view(sink.said.relation);
+        const bool is_visible =
+            (stream && stream->id.packed() == sink.relation_id) || (view && view->id.packed() == sink.relation_id);
+        for (const StoredLetter& stored : dead_letters_of(*all->objects, sink)) {
+            const Result<DeadLetter> decoded = decode_dead_letter(stored.text);
+            const DeadLetter& letter = decoded ? decoded.value() : DeadLetter();
+            if (scope.is_limited() && (!is_visible || letter.origin != sink.origin())) continue;
+            const auto of_event = [&sink](std::int64_t number) {
+                return sink.is_keyed ? query::OwnedValue() : number_or_null(number);
+            };
+            rows.push_back({text_or_null(sink.said.name), text_or_null(sink.said.relation),
+                            number_or_null(letter.time_ms), of_event(letter.partition), of_event(letter.offset),
+                            text_or_null(printable(letter.key.value_or(""))),
+                            text_or_null(letter.is_deleted ? "" : letter.json), number_or_null(std::ssize(letter.json)),
+                            text_or_null(decoded ? letter.error : decoded.error().detail),
+                            number_or_null(stored.number <= sink.resend_until ? 1 : 0)});
+        }
+    }
+    cut_longest_texts(rows);
+    return rows;
+}
+
+query::ServerTable dead_letters_table(const Parts& parts) {
+    return {"sys.sink_dead_letters",
+            {{"sink", "TEXT"},
+             {"relation", "TEXT"},
+             {"time", "TIMESTAMP"},
+             {"partition", "INTEGER"},
+             {"offset", "INTEGER"},
+             {"key", "TEXT"},
+             {"data", "TEXT"},
+             {"bytes", "INTEGER"},
+             {"error", "TEXT"},
+             {"resending", "BOOLEAN"}},
+            [parts] { return dead_letter_rows(parts, {}); },
+            [parts](const sql::StreamScope& scope) { return dead_letter_rows(parts, scope); }};
+}
+
 }  // namespace
 
 std::vector<query::ServerTable> connector_tables(const Parts& parts) {
@@ -161,6 +230,7 @@ std::vector<query::ServerTable> connector_tables(const Parts& parts) {
     };
     return {status_table(parts, false),
             status_table(parts, true),
+            dead_letters_table(parts),
             refusals_table(parts, false),
             refusals_table(parts, true),
             {"sys.connections", {{"name", "TEXT"}, {"kind", "TEXT"}, {"address", "TEXT"}}, connections_now}};
@@ -173,7 +243,7 @@ void register_connector_metrics(const Parts& parts) {
         const std::string noun = of_sources ? "source" : "sink";
         const bool is_counter = name.ends_with("_total");
         parts.metrics.on_scrape("weir_" + noun + '_' + name, help, is_counter,
-                                [=, with_lag = !is_counter && name != "up"] {
+                                [=, with_lag = !is_counter && name != "up" && name != "dead_letters"] {
                                     std::vector<obs::Metrics::Sample> samples;
                                     for (const ConnectorStatus& one : statuses(parts, of_sources, with_lag))
                                         if (const Sampled value = read(one))
@@ -193,6 +263,8 @@ void register_connector_metrics(const Parts& parts) {
         add(of_sources, "lag", "Events, changed rows or files that are waiting.",
             [](const ConnectorStatus& s) { return Sampled(s.lag); });
     }
+    add(false, "dead_letters", "Rows that the target has refused, and that the sink keeps.",
+        [](const ConnectorStatus& s) { return Sampled(s.dead_letters); });
     add(false, "lag_seconds", "Age of the oldest event that is waiting.",
         [](const ConnectorStatus& s) { return s.lag_ms ? Sampled(static_cast<double>(*s.lag_ms) / 1000) : Sampled(); });
     add(false, "retain_used_ratio",

@@ -2,16 +2,18 @@
 
 #include "base/text.h"
 #include "base/utf8.h"
+#include "os/bell.h"
 #include "os/real_disk.h"
 
 #include <algorithm>
+#include <chrono>
 #include <utility>
 
 namespace weir::connect {
 namespace {
 
 constexpr std::int64_t report_every_us = 1'000'000;
-constexpr std::size_t refusal_text_bytes_max = 300;
+constexpr std::size_t refusal_text_bytes_max = 300, shown_bytes_max = 1000;
 constexpr std::string_view warning_prefix = "warning: ";
 
 }  // namespace
@@ -77,6 +79,23 @@ Result<Message> Job::wait(std::int64_t timeout_ms) const {
 void Job::mark_healthy() {
     progress.state = "running";
     progress.error.clear();
+}
+
+Status Job::pause(const std::string& why, std::int64_t pause_ms) {
+    if (!why.empty()) {
+        progress.state = "retrying";
+        progress.error = shown(why);
+        TRY(save_progress());
+    }
+    os::Bell nobody;  // the server ends the process when it is to stop
+    const std::int64_t until_us = clock.monotonic_us() + pause_ms * 1000;
+    for (std::int64_t left_us = pause_ms * 1000; left_us > 0; left_us = until_us - clock.monotonic_us())
+        nobody.wait_for(std::chrono::microseconds(left_us));
+    return {};
+}
+
+std::string Job::shown(const std::string& error) const {
+    return printable(cut_utf8(connection.without_secrets(error), shown_bytes_max));
 }
 
 Status Job::refuse(Refusal refusal) {

@@ -26,6 +26,7 @@ class Job {
     Job(const Channel& channel, connection::Connection to, const Message& order);
     Status begin();
 
+    Result<Message> ask(const Message& question) const;
     Result<std::string> load(const std::string& part) const;
     Status save(const std::string& part, std::string text) const;
     Status save_progress();  // and the refusals, where they have changed
@@ -36,6 +37,9 @@ class Job {
     Result<Message> wait(std::int64_t timeout_ms) const;
 
     void mark_healthy();  // the other system has answered well
+    // Does not end the run. Unless `why` is empty, the state becomes `retrying`.
+    Status pause(const std::string& why, std::int64_t pause_ms);
+    std::string shown(const std::string& error) const;  // without secrets, printable and short
     Status refuse(Refusal refusal);
     Status warn(const std::string& key, const std::string& why);  // listed with the refusals, which are kept longer
 
@@ -61,8 +65,6 @@ class Job {
     Progress progress;
 
   private:
-    Result<Message> ask(const Message& question) const;
-
     const Channel& channel_;
     std::unique_ptr<query::CatalogReader> catalog_;
     Progress saved_;

@@ -1,13 +1,21 @@
 // The one loop of all sinks: positions, batches, refused rows. Targets only write what they are given.
+//
+// A sink skips no row unless it keeps it: a refused row either becomes a dead letter first, or the run ends before it.
 #include "base/limits.h"
+#include "base/utf8.h"
+#include "connect/worker/dead_letters.h"
 #include "connect/worker/readers.h"
+#include "sql/tokens.h"
 
 #include <algorithm>
 #include <array>
 #include <functional>
+#include <map>
 #include <optional>
 #include <span>
+#include <string>
 #include <utility>
+#include <vector>
 
 namespace weir::connect {
 namespace {
@@ -15,15 +23,37 @@ namespace {
 using target::Position;
 
 constexpr std::int64_t idle_wait_ms = 250;
+constexpr std::int64_t refused_in_a_row_max = 100;  // then the target is more likely at fault than the rows
+// A row that refers to a missing one is tried until it is this old. Sinks that start together with a backlog get a
+// moment in any case.
+constexpr std::int64_t curable_ms = 60'000, curable_after_start_ms = 5'000;
+constexpr std::int64_t quiet_wait_ms = 2'000;  // a shorter wait for such a row does not change the state
+
+bool is_bad_data(Errc code) {
+    return code == Errc::invalid_argument || code == Errc::too_large || code == Errc::not_found;
+}
+
+bool is_refusal(Errc code) {
+    return is_bad_data(code) || code == Errc::forbidden;
+}
 
 class SinkRun {
   public:
     explicit SinkRun(Job& job)
         : job_(job),
           progress_(job.progress),
-          traits_(target::traits_of(job.connection.kind, job.definition.file_format())) {}
+          traits_(target::traits_of(job.connection.kind, job.definition.file_format())),
+          letters_(job, sink_) {}
 
     Error run() {
+        Error failure = copy();
+        if (const std::int64_t pause_ms = target_ ? target_->retry_after_ms() : 0; pause_ms > 0)
+            TRY(job_.pause(failure.detail + "; it has asked for a pause with Retry-After", pause_ms));
+        return failure;
+    }
+
+  private:
+    Error copy() {
         if (!job_.definition.is_keyed) {
             reader_ = TRY(open_stream_reader(job_, traits_));
             TRY(begin());
@@ -36,7 +66,6 @@ class SinkRun {
         return traits_.collects_files ? copy_in_order() : follow(view);
     }
 
-  private:
     Status begin() {
         // The start is fixed before the target is asked. If that is down for longer than RETAIN, the loss is noticed.
         if (!progress_.start) {
@@ -44,26 +73,30 @@ class SinkRun {
             TRY(job_.save_progress());
         }
         const Definition& definition = job_.definition;
-        sink_ = {
-            .connection = job_.connection,
-            .target = definition.said.target,
-            .format = definition.file_format(),
-            .relation = reader_->relation(),
-            .name = definition.said.name,
-            .id = definition.id,
-            .epoch = definition.epoch,
-            .origin = ObjectId::from_packed(definition.relation_id).file_text() + '-' + std::to_string(definition.log),
-            .log = definition.log,
-            .run = job_.run};
+        sink_ = {.connection = job_.connection,
+                 .target = definition.said.target,
+                 .format = definition.file_format(),
+                 .relation = reader_->relation(),
+                 .name = definition.said.name,
+                 .id = definition.id,
+                 .epoch = definition.epoch,
+                 .origin = definition.origin(),
+                 .log = definition.log,
+                 .run = job_.run,
+                 .overwrites = !definition.checks_target,
+                 .scratch_dir = job_.shard_dir};
         target_ = target::make_target(sink_);
         const std::optional<Position> stored = TRY(target_->begin());
         if (traits_.stores_position) progress_.position = stored.value_or(*progress_.start);
         position_ = progress_.position;
-        return {};
+        progress_.warning = job_.shown(target_->warning());
+        started_ms_ = job_.clock.wall_ms();
+        return letters_.load();
     }
 
     // Streams, and final windows.
     Error copy_in_order() {
+        TRY(resend());
         TRY(reader_->seek(position_));
         while (true) {
             // A range that an earlier run has logged is repeated exactly.
@@ -79,17 +112,54 @@ class SinkRun {
             if (!rows_.rows.empty() && !traits_.collects_files)
                 TRY(log_range(position_.passed + std::ssize(rows_.rows)));
             TRY(write());
+            use_up_skip();
             const bool is_collecting = traits_.collects_files && position_ != progress_.position;
             if (is_collecting && is_commit_due()) {
-                TRY(log_range(position_.passed));
-                TRY(target_->commit(range_id(progress_.position.passed, position_.passed), position_));
-                TRY(settle());
+                TRY(commit());
             } else if (!is_collecting) {
                 TRY(settle());
             }
             if (rows_.is_last)
                 TRY(job_.wait(std::min(idle_wait_ms, is_collecting ? job_.definition.said.every_ms : idle_wait_ms)));
         }
+    }
+
+    Status commit() {
+        TRY(log_range(position_.passed));
+        TRY(target_->commit(range_id(progress_.position.passed, position_.passed), position_));
+        return settle();
+    }
+
+    // The position moves over the dead letters as it does over events, so each is written as exactly as they are.
+    Status resend() {
+        const std::map<std::int64_t, DeadLetter>& letters = letters_.by_number();
+        while (!letters.empty() && letters.begin()->first <= position_.resent)
+            letters_.settle(letters.begin()->first);
+        for (std::int64_t after = position_.resent; true; after = resent_.back()) {
+            rows_.clear();
+            resent_.clear();
+            for (auto at = letters.upper_bound(after);
+                 at != letters.upper_bound(job_.definition.resend_until) && !is_full(); ++at) {
+                const DeadLetter& letter = at->second;
+                if (letter.epoch == sink_.epoch && letter.passed > position_.passed) continue;  // it is read again
+                if (traits_.reads_columns && letter.values.empty())
+                    return Error{Errc::unsupported, "the dead letters were kept for another kind of target"};
+                letters_.add_row(letter, rows_);
+                resent_.push_back(at->first);
+            }
+            if (resent_.empty()) return {};
+            rows_.point_rows_at_cells();
+            const std::string id = resend_id(position_.resent);
+            TRY(write());
+            if (traits_.collects_files) TRY(target_->commit(id, position_));
+            TRY(settle());
+        }
+    }
+
+    bool is_full() const { return rows_.rows.size() >= traits_.rows_max || rows_.bytes >= traits_.bytes_max; }
+
+    std::string resend_id(std::int64_t after) const {
+        return sink_.origin + '-' + sink_.epoch + "-resent-" + std::to_string(after);
     }
 
     bool is_commit_due() const {
@@ -112,9 +182,11 @@ class SinkRun {
     // The target has everything up to position_.
     Status settle() {
         progress_.position = position_;
-        job_.mark_healthy();
+        if (!is_snapshot_) job_.mark_healthy();  // a pass may be on its way to the row that ended the last one
         TRY(target_->maintain());
-        return job_.report();
+        if (!letters_.has_settled()) return job_.report();
+        TRY(job_.save_progress());  // first, or a later resend could use the name of these rows' file
+        return letters_.drop_settled();
     }
 
     // Views and tables. The feed of changed keys begins with this run, and can have gaps, so each of those begins a
@@ -123,14 +195,19 @@ class SinkRun {
         for (std::uint64_t pass = 1;; pass++) {
             pass_ = std::to_string(job_.run) + '-' + std::to_string(pass);
             is_snapshot_ = true;
+            progress_.refused_in_a_row = 0;
+            const std::int64_t first_letter = letters_.next_number();
             TRY(view.seek(progress_.start.value_or(Position())));
             do {
                 TRY(view.read(traits_.rows_max, traits_.bytes_max, rows_));
                 TRY(write());
                 if (!rows_.rows.empty()) TRY(settle());
             } while (!rows_.is_last);
-            TRY(target_->sweep(pass_, TRY(view.kept_before_ms())));
+            const std::int64_t kept_before_ms = TRY(view.kept_before_ms());
+            TRY(write_left_letters(first_letter, kept_before_ms));
+            TRY(target_->sweep(pass_, kept_before_ms));
             is_snapshot_ = false;
+            use_up_skip();
             for (Message changed; changed.kind != Message::Kind::gap; changed = TRY(job_.wait(idle_wait_ms))) {
                 std::vector<std::string>& keys = changed.texts;
                 std::ranges::sort(keys, std::greater());  // they are taken from the back
@@ -147,39 +224,141 @@ class SinkRun {
         }
     }
 
+    // A pass settles or renews the letter of each row that the view has. The other rows were deleted, or KEEP has
+    // removed them, and then only the letter has them.
+    Status write_left_letters(std::int64_t first_renewed, std::int64_t kept_before_ms) {
+        const std::map<std::int64_t, DeadLetter>& letters = letters_.by_number();
+        for (std::int64_t after = 0; true;) {
+            rows_.clear();
+            for (auto at = letters.upper_bound(after);
+                 at != letters.end() && at->first < first_renewed && !is_full();) {
+                const DeadLetter& letter = at->second;
+                after = (at++)->first;
+                const auto has_column = [&](std::size_t c) {
+                    return letter.values.contains(sink_.relation.columns[c].name);
+                };
+                if (!std::ranges::all_of(sink_.relation.key, has_column))
+                    letters_.settle(after);  // the view was replaced by one with another key
+                else if (letter.event_time_ms >= kept_before_ms)
+                    letters_.add_row(letter, rows_).is_deleted = true;
+                else if (after <= job_.definition.resend_until)
+                    letters_.add_row(letter, rows_);
+            }
+            if (rows_.rows.empty()) return {};
+            rows_.point_rows_at_cells();
+            TRY(write());
+            TRY(settle());
+        }
+    }
+
     // Writes rows_. If the target refuses them, each half is tried, down to the rows that are at fault.
     Status write() {
         std::vector<std::pair<std::size_t, std::size_t>> ranges;
         if (!rows_.rows.empty()) ranges.emplace_back(0, rows_.rows.size());
-        while (!ranges.empty()) {
+        for (std::int64_t waited_ms = 0; !ranges.empty();) {
             const auto [first, end] = ranges.back();
-            ranges.pop_back();
-            target::Batch batch = batch_of(first, end);
+            const target::Batch batch = batch_of(first, end);
             const Status written = target_->write(batch);
-            if (!written) {
-                const Errc code = written.error().code;
-                if (code != Errc::invalid_argument && code != Errc::too_large) return written.error();
-                if (const std::size_t middle = (first + end) / 2; middle > first) {
-                    ranges.insert(ranges.end(), {{middle, end}, {first, middle}});
-                    continue;
-                }
-                const target::Row& row = batch.rows.front();
-                TRY(job_.refuse({0, job_.definition.is_keyed ? -1 : row.partition, row.offset,
-                                 std::string(row.key.value_or("")), written.error().detail}));
-                batch.rows = {};
-                batch.after.written--;
-                batch.after.refused++;
-                TRY(target_->write(batch));
+            if (written) {
+                letters_.settle(batch.rows);
+                progress_.refused_in_a_row = 0;
+                position_ = batch.after;
+            } else if (!may_be_of_rows(written.error().code)) {
+                return written;
+            } else if (const std::size_t middle = (first + end) / 2; middle > first) {
+                ranges.back().first = middle;
+                ranges.emplace_back(first, middle);
+                continue;
+            } else if (is_curable(batch.rows.front(), written.error().code)) {
+                const std::string why = written.error().detail + ". The row is tried until it is a minute old";
+                const std::int64_t pause_ms = std::clamp<std::int64_t>(waited_ms, 20, 1000);
+                TRY(job_.pause(waited_ms < quiet_wait_ms ? "" : why, pause_ms));
+                waited_ms += pause_ms;
+                continue;
+            } else {
+                TRY(skip(batch, written.error()));
             }
-            position_ = batch.after;
+            ranges.pop_back();
+            waited_ms = 0;
         }
         return {};
+    }
+
+    bool is_told_to_skip() const { return job_.definition.skip_revision > progress_.skip_revision; }
+    void use_up_skip() { progress_.skip_revision = job_.definition.skip_revision; }
+
+    // A row can also make a target fail in a way that looks like an outage. Only SKIP takes it for that.
+    bool may_be_of_rows(Errc code) const {
+        if (target_->retry_after_ms() > 0) return false;
+        return is_refusal(code) || (is_told_to_skip() && (code == Errc::io || code == Errc::unauthorised));
+    }
+
+    bool is_curable(const target::Row& row, Errc code) const {
+        if (code != Errc::not_found || is_told_to_skip() || letters_.has(row)) return false;
+        return job_.clock.wall_ms() < std::max(row.arrived_ms + curable_ms, started_ms_ + curable_after_start_ms);
+    }
+
+    // "": the row may become a dead letter without a SKIP.
+    std::string reason_to_wait(const target::Row& row, Errc code) const {
+        if (is_refusal(code) && letters_.has(row)) return {};
+        if (!is_bad_data(code)) return "the target may be at fault";
+        if (job_.definition.said.stops_on_error) return "it has ON ERROR STOP";
+        if (progress_.refused_in_a_row < refused_in_a_row_max) return {};
+        return "the " + std::to_string(refused_in_a_row_max) + " rows before were refused too";
+    }
+
+    // Makes the batch's one row a dead letter, and moves past it.
+    Status skip(target::Batch batch, const Error& refusal) {
+        const target::Row& row = batch.rows.front();
+        const std::string reason = reason_to_wait(row, refusal.code);
+        if (!reason.empty() && !is_told_to_skip())
+            return wait_before(row, refusal,
+                               reason + ". Correct the target, or make the row a dead letter: RESUME SINK " +
+                                   sql::quoted_if_needed(sink_.name) + " SKIP");
+        const bool is_repeat = !resent_.empty() || (!pass_.empty() && letters_.has(row));
+        if (const Status kept = letters_.keep(row, refusal.detail, batch.after.passed); !kept)
+            return kept.error().code == Errc::too_large ? wait_before(row, refusal, kept.error().detail) : kept.error();
+        TRY(job_.refuse({0, job_.definition.is_keyed ? -1 : row.partition, row.offset,
+                         std::string(row.key.value_or("")), refusal.detail}));
+        batch.rows = {};
+        batch.after.written--;
+        if (!is_repeat) batch.after.refused++;
+        if (resent_.empty()) progress_.refused_in_a_row++;
+        TRY(target_->write(batch));
+        position_ = batch.after;
+        if (reason.empty()) return {};
+        use_up_skip();
+        progress_.refused_in_a_row = 0;
+        return save_position();
+    }
+
+    Status save_position() {
+        if (!traits_.collects_files) progress_.position = position_;
+        return job_.save_progress();
+    }
+
+    // Ends the run. The rows before this one are in the target, and the next run begins with it.
+    Error wait_before(const target::Row& row, const Error& refusal, const std::string& reason) {
+        const bool is_repeating = progress_.until > progress_.position.passed;
+        if (traits_.collects_files && position_.passed > progress_.position.passed && !is_repeating) TRY(commit());
+        TRY(save_position());
+        const std::string place =
+            job_.definition.is_keyed
+                ? "the key " + std::string(cut_utf8(row.key.value_or(""), 200))
+                : "partition " + std::to_string(row.partition) + ", offset " + std::to_string(row.offset);
+        return {Errc::io,
+                std::string(cut_utf8(refusal.detail, 500)) + ". The sink waits at " + place + ", because " + reason};
     }
 
     target::Batch batch_of(std::size_t first, std::size_t end) {
         target::Batch batch{
             std::span(rows_.rows).subspan(first, end - first), "", position_, pass_, is_snapshot_, rows_.index};
         batch.after.written += std::ssize(batch.rows);
+        if (!resent_.empty()) {
+            batch.after.resent = resent_[end - 1];
+            batch.id = resend_id(position_.resent) + '-' + std::to_string(batch.after.resent);
+            return batch;
+        }
         if (!pass_.empty()) {
             batch.id = sink_.origin + '-' + sink_.epoch + '-' + pass_ + '-' + std::to_string(++messages_);
             return batch;
@@ -196,7 +375,10 @@ class SinkRun {
     std::unique_ptr<RowReader> reader_;
     target::Sink sink_;
     std::unique_ptr<target::Target> target_;
+    DeadLetters letters_;
     Rows rows_;
+    std::vector<std::int64_t> resent_;  // the numbers of rows_, while they are dead letters of a stream or of windows
+    std::int64_t started_ms_ = 0;
     Position position_;                           // after the rows that the target was given
     std::int64_t began_ms_ = 0, arrived_ms_ = 0;  // of the first row that waits for a commit: when read, when stored
     std::string pass_;                            // "": rows are not keyed

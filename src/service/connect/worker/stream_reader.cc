@@ -174,6 +174,7 @@ class StreamReader final : public RowReader {
             for (std::int64_t offset = batch.from_offset; offset < batch.to_offset; offset++) {
                 if (out.bytes >= bytes_max) return {};
                 add_row(TRY(partition.at(offset)), batch.partition, out);
+                out.rows.back().arrived_ms = batch.append_time_ms;
                 next_.cursor.ordinal++;
                 cursors_.push_back(next_.cursor);
                 passed_++;

@@ -252,6 +252,7 @@ class ShardViewReader final : public ViewReader {
         Value* const cells = out.cells.data() + first;
         if (values != nullptr) std::ranges::copy(*values, cells);
         target::Row& row = out.rows.emplace_back();
+        row.arrived_ms = out.arrived_ms;
         table_texts_.clear();
         has_bad_key_ |= table_ ? !apply::table_key_values(*table_, key, group_, table_texts_)
                                : !stream::row_key_values(key, group_, group_texts_);

@@ -28,7 +28,7 @@ namespace {
 constexpr auto tables_of_every_shard = std::to_array<std::string_view>(
     {"sys.streams", "sys.counters", "sys.views", "sys.watermarks", "sys.open_windows", "sys.resent", "sys.changes",
      "sys.fields", "sys.lineage", "sys.sinks", "sys.sources", "sys.sink_errors", "sys.source_errors", "sys.alerts",
-     "sys.audit", "sys.usage"});
+     "sys.audit", "sys.usage", "sys.sink_dead_letters"});
 // These, and the tables of catalog objects.
 constexpr auto tables_of_first_shard =
     std::to_array<std::string_view>({"sys.groups", "sys.group_members", "sys.schemas"});

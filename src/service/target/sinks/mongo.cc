@@ -149,6 +149,7 @@ class MongoTarget final : public Target {
 
     Result<std::optional<Position>> begin() override {
         TRY(server_.connect(sink_.connection));
+        if (sink_.relation.kind == Relation::Kind::keyed && !sink_.overwrites) TRY(check_owner());
         Bson claim = command("findAndModify", "weir_sinks");
         claim.boolean("upsert", true).object("query").text("_id", sink_.id);
         add_not_newer(claim).end();
@@ -197,6 +198,22 @@ class MongoTarget final : public Target {
 
   private:
     bool has_marks() const { return marks_until_us_ != 0; }
+
+    // `query` has an open object of conditions.
+    Result<bool> finds(Bson& query) { return TRY(server_.run(query)).value("n", nlohmann::json()) != 0; }
+
+    // Only before the sink's first run.
+    Status check_owner() {
+        Bson own, foreign;
+        own.text("count", "weir_sinks").object("query").text("_id", sink_.id);
+        foreign.text("count", sink_.target)
+            .integer("limit", 1)
+            .object("query")
+            .object("_weir")
+            .boolean("$exists", false);
+        if (TRY(finds(own)) || !TRY(finds(foreign))) return {};
+        return has_foreign_rows(sink_, "replace or delete those that have one of its keys");
+    }
 
     static Bson command(const char* name, const std::string& collection) {
         Bson out;
@@ -252,10 +269,11 @@ class MongoTarget final : public Target {
     }
 
     Status insert(std::span<const Row> rows) {
-        const std::string prefix = sink_.id + '-' + sink_.origin + '-';
         Bson change = command("insert", sink_.target);
         change.boolean("ordered", false).array("documents");
         for (const Row& row : rows) {
+            const std::string prefix =
+                sink_.id + '-' + (row.origin.empty() ? sink_.origin : std::string(row.origin)) + '-';
             change.object("").text("_id", prefix + std::to_string(row.partition) + '-' + std::to_string(row.offset));
             change.date("_time", row.time_ms);
             TRY(JsonToBson::add(change, "value", row.json, true));

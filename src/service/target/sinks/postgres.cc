@@ -1,105 +1,50 @@
 // PostgreSQL. Each batch is one transaction, which first moves the sink's row in weir_sinks from the position that it
 // expects. So every row arrives once, and a run that was replaced changes nothing.
 //
-// Events go straight into the table by COPY. Keyed rows are copied into a temporary table, and merged from there.
+// Events go into the table by COPY where it can do the job, and otherwise by INSERT, as keyed rows always do. Nothing
+// outlives a transaction, neither a setting nor a temporary table, because a pooler gives the session to others.
 #include "base/encodings.h"
 #include "base/limits.h"
 #include "base/number_text.h"
 #include "record/time.h"
-#include "target/detail/client_library.h"
+#include "target/detail/postgres_client.h"
+#include "target/files/descriptor.h"
+#include "target/postgres_values.h"
 #include "target/sinks/sinks.h"
-#include "target/values.h"
 
 #include <algorithm>
 #include <array>
-#include <libpq-fe.h>
+#include <cerrno>
+#include <cstdlib>
+#include <cstring>
+#include <fcntl.h>
+#include <optional>
 #include <strings.h>
+#include <unistd.h>
 #include <utility>
 #include <vector>
 
 namespace weir::target {
 namespace {
 
-using Texts = std::vector<std::string>;
+using Texts = PostgresClient::Texts;
 
-class Postgres {
-  public:
-    Postgres() = default;
-    Postgres(const Postgres&) = delete;
-    Postgres& operator=(const Postgres&) = delete;
-    ~Postgres() {
-        if (link_ != nullptr) CLIENT(PQfinish)(link_);
-    }
+constexpr std::size_t postgres_name_bytes_max = 63;  // it cuts longer ones
+constexpr std::size_t postgres_parameters_max = 65'535;
+constexpr std::size_t deletions_max = 500;  // in one statement, which becomes a chain of ORs
+constexpr std::size_t copy_piece_bytes = 64 * limits::kib;
 
-    Status connect(const connection::Connection& to, const std::string& application) {
-        TRY(load_client("libpq.so.5", "libpq5"));
-        // What the URL says overrides what stands before it. Empty values are ignored.
-        const std::vector<std::pair<const char*, const char*>> options{
-            {"connect_timeout", "10"},
-            {"keepalives_idle", "10"},
-            {"keepalives_interval", "5"},
-            {"tcp_user_timeout", "30000"},
-            {"sslrootcert", to.ca_file.c_str()},
-            {"sslmode", to.ca_file.empty() ? "" : "verify-full"},
-            {"dbname", to.url.c_str()},
-            {"password", to.secret.c_str()},
-            {"application_name", application.c_str()},
-            {"client_encoding", "UTF8"},
-            {nullptr, nullptr}};
-        std::vector<const char*> names, values;
-        for (const auto& [name, value] : options) {
-            names.push_back(name);
-            values.push_back(value);
-        }
-        link_ = CLIENT(PQconnectdbParams)(names.data(), values.data(), 1);
-        if (CLIENT(PQstatus)(link_) != CONNECTION_OK) return failure(nullptr);
-        CLIENT(PQsetNoticeProcessor)
-        (
-            link_, [](void*, const char*) {}, nullptr);
-        return {};
-    }
-
-    // Returns the first column of the result.
-    Result<Texts> run(const std::string& text, const Texts& parameters = {}) {
-        std::vector<const char*> values(parameters.size());
-        std::ranges::transform(parameters, values.begin(), [](const std::string& value) { return value.c_str(); });
-        return finish(CLIENT(PQexecParams)(link_, text.c_str(), static_cast<int>(values.size()), nullptr, values.data(),
-                                           nullptr, nullptr, 0));
-    }
-
-    // COPY ... FROM STDIN: run() it, send() its text, then end_copy(), which also reports a failure to send.
-    void send(std::string_view text) { CLIENT(PQputCopyData)(link_, text.data(), static_cast<int>(text.size())); }
-    Status end_copy() {
-        CLIENT(PQputCopyEnd)(link_, nullptr);
-        const Result<Texts> ended = finish(CLIENT(PQgetResult)(link_));
-        CLIENT(PQclear)(CLIENT(PQgetResult)(link_));
-        return ended ? Status() : ended.error();
-    }
-
-  private:
-    Result<Texts> finish(PGresult* result) {
-        const ExecStatusType status = CLIENT(PQresultStatus)(result);
-        Result<Texts> outcome = Texts();
-        if (status != PGRES_COMMAND_OK && status != PGRES_TUPLES_OK && status != PGRES_COPY_IN)
-            outcome = failure(result);
-        for (int row = 0; status == PGRES_TUPLES_OK && row < CLIENT(PQntuples)(result); row++)
-            outcome.value().emplace_back(CLIENT(PQgetvalue)(result, row, 0));
-        CLIENT(PQclear)(result);
-        return outcome;
-    }
-
-    Error failure(const PGresult* result) const {
-        const char* const state = CLIENT(PQresultErrorField)(result, PG_DIAG_SQLSTATE);
-        const char* const primary = CLIENT(PQresultErrorField)(result, PG_DIAG_MESSAGE_PRIMARY);
-        const std::string message = primary != nullptr ? primary : CLIENT(PQerrorMessage)(link_);
-        const std::string_view code = state != nullptr ? state : "";
-        // Data and constraint errors; two rows for one key; a key that is too long for its index.
-        const bool is_of_rows = code.starts_with("22") || code.starts_with("23") || code == "21000" || code == "54000";
-        return {is_of_rows ? Errc::invalid_argument : Errc::io, "PostgreSQL: " + message.substr(0, message.find('\n'))};
-    }
-
-    PGconn* link_ = nullptr;
-};
+// Name, type below its domains (of the elements, for an array), and whether it needs its default for a missing value.
+constexpr const char* postgres_columns = R"sql(
+WITH RECURSIVE c(name, type, prefix, fills) AS (
+  SELECT attname, atttypid, '', (attnotnull OR typnotnull) AND (atthasdef OR attidentity <> '' OR typdefault IS NOT NULL)
+  FROM pg_attribute JOIN pg_type t ON t.oid = atttypid
+  WHERE attrelid = to_regclass($1) AND attnum > 0 AND NOT attisdropped AND attgenerated = ''
+  UNION ALL
+  SELECT name, CASE typtype WHEN 'd' THEN typbasetype ELSE typelem END, CASE typtype WHEN 'd' THEN prefix ELSE '_' END, fills
+  FROM c JOIN pg_type t ON t.oid = type WHERE typtype = 'd' OR (typcategory = 'A' AND typelem <> 0))
+SELECT name, prefix || ltrim(typname, '_'), fills FROM c JOIN pg_type t ON t.oid = type
+WHERE typtype <> 'd' AND (typcategory <> 'A' OR typelem = 0))sql";
 
 std::string sql_name(std::string_view name) {
     return in_sql_quotes(name, '"');
@@ -135,6 +80,45 @@ void append_copy_text(std::string& out, std::string_view text) {
     out.append(text.substr(from));
 }
 
+Status check_name_length(std::string_view name) {
+    if (name.size() <= postgres_name_bytes_max) return {};
+    return Error{Errc::invalid_argument, "PostgreSQL would cut the name " + std::string(name) +
+                                             " to 63 bytes; use a shorter one, with AS for a column"};
+}
+
+// The keys that a pass has written, as COPY's text. There may be more than fit in memory.
+class SeenKeys {
+  public:
+    Status add(const std::string& folder, std::string_view text) {
+        if (!file_) {
+            std::string name = folder + "/keys-XXXXXX";
+            file_.emplace(::mkostemp(name.data(), O_CLOEXEC));
+            if (file_->get() < 0) return failure();
+            ::unlink(name.c_str());
+        }
+        return file_->write(text) ? Status() : failure();
+    }
+
+    Status send_and_clear(PostgresClient& database) {
+        std::string piece(copy_piece_bytes, '\0');
+        for (off_t at = 0; file_;) {
+            const ssize_t size = TEMP_FAILURE_RETRY(::pread(file_->get(), piece.data(), piece.size(), at));
+            if (size < 0) return failure();
+            if (size == 0) file_.reset();
+            database.send({piece.data(), static_cast<std::size_t>(size)});
+            at += size;
+        }
+        return database.end_copy();
+    }
+
+  private:
+    static Error failure() {
+        return {Errc::io, std::string("cannot use a temporary file in the data directory: ") + std::strerror(errno)};
+    }
+
+    std::optional<Descriptor> file_;
+};
+
 class PostgresTarget final : public Target {
   public:
     explicit PostgresTarget(const Sink& sink)
@@ -146,6 +130,8 @@ class PostgresTarget final : public Target {
         // A group can be NULL, which a primary key cannot.
         if (is_keyed_) columns_.push_back({"_key", Type::text});
         if (!is_keyed_) columns_.insert(columns_.end(), {{"_partition", Type::integer}, {"_offset", Type::integer}});
+        const std::string run = std::to_string(sink.run);
+        application_ = "weir " + sink.id + ' ' + std::string(20 - run.size(), '0') + run;
     }
 
     Result<std::optional<Position>> begin() override {
@@ -156,67 +142,120 @@ class PostgresTarget final : public Target {
     }
 
     Status write(const Batch& batch) override {
-        return transaction(batch.after.text(), [&]() -> Status {
+        Status written = transaction(batch.after.text(), [&]() -> Status {
             if (batch.rows.empty()) return {};
-            TRY(copy(batch.rows));
-            return is_keyed_ ? merge(batch) : Status();
+            if (is_keyed_) TRY(remove(batch.rows));
+            return can_copy(batch.rows) ? copy(batch.rows) : insert(batch.rows);
         });
+        if (!batch.is_snapshot) return written;
+        if (written) return note_seen(batch.rows, false);
+        // The sweep must not delete what the table has of a row that was refused.
+        const bool is_refused = written.error().code != Errc::io && written.error().code != Errc::conflict;
+        if (is_refused && batch.rows.size() == 1 && TRY(has_key_of(batch.rows.front())))
+            TRY(note_seen(batch.rows, true));
+        return written;
     }
 
     Status sweep(const std::string& /*pass*/, std::int64_t kept_before_ms) override {
-        return transaction(position_, [&]() -> Status {
+        const Status swept = transaction(position_, [&]() -> Status {
+            TRY(database_.run("CREATE TEMP TABLE weir_seen ON COMMIT DROP AS SELECT " +
+                              for_each_name(names_of(key_), "%") + " FROM " + table_ + " LIMIT 0"));
+            TRY(database_.run("COPY pg_temp.weir_seen FROM STDIN"));
+            TRY(seen_.send_and_clear(database_));
             std::string text = "DELETE FROM " + table_ + " t WHERE NOT EXISTS (SELECT FROM pg_temp.weir_seen r WHERE " +
-                               same_key() + ")";
+                               for_each_name(names_of(key_), "t.% = r.%", " AND ") + ")";
             Texts parameters;
-            if (kept_before_ms != INT64_MIN) {
-                text += " AND t." + name_in_table(sink_.relation.time_column.value_or(0)) + " >= $1";
-                parameters.push_back(kept_before_ms == INT64_MAX ? "infinity" : record::format_rfc3339(kept_before_ms));
+            if (const Field* window = field_of(sink_.relation.time_column.value_or(0));
+                window != nullptr && kept_before_ms != INT64_MIN) {
+                if (kept_before_ms == INT64_MAX) return {};
+                text += " AND t." + window->name + " >= $1";
+                append_postgres_value(parameters.emplace_back(), Type::timestamp, store::Value::of(kept_before_ms),
+                                      window->type);
             }
             TRY(database_.run(text, parameters));
-            TRY(database_.run("TRUNCATE pg_temp.weir_seen"));
             return {};
         });
+        if (swept || swept.error().code == Errc::conflict) return swept;
+        return Error{Errc::io,
+                     swept.error().detail + ", while the sink deleted rows that the view or table does not have"};
+    }
+
+    std::string warning() const override {
+        if (left_out_.empty()) return {};
+        return "the table " + table_ + " has no column for " + for_each_name(left_out_, "%") +
+               ", so these values are left out. Add the columns and use RESUME SINK, or rename them in a derived "
+               "stream";
     }
 
   private:
+    // A column of the table.
+    struct Field {
+        std::string name;  // quoted
+        PostgresType type;
+        bool fills_missing = false;  // it is NOT NULL, and has a default
+        std::size_t column = 0;      // whose values it gets
+        bool operator==(const Field& other) const { return name == other.name; }
+    };
+    using Fields = std::vector<Field>;
+
+    static Texts names_of(const Fields& fields) {
+        Texts names(fields.size());
+        std::ranges::transform(fields, names.begin(), &Field::name);
+        return names;
+    }
+
+    const Field* field_of(std::size_t column) const {  // null: the table lacks it
+        const auto at = std::ranges::find(fields_, column, &Field::column);
+        return at == fields_.end() ? nullptr : &*at;
+    }
+
+    Status begin_transaction() {
+        TRY(database_.run_script(
+            "BEGIN; SET LOCAL lock_timeout = '30s'; SET LOCAL idle_in_transaction_session_timeout = "
+            "'30s'; SET LOCAL application_name = " +
+            in_sql_quotes(application_, '\'')));
+        return {};
+    }
+
     Status set_up() {
+        TRY(database_.connect(sink_.connection));
         // An older run may hang in the middle of a transaction, with its locks. Its name sorts before this one.
-        const std::string prefix = "weir " + sink_.id + ' ', run = std::to_string(sink_.run);
-        const std::string application = prefix + std::string(20 - run.size(), '0') + run;
-        TRY(database_.connect(sink_.connection, application));
         TRY(
             database_.run("SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE usename = current_user AND "
                           "application_name LIKE $1 AND application_name < $2 COLLATE \"C\"",
-                          {prefix + '%', application}));
-        TRY(database_.run("SET lock_timeout = '30s'"));
-        TRY(database_.run("SET idle_in_transaction_session_timeout = '30s'"));
-        TRY(database_.run("BEGIN"));
+                          {"weir " + sink_.id + " %", application_}));
+        TRY(begin_transaction());
         TRY(database_.run("SELECT pg_advisory_xact_lock(hashtext('weir_sinks'))"));  // two sinks create one table
+        if (TRY(fields_in(positions_)).empty()) {
+            TRY(database_.run("CREATE TABLE " + positions_ +
+                              " (id text PRIMARY KEY, sink text, log bigint, run bigint, epoch text, position text)"));
+        }
+        const bool is_first_run =
+            TRY(database_.run("SELECT 1 FROM " + positions_ + " WHERE id = $1", {sink_.id})).empty();
         TRY(claim());
         TRY(match_columns());
-        if (is_keyed_) {
-            TRY(database_.run("CREATE TEMP TABLE weir_rows ON COMMIT DELETE ROWS AS SELECT " +
-                              for_each_name(names_, "%") + ", false AS _gone FROM " + table_ + " LIMIT 0"));
-            TRY(database_.run("CREATE TEMP TABLE weir_seen AS SELECT " + for_each_name(key_, "%") + " FROM " + table_ +
-                              " LIMIT 0"));
-        }
+        if (is_keyed_) TRY(find_key());
+        if (is_keyed_) TRY(take_table(is_first_run && !sink_.overwrites));
+        // COPY knows no policies, and cannot write through a view.
+        may_copy_ = !is_keyed_ &&
+                    !TRY(database_.run("SELECT 1 FROM pg_class WHERE oid = to_regclass($1) AND relkind <> 'v' AND "
+                                       "NOT row_security_active(oid)",
+                                       {table_}))
+                         .empty();
         TRY(database_.run("COMMIT"));
         return {};
     }
 
     // None: there is no such table. CREATE IF NOT EXISTS would need the right to create, even if there is.
-    Result<Texts> columns_of(const std::string& table) {
-        return database_.run(
-            "SELECT attname FROM pg_attribute WHERE attrelid = to_regclass($1) AND attnum > 0 AND NOT attisdropped AND "
-            "attgenerated = ''",
-            {table});
+    Result<Fields> fields_in(const std::string& table) {
+        const Texts cells = TRY(database_.run(postgres_columns, {table}));
+        Fields fields;
+        for (std::size_t at = 0; at + 2 < cells.size(); at += 3)
+            fields.push_back({sql_name(cells[at]), PostgresType::named(cells[at + 1]), cells[at + 2] == "t"});
+        return fields;
     }
 
     Status claim() {
-        if (TRY(columns_of(positions_)).empty()) {
-            TRY(database_.run("CREATE TABLE " + positions_ +
-                              " (id text PRIMARY KEY, sink text, log bigint, run bigint, epoch text, position text)"));
-        }
         const Texts claimed = TRY(database_.run(
             "INSERT INTO " + positions_ +
                 " AS w VALUES ($1, $2, $3, $4, $5, '') ON CONFLICT (id) DO UPDATE SET log = $3, run = $4, epoch = $5, "
@@ -228,41 +267,65 @@ class PostgresTarget final : public Target {
         return {};
     }
 
-    std::string definition_of(std::size_t column) const {
-        return sql_name(columns_[column].name) + ' ' + postgres_type(columns_[column].type);
+    // `_key` shows who wrote a row. A table without it is noted in weir_sinks.
+    Status take_table(bool checks) {
+        const bool has_key_column = key_.front().column == columns_.size() - 1;
+        const std::string id = "'table ' || to_regclass($1)::oid";
+        const bool is_taken = !has_key_column && TRY(database_.run("INSERT INTO " + positions_ + " (id) VALUES (" + id +
+                                                                       ") ON CONFLICT DO NOTHING RETURNING 1",
+                                                                   {table_}))
+                                                     .empty();
+        if (!checks || is_taken) return {};
+        const std::string foreign =
+            has_key_column ? " WHERE (" + key_.front().name + "::text LIKE '{%}') IS NOT TRUE" : "";
+        if (TRY(database_.run("SELECT 1 FROM " + table_ + foreign + " LIMIT 1")).empty()) return {};
+        return has_foreign_rows(sink_, "delete them");
+    }
+
+    Result<std::string> definition_of(const Column& column) const {
+        if (const Status fits = check_name_length(column.name); !fits)
+            return Error{Errc::unsupported, fits.error().detail};
+        return sql_name(column.name) + ' ' + postgres_type(column.type);
+    }
+
+    static const Field* find_field(const Fields& fields, const Column& column) {
+        const std::string name = sql_name(column.name.substr(0, postgres_name_bytes_max));  // version 0.2 let it be cut
+        auto at = std::ranges::find(fields, name, &Field::name);
+        if (at == fields.end())
+            at = std::ranges::find_if(
+                fields, [&](const Field& one) { return ::strcasecmp(one.name.c_str(), name.c_str()) == 0; });
+        return at == fields.end() ? nullptr : &*at;
     }
 
     Status match_columns() {
-        constexpr std::size_t name_bytes_max = 63;  // PostgreSQL cuts longer ones
-        Texts present = TRY(columns_of(table_));
+        Fields present = TRY(fields_in(table_));
         if (present.empty()) {
-            Texts definitions(columns_.size());
-            for (std::size_t c = 0; c < columns_.size(); c++)
-                definitions[c] = definition_of(c);
+            Texts definitions;
+            for (const Column& column : columns_)
+                definitions.push_back(TRY(definition_of(column)));
             TRY(database_.run("CREATE TABLE " + table_ + " (" + for_each_name(definitions, "%") +
                               (is_keyed_ ? " PRIMARY KEY)" : ")")));
-            present = TRY(columns_of(table_));
+            present = TRY(fields_in(table_));
         }
         for (std::size_t c = 0; c < columns_.size(); c++) {
-            const std::string name = columns_[c].name.substr(0, name_bytes_max);
-            auto at = std::ranges::find(present, name);
-            if (at == present.end())
-                at = std::ranges::find_if(present,
-                                          [&](auto& one) { return ::strcasecmp(one.c_str(), name.c_str()) == 0; });
-            if (at == present.end()) {
-                if (!columns_[c].is_new) continue;
-                TRY(database_.run("ALTER TABLE " + table_ + " ADD COLUMN " + definition_of(c)));
+            if (columns_[c].is_new && find_field(present, columns_[c]) == nullptr) {
+                TRY(database_.run("ALTER TABLE " + table_ + " ADD COLUMN " + TRY(definition_of(columns_[c]))));
+                present = TRY(fields_in(table_));
             }
-            used_.push_back(c);
-            names_.push_back(sql_name(at == present.end() ? columns_[c].name : *at));
+            if (const Field* found = find_field(present, columns_[c]))
+                fields_.emplace_back(*found).column = c;
+            else if (c < sink_.relation.columns.size())
+                left_out_.push_back(columns_[c].name);
         }
-        if (used_.empty()) return unusable("has no column of the same name as one of the sink's");
-        if (!is_keyed_) return {};
+        return fields_.empty() ? unusable("has no column of the same name as one of the sink's") : Status();
+    }
+
+    Status find_key() {
         for (const std::size_t c : sink_.relation.key) {
-            if (name_in_table(c).empty()) return unusable("lacks the key column " + columns_[c].name);
-            key_.push_back(name_in_table(c));
+            if (field_of(c) == nullptr) return unusable("lacks the key column " + columns_[c].name);
+            key_.push_back(*field_of(c));
         }
-        if (used_.back() == columns_.size() - 1) key_ = {names_.back()};
+        if (const Field* whole = field_of(columns_.size() - 1)) key_ = {*whole};
         return key_.empty() ? unusable("needs the column _key text PRIMARY KEY") : Status();
     }
 
@@ -270,93 +333,170 @@ class PostgresTarget final : public Target {
         return {Errc::unsupported, "the table " + table_ + ' ' + why + "; change it, then use RESUME SINK"};
     }
 
-    std::string name_in_table(std::size_t column) const {  // "": the table lacks it
-        const auto at = std::ranges::find(used_, column);
-        return at == used_.end() ? "" : names_[static_cast<std::size_t>(at - used_.begin())];
-    }
-
-    std::string same_key() const { return for_each_name(key_, "t.% = r.%", " AND "); }
-
     template <class Work>
     Status transaction(std::string after, const Work& work) {
-        const auto attempt = [&]() -> Status {
-            TRY(database_.run("BEGIN"));
-            const Texts moved = TRY(database_.run(
+        const auto move_position = [&]() -> Result<Texts> {
+            TRY(begin_transaction());
+            return database_.run(
                 "UPDATE " + positions_ +
                     " SET position = $1 WHERE id = $2 AND log = $3 AND run = $4 AND position = $5 RETURNING 1",
-                {after, sink_.id, std::to_string(sink_.log), std::to_string(sink_.run), position_}));
-            if (moved.empty()) return superseded();
+                {after, sink_.id, std::to_string(sink_.log), std::to_string(sink_.run), position_});
+        };
+        const auto attempt = [&]() -> Status {
+            const Result<Texts> moved = move_position();
+            if (!moved) return Error{Errc::io, moved.error().detail};  // no row is at fault
+            if (moved.value().empty()) return superseded();
             TRY(work());
             TRY(database_.run("COMMIT"));
             return {};
         };
         Status done = attempt();
         if (done) position_ = std::move(after);
-        if (!done && done.error().code == Errc::invalid_argument) TRY(database_.run("ROLLBACK"));
+        if (!done) (void)database_.run("ROLLBACK");  // if the connection is gone, the next statement says so
         return done;
     }
 
+    // False for NULL.
+    bool append_cell(std::string& out, const Row& row, const Field& field) const {
+        const std::size_t own = sink_.relation.columns.size();
+        const store::Value value =
+            field.column < own ? row.values[field.column]
+            : is_keyed_        ? store::Value::of(row.key.value_or(""))
+                               : store::Value::of(field.column == own ? std::int64_t{row.partition} : row.offset);
+        return append_postgres_value(out, columns_[field.column].type, value, field.type);
+    }
+
+    void append_copy_line(std::string& out, const Row& row, const Fields& fields) {
+        for (const Field& field : fields) {
+            cell_.clear();
+            if (append_cell(cell_, row, field))
+                append_copy_text(out, cell_);
+            else
+                out += "\\N";
+            out += '\t';
+        }
+        out.back() = '\n';
+    }
+
+    // COPY cannot ask for a default.
+    bool can_copy(std::span<const Row> rows) {
+        return may_copy_ && std::ranges::none_of(fields_, [&](const Field& field) {
+                   return field.fills_missing && std::ranges::any_of(rows, [&](const Row& row) {
+                              cell_.clear();
+                              return !append_cell(cell_, row, field);
+                          });
+               });
+    }
+
     Status copy(std::span<const Row> rows) {
-        TRY(database_.run("COPY " + (is_keyed_ ? "pg_temp.weir_rows" : table_) + " (" + for_each_name(names_, "%") +
-                          (is_keyed_ ? ", _gone" : "") + ") FROM STDIN"));
+        TRY(database_.run("COPY " + table_ + " (" + for_each_name(names_of(fields_), "%") + ") FROM STDIN"));
         std::string text;
         for (const Row& row : rows) {
-            for (const std::size_t column : used_) {
-                append_cell(text, row, column);
-                text += '\t';
-            }
-            if (is_keyed_) text += row.is_deleted ? "t\t" : "f\t";
-            text.back() = '\n';
-            if (text.size() < 64 * limits::kib && &row != &rows.back()) continue;
+            append_copy_line(text, row, fields_);
+            if (text.size() < copy_piece_bytes && &row != &rows.back()) continue;
             database_.send(text);  // the server works on it while the next piece is made
             text.clear();
         }
         return database_.end_copy();
     }
 
-    void append_cell(std::string& out, const Row& row, std::size_t column) const {
-        if (const std::size_t own = sink_.relation.columns.size(); column >= own) {
-            if (is_keyed_) return append_copy_text(out, row.key.value_or(""));
-            return append_integer(out, column == own ? row.partition : row.offset);
+    // Appends "($1, NULL, $2)".
+    Status append_tuple(std::string& out, Texts& parameters, const Row& row, const Fields& fields) const {
+        for (const Field& field : fields) {
+            out += &field == &fields.front() ? '(' : ',';
+            std::string cell;
+            if (append_cell(cell, row, field)) {
+                if (cell.find('\0') != std::string::npos)
+                    return Error{Errc::invalid_argument, "PostgreSQL cannot store the NUL character in " + field.name};
+                parameters.push_back(std::move(cell));
+                append_integer(out += '$', std::ssize(parameters));
+            } else if (!row.is_deleted && std::ranges::count(key_, field) > 0) {
+                return Error{Errc::invalid_argument,
+                             "the key column " + field.name +
+                                 " is NULL; for such rows the table needs the column _key text PRIMARY KEY"};
+            } else {
+                out += field.fills_missing && &fields == &fields_ ? "DEFAULT" : "NULL";
+            }
         }
-        const store::Value& value = row.values[column];
-        const Type type = columns_[column].type;
-        if (value.type == store::ValueType::null) {
-            out += "\\N";
-        } else if (type == Type::json && (is_keyed_ || value.type != store::ValueType::text)) {
-            std::string json;
-            append_json(json, type, value);
-            append_copy_text(out, json);
-        } else if (value.type == store::ValueType::blob) {
-            out += "\\\\x" + to_hex(value.text);
-        } else if (value.type == store::ValueType::text) {
-            append_copy_text(out, value.text);
-        } else {
-            append_plain(out, type, value);
-        }
+        out += ')';
+        return {};
     }
 
-    Status merge(const Batch& batch) {
-        const std::string all = for_each_name(names_, "%"), key = for_each_name(key_, "%");
-        const std::string rows = " FROM pg_temp.weir_rows WHERE NOT _gone";
-        if (std::ranges::any_of(batch.rows, &Row::is_deleted))
-            TRY(database_.run("DELETE FROM " + table_ + " t USING pg_temp.weir_rows r WHERE r._gone AND " +
-                              same_key()));
-        TRY(database_.run("INSERT INTO " + table_ + " (" + all + ") SELECT " + all + rows + " ON CONFLICT (" + key +
-                          ") DO UPDATE SET " + for_each_name(names_, "% = excluded.%")));
-        if (batch.is_snapshot) TRY(database_.run("INSERT INTO pg_temp.weir_seen SELECT " + key + rows));
+    // Runs `head` TUPLE, TUPLE... `tail` for the rows that are deleted, or for the others.
+    Status run_for_rows(std::span<const Row> rows, bool of_deleted, const std::string& head, const std::string& tail) {
+        const Fields& fields = of_deleted ? key_ : fields_;
+        const std::size_t rows_max =
+            std::min(postgres_parameters_max / fields.size(), of_deleted ? deletions_max : rows.size());
+        for (auto row = rows.begin(); row != rows.end();) {
+            std::string text = head;
+            Texts parameters;
+            std::size_t count = 0;
+            for (; row != rows.end() && count < rows_max; ++row) {
+                if (row->is_deleted != of_deleted) continue;
+                if (count++ > 0) text += ',';
+                TRY(append_tuple(text, parameters, *row, fields));
+            }
+            if (count > 0) TRY(database_.run(text + tail, parameters));
+        }
         return {};
+    }
+
+    Status insert(std::span<const Row> rows) {
+        Fields changed = fields_;
+        std::erase_if(changed, [this](const Field& field) { return std::ranges::count(key_, field) > 0; });
+        const std::string action =
+            changed.empty() ? "NOTHING" : "UPDATE SET " + for_each_name(names_of(changed), "% = excluded.%");
+        return run_for_rows(rows, false,
+                            "INSERT INTO " + table_ + " (" + for_each_name(names_of(fields_), "%") +
+                                ") OVERRIDING SYSTEM VALUE VALUES ",
+                            is_keyed_ ? " ON CONFLICT (" + for_each_name(names_of(key_), "%") + ") DO " + action : "");
+    }
+
+    std::string where_key_in() const {
+        return " FROM " + table_ + " WHERE (" + for_each_name(names_of(key_), "%") + ") IN (";
+    }
+
+    // A key that its column cannot hold is not in the table, so there is nothing to delete.
+    Status remove(std::span<const Row> rows) {
+        if (rows.size() == 1 && rows.front().is_deleted) {
+            TRY(database_.run("SAVEPOINT weir_key"));
+            if (!TRY(has_key_of(rows.front()))) {
+                TRY(database_.run("ROLLBACK TO weir_key"));
+                return {};
+            }
+        }
+        return run_for_rows(rows, true, "DELETE" + where_key_in(), ")");
+    }
+
+    Result<bool> has_key_of(const Row& row) {
+        std::string text = "SELECT 1" + where_key_in();
+        Texts parameters;
+        if (!append_tuple(text, parameters, row, key_)) return false;
+        const Result<Texts> found = database_.run(text + ')', parameters);
+        if (found || found.error().code == Errc::invalid_argument) return found && !found.value().empty();
+        return Error{Errc::io, found.error().detail};
+    }
+
+    Status note_seen(std::span<const Row> rows, bool also_deleted) {
+        std::string text;
+        for (const Row& row : rows)
+            if (also_deleted || !row.is_deleted) append_copy_line(text, row, key_);
+        const Status noted = seen_.add(sink_.scratch_dir, text);
+        return noted ? noted : Error{Errc::conflict, noted.error().detail};  // the pass cannot go on
     }
 
     const Sink& sink_;
     const bool is_keyed_;
     std::vector<Column> columns_;  // the relation's, then those that this target adds
     std::string table_, positions_;
-    Postgres database_;
-    std::string position_;           // as the database has it
-    std::vector<std::size_t> used_;  // the columns that the table has
-    Texts names_;                    // their names there, quoted
-    Texts key_;
+    std::string application_;  // the name of this run's transactions
+    PostgresClient database_;
+    std::string position_;  // as the database has it
+    Fields fields_, key_;   // those that get values
+    Texts left_out_;
+    bool may_copy_ = false;
+    SeenKeys seen_;
+    std::string cell_;
 };
 
 }  // namespace
@@ -365,9 +505,18 @@ std::unique_ptr<Target> postgres_target(const Sink& sink) {
     return std::make_unique<PostgresTarget>(sink);
 }
 
+Status check_postgres_names(const std::string& target, const std::vector<std::string>& columns) {
+    const std::size_t dot = target.find('.');
+    TRY(check_name_length(target.substr(0, dot)));
+    TRY(check_name_length(target.substr(dot + 1)));
+    for (const std::string& name : columns)
+        TRY(check_name_length(name));
+    return {};
+}
+
 Result<std::string> test_postgres(const connection::Connection& connection) {
-    Postgres database;
-    TRY(database.connect(connection, "weir"));
+    PostgresClient database;
+    TRY(database.connect(connection));
     const Texts found = TRY(database.run(
         "SELECT 'PostgreSQL ' || current_setting('server_version') WHERE NOT pg_is_in_recovery() AND "
         "(to_regclass('weir_sinks') IS NOT NULL OR EXISTS (SELECT FROM pg_namespace WHERE nspname !~ '^pg_' AND "

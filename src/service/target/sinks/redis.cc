@@ -4,6 +4,7 @@
 //   TARGET:KEY        a hash for each row of a view
 //   weir:ID           the sink's run and position
 //   weir:ID:rows      for each of those hashes, the pass that wrote it and its window
+//   weir:targets      the targets that sinks of views have taken
 #include "target/detail/redis_client.h"
 #include "target/sinks/sinks.h"
 #include "target/values.h"
@@ -18,6 +19,13 @@ if was[1] == ARGV[1] and tonumber(was[2]) >= tonumber(ARGV[2]) then return 'supe
 local position = was[3] == ARGV[3] and was[4] or ''
 redis.call('HSET', KEYS[1], 'log', ARGV[1], 'run', ARGV[2], 'epoch', ARGV[3], 'position', position)
 return position
+)lua";
+
+// One step of the search for keys that no sink wrote. ARGV: log, run, target, its keys as a pattern, SCAN's cursor.
+constexpr const char* redis_find_foreign = R"lua(
+if redis.call('HGET', KEYS[1], 'run') or redis.call('HGET', 'weir:targets', ARGV[3]) then return '0' end
+local found = redis.call('SCAN', ARGV[5], 'MATCH', ARGV[4], 'COUNT', 10000)
+return #found[2] > 0 and 'found' or found[1]
 )lua";
 
 // The other scripts stand between these two. ARGV: log, run, position before, position after, then their own.
@@ -60,6 +68,7 @@ class RedisTarget final : public Target {
 
     Result<std::optional<Position>> begin() override {
         TRY(client_.connect(sink_.connection));
+        if (is_keyed_) TRY(take_target());
         position_ = TRY(run(script(redis_claim).add(sink_.epoch)));
         return stored_position(position_);
     }
@@ -87,6 +96,20 @@ class RedisTarget final : public Target {
     }
 
   private:
+    Status take_target() {
+        std::string pattern;
+        for (const char letter : sink_.target)
+            pattern += {'\\', letter};
+        pattern += ":*";
+        for (std::string cursor; !sink_.overwrites && cursor != "0";) {
+            cursor =
+                TRY(run(script(redis_find_foreign).add(sink_.target).add(pattern).add(cursor.empty() ? "0" : cursor)));
+            if (cursor == "found") return has_foreign_rows(sink_, "replace or delete those that have one of its keys");
+        }
+        TRY(run(RedisCommand().add("HSET").add("weir:targets").add(sink_.target).add(sink_.name)));
+        return {};
+    }
+
     RedisCommand script(const std::string& text) const {
         const std::string own = "weir:" + sink_.id;
         RedisCommand command;

@@ -5,6 +5,7 @@
 
 #include <memory>
 #include <string>
+#include <vector>
 
 namespace weir::target {
 
@@ -22,6 +23,14 @@ Result<std::string> test_mongo(const connection::Connection& connection);
 Result<std::string> test_kafka(const connection::Connection& connection);
 Result<std::string> test_webhook(const connection::Connection& connection);
 Result<std::string> test_files(const connection::Connection& connection);
+
+Status check_postgres_names(const std::string& target, const std::vector<std::string>& columns);
+
+// `loss`: what the sink would do to those rows.
+inline Error has_foreign_rows(const Sink& sink, const std::string& loss) {
+    return {Errc::unsupported, sink.target + " has rows that no sink of a view or table wrote, and this sink would " +
+                                   loss + ". Use another target, or allow it: RESUME SINK " + sink.name + " OVERWRITE"};
+}
 
 inline Error superseded() {
     return {Errc::conflict, "the position in the target has changed: another run has taken over, or it was reset"};

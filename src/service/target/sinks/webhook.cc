@@ -27,8 +27,12 @@ class WebhookTarget final : public Target {
         if (is_keyed) message.headers = {{"weir-index", batch.index}, {"weir-pass", batch.pass}};
         Status sent = send(std::move(message));
         if (sent || sent.error().code != Errc::invalid_argument) return sent;
-        // Many receivers answer 400 to a wrong signature. The rows are at fault only if an empty batch is accepted.
-        return send({batch.id + "-probe", "[]"}) ? std::move(sent) : Error{Errc::io, sent.error().detail};
+        // A receiver may answer so to everything, for example to a wrong signature. The rows are at fault only if an
+        // empty batch is accepted.
+        const Status probed = send({batch.id + "-probe", "[]"});
+        if (probed) return sent;
+        if (probed.error().code != Errc::invalid_argument) return Error{Errc::io, probed.error().detail};
+        return Error{Errc::forbidden, sent.error().detail + "; it also refuses an empty batch"};
     }
 
     // Only the receiver knows which rows it has.
@@ -41,6 +45,8 @@ class WebhookTarget final : public Target {
             !sent && (sent.error().code == Errc::invalid_argument || sent.error().code == Errc::too_large);
         return is_refused ? Status() : sent;  // a receiver that takes no empty batch does not sweep
     }
+
+    std::int64_t retry_after_ms() const override { return sender_.retry_after_ms(); }
 
   private:
     Status send(connection::WebhookMessage message) {

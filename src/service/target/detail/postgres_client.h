@@ -1,0 +1,42 @@
+// A connection to PostgreSQL. It keeps nothing in the session, so a pooler may give each transaction another one.
+// Errors say what target.h needs to know about refused rows. Calls block. Owner: one thread.
+#pragma once
+
+#include "base/result.h"
+#include "connection/connection.h"
+
+#include <string>
+#include <string_view>
+#include <vector>
+
+struct pg_conn;
+struct pg_result;
+
+namespace weir::target {
+
+class PostgresClient {
+  public:
+    using Texts = std::vector<std::string>;
+
+    PostgresClient() = default;
+    PostgresClient(const PostgresClient&) = delete;
+    PostgresClient& operator=(const PostgresClient&) = delete;
+    ~PostgresClient();
+
+    Status connect(const connection::Connection& to);
+    // These return all cells of the result, row by row.
+    Result<Texts> run(const std::string& text, const Texts& parameters = {});
+    Result<Texts> run_script(const std::string& statements);
+
+    // COPY ... FROM STDIN: run() it, send() its text, then end_copy(), which also reports a failure to send.
+    void send(std::string_view text);
+    Status end_copy();
+
+  private:
+    Result<Texts> finish(pg_result* result);
+    Error failure(const pg_result* result) const;
+
+    pg_conn* link_ = nullptr;
+};
+
+}  // namespace weir::target

@@ -1,0 +1,162 @@
+#include "target/postgres_values.h"
+
+#include "base/encodings.h"
+#include "base/number_text.h"
+#include "record/json_string.h"
+#include "record/json_syntax.h"
+#include "record/time.h"
+#include "target/values.h"
+
+#include <nlohmann/json.hpp>
+
+#include <algorithm>
+#include <array>
+#include <cmath>
+#include <optional>
+#include <utility>
+
+namespace weir::target {
+namespace {
+
+using PostgresKind = PostgresType::Kind;
+
+constexpr std::string_view json_spaces = " \t\r\n";
+
+// The length of the value that valid JSON begins with.
+std::size_t json_value_size(std::string_view json) {
+    if (json.front() != '"' && json.front() != '{' && json.front() != '[')
+        return std::min(json.find_first_of(",] \t\r\n"), json.size());
+    std::size_t at = 0, depth = 0;
+    bool is_in_string = false;
+    do {
+        const char c = json[at++];
+        if (c == '"') is_in_string = !is_in_string;
+        if (is_in_string && c == '\\') at++;
+        if (!is_in_string && (c == '{' || c == '[')) depth++;
+        if (!is_in_string && (c == '}' || c == ']')) depth--;
+    } while (is_in_string || depth > 0);
+    return at;
+}
+
+// What a JSON string says; any other value as it is written, so that numbers keep their digits.
+std::string json_content(std::string_view json) {
+    const nlohmann::json parsed =
+        json.starts_with('"') ? nlohmann::json::parse(json, nullptr, false) : nlohmann::json();
+    return parsed.is_string() ? parsed.get<std::string>() : std::string(json);
+}
+
+void append_text_as(std::string& out, std::string_view text, PostgresKind to) {
+    const bool is_numeric = to == PostgresKind::integer || to == PostgresKind::number;
+    if (is_numeric && (text == "true" || text == "false")) {
+        out += text == "true" ? '1' : '0';
+    } else if (const std::size_t dot = text.find('.'); (to == PostgresKind::integer || to == PostgresKind::boolean) &&
+                                                       dot != std::string_view::npos &&
+                                                       text.find_first_not_of('0', dot + 1) == std::string_view::npos) {
+        out += text.substr(0, dot);
+    } else if (to == PostgresKind::time && number_from<double>(text)) {  // read as a TIMESTAMP column would
+        const std::optional<std::int64_t> time_ms = record::parse_time(text);
+        out += time_ms ? record::format_rfc3339(*time_ms) : std::string(text);
+    } else if (to == PostgresKind::bytes && !text.starts_with("\\x")) {
+        append_hex(out += "\\x", text);
+    } else {
+        out += text;
+    }
+}
+
+// ["a",null] becomes {"a",NULL}. Inner arrays become dimensions, unless the elements are JSON.
+void append_array(std::string& out, std::string_view json, PostgresKind to) {
+    std::string element;
+    for (bool is_first = true; !json.empty(); is_first = false) {
+        const char c = json.front();
+        const bool opens = c == '[' && (is_first || to != PostgresKind::json);
+        if (opens || c == ']' || c == ',' || json_spaces.find(c) != std::string_view::npos) {
+            if (opens || c == ']' || c == ',') out += opens ? '{' : c == ']' ? '}' : ',';
+            json.remove_prefix(1);
+            continue;
+        }
+        const std::string_view value = json.substr(0, json_value_size(json));
+        json.remove_prefix(value.size());
+        if (value == "null") {
+            out += "NULL";
+            continue;
+        }
+        element.clear();
+        append_text_as(element, to == PostgresKind::json ? std::string(value) : json_content(value), to);
+        out += '"';
+        for (const char letter : element) {
+            if (letter == '"' || letter == '\\') out += '\\';
+            out += letter;
+        }
+        out += '"';
+    }
+}
+
+bool append_text_value(std::string& out, Type from, std::string_view text, PostgresType to) {
+    const std::string_view json = text.substr(std::min(text.find_first_not_of(json_spaces), text.size()));
+    if (to.is_array && json.starts_with('[') && record::is_json(json)) {
+        append_array(out, json, to.kind);
+    } else if (to.kind == PostgresKind::json && !to.is_array && !record::is_json(text)) {
+        record::append_json_string(text, out);
+    } else if (from == Type::json &&
+               (to.is_array || (to.kind != PostgresKind::json && to.kind != PostgresKind::text))) {
+        if (json == "null") return false;
+        append_text_as(out, json_content(json), to.is_array ? PostgresKind::text : to.kind);
+    } else {
+        append_text_as(out, text, to.is_array ? PostgresKind::text : to.kind);
+    }
+    return true;
+}
+
+}  // namespace
+
+PostgresType PostgresType::named(std::string_view name) {
+    using enum PostgresType::Kind;
+    constexpr auto kinds = std::to_array<std::pair<std::string_view, PostgresKind>>({{"text", text},
+                                                                                     {"varchar", text},
+                                                                                     {"bpchar", text},
+                                                                                     {"citext", text},
+                                                                                     {"int2", integer},
+                                                                                     {"int4", integer},
+                                                                                     {"int8", integer},
+                                                                                     {"numeric", number},
+                                                                                     {"float4", number},
+                                                                                     {"float8", number},
+                                                                                     {"bool", boolean},
+                                                                                     {"timestamp", time},
+                                                                                     {"timestamptz", time},
+                                                                                     {"date", time},
+                                                                                     {"json", json},
+                                                                                     {"jsonb", json},
+                                                                                     {"bytea", bytes}});
+    const bool of_array = name.starts_with('_');
+    const auto known =
+        std::ranges::find(kinds, name.substr(of_array ? 1 : 0), [](const auto& one) { return one.first; });
+    return {known == kinds.end() ? other : known->second, of_array};
+}
+
+bool append_postgres_value(std::string& out, Type from, const store::Value& value, PostgresType to) {
+    constexpr double integer_max = 9e18;
+    if (value.type == store::ValueType::null) return false;
+    if (value.type == store::ValueType::text) return append_text_value(out, from, value.text, to);
+    const bool is_real = value.type == store::ValueType::real;
+    const bool is_numeric = to.kind == PostgresKind::integer || to.kind == PostgresKind::number;
+    if (to.kind == PostgresKind::json) {
+        append_json(out, from, value);
+    } else if (value.type == store::ValueType::blob) {
+        append_hex(out += "\\x", value.text);
+    } else if (is_numeric && !is_real) {
+        append_integer(out, value.integer);  // also a BOOLEAN, and a TIMESTAMP in milliseconds
+    } else if (is_real && (to.kind == PostgresKind::integer || to.kind == PostgresKind::boolean) &&
+               std::trunc(value.real) == value.real && std::abs(value.real) < integer_max) {
+        append_integer(out, static_cast<std::int64_t>(value.real));
+    } else if (to.kind == PostgresKind::time && from != Type::timestamp) {
+        std::string number;
+        append_plain(number, from, value);
+        append_text_as(out, number, to.kind);
+    } else {
+        append_plain(out, from, value);
+    }
+    return true;
+}
+
+}  // namespace weir::target
