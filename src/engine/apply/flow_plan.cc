@@ -331,7 +331,7 @@ Result<FlowPlan> plan_flow(const record::Stream& source, const sql::CreateView& 
 }
 
 Result<sql::CreateStream> settle_flow(sql::CreateStream statement, const sql::CreateStream* present,
-                                      const sql::FindStream& find) {
+                                      const sql::FindStream& find, Format) {
     const sql::CreateStream sent = statement;
     sql::FlowQuery& query = *statement.query;
     const record::StreamPtr source = TRY(source_of(query, find));

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "apply/view_plan.h"
+#include "base/format.h"
 #include "base/result.h"
 #include "record/stream.h"
 #include "sql/joined_row.h"
@@ -39,6 +40,7 @@ struct ProjectionPlan {
     std::shared_ptr<const record::RegisteredSchemas> registered;  // with it, an encoded event is kept as its JSON
     std::vector<stream::Input> values;                            // else one for each of `columns`
     std::vector<record::Column> columns;
+    bool checks_integers = false;  // a value beyond an INTEGER column makes a dead letter
 };
 
 struct FlowPlan {
@@ -48,6 +50,7 @@ struct FlowPlan {
     std::optional<stream::IntervalJoinPlan> stream_join;  // of its two inputs; then `joins` has only the schema
     ProjectionPlan projection;                            // of a derived stream, and of a table that a stream feeds
     ViewPlan view;                                        // of a view; a table has its columns here
+    std::vector<sql::Printed> printed;                    // its expressions
 };
 
 // `statement` is settled. Errors: not_found, invalid_argument, forbidden, unsupported; with a position in the text that
@@ -58,6 +61,6 @@ Result<FlowPlan> plan_flow(const record::Stream& source, const sql::CreateView& 
 // CREATE ... AS SELECT as it was sent, to the definition that is stored: with its columns, and with what it takes over
 // from its source. `present`: the definition that it replaces, or null. Errors: as plan_flow().
 Result<sql::CreateStream> settle_flow(sql::CreateStream statement, const sql::CreateStream* present,
-                                      const sql::FindStream& find);
+                                      const sql::FindStream& find, Format in_force = Format::v3);
 
 }  // namespace weir::apply

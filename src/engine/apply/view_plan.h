@@ -3,6 +3,7 @@
 
 #include "base/result.h"
 #include "record/stream.h"
+#include "sql/flow_expressions.h"
 #include "sql/rewrite.h"
 #include "sql/statement.h"
 #include "stream/aggregation.h"
@@ -28,5 +29,7 @@ struct ViewPlan {
 // `statement` is settled. Errors: invalid_argument (no such column, an expression that does not compile), forbidden
 // (not deterministic); with the place in the text that `statement` was parsed from.
 Result<ViewPlan> plan_view(const record::Stream& stream, const sql::CreateView& statement);
+Result<ViewPlan> plan_view(const record::Stream& stream, const sql::CreateView& statement,
+                           sql::FlowExpressions& expressions);
 
 }  // namespace weir::apply

@@ -408,7 +408,8 @@ class QueryWorker {
         if (!ran) return in_users_text(std::move(ran).error());
         if (!sink.fault().empty()) return Error{Errc::too_large, sink.fault()};
         sink.finish();
-        Done done{catalog_->applied(), ran.value(), query.warnings};
+        Done done{catalog_->applied(), ran.value(), TRY(catalog_->unknown_members(query.members))};
+        done.warnings.insert(done.warnings.end(), query.warnings.begin(), query.warnings.end());
         for (std::string& warning : reader_->warnings())
             done.warnings.push_back(std::move(warning));
         return done;

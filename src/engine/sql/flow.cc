@@ -3,6 +3,8 @@
 #include "record/time.h"
 #include "sql/tokens.h"
 
+#include <algorithm>
+
 namespace weir::sql {
 
 bool FlowQuery::is_whole_event() const {
@@ -25,6 +27,16 @@ std::string joins_text(const std::string& alias, const std::vector<Join>& joins)
     return out;
 }
 
+std::string semantics_text(int semantics, const std::vector<Printed>& printed) {
+    std::string out = " SEMANTICS " + std::to_string(semantics);
+    for (const Printed& one : printed) {
+        out +=
+            (&one == printed.data() ? " PRINTED (" : ", ") + quote_string(one.written) + " " + quote_string(one.type);
+        if (one.sql != one.written) out += " AS " + quote_string(one.sql);
+    }
+    return printed.empty() ? out : out + ")";
+}
+
 std::string query_text(const FlowQuery& query) {
     std::string out = " AS SELECT ";
     for (const FlowItem& item : query.items) {
@@ -43,7 +55,7 @@ std::string query_text(const FlowQuery& query) {
     if (query.lateness_ms) out += " LATENESS " + record::format_duration(*query.lateness_ms);
     if (query.retain_ms) out += " RETAIN " + record::format_duration(*query.retain_ms);
     if (query.retain_bytes) out += " MAX " + format_size(*query.retain_bytes);
-    return out + (query.from_now ? " FROM NOW" : "") + " SEMANTICS 3";
+    return out + (query.from_now ? " FROM NOW" : "") + semantics_text(std::max(query.semantics, 3), query.printed);
 }
 
 }  // namespace weir::sql

@@ -18,6 +18,14 @@ struct Placed {
     Places places = {};
 };
 
+// What the binder made of one of a flow's expressions when the flow was defined. From SEMANTICS 4 on, a definition
+// stores these, so no later rule of the binder can change the flow.
+struct Printed {
+    std::string written;
+    std::string type;  // as in a TableShape
+    std::string sql;   // for SQLite
+};
+
 constexpr std::size_t joins_max = 8;
 
 // The last column of a table's stream of changes. It is no column of the table's rows.
@@ -50,6 +58,8 @@ struct FlowQuery {
     std::optional<std::int64_t> lateness_ms;
     std::int64_t lateness_position = -1;
     bool from_now = false;
+    int semantics = 0;  // SEMANTICS: see view_semantics; 0: not said
+    std::vector<Printed> printed;
     // As they were sent behind the SELECT. A stored definition has them with its columns.
     std::vector<Placed> primary_key;
     std::optional<std::int64_t> retain_ms, retain_bytes;
@@ -60,6 +70,8 @@ struct FlowQuery {
 
 // " o LEFT JOIN products p ON ...": what follows the first source.
 std::string joins_text(const std::string& alias, const std::vector<Join>& joins);
+// " SEMANTICS 4 PRINTED (...)"
+std::string semantics_text(int semantics, const std::vector<Printed>& printed);
 // " AS SELECT ...", canonical.
 std::string query_text(const FlowQuery& query);
 

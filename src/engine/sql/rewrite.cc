@@ -169,7 +169,7 @@ Result<RewrittenQuery> with_comparisons(std::string_view text, const Scopes::Fin
                          cursor.token(name.span.last - 1).end(), name.text});
     }
     RewrittenQuery out;
-    TRY(convert_compared(cursor, scopes, view_semantics, edits, out.warnings));
+    TRY(convert_compared(cursor, scopes, 3, edits, out.warnings));
     BucketBounds(cursor, scopes, edits).find();
     keep_names(text, cursor, scopes, edits);
     quote_qualifiers(cursor, scopes, edits);
@@ -193,6 +193,11 @@ Result<RewrittenQuery> rewrite_query(std::string_view text,
     query.value().positions = through(query.value().positions, meant.places);
     query.value().warnings.insert(query.value().warnings.begin(), warnings.begin(), warnings.end());
     return query;
+}
+
+std::string shown_type(std::string_view type) {
+    if (type == real_duration) return "REAL";
+    return std::string(type == some_date ? "TEXT" : type.ends_with('?') ? "" : type);
 }
 
 std::size_t RewrittenQuery::user_position(std::size_t rewritten) const {

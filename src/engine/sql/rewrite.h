@@ -1,5 +1,4 @@
-// User SQL to what SQLite runs: names with '.' or '-' are quoted, `sys.x` becomes one name, a TIMESTAMP column that is
-// compared with a text literal or parameter is compared in time, and text from JSON with a number as a number.
+// User SQL to what SQLite runs, and the types of what it gives. binder/binder.h does the work.
 #pragma once
 
 #include "base/result.h"
@@ -8,6 +7,7 @@
 #include "sql/statement.h"
 
 #include <cstddef>
+#include <cstdint>
 #include <functional>
 #include <string>
 #include <string_view>
@@ -30,11 +30,11 @@ inline constexpr std::string_view some_text = "TEXT?";
 inline constexpr std::string_view some_date = "DATE?";
 inline constexpr std::string_view some_duration = "DURATION?";
 inline constexpr std::string_view real_duration = "REAL DURATION?";  // such as an average
-// What people are told: a column of these has no single type, except a day and a real_duration.
-inline std::string shown_type(std::string_view type) {
-    if (type == real_duration) return "REAL";
-    return std::string(type == some_date ? "TEXT" : type.ends_with('?') ? "" : type);
-}
+// A condition and a JSON document that are computed. Results show them as 1 or 0, and as a string.
+inline constexpr std::string_view some_condition = "CONDITION?";
+inline constexpr std::string_view some_document = "DOCUMENT?";
+// What people are told. Empty: the values have no single type.
+std::string shown_type(std::string_view type);
 
 // What the catalog knows of a name: its columns and their types ("TIMESTAMP", ...). Empty: no such table.
 struct TableShape {
@@ -50,7 +50,7 @@ struct TableShape {
 TableShape stream_shape(const std::string& name, const record::Schema& schema);
 TableShape view_shape(const CreateView& view, const record::Schema& schema);
 // The type of an expression over one table's columns, as far as its text tells; else "".
-std::string expression_type(const std::string& text, const TableShape& shape, int semantics = view_semantics);
+std::string expression_type(const std::string& text, const TableShape& shape, int semantics = 3);
 // Whether this aggregate of lengths of time is a length of time.
 bool keeps_duration(AggregateKind kind);
 bool is_hidden_column(std::string_view name);
@@ -60,6 +60,13 @@ void explain_hidden_column(Error& error);
 
 constexpr std::size_t warnings_max = 8;  // about a statement's text
 
+// A member of a stream's `payload` that a query reads by its bare name.
+struct Member {
+    std::string stream;
+    std::string name;  // "user.id"
+    bool operator==(const Member&) const = default;
+};
+
 struct RewrittenQuery {
     std::string sql;
     // Catalog names that the text mentions (streams, views, sys.x), as the catalog writes them; each once.
@@ -68,18 +75,37 @@ struct RewrittenQuery {
     std::vector<std::string> column_types;
     Places positions;                   // of `sql` in the user's text, for error messages
     std::vector<std::string> warnings;  // where the text may not mean what its author thinks
+    std::vector<Member> members;
     std::size_t user_position(std::size_t rewritten) const;
 };
 
-// `find` looks a name up in the catalog (exact, then case-insensitive); what it returns must stay until it is called
-// again. Errors: invalid_argument (unbalanced quotes, not one statement, not a read, a TIMESTAMP compared with what is
-// no time, ago() or bucket() of what is no duration), unsupported (a window outside of a view), too_large.
-Result<RewrittenQuery> rewrite_query(std::string_view text,
-                                     const std::function<const TableShape*(std::string_view name)>& find);
+// Looks a name up in the catalog (exact, then case-insensitive). What it returns must stay until it is called again.
+using FindShape = std::function<const TableShape*(std::string_view name)>;
+
+// If the text parses, `find` is asked about each table in it. Errors: invalid_argument (syntax, not a read, a TIMESTAMP
+// compared with what is no time, ago() or bucket() of what is no duration), unsupported (a window outside of a view),
+// too_large.
+Result<RewrittenQuery> rewrite_query(std::string_view text, const FindShape& find);
+
+// What an expression is used as.
+enum class Role : std::uint8_t {
+    value,
+    condition,
+    distinct,  // the argument of count(DISTINCT ...), which may be a row
+    member,    // a column of type ANY in a derived event: x ->> 'a' gives the member's JSON
+};
+
+struct BoundExpression {
+    Placed text;       // for SQLite
+    std::string type;  // as in a TableShape
+};
+
+Result<BoundExpression> bind_expression(std::string_view text, const TableShape& shape, int semantics,
+                                        Role role = Role::value);
 
 // The same for an expression over one table's columns (view WHERE, aggregate arguments, CHECK). `places`, where given:
 // of the result in `text`. `semantics`: that of the view or CHECK, see view_semantics.
 Result<std::string> rewrite_expression(std::string_view text, const TableShape& shape, Places* places = nullptr,
-                                       int semantics = view_semantics);
+                                       int semantics = 3);
 
 }  // namespace weir::sql

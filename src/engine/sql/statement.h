@@ -151,6 +151,7 @@ struct CreateView {
     Sent sent = {};
     std::string alias = {};  // of the stream; empty: none
     std::vector<Join> joins = {};
+    std::vector<Printed> printed = {};
 };
 
 // What a view's text leaves to defaults and functions is fixed when the view is created: its definition names the
@@ -159,8 +160,10 @@ struct CreateView {
 //   1  LATENESS is 0 by default
 //   2  no event is late by default, except with EMIT FINAL; sums of REALs are rounded once; functions read text from
 //      JSON as store::Semantics::second says
-//   3  expressions are those of today's queries (rewrite.h). Needs format 3
-constexpr int view_semantics = 3;
+//   3  expressions have PostgreSQL's syntax and functions, and the rules of binder/early_rules.h. Needs format 3
+//   4  expressions are those of today's queries, and the definition stores what became of them (Printed). Its columns
+//      have the types of their expressions. Needs format 4
+constexpr int view_semantics = 4;
 
 struct DropObject {
     bool is_view = false;  // DROP STREAM / DROP MATERIALIZED VIEW (DROP VIEW too)

@@ -7,6 +7,7 @@
 //                                    as in views; sql/ adds the keys that say which event is first
 //   weir_join(x, separator, flags, key...)
 //                                    string_agg with ORDER BY. flags: 'u' if DISTINCT, then 'a' or 'd' for each key
+//   weir_only(x)                     the first x, even if it is NULL, with a warning if there is a second
 #include "store/detail/function_table.h"
 #include "store/detail/value_order.h"
 #include "store/native_functions.h"
@@ -175,6 +176,21 @@ class PickedRow {
     std::vector<KeptValue> row_;
 };
 
+class OnlyRow {
+  public:
+    void add(sqlite3_context* context, Arguments arguments) {
+        if (!row_.empty()) return warn(context, Warnings::Kind::rows, {});
+        row_ = kept_values(arguments);
+    }
+    static void remove(sqlite3_context* context, Arguments) { refuse_moving_frame(context); }
+    void show(sqlite3_context* context) const {
+        if (!row_.empty()) set_result(context, row_[0].get(), false);
+    }
+
+  private:
+    std::vector<KeptValue> row_;
+};
+
 class OrderedJoin {
   public:
     void add(sqlite3_context*, Arguments arguments) {
@@ -282,6 +298,7 @@ Status register_aggregate_functions(sqlite3* db, Warnings* warnings) {
     TRY(add_aggregate<LastRow>(db, warnings, "last", {-1}));
     TRY(add_aggregate<LeastRow>(db, warnings, "arg_min", {-1}));
     TRY(add_aggregate<GreatestRow>(db, warnings, "arg_max", {-1}));
+    TRY(add_aggregate<OnlyRow>(db, warnings, "weir_only", {1}));
     return add_aggregate<OrderedJoin>(db, warnings, "weir_join", {-1});
 }
 

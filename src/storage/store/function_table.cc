@@ -16,6 +16,13 @@ void Warnings::add(Kind kind, std::string_view value) {
                          " looks like seconds; for seconds write CAST(x AS TIMESTAMP)");
         return;
     }
+    if (kind == Kind::rows) {
+        texts_.emplace_back(
+            "a subquery that stands for one value gave several rows, and the first was taken; write IN (SELECT ...), "
+            "an "
+            "aggregate, or ORDER BY with LIMIT 1");
+        return;
+    }
     constexpr std::array<std::string_view, 3> kinds = {"a number", "a time", "true or false"};
     std::string text = "text that is not " + std::string(kinds[number]) + " was left out as NULL, such as '" +
                        std::string(cut_utf8(value, 40)) + "'";
@@ -43,6 +50,7 @@ Status register_third_semantics(sqlite3* db, Warnings* warnings, bool bad_time_i
 
 Status register_fourth_semantics(sqlite3* db, Warnings* warnings) {
     TRY(register_byte_functions(db));
+    TRY(register_json_predicates(db));
     return register_later_string_functions(db, warnings);
 }
 

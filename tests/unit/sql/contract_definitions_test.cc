@@ -34,10 +34,10 @@ TEST_CASE(
     const std::string text =
         "CREATE MATERIALIZED VIEW v AS SELECT window_start, count(*) AS n FROM TUMBLE(s, 1h) GROUP BY window_start";
     auto view = parsed<CreateView>(text);
-    settle(view, view_semantics);
+    settle(view, 3);
     CHECK(view.lateness_ms == std::nullopt);
     auto final_only = parsed<CreateView>(text + " EMIT FINAL");
-    settle(final_only, view_semantics);
+    settle(final_only, 3);
     CHECK(final_only.lateness_ms == 0);
     CHECK(view.window.offset_ms.value_or(0) == 0);
     CHECK(view.emit == EmitMode::changes);

@@ -77,6 +77,7 @@ class Projection {
     std::vector<std::size_t> ends_;
     std::size_t bytes_ = 0;
     bool is_too_much_ = false;
+    std::string overflowed_;  // the name of an INTEGER column
 };
 
 }  // namespace weir::apply

@@ -15,6 +15,9 @@ Status parse_joins(Cursor& cursor, const std::string& stream, std::string& alias
 // The cursor stands behind AS. Leaves it at the end of the statement.
 Result<FlowQuery> parse_flow_query(Cursor& cursor, bool is_table);
 
+// The cursor stands behind SEMANTICS 4. Empty: no PRINTED follows.
+Result<std::vector<Printed>> parse_printed(Cursor& cursor);
+
 // `alias.column`
 inline bool is_qualified_name(const Cursor& cursor, TokenSpan span) {
     return span.last == span.first + 3 && cursor.token(span.first).is_name() && cursor.token(span.first + 1).is(".") &&

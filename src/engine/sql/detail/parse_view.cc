@@ -248,7 +248,7 @@ class ViewParser {
             } else if (cursor_.accept({"SEMANTICS"})) {
                 if (view_.semantics != 0) return cursor_.error(where, "SEMANTICS is given twice");
                 semantics_ = &where;
-                view_.semantics = static_cast<int>(TRY(cursor_.integer("SEMANTICS", 1, view_semantics)));
+                view_.semantics = static_cast<int>(TRY(cursor_.integer("SEMANTICS", 1, 3)));
             } else {
                 TRY(refuse_clause());
                 return cursor_.unexpected(

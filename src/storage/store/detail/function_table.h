@@ -17,7 +17,7 @@ namespace weir::store::detail {
 // Values that a statement could not use. Owner: the connection's thread.
 class Warnings {
   public:
-    enum class Kind : std::uint8_t { number, time, boolean, seconds };
+    enum class Kind : std::uint8_t { number, time, boolean, seconds, rows };
     // Only the first value of each kind is kept.
     void add(Kind kind, std::string_view value);
     const std::vector<std::string>& texts() const { return texts_; }
@@ -70,6 +70,7 @@ Status register_third_semantics(sqlite3* db, Warnings* warnings, bool bad_time_i
 // What SEMANTICS 4 adds to them, but for mathematics.
 Status register_fourth_semantics(sqlite3* db, Warnings* warnings);
 Status register_byte_functions(sqlite3* db);
+Status register_json_predicates(sqlite3* db);
 Status register_later_string_functions(sqlite3* db, Warnings* warnings);
 Status register_rounded_math(sqlite3* db);  // for stored expressions
 Status register_quick_math(sqlite3* db);    // for queries

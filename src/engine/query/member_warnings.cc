@@ -1,0 +1,47 @@
+// A bare name that is no column reads a member, so a slip of the pen gives NULLs. The sample behind sys.fields tells
+// which names to doubt. Each node has its own sample, so nothing but a warning may depend on it.
+#include "base/text.h"
+#include "query/catalog_reader.h"
+#include "sql/tokens.h"
+
+#include <algorithm>
+#include <cstdint>
+#include <string>
+#include <utility>
+#include <vector>
+
+namespace weir::query {
+
+Result<std::vector<std::string>> CatalogReader::unknown_members(const std::vector<sql::Member>& members) {
+    std::vector<std::string> warnings, names;
+    record::StreamPtr sampled;
+    for (const sql::Member& member : members) {
+        const record::StreamPtr stream = stream_named(member.stream);
+        const int payload = stream == nullptr ? -1 : stream->schema.column("payload");
+        if (payload < 0 || warnings.size() == sql::warnings_max) continue;
+        if (std::exchange(sampled, stream) != stream) {
+            const std::string within = stream->schema.columns[static_cast<std::size_t>(payload)].path_text + ".";
+            names.clear();
+            const auto note = [&](const std::vector<store::Value>& row) {
+                if (row[0].text.starts_with(within))
+                    std::erase(names.emplace_back(row[0].text.substr(within.size())), '"');
+            };
+            TRY(reader_.query_internal("SELECT DISTINCT field FROM main._fields WHERE stream = ?1", note,
+                                       {store::Value::of(static_cast<std::int64_t>(stream->id.packed()))}));
+        }
+        if (std::ranges::count(names, member.name) > 0) continue;
+        std::vector<std::string> candidates = names;
+        for (const record::Column& column : stream->schema.columns)
+            candidates.push_back(column.name);
+        const auto in_other_case = std::ranges::find_if(
+            candidates, [&member](const std::string& name) { return sql::same_word(name, member.name); });
+        const std::string proposed =
+            in_other_case != candidates.end() ? *in_other_case : nearest(member.name, candidates);
+        warnings.push_back(member.name + " is no column of " + member.stream +
+                           ", so it reads a member of payload, but no sampled event has that member" +
+                           (proposed.empty() ? "; sys.fields lists the members" : "; did you mean " + proposed + "?"));
+    }
+    return warnings;
+}
+
+}  // namespace weir::query

@@ -1,0 +1,572 @@
+#include "sql/binder/binder.h"
+
+#include "base/ascii.h"
+#include "sql/binder/comparisons.h"
+#include "sql/binder/conversions.h"
+#include "sql/binder/inference.h"
+#include "sql/binder/plain_calls.h"
+#include "sql/binder/plain_forms.h"
+#include "sql/binder/scope.h"
+#include "sql/tokens.h"
+#include "types/functions.h"
+
+#include <algorithm>
+#include <deque>
+#include <optional>
+#include <utility>
+#include <vector>
+
+namespace weir::sql::binder {
+namespace {
+
+using syntax::Compound;
+using syntax::Expr;
+using syntax::Query;
+using syntax::Select;
+using syntax::Table;
+
+constexpr std::size_t tables_max = 500;    // mentions; SQLite joins 64 in one SELECT
+constexpr std::size_t outputs_max = 4096;  // SQLite allows 2000 columns of a result
+
+bool is_aggregate(const Expr& call) {
+    if (call.kind != Kind::call || call.over != nullptr) return false;
+    const types::Alias* alias = types::find_alias(call.text, call.args.size());
+    const std::string_view name = alias == nullptr ? call.text : alias->form.substr(0, alias->form.find('('));
+    const types::Function* function = types::find_function(name, call.args.size());
+    return call.is_within_group || (function != nullptr && function->kind == types::Kind::aggregate);
+}
+
+bool has_aggregate(const Expr& expr) {
+    bool found = false;
+    syntax::walk(expr, [&found](const Expr& part) { return !(found = found || is_aggregate(part)); });
+    return found;
+}
+
+// Whether its text shows that it has at most one row, or that its author chose one.
+bool has_one_row(const Query& query) {
+    const Select& select = *query.selects.back();
+    if (query.limit != nullptr || !select.rows.empty()) return true;
+    const auto aggregates = [](const syntax::Item& item) {
+        return item.value != nullptr && has_aggregate(*item.value);
+    };
+    return query.selects.size() == 1 &&
+           (select.from.empty() || (select.group_by.empty() && std::ranges::any_of(select.items, aggregates)));
+}
+
+bool never_equal(TypeSet a, TypeSet b) {
+    const auto is_text = [](TypeSet type) { return type.is(of::text | of::moment | of::json | of::date); };
+    return (a.is(of::stamp) && is_text(b)) || (b.is(of::stamp) && is_text(a));
+}
+
+// What a SELECT, or a row of VALUES, gives.
+struct Outputs {
+    std::vector<Column> columns;
+    Nodes values;           // for each of the first columns, as far as their positions are known. Null: of a *
+    bool is_whole = true;   // those are all
+    std::size_t token = 0;  // of UNION, INTERSECT or EXCEPT before it; 0: none, or ALL
+
+    void add(Column column, Node* value) {
+        columns.push_back(std::move(column));
+        if (is_whole) values.push_back(value);
+    }
+};
+
+class Binder {
+  public:
+    Binder(const syntax::Tree& tree, int semantics, const FindShape* find)
+        : tree_(tree), typed_(tree, semantics, find != nullptr), find_(find) {}
+
+    Result<RewrittenQuery> statement(const Query& whole) {
+        Node* all = typed_.part({0, whole.span.last});
+        Outputs outputs;
+        all->holes = {{tree_.text(whole.span), query(whole, nullptr, outputs)}};
+        Placed printed = TRY(typed_.print(*all));
+        out_.sql = std::move(printed.sql);
+        out_.positions = std::move(printed.places);
+        out_.warnings = typed_.warnings();
+        if (whole.span.first == 0) out_.column_types = std::move(shown_);
+        return std::move(out_);
+    }
+
+    Result<BoundExpression> one_expression(const Expr& expr, const TableShape& shape, Role role) {
+        Scope scope{.sources = {source_of(shape)}};
+        Node* value = import(expr.bare(), scope);
+        if (role == Role::distinct && value->kind == Kind::row) make_one_value(typed_, *value);
+        convert(*value, scope);
+        if (role == Role::condition && !typed_.is_early()) convert_condition(typed_, *value);
+        if (role == Role::member && value->is(Op::member_value))
+            TypedTree::replace(*value, *typed_.formed("$1 -> $2", *value, value->args));
+        const TypeSet type = typed_.is_early() ? value->type : common_type(value->type);
+        return BoundExpression{TRY(print_in_place(expr, *value)), std::string(name_of(type))};
+    }
+
+    Result<Placed> members(const Expr& expr, Scope& scope) {
+        reads_members_ = true;
+        converts_ = false;
+        return print_in_place(expr, *import(expr.bare(), scope));
+    }
+
+  private:
+    Result<Placed> print_in_place(const Expr& expr, Node& value) {
+        Node* whole = typed_.part(expr.span);
+        whole->holes = {{tree_.text(expr.bare().span), &value}};
+        return typed_.print(*whole);
+    }
+
+    // Expressions.
+
+    Node* import(const Expr& expr, Scope& scope) {
+        std::vector<syntax::TokenSpan> aggregates;
+        if (!scope.aliases.empty())
+            syntax::walk(expr, [&aggregates](const Expr& part) {
+                if (is_aggregate(part)) aggregates.push_back(part.span);
+                return !is_aggregate(part);
+            });
+        return typed_.import(expr, [&](Node& node) {
+            const auto holds = [&node](syntax::TokenSpan span) {
+                return span.first < node.token && node.token < span.last;
+            };
+            const bool sees = scope.sees_aggregates;
+            scope.sees_aggregates = sees && std::ranges::none_of(aggregates, holds);
+            finish(node, scope);
+            scope.sees_aggregates = sees;
+        });
+    }
+
+    void convert(Node& node, const Scope& scope) {
+        if (!converts_) return;
+        if (typed_.semantics() >= 3) {
+            make_plain(typed_, node);
+            convert_operands(typed_, node, scope.event_order());
+        }
+        convert_comparisons(typed_, node);
+    }
+
+    // `expr` gets a hole in `owner`.
+    Node& expression(const Expr& expr, Scope& scope, Node& owner) {
+        Node* node = import(expr.bare(), scope);
+        convert(*node, scope);
+        owner.holes.push_back({tree_.text(expr.bare().span), node});
+        return *node;
+    }
+
+    void condition(const Expr* expr, Scope& scope, Node& owner) {
+        if (expr == nullptr) return;
+        Node& node = expression(*expr, scope, owner);
+        if (!converts_) return;
+        typed_.begin_step();
+        convert_condition(typed_, node);
+        add_bucket_bounds(typed_, node);
+    }
+
+    static void sort_holes(Node& owner) {
+        std::ranges::stable_sort(owner.holes, std::less<>(), [](const Hole& hole) { return hole.place.data(); });
+    }
+
+    void finish(Node& node, Scope& scope) {
+        const Expr& written = *node.written;
+        if (written.query != nullptr && find_ != nullptr) subquery(node, scope);
+        if (written.filter != nullptr || written.over != nullptr) tail(node, scope);
+        const bool reads_document = is_member(node) || node.is(Op::has_member) || node.is(Op::contains);
+        if (Node* left = reads_document ? node.args[0] : nullptr; left != nullptr && left->written == nullptr)
+            TypedTree::replace(*left, *typed_.formed("$1 -> $2", *left, left->args));  // a member, by its bare name
+        if (node.kind != Kind::column) return;
+        const std::optional<Member> member = resolve(typed_, scope, node, reads_members_);
+        if (member && !member->stream.empty() && std::ranges::count(out_.members, *member) == 0)
+            out_.members.push_back(*member);
+    }
+
+    void subquery(Node& node, const Scope& scope) {
+        const Query& inner = *node.written->query;
+        Outputs outputs;
+        node.query = query(inner, &scope, outputs);
+        for (std::size_t c = 0; c < outputs.values.size(); ++c)
+            node.columns.push_back(outputs.columns[c].type);
+        Node* filling = node.query;
+        if (const Select& first = *inner.selects[0]; first.rows.empty() && first.items[0].span.empty()) {  // IN name
+            node.query = typed_.verbatim("SELECT * FROM $1", node, {node.query});
+            filling = typed_.verbatim("($1)", node, {node.query});
+        }
+        node.holes.push_back({tree_.text(inner.span), filling});
+        if (node.kind != Kind::subquery) return;
+        node.give_type(node.columns.empty() ? of::unknown : node.columns[0]);
+        if (node.columns.size() != 1 || !outputs.is_whole || has_one_row(inner)) return;
+        TypedTree::replace(*node.query, *typed_.verbatim("$1 LIMIT 2", node, {typed_.detach(*node.query)}));
+        typed_.convert_columns(node, {"weir_only($1)"});
+        if (node.type.has(of::text)) node.type = node.type | of::computed;
+    }
+
+    // FILTER and OVER stay behind the call, whatever it becomes.
+    void tail(Node& call, Scope& scope) {
+        const Expr& written = *call.written;
+        std::size_t first = written.span.last - 1;
+        for (int open = 0; open > 0 || !tree_.tokens[first].is_word(written.filter != nullptr ? "filter" : "over") ||
+                           !tree_.tokens[first - 1].is(")");
+             --first)
+            open += tree_.tokens[first].is(")") ? 1 : tree_.tokens[first].is("(") ? -1 : 0;
+        call.source = tree_.text({written.span.first, first});
+        call.tail = typed_.part({first, written.span.last});
+        condition(written.filter, scope, *call.tail);
+        if (written.over != nullptr) window(*written.over, scope, *call.tail);
+    }
+
+    void window(const syntax::Window& over, Scope& scope, Node& owner) {
+        for (const Expr* part : over.partition_by)
+            expression(*part, scope, owner);
+        Node* key = nullptr;
+        for (const syntax::Sort& sort : over.order_by) {
+            key = &expression(*sort.value, scope, owner);
+            convert_sort_key(typed_, *key);
+        }
+        const Measure measure = key != nullptr && over.unit == "RANGE" ? key->type.measure() : Measure::other;
+        for (const syntax::Window::Bound& bound : over.bounds) {
+            if (bound.distance == nullptr) continue;
+            // SQLite wants a number here, and numbers to sort by.
+            Node& distance = expression(*bound.distance, scope, owner);
+            if (distance.kind == Kind::number && measure == Measure::date)
+                typed_.warn("a RANGE of dates does not count days; write RANGE INTERVAL '7 days' PRECEDING");
+            if (measure < Measure::duration || !distance.calls({"weir_interval"}) || distance.args.empty()) continue;
+            TypedTree::replace(distance, *typed_.detach(*distance.args[0]));
+            if (key->type.measure() == Measure::date) typed_.apply(*key, "weir_timestamp($1)", of::timestamp);
+        }
+    }
+
+    // Queries.
+
+    // `common`: where the query of a WITH puts its columns, so that its later SELECTs can read them.
+    Node* query(const Query& whole, const Scope* parent, Outputs& outputs,
+                const syntax::CommonTable* common = nullptr) {
+        Node& owner = *typed_.part(whole.span);
+        const std::size_t outer = commons_.size();
+        for (const syntax::CommonTable& table : whole.with)
+            commons_.push_back({&table, {table.name, {}, false}});
+        for (const syntax::CommonTable& table : whole.with) {
+            Outputs given;
+            owner.holes.push_back({tree_.text(table.query->span), query(*table.query, parent, given, &table)});
+            define(table, given);
+        }
+        std::vector<Outputs> branches;
+        std::deque<Scope> scopes;
+        for (const Select* one : whole.selects) {
+            const std::size_t first = branches.size();
+            select(*one, scopes.emplace_back(Scope{parent}), owner, branches);
+            if (one->compound != Compound::none && one->compound != Compound::union_all)
+                branches[first].token = one->span.first - 1;
+            if (common != nullptr && first == 0) define(*common, branches[0], true);
+        }
+        for (const syntax::Sort& sort : whole.order_by)
+            sort_term(*sort.value, scopes.front(), branches, owner);
+        Scope outside{parent};
+        for (const Expr* count : {whole.limit, whole.offset})
+            if (count != nullptr) expression(*count, outside, owner);
+        check_precedence(whole);
+        outputs = combined(branches);
+        commons_.resize(outer);
+        sort_holes(owner);
+        return &owner;
+    }
+
+    void define(const syntax::CommonTable& table, const Outputs& outputs, bool is_first_select = false) {
+        Source source = source_from(outputs, table.name);
+        for (Column& column : source.columns)
+            if (is_first_select && column.type.is_null()) column.type = of::unknown;
+        if (!table.columns.empty()) {
+            source.columns.resize(outputs.values.size());
+            source.columns.resize(table.columns.size());
+            source.is_known = true;
+            for (std::size_t c = 0; c < table.columns.size(); ++c)
+                source.columns[c].name = table.columns[c];
+        }
+        std::ranges::find(commons_, &table, &CommonSource::first)->second = std::move(source);
+    }
+
+    static Source source_from(const Outputs& outputs, std::string qualifier) {
+        Source source{std::move(qualifier), outputs.columns, outputs.is_whole};
+        for (Column& column : source.columns)
+            column.type = common_type(column.type);
+        return source;
+    }
+
+    void check_precedence(const Query& whole) {
+        bool has_other = false;
+        for (const Select* one : whole.selects) {
+            if (one->compound == Compound::intersect && has_other)
+                typed_.warn(
+                    "UNION, EXCEPT and INTERSECT are computed from left to right; to intersect first, write a UNION "
+                    "SELECT * FROM (b INTERSECT c)");
+            has_other = has_other || (one->compound != Compound::none && one->compound != Compound::intersect);
+        }
+    }
+
+    void refuse_pair(std::size_t token, const std::string& what, const std::string& instead) {
+        typed_.fail(token, what + " compares a TIMESTAMP with text, which it never equals: " + instead,
+                    Errc::unsupported);
+    }
+
+    // Brings the branches to their common types. The types of the outermost query come last, and so stay in `shown_`.
+    Outputs combined(std::vector<Outputs>& branches) {
+        Outputs all = branches[0];
+        for (const Outputs& branch : branches)
+            if (!branch.is_whole) all.values.resize(std::min(all.values.size(), branch.values.size()));
+        shown_.clear();
+        for (std::size_t c = 0; c < all.values.size(); ++c) {
+            TypeSet type, first;
+            bool has_real = false;
+            for (const Outputs& branch : branches) {
+                if (c >= branch.values.size()) continue;
+                const TypeSet own = branch.columns[c].type;
+                if (branch.token != 0 && never_equal(type, own))
+                    refuse_pair(
+                        branch.token,
+                        std::string(tree_.tokens[branch.token].text) + ", in column " + std::to_string(c + 1) + ",",
+                        "give both as epoch_ms(x), or use UNION ALL");
+                type = type | own;
+                has_real = has_real || own.is(of::real);
+            }
+            const TypeSet common = common_type(std::exchange(type, {}));
+            for (Outputs& branch : branches) {
+                if (c >= branch.values.size()) continue;
+                Node* value = branch.values[c];
+                if (value != nullptr && branches.size() > 1) convert_branch(typed_, *value, common, has_real);
+                const TypeSet own = value != nullptr ? value->type : branch.columns[c].type;
+                if (first.is_null() || (first.is(of::literal) && own.is(of::stamp))) first = own;  // 'total', then ts
+                type = type | own;
+            }
+            all.columns[c].type = common_type(type);
+            // A stored column of the first SELECT says how the others are shown.
+            const bool first_counts = first.is(of::stamp) || !first.has(of::computed);
+            shown_.push_back(shown_type(name_of(first_counts && !first.is_null() ? first : all.columns[c].type)));
+        }
+        return all;
+    }
+
+    void select(const Select& one, Scope& scope, Node& owner, std::vector<Outputs>& branches) {
+        for (const std::vector<const Expr*>& row : one.rows) {
+            Outputs& outputs = branches.emplace_back();
+            for (const Expr* value : row) {
+                Node& node = expression(*value, scope, owner);
+                outputs.add({"column" + std::to_string(outputs.columns.size() + 1), node.type}, &node);
+            }
+        }
+        if (!one.rows.empty()) return;
+        const std::vector<const Table*> tables = syntax::tables_of(one.from);
+        for (const Table* table : tables)
+            join(*table, source(*table, scope, owner), scope);
+        Outputs outputs;
+        std::vector<Scope::Alias> aliases;
+        for (const syntax::Item& each : one.items) {
+            if (each.value == nullptr) star(each, scope, owner, outputs);
+            if (each.value != nullptr) item(each, scope, owner, outputs);
+            if (each.alias) aliases.push_back({*each.alias, outputs.columns.back().type, has_aggregate(*each.value)});
+        }
+        scope.aliases = std::move(aliases);
+        scope.sees_aggregates = false;
+        conditions(one.from, scope, owner);
+        condition(one.where, scope, owner);
+        for (const Expr* term : one.group_by)
+            group_term(*term, one, scope, owner);
+        scope.sees_aggregates = true;
+        condition(one.having, scope, owner);
+        for (const syntax::Window* named : one.windows)
+            window(*named, scope, owner);
+        branches.push_back(std::move(outputs));
+    }
+
+    void conditions(const std::vector<Table>& from, Scope& scope, Node& owner) {
+        for (const Table& table : from) {
+            conditions(table.tables, scope, owner);
+            condition(table.on, scope, owner);
+        }
+    }
+
+    // An item without an alias is called by what its author wrote, and not by what became of it.
+    void item(const syntax::Item& one, Scope& scope, Node& owner, Outputs& outputs) {
+        const Expr& value = one.value->bare();
+        Node* whole = typed_.part(one.span);
+        Node& node = expression(*one.value, scope, *whole);
+        Column column{std::string(value.kind == Kind::column ? value.path.back().text : tree_.text(one.span)),
+                      node.type};
+        owner.holes.push_back({whole->source, whole, Binding::loosest, one.alias ? "" : column.name});
+        if (one.alias) column.name = *one.alias;
+        outputs.add(std::move(column), &node);
+    }
+
+    void star(const syntax::Item& one, const Scope& scope, Node& owner, Outputs& outputs) {
+        std::string qualifier;
+        for (const syntax::Name& name : one.table)
+            qualifier += (qualifier.empty() ? "" : ".") + name.text;
+        bool is_found = false;
+        for (const Source& source : scope.sources) {
+            if (!qualifier.empty() && !same_word(source.qualifier, qualifier)) continue;
+            is_found = true;
+            outputs.is_whole = outputs.is_whole && source.is_known;
+            for (const Column& column : source.columns)
+                if (!column.is_hidden && !(column.is_merged && qualifier.empty()) &&
+                    outputs.columns.size() < outputs_max)
+                    outputs.add({column.name, column.type, false, false, column.stream}, nullptr);
+        }
+        outputs.is_whole = outputs.is_whole && is_found;
+        if (is_found && one.table.size() > 1) put(one.span, quoted_name(qualifier) + ".*", owner);
+    }
+
+    void put(syntax::TokenSpan span, const std::string& text, Node& owner) {
+        owner.holes.push_back({tree_.text(span), typed_.verbatim(text, *typed_.part(span))});
+    }
+
+    Source source(const Table& table, Scope& scope, Node& owner) {
+        Source found = table.form == Table::Form::name       ? named_source(table, owner)
+                       : table.form == Table::Form::function ? function_source(table, scope, owner)
+                                                             : Source{};
+        if (table.form == Table::Form::query) {
+            Outputs outputs;
+            owner.holes.push_back({tree_.text(table.query->span), query(*table.query, scope.parent, outputs)});
+            found = source_from(outputs, "");
+        }
+        if (!table.columns.empty())
+            typed_.fail(table.end - 2 * table.columns.size() - 1,
+                        "an alias cannot name columns: write WITH t(a, b) AS (...) SELECT ... FROM t",
+                        Errc::unsupported);
+        if (table.alias) found.qualifier = *table.alias;
+        return found;
+    }
+
+    Source named_source(const Table& table, Node& owner) {
+        for (auto common = commons_.rbegin(); common != commons_.rend(); ++common)
+            if (same_word(common->first->name, table.name)) return common->second;
+        const TableShape* shape = (*find_)(table.name);
+        if (shape == nullptr) return {table.name, {}, false};
+        if (++mentions_ > tables_max)
+            typed_.fail(table.span.first, "a query names at most " + std::to_string(tables_max) + " tables");
+        if (std::ranges::count(out_.tables, shape->name) == 0) out_.tables.push_back(shape->name);
+        put(table.span, quoted_if_needed(shape->name), owner);
+        return source_of(*shape);
+    }
+
+    Source function_source(const Table& table, Scope& scope, Node& owner) {
+        const std::string name = lower_ascii(table.name);
+        const Node& whole = *typed_.part(table.span);
+        if (name == "tumble" || name == "hop" || name == "session")
+            typed_.fail(whole.token,
+                        table.name +
+                            "() can only be used in CREATE MATERIALIZED VIEW: query the view, or GROUP BY "
+                            "bucket(ts, '1h')",
+                        Errc::unsupported);
+        if (const std::string_view instead = types::instead_of(name); !instead.empty())
+            typed_.fail_near(whole, "there is no function " + name + "(): write " + std::string(instead));
+        // It is bound as the call that it looks like.
+        const Expr& written = calls_.emplace_back(
+            Expr{.kind = Kind::call, .span = table.span, .token = table.span.first, .text = name, .args = table.args});
+        const TypeSet value = expression(written, scope, owner).type;
+        if (name != "json_each" && name != "json_tree")
+            return {table.name, {{name, value}, {"value", value, true}}, name == "generate_series"};
+        return {table.name,
+                {{"key"},
+                 {"value", value},
+                 {"type", of::text | of::computed},
+                 {"atom", value},
+                 {"id", of::integer},
+                 {"parent", of::integer},
+                 {"fullkey", of::text | of::computed},
+                 {"path", of::text | of::computed},
+                 {"json", of::unknown, true},
+                 {"root", of::unknown, true}}};
+    }
+
+    // USING and NATURAL compare columns in a place where they cannot be converted.
+    void join(const Table& table, Source right, Scope& scope) {
+        for (Column& column : right.columns) {
+            const auto is_it = [&column](const std::string& name) { return same_word(name, column.name); };
+            if (table.is_natural ? column.is_hidden : std::ranges::none_of(table.using_columns, is_it)) continue;
+            for (const Source& source : scope.sources) {
+                const Column* left = source.find(column.name);
+                if (left == nullptr || (table.is_natural && left->is_hidden) || std::exchange(column.is_merged, true))
+                    continue;
+                const std::size_t word = table.is_natural ? table.join_span.first : table.end;
+                if (never_equal(left->type, column.type))
+                    refuse_pair(word, std::string(tree_.tokens[word].text) + " " + column.name,
+                                "write ON a." + column.name + " = b." + column.name);
+            }
+        }
+        scope.sources.push_back(std::move(right));
+    }
+
+    // ClickHouse and views take the alias here; SQLite and PostgreSQL take the column.
+    void group_term(const Expr& term, const Select& one, Scope& scope, Node& owner) {
+        expression(term, scope, owner);
+        if (term.kind != Kind::column || term.path.size() != 1) return;
+        const std::string& name = term.path[0].text;
+        const auto is_other = [&name](const syntax::Item& item) {
+            return item.alias && same_word(*item.alias, name) && item.value->bare().kind != Kind::column;
+        };
+        const auto has_it = [&name](const Source& source) { return source.find(name) != nullptr; };
+        if (std::ranges::any_of(one.items, is_other) && std::ranges::any_of(scope.sources, has_it))
+            typed_.warn("GROUP BY " + name + " groups by the table's column, not by the expression that is named " +
+                        name + "; for that, write its number, such as GROUP BY 1");
+    }
+
+    // The column of the result that a number or a name in ORDER BY means.
+    static std::optional<std::size_t> output_named(const Expr& term, const Outputs& outputs) {
+        for (std::size_t c = 0; c < outputs.columns.size(); ++c) {
+            const bool is_counted =
+                term.kind == Kind::number && c < outputs.values.size() && term.text == std::to_string(c + 1);
+            if (is_counted || (term.path.size() == 1 && same_word(term.path[0].text, outputs.columns[c].name)))
+                return c;
+        }
+        return std::nullopt;
+    }
+
+    void sort_term(const Expr& term, Scope& scope, const std::vector<Outputs>& branches, Node& owner) {
+        const Outputs& first = branches[0];
+        const std::optional<std::size_t> column = output_named(term.bare(), first);
+        if (branches.size() > 1) {  // its terms must be columns of the result
+            if (!column && term.bare().path.size() != 1) expression(term, scope, owner);
+            if (column && first.columns[*column].type.is_json())
+                typed_.warn(
+                    "ORDER BY after UNION sorts text from JSON as text, so '10' is before '9'; write CAST(x AS REAL)");
+            return;
+        }
+        Node* value = column && *column < first.values.size() ? first.values[*column] : nullptr;
+        if (value == nullptr) return convert_sort_key(typed_, expression(term, scope, owner));
+        if (!value->type.is_json()) return;
+        Node* key = typed_.detach(*value);
+        typed_.number_parameters();
+        convert_sort_key(typed_, *key);
+        owner.holes.push_back({tree_.text(term.span), key});
+    }
+
+    using CommonSource = std::pair<const syntax::CommonTable*, Source>;
+
+    const syntax::Tree& tree_;
+    TypedTree typed_;
+    const FindShape* const find_;  // null: it binds an expression, in which SQLite will refuse queries
+    bool reads_members_ = find_ != nullptr;
+    bool converts_ = true;
+    std::vector<CommonSource> commons_;  // of the WITHs around the present query, the innermost last
+    std::deque<Expr> calls_;             // for functions in FROM
+    std::size_t mentions_ = 0;
+    std::vector<std::string> shown_;
+    RewrittenQuery out_;
+};
+
+}  // namespace
+
+Result<RewrittenQuery> bind_query(const syntax::Tree& tree, const Query& query, const FindShape& find) {
+    return Binder(tree, view_semantics, &find).statement(query);
+}
+
+Result<BoundExpression> bind_expression(const syntax::Tree& tree, const Expr& expr, const TableShape& shape,
+                                        int semantics, Role role) {
+    return Binder(tree, semantics, nullptr).one_expression(expr, shape, role);
+}
+
+Result<Placed> bind_members(const syntax::Tree& tree, const Expr& expr, std::span<const TableShape> sources,
+                            std::span<const std::string> aliases) {
+    Scope scope;
+    for (const TableShape& shape : sources)
+        scope.sources.push_back(source_of(shape));
+    for (const std::string& name : aliases)
+        scope.aliases.push_back({name, of::unknown, true});
+    return Binder(tree, view_semantics, nullptr).members(expr, scope);
+}
+
+}  // namespace weir::sql::binder

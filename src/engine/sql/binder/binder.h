@@ -1,0 +1,25 @@
+// Binds a syntax tree: finds what its names mean, gives each expression a type, converts operands where their types
+// differ, and prints the result as SQL for SQLite. Private to sql/.
+//
+// Each expression takes three steps: plain_forms.h, conversions.h and comparisons.h. Before SEMANTICS 3 it takes only
+// the last.
+#pragma once
+
+#include "base/result.h"
+#include "sql/rewrite.h"
+#include "syntax/tree.h"
+
+#include <span>
+#include <string>
+
+namespace weir::sql::binder {
+
+// `query` ends the statement. What stands before it is copied.
+Result<RewrittenQuery> bind_query(const syntax::Tree& tree, const syntax::Query& query, const FindShape& find);
+Result<BoundExpression> bind_expression(const syntax::Tree& tree, const syntax::Expr& expr, const TableShape& shape,
+                                        int semantics, Role role);
+// Only writes out the names that read members. `aliases` are names outside of aggregates.
+Result<Placed> bind_members(const syntax::Tree& tree, const syntax::Expr& expr, std::span<const TableShape> sources,
+                            std::span<const std::string> aliases);
+
+}  // namespace weir::sql::binder

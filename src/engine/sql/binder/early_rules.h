@@ -1,0 +1,26 @@
+// Where SEMANTICS 1 to 3 differ from today's rules. They knew fewer types, and found some things by their spelling.
+// Stored flows and CHECKs replay with all of this, so none of it may ever change, not even what is wrong.
+// Private to sql/.
+#pragma once
+
+#include "sql/binder/typed_tree.h"
+#include "types/functions.h"
+
+#include <string_view>
+
+namespace weir::sql::binder::early {
+
+TypeSet type_of(const TypedTree& typed, Node& node);
+TypeSet type_of_column(TypeSet type);
+
+// What an argument is converted to. `today`: what the table of functions says.
+types::Takes takes(const Node& call, types::Takes today);
+// Whether it sees times as text. This is done with the comparisons, because it is as old as they are.
+bool shows_times(const Node& call);
+
+// Keeps those operands of `node` from being converted that were not recognised as operands.
+void overlook_operands(const TypedTree& typed, Node& node);
+// The operand that the comparison `node` took for its left one: the b of a = b IS NULL. Null: it converted nothing.
+Node* left_operand(const Node& node);
+
+}  // namespace weir::sql::binder::early

@@ -1,0 +1,322 @@
+#include "sql/binder/plain_forms.h"
+
+#include "record/time.h"
+#include "record/time_math.h"
+#include "sql/binder/plain_calls.h"
+#include "sql/tokens.h"
+#include "types/type.h"
+
+#include <algorithm>
+#include <optional>
+#include <string>
+#include <utility>
+
+namespace weir::sql::binder {
+namespace {
+
+// What is known of a node that has been made plain. An interval is still a count of its unit then, because months are
+// added in another way than milliseconds.
+struct Plain {
+    enum class Counts : std::uint8_t { nothing, ms, months } counts = Counts::nothing;
+    std::optional<record::Interval> constant = {};  // if it has months and milliseconds, the node counts the latter
+    std::optional<bool> has_zone = {};              // of a cast to a timestamp, and of AT TIME ZONE 'UTC'
+};
+using Counts = Plain::Counts;
+
+bool has_local_time(const Node& node) {
+    return node.calls({"weir_local"}) || std::ranges::any_of(node.args, [](auto* a) { return has_local_time(*a); });
+}
+
+bool is_negated(const Node& node) {
+    return node.written != nullptr && node.written->is_negated;
+}
+
+class PlainForms {
+  public:
+    explicit PlainForms(TypedTree& typed) : typed_(typed) {}
+
+    void finish(Node& node) { settle(node, lower(node)); }
+
+  private:
+    void become(Node& node, std::string_view form, const Nodes& args = {}) {
+        TypedTree::replace(node, *typed_.formed(form, node, args));
+    }
+
+    // An interval becomes a number of milliseconds.
+    void settle(Node& node, const Plain& plain) {
+        if (plain.counts == Counts::nothing) return;
+        if (plain.counts == Counts::months || (plain.constant && plain.constant->months != 0))
+            typed_.fail_near(leftmost(node), "months have no fixed length: write ts + INTERVAL '1 month', or use days");
+        become(node, "weir_interval($1)", {typed_.detach(node)});
+    }
+
+    Plain lower(Node& node) {
+        if (is_sum(node)) return sum(node);
+        if (is_product(node)) return product(node);
+        if (node.kind == Kind::unary && node.op != Op::logical_not) return sign(node);
+        if (node.kind == Kind::duration) return interval_of(node, node.text, node);
+        if (node.kind == Kind::interval) return interval(node);
+        if (node.kind == Kind::cast) return cast(node);
+        if (node.kind == Kind::at_time_zone) return at_time_zone(node);
+        if (node.kind == Kind::call) return call(node);
+        if (is_member(node) && lift_sign(node)) return lower(node);
+        if (node.is(Op::concat) && typed_.is_early() && lift_sign(node)) return lower(node);
+        for (Node* argument : node.args)
+            finish(*argument);
+        if (node.kind == Kind::binary) operation(node);
+        if (node.kind == Kind::quantified) quantified(node);
+        if (node.kind == Kind::clock && node.text != "current_time")
+            become(node, node.text == "current_date" ? "weir_date(now())" : "now()");
+        return {};
+    }
+
+    Plain constant_interval(Node& node, record::Interval length, const Node& cause) {
+        const bool is_months = length.ms == 0 && length.months != 0;
+        TypedTree::replace(node, *typed_.formed(std::to_string(is_months ? length.months : length.ms), cause));
+        return {is_months ? Counts::months : Counts::ms, length};
+    }
+
+    Plain interval_of(Node& node, const std::string& text, const Node& cause) {
+        if (const auto length = record::parse_interval(text)) return constant_interval(node, *length, cause);
+        typed_.fail_near(cause, "expected an interval, such as '15 minutes', '1 day' or '3 months'");
+        return {};
+    }
+
+    Plain interval(Node& node) {
+        Node& count = *node.args[0];
+        if (count.parentheses == 0 && (count.kind == Kind::string || count.kind == Kind::number))
+            return interval_of(node, node.text.empty() ? count.text : count.text + " " + node.text, count);
+        const record::Interval unit = record::interval_of_unit(node.text).value_or(record::Interval{});
+        finish(count);
+        become(node, "$1 * " + std::to_string(unit.months + unit.ms), {&count});
+        ++node.parentheses;
+        return {unit.months != 0 ? Counts::months : Counts::ms};
+    }
+
+    Plain sign(Node& node) {
+        const Plain plain = lower(*node.args[0]);
+        if (!plain.constant || node.op != Op::negate) return plain;
+        return constant_interval(node, {-plain.constant->months, -plain.constant->ms}, *node.args[0]);
+    }
+
+    // In -x->>'a' the sign is the member's. SQLite would look for a member of -x.
+    bool lift_sign(Node& node) {
+        Node* first = &node;
+        while (first->args[0]->parentheses == 0 && first->args[0]->kind == Kind::binary &&
+               binding_of(*first->args[0]) == Binding::concat) {
+            first = first->args[0];
+            if (is_member(node) && !is_member(*first)) return false;
+        }
+        Node& sign = *first->args[0];
+        if (sign.parentheses > 0 || !sign.is(Op::negate)) return false;
+        TypedTree::replace(sign, *typed_.detach(*sign.args[0]));
+        Node* value = typed_.detach(node);
+        value->parentheses = 0;
+        become(node, "-$1", {value});
+        return true;
+    }
+
+    Plain sum(Node& node) {
+        Node *left = node.args[0], *right = node.args[1];
+        Plain first = lower(*left), second = lower(*right);
+        if (right->kind == Kind::string && right->parentheses == 0 && record::parse_interval(right->text))
+            second = interval_of(*right, right->text, *right);
+        const bool is_swapped =
+            first.counts != Counts::nothing && second.counts == Counts::nothing && node.op == Op::add;
+        if (is_swapped) {
+            std::swap(left, right);
+            std::swap(first, second);
+        }
+        settle(*left, first);
+        const std::int64_t constant_months = second.constant ? std::exchange(second.constant->months, 0) : 0;
+        const bool has_months = second.counts == Counts::months || constant_months != 0;
+        if (has_months) {
+            Node* months =
+                second.counts == Counts::months ? right : typed_.formed(std::to_string(constant_months), node);
+            left = typed_.formed(node.op == Op::add ? "weir_add_months($1, $2)" : "weir_add_months($1, -($2))", *left,
+                                 {left, months});
+        }
+        if (is_swapped) typed_.number_parameters();
+        if (second.counts == Counts::months) {
+            TypedTree::replace(node, *left);
+            return {};
+        }
+        settle(*right, second);
+        if (is_swapped || has_months) become(node, node.op == Op::add ? "$1 + $2" : "$1 - $2", {left, right});
+        return {};
+    }
+
+    Plain product(Node& node) {
+        const Plain first = lower(*node.args[0]), second = lower(*node.args[1]);
+        const auto is_mixed = [](const Plain& side) {
+            return side.constant && side.constant->months != 0 && side.constant->ms != 0;
+        };
+        const bool scales = (first.counts == Counts::nothing) != (second.counts == Counts::nothing) &&
+                            (node.op == Op::multiply || second.counts == Counts::nothing);
+        if (scales && !is_mixed(first) && !is_mixed(second)) return {std::max(first.counts, second.counts)};
+        settle(*node.args[0], first);
+        settle(*node.args[1], second);
+        return {};
+    }
+
+    void operation(Node& node) {
+        const Nodes args = node.args;
+        const std::string negation = is_negated(node) ? "$1 NOT " : "$1 ";
+        const std::string escape = args.size() > 2 ? " ESCAPE $3" : "";
+        if (node.op == Op::ilike) become(node, negation + "LIKE $2" + escape, args);
+        if (node.op == Op::iregexp) become(node, negation + "REGEXP ('(?i)' || $2)", args);
+        if (node.op == Op::regexp && node.written != nullptr) become(node, negation + "REGEXP $2" + escape, args);
+        if (node.op == Op::power) become(node, "pow($1, $2)", args);
+        if (node.op == Op::has_member) become(node, "weir_json_has($1, $2)", args);
+        if (node.op == Op::contains) become(node, "weir_json_contains($1, $2)", args);
+        if (node.op == Op::contained_in) become(node, "weir_json_contains($2, $1)", args);
+        if (!is_member(node)) return;
+        Node& path = *args[1];
+        if (path.parentheses == 0 && path.is(Op::negate) && path.args[0]->kind == Kind::number)  // from the end
+            TypedTree::replace(path, *typed_.leaf(Kind::string, path, "$[#-" + path.args[0]->text + "]"));
+    }
+
+    // = ANY is IN, and <> ALL is NOT IN.
+    void quantified(Node& node) {
+        const bool is_any = node.text == "any";
+        if (node.op != (is_any ? Op::equal : Op::not_equal))
+            return typed_.fail_near(node, "only = ANY and <> ALL are supported: compare with min() or max()");
+        const std::string words = is_any ? "$1 IN " : "$1 NOT IN ";
+        Node* among = node.query;
+        Nodes values = {node.args[0]};
+        std::vector<TypeSet> columns = node.columns;
+        if (among == nullptr) {
+            const std::optional<Nodes> items = elements_of(*node.args[1]);
+            among = items ? typed_.call("", node, *items)
+                          : typed_.verbatim("SELECT value FROM json_each($1)", node, {node.args[1]});
+            if (items) values.insert(values.end(), items->begin(), items->end());
+            if (!items) columns = {of::any};
+        }
+        const bool is_list = among->kind == Kind::call;
+        Node* whole = typed_.verbatim(words + (is_list ? "$2" : "($2)"), node, {values[0], among});
+        whole->kind = is_list ? Kind::in_list : Kind::in_query;
+        whole->holes[0].least = Binding::equality;
+        whole->has_given_type = false;
+        whole->args = std::move(values);
+        whole->query = is_list ? nullptr : among;
+        whole->columns = std::move(columns);
+        TypedTree::replace(node, *whole);
+    }
+
+    // Of ARRAY[a, b] and of PostgreSQL's '{a,"b c"}'.
+    std::optional<Nodes> elements_of(const Node& array) {
+        if (array.kind == Kind::array) return array.args;
+        if (array.kind != Kind::string || !array.text.starts_with('{') || !array.text.ends_with('}')) return {};
+        Nodes elements;
+        std::string element;
+        bool is_quoted = false, had_quotes = false;
+        for (std::size_t i = 1; i < array.text.size(); ++i) {
+            const char c = array.text[i];
+            if (c == '"') {
+                is_quoted = !is_quoted;
+                had_quotes = true;
+            } else if (c == '\\' && i + 2 < array.text.size()) {
+                element += array.text[++i];
+            } else if (is_quoted || (c != ',' && c != '}')) {
+                if (is_quoted || c != ' ' || (!element.empty() && !had_quotes)) element += c;
+            } else if (had_quotes || !element.empty()) {
+                if (!had_quotes) element.erase(element.find_last_not_of(' ') + 1);
+                const bool is_null = !std::exchange(had_quotes, false) && same_word(element, "null");
+                elements.push_back(typed_.leaf(is_null ? Kind::null : Kind::string, array, std::exchange(element, {})));
+            }
+        }
+        return elements;
+    }
+
+    Plain at_time_zone(Node& node) {
+        const Nodes args = node.args;
+        const Plain time = lower(*args[0]);
+        settle(*args[0], time);
+        finish(*args[1]);
+        if (same_word(literal_of(*args[1]).value_or(""), "utc")) {
+            become(node, "weir_timestamp($1)", {args[0]});
+            return {.has_zone = true};
+        }
+        // As in PostgreSQL, what a local clock shows is converted back.
+        const bool is_local = time.has_zone ? !*time.has_zone : has_local_time(*args[0]);
+        become(node, is_local ? "weir_utc($1, $2)" : "weir_local($1, $2)", args);
+        return {};
+    }
+
+    Plain cast(Node& node) {
+        Node& value = *node.args[0];
+        const syntax::TypeName& name = *node.written->type;
+        const std::optional<types::Type> type = types::type_named(name.word);
+        if (type == types::Type::interval && value.kind == Kind::string && value.parentheses == 0)
+            return interval_of(node, value.text, value);
+        finish(value);
+        if (name.word == "weir_numeric") return {};
+        if (!type) {
+            typed_.fail(name.span.first, place_of(typed_.tree().tokens[name.span.first]) +
+                                             ": unknown type: write INTEGER, REAL, TEXT, BOOLEAN, DATE, TIMESTAMP, "
+                                             "INTERVAL or BLOB");
+            return {};
+        }
+        const syntax::CastForm written = node.written->cast_form;
+        if (type == types::Type::json) {
+            node.source = "($1)";  // SQLite has no such type
+            node.holes = {{node.source.substr(1, 2), &value}};
+            if (typed_.is_early()) {
+                TypedTree::replace(node, *typed_.detach(value));
+                ++node.parentheses;
+            }
+            return {};
+        }
+        become(node, cast_form(*type, name, written), {&value});
+        if (name.word != "timestamp" || name.has_zone || written == syntax::CastForm::try_cast) return {};
+        return {.has_zone = false};
+    }
+
+    std::string cast_form(types::Type type, const syntax::TypeName& name, syntax::CastForm written) const {
+        using types::Type;
+        if (name.word == "numeric" || name.word == "decimal") {
+            if (name.numbers.empty()) return "weir_decimal($1)";
+            return "weir_decimal($1, " + (name.numbers.size() > 1 ? name.numbers[1] : "0") + ")";
+        }
+        // :: rounds as PostgreSQL does. CAST keeps SQLite's rule and truncates.
+        if (type == Type::integer && written == syntax::CastForm::colons) return "weir_integer($1)";
+        if (type == Type::timestamp) {
+            const bool tries =
+                written == syntax::CastForm::try_cast && (name.word == "timestamp" || !typed_.is_early());
+            return tries ? "weir_try_timestamp($1)" : "weir_timestamp($1)";
+        }
+        if (type == Type::boolean) return "weir_boolean($1)";
+        if (type == Type::date) return "weir_date($1)";
+        if (type == Type::time) return "time($1)";
+        if (type == Type::interval) return "weir_interval($1)";
+        return "CAST($1 AS " + std::string(types::name_of(type)) + ")";
+    }
+
+    Plain call(Node& node) {
+        const std::optional<std::size_t> sized = size_argument(node);
+        for (std::size_t i = 0; i < node.args.size(); ++i) {
+            const Plain plain = lower(*node.args[i]);
+            if (node.text == "generate_series" && plain.constant && plain.constant->months != 0) {
+                const std::string step =
+                    std::to_string(plain.constant->months) + " months " + std::to_string(plain.constant->ms) + " ms";
+                TypedTree::replace(*node.args[i], *typed_.leaf(Kind::string, node, step));
+                continue;
+            }
+            if (sized != i || !write_size(typed_, node, *node.args[i], plain.constant)) settle(*node.args[i], plain);
+        }
+        for (Node* key : node.keys)
+            finish(*key);
+        make_call_plain(typed_, node);
+        return {};
+    }
+
+    TypedTree& typed_;
+};
+
+}  // namespace
+
+void make_plain(TypedTree& typed, Node& root) {
+    PlainForms(typed).finish(root);
+}
+
+}  // namespace weir::sql::binder

@@ -1,0 +1,170 @@
+#include "sql/binder/scope.h"
+
+#include "sql/binder/early_rules.h"
+#include "sql/tokens.h"
+
+#include <algorithm>
+#include <span>
+
+namespace weir::sql::binder {
+namespace {
+
+using Path = std::span<const syntax::Name>;
+
+constexpr std::string_view event_column = "payload";
+
+std::string joined(Path path) {
+    std::string text;
+    for (const syntax::Name& name : path)
+        text += (&name == path.data() ? "" : ".") + name.text;
+    return text;
+}
+
+const Column* event_of(const Source& source) {
+    const Column* column = source.find(event_column);
+    return column != nullptr && column->type.is(of::json) ? column : nullptr;
+}
+
+class Resolver {
+  public:
+    Resolver(TypedTree& typed, const Scope& scope, Node& reference, bool reads_members)
+        : typed_(typed),
+          scope_(scope),
+          node_(reference),
+          path_(reference.written->path),
+          reads_members_(reads_members) {}
+
+    std::optional<Member> run() {
+        for (const Scope* scope = &scope_; scope != nullptr; scope = scope->parent)
+            for (const Source& source : scope->sources)
+                for (std::size_t parts = 1; parts < std::min<std::size_t>(path_.size(), 4); ++parts)
+                    if (same_word(source.qualifier, joined(path_.first(parts))) && qualified(source, parts))
+                        return member_;
+        if (const std::optional<TypeSet> type = unqualified(path_[0].text)) {
+            if (path_.size() == 1) node_.give_type(typed_.is_early() ? early::type_of_column(*type) : *type);
+            if (path_.size() > 1 && type->is_json()) read(quoted_if_needed(path_[0].text), path_.subspan(1), nullptr);
+        } else if (may_be_member()) {
+            event_member();
+        }
+        return member_;
+    }
+
+  private:
+    bool qualified(const Source& source, std::size_t parts) {
+        const std::string of = quoted_if_needed(source.qualifier) + ".";
+        const Column* column = source.find(path_[parts].text);
+        const bool is_last = parts + 1 == path_.size();
+        if (column != nullptr && !is_last) {
+            if (column->type.is_json()) read(of + quoted_if_needed(column->name), path_.subspan(parts + 1), column);
+        } else if (const Column* event = event_of(source);
+                   column == nullptr && event != nullptr && source.is_known && !is_own_word(path_[parts].text)) {
+            read(of + event->name, path_.subspan(parts), event);
+        } else if (is_last) {
+            if (parts > 1)
+                node_.source = typed_.leaf(Kind::column, node_, of + quoted_if_needed(path_[parts].text))->source;
+            if (column != nullptr)
+                node_.give_type(typed_.is_early() ? early::type_of_column(column->type) : column->type);
+        }
+        return column != nullptr || is_last || member_;
+    }
+
+    std::optional<TypeSet> unqualified(std::string_view name) const {
+        for (const Scope* scope = &scope_; scope != nullptr; scope = scope->parent) {
+            for (const Source& source : scope->sources)
+                if (const Column* column = source.find(name)) return column->type;
+            for (const Scope::Alias& alias : scope->aliases)
+                if (same_word(alias.name, name) && (scope->sees_aggregates || !alias.is_aggregate)) return alias.type;
+        }
+        return std::nullopt;
+    }
+
+    // Names to which SQLite, or a view, gives a meaning of its own.
+    bool is_own_word(std::string_view name) const {
+        const auto is = [name](std::string_view word) { return same_word(name, word); };
+        return is("rowid") || is("oid") || is("_rowid_") ||
+               (!typed_.is_query() && (is("window_start") || is("window_end")));
+    }
+
+    bool may_be_member() const {
+        if (is_truth_word(node_) || (path_.size() == 1 && is_own_word(path_[0].text))) return false;
+        for (const Scope* scope = &scope_; scope != nullptr; scope = scope->parent)
+            if (!std::ranges::all_of(scope->sources, &Source::is_known)) return false;
+        return reads_members_;
+    }
+
+    void event_member() {
+        for (const Scope* scope = &scope_; scope != nullptr; scope = scope->parent) {
+            const auto first = std::ranges::find_if(scope->sources, event_of);
+            if (first == scope->sources.end()) continue;
+            const auto second = std::find_if(first + 1, scope->sources.end(), event_of);
+            const std::string name = joined(path_);
+            if (second != scope->sources.end())
+                return typed_.fail(node_.token, "no such column: " + name + "; for a member of an event, write " +
+                                                    first->qualifier + "." + name + " or " + second->qualifier + "." +
+                                                    name);
+            const bool is_alone = (scope == &scope_ && scope->sources.size() == 1) || first->qualifier.empty();
+            const Column* event = event_of(*first);
+            return read((is_alone ? "" : quoted_if_needed(first->qualifier) + ".") + event->name, path_, event);
+        }
+    }
+
+    void read(const std::string& document, Path steps, const Column* column) {
+        if (!reads_members_) return;
+        std::string path = "$";
+        for (const syntax::Name& step : steps) {
+            const bool is_plain = !step.text.empty() && step.text.find_first_of(".[") == std::string::npos;
+            path += is_plain ? "." + step.text : ".\"" + step.text + "\"";
+        }
+        Node* from = typed_.leaf(Kind::column, node_, document);
+        from->give_type(of::json);
+        member_ = Member{column == nullptr ? "" : column->stream, joined(steps)};
+        TypedTree::replace(node_, *typed_.formed("$1 ->> $2", node_, {from, typed_.leaf(Kind::string, node_, path)}));
+    }
+
+    TypedTree& typed_;
+    const Scope& scope_;
+    Node& node_;
+    const Path path_;
+    const bool reads_members_;
+    std::optional<Member> member_;
+};
+
+}  // namespace
+
+const Column* Source::find(std::string_view name) const {
+    const auto found = std::ranges::find_if(columns, [name](const Column& one) { return same_word(one.name, name); });
+    return found == columns.end() ? nullptr : &*found;
+}
+
+Source source_of(const TableShape& shape) {
+    Source source{shape.name, {}, !shape.columns.empty(), shape.hidden > 0, shape.event_time};
+    source.columns.reserve(shape.columns.size());
+    for (const auto& [name, type] : shape.columns) {
+        const bool is_hidden = source.columns.size() + shape.hidden >= shape.columns.size();
+        source.columns.push_back({name, set_named(type), is_hidden});
+        if (source.is_stream && same_word(name, event_column)) source.columns.back().stream = shape.name;
+    }
+    return source;
+}
+
+std::string Scope::event_order() const {
+    if (sources.empty()) return {};
+    const Source& first = sources.front();
+    const std::string of = first.qualifier.empty() ? "" : quoted_name(first.qualifier) + ".";
+    if (first.is_stream) {
+        const std::string arrival = of + "_append_time";
+        const std::string time = first.event_time.empty()
+                                     ? arrival
+                                     : "coalesce(" + of + quoted_name(first.event_time) + ", " + arrival + ")";
+        return time + ", " + of + "_partition, " + of + "_offset";
+    }
+    for (const Column& column : first.columns)
+        if (column.type.is(of::stamp)) return of + quoted_name(column.name);
+    return {};
+}
+
+std::optional<Member> resolve(TypedTree& typed, const Scope& scope, Node& reference, bool reads_members) {
+    return Resolver(typed, scope, reference, reads_members).run();
+}
+
+}  // namespace weir::sql::binder

@@ -1,0 +1,54 @@
+// What the names of one SELECT mean: the columns of its tables, the aliases of its items, the names of the SELECTs
+// around it, and last the members of an event. Private to sql/.
+#pragma once
+
+#include "sql/binder/typed_tree.h"
+#include "sql/rewrite.h"
+
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace weir::sql::binder {
+
+struct Column {
+    std::string name;
+    TypeSet type = of::unknown;
+    bool is_hidden = false;   // found by its name, but neither by * nor by NATURAL JOIN
+    bool is_merged = false;   // USING or NATURAL: * has the column of an earlier table in its place
+    std::string stream = {};  // of a stream's own `payload`
+};
+
+// An entry of FROM.
+struct Source {
+    std::string qualifier;  // the alias, else the name
+    std::vector<Column> columns = {};
+    bool is_known = true;  // false: it may have more columns than these
+    bool is_stream = false;
+    std::string event_time = {};
+
+    const Column* find(std::string_view name) const;
+};
+Source source_of(const TableShape& shape);
+
+struct Scope {
+    struct Alias {
+        std::string name;
+        TypeSet type;
+        bool is_aggregate = false;
+    };
+    const Scope* parent = nullptr;
+    std::vector<Source> sources = {};
+    std::vector<Alias> aliases = {};
+    bool sees_aggregates = true;  // not in WHERE, nor in the argument of an aggregate
+
+    // "key, key": what orders the rows of the first table in time. Empty: nothing does.
+    std::string event_order() const;
+};
+
+// Gives a column reference its type. One that names a member becomes `payload ->> '$.name'`, and is returned. Whatever
+// is left, SQLite reports.
+std::optional<Member> resolve(TypedTree& typed, const Scope& scope, Node& reference, bool reads_members);
+
+}  // namespace weir::sql::binder

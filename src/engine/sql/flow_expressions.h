@@ -1,0 +1,46 @@
+// The expressions of one flow. Each is bound by the flow's SEMANTICS, or recalled from what its definition stores.
+#pragma once
+
+#include "base/result.h"
+#include "record/schema.h"
+#include "sql/flow.h"
+#include "sql/joined_row.h"
+#include "sql/rewrite.h"
+#include "sql/statement.h"
+
+#include <cstddef>
+#include <string>
+#include <utility>
+#include <vector>
+
+namespace weir::sql {
+
+class FlowExpressions {
+  public:
+    FlowExpressions(int semantics, std::vector<Printed> stored) : semantics_(semantics), stored_(std::move(stored)) {}
+
+    int semantics() const { return semantics_; }
+    // The places of the result, and of an error, are in the statement. Errors: as bind_expression().
+    Result<BoundExpression> bind(const Placed& text, const TableShape& shape, Role role = Role::value);
+    std::string type_of(const std::string& text, const TableShape& shape);  // empty: it has none, or does not bind
+    // What has been asked for so far, each once.
+    const std::vector<Printed>& used() const { return used_; }
+
+  private:
+    int semantics_;
+    std::vector<Printed> stored_, used_;
+};
+
+// A view's keys and then all its aggregates, as the columns weir_slot_0, weir_slot_1 ...
+TableShape slot_shape(const CreateView& view, const record::Schema& schema, FlowExpressions& expressions);
+// HAVING or a computed column as an expression over those.
+Placed slot_text(const std::vector<RowPiece>& pieces, std::size_t keys);
+// Whether the aggregate is an average or a percentile, which may lie between two values.
+bool is_mean(AggregateKind kind);
+
+// Writes `payload ->> '$.name'` for each bare name that reads a member, so a column that a source gains later cannot
+// change the flow. Errors: invalid_argument (several sources have a payload).
+Status write_members(FlowQuery& query, const JoinedRow& row);
+Status write_members(CreateView& view, const JoinedRow& row);
+
+}  // namespace weir::sql
