@@ -63,6 +63,12 @@ struct Definitions {
     std::vector<Loose> loose;  // those of statements under way: few
     std::shared_ptr<const ObjectMap> objects = std::make_shared<const ObjectMap>();  // never null
 
+    // `name` in the letter case of the stream or view that has it; unchanged if none has.
+    std::string declared_name(std::string_view name) const {
+        if (const auto* found = streams.find(name)) return found->name;
+        const auto* found = views.find(name);
+        return found != nullptr ? found->name : std::string(name);
+    }
     // Of exactly this name; null: none.
     record::StreamPtr stream(std::string_view name) const {
         const auto* found = streams.find(name);

@@ -177,6 +177,8 @@ Status add(CreateStream& stream, const AlterStream::NewColumn& added) {
         return at(added.position, "there is a column " + stream.schema.columns[static_cast<std::size_t>(there)].name +
                                       " already; ADD COLUMN IF NOT EXISTS leaves it as it is");
     }
+    if (column.is_untyped && !stream.schema.keeps_all())
+        return at(added.position, "ANY is the type of a computed column: declare this one as JSON");
     if (column.not_null && column.default_sql.empty()) {
         return at(added.position, "column " + column.name +
                                       " is NOT NULL and has no DEFAULT, so stored events would have no value; add "
@@ -216,6 +218,7 @@ bool same_column(const record::Column& a, const record::Column& b) {
     return a.name == b.name && a.type == b.type && a.is_untyped == b.is_untyped && a.path == b.path &&
            a.source == b.source && a.header == b.header && a.not_null == b.not_null && a.check_sql == b.check_sql &&
            a.check_semantics == b.check_semantics && a.default_sql == b.default_sql &&
+           a.number_format == b.number_format &&
            (a.time_rule == b.time_rule || (a.time_rule && b.time_rule && b.time_rule->continues(*a.time_rule)));
 }
 
@@ -248,6 +251,8 @@ Status settle_check(record::Column& column, const record::Column* before, Format
 }
 
 Status check_source(const record::Column& column, Format in_force) {
+    if (column.number_format != record::NumberFormat::plain)
+        TRY(require_format(in_force, Format::v4, "FORMAT of a REAL"));
     if (column.source == record::ColumnSource::value) return {};
     return require_format(in_force, Format::v3, "FROM " + column.path_text);
 }
@@ -269,6 +274,8 @@ Status settle_stream(CreateStream& statement, const record::Schema* present, For
         TRY(settle_check(statement.schema.columns[c], was_there ? &present->columns[c] : nullptr, in_force));
     }
     TRY(rewrite_checks(statement, 0));
+    if (!statement.query && std::ranges::any_of(statement.schema.columns, &record::Column::is_untyped))
+        TRY(require_format(in_force, Format::v4, "ANY in a topic"));
     if (statement.schema.keeps_all()) TRY(require_format(in_force, Format::v3, "ON ERROR KEEP"));
     if (!statement.schema.subject.empty()) TRY(require_format(in_force, Format::v3, "SCHEMA"));
     if (!statement.schema.topic_configs.empty()) TRY(require_format(in_force, Format::v3, "WITH (...)"));
@@ -283,6 +290,7 @@ Status settle_stream(AlterStream& statement, Format in_force) {
     for (AlterStream::NewColumn& added : statement.columns) {
         TRY(settle_time_rule(added.column, nullptr, in_force));
         TRY(check_source(added.column, in_force));
+        if (added.column.is_untyped) TRY(require_format(in_force, Format::v4, "ANY in a topic"));
         TRY(settle_check(added.column, nullptr, in_force));
     }
     if (statement.subject) TRY(require_format(in_force, Format::v3, "SET SCHEMA"));

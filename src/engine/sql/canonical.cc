@@ -19,6 +19,8 @@ std::string column_text(const record::Column& column) {
             out += " ZONE " + quote_string(rule->zone()) + " VERSION " + quote_string(rule->first_table());
         if (rule->table() != rule->first_table()) out += " TO " + quote_string(rule->table());
     }
+    if (column.number_format != record::NumberFormat::plain)
+        out += " FORMAT " + quote_string(record::number_format_name(column.number_format));
     if (column.not_null) out += " NOT NULL";
     if (!column.check_sql.empty())
         out += " CHECK (" + column.stated_check() + (column.check_semantics >= 3 ? ") SEMANTICS 3" : ")");

@@ -42,7 +42,7 @@ Result<std::vector<ShardIndex>> parse_min_index(std::string_view text) {
 
 std::shared_ptr<const catalog::CatalogSnapshot> definitions_with(catalog::Catalog& catalog, std::string_view name) {
     auto present = catalog.snapshot();
-    if (catalog.home().knows_read_index() || present->stream(name) || present->view(name)) return present;
+    if (catalog.home().knows_read_index() || present->streams.find(name) || present->views.find(name)) return present;
     (void)catalog.home().catch_up(tail_wait_max);
     return catalog.snapshot();
 }

@@ -75,7 +75,7 @@ class Catalog {
 sql::CreateStream undeclared_stream(std::string_view name, Undeclared kind);
 
 // The stream that a first event for `name` would make, without an id: for events that are only tried out. Errors:
-// invalid_argument, conflict (the name is taken by a view, or by one that differs only in case).
+// invalid_argument, conflict (the name is taken by a view).
 Result<record::StreamPtr> stream_to_be(const CatalogSnapshot& present, std::string_view name, Undeclared kind);
 
 // What a key sees of `all`: the streams of its scope, and the flows all of whose sources it sees. Linear in the size of

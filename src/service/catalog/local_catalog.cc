@@ -189,12 +189,6 @@ log::Author author_of(const sql::Sent& sent, std::string_view otherwise) {
     return {sent.key, std::string(cut_utf8(sent.text.empty() ? otherwise : sent.text, log::Author::text_bytes_max))};
 }
 
-Error differs_in_case(std::string_view name) {
-    return {Errc::conflict,
-            "the name " + std::string(name) +
-                " is taken by one that differs only in case; names in SQL are case-insensitive, so choose another"};
-}
-
 // What FROM names is no stream.
 Error no_source(const CatalogSnapshot& present, const sql::CreateView& statement) {
     Error error{Errc::not_found, "there is no stream named " + statement.stream, 0, statement.stream_position};
@@ -741,8 +735,7 @@ Result<record::StreamPtr> Local::ensure_stream(std::string_view name, Undeclared
         if (const auto view = present->view(name)) return takes_no_events(*view);
         TRY(create(statement));
         present = snapshot();
-        if (auto stream = present->stream(name)) return stream;
-        if (present->streams.find(name) != nullptr) return differs_in_case(name);
+        if (const auto* found = present->streams.find(name)) return found->value;
     }
 }
 
@@ -788,7 +781,6 @@ sql::CreateStream undeclared_stream(std::string_view name, Undeclared kind) {
 Result<record::StreamPtr> stream_to_be(const CatalogSnapshot& present, std::string_view name, Undeclared kind) {
     TRY(sql::check_name(name));
     if (const auto view = present.view(name)) return takes_no_events(*view);
-    if (present.streams.find(name) != nullptr || present.views.find(name) != nullptr) return differs_in_case(name);
     TRY(apply::check_companions(std::string(name), apply::companions_of(apply::NameType::stream),
                                 [&present](const std::string& other) { return apply::companions_in(present, other); }));
     sql::CreateStream statement = undeclared_stream(name, kind);
@@ -838,8 +830,6 @@ Error no_stream(const CatalogSnapshot& present, std::string_view name) {
     if (present.view(name) != nullptr)
         text = std::string(name) + " is a view, not a stream: read its rows with SQL, or follow them at /v1/views/" +
                std::string(name) + "/tail";
-    else if (const auto* other = present.streams.find(name); other != nullptr)
-        text += "; did you mean " + other->name + "? The name is case-sensitive here";
     return {Errc::not_found, text};
 }
 
@@ -847,8 +837,6 @@ Error no_view(const CatalogSnapshot& present, std::string_view name) {
     std::string text = "there is no view " + std::string(name);
     if (present.stream(name) != nullptr)
         text = std::string(name) + " is a stream, not a view: follow it at /v1/streams/" + std::string(name) + "/tail";
-    else if (const auto* other = present.views.find(name); other != nullptr)
-        text += "; did you mean " + other->name + "? The name is case-sensitive here";
     return {Errc::not_found, text};
 }
 

@@ -2,6 +2,7 @@
 
 #include "base/limits.h"
 #include "record/inflate.h"
+#include "record/json_syntax.h"
 
 #include <algorithm>
 #include <utility>
@@ -16,6 +17,21 @@ std::string_view text_of_body(std::string_view body) {
     if (body.starts_with("\xEF\xBB\xBF")) body.remove_prefix(3);
     body.remove_prefix(std::min(body.find_first_not_of(white_space), body.size()));
     return body.substr(0, body.find_last_not_of(white_space) + 1);
+}
+
+// With brackets around `text`, and a comma between its outermost objects.
+std::string as_array(std::string_view text) {
+    std::string array = "[";
+    std::ptrdiff_t depth = 0;
+    bool is_quoted = false, is_escaped = false;
+    for (const char c : text) {
+        if (!is_quoted && c == '{' && depth++ == 0 && array.size() > 1) array += ',';
+        if (!is_quoted && c == '}') --depth;
+        if (c == '"' && !is_escaped) is_quoted = !is_quoted;
+        is_escaped = c == '\\' && !is_escaped;
+        array += c;
+    }
+    return array + ']';
 }
 
 }  // namespace
@@ -39,6 +55,23 @@ Result<std::string> inflated(std::string_view body, Coding coding, std::size_t b
 bool looks_like_json(std::string_view body) {
     const std::string_view text = text_of_body(body);
     return text.starts_with('{') || text.starts_with('[');
+}
+
+record::BodyShape settle_shape(std::string& body) {
+    const std::string_view text = text_of_body(body);
+    if (!text.starts_with('{')) return record::BodyShape::json;
+    const std::size_t line_end = text.find('\n');
+    if (line_end != text.npos && record::is_json(text.substr(0, line_end))) return record::BodyShape::ndjson;
+    if (json_hint(text).empty() || record::is_json(text)) return record::BodyShape::json;
+    if (std::string array = as_array(text); record::is_json(array)) {
+        body = std::move(array);
+        body.reserve(body.size() + record::JsonDecoder::padding_bytes);
+        return record::BodyShape::json;
+    }
+    // The first line may be the one that is broken. A member of an object over several lines would end in a comma,
+    // or have a line after it.
+    const bool ends_with_event = line_end != text.npos && record::is_json(text.substr(text.rfind('\n')));
+    return ends_with_event ? record::BodyShape::ndjson : record::BodyShape::json;
 }
 
 bool is_empty_body(record::BodyShape shape, std::string_view body) {

@@ -18,6 +18,9 @@ Result<std::string> inflated(std::string_view body, Coding coding, std::size_t b
 
 // Whether a body begins with '{' or '[', after white space and a BOM.
 bool looks_like_json(std::string_view body);
+// The shape of a body that was sent without a type. Objects that follow one another, but not one a line, become an
+// array in `body`: curl -d removes line ends.
+record::BodyShape settle_shape(std::string& body);
 // Only white space, or an empty array: no event, and no dead letter either.
 bool is_empty_body(record::BodyShape shape, std::string_view body);
 // Advice for a body that failed as one JSON text but may be valid NDJSON; empty if it does not look like that.

@@ -31,7 +31,7 @@ struct Table {
 struct Plan {
     std::string stream;
     std::string content_type;                // as sent; kept with dead letters
-    std::optional<record::BodyShape> shape;  // nullopt: JSON, if it looks like it
+    std::optional<record::BodyShape> shape;  // nullopt: JSON or NDJSON, if it looks like it
     // The body is a CSV table. It becomes NDJSON once the stream is known.
     std::optional<Table> table;
     Coding coding = Coding::identity;

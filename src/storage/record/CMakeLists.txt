@@ -4,7 +4,8 @@ set(record_sources
     detail/cloud_envelope.cc detail/code_page.cc detail/csv_layout.cc detail/csv_number.cc detail/csv_profile.cc
     detail/csv_splitter.cc detail/csv_values.cc detail/decimal.cc
     detail/first_reader.cc detail/json_message.cc detail/json_plan.cc detail/json_scan.cc detail/json_value.cc
-    detail/record_parts.cc detail/snappy.cc detail/time_forms.cc detail/western_text.cc detail/zone.cc)
+    detail/number_format.cc detail/record_parts.cc detail/snappy.cc detail/time_advice.cc detail/time_forms.cc
+    detail/western_text.cc detail/zone.cc)
 room(record LEVEL 1
   SOURCES ${record_sources}
   DECODERS ${record_sources}

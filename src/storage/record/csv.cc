@@ -167,7 +167,7 @@ CsvColumns csv_columns(const Schema& schema) {
     CsvColumns columns;
     if (schema.lenient) return columns;
     for (const Column& column : schema.columns)
-        columns.push_back({column.name, column.type, column.path});
+        columns.push_back({column.name, column.type, column.path, column.number_format});
     return columns;
 }
 
@@ -456,16 +456,12 @@ Status CsvReader::State::check_header(const std::vector<FieldProfile>& profiles)
         return Error{Errc::corrupt, where + "the header names no column of the stream (" + listed(wanted) +
                                         "); correct the names, or " + without_header};
     if (options.has_header) return {};
-    std::optional<std::string> value = value_in_header(names, profiles);
-    const TextHeader as_text = value ? TextHeader() : judge_text_header(names, profiles);
-    if (!value) value = as_text.unfamiliar;
-    if (!value) return {};
-    if (!as_text.is_like_a_row && !sure_value_in(names, profiles)) {
-        table.note(where + "read as the header, although " + listed({*value}) + " may be data; " + without_header);
-        return {};
-    }
-    return Error{Errc::corrupt, where + "this looks like data, not like a header (" + listed({*value}) + "); " +
-                                    without_header + "; if this is the header, use --header or header=present"};
+    if (const std::optional<std::string> value = sure_value_in(names, profiles))
+        return Error{Errc::corrupt, where + "this looks like data, not like a header (" + listed({*value}) + "); " +
+                                        without_header + "; if this is the header, use --header or header=present"};
+    if (value_in_header(names, profiles) || !has_name_above_values(names, profiles))
+        table.note(where + "read as the header (" + listed(names) + "); " + without_header);
+    return {};
 }
 
 // False: there is a member of that name already.
@@ -501,7 +497,8 @@ bool CsvReader::State::name_member(std::size_t field, const FieldProfile& profil
         names_bytes += name.size() + 4;
     named_fields = std::max(named_fields, field + 1);
     const std::optional<ColumnType> type = column != nullptr ? std::optional(column->type) : std::nullopt;
-    members.push_back({field, std::move(path), CsvValues(listed({header}), type, profile)});
+    const NumberFormat format = column != nullptr ? column->format : NumberFormat::plain;
+    members.push_back({field, std::move(path), CsvValues(listed({header}), type, format, profile)});
     return true;
 }
 

@@ -29,7 +29,7 @@ struct CsvOptions {
     std::optional<char> decimal_mark{};        // '.' or ',', of all columns
     std::optional<std::int32_t> title_rows{};  // above the header
     // False: the fields are the stream's columns in their order, or column1, column2 ... where it has none.
-    // nullopt: there has to be a header, and a first row that looks like data is an error.
+    // nullopt: the first row is the header, unless the stream's columns or the types of the values contradict that.
     std::optional<bool> has_header{};
 
     // By the names of weir produce's flags and of the parameters of text/csv: separator, decimal, title-rows, header.
@@ -51,6 +51,7 @@ struct CsvColumn {
     std::string name;
     ColumnType type = ColumnType::text;
     std::vector<PathStep> path;
+    NumberFormat format = NumberFormat::plain;
 };
 using CsvColumns = std::vector<CsvColumn>;
 // None of an undeclared stream: its first events come before it has any.

@@ -26,6 +26,17 @@ std::string_view type_name(ColumnType type) {
     return "TEXT";
 }
 
+std::string_view number_format_name(NumberFormat format) {
+    if (format == NumberFormat::plain) return "";
+    return format == NumberFormat::money ? "money" : "percent";
+}
+
+NumberFormat number_format_named(std::string_view name) {
+    for (const NumberFormat format : {NumberFormat::money, NumberFormat::percent})
+        if (compare_names(name, number_format_name(format)) == 0) return format;
+    return NumberFormat::plain;
+}
+
 std::string_view on_error_name(OnError on_error) {
     if (on_error == OnError::keep) return "KEEP";
     return on_error == OnError::reject ? "REJECT" : "DEAD LETTER";

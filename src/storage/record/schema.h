@@ -18,6 +18,11 @@ enum class ColumnType : std::uint8_t { text, integer, real, boolean, timestamp, 
 // "TEXT", "INTEGER" ... as SQL writes them.
 std::string_view type_name(ColumnType type);
 
+// FORMAT of a REAL column: which text it reads as a number (detail/number_format.h).
+enum class NumberFormat : std::uint8_t { plain, money, percent };
+std::string_view number_format_name(NumberFormat format);  // "money"; empty for plain
+NumberFormat number_format_named(std::string_view name);   // in any letter case; plain: there is none of this name
+
 // One step of a JSON path: `.name` or `[n]`.
 struct PathStep {
     std::string name;         // decoded member name; empty when this is an array step
@@ -42,11 +47,12 @@ struct Column {
     std::shared_ptr<const TimeRule> time_rule = {};  // of FORMAT and ZONE, null where neither stands
     ColumnSource source = ColumnSource::value;       // the others have no `path`
     std::string header = {};                         // its name, if that is the source
-    // ANY, in a derived stream: it is read as JSON is, and SQL sees numbers and text (store/untyped.h).
+    // ANY, in a derived stream or a topic: it is read as JSON is, and SQL sees numbers and text (store/untyped.h).
     bool is_untyped = false;
     // sql/ rewrites a CHECK into `check_sql`, by the rules of its SEMANTICS. This is what it was before.
     std::string check_as_written = {};
     int check_semantics = 2;
+    NumberFormat number_format = NumberFormat::plain;
 
     // What a definition says. Only the rewriting of SEMANTICS 2 can be applied to its own result.
     const std::string& stated_check() const { return check_semantics >= 3 ? check_as_written : check_sql; }

@@ -17,7 +17,6 @@ namespace {
 constexpr std::size_t looked_at_max = 64 * limits::kib;
 constexpr std::size_t sign_bytes = 4;  // that tell UTF-16: two characters
 
-constexpr std::size_t stray_bytes_max = 3;
 constexpr auto first_code_page = static_cast<std::size_t>(TextEncoding::windows_1252);
 
 const CodePage& code_page_of(TextEncoding encoding) {
@@ -36,9 +35,9 @@ bool is_ascii(char c) {
     return static_cast<unsigned char>(c) < 0x80;
 }
 
-// Whether more of what is not ASCII is valid UTF-8 than not: one broken line makes no other encoding of a file.
-bool is_mostly_utf8(std::string_view text) {
-    std::size_t good = 0, bad = 0;
+// How many more of the characters beyond ASCII are valid UTF-8 than not.
+std::ptrdiff_t utf8_majority(std::string_view text) {
+    std::ptrdiff_t good = 0, bad = 0;
     for (std::size_t at = 0; at < text.size();) {
         if (is_ascii(text[at])) {
             ++at;
@@ -51,7 +50,7 @@ bool is_mostly_utf8(std::string_view text) {
         (is_good ? good : bad) += 1;
         at += is_good ? size : 1;
     }
-    return good >= bad;
+    return good - bad;
 }
 
 WesternFit fit_of(std::string_view bytes, TextEncoding encoding) {
@@ -72,19 +71,37 @@ bool has_only_caron_initials(std::string_view text) {
     return true;
 }
 
+// Up to and with its line end.
+std::string_view first_line_of(std::string_view text) {
+    return text.substr(0, std::min(text.find_first_of("\r\n"), text.size() - 1) + 1);
+}
+
 // `bytes` begins with one that is not ASCII, and `before` is the start of its word. nullopt: it is not clear.
-std::optional<TextEncoding> guessed_encoding(const std::string& before, std::string_view bytes,
-                                             TextDecoder::StrayBytes stray) {
-    if (is_mostly_utf8(bytes)) return TextEncoding::utf8;
-    const std::string text = before + std::string(bytes);
+std::optional<TextEncoding> guessed_encoding(const std::string& before, std::string_view bytes) {
+    if (utf8_majority(bytes) >= 0) return TextEncoding::utf8;  // one broken line makes no other encoding of a file
+    std::string text = before;
+    while (!bytes.empty()) {
+        const std::string_view line = first_line_of(bytes);
+        text += is_utf8(line) ? "\n" : line;
+        bytes.remove_prefix(line.size());
+    }
     if (fit_of(text, TextEncoding::windows_1252).is_good()) return TextEncoding::windows_1252;
     if (fit_of(text, TextEncoding::mac_roman).is_good() && !has_only_caron_initials(text))
         return TextEncoding::mac_roman;
-    const auto others = static_cast<std::size_t>(std::ranges::count_if(bytes, [](char c) { return !is_ascii(c); }));
-    const bool is_binary = std::ranges::any_of(
-        bytes, [](char c) { return is_ascii(c) && c < ' ' && c != '\t' && c != '\r' && c != '\n' && c != '\x1b'; });
-    if (stray == TextDecoder::StrayBytes::pass && (others <= stray_bytes_max || is_binary)) return TextEncoding::utf8;
     return std::nullopt;
+}
+
+// Whether a line is in the code page that was guessed for its file, and not UTF-8.
+bool is_line_in(TextEncoding guessed, std::string_view line) {
+    if (std::ranges::all_of(line, is_ascii)) return false;
+    if (!is_utf8(line)) {
+        const auto is_defined = [guessed](const char& c) {
+            return is_ascii(c) || code_page_of(guessed).read({&c, 1}).code != 0;
+        };
+        return utf8_majority(std::string(line) + "   ") <= 0 && std::ranges::all_of(line, is_defined);
+    }
+    // "Spaß…" in Windows-1252 is valid UTF-8 by chance. Latin letters and punctuation in UTF-8 begin with these bytes.
+    return line.find_first_of("\xC2\xC3\xC4\xC5\xE2") == line.npos && fit_of(line, guessed).is_good();
 }
 
 }  // namespace
@@ -174,7 +191,9 @@ Result<bool> TextDecoder::find_encoding(More more, std::string& text) {
     before_.erase(0, before_.size() - std::min(before_.size(), word_bytes));
     pending_.erase(pending_.begin(), other);
     if (pending_.empty() || (more == More::soon && pending_.size() < looked_at_max)) return false;
-    encoding_ = guessed_encoding(before_, std::string_view(pending_).substr(0, looked_at_max), stray_);
+    encoding_ = guessed_encoding(before_, std::string_view(pending_).substr(0, looked_at_max));
+    has_stray_bytes_ = !encoding_;
+    if (has_stray_bytes_ && stray_ == StrayBytes::pass) encoding_ = TextEncoding::utf8;
     if (encoding_) return true;
     return Error{Errc::corrupt,
                  "the text is not UTF-8, and its encoding is not clear; name it with weir produce --encoding or with "
@@ -188,9 +207,42 @@ Status TextDecoder::step(More more, std::string& text) {
     }
     if (!encoding_ && !TRY(find_encoding(more, text))) return {};
     if (encoding_ == TextEncoding::utf16_le || encoding_ == TextEncoding::utf16_be) return take_utf16(text);
-    if (encoding_ != TextEncoding::utf8) return take_code_page(text);
-    text += std::exchange(pending_, {});
+    if (encoding_ == TextEncoding::utf8)
+        text += std::exchange(pending_, {});
+    else if (is_guessed_)
+        take_lines(more, text);
+    else
+        return take_code_page(text);
     return {};
+}
+
+// Guessed code pages have one byte a character. A line that fits neither it nor UTF-8 stays as it is.
+void TextDecoder::take_lines(More more, std::string& text) {
+    const TextEncoding guessed = encoding_.value_or(TextEncoding::windows_1252);
+    std::string_view rest = pending_;
+    if (more != More::never) {
+        // A line that has not ended waits. If it cannot, it is cut after an ASCII byte, which is between characters.
+        const std::size_t lines = rest.find_last_of("\r\n") + 1;
+        const bool may_wait = more == More::soon && rest.size() - lines < looked_at_max;
+        const auto others =
+            static_cast<std::size_t>(std::find_if(rest.rbegin(), rest.rend(), is_ascii) - rest.rbegin());
+        if (may_wait)
+            rest = rest.substr(0, lines);
+        else if (others < looked_at_max)
+            rest.remove_suffix(others);
+    }
+    const std::size_t taken = rest.size();
+    while (!rest.empty()) {
+        const std::string_view line = first_line_of(rest);
+        rest.remove_prefix(line.size());
+        if (!is_line_in(guessed, line)) {
+            text += line;
+            continue;
+        }
+        for (const char& c : line)
+            append_code_point(text, is_ascii(c) ? static_cast<char32_t>(c) : code_page_of(guessed).read({&c, 1}).code);
+    }
+    pending_.erase(0, taken);
 }
 
 Status TextDecoder::take_code_page(std::string& text) {

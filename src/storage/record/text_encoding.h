@@ -1,8 +1,9 @@
 // Text in other encodings, as UTF-8: UTF-16, and the code pages of Windows, DOS, ISO 8859, old Macs and East Asia.
 //
 // Without a name, the bytes tell UTF-8, UTF-16, and the languages of western Europe in Windows-1252 or Mac Roman. Any
-// other guess would be doubtful, so it is an error. ASCII is the same in all but UTF-16, so it passes at once; from the
-// first other byte on, up to 64 KiB are looked at. UTF-8 is not validated here: whoever reads the text does that.
+// other guess would be doubtful. ASCII is the same in all but UTF-16, so it passes at once; from the first other byte
+// on, up to 64 KiB are looked at. A guessed code page applies only to lines that are not UTF-8, so one stray byte
+// cannot garble the lines after it. UTF-8 is not validated here: whoever reads the text does that.
 //
 // Owner of a decoder: one thread.
 #pragma once
@@ -31,11 +32,11 @@ std::optional<TextEncoding> marked_encoding(std::string_view text);
 
 class TextDecoder {
   public:
-    // A few bytes that fit no encoding, or binary data, may be a damaged line in a log. If they `pass`, the text counts
-    // as UTF-8, and only such lines are rejected later.
+    // Bytes that fit no encoding may be a damaged line in a log. If they `pass`, the text counts as UTF-8, and only
+    // such lines are rejected later.
     enum class StrayBytes : std::uint8_t { pass, stop };
     explicit TextDecoder(std::optional<TextEncoding> encoding = std::nullopt, StrayBytes stray = StrayBytes::pass)
-        : encoding_(encoding), stray_(stray) {}
+        : encoding_(encoding), stray_(stray), is_guessed_(!encoding) {}
 
     // Appends what `bytes` say to `text`, without a byte order mark. A part of a character waits for the next call, and
     // so does what is still to be looked at. Errors: corrupt (not valid in its encoding, or the encoding is not clear).
@@ -47,17 +48,22 @@ class TextDecoder {
 
     // nullopt: only ASCII came so far.
     std::optional<TextEncoding> encoding() const { return encoding_; }
+    // Whether the first text that is not ASCII was neither UTF-8 nor clearly in another encoding.
+    bool has_stray_bytes() const { return has_stray_bytes_; }
 
   private:
     enum class More : std::uint8_t { soon, later, never };
     Status step(More more, std::string& text);
     Status take_utf16(std::string& text);
     Status take_code_page(std::string& text);
+    void take_lines(More more, std::string& text);
     Status begin();
     Result<bool> find_encoding(More more, std::string& text);
 
     std::optional<TextEncoding> encoding_;
     StrayBytes stray_;
+    bool is_guessed_;
+    bool has_stray_bytes_ = false;
     bool has_begun_ = false;  // the first bytes were looked at
     std::string before_;      // the last ASCII before pending_, while the encoding is unknown
     std::string pending_;     // not decoded yet

@@ -70,7 +70,7 @@ TEST_CASE("Events in, outcome out") {
     f(post("clicks", "a=b", "application/x-www-form-urlencoded"), 415, "application/x-ndjson");
     f(post("clicks", "{}", "text/html"), 415, "application/x-ndjson");
     f(post("clicks", "{\"a\":1}\n{\"a\":2}"), 400, "x-ndjson");
-    f(post("clicks", "{\"a\":1}{\"a\":2}", ""), 400, "--data-binary");
+    f(post("clicks", "{\"a\":1}{\"a\":2}", ""), 200, "\"accepted\":2");
     f(post("clicks", gzipped(R"({"event_id":"a"})"), "application/json", "Content-Encoding: gzip\r\n"), 200,
       "\"accepted\":1");
     f(post("clicks", "not gzip", "application/json", "Content-Encoding: gzip\r\n"), 400, "invalid_argument");
@@ -537,7 +537,7 @@ TEST_CASE("A dry run makes no stream, keeps no answer, and stores nothing of any
     f("fresh?dry_run=true", json, std::string(5 << 20, ' ') + R"({"event_id":"a"})", 200, "\"accepted\":1");
     f("fresh?dry_run=true", ndjson, "\n", 200, "\"dry_run\":true,\"verdicts\":[]");
     f("clicks?dry_run=true", ndjson, "", 200, "\"dry_run\":true,\"verdicts\":[]");
-    f("CLICKS?dry_run=true", json, "{}", 409, "differs only in case");
+    f("CLICKS?dry_run=true", json, "{}", 200, "\"stream\":\"clicks\"");
     f("-bad?dry_run=true", json, "{}", 400, "invalid_argument");
     CHECK(door.catalog.ensured.load() == 0);
 

@@ -46,5 +46,25 @@ TEST_CASE("Bodies without a type are looked at") {
     CHECK(json_hint(std::string(1'000'000, '}')).empty());
 }
 
+TEST_CASE("a body without a type may have several objects") {
+    const auto f = [](std::string body, record::BodyShape shape, const std::string& changed = "") {
+        INFO(body);
+        const std::string want = changed.empty() ? body : changed;
+        CHECK(settle_shape(body) == shape);
+        CHECK(body == want);
+    };
+    using enum record::BodyShape;
+    f("{}\n", json);
+    f("[{},\n{}]", json);
+    f("{\"a\":\n{}\n}", json);
+    f(R"({"a":"}{"})", json);
+    f("{}{", json);
+    f("{}\r\n{}", ndjson);
+    f("{}\nbroken", ndjson);
+    f("{broken\n{}\n{}", ndjson);
+    f(R"({"a":"\"}{"}{"b":{}})", json, R"([{"a":"\"}{"},{"b":{}}])");
+    f("{\n}\n{\n}\n", json, "[{\n}\n,{\n}]");
+}
+
 }  // namespace
 }  // namespace weir::intake

@@ -219,10 +219,10 @@ TEST_CASE("1.000 is read by the decimal mark that other rows show, and named whe
     CHECK(rows_of("total,note\n1.000,a\n", {}, orders) == "2: {\"total\":1.000,\"note\":\"a\"}\n");
 }
 
-TEST_CASE("each column has its own decimal mark") {
+TEST_CASE("each column has its own decimal mark, or else that of the others") {
     const CsvColumns reals{column_at("temp", ColumnType::real), column_at("lat", ColumnType::real)};
     CHECK(rows_of("temp;lat\n7,5;52.520\n", {}, reals)
-              .starts_with("2: {\"temp\":7.5,\"lat\":52.520}\n# line 2, column lat: 52.520 is ambiguous"));
+              .starts_with("2: {\"temp\":7.5,\"lat\":52520}\n# line 2, column lat: 52.520 is ambiguous"));
     CHECK(rows_of("temp;lat\n7,5;52.520\n1.000;48.1\n", {}, reals) ==
           "2: {\"temp\":7.5,\"lat\":52.520}\n3: {\"temp\":1000,\"lat\":48.1}\n");
     CHECK(rows_of("temp;n\n7,5;1.250\n", {}, {reals[0], column_at("n", ColumnType::integer)}) ==
@@ -247,21 +247,17 @@ TEST_CASE("a table without a header is refused, unless that is said") {
     CHECK(rows_of("size,10\nm,3\n", {.has_header = true}) == "2: {\"size\":\"m\",\"10\":3}\n");
 }
 
-TEST_CASE("in a table of nothing but text, the words tell a header from a row") {
-    for (const char* table :
-         {"alice,berlin\nbob,paris\n", "Ann;New York\nBob;Paris\n", "ann@a.org,user\nbo@b.org,guest\n",
-          "ORD-17,first\nORD-204,second\n", "/home,page\n/cart,button\n", "alice\nbob\n"})
-        CHECK(rows_of(table).starts_with("!line 1: this looks like data"));
-    CHECK(rows_of("name,city\nbob,paris\n") == "2: {\"name\":\"bob\",\"city\":\"paris\"}\n");
+TEST_CASE("in a table of nothing but text, the first row is the header") {
+    CHECK(
+        rows_of("Species,Habitat\nOtter,River\n")
+            .starts_with("2: {\"Species\":\"Otter\",\"Habitat\":\"River\"}\n# line 1: read as the header (Species, "));
+    for (const char* table : {"alice,berlin\nbob,paris\n", "Q1,Q2\nA1,A2\n", "fruit\napple\n", "ann,N/A\nbob,41\n",
+                              "Home,Away\nHome,Draw\n"})
+        CHECK(rows_of(table).find("\n# line 1: read as the header") != std::string::npos);
     CHECK(rows_of("fruit,taste\napple,sweet\n", {.has_header = true}) ==
           "2: {\"fruit\":\"apple\",\"taste\":\"sweet\"}\n");
-    for (const char* table :
-         {"Vorname;Ort\nAnna;Bonn\n", "orderId,First Name\nabc,Ann\n", "a,b\nx,y\n", "col1\nval1\n"})
-        CHECK(rows_of(table).find("line 1") == std::string::npos);
-    for (const char* table : {"ann,user\nbob,guest\n", "Acme Company,Main Street\nGlobex Inc,High Street\n",
-                              "user_login,home\nuser_logout,cart\n", "ann,N/A\nbob,41\n"})
-        CHECK(rows_of(table).find("line 1: read as the header, although") != std::string::npos);
-    CHECK(rows_of("fruit\nApple\n").starts_with("2: {\"fruit\":\"Apple\"}\n# line 1: read as the header, although"));
+    for (const char* table : {"ann@a.org,user\nbo@b.org,guest\n", "/home,page\n/cart,button\n"})
+        CHECK(rows_of(table).starts_with("!line 1: this looks like data"));
 }
 
 TEST_CASE("skipped and short rows are counted") {
@@ -312,12 +308,23 @@ TEST_CASE("what may be a list or a phone number stays text in a column that nobo
     CHECK(rows.text.ends_with("3: {\"a\":\"1,2\",\"b\":\"555 123 456\"}\n"));
 }
 
-TEST_CASE("whole numbers in a column do not turn its decimals into thousands") {
-    const CsvColumns reals{column_at("temp", ColumnType::real), column_at("lat", ColumnType::real)};
-    for (const CsvColumns& columns : {reals, CsvColumns{}})
-        CHECK(rows_of("temp;lat\n7,5;52.520\n8;52\n", {}, columns)
-                  .starts_with("2: {\"temp\":7.5,\"lat\":52.520}\n3: {\"temp\":8,\"lat\":52}\n"
-                               "# line 2, column lat: 52.520 is ambiguous"));
+TEST_CASE("1.400 beside 12,90 is fourteen hundred") {
+    const CsvColumns reals{column_at("price", ColumnType::real), column_at("stock", ColumnType::real)};
+    for (const CsvColumns& columns : {reals, CsvColumns{}}) {
+        CHECK(rows_of("price;stock\n12,90;1.400\n7,50;310\n", {}, columns)
+                  .starts_with("2: {\"price\":12.90,\"stock\":1400}\n3: {\"price\":7.50,\"stock\":310}\n"
+                               "# line 2, column stock: 1.400 is ambiguous"));
+        CHECK(rows_of("price;stock\n12.90;1,400\n", {}, columns).starts_with("2: {\"price\":12.90,\"stock\":1400}"));
+    }
+    CHECK(rows_of("price;stock\n12,90 €;1.400\n").starts_with("2: {\"price\":\"12,90 €\",\"stock\":1400}"));
+}
+
+TEST_CASE("an ambiguous amount is read by its column's decimal mark") {
+    CsvColumns money{column_at("price", ColumnType::real)};
+    money[0].format = NumberFormat::money;
+    CHECK(rows_of("price;n\n1,799 €;1\n12,90 €;2\n", {}, money) ==
+          "2: {\"price\":1.799,\"n\":1}\n3: {\"price\":\"12,90 €\",\"n\":2}\n");
+    CHECK(rows_of("price\n1.400 €\n", {.decimal_mark = '.'}, money) == "2: {\"price\":1.400}\n");
 }
 
 TEST_CASE("years and numbers that count the columns are names") {

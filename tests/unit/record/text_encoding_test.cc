@@ -110,5 +110,25 @@ TEST_CASE("names of encodings") {
     CHECK(encoding_name(TextEncoding::mac_roman) == "Mac Roman");
 }
 
+TEST_CASE("a byte that is not UTF-8 affects only its line") {
+    const auto f = [](const std::string& first, const std::string& later, const std::string& want) {
+        TextDecoder decoder;
+        std::string text;
+        REQUIRE(decoder.decode(first, text));
+        REQUIRE(decoder.settle(text));
+        for (const char& c : later) {
+            REQUIRE(decoder.decode({&c, 1}, text));
+            if (static_cast<unsigned char>(c) >= 0x80) REQUIRE(decoder.settle(text));
+        }
+        REQUIRE(decoder.finish(text));
+        CHECK(text == want);
+    };
+    f("GET /caf\xE9\n", "grün é 東京 Иван 😀\nM\xFCller\n", "GET /café\ngrün é 東京 Иван 😀\nMüller\n");
+    f("GET /caf\xE9\n", "\x81\ngrün", "GET /café\n\x81\ngrün");
+    f("GET /\xE8\xF0\xFF\xFE\xFD\n", "grün\n", "GET /\xE8\xF0\xFF\xFE\xFD\ngrün\n");
+    CHECK(utf8_of("M\xFCller\nJ\xFCrgen\ngrün\n") == "Müller\nJürgen\ngrün\n");
+    CHECK(utf8_of("M\xFCller \xE4\nSpa\xDF\x85\n") == "Müller ä\nSpaß…\n");
+}
+
 }  // namespace
 }  // namespace weir::record

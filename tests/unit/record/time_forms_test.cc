@@ -1,5 +1,6 @@
 #include "record/detail/time_forms.h"
 
+#include "record/detail/time_advice.h"
 #include "record/time.h"
 
 #include <catch2/catch_test_macros.hpp>
@@ -131,6 +132,21 @@ TEST_CASE("who wrote an unclear time hears what to declare") {
         CHECK(time_fault(text).find("FORMAT") != std::string_view::npos);
     }
     CHECK(time_fault("2026-03-05 08:15:00 CET").find("ZONE") != std::string_view::npos);
+}
+
+TEST_CASE("the FORMAT that is advised reads the value") {
+    const auto f = [](const char* text, const std::string& formats) {
+        const std::string advice = time_fault(text);
+        CHECK(advice.substr(advice.find("FORMAT")) == "FORMAT " + formats);
+    };
+    f("14/03/2026", "'%d/%m/%Y'");
+    f("3/14/2026 8:15 PM", "'%m/%d/%Y %I:%M %p'");
+    f("3/5/2026", "'%d/%m/%Y' or '%m/%d/%Y'");
+    f("14-03-2026 08:15:00.250 +0100", "'%d-%m-%Y %H:%M:%S.%f %z'");
+    f("14-Mar-99", "'%d-%b-%y'");
+    f("14.03.26", "'%d.%m.%y' or '%y.%m.%d'");
+    f("20260314", "'%Y%m%d'");
+    f("31/31/2026", "can describe other ways to write a time");
 }
 
 }  // namespace

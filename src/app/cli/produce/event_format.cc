@@ -184,6 +184,9 @@ std::vector<std::string> FormatReader::take_notes() {
     } else if (is_other && (format_ != EventFormat::csv || has_told_layout_)) {
         has_told_encoding_ = true;
         notes.push_back("read as " + std::string(record::encoding_name(*encoding)) + "; --encoding overrides that");
+    } else if (format_ != EventFormat::csv && decoder_.has_stray_bytes() && !std::exchange(has_told_encoding_, true)) {
+        notes.emplace_back(
+            "lines that are not UTF-8 are rejected; if the whole file has another encoding, name it with --encoding");
     }
     for (; table_notes_told_ < table_.notes().size(); ++table_notes_told_)
         notes.push_back(table_.notes()[table_notes_told_]);

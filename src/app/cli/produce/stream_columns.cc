@@ -35,7 +35,8 @@ Result<record::CsvColumns> parse_stream_columns(std::string_view answer) {
         if (from == "KEY" || from == "TIMESTAMP" || from.starts_with("HEADER ")) continue;  // not in the event
         auto path = record::parse_path(from);
         if (known == types.end() || !path) return bad;
-        columns.push_back({string_of(member(column, "name")), *known, std::move(path).value()});
+        columns.push_back({string_of(member(column, "name")), *known, std::move(path).value(),
+                           record::number_format_named(string_of(member(column, "format")))});
     }
     return columns;
 }

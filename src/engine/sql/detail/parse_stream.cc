@@ -76,7 +76,6 @@ class StreamParser {
 
     Result<AlterStream::NewColumn> one_column() {
         TRY(column());
-        TRY(check_untyped());
         AlterStream::NewColumn made;
         made.column = std::move(schema().columns.back());
         made.default_places = std::move(stream_.default_places.back());
@@ -181,9 +180,13 @@ class StreamParser {
             if (cursor_.sees({"FORMAT"})) return cursor_.error(cursor_.peek(), "FORMAT must come before ZONE");
         }
         if (format.empty() && zone.empty()) return {};
+        if (column.type == record::ColumnType::real && zone.empty())
+            column.number_format = record::number_format_named(format);
+        if (column.number_format != record::NumberFormat::plain) return {};
         if (column.type != record::ColumnType::timestamp)
             return cursor_.error(first, "FORMAT and ZONE only apply to a TIMESTAMP, and column " + column.name +
-                                            " is " + std::string(record::type_name(column.type)));
+                                            " is " + std::string(record::type_name(column.type)) +
+                                            "; a REAL takes FORMAT 'money' or 'percent'");
         auto rule = record::TimeRule::make(std::move(format), zone, std::move(table), first_table);
         if (!rule) return cursor_.error(first, "column " + column.name + ": " + rule.error().detail);
         column.time_rule = std::move(rule).value();
@@ -533,7 +536,7 @@ class StreamParser {
     }
 
     Status check_untyped() const {
-        if (untyped_token_ == 0 || stream_.query) return {};
+        if (untyped_token_ == 0 || stream_.query || stream_.schema.keeps_all()) return {};
         return cursor_.error(cursor_.token(untyped_token_),
                              "ANY is the type of a computed column: declare this one as JSON");
     }

@@ -128,7 +128,7 @@ Status Tails::begin(Client& client, std::uint64_t client_id, Subscribe&& subscri
 
 Status Tails::begin_stream(Tail& tail, Subscribe&& subscribe) {
     const auto snapshot = catalog::within(definitions_with(parts_.catalog, tail.name), client_of(tail).open.streams);
-    const auto stream = snapshot->stream(tail.name);
+    const auto stream = snapshot->stream(snapshot->declared_name(tail.name));
     if (!stream) return catalog::no_stream(*snapshot, tail.name);
     shard::Handle& port = parts_.catalog.shard_of(*stream);
     tail.name = stream->name;
@@ -164,7 +164,7 @@ Status Tails::begin_stream(Tail& tail, Subscribe&& subscribe) {
 
 Status Tails::begin_view(Tail& tail, const Subscribe& subscribe) {
     const auto snapshot = catalog::within(definitions_with(parts_.catalog, tail.name), client_of(tail).open.streams);
-    const auto view = snapshot->view(tail.name);
+    const auto view = snapshot->view(snapshot->declared_name(tail.name));
     if (!view) return catalog::no_view(*snapshot, tail.name);
     shard::Handle* port = &parts_.catalog.home();
     for (const auto& stream : snapshot->streams)

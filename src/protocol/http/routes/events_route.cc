@@ -89,7 +89,7 @@ Answer handle_events(const RouteContext& context, const Call& call, const Parame
     if (auto problem = check_known(parameters, {"from", "limit", "last", "where"})) return answer_of(*problem);
     if (const Status ready = check_ready(context); !ready) return refused(ready.error());
     const auto snapshot = catalog::within(context.parts.catalog.snapshot(), call.caller.streams);
-    const auto stream = snapshot->stream(call.parameter);
+    const auto stream = snapshot->stream(snapshot->declared_name(call.parameter));
     if (!stream) return refused(catalog::no_stream(*snapshot, call.parameter));
     shard::Handle& shard = context.parts.catalog.shard_of(*stream);
     query::EventQuery query;
@@ -180,7 +180,8 @@ Answer handle_events(const RouteContext& context, const Call& call, const Parame
 Answer handle_event(const RouteContext& context, const Call& call, const Parameters& parameters, Reply&) {
     if (auto problem = check_known(parameters, {"partition", "offset", "bytes"})) return answer_of(*problem);
     if (const Status ready = check_ready(context); !ready) return refused(ready.error());
-    const auto stream = catalog::within(context.parts.catalog.snapshot(), call.caller.streams)->stream(call.parameter);
+    const auto snapshot = catalog::within(context.parts.catalog.snapshot(), call.caller.streams);
+    const auto stream = snapshot->stream(snapshot->declared_name(call.parameter));
     if (!stream) return refused({Errc::not_found, "there is no stream " + call.parameter});
     const auto number = [&](std::string_view name, std::int64_t max) {
         return parse_unsigned(parameter(parameters, name).value_or(""), max);

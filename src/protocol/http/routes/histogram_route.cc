@@ -50,7 +50,7 @@ Answer handle_histogram(const RouteContext& context, const Call& call, const Par
     // Before the name: a node that is still reading its log does not know its streams.
     if (const Status ready = check_ready(context); !ready) return refused(ready.error());
     const auto snapshot = catalog::within(context.parts.catalog.snapshot(), call.caller.streams);
-    const auto stream = snapshot->stream(call.parameter);
+    const auto stream = snapshot->stream(snapshot->declared_name(call.parameter));
     if (!stream) return refused(catalog::no_stream(*snapshot, call.parameter));
     shard::Handle& shard = context.parts.catalog.shard_of(*stream);
     query::HistogramQuery query;

@@ -196,7 +196,7 @@ Result<std::string> resend_page(const RouteContext& context, const Call& call) {
     const Resend resend = TRY(parse_resend(call.body));
     TRY(check_ready(context));
     const auto snapshot = catalog::within(context.parts.catalog.snapshot(), call.caller.streams);
-    const record::StreamPtr stream = snapshot->stream(call.parameter);
+    const record::StreamPtr stream = snapshot->stream(snapshot->declared_name(call.parameter));
     if (!stream) return catalog::no_stream(*snapshot, call.parameter);
     TRY(require_format(snapshot->format, Format::v3, "resending dead letters"));
     LetterPage page;

@@ -156,6 +156,8 @@ void append_columns(std::string& out, const record::Schema& schema) {
         append_member(out, "type", c.is_untyped ? "ANY" : record::type_name(c.type));
         if (c.time_rule != nullptr && !c.time_rule->format().empty())
             append_member(out, "format", c.time_rule->format());
+        if (c.number_format != record::NumberFormat::plain)
+            append_member(out, "format", record::number_format_name(c.number_format));
         if (c.time_rule != nullptr && !c.time_rule->zone().empty()) append_member(out, "zone", c.time_rule->zone());
         append_member(out, "path", c.path_text);
         append_flag(out, "not_null", c.not_null);
@@ -451,7 +453,7 @@ Answer handle_stream(const RouteContext& context, const Call& call, const Parame
     // Before the name: a node that is still reading its log does not know its streams.
     if (const Status ready = check_ready(context); !ready) return refused(ready.error());
     const auto snapshot = catalog::within(context.parts.catalog.snapshot(), call.caller.streams);
-    const auto stream = snapshot->stream(call.parameter);
+    const auto stream = snapshot->stream(snapshot->declared_name(call.parameter));
     if (!stream) return refused(catalog::no_stream(*snapshot, call.parameter));
     shard::Handle& shard = context.parts.catalog.shard_of(*stream);
     [[maybe_unused]] const bool seen = wait_visible(context, shard, call.committed, own_writes_wait_ms);

@@ -132,7 +132,8 @@ Step Decoder::begin(Work& work) {
     if (!work.plan.shape && !work.body.empty() && !looks_like_json(work.body))
         return end_with(work, {Errc::unsupported, "the body has no type, and does not begin with { or ["});
     if (work.plan.translate) return translate(work);
-    work.shape = work.plan.shape.value_or(record::BodyShape::json);
+    work.shape = work.plan.shape ? *work.plan.shape : settle_shape(work.body);
+    work.held_bytes = work.body.capacity();
     if (work.plan.make_event) {
         MadeEvent made = work.plan.make_event(work.body);
         work.refused = made.reason;
@@ -164,6 +165,7 @@ Step Decoder::find_stream(Work& work) {
     shard::Handle& home = parts_.catalog.home();
     const bool names_known = home.ready();  // asked first, so that the snapshot then has all names
     const auto snapshot = parts_.catalog.snapshot();
+    work.plan.stream = snapshot->declared_name(work.plan.stream);
     const std::string& name = work.plan.stream;
     if (auto stream = snapshot->stream(name)) return with_stream(work, std::move(stream));
     const bool is_view = snapshot->view(name) != nullptr;

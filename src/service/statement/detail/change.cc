@@ -19,17 +19,19 @@ namespace {
 
 using Snapshot = std::shared_ptr<const catalog::CatalogSnapshot>;
 
-// The outcome of a statement about a name that the caller's key does not see. Nothing: the statement may run.
-std::optional<Outcome> check_visible(const Run& run, const char* kind, const std::string& name, bool if_exists) {
-    if (!run.caller.streams.is_limited()) return std::nullopt;
+// The outcome of a statement about a name that the caller's key does not see. Nothing: the statement may run,
+// and `name` has its declared letter case.
+std::optional<Outcome> check_visible(const Run& run, const char* kind, std::string& name, bool if_exists) {
     const Snapshot visible = catalog::within(run.context.catalog.snapshot(), run.caller.streams);
+    name = visible->declared_name(name);
+    if (!run.caller.streams.is_limited()) return std::nullopt;
     if (visible->stream(name) != nullptr || visible->view(name) != nullptr) return std::nullopt;
     if (if_exists) return changed(run, catalog::Changed{});
     return Outcome{Error{Errc::not_found, std::string("there is no ") + kind + " named " + name}};
 }
 
-std::optional<Outcome> check_sources(const Run& run, const std::string& stream, const std::vector<sql::Join>& joins) {
-    for (const sql::Join& join : joins) {
+std::optional<Outcome> check_sources(const Run& run, std::string& stream, std::vector<sql::Join>& joins) {
+    for (sql::Join& join : joins) {
         if (join.kind == sql::Join::Kind::each) continue;
         if (auto absent = check_visible(run, "table", join.name, false)) return absent;
     }
@@ -124,7 +126,8 @@ Outcome changed(const Run& run, const Result<catalog::Changed>& change) {
     return {summary, Cause::statement, change.value().did};
 }
 
-Outcome perform(const Run& run, const sql::CreateStream& create) {
+Outcome perform(const Run& run, const sql::CreateStream& as_written) {
+    sql::CreateStream create = as_written;
     if (create.query)
         if (auto absent = check_sources(run, create.query->stream, create.query->joins)) return std::move(*absent);
     if (auto refused = check_new_name(run, create.name, false)) return std::move(*refused);
@@ -134,14 +137,14 @@ Outcome perform(const Run& run, const sql::CreateStream& create) {
     if (const Status space = check_disk_space(run.context); writes && !space) return {space.error()};
     const Snapshot present = catalog.snapshot();
     const record::StreamPtr stream = present->stream(create.name);
-    sql::CreateStream settled = create;
-    const Status allowed = sql::settle_stream(settled, stream ? &stream->schema : nullptr, present->format);
+    const Status allowed = sql::settle_stream(create, stream ? &stream->schema : nullptr, present->format);
     if (!allowed) return {allowed.error()};
     if (const Status known = check_subject(run, create.schema.subject); writes && !known) return {known.error()};
-    return changed(run, catalog.create(settled));
+    return changed(run, catalog.create(create));
 }
 
-Outcome perform(const Run& run, const sql::CreateView& create) {
+Outcome perform(const Run& run, const sql::CreateView& as_written) {
+    sql::CreateView create = as_written;
     if (auto absent = check_sources(run, create.stream, create.joins)) return std::move(*absent);
     if (auto refused = check_new_name(run, create.name, true)) return std::move(*refused);
     catalog::Catalog& catalog = run.context.catalog;
@@ -160,16 +163,17 @@ Outcome perform(const Run& run, const sql::CreateView& create) {
 }
 
 // ALTER and DROP run on a full disk, because they are how space is freed.
-Outcome perform(const Run& run, const sql::AlterStream& alter) {
+Outcome perform(const Run& run, const sql::AlterStream& as_written) {
+    sql::AlterStream alter = as_written;
     if (auto absent = check_visible(run, "stream", alter.name, alter.if_exists)) return std::move(*absent);
-    sql::AlterStream settled = alter;
-    const Status allowed = sql::settle_stream(settled, run.context.catalog.snapshot()->format);
+    const Status allowed = sql::settle_stream(alter, run.context.catalog.snapshot()->format);
     if (!allowed) return {allowed.error()};
     if (const Status known = check_subject(run, alter.subject.value_or("")); !known) return {known.error()};
-    return changed(run, run.context.catalog.alter(settled));
+    return changed(run, run.context.catalog.alter(alter));
 }
 
-Outcome perform(const Run& run, const sql::DropObject& drop) {
+Outcome perform(const Run& run, const sql::DropObject& as_written) {
+    sql::DropObject drop = as_written;
     if (auto absent = check_visible(run,
                                     drop.is_view    ? "view"
                                     : drop.is_table ? "table"
@@ -181,7 +185,8 @@ Outcome perform(const Run& run, const sql::DropObject& drop) {
     return changed(run, drop_object(run, drop));
 }
 
-Outcome perform(const Run& run, const sql::FlushView& flush) {
+Outcome perform(const Run& run, const sql::FlushView& as_written) {
+    sql::FlushView flush = as_written;
     if (auto absent = check_visible(run, "view", flush.name, false)) return std::move(*absent);
     if (const Status space = check_disk_space(run.context); !space) return {space.error()};
     return changed(run, run.context.catalog.flush(flush));

@@ -30,6 +30,7 @@ struct FieldProfile {
 
     // `mark`: the decimal mark if it is given, else 0.
     void add(std::string_view text, std::int64_t line, char mark);
+    void add_mark(char shown);  // the decimal mark that a number, an amount or a percentage shows
     bool is_boolean() const { return values > 0 && booleans == values; }
     bool is_number() const { return numbers > lookalikes && numbers + exponents == values; }
     char decimal_mark() const;  // 0: the numbers show none, or both
@@ -49,11 +50,7 @@ std::vector<FieldProfile> profiles_of(CsvSplitter splitter, std::string_view ahe
 std::optional<std::string> value_in_header(const std::vector<std::string>& header,
                                            const std::vector<FieldProfile>& profiles);
 
-// In a table of nothing but text, no type tells a header from a row. Then the words and their spelling have to.
-struct TextHeader {
-    std::optional<std::string> unfamiliar;  // the first field that is not made of common column words
-    bool is_like_a_row = false;             // it has no such word at all, and is spelled like the row below
-};
-TextHeader judge_text_header(const std::vector<std::string>& header, const std::vector<FieldProfile>& profiles);
+// Whether the types show that the first row is a header. In a table of nothing but words, nothing does.
+bool has_name_above_values(const std::vector<std::string>& header, const std::vector<FieldProfile>& profiles);
 
 }  // namespace weir::record

@@ -1,6 +1,7 @@
 #include "record/detail/csv_values.h"
 
 #include "record/detail/csv_number.h"
+#include "record/detail/number_format.h"
 #include "record/json_string.h"
 #include "record/json_syntax.h"
 
@@ -27,8 +28,8 @@ void CsvConventions::note(std::string sentence) {
     if (notes.size() < notes_max) notes.push_back(std::move(sentence));
 }
 
-CsvValues::CsvValues(std::string name, std::optional<ColumnType> type, FieldProfile profile)
-    : name_(std::move(name)), type_(type), profile_(std::move(profile)) {
+CsvValues::CsvValues(std::string name, std::optional<ColumnType> type, NumberFormat format, FieldProfile profile)
+    : name_(std::move(name)), type_(type), format_(format), profile_(std::move(profile)) {
     choose_kind();
 }
 
@@ -58,7 +59,8 @@ void CsvValues::choose_kind() {
 }
 
 char CsvValues::shown_mark() const {
-    return is_number() ? profile_.decimal_mark() : '\0';
+    const bool has_amounts = !digits_of_formatted(profile_.first).empty();
+    return is_number() || has_amounts ? profile_.decimal_mark() : '\0';
 }
 
 void CsvValues::settle(CsvConventions& table) {
@@ -72,7 +74,8 @@ void CsvValues::settle(CsvConventions& table) {
     if (mark_ == 0 && !type_) kind_ = Kind::text;
 }
 
-// The other numbers of the column decide. Other columns only hint: coordinates have points in any country.
+// The other numbers of the column decide. Failing that, the other columns do, with a note: coordinates have points
+// in any country.
 void CsvValues::choose_mark(std::string_view unclear, std::int64_t line, CsvConventions& table) {
     mark_ = profile_.decimal_mark();
     if (mark_ != 0) return;
@@ -81,7 +84,7 @@ void CsvValues::choose_mark(std::string_view unclear, std::int64_t line, CsvConv
     bool is_clear = true;
     if (table.shown_mark == other) {
         is_clear = is_integer || own == table.separator;
-        mark_ = is_clear ? other : own;
+        mark_ = other;
     } else {
         is_clear = table.shown_mark == own || (own == '.' && table.separator == ',');
         mark_ = is_clear || own == '.' ? own : '\0';
@@ -96,7 +99,17 @@ void CsvValues::choose_mark(std::string_view unclear, std::int64_t line, CsvConv
                number.value_or("text") + "; weir produce --decimal, or decimal in Content-Type, sets the mark");
 }
 
+// An amount stays text, with its currency, unless the table's decimal mark is needed to read it.
+std::optional<std::string> CsvValues::amount_in(std::string_view text, const CsvConventions& table) const {
+    char mark = table.given_mark;
+    if (mark == 0) mark = profile_.decimal_mark();
+    if (mark == 0) mark = table.shown_mark;
+    std::optional<std::string> number = formatted_number(format_, text, mark);
+    return number == formatted_number(format_, text) ? std::nullopt : number;
+}
+
 std::optional<std::string> CsvValues::number_in(std::string_view text, std::int64_t line, CsvConventions& table) {
+    if (format_ != NumberFormat::plain && !digits_of_formatted(text).empty()) return amount_in(text, table);
     char mark = table.given_mark;
     if (mark == 0 && has_unclear_mark(text)) {
         if (!mark_) choose_mark(text, line, table);

@@ -6,7 +6,7 @@
 //   text       anything else, as it stands; 0042 and 5E10 make a column text
 //
 // An empty field is absent. So are NULL, \N and NA, except in text; there "" in quotes is empty text. Each column has
-// its own decimal mark. Owner: one thread.
+// its own decimal mark, or else that of the other columns. Owner: one thread.
 #pragma once
 
 #include "record/detail/csv_profile.h"
@@ -33,7 +33,7 @@ struct CsvConventions {
 class CsvValues {
   public:
     // `type`: of the stream's column; nullopt: it has none of this name.
-    CsvValues(std::string name, std::optional<ColumnType> type, FieldProfile profile);
+    CsvValues(std::string name, std::optional<ColumnType> type, NumberFormat format, FieldProfile profile);
 
     // The decimal mark that its numbers show; 0: none, both, or it has no numbers.
     char shown_mark() const;
@@ -51,10 +51,12 @@ class CsvValues {
     enum class Kind : std::uint8_t { unknown, text, number, boolean, json, other };
     void choose_kind();
     void choose_mark(std::string_view unclear, std::int64_t line, CsvConventions& table);
+    std::optional<std::string> amount_in(std::string_view text, const CsvConventions& table) const;
     bool append_typed(std::string_view text, std::int64_t line, CsvConventions& table, std::string& json);
 
     std::string name_;
     std::optional<ColumnType> type_;
+    NumberFormat format_;
     FieldProfile profile_;
     Kind kind_ = Kind::unknown;
     std::optional<char> mark_;  // by which 1.234 is read; 0: it stays text; nullopt: there was no such number yet

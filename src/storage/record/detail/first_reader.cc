@@ -33,7 +33,8 @@ Read first_read_value(const PlannedColumn& column, const Token& token, ReaderVer
             is_read = token.kind == Kind::integer && read_integer({token.begin, token.size}, cell.number);
             return is_read ? Read::value : Read::wrong_type;
         case ColumnType::real:
-            is_read = token.kind == Kind::integer || token.kind == Kind::real;
+            is_read =
+                token.kind == Kind::integer || token.kind == Kind::real || column.number_format != NumberFormat::plain;
             break;
         case ColumnType::boolean:
             is_read = token.kind == Kind::yes || token.kind == Kind::no;

@@ -3,7 +3,8 @@
 #include "base/encodings.h"
 #include "base/limits.h"
 #include "base/utf8.h"
-#include "record/detail/time_forms.h"
+#include "record/detail/number_format.h"
+#include "record/detail/time_advice.h"
 #include "record/time.h"
 #include "record/time_rule.h"
 
@@ -96,6 +97,19 @@ std::string got(std::string_view text, const char* at) {
     return "byte 0x" + to_hex({at, 1});
 }
 
+// What to do about text that a column of numbers has refused; empty: it is no amount or percentage.
+std::string number_advice(const Column& column, std::string_view text) {
+    for (const NumberFormat format : {NumberFormat::money, NumberFormat::percent}) {
+        if (digits_of_formatted(text).empty() && format != column.number_format) continue;
+        if (!formatted_number(format, text, '.')) continue;
+        if (format == column.number_format)
+            return ": the mark may separate decimals or thousands; send a plain number, or set the decimal mark of a "
+                   "CSV file";
+        return ": to read it, declare the column as REAL FORMAT '" + std::string(number_format_name(format)) + "'";
+    }
+    return {};
+}
+
 }  // namespace
 
 std::string fault_message(Fault fault, std::string_view text, const char* at) {
@@ -147,11 +161,15 @@ std::string wrong_type_message(const Column& column, const Token& token) {
     if (column.type == ColumnType::blob) message += " (base64)";
     const bool has_format = column.time_rule != nullptr && !column.time_rule->format().empty();
     if (has_format) message += " FORMAT '" + column.time_rule->format() + "'";
+    if (column.number_format != NumberFormat::plain)
+        message += " FORMAT '" + std::string(number_format_name(column.number_format)) + "'";
     message += ", got " + what_is_there(token);
-    if (column.type == ColumnType::timestamp && !has_format) {
+    if (token.kind == Kind::text || token.kind == Kind::integer || token.kind == Kind::real) {
         std::string scratch;
-        if (token.kind == Kind::text || token.kind == Kind::integer || token.kind == Kind::real)
-            message += ": " + std::string(time_fault(text_of(token, scratch)));
+        const std::string_view text = text_of(token, scratch);
+        if (column.type == ColumnType::timestamp && !has_format) message += ": " + time_fault(text);
+        if (column.type == ColumnType::real || column.type == ColumnType::integer)
+            message += number_advice(column, text);
     }
     return cut(std::move(message));
 }

@@ -149,6 +149,7 @@ void Plan::build(const Schema& schema, const std::vector<bool>& want) {
         sources_.push_back({column.type, column.path, column.default_sql, column.time_rule});
         planned.type = column.type;
         planned.time_rule = column.time_rule;
+        planned.number_format = column.number_format;
         planned.source = column.source;
         if (!want.empty() && !want[c]) continue;
         if (!column.default_sql.empty()) planned.fallback = literal_default(column.type, column.default_sql);
@@ -213,7 +214,8 @@ bool Plan::fits(const Schema& schema) const {
     for (std::size_t c = 0; c < sources_.size(); ++c) {
         const Column& column = schema.columns[c];
         if (column.type != sources_[c].type || column.path != sources_[c].path || column.source != columns_[c].source ||
-            column.default_sql != sources_[c].default_sql || column.time_rule != sources_[c].time_rule)
+            column.default_sql != sources_[c].default_sql || column.time_rule != sources_[c].time_rule ||
+            column.number_format != columns_[c].number_format)
             return false;
     }
     return true;

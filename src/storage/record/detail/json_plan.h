@@ -43,6 +43,7 @@ struct PlannedColumn {
     int same_as = -1;        // an earlier column of the same place and type, whose text this one shares
     ColumnType type = ColumnType::text;
     ColumnSource source = ColumnSource::value;  // the others have no node
+    NumberFormat number_format = NumberFormat::plain;
     std::shared_ptr<const TimeRule> time_rule;
     DefaultValue fallback;
 };

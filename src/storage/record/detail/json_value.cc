@@ -2,6 +2,7 @@
 
 #include "base/name_map.h"
 #include "record/detail/decimal.h"
+#include "record/detail/number_format.h"
 #include "record/detail/time_forms.h"
 #include "record/time.h"
 #include "record/time_rule.h"
@@ -120,6 +121,12 @@ Read read_double(std::string_view text, std::int64_t& out) {
     return Read::value;
 }
 
+Read read_formatted(NumberFormat format, std::string_view text, std::int64_t& out) {
+    if (text.empty()) return Read::null;
+    const std::optional<std::string> number = formatted_number(format, text);
+    return number ? read_double(*number, out) : Read::wrong_type;
+}
+
 // What is not of the column's own kind.
 Read convert(ColumnType type, const Token& token, ReaderVersion reader, std::string& scratch, std::int64_t& out) {
     if (token.kind != Kind::text && token.kind != Kind::integer && token.kind != Kind::real) return Read::wrong_type;
@@ -211,6 +218,8 @@ Read read_value(const PlannedColumn& column, const Token& token, ReaderVersion r
             if (token.kind == Kind::integer && read_integer({token.begin, token.size}, cell.number)) return Read::value;
             return convert(type, token, reader, scratch, cell.number);
         case ColumnType::real: {
+            if (token.kind == Kind::text && column.number_format != NumberFormat::plain)
+                return read_formatted(column.number_format, text_of(token, scratch), cell.number);
             double real = 0;
             if ((token.kind != Kind::integer && token.kind != Kind::real) ||
                 !read_real({token.begin, token.size}, real))

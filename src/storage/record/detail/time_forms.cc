@@ -315,21 +315,4 @@ std::optional<LocalTime> read_time_form(std::string_view text) {
     return FormReader(text).read();
 }
 
-std::string_view time_fault(std::string_view text) {
-    const std::size_t digits = digits_at(text);
-    if ((digits == text.size() && digits > 0) || spells_time(text))
-        return "it could be a date or a number of seconds; declare the column with FORMAT";
-    const char separator = digits < text.size() ? text[digits] : '\0';
-    if (digits == 5 && separator == '.') return "if it is a date serial of a spreadsheet, declare FORMAT 'excel'";
-    if (digits > 0 && digits <= 2 && separator == ':') return "there is no date in it; FORMAT can describe other times";
-    if (digits > 0 && digits <= 2 && (separator == '/' || separator == '-'))
-        return "the order of day, month and year is ambiguous; declare the column with FORMAT, such as FORMAT "
-               "'%m/%d/%Y'";
-    const std::size_t word = text.find_last_of(' ');
-    if (word != std::string_view::npos && read_time_form(text.substr(0, word)))
-        return "the last word is not an offset, and zone abbreviations are ambiguous; send an offset, or declare "
-               "FORMAT and ZONE";
-    return "FORMAT can describe other ways to write a time";
-}
-
 }  // namespace weir::record::detail

@@ -40,7 +40,4 @@ bool take_offset(std::string_view& rest, std::optional<std::int64_t>& offset_ms)
 int month_of(std::string_view word);
 bool is_weekday(std::string_view word);
 
-// Why `text` is no time, for people: "3/5/2026 may be in March or in May: say it with FORMAT".
-std::string_view time_fault(std::string_view text);
-
 }  // namespace weir::record::detail
