@@ -186,7 +186,9 @@ StreamBinding StreamBinding::of(const CatalogObject* object) {
     StreamBinding binding{object->body[0], leading_number<std::int32_t>(object->body[1]), {}};
     for (const ListRow& row : read_list(object->body[2], 2)) {
         Version& version = binding.versions.emplace_back(Version{leading_number<std::int32_t>(row[0]), {}});
-        version.is_retired = row[1] == "1";
+        const int flags = leading_number<int>(row[1]);
+        version.is_retired = flags % 2 == 1;
+        version.mapping = static_cast<schemas::Mapping>(flags / 2);
         for (std::size_t i = 2; i < row.size(); ++i)
             version.from.push_back(leading_number<std::int64_t>(row[i]));
     }
@@ -196,7 +198,8 @@ StreamBinding StreamBinding::of(const CatalogObject* object) {
 ObjectBody StreamBinding::body() const {
     std::string list;
     for (const Version& version : versions) {
-        std::string cells = std::to_string(version.id) + (version.is_retired ? ",1" : ",0");
+        const int flags = 2 * static_cast<int>(version.mapping) + (version.is_retired ? 1 : 0);
+        std::string cells = std::to_string(version.id) + "," + std::to_string(flags);
         for (const std::int64_t offset : version.from)
             cells += "," + std::to_string(offset);
         append_list_row(list, cells);
@@ -242,6 +245,7 @@ Result<std::shared_ptr<const record::RegisteredSchemas>> schemas_of_stream(const
     for (StreamBinding::Version& version : binding.versions) {
         const StoredSchema stored = TRY(StoredSchema::load(find_once, version.id));
         schemas::Source source = TRY(stored.source(find_once));
+        source.mapping = version.mapping;
         versions.push_back({version.id, std::move(source), std::move(version.from), version.is_retired});
     }
     return schemas::make_stream_schemas(std::move(binding.subject), binding.latest, std::move(versions));

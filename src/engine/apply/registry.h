@@ -93,6 +93,7 @@ struct StreamBinding {
         std::int32_t id = 0;
         std::vector<std::int64_t> from;  // schemas::StreamVersion::from
         bool is_retired = false;         // schemas::StreamVersion::is_retired
+        schemas::Mapping mapping = schemas::Mapping::first;
     };
     std::string subject;
     std::int32_t latest = 0;

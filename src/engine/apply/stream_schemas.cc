@@ -11,6 +11,7 @@
 #include "sql/tokens.h"
 
 #include <algorithm>
+#include <map>
 #include <set>
 #include <utility>
 #include <variant>
@@ -25,7 +26,7 @@ std::string column_for(const record::Schema& present, const schemas::Field& fiel
                column.path == std::vector<record::PathStep>{{field.name, -1}};
     };
     const auto is_its_column = [&](const record::Column& column) {
-        return reads_field(column) && column.type == field.type;
+        return reads_field(column) && column.type == field.type && column.is_untyped == field.is_untyped;
     };
     // Existing views may use these words in their SQL meaning.
     for (const std::string_view word : {"true", "false", "rowid", "oid", "_rowid_"})
@@ -37,8 +38,8 @@ std::string column_for(const record::Schema& present, const schemas::Field& fiel
         if (!reads_field(present.columns[static_cast<std::size_t>(same)])) return "";
         name += "_v" + std::to_string(version);
     }
-    return sql::quoted_if_needed(name) + " " + std::string(record::type_name(field.type)) + " FROM " +
-           sql::quote_string("$" + schemas::member_step(field.name));
+    return sql::quoted_if_needed(name) + " " + std::string(field.is_untyped ? "ANY" : record::type_name(field.type)) +
+           " FROM " + sql::quote_string("$" + schemas::member_step(field.name));
 }
 
 // Gives `topic` a column for each new field, and appends the clauses that did it to `clauses`.
@@ -114,17 +115,21 @@ Status Applier::bind_schemas(Stream& stream, std::int64_t append_ms) {
         ends.push_back(partition->end_offset());
     while (!ends.empty() && ends.back() == 0)
         ends.pop_back();
-    std::set<std::int32_t> known, listed;
+    const auto newest = present_.format >= Format::v4 ? schemas::Mapping::json_form : schemas::Mapping::first;
+    std::map<std::int32_t, schemas::Mapping> known;
+    std::set<std::int32_t> listed;
     for (const StreamBinding::Version& version : binding.versions)
-        known.insert(version.id);
+        known[version.id] = version.mapping;
     for (const SubjectVersion& version : subject.versions) {
         const bool is_new = !known.contains(version.id);
-        if (listed.insert(version.id).second && is_new) binding.versions.push_back({version.id, ends});
+        if (listed.insert(version.id).second && is_new) binding.versions.push_back({version.id, ends, false, newest});
         // A schema that is registered again has its old id, and got no columns if it was deleted at the time.
         const bool is_back = &version == subject.latest() && version.id != binding.latest;
         if (version.is_deleted || !def->schema.keeps_all() || (!is_new && !is_back)) continue;
         const StoredSchema stored = TRY(StoredSchema::load(find, version.id));
-        if (const auto schema = schemas::Schema::compile(TRY(stored.source(find))))
+        schemas::Source source = TRY(stored.source(find));
+        source.mapping = is_new ? newest : known[version.id];
+        if (const auto schema = schemas::Schema::compile(source))
             add_columns(next, *schema.value(), version.version, clauses);
     }
     for (StreamBinding::Version& version : binding.versions)

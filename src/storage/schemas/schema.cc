@@ -67,6 +67,12 @@ const std::string& Schema::normalised() const {
     return std::visit([](const auto& parsed) -> const std::string& { return parsed.normalised; }, model_->parsed);
 }
 
+bool Schema::has_indexes_of(const Schema& other) const {
+    const auto* own = std::get_if<ProtobufSchema>(&model_->parsed);
+    const auto* others = std::get_if<ProtobufSchema>(&other.model_->parsed);
+    return own == nullptr || others == nullptr || indexed_names(*own) == indexed_names(*others);
+}
+
 std::vector<Field> Schema::fields() const {
     return std::visit([](const auto& parsed) { return fields_of(parsed); }, model_->parsed);
 }

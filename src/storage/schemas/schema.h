@@ -31,16 +31,24 @@ struct Import {
     std::shared_ptr<const std::string> text;
 };
 
+// How Protobuf values become JSON. A stream keeps, for each version, the mapping that it got the version with.
+enum class Mapping : std::uint8_t {
+    first,      // Struct, Duration, Any and FieldMask are ordinary messages; a type of an unregistered file is bytes
+    json_form,  // from format 4: those as Protobuf's JSON has them, and an integer above 2^63 - 1 as a string
+};
+
 struct Source {
     Type type = Type::avro;
     std::shared_ptr<const std::string> text;
     std::vector<Import> imports = {};  // each after those that it refers to
+    Mapping mapping = Mapping::json_form;
 };
 
 // A top-level field, and the type of the column that reads it.
 struct Field {
     std::string name;
     record::ColumnType type = record::ColumnType::json;
+    bool is_untyped = false;  // ANY: numbers and text
     bool operator==(const Field&) const = default;
 };
 
@@ -53,10 +61,13 @@ class Schema {
     Type type() const;
     // The same text for schemas that differ only in layout.
     const std::string& normalised() const;
+    // Whether a message index means the same in both, which have the same normalised text. In Protobuf it counts the
+    // entry types of maps, and that text does not show where they stand.
+    bool has_indexes_of(const Schema& other) const;
     std::vector<Field> fields() const;
 
     // Replaces `json` with the JSON of a value, given the bytes after its schema id. Stored events are read this way
-    // again and again, so another mapping needs a new record::ReaderVersion. A JSON body is copied unchecked.
+    // again and again, so another mapping needs a new Mapping. A JSON body is copied unchecked.
     // Errors: invalid_argument, with the path of the fault; too_large.
     Status to_json(std::string_view body, std::string& json) const;
     // Of a JSON Schema; the others accept everything. `json` is valid JSON. Errors: invalid_argument, with the path.

@@ -134,6 +134,19 @@ TEST_CASE("Avro: schema resolution") {
     types(decimal + "2}", decimal + "3}", "$.a DECIMAL_MISMATCH");
     f(avro_field(R"("int")"), avro_record(""), "$.a READER_FIELD_MISSING_DEFAULT_VALUE");
     f(avro_field(R"("int")", R"(,"default":0)"), avro_record(""), "");
+    const auto with_default = [&f](const std::string& type, const std::string& value, bool is_valid) {
+        f(avro_field(type, ",\"default\":" + value), avro_record(""),
+          is_valid ? "" : "$.a READER_FIELD_MISSING_DEFAULT_VALUE");
+    };
+    with_default(R"("string")", "null", false);
+    with_default(R"(["string","null"])", "null", true);
+    with_default(R"("int")", "2147483648", false);
+    with_default(R"("long")", R"("1")", false);
+    with_default(R"({"type":"array","items":"int"})", "[1.5]", false);
+    with_default(R"({"type":"enum","name":"E","symbols":["A"]})", R"("B")", false);
+    with_default(avro_record(R"({"name":"n","type":"int"})", "Part"), "{}", false);
+    with_default(avro_record(R"({"name":"n","type":"int"})", "Part"), R"({"n":1})", true);
+    f(avro_field(R"("string")", R"(,"default":null)"), avro_field(R"("string")"), "");
     f(avro_field(R"("int")", R"(,"aliases":["b"])"), avro_record(R"({"name":"b","type":"int"})"), "");
     f(avro_record("", "Other"), avro_record(""), "$ NAME_MISMATCH");
     f(avro_record("", "moved.R"), avro_record(""), "");

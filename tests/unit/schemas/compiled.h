@@ -46,7 +46,8 @@ inline std::string broken_rule(Type type, const std::string& reader, const std::
 inline std::string columns_text(const Schema& schema) {
     std::string text;
     for (const Field& field : schema.fields())
-        text += (text.empty() ? "" : ", ") + field.name + " " + std::string(record::type_name(field.type));
+        text += (text.empty() ? "" : ", ") + field.name + " " +
+                std::string(field.is_untyped ? "ANY" : record::type_name(field.type));
     return text;
 }
 

@@ -111,7 +111,26 @@ TEST_CASE("JSON Schema: compatibility") {
     f(R"({"pattern":"a"})", R"({"pattern":"b"})", "$ KEYWORD_CHANGED");
     const std::string any_of = R"({"anyOf":[{"$ref":"#/$defs/a"}],"$defs":{"a":{"type":)";
     f(any_of + R"("null","title":"t"}}})", any_of + R"("null"}}})", "");
-    f(any_of + R"("null"}}})", any_of + R"("string"}}})", "$ KEYWORD_CHANGED");
+    f(any_of + R"("null"}}})", any_of + R"("string"}}})", "$ BRANCH_MISSING");
+    const std::string text = R"({"type":"string"})", listed = R"({"type":["string","null"]})";
+    for (const std::string name : {"anyOf", "oneOf"}) {
+        const std::string optional = "{\"" + name + R"(":[{"type":"string"},{"type":"null"}]})";
+        f(optional, text, "");
+        f(text, optional, "$ TYPE_NARROWED");
+        f(optional, listed, "");
+        f(listed, optional, "");
+        f(optional, R"({"type":["string","integer"]})", "$ TYPE_NARROWED");
+        f(R"({"anyOf":[{"type":"null"},{"type":"integer"},{"type":"string"}]})", optional, "");
+        f(optional, R"({"anyOf":[{"type":"null"},{"type":"integer"}]})", "$ BRANCH_MISSING");
+    }
+    f(R"({"anyOf":[{"type":"string","maxLength":3},{"type":"null"}]})", text, "$ BOUND_NARROWED");
+    f(R"({"anyOf":[{"type":"string"},{"type":"null"}],"maxLength":3})", text, "$ BOUND_NARROWED");
+    const std::string overlapping = R"({"oneOf":[{"type":"integer"},{"type":"number"}]})";
+    f(overlapping, overlapping, "");
+    f(overlapping, R"({"type":"integer"})", "$ BRANCH_AMBIGUOUS");
+    const std::string chain = R"({"type":"object","properties":{"next":{"anyOf":[{"$ref":"#"},{"type":"null"}]},"n":)";
+    f(chain + listed + "}}", chain + text + "}}", "");
+    f(chain + text + "}}", chain + listed + "}}", "$.n TYPE_NARROWED");
     CHECK_THAT(compiled(Type::json, "{}")->cannot_read(*compiled(Type::avro, R"("int")")).at(0),
                ContainsSubstring("SCHEMA_TYPE_CHANGED"));
 }

@@ -28,7 +28,8 @@ TEST_CASE("Protobuf: values become JSON") {
     f("int32 a_b = 1; string s = 2; bool t = 3; E e = 4; repeated int32 r = 5; M m = 6; optional int32 o = 7;", "",
       R"({"a_b":0,"s":"","t":false,"e":"X","r":[]})");
     f("int32 a = 1;", minus_one, R"({"a":-1})");
-    f("uint64 a = 1;", minus_one, R"({"a":18446744073709551615})");
+    f("uint64 a = 1;", minus_one, R"({"a":"18446744073709551615"})");
+    f("uint64 a = 1;", "\x08\x05", R"({"a":5})");
     f("sint64 a = 1;", "\x08\x05", R"({"a":-3})");
     f("sfixed32 a = 1; float b = 2;", "\x0D\xFF\xFF\xFF\xFF\x15\xCD\xCC\x8C\x3F", R"({"a":-1,"b":1.1})");
     f("bytes a = 1;", "\x0A\x01\xFF", R"({"a":"/w=="})");
@@ -45,10 +46,57 @@ TEST_CASE("Protobuf: values become JSON") {
     f("string a = 1;", "\x0A\x05x", "$: the message is cut off, or is not Protobuf");
 }
 
-TEST_CASE("Protobuf: an enum of a file that serializers do not register is a number") {
-    const auto schema =
-        compiled(Type::protobuf, proto3("google.type.DayOfWeek day = 1;", R"(import "google/type/dayofweek.proto";)"));
-    CHECK(decoded(*schema, "\0\x08\x02"s) == R"({"day":2})");
+std::string length_field(std::uint32_t number, const std::string& bytes) {
+    std::string field;
+    protobuf::Writer(field).bytes(number, bytes);
+    return field;
+}
+
+TEST_CASE("Protobuf: Google's types have their JSON form, except by the first mapping") {
+    const auto f = [](const std::string& field, const std::string& body, const std::string& want,
+                      const std::string& column, const std::string& first) {
+        INFO(field);
+        std::string imports;
+        for (const char* file :
+             {"protobuf/struct", "protobuf/duration", "protobuf/field_mask", "protobuf/any", "rpc/code"})
+            imports += "import \"google/" + std::string(file) + ".proto\";";
+        Source source = source_of(Type::protobuf, proto3("google." + field + " a = 1;", imports));
+        const auto schema = test::ok(Schema::compile(source));
+        CHECK(decoded(*schema, "\0"s + body) == "{\"a\":" + want + "}");
+        CHECK(columns_text(*schema) == "a " + column);
+        source.mapping = Mapping::first;
+        CHECK_THAT(decoded(*test::ok(Schema::compile(source)), "\0"s + body), ContainsSubstring(first));
+    };
+    const auto in = length_field;
+    const std::string list = in(6, in(1, "\x08\0"s) + in(1, "\x20\x01") + in(1, in(3, "x")));
+    f("protobuf.Struct", in(1, in(1, in(1, "k") + in(2, list))), R"({"k":[null,true,"x"]})", "JSON",
+      R"({"fields":{"k")");
+    f("protobuf.Value", in(1, "\x20\x01" + in(3, "x")), R"("x")", "JSON", "string_value");
+    f("protobuf.Duration", in(1, "\x08\x03\x10\xC0\x84\x3D"), R"("3.001s")", "TEXT", R"({"seconds":3,)");
+    f("protobuf.FieldMask", in(1, in(1, "a.b") + in(1, "c")), R"("a.b,c")", "TEXT", "paths");
+    f("protobuf.Any", in(1, in(1, "x/p.M") + in(2, in(1, ""))), R"({"@type":"x/p.M","a":{}})", "JSON", "type_url");
+    f("protobuf.Any", in(1, in(1, "x/q") + in(2, "\xFF")), R"({"@type":"x/q","value":"/w=="})", "JSON", "type_url");
+    f("protobuf.UInt64Value", in(1, "\x08\x80\x80\x80\x80\x80\x80\x80\x80\x80\x01"), R"("9223372036854775808")", "ANY",
+      ":9223372036854775808}");
+    f("rpc.Code", "\x08\x05", R"("NOT_FOUND")", "TEXT", "is not encoded as");
+    f("rpc.Code", "", R"("OK")", "TEXT", "{}");
+    f("type.DayOfWeek", "\x08\x02", R"("TUESDAY")", "TEXT", R"({"a":2})");
+    f("type.Date", in(1, "\x10\x03"), R"({"year":0,"month":3,"day":0})", "JSON", R"("EAM=")");
+    f("other.Kind", "\x08\x02", "2", "ANY", "is not encoded as");
+    f("other.Kind", in(1, "\xFF"), R"("/w==")", "ANY", R"("/w==")");
+}
+
+TEST_CASE("Protobuf: a map before nested messages leaves their indexes as the sender has them") {
+    const std::string map = "map<string, int32> tags = 1;";
+    const std::string nested = "message Paid { int32 paid = 1; } message Refund { int32 refund = 1; }";
+    const std::string descriptor = test::ok(protobuf_descriptor(source_of(Type::protobuf, proto3(map + nested))));
+    const auto stored = compiled(Type::protobuf, test::ok(protobuf_text(source_of(Type::protobuf, descriptor))));
+    CHECK(decoded(*stored, "\x04\0\x02\x08\x07"s) == R"({"paid":7})");
+    CHECK(decoded(*stored, "\0"s + length_field(1, length_field(1, "k"))) == R"({"tags":{"k":0}})");
+    const auto map_last = compiled(Type::protobuf, proto3(nested + map));
+    CHECK(stored->normalised() == map_last->normalised());
+    CHECK_FALSE(stored->has_indexes_of(*map_last));
+    CHECK(stored->has_indexes_of(*compiled(Type::protobuf, proto3(map + nested))));
 }
 
 TEST_CASE("Protobuf: the message index selects the type") {

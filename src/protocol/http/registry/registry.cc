@@ -175,10 +175,19 @@ Result<Registry::Candidate> Registry::prepare(const SentSchema& sent) {
                   "invalid schema: " + candidate.error().detail);
 }
 
+bool Registry::is_stored_as(const Candidate& candidate, std::int32_t id) const {
+    const auto stored = apply::StoredSchema::load(find_, id);
+    if (!stored || stored.value().digest != candidate.stored.digest) return false;
+    if (candidate.stored.type != schemas::Type::protobuf || *stored.value().text == *candidate.stored.text) return true;
+    const auto source = stored.value().source(find_);
+    if (!source) return false;
+    const auto compiled = schemas::Schema::compile(source.value());
+    return compiled && compiled.value()->has_indexes_of(*candidate.compiled);
+}
+
 const SubjectVersion* Registry::holding(const Subject& own, const Candidate& candidate, bool with_deleted) const {
     const auto at = std::find_if(own.versions.rbegin(), own.versions.rend(), [&](const SubjectVersion& one) {
-        const auto stored = apply::StoredSchema::load(find_, one.id);
-        return (with_deleted || !one.is_deleted) && stored && stored.value().digest == candidate.stored.digest;
+        return (with_deleted || !one.is_deleted) && is_stored_as(candidate, one.id);
     });
     return at == own.versions.rend() ? nullptr : &*at;
 }
@@ -305,7 +314,7 @@ Result<std::int32_t> Registry::id_for(const Candidate& candidate, std::int32_t w
          apply::objects_of(*objects_, *apply::find_catalog_kind(apply::schema_kind_name))) {
         const auto id = static_cast<std::int32_t>(parse_unsigned(name, INT32_MAX).value_or(0));
         const bool is_same = object->body[apply::StoredSchema::digest_member] == candidate.stored.digest;
-        if (is_same && (wanted == 0 || wanted == id)) return id;
+        if (is_same && (wanted == 0 || wanted == id) && is_stored_as(candidate, id)) return id;
         if (id == wanted)
             return refuse(RegistryCode::id_mismatch, "id " + std::string(name) + " belongs to another schema");
         highest = std::max<std::int64_t>(highest, id);

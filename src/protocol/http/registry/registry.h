@@ -104,6 +104,7 @@ class Registry {
     Status check_writable(const std::string& name, const apply::Subject& own);
     Result<Candidate> prepare(const SentSchema& sent);
     Status resolve(const SentSchema& sent, apply::StoredSchema& stored);
+    bool is_stored_as(const Candidate& candidate, std::int32_t id) const;
     const apply::SubjectVersion* holding(const apply::Subject& own, const Candidate& candidate,
                                          bool with_deleted) const;
     Result<std::vector<std::string>> conflicts(const apply::Subject& own, const Candidate& candidate,

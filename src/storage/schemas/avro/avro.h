@@ -45,7 +45,8 @@ struct AvroField {
     std::string key;  // "name":
     std::vector<std::string> aliases;
     std::size_t type = 0;
-    bool has_default = false;
+    // A default that is no value of the type is accepted, as other registries do, but no reader could use it.
+    enum class Default : std::uint8_t { none, valid, invalid } default_value = Default::none;
 };
 
 struct AvroType {

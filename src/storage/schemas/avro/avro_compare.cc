@@ -97,7 +97,12 @@ class AvroComparison {
             const std::string below = path + member_step(field.name);
             if (found != types.end())
                 resolve(reader_.types[field.type], writer_.types[found->second], below, depth + 1);
-            else if (!field.has_default)
+            else if (field.default_value == AvroField::Default::invalid)
+                findings_.add(below, "READER_FIELD_MISSING_DEFAULT_VALUE",
+                              "the writer lacks this field, and the reader's default is not a value of its type " +
+                                  described(reader_.types[field.type]) +
+                                  "; the default null needs a union with \"null\"");
+            else if (field.default_value == AvroField::Default::none)
                 findings_.add(below, "READER_FIELD_MISSING_DEFAULT_VALUE",
                               "the writer lacks this field, and the reader has no default for it");
         }

@@ -5,6 +5,7 @@
 #include "schemas/json_tree.h"
 
 #include <algorithm>
+#include <cmath>
 #include <initializer_list>
 #include <map>
 #include <optional>
@@ -73,6 +74,12 @@ class AvroParser {
         const JsonNode* root = TRY(tree.parse(text));
         schema_.normalised.clear();
         schema_.root = TRY(type(*root, ""));
+        // Only now are the types complete that a default may be a value of.
+        for (const StatedDefault& stated : std::exchange(defaults_, {})) {
+            AvroField& field = schema_.types[stated.record].fields[stated.field];
+            if (!is_value_of(*stated.value, schema_.types[field.type]))
+                field.default_value = AvroField::Default::invalid;
+        }
         return {};
     }
     AvroSchema take() { return std::move(schema_); }
@@ -188,7 +195,10 @@ class AvroParser {
             field.type = TRY(type(*item.find("type"), space));
             field.key = "\"" + field.name + "\":";
             field.aliases = aliases_of(item);
-            field.has_default = item.find("default") != nullptr;
+            if (const JsonNode* value = item.find("default")) {
+                field.default_value = AvroField::Default::valid;
+                defaults_.push_back({index, schema_.types[index].fields.size(), value});
+            }
             end_object(item, {"name", "type"});
             schema_.types[index].fields.push_back(std::move(field));
             field_ = outer;
@@ -230,7 +240,61 @@ class AvroParser {
         return index;
     }
 
+    // By the specification's table of default values. Of a union, any branch will do.
+    bool is_value_of(const JsonNode& value, const AvroType& type) {
+        using Kind = JsonNode::Kind;
+        if (++default_steps_ > default_steps_max) return false;
+        const auto fits = [this](const JsonNode& node, std::size_t index) {
+            return is_value_of(node, schema_.types[index]);
+        };
+        switch (type.kind) {
+            case AvroKind::null:
+                return value.is(Kind::null);
+            case AvroKind::boolean:
+                return value.is(Kind::boolean);
+            case AvroKind::int32:
+            case AvroKind::int64: {
+                const long double end = type.kind == AvroKind::int32 ? 0x1p31L : 0x1p63L;
+                return value.is(Kind::number) && value.number() == std::trunc(value.number()) &&
+                       value.number() >= -end && value.number() < end;
+            }
+            case AvroKind::float32:
+            case AvroKind::float64:
+                return value.is(Kind::number) || value.text == "NaN" || value.text == "Infinity" ||
+                       value.text == "-Infinity";
+            case AvroKind::bytes:
+            case AvroKind::string:
+            case AvroKind::fixed:
+                return value.is(Kind::string);
+            case AvroKind::enumeration:
+                return value.is(Kind::string) && std::ranges::count(type.symbols, value.text) > 0;
+            case AvroKind::array:
+            case AvroKind::map:
+                for (const JsonNode& item : value)
+                    if (!fits(item, type.parts[0])) return false;
+                return value.is(type.kind == AvroKind::array ? Kind::array : Kind::object);
+            case AvroKind::record:
+                default_steps_ += type.fields.size() * (1 + value.size);
+                return value.is(Kind::object) && std::ranges::all_of(type.fields, [&](const AvroField& field) {
+                           const JsonNode* member = value.find(field.name);
+                           return member != nullptr ? fits(*member, field.type)
+                                                    : field.default_value == AvroField::Default::valid;
+                       });
+            case AvroKind::one_of:
+                break;
+        }
+        return std::ranges::any_of(type.parts, [&](std::size_t branch) { return fits(value, branch); });
+    }
+
+    struct StatedDefault {
+        std::size_t record = 0, field = 0;
+        const JsonNode* value = nullptr;
+    };
+    static constexpr std::size_t default_steps_max = 10'000'000;  // unions of records multiply the tries
+
     AvroSchema schema_;
+    std::vector<StatedDefault> defaults_;  // of the text that is being parsed
+    std::size_t default_steps_ = 0;
     std::map<std::string, std::size_t, std::less<>> named_;  // by full name
     std::string field_;                                      // that is being parsed, for messages
 };

@@ -1,5 +1,5 @@
 // Whether the reader's JSON Schema accepts every value that the writer's accepts. The answer errs towards no: the
-// keywords of JsonKeyword must stay as they are.
+// keywords of JsonKeyword must stay as they are, except anyOf and oneOf, which are compared branch by branch.
 #include "base/utf8.h"
 #include "schemas/json/json_schema.h"
 #include "schemas/json_tree.h"
@@ -7,9 +7,18 @@
 #include <algorithm>
 #include <tuple>
 #include <utility>
+#include <vector>
 
 namespace weir::schemas {
 namespace {
+
+// Its first anyOf or oneOf; null: it has none.
+const JsonKeyword* union_of(const JsonRule& rule) {
+    const auto found = std::ranges::find_if(rule.keywords, [](const JsonKeyword& keyword) {
+        return keyword.kind == JsonKeyword::Kind::any_of || keyword.kind == JsonKeyword::Kind::one_of;
+    });
+    return found == rule.keywords.end() ? nullptr : &*found;
+}
 
 class JsonComparison {
   public:
@@ -18,36 +27,104 @@ class JsonComparison {
     struct Side {
         const JsonSchema* schema = nullptr;
         std::size_t index = 0;
+        unsigned only = json_any;  // of a writer: the types of the values that are asked about
         Side at(std::size_t other) const { return {schema, schema->resolved(other)}; }
+        Side of_types(unsigned types) const { return {schema, index, only & types}; }
         const JsonRule& rule() const { return schema->rules[index]; }
+        unsigned types() const { return rule().types & only; }
     };
 
     void accepts(Side reader, Side writer, const std::string& path, std::size_t depth) {
-        const JsonRule &read = reader.rule(), &written = writer.rule();
-        if (reader.index == rule_true || writer.index == rule_false || !findings_.may_go_on(depth)) return;
-        // Rules may contain themselves. A pair stays here only while nothing speaks against it.
-        const auto pair = std::pair(&read, &written);
+        if (reader.index == rule_true || writer.types() == 0 || !findings_.may_go_on(depth)) return;
+        // Rules may contain themselves. A pair stays assumed only while nothing speaks against it, and so do the pairs
+        // that may have relied on it.
+        const Pair pair{&reader.rule(), &writer.rule(), writer.types()};
         if (!assumed_.insert(pair).second) return;
-        const std::size_t before = findings_.count();
-        if ((written.types & ~read.types) != 0) {
-            findings_.add(path, "TYPE_NARROWED",
-                          "the writer allows " + json_types_text(written.types) + ", and the reader " +
-                              json_types_text(read.types));
-        } else {
-            compare_values(read, written, path);
-            if ((written.types & json_integer) != 0) compare_ranges(read.number, written.number, path);
-            if ((written.types & json_string) != 0) compare_ranges(read.length, written.length, path);
-            if ((written.types & json_array) != 0) {
-                compare_ranges(read.item_count, written.item_count, path);
-                accepts(reader.at(read.items), writer.at(written.items), path + "[*]", depth + 1);
-            }
-            if ((written.types & json_object) != 0) compare_objects(reader, writer, path, depth);
-            compare_keywords(reader, writer, path, depth);
+        const std::size_t before = findings_.count(), assumed_before = assumed_order_.size();
+        assumed_order_.push_back(pair);
+        const JsonKeyword* const written_union = union_of(writer.rule());
+        const auto compare_own = [&] { compare_rules(reader, writer, path, depth); };
+        if (written_union == nullptr) compare_own();
+        if (written_union != nullptr && !findings_.passes(compare_own)) {
+            // What the writer says beside its union is not enough, so each branch has to be.
+            const auto compare_branches = [&] {
+                for (const std::size_t branch : written_union->rules)
+                    accepts(reader, writer.at(branch).of_types(writer.types()), path, depth + 1);
+            };
+            if (writer.rule().types == json_any)
+                compare_branches();
+            else if (!findings_.passes(compare_branches))
+                compare_own();  // which names the cause better
+        } else if (const JsonKeyword* const read_union = union_of(reader.rule())) {
+            compare_unions(reader, *read_union, writer, path, depth);
         }
-        if (findings_.count() != before) assumed_.erase(pair);
+        for (; findings_.count() != before && assumed_order_.size() > assumed_before; assumed_order_.pop_back())
+            assumed_.erase(assumed_order_.back());
     }
 
   private:
+    using Pair = std::tuple<const JsonRule*, const JsonRule*, unsigned>;
+
+    // All but the unions.
+    void compare_rules(Side reader, Side writer, const std::string& path, std::size_t depth) {
+        const JsonRule &read = reader.rule(), &written = writer.rule();
+        const unsigned types = writer.types();
+        if ((types & ~read.types) != 0) {
+            return findings_.add(
+                path, "TYPE_NARROWED",
+                "the writer allows " + json_types_text(types) + ", and the reader " + json_types_text(read.types));
+        }
+        compare_values(read, written, path);
+        if ((types & json_integer) != 0) compare_ranges(read.number, written.number, path);
+        if ((types & json_string) != 0) compare_ranges(read.length, written.length, path);
+        if ((types & json_array) != 0) {
+            compare_ranges(read.item_count, written.item_count, path);
+            accepts(reader.at(read.items), writer.at(written.items), path + "[*]", depth + 1);
+        }
+        if ((types & json_object) != 0) compare_objects(reader, writer, path, depth);
+        compare_keywords(reader, writer, path, depth);
+    }
+
+    void compare_unions(Side reader, const JsonKeyword& read, Side writer, const std::string& path, std::size_t depth) {
+        const JsonKeyword* const written = union_of(writer.rule());
+        if (written == nullptr) return find_branch(reader, read, writer, path, depth);
+        // The branches of an unchanged oneOf may overlap.
+        if (read.kind == JsonKeyword::Kind::one_of && is_same(reader, read, writer, *written, depth)) return;
+        for (const std::size_t branch : written->rules) {
+            const Side part = writer.at(branch).of_types(writer.types());
+            if (part.types() != 0 && union_of(part.rule()) != nullptr &&
+                findings_.passes([&] { accepts(reader, part, path, depth + 1); }))
+                continue;
+            find_branch(reader, read, part, path, depth);
+        }
+    }
+
+    // The writer's values must fit one branch. If they have several types, each type may fit another.
+    void find_branch(Side reader, const JsonKeyword& read, Side writer, const std::string& path, std::size_t depth) {
+        if (writer.types() == 0) return;
+        std::vector<Side> candidates;
+        std::size_t fitting = 0;
+        for (const std::size_t index : read.rules) {
+            const Side branch = reader.at(index);
+            if (!findings_.may_go_on(depth) || (branch.types() & writer.types()) == 0) continue;
+            candidates.push_back(branch);
+            fitting += findings_.passes([&] { accepts(branch, writer, path, depth + 1); }) ? 1 : 0;
+            if (fitting > 0 && read.kind == JsonKeyword::Kind::any_of) break;
+        }
+        if (fitting == 1) return;
+        if (fitting > 1)
+            return findings_.add(path, "BRANCH_AMBIGUOUS", "the writer's values fit several branches of oneOf");
+        if (candidates.size() == 1) return accepts(candidates[0], writer, path, depth + 1);  // which says why not
+        for (const unsigned type : {json_null, json_boolean, json_number | json_integer, json_string, json_array}) {
+            if ((writer.types() & type) == 0 || (writer.types() & ~type) == 0) continue;
+            find_branch(reader, read, writer.of_types(type), path, depth + 1);
+            return find_branch(reader, read, writer.of_types(~type), path, depth + 1);
+        }
+        findings_.add(
+            path, "BRANCH_MISSING",
+            "no branch of the reader's " + read.name + " accepts the writer's " + json_types_text(writer.types()));
+    }
+
     void compare_values(const JsonRule& read, const JsonRule& written, const std::string& path) {
         if (!read.values) return;
         if (!written.values)
@@ -107,28 +184,39 @@ class JsonComparison {
                           "the writer allows additional members that the reader does not");
     }
 
+    bool is_same(Side reader, const JsonKeyword& a, Side writer, const JsonKeyword& b, std::size_t depth) {
+        if (a.kind != b.kind || a.text != b.text || a.rules.size() != b.rules.size()) return false;
+        return findings_.passes([&] {
+            for (std::size_t i = 0; i < a.rules.size() && findings_.may_go_on(depth); ++i) {
+                accepts(reader.at(a.rules[i]), writer.at(b.rules[i]), "", depth + 1);
+                accepts(writer.at(b.rules[i]), reader.at(a.rules[i]), "", depth + 1);
+            }
+        });
+    }
+
     void compare_keywords(Side reader, Side writer, const std::string& path, std::size_t depth) {
-        const std::vector<JsonKeyword>&read = reader.rule().keywords, &written = writer.rule().keywords;
-        const auto key = [](const JsonKeyword& keyword) { return std::tie(keyword.kind, keyword.text); };
-        const auto is_same = [&](const JsonKeyword& a, const JsonKeyword& b) {
-            if (key(a) != key(b) || a.rules.size() != b.rules.size()) return false;
-            return findings_.passes([&] {
-                for (std::size_t i = 0; i < a.rules.size() && findings_.may_go_on(depth); ++i) {
-                    accepts(reader.at(a.rules[i]), writer.at(b.rules[i]), path, depth + 1);
-                    accepts(writer.at(b.rules[i]), reader.at(a.rules[i]), path, depth + 1);
-                }
-            });
+        const auto others_of = [](const JsonRule& rule) {
+            std::vector<const JsonKeyword*> others;
+            for (const JsonKeyword& keyword : rule.keywords)
+                others.push_back(&keyword);
+            std::erase(others, union_of(rule));
+            return others;
         };
-        if (!findings_.may_go_on(depth, read.size())) return;
-        const auto [a, b] = std::mismatch(read.begin(), read.end(), written.begin(), written.end(), is_same);
+        if (!findings_.may_go_on(depth, reader.rule().keywords.size() + writer.rule().keywords.size())) return;
+        const std::vector<const JsonKeyword*> read = others_of(reader.rule()), written = others_of(writer.rule());
+        const auto key = [](const JsonKeyword* keyword) { return std::tie(keyword->kind, keyword->text); };
+        const auto [a, b] = std::ranges::mismatch(read, written, [&](const JsonKeyword* x, const JsonKeyword* y) {
+            return is_same(reader, *x, writer, *y, depth);
+        });
         if (a == read.end() && b == written.end()) return;
-        const JsonKeyword& changed = b == written.end() || (a != read.end() && key(*a) <= key(*b)) ? *a : *b;
+        const JsonKeyword* changed = b == written.end() || (a != read.end() && key(*a) <= key(*b)) ? *a : *b;
         findings_.add(path, "KEYWORD_CHANGED",
-                      changed.name + " differs, and a change of this keyword counts as incompatible");
+                      changed->name + " differs, and a change of this keyword counts as incompatible");
     }
 
     Findings& findings_;
-    std::set<std::pair<const JsonRule*, const JsonRule*>> assumed_;
+    std::set<Pair> assumed_;
+    std::vector<Pair> assumed_order_;
 };
 
 }  // namespace

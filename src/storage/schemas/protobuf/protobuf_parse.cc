@@ -1,6 +1,8 @@
 // The only file that uses libprotobuf: .proto text and descriptors to a ProtobufSchema, and to each other.
+#include "base/check.h"
 #include "base/encodings.h"
 #include "base/utf8.h"
+#include "schemas/protobuf/common_types.h"
 #include "schemas/protobuf/protobuf_schema.h"
 
 #include <algorithm>
@@ -17,6 +19,7 @@
 #include <google/protobuf/struct.pb.h>
 #include <google/protobuf/timestamp.pb.h>
 #include <google/protobuf/wrappers.pb.h>
+#include <memory>
 #include <set>
 #include <utility>
 
@@ -24,6 +27,31 @@ namespace weir::schemas {
 namespace {
 
 namespace pb = google::protobuf;
+
+// Sets map_entry to false, which makes the library print the type, for each map that comes before a nested message and
+// for the other maps of that message. False: there is none.
+bool expose_map_entries(pb::FileDescriptorProto& file) {
+    const auto is_declared = [](const pb::DescriptorProto& message) { return !message.options().map_entry(); };
+    std::vector<pb::DescriptorProto*> open;
+    for (pb::DescriptorProto& message : *file.mutable_message_type())
+        open.push_back(&message);
+    bool has_any = false;
+    while (!open.empty()) {
+        pb::DescriptorProto& outer = *open.back();
+        open.pop_back();
+        if (outer.has_options()) outer.mutable_options()->clear_map_entry();
+        const bool would_move =
+            !std::is_partitioned(outer.nested_type().begin(), outer.nested_type().end(), is_declared);
+        has_any = has_any || would_move;
+        for (pb::DescriptorProto& message : *outer.mutable_nested_type()) {
+            if (is_declared(message))
+                open.push_back(&message);
+            else if (would_move)
+                message.mutable_options()->set_map_entry(false);
+        }
+    }
+    return has_any;
+}
 
 // A file with its imports. The library reports errors through the two collectors.
 class ProtoFiles {
@@ -35,6 +63,36 @@ class ProtoFiles {
                 return Error{built.error().code, "reference " + import.name + ": " + built.error().detail};
         }
         return add("default", *source.text);
+    }
+
+    // The types of common_types.h. They have a pool of their own, so they do not change which schemas are valid.
+    static const pb::DescriptorPool& common_types() {
+        static const std::unique_ptr<const ProtoFiles> common = [] {
+            auto files = std::make_unique<ProtoFiles>();
+            for (std::size_t i = 0; i < common_protobuf_files.size(); ++i) {
+                const bool is_built = bool(files->add(std::to_string(i), std::string(common_protobuf_files[i])));
+                CHECK(is_built);
+            }
+            return files;
+        }();
+        return common->pool_;
+    }
+
+    // The file as .proto text in which each message keeps its index. The library prints maps after the nested messages,
+    // so where that would move one, the entry types are written out, as Confluent's registry does.
+    static Result<std::string> text_of(Source source) {
+        ProtoFiles files;
+        const pb::FileDescriptor* built = TRY(files.build(source));
+        pb::FileDescriptorProto file;
+        built->CopyTo(&file);
+        if (!expose_map_entries(file)) return built->DebugString();
+        source.text = std::make_shared<const std::string>(to_base64(file.SerializeAsString()));
+        ProtoFiles again;
+        std::string text = TRY(again.build(source))->DebugString();
+        constexpr std::string_view exposed = "option map_entry = false;\n";
+        for (std::size_t at = text.find(exposed); at != text.npos; at = text.find(exposed, at))
+            text.replace(at, exposed.size(), "option map_entry = true;\n");
+        return text;
     }
 
   private:
@@ -125,7 +183,8 @@ class ProtoFiles {
 
 class ProtobufTables {
   public:
-    Result<ProtobufSchema> fill(const pb::FileDescriptor& file) {
+    Result<ProtobufSchema> fill(const pb::FileDescriptor& file, Mapping mapping) {
+        schema_.mapping = mapping;
         schema_.package = file.package();
         schema_.normalised = file.DebugString();
         for (int i = 0; i < file.message_type_count(); ++i)
@@ -169,7 +228,41 @@ class ProtobufTables {
         if (from.file()->name() == "google/protobuf/wrappers.proto" && message.fields.size() == 1 &&
             !message.fields[0].has_presence && !message.fields[0].is_repeated)
             message.shape = ProtobufMessage::Shape::wrapper;
+        if (schema_.mapping == Mapping::json_form && message.shape == ProtobufMessage::Shape::object)
+            message.shape = json_shape_of(message);
         return message;
+    }
+
+    static ProtobufMessage::Shape json_shape_of(const ProtobufMessage& message) {
+        using enum ProtobufMessage::Shape;
+        std::string declared = message.name;
+        for (const ProtobufField& field : message.fields)
+            declared += (field.is_repeated ? " *" : " ") + field.type_name;
+        if (declared == "google.protobuf.Duration int64 int32") return duration;
+        if (declared == "google.protobuf.FieldMask *string") return field_mask;
+        if (declared == "google.protobuf.Any string bytes") return any;
+        if (declared == "google.protobuf.Struct *map" || declared == "google.protobuf.ListValue *google.protobuf.Value")
+            return wrapper;
+        const bool is_value =
+            declared ==
+            "google.protobuf.Value enum double string bool google.protobuf.Struct google.protobuf.ListValue";
+        return is_value ? value : object;
+    }
+
+    // For a type of a file that nobody has registered.
+    void resolve_common(const std::string& name, ProtobufField& field) {
+        const pb::DescriptorPool& common = ProtoFiles::common_types();
+        if (const pb::EnumDescriptor* names = common.FindEnumTypeByName(name)) {
+            field.kind = ProtobufKind::enumeration;
+            field.type = index_of(names);
+            field.type_name = "enum";
+        } else if (const pb::Descriptor* message = common.FindMessageTypeByName(name)) {
+            field.type = index_of(message);
+            field.type_name = name;
+        } else {
+            field.kind = ProtobufKind::bytes;
+            field.is_unknown = true;
+        }
     }
 
     Result<ProtobufField> field_of(const pb::FieldDescriptor& from) {
@@ -186,10 +279,21 @@ class ProtobufTables {
         field.is_map = from.is_map();
         field.is_required = from.is_required();
         field.has_presence = from.has_presence();
-        if (field.kind == ProtobufKind::enumeration) field.type = index_of(from.enum_type());
+        if (field.kind == ProtobufKind::enumeration) {
+            field.type = index_of(from.enum_type());
+            field.is_null =
+                schema_.mapping == Mapping::json_form && from.enum_type()->full_name() == "google.protobuf.NullValue";
+        }
         if (field.kind == ProtobufKind::message && from.message_type()->file()->is_placeholder()) {
             // Nobody has registered its file, so only the name can tell that it is one of Google's common enums.
             const std::string& name = from.message_type()->full_name();
+            if (schema_.mapping == Mapping::json_form) {
+                resolve_common(name, field);
+                if (field.kind == ProtobufKind::enumeration && from.containing_oneof() == nullptr &&
+                    from.file()->syntax() == pb::FileDescriptor::SYNTAX_PROTO3)
+                    field.has_presence = false;  // the library took it for a message
+                return field;
+            }
             const bool is_enum =
                 name == "google.type.DayOfWeek" || name == "google.type.Month" || name == "google.type.CalendarPeriod";
             field.kind = is_enum ? ProtobufKind::int32 : ProtobufKind::bytes;
@@ -216,20 +320,30 @@ record::ColumnType column_type(const ProtobufSchema& schema, const ProtobufField
     if (field.kind != ProtobufKind::message) return ColumnType::integer;
     const ProtobufMessage& message = schema.messages[field.type];
     if (message.shape == ProtobufMessage::Shape::wrapper) return column_type(schema, message.fields[0]);
+    if (message.shape == ProtobufMessage::Shape::duration || message.shape == ProtobufMessage::Shape::field_mask)
+        return ColumnType::text;
     return message.shape == ProtobufMessage::Shape::timestamp ? ColumnType::timestamp : ColumnType::json;
+}
+
+// Whether its values are numbers or text.
+bool needs_untyped_column(const ProtobufSchema& schema, const ProtobufField& field) {
+    if (schema.mapping == Mapping::first || field.is_repeated) return false;
+    if (field.kind != ProtobufKind::message)
+        return field.is_unknown || field.kind == ProtobufKind::uint64 || field.kind == ProtobufKind::fixed64;
+    const ProtobufMessage& message = schema.messages[field.type];
+    return message.shape == ProtobufMessage::Shape::wrapper && needs_untyped_column(schema, message.fields[0]);
 }
 
 }  // namespace
 
 Result<ProtobufSchema> parse_protobuf(const Source& source) {
     ProtoFiles files;
-    return ProtobufTables().fill(*TRY(files.build(source)));
+    return ProtobufTables().fill(*TRY(files.build(source)), source.mapping);
 }
 
 Result<std::string> protobuf_text(const Source& source) {
     if (source.text->find(';') != std::string::npos || source.text->find('{') != std::string::npos) return *source.text;
-    ProtoFiles files;
-    return TRY(files.build(source))->DebugString();
+    return ProtoFiles::text_of(source);
 }
 
 Result<std::string> protobuf_descriptor(const Source& source) {
@@ -253,10 +367,31 @@ std::vector<Field> fields_of(const ProtobufSchema& schema) {
     std::set<std::string_view> names;
     for (const std::size_t index : schema.top) {
         if (has_only_parts ? index != schema.top.front() : parts.contains(index)) continue;
-        for (const ProtobufField& field : schema.messages[index].fields)
-            if (names.insert(field.name).second) fields.push_back({field.name, column_type(schema, field)});
+        for (const ProtobufField& field : schema.messages[index].fields) {
+            if (!names.insert(field.name).second) continue;
+            const bool is_untyped = needs_untyped_column(schema, field);
+            fields.push_back(
+                {field.name, is_untyped ? record::ColumnType::json : column_type(schema, field), is_untyped});
+        }
     }
     return fields;
+}
+
+std::map<std::vector<std::size_t>, std::string_view> indexed_names(const ProtobufSchema& schema) {
+    std::map<std::vector<std::size_t>, std::string_view> names;
+    std::vector<std::pair<std::vector<std::size_t>, const std::vector<std::size_t>*>> open{{{}, &schema.top}};
+    while (!open.empty()) {
+        auto [path, messages] = std::move(open.back());
+        open.pop_back();
+        path.push_back(0);
+        for (const std::size_t index : *messages) {
+            const ProtobufMessage& message = schema.messages[index];
+            if (!message.is_map_entry) names[path] = message.name;
+            open.emplace_back(path, &message.nested);
+            ++path.back();
+        }
+    }
+    return names;
 }
 
 }  // namespace weir::schemas

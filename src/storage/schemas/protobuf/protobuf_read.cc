@@ -5,6 +5,9 @@
 #include "schemas/protobuf/protobuf_schema.h"
 
 #include <algorithm>
+#include <cstdint>
+#include <cstdlib>
+#include <string>
 #include <tuple>
 
 namespace weir::schemas {
@@ -61,7 +64,9 @@ class ProtobufReader {
             for (protobuf::Field wire; in.next(wire);) {
                 const auto field = std::ranges::lower_bound(type.fields, wire.number, {}, &ProtobufField::number);
                 if (field == type.fields.end() || field->number != wire.number) continue;
-                if (wire.type != wire_type(field->kind) && !(field->is_repeated && wire.type == protobuf::Type::bytes))
+                if (wire.type != wire_type(field->kind) &&
+                    !(field->is_repeated && wire.type == protobuf::Type::bytes) &&
+                    !(field->is_unknown && wire.type == protobuf::Type::varint))
                     return out_.fault.set("the value is not encoded as " + field->type_name) ||
                            out_.fault.in_member(field->name);
                 if (stack_.size() == occurrences_max)
@@ -99,10 +104,24 @@ class ProtobufReader {
         bool is_sound = false;
         switch (type.shape) {
             case ProtobufMessage::Shape::object:
+                out_.raw('{');
                 is_sound = members(type, rest, depth + 1);
                 break;
             case ProtobufMessage::Shape::wrapper:
-                is_sound = single(type.fields[0], rest, depth + 1);
+                is_sound = type.fields[0].is_repeated ? repeated(type.fields[0], rest, depth)
+                                                      : single(type.fields[0], rest, depth + 1);
+                break;
+            case ProtobufMessage::Shape::value:
+                is_sound = chosen(type, rest, depth + 1);
+                break;
+            case ProtobufMessage::Shape::duration:
+                is_sound = duration(rest);
+                break;
+            case ProtobufMessage::Shape::field_mask:
+                is_sound = field_mask(rest);
+                break;
+            case ProtobufMessage::Shape::any:
+                is_sound = any(rest, depth + 1);
                 break;
             case ProtobufMessage::Shape::timestamp:
                 is_sound = timestamp(rest);
@@ -123,6 +142,65 @@ class ProtobufReader {
                out_.fault.set("the timestamp is out of range");
     }
 
+    // "-1.500s"
+    bool duration(Run rest) {
+        const auto seconds = static_cast<std::int64_t>(last_of(take(rest, 0)).value);
+        const auto nanos = static_cast<std::int32_t>(last_of(rest).value);
+        constexpr std::int64_t seconds_max = 315'576'000'000, billion = 1'000'000'000;
+        if (seconds > seconds_max || seconds < -seconds_max || nanos >= billion || nanos <= -billion ||
+            (seconds < 0 && nanos > 0) || (seconds > 0 && nanos < 0))
+            return out_.fault.set("the duration is out of range");
+        std::string fraction = std::to_string(billion + std::abs(nanos)).substr(1);
+        while (fraction.ends_with("000"))
+            fraction.resize(fraction.size() - 3);
+        return out_.string((seconds < 0 || nanos < 0 ? "-" : "") + std::to_string(std::abs(seconds)) +
+                           (fraction.empty() ? "" : ".") + fraction + 's');
+    }
+
+    // "user.display_name,photo": the paths are names of fields, which stay as they are declared.
+    bool field_mask(Run paths) {
+        std::string text;
+        for (std::size_t at = paths.first; at < paths.last; ++at)
+            text.append(at == paths.first ? "" : ",").append(stack_[at].wire.bytes);
+        return out_.has_room(0, text.size()) && out_.string(text);
+    }
+
+    // The field that came last on the wire; null if there is none.
+    bool chosen(const ProtobufMessage& type, Run rest, std::size_t depth) {
+        Run last;
+        while (!rest.empty()) {
+            const Run run = take(rest, stack_[rest.first].field);
+            if (last.empty() || stack_[run.last - 1].order > stack_[last.last - 1].order) last = run;
+        }
+        if (!last.empty()) return single(type.fields[stack_[last.first].field], last, depth);
+        out_.raw("null");
+        return true;
+    }
+
+    // {"@type": URL} with the members of its message. A message that is no object is in "value", and so are the bytes
+    // of one that the schema does not have.
+    bool any(Run rest, std::size_t depth) {
+        const std::string_view url = last_of(take(rest, 0)).bytes, name = url.substr(url.rfind('/') + 1);
+        if (url.empty() && rest.empty()) {
+            out_.raw("{}");
+            return true;
+        }
+        if (!rest.empty()) rest.first = rest.last - 1;
+        out_.raw(R"({"@type":)");
+        if (!spend(schema_.messages.size()) || !out_.has_room(depth, url.size()) || !out_.string(url)) return false;
+        const auto type = std::ranges::find(schema_.messages, name, &ProtobufMessage::name);
+        if (type != schema_.messages.end() && type->shape == ProtobufMessage::Shape::object) {
+            const std::size_t base = stack_.size();
+            out_.raw(',');
+            return collect(*type, rest) && members(*type, {base, stack_.size()}, depth);
+        }
+        out_.raw(R"(,"value":)");
+        const bool is_sound =
+            type != schema_.messages.end() ? message(*type, rest, depth) : base64(last_of(rest).bytes);
+        out_.raw('}');
+        return is_sound;
+    }
+
     // Whether a later field of the same oneof has replaced this one.
     bool is_replaced(const ProtobufMessage& type, Run all, const Occurrence& own) const {
         for (std::size_t at = all.first; at < all.last; ++at) {
@@ -132,9 +210,9 @@ class ProtobufReader {
         return false;
     }
 
+    // Closes the object, which is open.
     bool members(const ProtobufMessage& type, Run all, std::size_t depth) {
         Run rest = all;
-        out_.raw('{');
         for (std::size_t index = 0; index < type.fields.size(); ++index) {
             const ProtobufField& field = type.fields[index];
             const Run run = take(rest, index);
@@ -162,7 +240,7 @@ class ProtobufReader {
         const protobuf::Type type = wire_type(field.kind);
         out_.raw(field.is_map ? '{' : '[');
         for (std::size_t at = run.first; at < run.last; ++at) {
-            if (stack_[at].wire.type != type) {
+            if (stack_[at].wire.type != type && !field.is_unknown) {
                 if (!packed(field, type, stack_[at].wire.bytes)) return false;
                 continue;
             }
@@ -200,18 +278,29 @@ class ProtobufReader {
         return is_sound;
     }
 
+    bool base64(std::string_view bytes) {
+        if (!out_.has_room(0, bytes.size())) return false;
+        out_.base64(bytes);
+        return true;
+    }
+
     bool scalar(const ProtobufField& field, protobuf::Field wire) {
         using enum ProtobufKind;
         if (!out_.has_room(0, wire.bytes.size())) return false;
-        const ProtobufKind kind = field.kind;
+        const bool is_unknown_enum = field.is_unknown && wire.type == protobuf::Type::varint;
+        const ProtobufKind kind = is_unknown_enum ? int32 : field.kind;
         const auto low = static_cast<std::uint32_t>(wire.value);
         if (kind == string) return out_.string(wire.bytes);
-        if (kind == enumeration) {  // a number that has no name stays a number
+        if ((kind == uint64 || kind == fixed64) && wire.value > INT64_MAX && schema_.mapping == Mapping::json_form)
+            return out_.string(std::to_string(wire.value));  // as a number, SQL would round it
+        if (kind == enumeration && !field.is_null) {         // a number that has no name stays a number
             const auto& names = schema_.enums[field.type];
             if (const auto name = names.find(static_cast<std::int32_t>(low)); name != names.end())
                 return out_.string(name->second);
         }
-        if (kind == bytes)
+        if (field.is_null)
+            out_.raw("null");
+        else if (kind == bytes)
             out_.base64(wire.bytes);
         else if (kind == boolean)
             out_.raw(wire.value != 0 ? "true" : "false");

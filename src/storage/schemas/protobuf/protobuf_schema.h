@@ -48,12 +48,22 @@ struct ProtobufField {
     std::size_t type = 0;  // into `messages` or `enums`
     std::string oneof;     // its name; empty: none
     bool is_repeated = false, is_map = false, is_required = false;
+    bool is_unknown = false;    // its type is in a file that nobody has registered: bytes, or the number of an enum
+    bool is_null = false;       // google.protobuf.NullValue
     bool has_presence = false;  // if it is absent, it is left out; otherwise it has its default
 };
 
 struct ProtobufMessage {
     // The well-known types that become one JSON value.
-    enum class Shape : std::uint8_t { object, timestamp, wrapper };
+    enum class Shape : std::uint8_t {
+        object,
+        timestamp,
+        duration,
+        wrapper,  // its one field: also Struct and ListValue
+        value,    // the field of its oneof that is set
+        field_mask,
+        any,
+    };
 
     std::string name;  // in full
     Shape shape = Shape::object;
@@ -66,12 +76,15 @@ struct ProtobufSchema {
     std::vector<ProtobufMessage> messages;  // also those of imports that it uses
     std::vector<std::map<std::int32_t, std::string>> enums;
     std::vector<std::size_t> top;  // the file's messages, as declared
+    Mapping mapping = Mapping::first;
     std::string package;
     std::string normalised;
 };
 
 Result<ProtobufSchema> parse_protobuf(const Source& source);
 std::vector<Field> fields_of(const ProtobufSchema& schema);
+// Of the file's messages other than map entries, by message index.
+std::map<std::vector<std::size_t>, std::string_view> indexed_names(const ProtobufSchema& schema);
 Status read_protobuf(const ProtobufSchema& schema, std::string_view body, JsonOutput& out);
 void compare(const ProtobufSchema& reader, const ProtobufSchema& writer, Findings& findings);
 
