@@ -215,8 +215,8 @@ std::string partitions_fault(const record::Schema& schema, std::int32_t count) {
 }
 
 bool same_column(const record::Column& a, const record::Column& b) {
-    return a.name == b.name && a.type == b.type && a.is_untyped == b.is_untyped && a.path == b.path &&
-           a.source == b.source && a.header == b.header && a.not_null == b.not_null && a.check_sql == b.check_sql &&
+    return a.name == b.name && a.declared_type() == b.declared_type() && a.path == b.path && a.source == b.source &&
+           a.header == b.header && a.not_null == b.not_null && a.check_sql == b.check_sql &&
            a.check_semantics == b.check_semantics && a.default_sql == b.default_sql &&
            a.number_format == b.number_format &&
            (a.time_rule == b.time_rule || (a.time_rule && b.time_rule && b.time_rule->continues(*a.time_rule)));
@@ -251,6 +251,8 @@ Status settle_check(record::Column& column, const record::Column* before, Format
 }
 
 Status check_source(const record::Column& column, Format in_force) {
+    if (column.subtype != record::Subtype::none)
+        TRY(require_format(in_force, Format::v4, "the type " + column.declared_type()));
     if (column.number_format != record::NumberFormat::plain)
         TRY(require_format(in_force, Format::v4, "FORMAT of a REAL"));
     if (column.source == record::ColumnSource::value) return {};

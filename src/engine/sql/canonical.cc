@@ -11,8 +11,7 @@ namespace weir::sql {
 namespace {
 
 std::string column_text(const record::Column& column) {
-    std::string out =
-        quoted_if_needed(column.name) + " " + std::string(column.is_untyped ? "ANY" : record::type_name(column.type));
+    std::string out = quoted_if_needed(column.name) + " " + column.declared_type();
     if (const record::TimeRule* rule = column.time_rule.get()) {
         if (!rule->format().empty()) out += " FORMAT " + quote_string(rule->format());
         if (!rule->zone().empty())

@@ -15,6 +15,7 @@
 
 #include "base/result.h"
 #include "connection/connection.h"
+#include "record/schema.h"
 #include "store/value.h"
 
 #include <cstddef>
@@ -35,6 +36,9 @@ struct Column {
     std::string name;
     Type type = Type::text;
     bool is_new = false;  // it was added after the sink was created
+    // Of a stream. The values of a decimal are text, with all their digits. A time with microseconds is RFC 3339.
+    record::Subtype subtype = record::Subtype::none;
+    std::uint8_t precision = 0, scale = 0;  // of a decimal
 };
 
 struct Relation {

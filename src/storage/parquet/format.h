@@ -11,15 +11,35 @@
 
 namespace weir::parquet {
 
-// Timestamps are in UTC, a date is days since 1970, and `real` is a DOUBLE.
-enum class Type : std::uint8_t { boolean, int32, int64, real, timestamp_ms, timestamp_us, date, text, json, blob };
+// Timestamps are in UTC, a date is days since 1970, and `real` is a DOUBLE. Only the writer has decimals.
+enum class Type : std::uint8_t {
+    boolean,
+    int32,
+    int64,
+    real,
+    timestamp_ms,
+    timestamp_us,
+    date,
+    text,
+    json,
+    blob,
+    decimal
+};
 
-enum class Physical : std::uint8_t { boolean = 0, int32 = 1, int64 = 2, real = 5, bytes = 6 };  // Parquet's numbers
+enum class Physical : std::uint8_t {
+    boolean = 0,
+    int32 = 1,
+    int64 = 2,
+    real = 5,
+    bytes = 6,
+    fixed = 7
+};  // Parquet's numbers
 
 constexpr Physical physical_of(Type type) {
     if (type == Type::boolean) return Physical::boolean;
     if (type == Type::int32 || type == Type::date) return Physical::int32;
     if (type == Type::real) return Physical::real;
+    if (type == Type::decimal) return Physical::fixed;
     return type >= Type::text ? Physical::bytes : Physical::int64;
 }
 
@@ -35,14 +55,15 @@ struct Field {
     Type type = Type::text;
     std::int32_t id = -1;  // Iceberg's field id; -1: none
     bool is_required = false;
+    std::uint8_t precision = 0, scale = 0;  // of a decimal: at most 38 digits
 };
 
 struct ColumnStatistics {
     std::int64_t values = 0;  // NULLs included
     std::int64_t nulls = 0;
     std::int64_t stored_bytes = 0;
-    // Numbers are little-endian, text is as it is. Both are absent without values, with a NaN, or if one of them is
-    // longer than 64 bytes.
+    // Numbers are little-endian, text is as it is. Both are absent without values, with a NaN, for a decimal, or if one
+    // of them is longer than 64 bytes.
     std::optional<std::string> min = {}, max = {};
 };
 

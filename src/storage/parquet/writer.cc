@@ -26,7 +26,7 @@ ColumnStatistics statistics_of(const Chunk& chunk, Physical type) {
     ColumnStatistics out;
     out.values = static_cast<std::int64_t>(chunk.codes.size());
     out.nulls = std::ranges::count(chunk.codes, Code{0});
-    if (out.nulls == out.values) return out;
+    if (out.nulls == out.values || type == Physical::fixed) return out;
     const auto entries = std::span(chunk.entries).subspan(1);
     if (type == Physical::bytes) {
         std::string_view least = chunk.text(1), greatest = least;
@@ -60,24 +60,40 @@ bool is_lower_bound(Physical type, const std::string& a, const std::string& b) {
     return a < b;
 }
 
+// The fewest bytes that hold its digits and a sign, as Iceberg asks.
+std::size_t decimal_size(const Field& field) {
+    constexpr std::size_t bits_in_1000_digits = 3322;
+    return (field.precision * bits_in_1000_digits / 1000 + 2 + 7) / 8;
+}
+
 // A SchemaElement, with the type in its old form (6) and in its new one (10).
 void put_field(ThriftWriter& out, const Field& field) {
     const bool is_time = field.type == Type::timestamp_ms || field.type == Type::timestamp_us;
     const auto [converted, logical] = field.type == Type::text           ? std::pair(0, 1)
                                       : field.type == Type::json         ? std::pair(19, 12)
+                                      : field.type == Type::decimal      ? std::pair(5, 5)
                                       : field.type == Type::date         ? std::pair(6, 6)
                                       : field.type == Type::timestamp_ms ? std::pair(9, 8)
                                       : field.type == Type::timestamp_us ? std::pair(10, 8)
                                                                          : std::pair(-1, -1);
     out.begin_item();
     out.i32(1, static_cast<int>(physical_of(field.type)));
+    if (field.type == Type::decimal) out.i32(2, static_cast<int>(decimal_size(field)));
     out.i32(3, field.is_required ? 0 : 1);
     out.binary(4, field.name);
     if (converted >= 0) out.i32(6, converted);
+    if (field.type == Type::decimal) {
+        out.i32(7, field.scale);
+        out.i32(8, field.precision);
+    }
     if (field.id >= 0) out.i32(9, field.id);
     if (logical >= 0) {
         out.begin(10);
         out.begin(logical);
+        if (field.type == Type::decimal) {
+            out.i32(1, field.scale);
+            out.i32(2, field.precision);
+        }
         if (is_time) {
             out.flag(1, true);
             out.begin(2);
@@ -121,12 +137,34 @@ void put_chunk(ThriftWriter& out, const Field& field, std::int64_t offset, const
 
 }  // namespace
 
+std::optional<std::string> decimal_bytes(const Field& field, std::string_view digits) {
+    __extension__ using Wide = unsigned __int128;
+    const bool is_negative = digits.starts_with('-');
+    digits.remove_prefix(is_negative ? 1 : 0);
+    const std::size_t point = std::min(digits.find('.'), digits.size());
+    std::string scaled(digits);
+    scaled.erase(point, 1).resize(point + field.scale + 1, '0');
+    Wide value = 0, limit = 1;
+    for (int i = 0; i < field.precision; ++i)
+        limit *= 10;
+    for (const char digit : std::string_view(scaled).substr(0, scaled.size() - 1)) {
+        if (value >= limit / 10) return std::nullopt;
+        value = value * 10 + static_cast<unsigned>(digit - '0');
+    }
+    if (scaled.back() >= '5' && ++value == limit) return std::nullopt;
+    if (is_negative) value = -value;
+    std::string bytes(decimal_size(field), '\0');  // big-endian, in two's complement
+    for (std::size_t i = bytes.size(); i-- > 0; value >>= 8)
+        bytes[i] = static_cast<char>(value);
+    return bytes;
+}
+
 Writer::Writer(std::vector<Field> fields, Layout layout)
     : fields_(std::move(fields)), layout_(layout), waiting_(fields_.size()), statistics_(fields_.size()) {}
 
 void Writer::add_integer(std::size_t column, std::int64_t value) {
     const Physical type = physical_of(fields_[column].type);
-    CHECK(type != Physical::bytes && type != Physical::real);
+    CHECK(type < Physical::real);
     if (type == Physical::boolean) value = value != 0 ? 1 : 0;
     CHECK(type != Physical::int32 || std::in_range<std::int32_t>(value));
     waiting_[column].add_number(waiting_rows_, value);
@@ -138,7 +176,7 @@ void Writer::add_real(std::size_t column, double value) {
 }
 
 void Writer::add_bytes(std::size_t column, std::string_view value) {
-    CHECK(physical_of(fields_[column].type) == Physical::bytes);
+    CHECK(physical_of(fields_[column].type) >= Physical::bytes);
     waiting_[column].add_text(waiting_rows_, value);
 }
 

@@ -7,6 +7,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -14,6 +15,10 @@
 #include <vector>
 
 namespace weir::parquet {
+
+// The value of a decimal field, from digits such as "-12.50". More places than its scale are rounded half away from
+// zero. nullopt: it has more digits than its precision.
+std::optional<std::string> decimal_bytes(const Field& field, std::string_view digits);
 
 class Writer {
   public:
@@ -23,7 +28,7 @@ class Writer {
     // required one must not be.
     void add_integer(std::size_t column, std::int64_t value);  // also booleans, timestamps and dates
     void add_real(std::size_t column, double value);
-    void add_bytes(std::size_t column, std::string_view value);  // text, json, blob
+    void add_bytes(std::size_t column, std::string_view value);  // text, json, blob, and what decimal_bytes() made
     void end_row();                                              // ends a row group at group_rows_max or 16 MiB
     // A chunk for each field, all with the same number of rows. No row may be waiting.
     void add_row_group(std::span<const Chunk> chunks);

@@ -6,6 +6,24 @@
 #include <atomic>
 
 namespace weir::record {
+std::string Column::declared_type() const {
+    switch (subtype) {
+        case Subtype::date:
+            return "DATE";
+        case Subtype::time:
+            return "TIME";
+        case Subtype::interval:
+            return "INTERVAL";
+        case Subtype::decimal:
+            return "DECIMAL(" + std::to_string(precision) + ", " + std::to_string(scale) + ")";
+        case Subtype::microseconds:
+            return "TIMESTAMP(6)";
+        case Subtype::none:
+            break;
+    }
+    return std::string(is_untyped ? "ANY" : type_name(type));
+}
+
 std::string_view type_name(ColumnType type) {
     switch (type) {
         case ColumnType::text:

@@ -23,6 +23,16 @@ enum class NumberFormat : std::uint8_t { plain, money, percent };
 std::string_view number_format_name(NumberFormat format);  // "money"; empty for plain
 NumberFormat number_format_named(std::string_view name);   // in any letter case; plain: there is none of this name
 
+// What a column's type says beyond the ColumnType that holds its values.
+enum class Subtype : std::uint8_t {
+    none,
+    date,          // TEXT: '2026-03-01'
+    time,          // TEXT: '23:30:00', or '23:30:00.250'
+    interval,      // INTEGER: milliseconds
+    decimal,       // REAL, whose sinks write the event's digits
+    microseconds,  // TIMESTAMP, likewise
+};
+
 // One step of a JSON path: `.name` or `[n]`.
 struct PathStep {
     std::string name;         // decoded member name; empty when this is an array step
@@ -53,7 +63,10 @@ struct Column {
     std::string check_as_written = {};
     int check_semantics = 2;
     NumberFormat number_format = NumberFormat::plain;
+    Subtype subtype = Subtype::none;
+    std::uint8_t precision = 0, scale = 0;  // of a decimal
 
+    std::string declared_type() const;  // "TEXT", "ANY", "DATE", "DECIMAL(12, 2)"
     // What a definition says. Only the rewriting of SEMANTICS 2 can be applied to its own result.
     const std::string& stated_check() const { return check_semantics >= 3 ? check_as_written : check_sql; }
 };

@@ -17,6 +17,7 @@ struct TypeRow {
     std::string_view name;
     ColumnType stored_as;
     std::string_view usual_names;
+    record::Subtype subtype = record::Subtype::none;
 };
 
 // A column has the first type that is stored as it is.
@@ -32,9 +33,9 @@ constexpr auto type_rows = std::to_array<TypeRow>({
     {Type::timestamp, "TIMESTAMP", ColumnType::timestamp, "timestamp timestamptz datetime datetime64"},
     {Type::json, "JSON", ColumnType::json, "json jsonb"},
     {Type::blob, "BLOB", ColumnType::blob, "blob bytea tinyblob mediumblob longblob"},
-    {Type::date, "DATE", ColumnType::text, "date"},
-    {Type::time, "TIME", ColumnType::text, "time"},
-    {Type::interval, "INTERVAL", ColumnType::integer, "interval"},
+    {Type::date, "DATE", ColumnType::text, "date", record::Subtype::date},
+    {Type::time, "TIME", ColumnType::text, "time", record::Subtype::time},
+    {Type::interval, "INTERVAL", ColumnType::integer, "interval", record::Subtype::interval},
     {Type::any, "ANY", ColumnType::json, ""},
 });
 
@@ -53,6 +54,18 @@ std::optional<Type> type_named(std::string_view name) {
 
 Type type_of(record::ColumnType type) {
     return std::ranges::find(type_rows, type, &TypeRow::stored_as)->type;
+}
+
+Type type_of(const record::Column& column) {
+    for (const TypeRow& row : type_rows)
+        if (row.subtype != record::Subtype::none && row.subtype == column.subtype) return row.type;
+    return column.is_untyped ? Type::any : type_of(column.type);
+}
+
+void set_type(record::Column& column, Type type) {
+    column.type = stored_as(type);
+    column.subtype = std::ranges::find(type_rows, type, &TypeRow::type)->subtype;
+    column.is_untyped = type == Type::any;
 }
 
 record::ColumnType stored_as(Type type) {

@@ -31,6 +31,8 @@ std::string_view name_of(Type type);
 std::optional<Type> type_named(std::string_view name);
 
 Type type_of(record::ColumnType type);
+Type type_of(const record::Column& column);  // a DECIMAL is REAL, and a TIMESTAMP(6) is TIMESTAMP
+void set_type(record::Column& column, Type type);
 // The type of a column that holds such values. DATE and TIME are TEXT, INTERVAL is INTEGER, and ANY is JSON.
 record::ColumnType stored_as(Type type);
 

@@ -7,36 +7,14 @@
 #include "record/time.h"
 #include "record/time_rule.h"
 #include "sql/detail/parse_flow.h"
+#include "sql/detail/parse_type.h"
 #include "sql/rewrite.h"
 
 #include <algorithm>
-#include <array>
 #include <utility>
 
 namespace weir::sql {
 namespace {
-
-constexpr std::array<record::ColumnType, 7> declarable_types = {
-    record::ColumnType::text,      record::ColumnType::integer, record::ColumnType::real, record::ColumnType::boolean,
-    record::ColumnType::timestamp, record::ColumnType::json,    record::ColumnType::blob};
-
-// What other databases call them.
-constexpr std::array<std::pair<std::string_view, std::string_view>, 14> foreign_types = {{
-    {"int", "INTEGER"},
-    {"bigint", "INTEGER"},
-    {"smallint", "INTEGER"},
-    {"long", "INTEGER"},
-    {"int64", "INTEGER"},
-    {"varchar", "TEXT"},
-    {"string", "TEXT"},
-    {"char", "TEXT"},
-    {"double", "REAL"},
-    {"float", "REAL"},
-    {"bool", "BOOLEAN"},
-    {"datetime", "TIMESTAMP"},
-    {"timestamptz", "TIMESTAMP"},
-    {"jsonb", "JSON"},
-}};
 
 // A clause and the tokens of its columns: names are resolved when the whole column list is known, for EVENT TIME may
 // stand before its column.
@@ -110,7 +88,8 @@ class StreamParser {
         const std::size_t name_token = cursor_.at() - 1;
         column.is_untyped = cursor_.accept({"ANY"});
         if (column.is_untyped) untyped_token_ = name_token + 1;
-        column.type = column.is_untyped ? record::ColumnType::json : TRY(type(column.name));
+        column.type = record::ColumnType::json;
+        if (!column.is_untyped) TRY(parse_column_type(cursor_, column));
         bool has_path = false;
         Places check_places, default_places;
         TRY(time_rule(column));
@@ -237,29 +216,6 @@ class StreamParser {
                 return cursor_.error(where, "there is a column " + other.name + " already");
         }
         return {};
-    }
-
-    Result<record::ColumnType> type(const std::string& column) {
-        const Token& token = cursor_.peek();
-        const std::string all = "TEXT, INTEGER, REAL, BOOLEAN, TIMESTAMP, JSON or BLOB";
-        if (token.kind != TokenKind::word) {
-            return cursor_.error(token, place_of(token) + ": expected the type of column " + column + ": " + all);
-        }
-        std::vector<std::string_view> names;
-        for (const record::ColumnType candidate : declarable_types) {
-            if (token.is_word(record::type_name(candidate))) {
-                cursor_.advance();
-                return candidate;
-            }
-            names.push_back(record::type_name(candidate));
-        }
-        std::string_view near = nearest_word(token.text, names);
-        for (const auto& [foreign, ours] : foreign_types) {
-            if (token.is_word(foreign)) near = ours;
-        }
-        std::string detail = place_of(token) + ": expected the type of column " + column + ": " + all;
-        if (!near.empty()) detail += "; did you mean " + std::string(near) + "?";
-        return cursor_.error(token, std::move(detail));
     }
 
     // What follows FROM.

@@ -3,6 +3,7 @@
 #include "base/encodings.h"
 #include "base/limits.h"
 #include "base/text.h"
+#include "connect/worker/exact_values.h"
 #include "connect/worker/readers.h"
 #include "log/partition.h"
 #include "query/events.h"
@@ -48,8 +49,14 @@ class StreamReader final : public RowReader {
         stream_ = TRY(job_.in_snapshot([this] { return job_.stream(); }));
         events_ = TRY(query::EventReader::open(*job_.disk, job_.shard_dir));
         const record::Schema& schema = stream_->schema;
-        for (const record::Column& column : schema.columns)
-            relation_.columns.push_back(column_of(job_, column.name, record::type_name(column.type)));
+        for (const record::Column& column : schema.columns) {
+            target::Column& added =
+                relation_.columns.emplace_back(column_of(job_, column.name, record::type_name(column.type)));
+            added.subtype = column.subtype;
+            added.precision = column.precision;
+            added.scale = column.scale;
+        }
+        exact_.emplace(schema);
         if (schema.event_time >= 0) relation_.time_column = static_cast<std::size_t>(schema.event_time);
         next_.shard_dir = job_.shard_dir;
         next_.stream = stream_->id;
@@ -97,6 +104,7 @@ class StreamReader final : public RowReader {
         out.clear();
         cursors_.clear();
         columns_.reset(stream_->schema);
+        exact_->clear();
         while (!out.is_last && out.rows.size() < rows_max && out.bytes < bytes_max) {
             next_.limit = static_cast<std::uint32_t>(rows_max - out.rows.size());
             const auto plan = events_->plan(next_);
@@ -106,6 +114,7 @@ class StreamReader final : public RowReader {
             TRY(read_planned(plan.value(), log, bytes_max, out));
         }
         if (reads_columns_) add_cells(out);
+        if (reads_columns_) exact_->finish(out);
         return {};
     }
 
@@ -196,6 +205,7 @@ class StreamReader final : public RowReader {
         if (reads_columns_) {
             const std::size_t before = columns_.bytes.size();
             decoder_.decode_stored(stream_->schema, record::stored_event(event, partition), columns_);
+            exact_->add(record::stored_event(event, partition));
             // Avro and Protobuf can be much larger as JSON.
             if (stream_->schema.registered) out.bytes += columns_.bytes.size() - before;
             return;
@@ -252,6 +262,7 @@ class StreamReader final : public RowReader {
     EventQuery next_;
     std::int64_t passed_ = 0;  // events before next_
     record::JsonDecoder decoder_;
+    std::optional<ExactValues> exact_;
     // Of the last read.
     record::ColumnBatch columns_;
     std::vector<Cursor> cursors_;

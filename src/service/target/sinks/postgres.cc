@@ -50,10 +50,13 @@ std::string sql_name(std::string_view name) {
     return in_sql_quotes(name, '"');
 }
 
-const char* postgres_type(Type type) {
+const char* postgres_type(const Column& column) {
+    if (column.subtype == record::Subtype::decimal) return "numeric";  // without a scale, which would round
+    if (column.subtype == record::Subtype::date) return "date";
+    if (column.subtype == record::Subtype::time) return "time";
     constexpr std::array names{"text",  "bigint", "double precision", "numeric", "boolean", "timestamptz",
                                "jsonb", "bytea"};
-    return names.at(static_cast<std::size_t>(type));
+    return names.at(static_cast<std::size_t>(column.type));
 }
 
 // `pattern` once for each name, which takes the place of every %.
@@ -285,7 +288,7 @@ class PostgresTarget final : public Target {
     Result<std::string> definition_of(const Column& column) const {
         if (const Status fits = check_name_length(column.name); !fits)
             return Error{Errc::unsupported, fits.error().detail};
-        return sql_name(column.name) + ' ' + postgres_type(column.type);
+        return sql_name(column.name) + ' ' + postgres_type(column);
     }
 
     static const Field* find_field(const Fields& fields, const Column& column) {

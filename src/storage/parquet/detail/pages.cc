@@ -81,6 +81,8 @@ void put_plain(std::string& out, const Chunk& chunk, Physical type, std::span<co
     for (const Code code : codes) {
         if (type == Physical::bytes)
             writer.bytes(chunk.text(code));
+        else if (type == Physical::fixed)
+            writer.raw(chunk.text(code));
         else if (type == Physical::int32)
             writer.i32(static_cast<std::int32_t>(chunk.entries[code]));
         else

@@ -148,6 +148,7 @@ void Plan::build(const Schema& schema, const std::vector<bool>& want) {
         PlannedColumn& planned = columns_[c];
         sources_.push_back({column.type, column.path, column.default_sql, column.time_rule});
         planned.type = column.type;
+        planned.subtype = column.subtype;
         planned.time_rule = column.time_rule;
         planned.number_format = column.number_format;
         planned.source = column.source;
@@ -158,7 +159,8 @@ void Plan::build(const Schema& schema, const std::vector<bool>& want) {
         planned.node = place(column.path);
         for (std::size_t earlier = 0; earlier < c && is_sliced(column.type) && planned.same_as < 0; ++earlier) {
             const PlannedColumn& other = columns_[earlier];
-            if (other.node == planned.node && other.type == planned.type) planned.same_as = static_cast<int>(earlier);
+            if (other.node == planned.node && other.type == planned.type && other.subtype == planned.subtype)
+                planned.same_as = static_cast<int>(earlier);
         }
     }
     lay_out();
@@ -213,7 +215,8 @@ bool Plan::fits(const Schema& schema) const {
     if (schema.columns.size() != sources_.size() || schema.event_time != event_time_) return false;
     for (std::size_t c = 0; c < sources_.size(); ++c) {
         const Column& column = schema.columns[c];
-        if (column.type != sources_[c].type || column.path != sources_[c].path || column.source != columns_[c].source ||
+        if (column.type != sources_[c].type || column.subtype != columns_[c].subtype ||
+            column.path != sources_[c].path || column.source != columns_[c].source ||
             column.default_sql != sources_[c].default_sql || column.time_rule != sources_[c].time_rule ||
             column.number_format != columns_[c].number_format)
             return false;

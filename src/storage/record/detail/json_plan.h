@@ -42,6 +42,7 @@ struct PlannedColumn {
     std::uint32_t node = 0;  // 0: not wanted
     int same_as = -1;        // an earlier column of the same place and type, whose text this one shares
     ColumnType type = ColumnType::text;
+    Subtype subtype = Subtype::none;
     ColumnSource source = ColumnSource::value;  // the others have no node
     NumberFormat number_format = NumberFormat::plain;
     std::shared_ptr<const TimeRule> time_rule;

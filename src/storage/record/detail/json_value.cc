@@ -4,6 +4,7 @@
 #include "record/detail/decimal.h"
 #include "record/detail/number_format.h"
 #include "record/detail/time_forms.h"
+#include "record/subtypes.h"
 #include "record/time.h"
 #include "record/time_rule.h"
 
@@ -81,6 +82,15 @@ Read read_text(const Token& token, std::string& bytes, Cell& cell) {
             break;
     }
     return Read::wrong_type;
+}
+
+Read read_date_or_time(Subtype subtype, const Token& token, std::string& bytes, std::string& scratch, Cell& cell) {
+    if (token.kind != Kind::text) return Read::wrong_type;
+    const std::string_view text = text_of(token, scratch);
+    if (text.empty()) return Read::null;
+    const std::optional<std::string> read = subtype == Subtype::date ? date_of_text(text) : time_of_day_of_text(text);
+    if (read) cell.slice = append(bytes, *read);
+    return read ? Read::value : Read::wrong_type;
 }
 
 Read read_blob(const Token& token, std::string& bytes, std::string& scratch, Cell& cell) {
@@ -213,7 +223,8 @@ Read read_value(const PlannedColumn& column, const Token& token, ReaderVersion r
     const ColumnType type = column.type;
     switch (type) {
         case ColumnType::text:
-            return read_text(token, bytes, cell);
+            if (column.subtype == Subtype::none) return read_text(token, bytes, cell);
+            return read_date_or_time(column.subtype, token, bytes, scratch, cell);
         case ColumnType::integer:
             if (token.kind == Kind::integer && read_integer({token.begin, token.size}, cell.number)) return Read::value;
             return convert(type, token, reader, scratch, cell.number);

@@ -1,0 +1,24 @@
+// The values of columns with a Subtype. Stored events are read by these for good, so what they accept may only grow.
+#pragma once
+
+#include "record/schema.h"
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+namespace weir::record {
+
+// "2026-03-01", from any clear way to write a day. A time counts only if it is midnight UTC: nothing is cut off.
+std::optional<std::string> date_of_text(std::string_view text);
+// "09:05:00" from "9:05". A fraction of up to nine digits stays, without its last zeros.
+std::optional<std::string> time_of_day_of_text(std::string_view text);
+
+// The number that a REAL column has read from the JSON `token` as `value`, with all its digits and without an exponent.
+// Where the token does not say it, as with a DEFAULT, those of `value`.
+std::string digits_of(std::string_view token, NumberFormat format, double value);
+// The time that a TIMESTAMP column has read from `token` as `ms`, with the three digits that it has cut off.
+std::int64_t microseconds_of(std::string_view token, std::int64_t ms);
+
+}  // namespace weir::record
