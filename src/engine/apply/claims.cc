@@ -3,6 +3,7 @@
 #include "apply/applier.h"
 #include "apply/detail/state.h"
 #include "apply/kinds/kinds.h"
+#include "apply/plain_view.h"
 #include "base/limits.h"
 #include "base/number_text.h"
 #include "sql/statement.h"
@@ -186,6 +187,7 @@ Status Applier::check_new_definition(const log::CatalogPut& put) const {
 Status Applier::check_new_name(const std::string& kind, const std::string& name, std::uint64_t claim_epoch) const {
     if (claim_epoch != 0 && claim_epoch < epoch_in(objects_.all()))
         return Error{Errc::cancelled, "the claim to the name " + name + " has lapsed; send the statement again"};
+    if (kind.empty()) TRY(check_no_plain_view(objects_.all(), name));
     return check_unclaimed(objects_.all(), {kind, name});
 }
 
@@ -198,6 +200,13 @@ Status Applier::put_object(const log::ObjectPut& put, std::int64_t append_ms) {
     const CatalogKind* kind = find_catalog_kind(put.kind);
     if (kind != nullptr && kind->is_claimed && body_in(objects_.all(), put.kind, put.name) == nullptr)
         TRY(check_new_name(put.kind, put.name, put.claim_epoch));
+    if (put.kind == plain_view_kind_name && body_in(objects_.all(), put.kind, put.name) == nullptr) {
+        if (const auto named = names_.find(put.name); named != names_.end()) {
+            const auto& present = catalog_.at(named->second.back());
+            return name_taken(present.kind, present.name, put.name);
+        }
+        TRY(check_new_name({}, put.name, 0));
+    }
     return change_objects(objects_.put(put, append_ms));
 }
 
@@ -214,6 +223,7 @@ Status Applier::put_claim(const log::ObjectPut& put, std::int64_t append_ms) {
                             : body_in(objects_.all(), wanted.kind, wanted.name) != nullptr)
         return claimed_by({wanted.kind, wanted.name});
     if (body == nullptr && wanted.kind.empty()) TRY(check_beside(wanted.name, companions_of(wanted.type)));
+    if (wanted.kind.empty()) TRY(check_no_plain_view(objects_.all(), wanted.name));
     const ObjectBody* record = body_in(objects_.all(), shard_kind_name, put.body[0]);
     if (record == nullptr || (*record)[1] != shard_ready)
         return Error{Errc::conflict, "shard " + put.body[0] + " takes no new names now: see `weir shard ls`"};

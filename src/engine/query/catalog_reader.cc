@@ -2,6 +2,7 @@
 
 #include "apply/catalog_kind.h"
 #include "apply/tables.h"
+#include "base/ascii.h"
 #include "query/compactor.h"
 #include "query/dead_letter_table.h"
 #include "query/explain.h"
@@ -596,6 +597,7 @@ Status CatalogReader::add_system_table(const std::string& name) {
     if (!scope_.is_limited() && !has_stored_bytes) return reader_.add_view(name, select);
     // A limited key gets a copy of its rows. With a view, the reader would let it count the rows of the tables below.
     std::vector<std::vector<OwnedValue>> rows;
+    if (name == "sys.plain_views") rows = TRY(plain_views_in_scope(select));
     if (!system->is_by_object) return add_rows(name, system->columns, std::move(rows));
     std::set<std::string, std::less<>> visible;
     std::vector<std::pair<ObjectId, std::string>> flows;
@@ -633,6 +635,37 @@ Status CatalogReader::add_system_table(const std::string& name) {
         }
     }
     return add_rows(name, system->columns, std::move(rows));
+}
+
+// Those that read only what the key sees.
+Result<std::vector<std::vector<OwnedValue>>> CatalogReader::plain_views_in_scope(const std::string& select) {
+    constexpr std::size_t reads_column = 3;
+    std::vector<std::vector<OwnedValue>> rows;
+    std::map<std::string, bool> is_seen;  // by the view's name in lower case
+    TRY(reader_.query_internal(select, [&](const Row& row) {
+        auto& kept = rows.emplace_back();
+        for (const Value& value : row)
+            kept.push_back({value.type, value.integer, value.real, std::string(value.text)});
+        is_seen[lower_ascii(row[0].text)] = false;
+    }));
+    const auto sees_all = [&](std::string_view reads) {
+        for (std::size_t at = 0; at < reads.size();) {
+            const std::string_view table = reads.substr(at, reads.find(' ', at) - at);
+            const auto view = is_seen.find(lower_ascii(table));
+            // A table that is not here may be in another shard.
+            if (view != is_seen.end() ? !view->second : find(table) == nullptr && !scope_.has(table)) return false;
+            at += table.size() + 1;
+        }
+        return true;
+    };
+    for (bool has_grown = true; std::exchange(has_grown, false);) {  // once for each step of the longest chain
+        for (const std::vector<OwnedValue>& row : rows) {
+            bool& seen = is_seen[lower_ascii(row[0].text)];
+            if (!seen && sees_all(row[reads_column].text)) seen = has_grown = true;
+        }
+    }
+    std::erase_if(rows, [&](const std::vector<OwnedValue>& row) { return !is_seen[lower_ascii(row[0].text)]; });
+    return rows;
 }
 
 Result<StreamTableParts> CatalogReader::parts_of_stream(std::string_view name) {

@@ -82,7 +82,9 @@ std::optional<ExplainStatement> read_explain(std::string_view statement) {
     const auto tokens = sql::tokenize(statement);
     if (!tokens || tokens.value().size() < 3) return std::nullopt;
     const std::vector<sql::Token>& all = tokens.value();
-    if (all[0].is_word("describe")) {
+    const bool has_query = (all[1].is_word("select") || all[1].is_word("with") || all[1].is_word("values")) &&
+                           all.size() > 3 && !all[2].is(";") && all[1].end() < all[2].position;
+    if (all[0].is_word("describe") && !has_query) {
         const bool has_kind =
             (all[1].is_word("table") || all[1].is_word("stream") || all[1].is_word("view")) && all[2].is_name();
         std::string name;  // sys.streams and my-stream are several tokens
@@ -90,9 +92,11 @@ std::optional<ExplainStatement> read_explain(std::string_view statement) {
             name += (name.empty() || all[i - 1].end() == all[i].position ? "" : " ") + sql::token_value(all[i]);
         return ExplainStatement{false, name, true};
     }
-    if (!all[0].is_word("explain") || (all[1].is_word("query") && all[2].is_word("plan"))) return std::nullopt;
+    const bool lists_columns = all[0].is_word("describe");
+    if (!lists_columns && (!all[0].is_word("explain") || (all[1].is_word("query") && all[2].is_word("plan"))))
+        return std::nullopt;
     if (all[1].is_word("view") && all[2].is_name()) return ExplainStatement{true, sql::token_value(all[2])};
-    ExplainStatement query{false, std::string(statement)};
+    ExplainStatement query{false, std::string(statement), false, lists_columns};
     std::fill_n(query.text.begin() + static_cast<std::ptrdiff_t>(all[0].position), all[0].text.size(), ' ');
     return query;
 }

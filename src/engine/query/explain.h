@@ -20,8 +20,9 @@ namespace weir::query {
 // What EXPLAIN or DESCRIBE stands before; EXPLAIN QUERY PLAN is no such statement, the engine answers that itself.
 struct ExplainStatement {
     bool is_view = false;
-    std::string text;          // the query, its word EXPLAIN blanked so that positions stay; or the name
-    bool is_describe = false;  // DESCRIBE name
+    std::string text;            // the query, its word EXPLAIN blanked so that positions stay; or the name
+    bool is_describe = false;    // DESCRIBE name
+    bool lists_columns = false;  // DESCRIBE before a query
 };
 std::optional<ExplainStatement> read_explain(std::string_view statement);
 

@@ -354,6 +354,34 @@ class QueryWorker {
         return Done{catalog_->applied(), false};
     }
 
+    // The query is compiled, and not run.
+    Result<Done> describe(const sql::RewrittenQuery& query, const std::vector<store::Value>& parameters) {
+        struct Header final : store::RowSink {
+            bool columns(const std::vector<store::ResultColumn>& given) override {
+                all = given;
+                return false;
+            }
+            bool row(const std::vector<store::Value>&) override { return false; }
+            std::vector<store::ResultColumn> all;
+        } header;
+        if (const auto compiled = reader_->run(query.sql, parameters, {}, header); !compiled)
+            return in_text_of(query, compiled.error());
+        const std::vector<std::string> types;
+        ChannelSink sink(channel_, types);
+        sink.columns({{"name", "TEXT"}, {"type", "TEXT"}});
+        for (const QueryColumn& column : columns_of(header.all, query.column_types))
+            (void)sink.row(
+                {store::Value::of(std::string_view(column.name)), store::Value::of(std::string_view(column.type))});
+        sink.finish();
+        return Done{catalog_->applied(), false, query.warnings};
+    }
+
+    static Error in_text_of(const sql::RewrittenQuery& query, Error error) {
+        if (error.position >= 0)
+            error.position = static_cast<std::int64_t>(query.user_position(static_cast<std::size_t>(error.position)));
+        return error;
+    }
+
     Result<Done> run_in_snapshot(const QueryRequest& request, std::int64_t deadline_us) {
         TRY(catalog_->begin(request));
         const auto explain = read_explain(request.sql);
@@ -369,6 +397,7 @@ class QueryWorker {
         std::vector<store::Value> parameters;
         for (const OwnedValue& value : request.parameters)
             parameters.push_back(borrow(value));
+        if (explain && explain->lists_columns) return describe(query, parameters);
         // A join that scans once for each row costs more than any pushdown saves.
         const std::optional<std::string> by_members = TRY(catalog_->look_up_members(query.sql));
         std::optional<sql::Pushdown> pushed;
@@ -382,17 +411,11 @@ class QueryWorker {
         store::ReadLimits read_limits;
         read_limits.deadline_us = deadline_us;
         read_limits.rows_max = request.rows_max;
-        const auto in_users_text = [&query](Error error) {
-            if (error.position >= 0)
-                error.position =
-                    static_cast<std::int64_t>(query.user_position(static_cast<std::size_t>(error.position)));
-            return error;
-        };
         if (explain) {
             read_limits.deadline_us = std::min(deadline_us, clock_.monotonic_us() + explain_us_max);
             auto lines = explain_query(*reader_, first_sql, first_parameters, read_limits, notes);
             if (!lines && is_changed) lines = explain_query(*reader_, query.sql, parameters, read_limits, notes);
-            if (!lines) return in_users_text(std::move(lines).error());
+            if (!lines) return in_text_of(query, std::move(lines).error());
             return answer_lines(lines.value());
         }
         auto ran = reader_->run(first_sql, first_parameters, read_limits, sink);
@@ -405,7 +428,7 @@ class QueryWorker {
             return Error{Errc::too_large,
                          "the query exceeded its memory limit: read fewer events with WHERE, use approx_quantile for "
                          "percentiles, or aggregate in a view"};
-        if (!ran) return in_users_text(std::move(ran).error());
+        if (!ran) return in_text_of(query, std::move(ran).error());
         if (!sink.fault().empty()) return Error{Errc::too_large, sink.fault()};
         sink.finish();
         Done done{catalog_->applied(), ran.value(), TRY(catalog_->unknown_members(query.members))};

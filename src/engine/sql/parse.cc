@@ -44,10 +44,43 @@ constexpr std::array<Refused, 17> refused = {{
     {"SET", "SET: there are no session settings; options are part of each statement"},
 }};
 
-constexpr std::array<std::string_view, 9> created_elsewhere = {"VIEW",   "INDEX", "TRIGGER", "TOPIC", "USER",
-                                                               "SCHEMA", "TEMP",  "VIRTUAL", "UNIQUE"};
+constexpr std::array<std::string_view, 8> created_elsewhere = {"INDEX",  "TRIGGER", "TOPIC",   "USER",
+                                                               "SCHEMA", "TEMP",    "VIRTUAL", "UNIQUE"};
 
-Result<Statement> parse_create(Cursor& cursor) {
+bool begins_query(const Cursor& cursor) {
+    return cursor.sees({"SELECT"}) || cursor.sees({"WITH"}) || cursor.sees({"VALUES"});
+}
+
+// The query is checked when the view is created. It will stand in parentheses, which it must not close.
+Result<CreatePlainView> parse_plain_view(Cursor& cursor, std::string_view text) {
+    CreatePlainView view;
+    TRY(parse_new_name(cursor, "VIEW", view.name, view.if_not_exists));
+    if (cursor.accept_op("(")) {
+        do {
+            view.columns += (view.columns.empty() ? "(" : ", ") + quoted_name(TRY(cursor.name("a column of the view")));
+        } while (cursor.accept_op(","));
+        TRY(cursor.expect_op(")", "the columns of the view"));
+        view.columns += ")";
+    }
+    TRY(cursor.expect({"AS"}));
+    if (!begins_query(cursor)) return cursor.unexpected({"SELECT", "WITH", "VALUES"});
+    const Token& first = cursor.peek();
+    int depth = 0;
+    for (; cursor.peek().kind != TokenKind::end && !cursor.peek().is(";"); cursor.advance()) {
+        const Token& token = cursor.peek();
+        depth += token.is("(") ? 1 : token.is(")") ? -1 : 0;
+        // Before a string, ? is the operator of JSON.
+        if (token.kind == TokenKind::parameter && cursor.peek(1).kind != TokenKind::string)
+            return cursor.error(token, place_of(token) + ": the query of a view has no parameters");
+        if (depth < 0) return cursor.error(token, "')' without '('");
+    }
+    if (depth > 0) return cursor.error(cursor.peek(), "'(' without ')'");
+    view.query = text.substr(first.position, cursor.token(cursor.at() - 1).end() - first.position);
+    view.query_position = static_cast<std::int64_t>(first.position);
+    return view;
+}
+
+Result<Statement> parse_create(Cursor& cursor, std::string_view text) {
     const bool or_replace = cursor.accept({"OR", "REPLACE"});
     if (!or_replace && cursor.accept({"OR"})) return cursor.unexpected({"REPLACE"});
     const Token& where = cursor.peek();
@@ -73,15 +106,19 @@ Result<Statement> parse_create(Cursor& cursor) {
         TRY(check_length(canonical(view), "with the terms of GROUP BY written out"));
         return Statement(std::move(view));
     }
+    if (cursor.accept({"VIEW"})) {
+        TRY(check_both());
+        CreatePlainView view = TRY(parse_plain_view(cursor, text));
+        view.or_replace = or_replace;
+        return Statement(std::move(view));
+    }
     if (where.is_word("SINK") || where.is_word("SOURCE"))
         return cursor.unsupported(where, "a sink or source cannot be replaced: drop it first");
     for (const std::string_view word : created_elsewhere) {
         if (!where.is_word(word)) continue;
-        const std::string hint =
-            where.is_word("VIEW")
-                ? "write CREATE MATERIALIZED VIEW"
-                : "only streams, tables, materialized views, sinks, sources and alerts can be created";
-        return cursor.unsupported(where, "CREATE " + std::string(word) + " is not supported: " + hint);
+        return cursor.unsupported(where, "CREATE " + std::string(word) +
+                                             " is not supported: only streams, tables, views, sinks, sources and "
+                                             "alerts can be created");
     }
     return cursor.unexpected({"STREAM", "TABLE", "MATERIALIZED", "SINK", "SOURCE", "ALERT"});
 }
@@ -147,10 +184,6 @@ Result<Statement> parse_cancel(Cursor& cursor) {
     return Statement(cancel);
 }
 
-bool begins_query(const Cursor& cursor) {
-    return cursor.sees({"SELECT"}) || cursor.sees({"WITH"}) || cursor.sees({"VALUES"});
-}
-
 // Up to the ';' or the end; SQLite parses the rest.
 Result<Statement> parse_query(Cursor& cursor, std::string_view text) {
     const std::size_t from = cursor.peek().position;
@@ -178,7 +211,7 @@ Result<Statement> parse_first(Cursor& cursor, std::string_view text) {
     if (first.kind == TokenKind::end) return cursor.error(first, "the statement is empty");
     if (begins_alert(cursor)) return Statement(TRY(parse_alert(cursor, text)));
     if (begins_connector(cursor)) return Statement(TRY(parse_connector(cursor)));
-    if (cursor.accept({"CREATE"})) return parse_create(cursor);
+    if (cursor.accept({"CREATE"})) return parse_create(cursor, text);
     if (cursor.accept({"ALTER"})) return parse_alter(cursor);
     if (cursor.accept({"DROP"})) return parse_drop(cursor);
     if (cursor.accept({"SHOW"})) return parse_show(cursor);
@@ -212,6 +245,7 @@ struct IsRead {
     bool operator()(const Show&) const { return true; }
     bool operator()(const CreateStream&) const { return false; }
     bool operator()(const CreateView&) const { return false; }
+    bool operator()(const CreatePlainView&) const { return false; }
     bool operator()(const AlterStream&) const { return false; }
     bool operator()(const DropObject&) const { return false; }
     bool operator()(const FlushView&) const { return false; }

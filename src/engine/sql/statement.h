@@ -123,6 +123,10 @@ struct ViewWindow {
     std::int64_t slide = 0;                 // of TUMBLE: the size
     std::optional<std::int64_t> offset_ms;  // nullopt: not said
     std::string zone, zone_table;           // empty: UTC
+    // These are about the text that was parsed, and canonical() leaves them out.
+    std::string time_column = {};  // where the window names it: it must be the stream's event time
+    std::int64_t time_position = -1;
+    std::string warning = {};
 };
 
 enum class EmitMode : std::uint8_t { changes, final_only };
@@ -164,6 +168,16 @@ struct CreateView {
 //   4  expressions are those of today's queries, and the definition stores what became of them (Printed). Its columns
 //      have the types of their expressions. Needs format 4
 constexpr int view_semantics = 4;
+
+// CREATE VIEW: a query under a name.
+struct CreatePlainView {
+    std::string name;
+    bool if_not_exists = false;
+    bool or_replace = false;
+    std::string columns;  // "(a, b)"; empty: not said
+    std::string query;
+    std::int64_t query_position = 0;  // in the statement that was parsed
+};
 
 struct DropObject {
     bool is_view = false;  // DROP STREAM / DROP MATERIALIZED VIEW (DROP VIEW too)
@@ -266,7 +280,7 @@ struct Select {
 };
 
 using Statement = std::variant<CreateStream, CreateView, AlterStream, DropObject, FlushView, Show, Select, CancelQuery,
-                               ChangeConnector, ChangeAlert>;
+                               CreatePlainView, ChangeConnector, ChangeAlert>;
 
 // One statement, a trailing ';' allowed. Errors: invalid_argument with position and what was expected; unsupported for
 // statements that are understood and not built, named.

@@ -9,6 +9,7 @@
 #include "os/progress.h"
 #include "os/snapshot.h"
 #include "record/json.h"
+#include "record/subtypes.h"
 #include "sql/settle_stream.h"
 #include "sql/tokens.h"
 #include "store/expression.h"
@@ -74,6 +75,16 @@ sql::FindStream streams_of(const CatalogSnapshot& present) {
 
 // Errors: as apply::plan_flow; invalid_argument where no event could be in the view as it is written, or a column could
 // not be read: SQLite gives no column of a view these names.
+Status check_time_column(const record::Stream& stream, const sql::ViewWindow& window) {
+    const int time = stream.schema.event_time;
+    const std::string name = time < 0 ? "_append_time" : stream.schema.columns[static_cast<std::size_t>(time)].name;
+    if (window.time_column.empty() || sql::same_word(window.time_column, name)) return {};
+    return Error{Errc::invalid_argument,
+                 "windows over " + stream.name + " follow " + name + ", not " + window.time_column +
+                     "; a stream's EVENT TIME chooses the column",
+                 0, window.time_position};
+}
+
 Status check_view(const CatalogSnapshot& present, const record::Stream& stream, const sql::CreateView& statement) {
     for (const sql::ViewItem& item : statement.items) {
         if (!sql::same_word(item.name, "true") && !sql::same_word(item.name, "false")) continue;
@@ -143,6 +154,13 @@ Status settle_defaults(sql::CreateStream& statement) {
         if (column.default_sql.empty()) continue;
         const std::string fault = record::default_fault(column.type, column.default_sql);
         if (!fault.empty()) return wrong(Errc::invalid_argument, fault);
+        if (column.subtype != record::Subtype::date && column.subtype != record::Subtype::time) continue;
+        const std::string text = sql::token_value(sql::next_token(column.default_sql, 0));
+        const auto read =
+            column.subtype == record::Subtype::date ? record::date_of_text(text) : record::time_of_day_of_text(text);
+        if (!read)
+            return wrong(Errc::invalid_argument, column.default_sql + " is not a valid " + column.declared_type());
+        column.default_sql = sql::quote_string(*read);
     }
     return sql::check_length(sql::canonical(statement), "with the values of its DEFAULTs");
 }
@@ -595,6 +613,7 @@ Result<Changed> Local::create(const sql::CreateView& as_written) {
         }
         const auto stream = present->stream(statement.stream);
         if (stream == nullptr) return no_source(*present, statement);
+        TRY(check_time_column(*stream, statement.window));
         TRY(check_view(*present, *stream, statement));
         const std::uint64_t epoch = TRY(claim({{}, statement.name, apply::NameType::view},
                                               present->views.find(statement.name) != nullptr, statement.if_not_exists));

@@ -155,8 +155,8 @@ TEST_CASE("CREATE STREAM: what is wrong, and where") {
     invalid_columns("a TEXT", "", "expected ',' or ')'");
     invalid_columns("a)", ")", "expected the type of column a");
     invalid_columns("a TXET)", "TXET", "did you mean TEXT?");
-    invalid_columns("a VARCHAR)", "VARCHAR", "did you mean TEXT?");
-    invalid_columns("a BIGINT)", "BIGINT", "did you mean INTEGER?");
+    invalid_columns("a VARCHR)", "VARCHR", "did you mean VARCHAR?");
+    invalid_columns("a LONG)", "LONG", "did you mean INTEGER?");
     invalid_columns("a TEXT FORM '$.b')", "FORM", "did you mean FROM?");
     invalid_columns("a TEXT FROM b)", "b)", "JSON path in quotes");
     invalid_columns("a TEXT FROM '$.b' FROM '$.c')", "FROM '$.c'", "second FROM");
@@ -536,7 +536,6 @@ TEST_CASE("CREATE MATERIALIZED VIEW: what is not built is named") {
     unbuilt(view_of("window_start", "GROUP BY 1 EMIT CHANGES EVERY 1s THEN FINAL"), "THEN", "THEN FINAL");
     unbuilt(view_of("window_start", "GROUP BY 1 LATE TO x"), "LATE", "LATE TO");
     unbuilt(view_of("window_start", "GROUP BY 1 ORDER BY 1"), "ORDER", "ORDER BY");
-    unbuilt("CREATE VIEW v AS SELECT 1", "VIEW", "CREATE MATERIALIZED VIEW");
     unbuilt("CREATE INDEX i ON t (a)", "INDEX", "CREATE INDEX");
 }
 

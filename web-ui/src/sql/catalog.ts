@@ -22,7 +22,7 @@ export interface Catalog {
 const mostTables = 2000;
 const system = [
   "alerts", "audit", "changes", "config", "connections", "counters", "dashboard_links", "dashboards", "fields", "functions", "group_members", "group_offsets",
-  "groups", "history", "history_day", "lineage", "metrics", "nodes", "open_windows", "queries", "query_log", "resent", "schemas", "shards",
+  "groups", "history", "history_day", "lineage", "metrics", "nodes", "open_windows", "plain_views", "queries", "query_log", "resent", "schemas", "shards",
   "sink_errors", "sinks", "source_errors", "sources", "streams", "usage", "views", "watermarks",
 ];
 
@@ -41,10 +41,11 @@ const loadFunctions = () =>
   );
 
 export async function loadCatalog(abort?: AbortSignal): Promise<Catalog> {
-  const [streams, views, functions] = await Promise.all([
+  const [streams, views, functions, plain] = await Promise.all([
     get<{ streams: { name: string }[] }>(`/v1/streams?limit=${mostTables}`, { signal: abort }),
     get<{ views: { name: string; stream: string; kind: string }[] }>("/v1/views", { signal: abort }),
     catalog.peek().functions ?? loadFunctions(),
+    sql("SELECT name FROM sys.plain_views ORDER BY name", { timeoutMs: 2000 }).then((a) => a.rows, () => []),
   ]);
   const tables: Table[] = [];
   // A table is in both lists. SQL reads its rows, which have no _append_time.
@@ -58,6 +59,7 @@ export async function loadCatalog(abort?: AbortSignal): Promise<Catalog> {
     tables.push({ name: v.name, about: `view of ${v.stream}`, group: "Views" });
     tables.push({ name: `${v.name}_late`, about: "late rows", group: "Views", under: [v.stream, v.name] });
   }
+  for (const [name] of plain) tables.push({ name: String(name), about: "plain view", group: "Views" });
   for (const name of system) tables.push({ name: `sys.${name}`, about: "of the server", group: "Server" });
   asked.clear();
   return (catalog.value = { tables, columns: new Map(), functions });

@@ -57,6 +57,7 @@ constexpr auto system_tables = std::to_array<std::string_view>({"sys.streams",
                                                                 "sys.group_offsets",
                                                                 "sys.lineage",
                                                                 "sys.functions",
+                                                                "sys.plain_views",
                                                                 "sys.schemas",
                                                                 "sys.fields",
                                                                 "sys.dashboards",
@@ -156,6 +157,8 @@ Problem Shell::read_catalog() {
         fresh.tables.push_back(view);
         fresh.tables.push_back(view + "_late");
     }
+    for (const std::string& view : first_column("SELECT name FROM sys.plain_views"))
+        fresh.tables.push_back(view);
     fresh.tables.insert(fresh.tables.end(), system_tables.begin(), system_tables.end());
     catalog_ = std::move(fresh);
     return none;

@@ -9,6 +9,7 @@
 namespace weir::apply {
 
 CatalogKind saved_query_kind();
+CatalogKind plain_view_kind();
 CatalogKind dashboard_kind();
 CatalogKind dashboard_link_kind();
 // Of the schema registry, in apply/registry.cc.

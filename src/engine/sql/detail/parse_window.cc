@@ -1,8 +1,13 @@
 #include "sql/detail/parse_window.h"
 
+#include "base/ascii.h"
 #include "record/calendar.h"
+#include "record/time.h"
+#include "record/time_math.h"
 #include "sql/detail/parse_flow.h"
 
+#include <algorithm>
+#include <array>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -21,17 +26,37 @@ struct WindowLength {
     bool in_months = false;
 };
 
+// INTERVAL '10' SECOND, INTERVAL '10 seconds', INTERVAL 10 SECOND and 10 SECONDS. Nothing: none of these stands here.
+Result<std::optional<WindowLength>> spelled_length(Cursor& cursor) {
+    const Token& first = cursor.peek();
+    const std::size_t at = first.is_word("INTERVAL") ? 1 : 0;
+    const Token &count = cursor.peek(at), &unit = cursor.peek(at + 1);
+    const bool has_unit = unit.kind == TokenKind::word && record::interval_of_unit(unit.text);
+    if (at == 0 && (count.kind != TokenKind::number || !has_unit)) return std::optional<WindowLength>();
+    const auto length = record::parse_interval(token_value(count) + (has_unit ? " " + std::string(unit.text) : ""));
+    if (!length || length->months < 0 || length->ms < 0 || (length->months > 0 && length->ms > 0) ||
+        length->ms > duration_ms_max)
+        return cursor.error(first, place_of(first) +
+                                       ": expected months or a fixed length of up to 100 years, such as INTERVAL '10' "
+                                       "SECOND");
+    cursor.back_to(cursor.at() + at + (has_unit ? 2 : 1));
+    return std::optional(WindowLength{length->months + length->ms, length->months > 0});
+}
+
 Result<WindowLength> window_length(Cursor& cursor, const std::string& what, const std::string& after) {
     const Token& token = cursor.peek();
     const bool is_length = token.kind == TokenKind::duration || token.kind == TokenKind::string;
     WindowLength length;
     if (const auto months = is_length ? record::parse_months(token_value(token)) : std::nullopt) {
-        if (*months > window_months_max) return cursor.error(token, "a window's " + what + " may not exceed 1200mo");
         cursor.advance();
         length = {*months, true};
+    } else if (const std::optional<WindowLength> spelled = TRY(spelled_length(cursor))) {
+        length = *spelled;
     } else {
         length.value = TRY(cursor.duration(after));
     }
+    if (length.in_months && length.value > window_months_max)
+        return cursor.error(token, "a window's " + what + " may not exceed 1200mo");
     if (length.value == 0) return cursor.error(token, "a window's " + what + " must be above zero, such as 1h");
     return length;
 }
@@ -44,58 +69,129 @@ Status parse_stream_name(Cursor& cursor, CreateView& view, const std::string& af
                         place_of(cursor.peek()) + ": a name that contains '-' or '.' needs double quotes");
 }
 
-// The cursor stands behind the size.
-Status parse_slide(Cursor& cursor, CreateView& view, const Token& size) {
-    ViewWindow& window = view.window;
-    if (!cursor.accept_op(",")) {
-        return cursor.error(cursor.peek(), place_of(cursor.peek()) +
-                                               ": HOP needs a slide after its size, such as HOP(stream, 10m, 1m)");
-    }
-    const Token& token = cursor.peek();
-    const WindowLength slide = TRY(window_length(cursor, "slide", "the size in HOP"));
+std::string length_text(const WindowLength& length) {
+    return length.in_months ? std::to_string(length.value) + "mo" : record::format_duration(length.value);
+}
+
+Status set_size(const Cursor& cursor, const Token& where, ViewWindow& window, const WindowLength& size) {
+    if (window.kind == WindowKind::session && size.in_months)
+        return cursor.error(where, "months differ in length: write the gap in days, such as 30d");
+    window.size = window.slide = size.value;
+    window.in_months = size.in_months;
+    return {};
+}
+
+// The window has its size. `order` says how to write the two the other way round.
+Status set_slide(const Cursor& cursor, const Token& where, ViewWindow& window, const WindowLength& slide,
+                 const std::string& order) {
     if (slide.in_months != window.in_months)
-        return cursor.error(token, "months differ in length: write both the size and the slide in mo, or neither");
+        return cursor.error(where, "months differ in length: write both the size and the slide in mo, or neither");
     window.slide = slide.value;
-    if (window.slide > window.size) {
-        return cursor.error(token, "the slide is longer than the size, and the size comes first: HOP(" +
-                                       quoted_if_needed(view.stream) + ", " + std::string(token.text) + ", " +
-                                       std::string(size.text) + ")");
-    }
+    if (window.slide > window.size) return cursor.error(where, "the slide is longer than the size" + order);
     const std::int64_t windows = (window.size - 1) / window.slide + 1;
     if (windows <= hop_windows_max) return {};
-    return cursor.error(token, "each event would be in " + std::to_string(windows) + " windows, and the limit is " +
+    return cursor.error(where, "each event would be in " + std::to_string(windows) + " windows, and the limit is " +
                                    std::to_string(hop_windows_max) + ": use a longer slide");
 }
 
-// The cursor stands at TUMBLE or HOP.
-Status parse_window_call(Cursor& cursor, CreateView& view) {
-    ViewWindow& window = view.window;
-    window.kind = cursor.sees({"HOP"}) ? WindowKind::hop : WindowKind::tumble;
-    const std::string name = window.kind == WindowKind::hop ? "HOP" : "TUMBLE";
-    cursor.advance();
-    TRY(cursor.expect_op("(", name));
-    TRY(parse_stream_name(cursor, view, name + "("));
-    TRY(cursor.expect_op(",", "the stream in " + name));
-    const Token& token = cursor.peek();
-    const WindowLength size = TRY(window_length(cursor, "size", "the stream in " + name));
-    window.size = window.slide = size.value;
-    window.in_months = size.in_months;
-    if (window.kind == WindowKind::hop) TRY(parse_slide(cursor, view, token));
-    return cursor.expect_op(")", window.kind == WindowKind::hop ? "the window's slide" : "the window's size");
+// `ts,` or `DESCRIPTOR(ts),` behind the stream, if one stands there.
+Status parse_time_column(Cursor& cursor, ViewWindow& window) {
+    const bool is_described = cursor.sees({"DESCRIPTOR"}) && cursor.peek(1).is("(");
+    if (!is_described && (!cursor.peek().is_name() || !cursor.peek(1).is(","))) return {};
+    if (is_described) cursor.back_to(cursor.at() + 2);
+    window.time_position = static_cast<std::int64_t>(cursor.peek().position);
+    window.time_column = TRY(cursor.name("the time column"));
+    if (is_described) TRY(cursor.expect_op(")", "the column of DESCRIPTOR"));
+    return cursor.expect_op(",", "the time column");
 }
 
-// The cursor stands at SESSION.
-Status parse_session_call(Cursor& cursor, CreateView& view) {
-    cursor.advance();
-    TRY(cursor.expect_op("(", "SESSION"));
-    TRY(parse_stream_name(cursor, view, "SESSION("));
-    TRY(cursor.expect_op(",", "the stream in SESSION"));
+// The cursor stands behind HOP's first length. With a time column that is the slide, as in Flink and RisingWave.
+Status parse_second_length(Cursor& cursor, CreateView& view, const WindowLength& first) {
+    ViewWindow& window = view.window;
+    const bool is_size = !window.time_column.empty();
+    if (!cursor.accept_op(",")) {
+        return cursor.error(
+            cursor.peek(),
+            place_of(cursor.peek()) + (is_size ? ": HOP needs a size after its slide, such as HOP(stream, ts, 1m, 10m)"
+                                               : ": HOP needs a slide after its size, such as HOP(stream, 10m, 1m)"));
+    }
     const Token& token = cursor.peek();
-    const WindowLength gap = TRY(window_length(cursor, "gap", "the stream in SESSION"));
-    if (gap.in_months) return cursor.error(token, "months differ in length: write the gap in days, such as 30d");
-    view.window.kind = WindowKind::session;
-    view.window.size = view.window.slide = gap.value;
-    return cursor.expect_op(")", "the session's gap");
+    const WindowLength second =
+        TRY(window_length(cursor, is_size ? "size" : "slide", is_size ? "the slide in HOP" : "the size in HOP"));
+    const std::string order =
+        (is_size ? ", and after a time column the slide comes first: HOP(" : ", and the size comes first: HOP(") +
+        quoted_if_needed(view.stream) + (is_size ? ", " + quoted_if_needed(window.time_column) : "") + ", " +
+        length_text(second) + ", " + length_text(first) + ")";
+    if (is_size) TRY(set_size(cursor, token, window, second));
+    return set_slide(cursor, token, window, is_size ? first : second, order);
+}
+
+bool is_window_call(const Token& name) {
+    return name.is_word("TUMBLE") || name.is_word("HOP") || name.is_word("SESSION");
+}
+
+// The cursor stands at TUMBLE, HOP or SESSION.
+Status parse_window_call(Cursor& cursor, CreateView& view) {
+    ViewWindow& window = view.window;
+    const std::string name = upper_ascii(cursor.peek().text);
+    window.kind = name == "HOP" ? WindowKind::hop : name == "TUMBLE" ? WindowKind::tumble : WindowKind::session;
+    const bool is_session = window.kind == WindowKind::session;
+    cursor.advance();
+    TRY(cursor.expect_op("(", name));
+    if (cursor.peek(1).is_name()) cursor.accept({"TABLE"});
+    TRY(parse_stream_name(cursor, view, name + "("));
+    TRY(cursor.expect_op(",", "the stream in " + name));
+    TRY(parse_time_column(cursor, window));
+    const Token& token = cursor.peek();
+    const WindowLength length = TRY(window_length(cursor, is_session ? "gap" : "size", "the stream in " + name));
+    TRY(set_size(cursor, token, window, length));
+    if (window.kind == WindowKind::hop) TRY(parse_second_length(cursor, view, length));
+    return cursor.expect_op(")", is_session                       ? "the session's gap"
+                                 : window.kind == WindowKind::hop ? "the window's slide"
+                                                                  : "the window's size");
+}
+
+// As in ksqlDB, behind WINDOW: TUMBLING (SIZE 10 SECONDS), HOPPING (SIZE 1 HOUR, ADVANCE BY 5 MINUTES), SESSION (1
+// HOUR).
+Status parse_window_clause(Cursor& cursor, ViewWindow& window) {
+    if (cursor.accept({"TUMBLING"}))
+        window.kind = WindowKind::tumble;
+    else if (cursor.accept({"HOPPING"}))
+        window.kind = WindowKind::hop;
+    else if (cursor.accept({"SESSION"}))
+        window.kind = WindowKind::session;
+    else
+        return cursor.unexpected({"TUMBLING", "HOPPING", "SESSION"});
+    TRY(cursor.expect_op("(", "the kind of window"));
+    if (window.kind != WindowKind::session) TRY(cursor.expect({"SIZE"}));
+    const Token& size = cursor.peek();
+    TRY(set_size(cursor, size, window, TRY(window_length(cursor, "size", "WINDOW"))));
+    if (window.kind == WindowKind::hop) {
+        TRY(cursor.expect_op(",", "the window's size"));
+        TRY(cursor.expect({"ADVANCE", "BY"}));
+        const Token& slide = cursor.peek();
+        TRY(set_slide(cursor, slide, window, TRY(window_length(cursor, "slide", "ADVANCE BY")), ""));
+    }
+    if (cursor.peek().is(","))
+        return cursor.unsupported(cursor.peek(),
+                                  "write LATENESS for GRACE PERIOD and KEEP for RETENTION, after GROUP BY");
+    return cursor.expect_op(")", "the window's size");
+}
+
+// In the order in which they follow the start of 1970.
+constexpr std::array<std::string_view, 7> weekdays = {"Thursday", "Friday",  "Saturday", "Sunday",
+                                                      "Monday",   "Tuesday", "Wednesday"};
+constexpr std::int64_t window_week_ms = 7 * window_day_ms;
+
+// Empty if the weeks start on Monday, as they do without an OFFSET.
+std::string weekday_warning(std::int64_t offset_ms) {
+    const std::int64_t into_week = (offset_ms % window_week_ms + window_week_ms) % window_week_ms;
+    const std::string day(weekdays[static_cast<std::size_t>(into_week / window_day_ms)]);
+    if (day == "Monday") return {};
+    const std::string time =
+        into_week % window_day_ms == 0 ? "" : " " + record::format_duration(into_week % window_day_ms);
+    return "these weeks start on " + day + ", because OFFSET counts from Thursday; write OFFSET MONDAY" + time +
+           " for Monday, or OFFSET " + upper_ascii(day) + time + " if that is what you mean";
 }
 
 Status refuse_for_sessions(const Cursor& cursor, const ViewWindow& window, const std::string& clause) {
@@ -141,10 +237,13 @@ Status parse_source(Cursor& cursor, CreateView& view) {
     }
     if (!cursor.peek(1).is("(")) {
         TRY(parse_stream_name(cursor, view, "FROM"));
-    } else if (where.is_word("TUMBLE") || where.is_word("HOP")) {
+        if (cursor.peek(2).is("(") && cursor.accept({"WINDOW"})) TRY(parse_window_clause(cursor, view.window));
+    } else if (is_window_call(where)) {
         TRY(parse_window_call(cursor, view));
-    } else if (where.is_word("SESSION")) {
-        TRY(parse_session_call(cursor, view));
+    } else if (where.is_word("TABLE") && is_window_call(cursor.peek(2))) {  // Flink's
+        cursor.back_to(cursor.at() + 2);
+        TRY(parse_window_call(cursor, view));
+        TRY(cursor.expect_op(")", "the window in TABLE"));
     } else if (where.is_word("CUMULATE")) {
         return cursor.unsupported(where, "CUMULATE windows are not built yet: use TUMBLE, HOP or SESSION");
     } else {
@@ -169,6 +268,19 @@ Status parse_offset(Cursor& cursor, ViewWindow& window) {
     if (window.in_months) return cursor.error(where, "windows of months count from January, and cannot have OFFSET");
     if (window.offset_ms) return cursor.error(where, "OFFSET is given twice");
     cursor.advance();
+    const bool has_weeks = window.slide % window_week_ms == 0;
+    const auto* day = std::ranges::find_if(weekdays, [&cursor](std::string_view name) { return cursor.sees({name}); });
+    if (day != weekdays.end()) {
+        if (!has_weeks)
+            return cursor.error(cursor.peek(), "a day of the week needs windows of whole weeks, such as 1w");
+        cursor.advance();
+        const Token& time = cursor.peek();
+        const bool has_time = time.kind == TokenKind::duration || time.kind == TokenKind::string;
+        const std::int64_t time_ms = has_time ? TRY(cursor.duration(*day)) : 0;
+        if (time_ms >= window_day_ms) return cursor.error(time, "the time after a day must be shorter than 24h");
+        window.offset_ms = (day - weekdays.begin()) * window_day_ms + time_ms;
+        return {};
+    }
     const bool negative = cursor.accept_op("-");
     const Token& token = cursor.peek();
     const std::int64_t ms = TRY(cursor.duration("OFFSET"));
@@ -177,6 +289,7 @@ Status parse_offset(Cursor& cursor, ViewWindow& window) {
                                                                   : "OFFSET must be shorter than the window");
     }
     window.offset_ms = negative ? -ms : ms;
+    if (has_weeks) window.warning = weekday_warning(*window.offset_ms);
     return {};
 }
 

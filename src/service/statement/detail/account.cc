@@ -2,6 +2,7 @@
 #include "auth/activity.h"
 #include "sql/rewrite.h"
 #include "sql/tokens.h"
+#include "statement/detail/plain_views.h"
 #include "statement/detail/run.h"
 
 #include <set>
@@ -32,7 +33,9 @@ void note_tables(const Run& run, auth::Activity& activity) {
         return nullptr;
     };
     // `find` is also asked for the first parts of names with a dot.
-    if (const auto query = sql::rewrite_query(run.request.text, find))
+    const auto expanded = ExpandedQuery::make(run, run.request.text);
+    const std::string& text = expanded && expanded.value() ? expanded.value()->text() : run.request.text;
+    if (const auto query = sql::rewrite_query(text, find))
         names = {query.value().tables.begin(), query.value().tables.end()};
     for (const std::string& name : names)
         activity.note_read(run.caller, "query", name);

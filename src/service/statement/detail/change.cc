@@ -2,6 +2,7 @@
 #include "apply/registry.h"
 #include "base/limits.h"
 #include "sql/settle_stream.h"
+#include "statement/detail/plain_views.h"
 #include "statement/detail/run.h"
 #include "statement/freshness.h"
 #include "statement/other_shards.h"
@@ -151,6 +152,8 @@ Outcome perform(const Run& run, const sql::CreateView& as_written) {
     const bool writes = !create.if_not_exists || catalog.snapshot()->views.find(create.name) == nullptr;
     if (const Status space = check_disk_space(run.context); writes && !space) return {space.error()};
     Outcome outcome = changed(run, catalog.create(create));
+    if (outcome.summary && !create.window.warning.empty())
+        outcome.summary.value().warnings.push_back(create.window.warning);
     const auto is_percentile = [](const sql::ViewItem& item) {
         return item.aggregate >= sql::AggregateKind::percentile_cont;
     };
@@ -173,6 +176,7 @@ Outcome perform(const Run& run, const sql::AlterStream& as_written) {
 }
 
 Outcome perform(const Run& run, const sql::DropObject& as_written) {
+    if (auto dropped = drop_plain_view(run, as_written)) return std::move(*dropped);
     sql::DropObject drop = as_written;
     if (auto absent = check_visible(run,
                                     drop.is_view    ? "view"

@@ -152,6 +152,16 @@ Result<std::optional<std::string>> gather(const Run& run, query::QueryRequest& q
     return std::optional(std::move(TRY(gatherer.run_in({placed.shard}, query, false)).front()));
 }
 
+Result<query::TableRows> ask_first_shard(const Run& run, std::string text) {
+    query::QueryRequest query;
+    query.sql = std::move(text);
+    Freshness freshness;
+    const auto results = TRY(Gatherer(run, query, freshness).run_in({cluster::first_shard}, query, true));
+    query::TableRows table;
+    TRY(query::append_rows(results.front(), table));
+    return table;
+}
+
 Result<std::string> answer_rows(const Context& context, std::string_view bytes) {
     WireReader in(bytes);
     const bool is_system = in.u8() != 0;

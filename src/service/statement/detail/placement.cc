@@ -21,23 +21,6 @@ std::string in_shard(const PlacedTable& table) {
     return table.name + " is in shard " + std::to_string(table.shard.value);
 }
 
-// What stands where a table's name can, without the names that WITH defines.
-std::vector<std::string> table_names(const std::string& text) {
-    const auto explain = query::read_explain(text);
-    if (explain && (explain->is_view || explain->is_describe)) return {explain->text};
-    // The rewriter tries a, then a-b, and asks once more for the longest. It may fail later, for lack of columns.
-    std::vector<std::string> names;
-    sql::TableShape last;
-    (void)sql::rewrite_query(explain ? explain->text : text, [&](std::string_view name) {
-        const bool is_repeated = name == last.name;
-        const auto is_it = [name](const std::string& other) { return sql::same_word(other, name); };
-        if (is_repeated && std::ranges::none_of(names, is_it)) names.emplace_back(name);
-        last.name = name;
-        return &last;
-    });
-    return names;
-}
-
 // One look at this shard's names and at the directory.
 class Names {
   public:
@@ -136,6 +119,12 @@ class ChangePlacer {
     Result<ShardId> operator()(const sql::CreateView& create) const {
         return for_flow(create.name, -1, create.stream, create.joins);
     }
+    Result<ShardId> operator()(const sql::CreatePlainView&) const { return cluster::first_shard; }
+    Result<ShardId> operator()(const sql::DropObject& drop) const {
+        if (!drop.is_view || names_.find(drop.name)) return for_name(drop.name);
+        TRY(Status(refreshed_));
+        return cluster::first_shard;  // it may be a plain view
+    }
     Result<ShardId> operator()(const sql::ChangeConnector& change) const {
         if (const auto shard = owner_of("connector", change.name)) return *shard;
         return change.verb == sql::ChangeConnector::Verb::create ? for_name(change.relation) : for_absent();
@@ -202,6 +191,26 @@ class ChangePlacer {
 };
 
 }  // namespace
+
+std::vector<std::string> table_names(const std::string& text) {
+    const auto explain = query::read_explain(text);
+    if (explain && (explain->is_view || explain->is_describe)) return {explain->text};
+    // The rewriter tries a, then a-b, and asks once more for the longest. It may fail later, for lack of columns.
+    std::vector<std::string> names;
+    sql::TableShape last;
+    (void)sql::rewrite_query(explain ? explain->text : text, [&](std::string_view name) {
+        const bool is_repeated = name == last.name;
+        const auto is_it = [name](const std::string& other) { return sql::same_word(other, name); };
+        if (is_repeated && std::ranges::none_of(names, is_it)) names.emplace_back(name);
+        last.name = name;
+        return &last;
+    });
+    return names;
+}
+
+bool is_placed_table(const Run& run, std::string_view name) {
+    return Names(run).find_table(name).has_value();
+}
 
 bool is_built_in(const sql::ChangeAlert& change) {
     return change.verb == sql::ChangeAlert::Verb::silence &&

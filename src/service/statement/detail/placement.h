@@ -7,6 +7,7 @@
 #include "statement/detail/run.h"
 
 #include <string>
+#include <string_view>
 #include <vector>
 
 namespace weir::statement {
@@ -23,6 +24,11 @@ struct QueryPlacement {
     std::vector<std::string> system_tables = {};
     bool has_unknown_name = false;
 };
+
+// What stands where a table's name can, without the names that WITH defines.
+std::vector<std::string> table_names(const std::string& text);
+// Whether this node knows the shard of a table that the caller sees. It asks nobody.
+bool is_placed_table(const Run& run, std::string_view name);
 
 // `is_in_doubt`: the directory is refreshed in any case.
 // Errors: invalid_argument (streams of two shards), not_leader (a name is unknown, and shard 0 does not answer).

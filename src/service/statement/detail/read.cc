@@ -2,6 +2,7 @@
 #include "cluster/shard_calls.h"
 #include "query/sent_rows.h"
 #include "query/server_tables.h"
+#include "statement/detail/plain_views.h"
 #include "statement/detail/run.h"
 
 #include <algorithm>
@@ -41,7 +42,10 @@ query::Asker asker_of(const auth::Caller& caller) {
     return {caller.name, caller.peer, caller.role == auth::Role::admin && !caller.streams.is_limited()};
 }
 
-Result<query::QuerySummary> read_rows(const Run& run, query::Pool& pool, std::string text, query::ResultSink& sink) {
+}  // namespace
+
+Result<query::QuerySummary> read_rows(const Run& run, query::Pool& pool, std::string text, query::ResultSink& sink,
+                                      const apply::PlainView* candidate) {
     const Context& context = run.context;
     Clock& clock = context.clock;
     const std::int64_t began_us = clock.monotonic_us();
@@ -49,7 +53,9 @@ Result<query::QuerySummary> read_rows(const Run& run, query::Pool& pool, std::st
     if (left_ms <= 0) return Error{Errc::deadline, "the query ran out of time while it waited for its turn"};
     Freshness freshness = TRY(wait_for_writes(context, run.request, left_ms));
     query::QueryRequest query;
+    const std::optional<ExpandedQuery> expanded = TRY(ExpandedQuery::make(run, text, candidate));
     query.sql = std::move(text);
+    if (expanded) query.sql = expanded->text();
     query.parameters = run.request.parameters;
     query.timeout_ms = std::max<std::int64_t>(1, left_ms - (clock.monotonic_us() - began_us) / 1000);
     query.rows_max = run.request.rows_max;
@@ -63,7 +69,9 @@ Result<query::QuerySummary> read_rows(const Run& run, query::Pool& pool, std::st
     const std::int64_t deadline_us = clock.monotonic_us() + query.timeout_ms * 1000;
     std::optional<std::string> result;
     if (cluster::is_sharded(context.shards)) {
-        result = TRY(gather(run, query, freshness));
+        auto gathered = gather(run, query, freshness);
+        if (!gathered && expanded) return expanded->in_own_text(std::move(gathered).error());
+        result = TRY(std::move(gathered));
         query.timeout_ms = std::max<std::int64_t>(1, (deadline_us - clock.monotonic_us()) / 1000);
     }
     if (run.request.on_read) run.request.on_read(freshness, deadline_us);
@@ -71,10 +79,9 @@ Result<query::QuerySummary> read_rows(const Run& run, query::Pool& pool, std::st
     // To the pool, a client that is not waited for any longer looks like one that has gone.
     if (!summary && summary.error().code == Errc::cancelled && clock.monotonic_us() >= deadline_us)
         return Error{Errc::deadline, "the query ran out of time while its client read the result"};
+    if (!summary && expanded) return expanded->in_own_text(std::move(summary).error());
     return summary;
 }
-
-}  // namespace
 
 Result<Freshness> wait_for_writes(const Context& context, const Request& request, std::int64_t left_ms) {
     TRY(check_ready(context));
@@ -119,7 +126,11 @@ Outcome perform(const Run& run, const sql::Select&) {
 
 // SHOW has a worker of its own and is not listed, so it can be polled while all other workers are busy.
 Outcome perform(const Run& run, const sql::Show& show) {
-    return {read_rows(run, run.context.own_queries, sql::show_sql(show), run.sink)};
+    std::string text = sql::show_sql(show);
+    // An older program in shard 0 would not know the table.
+    if (show.what == sql::Show::What::tables && run.context.catalog.snapshot()->format >= Format::v4)
+        text = "SELECT * FROM (" + text + ") UNION ALL SELECT name, 'plain view' FROM sys.plain_views ORDER BY name";
+    return {read_rows(run, run.context.own_queries, std::move(text), run.sink)};
 }
 
 Outcome perform(const Run& run, const sql::CancelQuery& cancel) {

@@ -1,6 +1,7 @@
 // One statement on its way, and what runs each kind.
 #pragma once
 
+#include "apply/plain_view.h"
 #include "sql/statement.h"
 #include "statement/execute.h"
 
@@ -21,10 +22,15 @@ struct Run {
 // gather.cc, with several shards. Adds the tables of other shards to `query`. If it has to run in another shard, runs
 // it there and returns the result (query/sent_rows.h).
 Result<std::optional<std::string>> gather(const Run& run, query::QueryRequest& query, Freshness& freshness);
+// The result of a query over system tables, whatever the caller's key may see.
+Result<query::TableRows> ask_first_shard(const Run& run, std::string text);
 Result<std::string> answer_rows(const Context& context, std::string_view bytes);
 
 // read.cc. A read waits for what the caller asked to see, or a while for what was committed when the request came.
 Result<Freshness> wait_for_writes(const Context& context, const Request& request, std::int64_t left_ms);
+// `candidate`: see ExpandedQuery::make().
+Result<query::QuerySummary> read_rows(const Run& run, query::Pool& pool, std::string text, query::ResultSink& sink,
+                                      const apply::PlainView* candidate = nullptr);
 Outcome perform(const Run& run, const sql::Select& select);
 Outcome perform(const Run& run, const sql::Show& show);
 Outcome perform(const Run& run, const sql::CancelQuery& cancel);
@@ -35,6 +41,9 @@ Outcome perform(const Run& run, const sql::CreateView& create);
 Outcome perform(const Run& run, const sql::AlterStream& alter);
 Outcome perform(const Run& run, const sql::DropObject& drop);
 Outcome perform(const Run& run, const sql::FlushView& flush);
+
+// plain_views.cc
+Outcome perform(const Run& run, const sql::CreatePlainView& create);
 
 // connector.cc
 Outcome perform(const Run& run, const sql::ChangeConnector& change);

@@ -1,0 +1,208 @@
+#include "statement/detail/plain_views.h"
+
+#include "base/ascii.h"
+#include "base/limits.h"
+#include "query/explain.h"
+#include "sql/tokens.h"
+#include "statement/detail/placement.h"
+
+#include <algorithm>
+#include <cstdint>
+#include <string_view>
+#include <utility>
+
+namespace weir::statement {
+namespace {
+
+constexpr std::size_t view_chain_max = 8;  // views of which each reads the next
+
+bool has_same_name(const std::vector<std::string>& names, std::string_view name) {
+    return std::ranges::any_of(names, [name](const std::string& one) { return same_text(one, name); });
+}
+
+Result<std::optional<apply::PlainView>> look_up_view(const Run& run, const std::string& name) {
+    const cluster::Shards* shards = run.context.shards;
+    if (!cluster::is_sharded(run.context.shards) || shards->own() == cluster::first_shard)
+        return apply::find_plain_view(*run.context.catalog.snapshot()->objects, name);
+    if (is_placed_table(run, name)) return std::optional<apply::PlainView>();
+    const query::TableRows found =
+        TRY(ask_first_shard(run, "SELECT name, sql, columns FROM sys.plain_views WHERE lower(name) = " +
+                                     sql::quote_string(lower_ascii(name))));
+    if (found.rows.empty()) return std::optional<apply::PlainView>();
+    return std::optional(apply::PlainView{found.rows[0][0].text, found.rows[0][1].text, found.rows[0][2].text});
+}
+
+// The names that a leading WITH defines. `first` is the token of the first one.
+std::vector<std::string> names_of_with(const std::vector<sql::Token>& tokens, std::size_t first) {
+    std::vector<std::string> names{sql::token_value(tokens[first])};
+    int depth = 0;
+    for (std::size_t i = first; i + 1 < tokens.size(); ++i) {
+        depth += tokens[i].is("(") ? 1 : tokens[i].is(")") ? -1 : 0;
+        if (depth != 0) continue;
+        if (tokens[i].is_word("select") || tokens[i].is_word("values")) break;
+        if (tokens[i].is(",")) names.push_back(sql::token_value(tokens[i + 1]));
+    }
+    return names;
+}
+
+class IgnoredRows final : public query::ResultSink {
+  public:
+    bool columns(const std::vector<query::QueryColumn>&) override { return true; }
+    bool row(const std::vector<store::Value>&) override { return true; }
+};
+
+// A limited key sees a view only if it sees all that the view reads.
+Result<bool> sees_view(const Run& run, const std::string& name) {
+    if (!run.caller.streams.is_limited()) return true;
+    IgnoredRows none;
+    const std::string text = "SELECT 1 FROM sys.plain_views WHERE name = " + sql::quote_string(name);
+    return TRY(read_rows(run, run.context.own_queries, text, none)).rows > 0;
+}
+
+const apply::CatalogKind& kind_of_plain_views() {
+    return *apply::find_catalog_kind(apply::plain_view_kind_name);
+}
+
+}  // namespace
+
+Result<std::optional<ExpandedQuery>> ExpandedQuery::make(const Run& run, const std::string& text,
+                                                         const apply::PlainView* candidate) {
+    const auto present = run.context.catalog.snapshot();
+    const bool may_have_views = candidate != nullptr || apply::has_plain_views(*present->objects) ||
+                                (cluster::is_sharded(run.context.shards) && present->format >= Format::v4 &&
+                                 run.context.shards->own() != cluster::first_shard);
+    if (!may_have_views) return std::optional<ExpandedQuery>();
+    const std::optional<query::ExplainStatement> explain = query::read_explain(text);
+    if (explain && explain->is_view) return std::optional<ExpandedQuery>();
+    ExpandedQuery query(run, candidate);
+    std::vector<std::string> path;
+    TRY(query.add_views(table_names(text), path));
+    if (query.parts_.empty()) return std::optional<ExpandedQuery>();
+    const bool is_describe = explain && explain->is_describe;
+    TRY(query.write(is_describe ? "DESCRIBE SELECT * FROM " + sql::quoted_name(explain->text) : text));
+    return std::optional(std::move(query));
+}
+
+// NOLINTNEXTLINE(misc-no-recursion): at most view_chain_max deep
+Status ExpandedQuery::add_views(const std::vector<std::string>& names, std::vector<std::string>& path) {
+    for (const std::string& name : names) {
+        if (has_same_name(path, name))
+            return Error{Errc::invalid_argument, "view " + name + " would read itself, through " + path.back()};
+        const auto is_it = [&name](const Part& part) { return same_text(part.view.name, name); };
+        if (lower_ascii(name).starts_with("sys.") || std::ranges::any_of(parts_, is_it)) continue;
+        const bool is_candidate = candidate_ != nullptr && same_text(candidate_->name, name);
+        std::optional<apply::PlainView> view = is_candidate ? *candidate_ : TRY(look_up_view(*run_, name));
+        if (!view) continue;
+        if (path.size() == view_chain_max)
+            return Error{Errc::too_large, "view " + path.front() + " begins a chain of more than " +
+                                              std::to_string(view_chain_max) + " views, where each reads the next"};
+        std::vector<std::string> reads = table_names(view->sql);
+        path.push_back(view->name);
+        TRY(add_views(reads, path));
+        parts_.push_back({std::move(*view), path.front(), std::move(reads)});
+        path.pop_back();
+    }
+    return {};
+}
+
+Status ExpandedQuery::write(const std::string& text) {
+    const std::vector<sql::Token> tokens = TRY(sql::tokenize(text));
+    std::size_t at = 0;
+    for (const std::string_view word : {"describe", "explain", "query", "plan"})
+        at += tokens[at].is_word(word) ? 1 : 0;
+    const bool has_with = tokens[at].is_word("with");
+    if (has_with) at += tokens[at + 1].is_word("recursive") ? 2 : 1;
+    // In SQLite the parts of one WITH all see each other.
+    for (const std::string& own : has_with ? names_of_with(tokens, at) : std::vector<std::string>()) {
+        for (const Part& part : parts_)
+            if (has_same_name(part.reads, own))
+                return Error{Errc::invalid_argument, "WITH " + own + " hides a table that view " + part.reached_by +
+                                                         " reads; give it another name"};
+    }
+    added_at_ = tokens[at].position;
+    text_ = text.substr(0, added_at_) + (has_with ? " " : " WITH ");
+    for (Part& part : parts_) {
+        text_ += sql::quoted_name(part.view.name) + part.view.columns + " AS NOT MATERIALIZED (";
+        part.begin = text_.size();
+        text_ += part.view.sql + (has_with || &part != &parts_.back() ? "), " : ") ");
+    }
+    added_bytes_ = text_.size() - added_at_;
+    text_.append(text, added_at_);
+    if (text_.size() <= limits::sql_bytes_max) return {};
+    return Error{Errc::too_large, "with the views that it reads, the query has more than " +
+                                      std::to_string(limits::sql_bytes_max) + " bytes"};
+}
+
+Error ExpandedQuery::in_own_text(Error error) const {
+    constexpr std::string_view no_table = "no such table: ";
+    const auto position = static_cast<std::size_t>(error.position);
+    const bool is_added = error.position >= 0 && position >= added_at_ && position < added_at_ + added_bytes_;
+    if (is_added || candidate_ != nullptr)
+        error.position = -1;
+    else if (error.position >= 0 && position >= added_at_)
+        error.position -= static_cast<std::int64_t>(added_bytes_);
+    for (const Part& part : parts_) {
+        const bool is_within = is_added && position >= part.begin && position <= part.begin + part.view.sql.size();
+        const bool lacks_table =
+            error.detail.starts_with(no_table) && has_same_name(part.reads, error.detail.substr(no_table.size()));
+        if (!is_within && !lacks_table) continue;
+        if (candidate_ != nullptr && part.view.name == candidate_->name) {
+            if (is_within) error.position = static_cast<std::int64_t>(position - part.begin);
+        } else if (lacks_table && run_->caller.streams.is_limited()) {  // it must not learn the table's name
+            error.detail = std::string(no_table) + part.reached_by;
+        } else {
+            error.detail = "in view " + part.view.name + ": " + error.detail;
+        }
+        break;
+    }
+    return error;
+}
+
+Outcome perform(const Run& run, const sql::CreatePlainView& create) {
+    if (!run.caller.streams.has(create.name))
+        return {run.context.auth.check_unlimited(run.caller, "the name " + create.name).error(), Cause::access};
+    if (const Status ready = check_ready(run.context); !ready) return {ready.error()};
+    const auto present = run.context.catalog.snapshot();
+    if (const Status known = require_format(present->format, Format::v4, "CREATE VIEW"); !known) return {known.error()};
+    apply::PlainView view{create.name, create.query, create.columns};
+    if (const auto before = apply::find_plain_view(*present->objects, create.name)) {
+        const Result<bool> is_seen = sees_view(run, before->name);
+        if (!is_seen) return {is_seen.error()};
+        if (!is_seen.value())
+            return {Error{Errc::already_exists, "the name " + create.name + " is taken; choose another"}};
+        const bool is_same = before->sql == view.sql && before->columns == view.columns;
+        if (create.if_not_exists || (create.or_replace && is_same)) return changed(run, catalog::Changed{});
+        if (!create.or_replace)
+            return {Error{Errc::already_exists, "view " + before->name + " already exists; OR REPLACE changes it"}};
+        view.name = before->name;
+        view.revision = before->revision;
+    }
+    if (const Status space = check_disk_space(run.context); !space) return {space.error()};
+    ++view.revision;
+    for (const std::string& table : table_names(view.sql))
+        view.reads += (view.reads.empty() ? "" : " ") + table;
+
+    IgnoredRows rows;
+    auto described = read_rows(run, run.context.own_queries, "DESCRIBE " + sql::quoted_name(view.name), rows, &view);
+    if (!described) {
+        Error error = std::move(described).error();
+        if (error.position >= 0) error.position += create.query_position;
+        return {std::move(error)};
+    }
+    Outcome outcome = changed(run, run.context.catalog.put_object(kind_of_plain_views(), view.name, view.body()));
+    if (outcome.summary) outcome.summary.value().warnings = std::move(described.value().warnings);
+    return outcome;
+}
+
+std::optional<Outcome> drop_plain_view(const Run& run, const sql::DropObject& drop) {
+    const auto view = apply::find_plain_view(*run.context.catalog.snapshot()->objects, drop.name);
+    if (!drop.is_view || !view || !run.caller.streams.has(drop.name)) return std::nullopt;
+    const Result<bool> is_seen = sees_view(run, view->name);
+    if (!is_seen) return Outcome{is_seen.error()};
+    if (!is_seen.value()) return std::nullopt;
+    const auto dropped = run.context.catalog.drop_object(kind_of_plain_views(), view->name);
+    const bool was_gone = !dropped && dropped.error().code == Errc::not_found && drop.if_exists;
+    return changed(run, was_gone ? catalog::Changed{} : dropped);
+}
+
+}  // namespace weir::statement
