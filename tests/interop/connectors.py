@@ -4,10 +4,12 @@
 usage: connectors.py path/to/weir [name-part ...]
 
 It needs `mongod` and SeaweedFS's `weed` in PATH (conda-forge: mongodb, seaweedfs), and from PyPI pymongo, boto3,
-confluent-kafka and pyiceberg[pyarrow]. KAFKA_LIBS is a folder with the jars of Apache Kafka 4, and SPARK_LIBS one with
-those of spark-sql and iceberg-spark-runtime. What is missing is skipped. All servers are started here, on loopback.
+confluent-kafka, duckdb and pyiceberg[pyarrow]. KAFKA_LIBS is a folder with the jars of Apache Kafka 4, and SPARK_LIBS
+one with those of spark-sql and iceberg-spark-runtime. What is missing is skipped. All servers are started here, on
+loopback.
 """
 import contextlib
+import datetime
 import glob
 import gzip
 import importlib
@@ -171,6 +173,34 @@ def test_mongodb_survives_faults():
         survives_faults({"mongo": mongo}, down_seconds=5)
 
 
+def test_mongodb_gets_dates_and_a_time_series_has_each_event_once():
+    with Mongo() as mongo, Server(env=settings(None, mongo=mongo.url)) as server:
+        mongo.database.create_collection("series", timeseries={"timeField": "ts"})
+        server.sql("CREATE STREAM s (n INTEGER, ts TIMESTAMP, seen TIMESTAMP FROM '$.log[1].at')")
+        text, date = "2023-11-14T23:13:20.5+01:00", datetime.datetime(2023, 11, 14, 22, 13, 20, 500_000)
+        sent = [{"n": n, "ts": text, "log": [{"at": text}, {"at": 1_700_000_000_500}], "at": text} for n in range(20)]
+        del sent[7]["ts"]  # so the batch is sent again in halves
+        server.post("s", "".join(json.dumps(event) + "\n" for event in sent))
+        server.sql("CREATE SINK m FROM s INTO mongo('series')")
+        want = [{**event, "ts": date, "log": [{"at": text}, {"at": date}]} for event in sent if "ts" in event]
+        for _ in range(2):
+            becomes(lambda: len(list(mongo.database.weir_sinks.find({"position": {"$regex": "^20 "}}))), 1, "all rows")
+            assert list(mongo.database.series.find({}, {"_id": 0, "_time": 0}).sort("n")) == want
+            server.kill()
+            mongo.database.weir_sinks.update_many({}, {"$unset": {"position": 1}})  # as if it had not been saved
+            server.start()
+
+
+def test_a_column_named_day_keeps_its_values_in_parquet_files():
+    duckdb, parquet = module("duckdb"), module("pyarrow.parquet")
+    with Folder() as files, Server(env=settings(None, out=files.url)) as server:
+        server.sql("CREATE STREAM s (day TEXT)")
+        server.sql("CREATE SINK p FROM s INTO out('t') EVERY 1ms")
+        server.post("s", '{"day": "Monday"}')
+        becomes(lambda: duckdb.sql(f"SELECT day FROM '{files.path}/t/*/*.parquet'").fetchall(), [("Monday",)], "DuckDB")
+        assert parquet.read_table(files.path + "/t")["day"].to_pylist() == ["Monday"]
+
+
 def test_s3_survives_faults_and_its_files_are_read_once():
     with S3() as s3:
         survives_faults({"parquet": s3, "iceberg": IcebergOnS3(s3)}, down_seconds=5)
@@ -243,6 +273,91 @@ def test_pyiceberg_and_spark_read_a_table_after_1000_commits():
                                   capture_output=True, env=dict(os.environ, SPARK_LOCAL_IP="127.0.0.1"))
             want = [f"[{commits},{sum(range(commits))},1]", f"[{early}]"]
             assert done.stdout.split()[-2:] == want, done.stdout[-1000:] + done.stderr[-3000:]
+
+
+SPARK_SHELL = """
+public class Shell {
+    public static void main(String[] words) {
+        var spark = org.apache.spark.sql.SparkSession.builder().master("local[1]").config("spark.ui.enabled", "false")
+            .config("spark.driver.host", "127.0.0.1").config("spark.sql.shuffle.partitions", "1")
+            .config("spark.sql.extensions", "org.apache.iceberg.spark.extensions.IcebergSparkSessionExtensions")
+            .config("spark.sql.catalog.lake", "org.apache.iceberg.spark.SparkCatalog")
+            .config("spark.sql.catalog.lake.type", "hadoop").config("spark.sql.catalog.lake.cache-enabled", "false")
+            .config("spark.sql.catalog.lake.warehouse", words[0]).getOrCreate();
+        for (var in = new java.util.Scanner(System.in); in.hasNextLine();)
+            System.out.println("rows " + spark.sql(in.nextLine()).toJSON().collectAsList());
+        spark.stop();
+    }
+}
+"""
+
+
+@contextlib.contextmanager
+def spark_shell(warehouse):
+    """A function from a statement to its rows. The catalog `lake` has the tables in that folder."""
+    opens = [f"--add-opens=java.base/{name}=ALL-UNNAMED"
+             for name in ("java.lang", "java.nio", "sun.nio.ch", "sun.util.calendar")]
+    with tempfile.TemporaryDirectory() as folder, open(folder + "/log", "w+") as log:
+        with open(folder + "/Shell.java", "w") as file:
+            file.write(SPARK_SHELL)
+        with subprocess.Popen([*java("SPARK_LIBS"), *opens, "Shell.java", warehouse], cwd=folder, text=True,
+                              stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=log,
+                              env=dict(os.environ, SPARK_LOCAL_IP="127.0.0.1")) as spark:
+            def run(statement):
+                print(statement, file=spark.stdin, flush=True)
+                for line in spark.stdout:
+                    if line.startswith("rows "):
+                        return json.loads(line[5:])
+                log.seek(0)
+                raise AssertionError(f"{statement}: {log.read().partition('Exception in thread')[2][:3000]}")
+            try:
+                yield run
+            finally:
+                spark.kill()
+
+
+def test_spark_reads_and_maintains_a_table_while_its_sink_goes_on():
+    tables, sent = module("pyiceberg.table"), []
+    with Folder() as files, Server(env=settings(None, out=files.url)) as server, spark_shell(files.url) as spark:
+        def commit(count):
+            for _ in range(count):
+                sent.append(len(sent))
+                server.post("s", events(sent[-1:]))
+                becomes(lambda: len(glob.glob(f"{files.path}/db/t/data/day=*/*-{len(sent)}-*.parquet")), 1, "a file")
+            becomes(lambda: server.sql("SELECT state, error, written FROM sys.sinks"), [["running", None, len(sent)]],
+                    "the sink")
+
+        def numbers():
+            return sorted(tables.StaticTable.from_metadata(files.url + "/db/t").scan().to_arrow()["n"].to_pylist())
+
+        server.sql(STREAM)
+        server.sql("CREATE SINK lake FROM s INTO out('db/t') FORMAT ICEBERG EVERY 1ms")
+        commit(20)
+        rows = spark("SELECT * FROM lake.db.t ORDER BY n")
+        assert [row["n"] for row in rows] == sent
+        assert list(rows[0]) == ["id", "n", "g", "ts", "_stream_partition", "_offset"]
+        assert spark("CALL lake.system.rewrite_data_files('db.t')")[0]["rewritten_data_files_count"] == 20
+        for statement in ["ALTER TABLE lake.db.t CREATE TAG compacted",
+                          "CALL lake.system.rewrite_manifests('db.t')",
+                          "CALL lake.system.expire_snapshots('db.t', TIMESTAMP '2999-01-01 00:00:00', 1)",
+                          "ALTER TABLE lake.db.t RENAME COLUMN _stream_partition TO _partition",
+                          "ALTER TABLE lake.db.t RENAME COLUMN _partition TO _stream_partition",
+                          "ALTER TABLE lake.db.t ADD COLUMN theirs STRING",
+                          "ALTER TABLE lake.db.t ADD PARTITION FIELD g",
+                          "ALTER TABLE lake.db.t SET TBLPROPERTIES ('write.metadata.compression-codec' = 'gzip', "
+                          "'write.delete.mode' = 'merge-on-read')"]:
+            commit(2)
+            assert numbers() == sent, statement
+            spark(statement)
+        spark("DELETE FROM lake.db.t WHERE n = 3")
+        server.kill()
+        server.start()
+        commit(52)
+        assert numbers() == [n for n in sent if n != 3]
+        assert spark("CALL lake.system.rewrite_data_files('db.t')")[0]["rewritten_data_files_count"] > 0
+        commit(1)
+        assert [row["n"] for row in spark("SELECT * FROM lake.db.t ORDER BY n")] == [n for n in sent if n != 3]
+        assert len(spark("SELECT * FROM lake.db.t VERSION AS OF 'compacted'")) == 22
 
 
 if __name__ == "__main__":

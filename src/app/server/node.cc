@@ -178,8 +178,14 @@ Result<std::unique_ptr<Node>> Node::start(const LoadedSettings& loaded, ReadSett
                           history_table(*node->history_, clock, last_hour),
                           history_table(*node->history_, clock, last_day)};
     const auto connections = [&now = node->settings_] { return now.now()->settings.connections; };
-    const connect::Parts connector_parts{*node->catalog_, node->feed_, *node->metrics_, *node->disk_,
-                                         clock,           connections, settings.node_id};
+    const connect::Parts connector_parts{*node->catalog_,
+                                         node->feed_,
+                                         *node->metrics_,
+                                         *node->disk_,
+                                         clock,
+                                         connections,
+                                         settings.node_id,
+                                         std::make_shared<connect::MemoryBudget>(settings.memory_bytes / 4)};
     for (query::ServerTable& table : connect::connector_tables(connector_parts))
         pool.server_tables.push_back(std::move(table));
     pool.server_tables.push_back(alert::Alerts::table([n = node.get()]() -> const auto& { return *n->alerts_; }));

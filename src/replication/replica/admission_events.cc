@@ -41,6 +41,11 @@ bool refuses_bad_events(const IngestRequest& request) {
     return schema.on_error == record::OnError::reject || (schema.lenient && request.batch && !request.source);
 }
 
+// A producer learns only whether its whole batch was stored. A source counts the records that were not.
+bool is_all_or_nothing(const IngestRequest& request) {
+    return request.batch && !request.source && refuses_bad_events(request);
+}
+
 // Kafka's LogAppendTime.
 bool stamps_arrival(const record::Schema& schema) {
     return schema.event_time < 0 || schema.topic_config("message.timestamp.type") == "LogAppendTime";
@@ -263,7 +268,7 @@ void Admission::keep_rejected(StreamState& state, const IngestRequest& request, 
     list_rejected(events, outcome);
     if (outcome.rejected == 0) return;
     if (refuses_bad_events(request)) {
-        if (request.batch) outcome.rejected = static_cast<std::uint32_t>(request.batch->count);  // all or nothing
+        if (is_all_or_nothing(request)) outcome.rejected = static_cast<std::uint32_t>(request.batch->count);
         state.refused += outcome.rejected;
         counters_.refused.fetch_add(outcome.rejected, std::memory_order_relaxed);
         return;
@@ -305,7 +310,7 @@ void Admission::admit_batch(StreamState& state, IngestRequest& request, IngestOu
                            batch.first_sequence, log::sequence_after(batch.first_sequence, batch.count - 1)};
     // Before dedup: a retry would consist of duplicates, and must get the first answer.
     if (is_idempotent && !is_in_sequence(produced, batch.follows_unstored, outcome, wait_on)) return;
-    if (refuses_bad_events(request) && !request.events->rejected.empty()) {
+    if (is_all_or_nothing(request) && !request.events->rejected.empty()) {
         keep_rejected(state, request, *request.events, outcome);
         outcome.fault = BatchFault::invalid_record;
         outcome.status = Error{Errc::invalid_argument, "record " + std::to_string(outcome.errors[0].index) + ": " +

@@ -11,6 +11,7 @@
 #include "base/clock.h"
 #include "base/result.h"
 #include "catalog/catalog.h"
+#include "connect/memory_budget.h"
 #include "connection/connection.h"
 #include "feed/feed.h"
 #include "obs/metrics.h"
@@ -35,6 +36,7 @@ struct Parts {
     Clock& clock;
     std::function<std::shared_ptr<const connection::Connections>()> connections;  // as the settings have them now
     std::string node;                                                             // this one's name
+    std::shared_ptr<MemoryBudget> memory;
 };
 
 // sys.sinks, sys.sources, sys.sink_dead_letters, sys.sink_errors, sys.source_errors and sys.connections.

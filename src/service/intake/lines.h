@@ -3,6 +3,7 @@
 
 #include "intake/intake.h"
 
+#include <cstdint>
 #include <optional>
 #include <string>
 
@@ -11,5 +12,9 @@ namespace weir::intake {
 // `lines` is NDJSON. Nothing: it has no event. Errors: those of a Receipt about the body or the stream.
 Result<std::optional<replica::IngestRequest>> decode_lines(const Parts& parts, const record::StreamPtr& stream,
                                                            std::string lines);
+// `batch` has Kafka records that a source has copied. Unlike a producer, it cannot correct them. So max.message.bytes
+// does not apply, and a time that is too far ahead counts as it does over HTTP.
+Result<std::optional<replica::IngestRequest>> decode_copied_batch(const Parts& parts, const record::StreamPtr& stream,
+                                                                  std::int32_t partition, std::string batch);
 
 }  // namespace weir::intake

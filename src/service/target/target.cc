@@ -26,9 +26,13 @@ std::optional<Position> Position::parse(std::string_view text) {
 Traits traits_of(Kind kind, FileFormat format) {
     switch (kind) {
         case Kind::postgresql:
-            return {.stores_position = true, .reads_columns = true, .rows_max = 50'000, .bytes_max = 16 << 20};
+            return {.stores_position = true,
+                    .reads_columns = true,
+                    .reads_events = false,
+                    .rows_max = 50'000,
+                    .bytes_max = 16 << 20};
         case Kind::mongodb:
-            return {.stores_position = true};
+            return {.stores_position = true, .reads_columns = true};
         case Kind::redis:  // a script holds up all other clients
             return {.stores_position = true, .rows_max = 1'000, .bytes_max = 1 << 20};
         case Kind::webhook:
@@ -40,7 +44,8 @@ Traits traits_of(Kind kind, FileFormat format) {
             return {.stores_position = format == FileFormat::iceberg,
                     .repeats_ranges = format != FileFormat::iceberg,
                     .collects_files = true,
-                    .reads_columns = format != FileFormat::ndjson};
+                    .reads_columns = format != FileFormat::ndjson,
+                    .reads_events = format == FileFormat::ndjson};
     }
     return {};
 }

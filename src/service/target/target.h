@@ -13,6 +13,7 @@
 // Calls block. Owner: the one thread of a connector's process.
 #pragma once
 
+#include "base/format.h"
 #include "base/result.h"
 #include "connection/connection.h"
 #include "record/schema.h"
@@ -38,7 +39,8 @@ struct Column {
     bool is_new = false;  // it was added after the sink was created
     // Of a stream. The values of a decimal are text, with all their digits. A time with microseconds is RFC 3339.
     record::Subtype subtype = record::Subtype::none;
-    std::uint8_t precision = 0, scale = 0;  // of a decimal
+    std::uint8_t precision = 0, scale = 0;                   // of a decimal
+    std::optional<std::vector<record::PathStep>> path = {};  // where an event's JSON has it
 };
 
 struct Relation {
@@ -101,9 +103,12 @@ struct Sink {
     std::string epoch;   // random; a position of another epoch is void (RESUME ... FROM)
     std::string origin;  // the relation's id and the log's number
     std::uint32_t log = 0;
-    std::uint64_t run = 0;         // rises within a log
-    bool overwrites = true;        // false: a sink of keyed rows must not begin where others have written
-    std::string scratch_dir = {};  // for files without a name
+    std::uint64_t run = 0;              // rises within a log
+    bool overwrites = true;             // false: a sink of keyed rows must not begin where others have written
+    std::string scratch_dir = {};       // for files without a name
+    Format created_in = format_newest;  // a sink keeps the form of its output through upgrades
+    std::vector<std::string> first_columns = {};  // of the relation, when the sink was created
+    bool has_begun = false;                       // begin() has succeeded in this epoch before
 };
 
 struct Traits {
@@ -111,6 +116,7 @@ struct Traits {
     bool repeats_ranges = false;   // a batch's range is logged first, and a retry has the same rows
     bool collects_files = false;   // write() only collects, until commit()
     bool reads_columns = false;
+    bool reads_events = true;                            // Row::json, value and headers of events
     std::size_t rows_max = 10'000, bytes_max = 4 << 20;  // of a batch
 };
 Traits traits_of(connection::Kind kind, FileFormat format);
@@ -124,7 +130,8 @@ class Target {
     virtual Status write(const Batch& batch) = 0;
     // Deletes the rows that `pass` has not written, unless their window starts before `kept_before_ms`.
     virtual Status sweep(const std::string& /*pass*/, std::int64_t /*kept_before_ms*/) { return {}; }
-    virtual bool is_full() const { return false; }  // commit() is due
+    virtual std::size_t held_bytes() const { return 0; }  // of memory, until commit()
+    virtual bool is_full() const { return false; }        // commit() is due
     virtual Status commit(const std::string& /*id*/, const Position& /*after*/) { return {}; }
     virtual Status maintain() { return {}; }                   // called about once a second
     virtual std::string warning() const { return {}; }         // after begin(): what of the rows will not arrive

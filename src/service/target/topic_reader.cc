@@ -3,6 +3,7 @@
 #include "target/detail/client_library.h"
 #include "target/detail/kafka_client.h"
 
+#include <algorithm>
 #include <utility>
 #include <vector>
 
@@ -12,21 +13,41 @@ struct TopicReader::State {
     Status check(rd_kafka_resp_err_t code) {
         return code == RD_KAFKA_RESP_ERR_NO_ERROR ? Status() : client.failure(code);
     }
-    void drop_message() {
-        if (message != nullptr) CLIENT(rd_kafka_message_destroy)(std::exchange(message, nullptr));
+    void drop_messages() {
+        for (rd_kafka_message_t* const message : std::exchange(messages, {}))
+            CLIENT(rd_kafka_message_destroy)(message);
+    }
+    Result<TopicRecord> record_of(const rd_kafka_message_t& message) {
+        TopicRecord record{message.partition, message.offset, message.err == RD_KAFKA_RESP_ERR__PARTITION_EOF};
+        if (record.is_end) return record;
+        TRY(check(message.err));
+        if (message.key != nullptr) record.key.emplace(static_cast<const char*>(message.key), message.key_len);
+        if (message.payload != nullptr) record.value.emplace(static_cast<const char*>(message.payload), message.len);
+        record.time_ms = std::max<std::int64_t>(CLIENT(rd_kafka_message_timestamp)(&message, nullptr), -1);
+        rd_kafka_headers_t* headers = nullptr;
+        const rd_kafka_resp_err_t code = CLIENT(rd_kafka_message_headers)(&message, &headers);
+        if (code == RD_KAFKA_RESP_ERR__NOENT) return record;
+        TRY(check(code));
+        const char* name = nullptr;
+        const void* value = nullptr;
+        std::size_t size = 0;
+        while (CLIENT(rd_kafka_header_get_all)(headers, record.headers.size(), &name, &value, &size) ==
+               RD_KAFKA_RESP_ERR_NO_ERROR)
+            record.headers.push_back({name, {static_cast<const char*>(value), value == nullptr ? 0 : size}});
+        return record;
     }
 
     std::string topic;
     KafkaClient client;
     rd_kafka_queue_t* queue = nullptr;
-    rd_kafka_message_t* message = nullptr;
+    std::vector<rd_kafka_message_t*> messages;
     std::vector<std::int32_t> started;
 };
 
 TopicReader::TopicReader() : state_(std::make_unique<State>()) {}
 
 TopicReader::~TopicReader() {
-    state_->drop_message();
+    state_->drop_messages();
     for (const std::int32_t partition : state_->started)
         CLIENT(rd_kafka_consume_stop)(state_->client.topic(), partition);
     if (state_->queue != nullptr) CLIENT(rd_kafka_queue_destroy)(state_->queue);
@@ -74,25 +95,32 @@ Status TopicReader::start(std::int32_t partition, std::int64_t offset) {
     return {};
 }
 
-Result<std::optional<TopicRecord>> TopicReader::next(int timeout_ms) {
-    state_->drop_message();
+Result<std::vector<TopicRecord>> TopicReader::read(int timeout_ms, std::size_t count_max, std::size_t bytes_max) {
+    state_->drop_messages();
     if (timeout_ms > 0) CLIENT(rd_kafka_poll)(state_->client.handle(), 0);  // or its reports would pile up
-    const rd_kafka_message_t* const message = state_->message =
-        CLIENT(rd_kafka_consume_queue)(state_->queue, timeout_ms);
-    if (message == nullptr) return std::optional<TopicRecord>();
-    TopicRecord record{message->partition, message->offset, message->err == RD_KAFKA_RESP_ERR__PARTITION_EOF};
-    if (record.is_end) return std::optional(record);
-    TRY(state_->check(message->err));
-    if (message->key != nullptr) record.key.emplace(static_cast<const char*>(message->key), message->key_len);
-    if (message->payload != nullptr) record.value.emplace(static_cast<const char*>(message->payload), message->len);
-    return std::optional(record);
+    std::vector<TopicRecord> records;
+    for (std::size_t bytes = 0; records.size() < count_max && bytes < bytes_max; timeout_ms = 0) {
+        rd_kafka_message_t* const message = CLIENT(rd_kafka_consume_queue)(state_->queue, timeout_ms);
+        if (message == nullptr) break;
+        state_->messages.push_back(message);
+        records.push_back(TRY(state_->record_of(*message)));
+        bytes += message->key_len + message->len;
+        for (const record::Header& one : records.back().headers)
+            bytes += one.key.size() + one.value.size();
+    }
+    return records;
+}
+
+Result<std::optional<TopicRecord>> TopicReader::next(int timeout_ms) {
+    std::vector<TopicRecord> records = TRY(read(timeout_ms, 1, SIZE_MAX));
+    return records.empty() ? std::nullopt : std::optional(std::move(records.front()));
 }
 
 std::string_view TopicReader::header(const char* name) const {
     rd_kafka_headers_t* headers = nullptr;
     const void* value = nullptr;
     std::size_t size = 0;
-    if (CLIENT(rd_kafka_message_headers)(state_->message, &headers) != RD_KAFKA_RESP_ERR_NO_ERROR ||
+    if (CLIENT(rd_kafka_message_headers)(state_->messages.back(), &headers) != RD_KAFKA_RESP_ERR_NO_ERROR ||
         CLIENT(rd_kafka_header_get_last)(headers, name, &value, &size) != RD_KAFKA_RESP_ERR_NO_ERROR)
         return {};
     return {static_cast<const char*>(value), size};

@@ -5,12 +5,15 @@
 
 #include "base/result.h"
 #include "connection/connection.h"
+#include "record/batch.h"
 
+#include <cstddef>
 #include <cstdint>
 #include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 namespace weir::target {
 
@@ -19,6 +22,8 @@ struct TopicRecord {
     std::int64_t offset = 0;
     bool is_end = false;  // no record: the partition ends at `offset` for now
     std::optional<std::string_view> key = {}, value = {};
+    std::int64_t time_ms = -1;  // -1: it has none
+    std::vector<record::Header> headers = {};
 };
 
 class TopicReader {
@@ -35,10 +40,12 @@ class TopicReader {
     Result<std::int64_t> offset_at(std::int32_t partition, std::int64_t time_ms);  // the first at or after it
 
     Status start(std::int32_t partition, std::int64_t offset);
-    // Valid until the next call. nullopt: none came in time.
-    Result<std::optional<TopicRecord>> next(int timeout_ms);
-    std::string_view header(const char* name) const;       // of that record; empty: it has none
-    std::int64_t known_end(std::int32_t partition) const;  // as of the last fetch; negative: not known
+    // Waits for a record, and takes those that follow at once, until it has `count_max` or `bytes_max`. They are valid
+    // until the next call.
+    Result<std::vector<TopicRecord>> read(int timeout_ms, std::size_t count_max, std::size_t bytes_max);
+    Result<std::optional<TopicRecord>> next(int timeout_ms);  // the same for one. nullopt: none came in time
+    std::string_view header(const char* name) const;          // of that record; empty: it has none
+    std::int64_t known_end(std::int32_t partition) const;     // as of the last fetch; negative: not known
 
   private:
     struct State;

@@ -30,24 +30,21 @@ struct FreeZstd {
 };
 
 constexpr int gzip_window_bits = 15 + 16;  // zlib: 16 more means gzip and nothing else
+constexpr int raw_window_bits = -15;       // zlib: negative means no header
 constexpr int http_window_log = 23;        // RFC 9659: 8 MiB at most
 
 uInt clamp_uint(std::size_t n) {
     return static_cast<uInt>(std::min<std::size_t>(n, std::numeric_limits<uInt>::max()));
 }
 
-}  // namespace
-
-namespace detail {
-
-Result<std::string> gunzip(std::string_view in, std::size_t bytes_max, Errc broken) {
+Result<std::string> inflate_with_zlib(std::string_view in, std::size_t bytes_max, Errc broken, int window_bits) {
     Inflater inflater;
     z_stream& z = inflater.stream;
-    if (inflateInit2(&z, gzip_window_bits) != Z_OK) return Error{Errc::overloaded, "no memory for a gzip decoder"};
+    if (inflateInit2(&z, window_bits) != Z_OK) return Error{Errc::overloaded, "no memory for a gzip decoder"};
     inflater.is_open = true;
-    GrowingOutput out(in.size() * 4, bytes_max);
+    detail::GrowingOutput out(in.size() * 4, bytes_max);
     bool at_member_end = false;
-    while (!at_member_end || !in.empty()) {
+    while (!at_member_end || (!in.empty() && window_bits == gzip_window_bits)) {
         if (at_member_end) {
             inflateReset(&z);
             at_member_end = false;
@@ -72,6 +69,14 @@ Result<std::string> gunzip(std::string_view in, std::size_t bytes_max, Errc brok
             return Error{broken, "gzip is cut off"};
     }
     return std::move(out).take();
+}
+
+}  // namespace
+
+namespace detail {
+
+Result<std::string> gunzip(std::string_view in, std::size_t bytes_max, Errc broken) {
+    return inflate_with_zlib(in, bytes_max, broken, gzip_window_bits);
 }
 
 Result<std::string> unzstd(std::string_view in, std::size_t bytes_max, int window_log_max, Errc broken) {
@@ -107,6 +112,10 @@ Result<std::string> gunzip(std::string_view in, std::size_t bytes_max) {
 
 Result<std::string> unzstd(std::string_view in, std::size_t bytes_max) {
     return detail::unzstd(in, bytes_max, http_window_log, Errc::invalid_argument);
+}
+
+Result<std::string> undeflate(std::string_view in, std::size_t bytes_max) {
+    return inflate_with_zlib(in, bytes_max, Errc::invalid_argument, raw_window_bits);
 }
 
 }  // namespace weir::record

@@ -15,5 +15,8 @@ namespace weir::record {
 // format, cut off, checksum, bytes behind the end).
 Result<std::string> gunzip(std::string_view in, std::size_t bytes_max);  // one or more members
 Result<std::string> unzstd(std::string_view in, std::size_t bytes_max);  // one or more frames
+// The same for DEFLATE without a header or checksum (RFC 1951), as Avro files have it. Bytes behind its end are
+// ignored.
+Result<std::string> undeflate(std::string_view in, std::size_t bytes_max);
 
 }  // namespace weir::record

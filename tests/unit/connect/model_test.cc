@@ -1,6 +1,7 @@
 #include "connect/detail/model.h"
 
 #include "connect/detail/channel.h"
+#include "connect/memory_budget.h"
 #include "support/ok.h"
 
 #include <catch2/catch_test_macros.hpp>
@@ -41,6 +42,20 @@ TEST_CASE("a connector's object changes only from the revision before") {
     CHECK_FALSE(follows(nullptr, Revised{10, "id"}.body()));
     CHECK_FALSE(follows(&present, Revised{9, "id"}.body()));
     CHECK_FALSE(follows(&present, Revised{10, "other"}.body()));
+}
+
+TEST_CASE("a run may hold the memory that the others leave, and always an equal share") {
+    using limits::mib;
+    MemoryBudget budget(120 * mib);
+    CHECK(budget.change(0, 100 * mib) == 120 * mib);
+    CHECK(budget.change(0, 1 * mib) == 60 * mib);
+    CHECK(budget.change(100 * mib, 100 * mib) == 119 * mib);
+    CHECK(budget.change(1 * mib, 30 * mib) == 60 * mib);
+    CHECK(budget.change(100 * mib, 100 * mib) == 90 * mib);
+    CHECK(budget.change(0, 0) == 40 * mib);
+    budget.change(100 * mib, 0);
+    CHECK(budget.change(30 * mib, 0) == 120 * mib);
+    CHECK(budget.held_bytes() == 0);
 }
 
 TEST_CASE("a channel carries messages, and ends when it is told to or the other end is gone") {

@@ -1,16 +1,20 @@
 #include "target/target.h"
 
+#include "base/wire.h"
 #include "support/ok.h"
 #include "support/temp_dir.h"
 #include "target/file_store.h"
+#include "target/files/avro_file.h"
 #include "target/files/manifests.h"
 #include "target/values.h"
 
 #include <catch2/catch_test_macros.hpp>
+#include <nlohmann/json.hpp>
 
 #include <filesystem>
 #include <set>
 #include <string>
+#include <vector>
 
 namespace weir::target {
 namespace {
@@ -41,6 +45,17 @@ struct FolderSink {
             return Status();
         }));
         return paths;
+    }
+
+    static std::string version_path(int number) { return "t/metadata/v" + std::to_string(number) + ".metadata.json"; }
+    int version() const { return std::stoi(test::ok(files->get("t/metadata/version-hint.text"))); }
+    nlohmann::json table() const { return nlohmann::json::parse(test::ok(files->get(version_path(version())))); }
+    void commit_as_other(const nlohmann::json& table) const {
+        test::ok(files->put(version_path(version() + 1), table.dump()));
+    }
+    std::vector<Manifest> manifests_of(const nlohmann::json& snapshot) const {
+        const std::string uri = snapshot.at("manifest-list");
+        return test::ok(decode_manifest_list(test::ok(files->get(uri.substr(files->uri("").size())))));
     }
 
     test::TempDir dir;
@@ -138,6 +153,139 @@ TEST_CASE("Iceberg's metadata stops growing, and old files go after a day") {
         const auto cut = decode_manifest_list(bytes.substr(0, size));
         REQUIRE((!cut || cut.value().size() < manifests.size()));
     }
+}
+
+TEST_CASE("an Iceberg sink goes on after another program's commit, and keeps what that wrote") {
+    const FolderSink folder(FileFormat::iceberg);
+    const auto target = make_target(folder.sink);
+    test::ok(target->begin());
+    test::ok(FolderSink::commit(*target, 1));
+
+    nlohmann::json table = folder.table(), snapshot = table["snapshots"][0];
+    Manifest theirs = folder.manifests_of(snapshot).at(0), emptied = theirs;
+    theirs.uri = folder.files->uri("t/metadata/theirs-m0.avro");
+    theirs.spec = theirs.deleted_files = 1;
+    theirs.partitions = {{true}, {false, "a", "b"}};
+    emptied.added_files = 0;
+    test::ok(folder.files->put("t/metadata/theirs.avro", encode_manifest_list({theirs, emptied})));
+    snapshot.update({{"snapshot-id", 7}, {"manifest-list", folder.files->uri("t/metadata/theirs.avro")}});
+    table["snapshots"].insert(table["snapshots"].begin(), snapshot);
+    table.update({{"current-snapshot-id", 7}, {"last-sequence-number", 2}, {"unknown", true}});
+    folder.commit_as_other(table);
+
+    for (int number = 2; number < 20; number++)  // ours are merged meanwhile
+        test::ok(FolderSink::commit(*target, number));
+    table = folder.table();
+    CHECK(table["unknown"] == true);
+    CHECK(table["snapshots"][2]["parent-snapshot-id"] == 7);
+    CHECK(table["snapshots"][2]["sequence-number"] == 3);
+    CHECK(table["snapshots"].back()["summary"]["total-records"] == "19");
+    CHECK(folder.manifests_of(table["snapshots"].back()).size() == 3);
+    CHECK(folder.manifests_of(table["snapshots"].back()).at(0) == theirs);
+
+    table["format-version"] = 3;
+    folder.commit_as_other(table);
+    CHECK(FolderSink::commit(*target, 20).error().code == Errc::unsupported);
+}
+
+TEST_CASE("an Iceberg commit that another program has overwritten is written again") {
+    const FolderSink folder(FileFormat::iceberg);
+    const auto target = make_target(folder.sink);
+    test::ok(target->begin());
+    test::ok(FolderSink::commit(*target, 1));
+    const nlohmann::json before = folder.table();
+    test::ok(FolderSink::commit(*target, 2));
+    test::ok(folder.files->put(FolderSink::version_path(folder.version()), before.dump()));
+    CHECK(FolderSink::commit(*target, 3).error().code == Errc::conflict);
+    CHECK(test::ok(make_target(folder.sink)->begin()) == Position{"c", 1, 1, 0});
+}
+
+TEST_CASE("an Iceberg run of an earlier epoch cannot commit after a later run") {
+    const FolderSink folder(FileFormat::iceberg);
+    Sink resumed = folder.sink;
+    resumed.epoch = "f";
+    resumed.run++;
+    const auto old_run = make_target(folder.sink), new_run = make_target(resumed);
+    test::ok(old_run->begin());
+    test::ok(new_run->begin());
+    test::ok(FolderSink::commit(*new_run, 1));
+    CHECK(FolderSink::commit(*old_run, 2).error().code == Errc::conflict);
+}
+
+TEST_CASE("a tagged Iceberg snapshot does not expire, and neither do its manifests") {
+    const FolderSink folder(FileFormat::iceberg);
+    const auto target = make_target(folder.sink);
+    test::ok(target->begin());
+    test::ok(FolderSink::commit(*target, 1));
+    nlohmann::json table = folder.table();
+    const nlohmann::json tagged = table["snapshots"][0];
+    table["refs"]["audit"] = {{"snapshot-id", tagged["snapshot-id"]}, {"type", "tag"}};
+    folder.commit_as_other(table);
+    for (int number = 2; number <= 66; number++)  // then the last snapshot before the first merge has expired
+        test::ok(FolderSink::commit(*target, number));
+    table = folder.table();
+    CHECK(table["snapshots"].size() == 51);
+    CHECK(table["snapshots"][0] == tagged);
+    CHECK(table["snapshot-log"].size() == 50);
+    const std::string unused = table["properties"]["weir.expired-files"];
+    CHECK(nlohmann::json::parse(unused).size() == 16);  // its list, and the manifests 2 to 16
+    CHECK(unused.find("manifest-1-") == std::string::npos);
+}
+
+TEST_CASE("a manifest list is read by field id, in any order, and from compressed blocks") {
+    nlohmann::json fields = {{{"name", "path"}, {"type", "string"}, {"field-id", 500}}};
+    AvroOut record;
+    record.bytes("m.avro");
+    for (const int id : {520, 517, 516, 515, 514, 513, 512, 506, 505, 504, 503, 502, 501}) {
+        fields.push_back({{"name", 'f' + std::to_string(id)}, {"type", "long"}, {"field-id", id}});
+        record.number(id);
+    }
+    const std::string records = record.out + record.out, sync(16, 's');
+    std::string stored = "\x01";  // DEFLATE's last block, not compressed
+    stored += bytes_of(le16(static_cast<std::uint16_t>(records.size())));
+    stored += bytes_of(le16(static_cast<std::uint16_t>(~records.size())));
+    AvroOut file{"Obj\x01"};
+    file.number(2).bytes("avro.codec").bytes("deflate").bytes("avro.schema");
+    file.bytes(nlohmann::json{{"type", "record"}, {"name", "r"}, {"fields", fields}}.dump()).number(0).out += sync;
+    file.number(2).bytes(stored + records).out += sync;
+    const Manifest want{"m.avro", 501, 502, 517, 515, 516, 503, 504, 505, 506, 512, 513, 514, std::nullopt};
+    CHECK(test::ok(decode_manifest_list(file.out)) == std::vector{want, want});
+}
+
+TEST_CASE("no column of a file has a name that means something else to its readers") {
+    const auto names = [](FileFormat format, Format created_in, const std::vector<std::string>& first,
+                          const std::string& later, const std::string& in_table = "") {
+        Sink sink;
+        sink.format = format;
+        sink.created_in = created_in;
+        sink.first_columns = first;
+        for (const std::string& name : first)
+            sink.relation.columns.push_back({name});
+        sink.relation.columns.push_back({later});
+        const auto fields = fields_of(sink, [&](const std::string& name) { return name == in_table; });
+        const std::vector<store::Value> values(fields.size());
+        Row row;
+        row.values = values.data();
+        DataFiles files(sink, fields);
+        test::ok(files.add({&row, 1}));
+        std::string all = files.take().at(0).folder;
+        for (const parquet::Field& field : fields)
+            all += ' ' + field.name;
+        return all;
+    };
+    using enum FileFormat;
+    CHECK(names(parquet, Format::v4, {"a"}, "b") == "day=1970-01-01 a b _partition _offset _time");
+    CHECK(names(parquet, Format::v4, {"Day"}, "b") == "event_day=1970-01-01 Day b _partition _offset _time");
+    CHECK(
+        names(parquet, Format::v4, {"day", "event_day"}, "b").starts_with("event_event_day=1970-01-01 day event_day"));
+    CHECK(names(parquet, Format::v4, {"_time"}, "day") == "day=1970-01-01 _own_time _own_day _partition _offset _time");
+    CHECK(names(parquet, Format::v3, {"day"}, "b") == "day=1970-01-01 day b _partition _offset _time");
+    CHECK(names(iceberg, Format::v4, {"_file", "_own_file"}, "_day") ==
+          "day=1970-01-01 _own_own_file _own_file _own_day _stream_partition _offset _time");
+    CHECK(names(iceberg, Format::v4, {}, "a", "_partition") == "day=1970-01-01 a _partition _offset _time");
+    CHECK(names(iceberg, Format::v3, {}, "a") == "day=1970-01-01 a _partition _offset _time");
+    CHECK(names(iceberg, Format::v3, {}, "a", "_stream_partition") ==
+          "day=1970-01-01 a _stream_partition _offset _time");
 }
 
 TEST_CASE("an Iceberg table with other metadata stops the sink") {

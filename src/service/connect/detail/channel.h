@@ -8,6 +8,8 @@
 //   load    process   part                                            its text
 //   save    process   part, text                                      (once it is in the log)
 //   store   process   progress, events as NDJSON                      how many were rejected
+//   store   process   progress, a Kafka record batch, its partition   the same; or 0, and why it was refused
+//   hold    process   bytes of memory that it holds                   how many it may hold
 //   letters process   -                                               number and text of each dead letter
 //   keep    process   number, text of a dead letter, "new" or ""      "" once it is in the log, or why it cannot be
 //   forget  process   numbers of dead letters                         (once they are gone)
@@ -33,6 +35,7 @@ struct Message {
         load,
         save,
         store,
+        hold,
         letters,
         keep,
         forget,

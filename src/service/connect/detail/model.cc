@@ -25,6 +25,7 @@ void members_of_definition(D& d, const Visit& visit) {
     visit("overwrites", d.said.overwrites), visit("stops_on_error", d.said.stops_on_error);
     visit("checks_target", d.checks_target), visit("skip_revision", d.skip_revision);
     visit("resend_until", d.resend_until), visit("discard_until", d.discard_until);
+    visit("created_in", d.created_in);
 }
 
 template <class P, class Visit>
@@ -33,6 +34,7 @@ void members_of_progress(P& p, const Visit& visit) {
     visit("epoch", p.epoch), visit("until", p.until), visit("lag", p.lag), visit("offsets", p.offsets);
     visit("are_numbers", p.are_numbers), visit("followed", p.followed);
     visit("warning", p.warning), visit("refused_in_a_row", p.refused_in_a_row), visit("skip_revision", p.skip_revision);
+    visit("has_begun", p.has_begun);
 }
 
 template <class R, class Visit>

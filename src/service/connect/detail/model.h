@@ -8,6 +8,7 @@
 #pragma once
 
 #include "apply/catalog_kind.h"
+#include "base/format.h"
 #include "sql/statement.h"
 #include "target/target.h"
 
@@ -45,6 +46,7 @@ struct Definition {
     bool is_paused = false;
     bool is_keyed = false;             // it reads a view or table
     std::vector<std::string> columns;  // of the relation, at CREATE
+    Format created_in = Format::v3;    // the data format that was in force then
     // As of the last FROM. It begins an epoch, in which earlier positions do not count.
     std::string epoch;
     std::uint64_t relation_id = 0;  // packed
@@ -71,6 +73,7 @@ struct Progress {
     std::string epoch;
     std::optional<target::Position> start;    // of a sink's epoch
     target::Position position;                // where a target stores the position itself, this may be a second older
+    bool has_begun = false;                   // a target that stores the position has had one of this epoch
     std::int64_t until = 0;                   // above position.passed: the end of the range that is being sent
     std::int64_t lag = 0;                     // of views and sources
     std::string file, version;                // that a source is reading; position.passed counts its events

@@ -1,6 +1,7 @@
 #include "connect/detail/runner.h"
 
 #include "base/limits.h"
+#include "base/number_text.h"
 #include "base/text.h"
 #include "connect/detail/dead_letter.h"
 #include "intake/lines.h"
@@ -87,6 +88,7 @@ void Runner::keep_running() {
         std::int64_t wait_ms = is_stopped ? pause_ms_max : pause_ms_min;
         if (!is_stopped && claim()) {
             const Error failure = run_once();
+            parts_.memory->change(std::exchange(held_bytes_, 0), 0);
             if (!is_interruption(failure.code) && !is_stopping_) {
                 record_failure(failure);
                 wait_ms = pause_ms_ = std::clamp(pause_ms_ * 2, pause_ms_min, pause_ms_max);
@@ -187,7 +189,10 @@ Result<Message> Runner::answer(Message& question, News& news) {
         if (question.texts[0] == progress_part && decode_progress(question.texts[1]).state == "running") pause_ms_ = 0;
         TRY(save(question.texts[0], std::move(question.texts[1])));
     } else if (question.kind == Message::Kind::store) {
-        return store(std::move(question.texts[0]), std::move(question.texts[1]));
+        return store(std::move(question.texts[0]), std::move(question.texts[1]), question.texts[2]);
+    } else if (question.kind == Message::Kind::hold) {
+        const auto bytes = static_cast<std::size_t>(question.number(0));
+        reply.texts = {std::to_string(parts_.memory->change(std::exchange(held_bytes_, bytes), bytes))};
     } else if (question.kind == Message::Kind::letters) {
         const auto objects = parts_.catalog.snapshot()->objects;
         for (const StoredLetter& letter : dead_letters_of(*objects, definition_))
@@ -263,11 +268,19 @@ Result<LogIndex> Runner::commit(std::string section) {
     return saved;
 }
 
-Result<Message> Runner::store(std::string progress, std::string events) {
+// `partition` "": the events are NDJSON.
+Result<Message> Runner::store(std::string progress, std::string events, const std::string& partition) {
     const record::StreamPtr stream = parts_.catalog.snapshot()->stream(definition_.said.relation);
     if (stream == nullptr || stream->id.packed() != definition_.relation_id)
         return Error{Errc::unsupported, "stream " + definition_.said.relation + " was dropped; drop this source"};
-    auto request = TRY(intake::decode_lines({parts_.catalog, parts_.metrics, parts_.clock}, stream, std::move(events)));
+    const intake::Parts intake{parts_.catalog, parts_.metrics, parts_.clock};
+    auto decoded = partition.empty() ? intake::decode_lines(intake, stream, std::move(events))
+                                     : intake::decode_copied_batch(
+                                           intake, stream, leading_number<std::int32_t>(partition), std::move(events));
+    if (!decoded && !partition.empty() &&
+        (decoded.error().code == Errc::invalid_argument || decoded.error().code == Errc::too_large))
+        return Message{Message::Kind::answer, {"0", decoded.error().detail}};
+    auto request = TRY(std::move(decoded));
     if (!request) {
         TRY(save(progress_part, std::move(progress)));
         return Message();

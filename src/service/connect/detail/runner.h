@@ -53,7 +53,7 @@ class Runner {
     Result<Message> keep_letter(const std::string& number, std::string text, bool is_new);
     Status forget_letters(const std::vector<std::string>& numbers);
     Result<LogIndex> save(const std::string& name, std::string text);
-    Result<Message> store(std::string progress, std::string events);
+    Result<Message> store(std::string progress, std::string events, const std::string& partition);
     void record_failure(const Error& failure);
 
     const Parts& parts_;
@@ -68,6 +68,7 @@ class Runner {
     LogIndex run_;
     std::map<std::string, Revised> state_;  // by part, as this run has read or written them
     std::int64_t pause_ms_ = 0;
+    std::size_t held_bytes_ = 0;  // of the memory budget, by the process
     std::jthread thread_;
 };
 

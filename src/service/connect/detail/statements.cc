@@ -109,6 +109,7 @@ Result<Definition> new_definition(const Parts& parts, const Change& said) {
     Definition definition;
     definition.said = said;
     definition.id = random_id();
+    definition.created_in = parts.catalog.snapshot()->format;
     if (has_files(kind) && !said.is_source && said.every_ms == 0) definition.said.every_ms = every_ms_default;
     TRY(bind_relation(parts, kind, definition));
     if (said.is_source || kind == Kind::webhook) return definition;

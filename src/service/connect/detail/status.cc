@@ -263,6 +263,11 @@ void register_connector_metrics(const Parts& parts) {
         add(of_sources, "lag", "Events, changed rows or files that are waiting.",
             [](const ConnectorStatus& s) { return Sampled(s.lag); });
     }
+    parts.metrics.on_scrape(
+        "weir_sinks_memory_bytes", "Memory in which sinks hold rows that are not written yet.", false,
+        [memory = parts.memory] {
+            return std::vector<obs::Metrics::Sample>{{{}, static_cast<double>(memory->held_bytes())}};
+        });
     add(false, "dead_letters", "Rows that the target has refused, and that the sink keeps.",
         [](const ConnectorStatus& s) { return Sampled(s.dead_letters); });
     add(false, "lag_seconds", "Age of the oldest event that is waiting.",

@@ -2,7 +2,9 @@
 
 #include "base/text.h"
 #include "base/utf8.h"
+#include "connect/memory_budget.h"
 #include "os/bell.h"
+#include "os/heap.h"
 #include "os/real_disk.h"
 
 #include <algorithm>
@@ -61,15 +63,35 @@ Status Job::report() {
     return clock.monotonic_us() >= next_report_us_ || progress.state != saved_.state ? save_progress() : Status();
 }
 
-Status Job::store(std::string events, std::int64_t count) {
+Result<std::string> Job::ask_to_store(std::string events, std::int64_t count, std::string partition) {
     mark_healthy();
-    progress.position.written += count;
-    const std::int64_t rejected =
-        TRY(ask({Message::Kind::store, {encode_progress(progress), std::move(events)}})).number(0);
-    saved_ = progress;
-    progress.position.written -= rejected;
-    progress.position.refused += rejected;
+    Progress after = progress;
+    after.position.written += count;
+    const Message answer =
+        TRY(ask({Message::Kind::store, {encode_progress(after), std::move(events), std::move(partition)}}));
+    if (!answer.text(1).empty()) return answer.text(1);
+    saved_ = std::move(after);
+    progress.position.written += count - answer.number(0);
+    progress.position.refused += answer.number(0);
+    return std::string();
+}
+
+Status Job::store(std::string events, std::int64_t count) {
+    TRY(ask_to_store(std::move(events), count, ""));
     return {};
+}
+
+Result<std::string> Job::store_batch(std::string batch, std::int64_t count, std::int32_t partition) {
+    return ask_to_store(std::move(batch), count, std::to_string(partition));
+}
+
+Result<std::size_t> Job::hold(std::size_t bytes) {
+    if (bytes < MemoryBudget::counted_bytes_min) bytes = 0;
+    if (bytes == 0 && held_bytes_ == 0 && allowed_bytes_ > 0) return allowed_bytes_;  // an idle run does not ask
+    if (bytes < held_bytes_ / 2) os::return_freed_memory();
+    held_bytes_ = bytes;
+    allowed_bytes_ = static_cast<std::size_t>(TRY(ask({Message::Kind::hold, {std::to_string(bytes)}})).number(0));
+    return allowed_bytes_;
 }
 
 Result<Message> Job::wait(std::int64_t timeout_ms) const {

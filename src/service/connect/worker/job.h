@@ -33,6 +33,10 @@ class Job {
     Status report();         // the same, at most once a second
     // Stores `count` events, and `progress` in the same entry.
     Status store(std::string events, std::int64_t count);
+    // The same for a Kafka record batch. Returns why the stream has refused all of it; "": it was stored.
+    Result<std::string> store_batch(std::string batch, std::int64_t count, std::int32_t partition);
+    // Says how much memory this run holds for rows, and returns how much it may hold (memory_budget.h).
+    Result<std::size_t> hold(std::size_t bytes);
     // Until the sink's relation changes, at most so long. Returns the keys of changed rows, or a gap.
     Result<Message> wait(std::int64_t timeout_ms) const;
 
@@ -65,11 +69,14 @@ class Job {
     Progress progress;
 
   private:
+    Result<std::string> ask_to_store(std::string events, std::int64_t count, std::string partition);
+
     const Channel& channel_;
     std::unique_ptr<query::CatalogReader> catalog_;
     Progress saved_;
     std::vector<Refusal> refusals_;
     bool has_new_refusals_ = false;
+    std::size_t held_bytes_ = 0, allowed_bytes_ = 0;
     std::int64_t next_report_us_ = 0, next_refusals_us_ = 0;
 };
 

@@ -1,16 +1,21 @@
-// Reads a Kafka topic. Each record's value is one event, and the offsets go into the same entry as the events.
+// Reads a Kafka topic. Its records are stored whole, as if a producer had sent them to the Kafka port, and the offsets
+// go into the same entry. Partition N of the topic goes to the stream's partition N modulo their number.
 #include "base/limits.h"
 #include "base/text.h"
 #include "connect/worker/job.h"
+#include "record/batch.h"
 #include "target/topic_reader.h"
 
 #include <algorithm>
+#include <map>
+#include <span>
 #include <utility>
+#include <vector>
 
 namespace weir::connect {
 namespace {
 
-constexpr std::int64_t topic_events_max = 5'000;
+constexpr std::size_t topic_events_max = 5'000;
 constexpr std::int64_t partitions_every_us = 10'000'000;
 
 class KafkaSource {
@@ -33,6 +38,7 @@ class KafkaSource {
     Status start_partitions() {
         using From = sql::ChangeConnector::From;
         const sql::ChangeConnector& said = job_.definition.said;
+        partitions_ = TRY(job_.in_snapshot([this] { return job_.stream(); }))->schema.partitions;
         const From from =
             offsets_.empty() ? said.from : From::beginning;  // a partition that is added later is read whole
         for (const std::int32_t count = TRY(reader_->count_partitions()); started_ < count; started_++) {
@@ -59,39 +65,55 @@ class KafkaSource {
     }
 
     Status copy_some() {
-        std::string events;
-        std::int64_t count = 0;
-        for (int timeout_ms = 250; count < topic_events_max && events.size() < limits::mib; timeout_ms = 0) {
-            const std::optional<target::TopicRecord> record = TRY(reader_->next(timeout_ms));
-            if (!record) break;
-            std::int64_t& next = offsets_.at(static_cast<std::size_t>(record->partition));
-            next = std::max(next, record->is_end ? record->offset : record->offset + 1);
-            if (record->is_end) continue;
-            const std::string_view value = record->value.value_or("");
-            if (value.find_first_not_of(" \t\r\n") == std::string_view::npos) {
-                job_.progress.position.refused++;
-                TRY(job_.refuse({0, record->partition, record->offset, std::string(record->key.value_or("")),
-                                 "the record has no value"}));
-                continue;
-            }
-            // To JSON a CR is the same as an LF, and it does not end the line.
-            const auto begin = std::ssize(events);
-            events += value;
-            std::replace(events.begin() + begin, events.end(), '\n', '\r');
-            events += '\n';
-            count++;
+        std::vector<target::TopicRecord> records = TRY(reader_->read(250, topic_events_max, limits::mib));
+        std::vector<std::int64_t> next = offsets_;
+        std::map<std::int32_t, std::vector<target::TopicRecord>> by_partition;  // of the stream
+        for (target::TopicRecord& one : records) {
+            std::int64_t& offset = next.at(static_cast<std::size_t>(one.partition));
+            offset = std::max(offset, one.is_end ? one.offset : one.offset + 1);
+            if (!one.is_end) by_partition[one.partition % partitions_].push_back(std::move(one));
         }
         job_.progress.lag = 0;
         for (std::int32_t partition = 0; partition < started_; partition++)
-            job_.progress.lag += std::max<std::int64_t>(
-                reader_->known_end(partition) - offsets_[static_cast<std::size_t>(partition)], 0);
-        return count == 0 ? Status() : job_.store(std::move(events), count);
+            job_.progress.lag +=
+                std::max<std::int64_t>(reader_->known_end(partition) - next[static_cast<std::size_t>(partition)], 0);
+        for (const auto& [partition, some] : by_partition)
+            TRY(store(partition, some));
+        offsets_ = std::move(next);  // also past the marks of transactions
+        return {};
+    }
+
+    // If the stream refuses the batch, each half is tried, down to the records that it can never take.
+    Status store(std::int32_t partition, std::span<const target::TopicRecord> all) {
+        for (std::vector parts{all}; !parts.empty();) {
+            const std::span<const target::TopicRecord> records = parts.back();
+            parts.pop_back();
+            const std::vector<std::int64_t> before = offsets_;
+            record::BatchBuilder batch;
+            for (const target::TopicRecord& one : records) {
+                batch.add(one.time_ms, one.key, one.value.value_or(std::string_view()), one.headers);
+                offsets_[static_cast<std::size_t>(one.partition)] = one.offset + 1;
+            }
+            batch.finish(0, 0);
+            const std::string why = TRY(job_.store_batch(batch.take(), std::ssize(records), partition));
+            if (why.empty()) continue;
+            if (const std::size_t half = records.size() / 2; half > 0) {
+                offsets_ = before;
+                parts.insert(parts.end(), {records.subspan(half), records.first(half)});
+                continue;
+            }
+            const target::TopicRecord& one = records.front();
+            job_.progress.position.refused++;
+            TRY(job_.refuse({0, one.partition, one.offset, std::string(one.key.value_or("")), why}));
+        }
+        return {};
     }
 
     Job& job_;
     std::vector<std::int64_t>& offsets_;  // the next one of each partition
     std::unique_ptr<target::TopicReader> reader_;
     std::int32_t started_ = 0;
+    std::int32_t partitions_ = 1;  // of the stream
 };
 
 }  // namespace

@@ -23,6 +23,8 @@ namespace {
 using target::Position;
 
 constexpr std::int64_t idle_wait_ms = 250;
+constexpr std::size_t batch_copies = 4;  // as rows, as columns, and in the target's request
+constexpr std::size_t batch_bytes_min = 256 * limits::kib;
 constexpr std::int64_t refused_in_a_row_max = 100;  // then the target is more likely at fault than the rows
 // A row that refers to a missing one is tried until it is this old. Sinks that start together with a backlog get a
 // moment in any case.
@@ -84,14 +86,24 @@ class SinkRun {
                  .log = definition.log,
                  .run = job_.run,
                  .overwrites = !definition.checks_target,
-                 .scratch_dir = job_.shard_dir};
+                 .scratch_dir = job_.shard_dir,
+                 .created_in = definition.created_in,
+                 .first_columns = definition.columns,
+                 .has_begun = progress_.has_begun || progress_.position != *progress_.start};
         target_ = target::make_target(sink_);
         const std::optional<Position> stored = TRY(target_->begin());
         if (traits_.stores_position) progress_.position = stored.value_or(*progress_.start);
         position_ = progress_.position;
         progress_.warning = job_.shown(target_->warning());
         started_ms_ = job_.clock.wall_ms();
+        if (traits_.stores_position && !std::exchange(progress_.has_begun, true)) TRY(job_.save_progress());
         return letters_.load();
+    }
+
+    // Tells the server what this run holds, and returns how large the next batch may be.
+    Result<std::size_t> batch_bytes() {
+        allowed_bytes_ = TRY(job_.hold(target_->held_bytes() + rows_.bytes * batch_copies));
+        return std::min(traits_.bytes_max, std::max(allowed_bytes_ / (2 * batch_copies), batch_bytes_min));
     }
 
     // Streams, and final windows.
@@ -104,7 +116,8 @@ class SinkRun {
             const std::size_t rows_max =
                 repeated > 0 ? std::min(static_cast<std::size_t>(repeated), traits_.rows_max) : traits_.rows_max;
             const bool is_one_message = repeated > 0 && !traits_.collects_files;
-            TRY(reader_->read(rows_max, is_one_message ? SIZE_MAX : traits_.bytes_max, rows_));
+            const std::size_t bytes_max = TRY(batch_bytes());
+            TRY(reader_->read(rows_max, is_one_message ? SIZE_MAX : bytes_max, rows_));
             if (position_ == progress_.position) {
                 began_ms_ = job_.clock.monotonic_us() / 1000;
                 arrived_ms_ = rows_.arrived_ms;
@@ -165,6 +178,7 @@ class SinkRun {
     bool is_commit_due() const {
         if (progress_.until > progress_.position.passed) return position_.passed >= progress_.until;
         const std::int64_t every_ms = job_.definition.said.every_ms;
+        if (target_->held_bytes() + rows_.bytes * batch_copies >= allowed_bytes_) return true;
         return target_->is_full() || job_.clock.monotonic_us() / 1000 - began_ms_ >= every_ms ||
                (rows_.is_last && job_.clock.wall_ms() - arrived_ms_ >= every_ms);
     }
@@ -199,7 +213,8 @@ class SinkRun {
             const std::int64_t first_letter = letters_.next_number();
             TRY(view.seek(progress_.start.value_or(Position())));
             do {
-                TRY(view.read(traits_.rows_max, traits_.bytes_max, rows_));
+                const std::size_t bytes_max = TRY(batch_bytes());
+                TRY(view.read(traits_.rows_max, bytes_max, rows_));
                 TRY(write());
                 if (!rows_.rows.empty()) TRY(settle());
             } while (!rows_.is_last);
@@ -214,12 +229,15 @@ class SinkRun {
                 keys.erase(std::unique(keys.begin(), keys.end()), keys.end());
                 do {
                     if (!keys.empty()) {
-                        TRY(view.read_changed(keys, traits_.rows_max, traits_.bytes_max, rows_));
+                        const std::size_t bytes_max = TRY(batch_bytes());
+                        TRY(view.read_changed(keys, traits_.rows_max, bytes_max, rows_));
                         TRY(write());
                     }
                     progress_.lag = std::ssize(keys);
                     TRY(settle());
                 } while (!keys.empty());
+                rows_.clear();
+                TRY(job_.hold(0));
             }
         }
     }
@@ -384,6 +402,7 @@ class SinkRun {
     std::string pass_;                            // "": rows are not keyed
     bool is_snapshot_ = false;
     std::uint64_t messages_ = 0;
+    std::size_t allowed_bytes_ = 0;  // by the budget of all connectors
 };
 
 }  // namespace

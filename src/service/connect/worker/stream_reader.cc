@@ -43,7 +43,8 @@ struct OpenPartition {
 
 class StreamReader final : public RowReader {
   public:
-    StreamReader(Job& job, const target::Traits& traits) : job_(job), reads_columns_(traits.reads_columns) {}
+    StreamReader(Job& job, const target::Traits& traits)
+        : job_(job), reads_columns_(traits.reads_columns), reads_events_(traits.reads_events) {}
 
     Status open() {
         stream_ = TRY(job_.in_snapshot([this] { return job_.stream(); }));
@@ -55,6 +56,7 @@ class StreamReader final : public RowReader {
             added.subtype = column.subtype;
             added.precision = column.precision;
             added.scale = column.scale;
+            if (column.source == record::ColumnSource::value) added.path = column.path;
         }
         exact_.emplace(schema);
         if (schema.event_time >= 0) relation_.time_column = static_cast<std::size_t>(schema.event_time);
@@ -208,8 +210,8 @@ class StreamReader final : public RowReader {
             exact_->add(record::stored_event(event, partition));
             // Avro and Protobuf can be much larger as JSON.
             if (stream_->schema.registered) out.bytes += columns_.bytes.size() - before;
-            return;
         }
+        if (!reads_events_) return;
         if (event.has_value) row.value = out.keep(event.value);
         row.headers = out.keep(event.headers);
         row.json = row.value ? as_json(row, *row.value, out) : "null";
@@ -255,7 +257,7 @@ class StreamReader final : public RowReader {
     }
 
     Job& job_;
-    const bool reads_columns_;
+    const bool reads_columns_, reads_events_;
     record::StreamPtr stream_;
     target::Relation relation_;
     std::unique_ptr<query::EventReader> events_;

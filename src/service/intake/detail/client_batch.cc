@@ -81,7 +81,7 @@ Step Decoder::find_topic(Work& work) {
 
 Step Decoder::decode_batch(Work& work) {
     const record::Schema& schema = work.stream->schema;
-    if (const std::size_t limit = sql::max_message_bytes(schema); work.body.size() > limit)
+    if (const std::size_t limit = sql::max_message_bytes(schema); work.body.size() > limit && !work.is_copied)
         return refuse_size(work, "the batch has", limit, " bytes (max.message.bytes)");
     const auto read = record::read_batch(work.body);
     if (!read) return refuse_records(work, read.error().detail);
@@ -127,14 +127,15 @@ Step Decoder::check_records(Work& work, std::unique_ptr<replica::ClientBatch> ba
     shard::Handle& shard = parts_.catalog.shard_of(*work.stream);
     const std::int64_t now = now_ms(shard);
     const bool keeps_times = has_record_time(schema) && !sql::uses_append_time(schema);
-    if (schema.keeps_all() && keeps_times && batch->max_time_ms > now + schema.max_future_ms) {
+    const bool is_ahead = batch->max_time_ms > now + schema.max_future_ms;
+    if (schema.keeps_all() && keeps_times && is_ahead && !work.is_copied) {
         return refuse_records(work,
                               "a timestamp is more than " + record::format_duration(schema.max_future_ms) +
                                   " ahead of the server's clock (message.timestamp.after.max.ms)",
                               BatchFault::invalid_timestamp);
     }
     record::EventsPtr events = events_.take();
-    if (schema.keeps_all() && keeps_times && schema.dedup_key.empty() && batch->min_time_ms >= 0) {
+    if (schema.keeps_all() && keeps_times && schema.dedup_key.empty() && batch->min_time_ms >= 0 && !is_ahead) {
         (void)std::exchange(batch->reader, {});  // frees what was inflated
         events->reset(schema);
         events->reader = record::reader_of(schema);

@@ -1,18 +1,35 @@
 #include "target/files/data_file.h"
 
+#include "base/ascii.h"
 #include "record/time.h"
 #include "target/values.h"
 
+#include <algorithm>
 #include <array>
+#include <set>
+#include <string_view>
 
 namespace weir::target {
 namespace {
 
 constexpr std::int64_t ms_a_day = 86'400'000;
-constexpr std::uint64_t data_bytes_max = 128'000'000;
+constexpr std::size_t data_bytes_max = 128'000'000;
 constexpr std::size_t open_days_max = 64;
 constexpr std::int64_t time_ms_max = 253'402'300'800'000;          // the year 10000
 constexpr std::int64_t exact_integer_max = std::int64_t{1} << 53;  // in a double
+
+// Iceberg's metadata columns, which Spark refuses in a table, and the name of our partition field.
+constexpr auto iceberg_names = std::to_array<std::string_view>(
+    {"_file", "_pos", "_deleted", "_spec_id", "_partition", "_change_type", "_change_ordinal", "_commit_snapshot_id",
+     "_row_id", "_last_updated_sequence_number", "_day"});
+
+// Readers take a folder's key for a column. It never changes, because a range that is repeated needs the same path.
+std::string day_key(const Sink& sink) {
+    std::string key = "day";
+    while (sink.created_in >= Format::v4 && std::ranges::count(sink.first_columns, key, lower_ascii) > 0)
+        key.insert(0, "event_");
+    return key;
+}
 
 // The columns of a view can hold any value.
 bool fits_column(Type type, const store::Value& value) {
@@ -30,22 +47,41 @@ std::int32_t day_number(std::int64_t time_ms) {
 
 }  // namespace
 
-std::string DataFile::folder() const {
-    return "day=" + (day ? record::format_rfc3339(*day * ms_a_day).substr(0, 10) : "null");
-}
-
-std::vector<parquet::Field> fields_of(const Relation& relation, FileFormat format) {
+std::vector<parquet::Field> fields_of(const Sink& sink, const std::function<bool(const std::string&)>& is_in_table) {
     using enum parquet::Type;
-    const bool is_iceberg = format == FileFormat::iceberg;
+    const Relation& relation = sink.relation;
+    const bool is_iceberg = sink.format == FileFormat::iceberg;
     const parquet::Type time = is_iceberg ? timestamp_us : timestamp_ms;
     const std::array by_type{text, int64, real, real, boolean, time, is_iceberg ? text : json, blob};
-    std::vector<parquet::Field> fields;
-    fields.reserve(relation.columns.size() + 3);
+    // What is written already keeps its name, until somebody renames it in the table.
+    const auto choose = [&](const std::string& plain, const std::string& safe) {
+        if (is_in_table && is_in_table(safe)) return safe;
+        return sink.created_in < Format::v4 || (is_in_table && is_in_table(plain)) ? plain : safe;
+    };
+    std::vector<parquet::Field> added;
+    if (relation.kind == Relation::Kind::events) {
+        added = {{is_iceberg ? choose("_partition", "_stream_partition") : "_partition", int32}, {"_offset", int64}};
+        if (!relation.time_column) added.push_back({"_time", time});
+    }
+    std::set<std::string> taken;
     for (const Column& column : relation.columns)
-        fields.push_back({column.name, by_type.at(static_cast<std::size_t>(column.type))});
-    if (relation.kind != Relation::Kind::events) return fields;
-    fields.insert(fields.end(), {{"_partition", int32}, {"_offset", int64}});
-    if (!relation.time_column) fields.push_back({"_time", time});
+        taken.insert(lower_ascii(column.name));
+    std::vector<parquet::Field> fields;
+    fields.reserve(relation.columns.size() + added.size());
+    for (const Column& column : relation.columns) {
+        const std::string lower = lower_ascii(column.name);
+        const bool is_added = std::ranges::count(added, lower, &parquet::Field::name) > 0;
+        const bool is_reserved = is_iceberg ? std::ranges::count(iceberg_names, lower) > 0 : lower == day_key(sink);
+        std::string name = column.name;
+        if (is_added || is_reserved) {
+            std::string own = (name.starts_with('_') ? "_own" : "_own_") + name;
+            while (!taken.insert(lower_ascii(own)).second)
+                own.insert(0, "_own");
+            name = is_added ? own : choose(name, own);
+        }
+        fields.push_back({std::move(name), by_type.at(static_cast<std::size_t>(column.type))});
+    }
+    fields.insert(fields.end(), added.begin(), added.end());
     return fields;
 }
 
@@ -105,11 +141,15 @@ void DataFiles::add_parquet_row(parquet::Writer& writer, const Row& row) const {
     writer.end_row();
 }
 
-bool DataFiles::is_full() const {
-    std::uint64_t bytes = 0;
+std::size_t DataFiles::held_bytes() const {
+    std::size_t bytes = 0;
     for (const auto& [day, open] : days_)
         bytes += open.parquet ? open.parquet->bytes() : open.file.bytes.size();
-    return bytes >= data_bytes_max || days_.size() >= open_days_max;
+    return bytes;
+}
+
+bool DataFiles::is_full() const {
+    return held_bytes() >= data_bytes_max || days_.size() >= open_days_max;
 }
 
 std::vector<DataFile> DataFiles::take() {
@@ -117,11 +157,14 @@ std::vector<DataFile> DataFiles::take() {
     files.reserve(days_.size());
     for (auto& [day, open] : days_) {
         open.file.day = day;
+        open.file.folder =
+            day_key(sink_) + '=' + (day ? record::format_rfc3339(*day * ms_a_day).substr(0, 10) : "null");
         if (open.parquet) {
             open.parquet->finish();
             open.file.bytes = open.parquet->take();
             open.file.statistics = open.parquet->statistics();
         }
+        open.file.size = std::ssize(open.file.bytes);
         files.push_back(std::move(open.file));
     }
     days_.clear();

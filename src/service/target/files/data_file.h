@@ -5,7 +5,9 @@
 #include "parquet/writer.h"
 #include "target/target.h"
 
+#include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -18,15 +20,17 @@ namespace weir::target {
 
 struct DataFile {
     std::optional<std::int32_t> day;  // since 1970; nullopt: the rows' time is NULL
+    std::string folder;               // "day=2026-01-31"
     std::string bytes;
+    std::int64_t size = 0;  // of the bytes, also once they are moved away
     std::int64_t rows = 0;
     std::vector<parquet::ColumnStatistics> statistics;  // by field
-
-    std::string folder() const;  // "day=2026-01-31"
 };
 
-// The relation's columns. Events also have _partition and _offset, and _time if they have no event time.
-std::vector<parquet::Field> fields_of(const Relation& relation, FileFormat format);
+// The relation's columns. Events also have their partition and offset, and _time if they have no event time. A column
+// whose name means something else to readers gets the prefix _own. `is_in_table`: an Iceberg table has that column.
+std::vector<parquet::Field> fields_of(const Sink& sink,
+                                      const std::function<bool(const std::string&)>& is_in_table = nullptr);
 
 class DataFiles {
   public:
@@ -35,6 +39,7 @@ class DataFiles {
 
     // All rows or none. Errors: invalid_argument (a value does not fit its column's type).
     Status add(std::span<const Row> rows);
+    std::size_t held_bytes() const;
     bool is_full() const;
     std::vector<DataFile> take();
 

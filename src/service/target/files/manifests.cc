@@ -1,17 +1,17 @@
 #include "target/files/manifests.h"
 
-#include "base/varint.h"
+#include "base/encodings.h"
 #include "base/wire.h"
+#include "target/files/avro_file.h"
+
+#include <nlohmann/json.hpp>
 
 #include <algorithm>
+#include <array>
 #include <utility>
 
 namespace weir::target {
 namespace {
-
-constexpr std::string_view avro_magic = "Obj\x01";
-constexpr std::string_view avro_sync = "\x8f\x1b\xe2weirhouse\xc4\x5d\x97\x31";
-static_assert(avro_sync.size() == 16);
 
 enum EntryStatus : std::uint8_t { entry_existing = 0, entry_added = 1 };
 
@@ -70,59 +70,38 @@ std::string manifest_list_schema() {
          avro_field("partitions", avro_optional(R"({"type":"array","element-id":508,"items":)" + summary + '}'), 507)});
 }
 
-struct AvroOut {
-    AvroOut& number(std::int64_t value) {
-        append_zigzag(out, value);
-        return *this;
+// The numbers of a manifest list's record by field id, in the order of manifest_list_schema().
+constexpr auto listed_numbers =
+    std::to_array<std::pair<int, std::int64_t Manifest::*>>({{501, &Manifest::bytes},
+                                                             {502, &Manifest::spec},
+                                                             {517, &Manifest::content},
+                                                             {515, &Manifest::sequence},
+                                                             {516, &Manifest::min_sequence},
+                                                             {503, &Manifest::snapshot},
+                                                             {504, &Manifest::added_files},
+                                                             {505, &Manifest::existing_files},
+                                                             {506, &Manifest::deleted_files},
+                                                             {512, &Manifest::added_rows},
+                                                             {513, &Manifest::existing_rows},
+                                                             {514, &Manifest::deleted_rows}});
+
+// `names`: of the fields, by id. Writers differ in them. Throws what the JSON library throws.
+Manifest listed_manifest(const nlohmann::json& record, std::map<int, std::string>& names) {
+    Manifest one;
+    one.uri = record.at(names[500]);
+    for (const auto& [id, number] : listed_numbers)
+        one.*number = record.at(names[id]);
+    const auto partitions = record.find(names[507]);
+    if (partitions == record.end() || partitions->is_null()) return one;
+    std::vector<PartitionSummary>& summaries = one.partitions.emplace();
+    for (const nlohmann::json& field : *partitions) {
+        const auto bound = [&field](const char* name) -> std::optional<std::string> {
+            const nlohmann::json value = field.value(name, nlohmann::json());
+            return value.is_null() ? std::nullopt : bytes_of_base64(value.get<std::string>());
+        };
+        summaries.push_back({field.at("contains_null"), bound("lower_bound"), bound("upper_bound")});
     }
-    AvroOut& bytes(std::string_view value) {
-        number(static_cast<std::int64_t>(value.size())).out += value;
-        return *this;
-    }
-    AvroOut& present(bool is_present = true) { return number(is_present ? 1 : 0); }  // the branch of ["null", T]
-
-    std::string out;
-};
-
-struct AvroIn {
-    std::int64_t number() { return read_zigzag(in); }
-    std::string_view bytes() { return in.take(static_cast<std::size_t>(number())); }
-
-    WireReader in;
-};
-
-std::string avro_file(const std::string& schema, std::map<std::string, std::string> metadata,
-                      const std::vector<std::string>& records) {
-    metadata.insert({{"avro.schema", schema}, {"avro.codec", "null"}, {"format-version", "2"}});
-    AvroOut file{std::string(avro_magic)};
-    file.number(static_cast<std::int64_t>(metadata.size()));
-    for (const auto& [key, value] : metadata)
-        file.bytes(key).bytes(value);
-    file.number(0).out += avro_sync;
-    for (const std::string& record : records)
-        file.number(1).bytes(record).out += avro_sync;
-    return std::move(file.out);
-}
-
-Error foreign_manifest() {
-    return {Errc::corrupt, "it is damaged, or another program wrote it"};
-}
-
-Result<std::vector<std::string_view>> avro_records(std::string_view bytes) {
-    AvroIn file{WireReader(bytes)};
-    if (file.in.take(avro_magic.size()) != avro_magic) return foreign_manifest();
-    for (std::int64_t left = file.number(); left > 0 && file.in.ok(); left--) {
-        file.bytes();
-        file.bytes();
-    }
-    if (file.number() != 0 || file.in.take(avro_sync.size()) != avro_sync) return foreign_manifest();
-    std::vector<std::string_view> records;
-    while (!file.in.at_end()) {
-        if (file.number() != 1) return foreign_manifest();
-        records.push_back(file.bytes());
-        if (records.back().empty() || file.in.take(avro_sync.size()) != avro_sync) return foreign_manifest();
-    }
-    return records;
+    return one;
 }
 
 }  // namespace
@@ -139,7 +118,7 @@ void ManifestWriter::add(const DataFile& file, const std::string& uri, const std
     entry.present().number(listed_.sequence).present().number(listed_.sequence);
     entry.number(0).bytes(uri).bytes("PARQUET").present(file.day.has_value());
     if (file.day) entry.number(*file.day);
-    entry.number(file.rows).number(static_cast<std::int64_t>(file.bytes.size()));
+    entry.number(file.rows).number(file.size);
     using Statistics = parquet::ColumnStatistics;
     for (const auto count : {&Statistics::values, &Statistics::nulls}) {
         entry.present();
@@ -157,29 +136,44 @@ void ManifestWriter::add(const DataFile& file, const std::string& uri, const std
     entries_.push_back(std::move(entry.out));
     listed_.added_files++;
     listed_.added_rows += file.rows;
-    listed_.has_null_day |= !file.day;
-    listed_.first_day = std::min(listed_.first_day, file.day.value_or(INT32_MAX));
-    listed_.last_day = std::max(listed_.last_day, file.day.value_or(INT32_MIN));
+    note_day(file.day);
+}
+
+void ManifestWriter::note_day(std::optional<std::int32_t> day) {
+    has_null_day_ |= !day;
+    first_day_ = std::min(first_day_, day.value_or(INT32_MAX));
+    last_day_ = std::max(last_day_, day.value_or(INT32_MIN));
 }
 
 Status ManifestWriter::merge(const Manifest& earlier, std::string_view bytes) {
-    const std::vector<std::string_view> records = TRY(avro_records(bytes));
-    if (std::ssize(records) != earlier.added_files + earlier.existing_files) return foreign_manifest();
-    for (const std::string_view record : records)
-        entries_.emplace_back(record).front() = entry_existing;
+    const AvroFile file = TRY(AvroFile::open(bytes));
+    const auto is_one_entry = [](const AvroFile::Block& block) { return block.count == 1 && !block.bytes.empty(); };
+    if (file.codec != "null" || file.schema != manifest_schema() || !std::ranges::all_of(file.blocks, is_one_entry) ||
+        std::ssize(file.blocks) != earlier.added_files + earlier.existing_files || !earlier.partitions)
+        return Error{Errc::corrupt, "it does not have the entries that its list names"};
+    for (const AvroFile::Block& block : file.blocks)
+        entries_.emplace_back(block.bytes).front() = entry_existing;
     listed_.min_sequence = std::min(listed_.min_sequence, earlier.min_sequence);
-    listed_.existing_files += std::ssize(records);
+    listed_.existing_files += std::ssize(file.blocks);
     listed_.existing_rows += earlier.added_rows + earlier.existing_rows;
-    listed_.has_null_day |= earlier.has_null_day;
-    listed_.first_day = std::min(listed_.first_day, earlier.first_day);
-    listed_.last_day = std::max(listed_.last_day, earlier.last_day);
+    for (const PartitionSummary& days : *earlier.partitions) {
+        if (days.has_null) note_day(std::nullopt);
+        if (days.lower) note_day(WireReader(*days.lower).i32());
+        if (days.upper) note_day(WireReader(*days.upper).i32());
+    }
     return {};
 }
 
 std::string ManifestWriter::finish(const std::string& uri, const std::map<std::string, std::string>& metadata) {
-    std::string file = avro_file(manifest_schema(), metadata, entries_);
+    std::string file = encode_avro_file(manifest_schema(), metadata, entries_);
     listed_.uri = uri;
     listed_.bytes = std::ssize(file);
+    PartitionSummary& days = listed_.partitions.emplace().emplace_back();
+    days.has_null = has_null_day_;
+    if (first_day_ <= last_day_) {
+        days.lower = bytes_of(lei32(first_day_));
+        days.upper = bytes_of(lei32(last_day_));
+    }
     return file;
 }
 
@@ -188,36 +182,36 @@ std::string encode_manifest_list(const std::vector<Manifest>& manifests) {
     records.reserve(manifests.size());
     for (const Manifest& one : manifests) {
         AvroOut record;
-        record.bytes(one.uri).number(one.bytes).number(0).number(0);
-        record.number(one.sequence).number(one.min_sequence).number(one.snapshot);
-        record.number(one.added_files).number(one.existing_files).number(0);
-        record.number(one.added_rows).number(one.existing_rows).number(0);
-        record.present().number(1).out += static_cast<char>(one.has_null_day);
-        const bool has_days = one.first_day <= one.last_day;
-        for (const std::int32_t day : {one.first_day, one.last_day}) {
-            record.present(has_days);
-            if (has_days) record.bytes(bytes_of(lei32(day)));
+        record.bytes(one.uri);
+        for (const auto& [id, number] : listed_numbers)
+            record.number(one.*number);
+        record.present(one.partitions.has_value());
+        if (one.partitions) {
+            for (const PartitionSummary& field : *one.partitions) {
+                record.number(1).out += static_cast<char>(field.has_null);
+                for (const std::optional<std::string>& bound : {field.lower, field.upper}) {
+                    record.present(bound.has_value());
+                    if (bound) record.bytes(*bound);
+                }
+            }
+            record.number(0);
         }
-        records.push_back(std::move(record.number(0).out));
+        records.push_back(std::move(record.out));
     }
-    return avro_file(manifest_list_schema(), {}, records);
+    return encode_avro_file(manifest_list_schema(), {{"format-version", "2"}}, records);
 }
 
 Result<std::vector<Manifest>> decode_manifest_list(std::string_view bytes) {
+    const AvroFile file = TRY(AvroFile::open(bytes));
     std::vector<Manifest> manifests;
-    for (const std::string_view text : TRY(avro_records(bytes))) {
-        AvroIn record{WireReader(text)};
-        Manifest& one = manifests.emplace_back();
-        one.uri = record.bytes();
-        std::int64_t fixed = 0;  // what encode_manifest_list() always writes alike
-        for (std::int64_t* number :
-             {&one.bytes, &fixed, &fixed, &one.sequence, &one.min_sequence, &one.snapshot, &one.added_files,
-              &one.existing_files, &fixed, &one.added_rows, &one.existing_rows, &fixed, &fixed, &fixed})
-            *number = record.number();
-        one.has_null_day = record.in.u8() != 0;
-        for (std::int32_t* day : {&one.first_day, &one.last_day})
-            if (record.number() == 1) *day = WireReader(record.bytes()).i32();
-        if (record.number() != 0 || !record.in.ok() || !record.in.at_end()) return foreign_manifest();
+    try {
+        const nlohmann::json schema = nlohmann::json::parse(file.schema);
+        std::map<int, std::string> names;
+        for (const nlohmann::json& field : schema.at("fields"))
+            names[field.at("field-id")] = field.at("name");
+        TRY(file.read([&](const nlohmann::json& record) { manifests.push_back(listed_manifest(record, names)); }));
+    } catch (const nlohmann::json::exception& failure) {
+        return Error{Errc::corrupt, failure.what()};
     }
     return manifests;
 }

@@ -13,16 +13,17 @@ namespace {
 class FilesTarget final : public Target {
   public:
     explicit FilesTarget(const Sink& sink)
-        : sink_(sink), store_(file_store(sink.connection)), files_(sink, fields_of(sink.relation, sink.format)) {}
+        : sink_(sink), store_(file_store(sink.connection)), files_(sink, fields_of(sink)) {}
 
     Result<std::optional<Position>> begin() override { return std::optional<Position>(); }
     Status write(const Batch& batch) override { return files_.add(batch.rows); }
+    std::size_t held_bytes() const override { return files_.held_bytes(); }
     bool is_full() const override { return files_.is_full(); }
 
     Status commit(const std::string& id, const Position& /*after*/) override {
         const std::string name = id + (sink_.format == FileFormat::ndjson ? ".ndjson" : ".parquet");
         for (DataFile& file : files_.take())
-            TRY(store_->put(sink_.target + '/' + file.folder() + '/' + name, std::move(file.bytes)));
+            TRY(store_->put(sink_.target + '/' + file.folder + '/' + name, std::move(file.bytes)));
         return {};
     }
 

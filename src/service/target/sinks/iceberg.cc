@@ -1,61 +1,42 @@
-// An Iceberg table (format version 2) without a catalog: append only, partitioned by day.
+// An Iceberg table (format version 2) without a catalog: we only append, partitioned by day.
 //
 //   TARGET/data/day=2026-01-31/*.parquet
 //   TARGET/metadata/vN.metadata.json     a commit is the creation of the next one, if it is absent
 //   TARGET/metadata/version-hint.text    N; readers trust it, so every start repairs it
 //
+// Iceberg's Hadoop tables commit in the same way, so other programs can compact or change the table. A commit that
+// finds a newer version is made again on top of that one, as long as the sink's position there is unchanged.
+//
 // The position is part of the commit, so each row is in the table once. Old metadata files are removed oldest first,
 // and only after a day: a run that wakes up late finds either the next name taken, or its own version gone.
-#include "base/encodings.h"
+#include "base/limits.h"
 #include "base/number_text.h"
-#include "base/wire.h"
 #include "os/clock.h"
+#include "record/inflate.h"
 #include "target/file_store.h"
 #include "target/files/data_file.h"
 #include "target/files/manifests.h"
+#include "target/files/table_metadata.h"
 #include "target/sinks/sinks.h"
 
 #include <nlohmann/json.hpp>
 
 #include <algorithm>
+#include <set>
 #include <utility>
 
 namespace weir::target {
 namespace {
 
-constexpr std::size_t snapshots_kept = 50;
 constexpr std::size_t small_manifests_max = 16;  // then they are merged
 constexpr std::int64_t small_manifest_bytes = 2 << 20;
 constexpr std::int64_t metadata_kept_ms = 86'400'000;
+constexpr std::size_t metadata_bytes_max = 64 * limits::mib;
 constexpr std::int64_t commit_us_max = 60'000'000;
+constexpr int commit_attempts_max = 10;
 
-// Properties of the table, and members of a snapshot's summary.
 constexpr const char* expired_files_property = "weir.expired-files";  // no longer needed from this version on
-constexpr const char* merged_manifests_member = "weir.merged-manifests";
-constexpr const char* position_member = "weir.position";
-
-const char* iceberg_type(parquet::Type type) {
-    using enum parquet::Type;
-    return type == boolean        ? "boolean"
-           : type == int32        ? "int"
-           : type == int64        ? "long"
-           : type == real         ? "double"
-           : type == timestamp_us ? "timestamptz"
-           : type == blob         ? "binary"
-                                  : "string";
-}
-
-std::string random_uuid() {
-    std::string bytes;
-    WireWriter(bytes).u64(os::random_u64());
-    WireWriter(bytes).u64(os::random_u64());
-    std::string uuid = to_hex(bytes);
-    uuid[12] = '4';
-    uuid[16] = '8';
-    for (const std::size_t at : {20U, 16U, 12U, 8U})
-        uuid.insert(at, "-");
-    return uuid;
-}
+constexpr const char* position_member = "weir.position";              // of a snapshot's summary
 
 class IcebergTarget final : public Target {
   public:
@@ -63,7 +44,7 @@ class IcebergTarget final : public Target {
         : sink_(sink),
           store_(file_store(sink.connection)),
           folder_(sink.target + "/metadata/"),
-          fields_(fields_of(sink.relation, sink.format)) {}
+          table_(TableMetadata::of_new_table(store_->uri(sink.target))) {}
 
     Result<std::optional<Position>> begin() override {
         TRY(guarded([this] { return open_table(); }));
@@ -72,9 +53,25 @@ class IcebergTarget final : public Target {
     }
 
     Status write(const Batch& batch) override { return files_->add(batch.rows); }
+    std::size_t held_bytes() const override { return files_->held_bytes(); }
     bool is_full() const override { return files_->is_full(); }
+
     Status commit(const std::string& id, const Position& after) override {
-        return guarded([&] { return append(id, after); });
+        std::vector<DataFile> files = files_->take();
+        std::vector<std::string> uris;
+        for (DataFile& file : files) {
+            const std::string path =
+                sink_.target + "/data/" + file.folder + '/' + id + '-' + std::to_string(sink_.run) + ".parquet";
+            uris.push_back(store_->uri(path));
+            TRY(store_->put(path, std::move(file.bytes)));
+        }
+        return guarded([&]() -> Status {
+            for (int attempt = 0; attempt < commit_attempts_max; attempt++) {
+                if (!TRY(is_current())) TRY(follow_others());
+                if (TRY(append(files, uris, after))) return remove_old_versions();
+            }
+            return table_is_busy();
+        });
     }
 
   private:
@@ -93,139 +90,145 @@ class IcebergTarget final : public Target {
     Error unusable(const std::string& why) const {
         return {Errc::unsupported, "the Iceberg table " + store_->uri(sink_.target) + ' ' + why};
     }
-    std::string version_path(std::int64_t version) const {
-        return folder_ + 'v' + std::to_string(version) + ".metadata.json";
+    Error table_is_busy() const {
+        return {Errc::conflict, unusable("is changed by others so often that the sink cannot commit").detail};
+    }
+    std::string version_path(std::int64_t version, bool is_gzip = false) const {
+        return folder_ + 'v' + std::to_string(version) + (is_gzip ? ".gz" : "") + ".metadata.json";
     }
     std::string path_of(const std::string& uri) const { return folder_ + uri.substr(uri.rfind('/') + 1); }
     std::string position_property() const { return std::string(position_member) + '.' + sink_.epoch; }
+    std::string run_property() const { return "weir.run." + sink_.id + '.' + std::to_string(sink_.log); }
 
-    Status open_table() {
+    Result<std::optional<std::string>> get_if_there(const std::string& path) {
+        Result<std::string> bytes = store_->get(path);
+        if (!bytes && bytes.error().code == Errc::not_found) return std::optional<std::string>();
+        return std::optional(TRY(std::move(bytes)));
+    }
+
+    Result<std::optional<std::string>> read_version(std::int64_t version) {
+        if (std::optional<std::string> text = TRY(get_if_there(version_path(version)))) return text;
+        const std::optional<std::string> packed = TRY(get_if_there(version_path(version, true)));
+        if (!packed) return packed;
+        Result<std::string> text = record::gunzip(*packed, metadata_bytes_max);
+        if (!text) return unusable("has a damaged file " + version_path(version, true));
+        return std::optional(std::move(text).value());
+    }
+
+    Result<std::vector<Manifest>> read_list(const std::string& uri) {
+        auto read = decode_manifest_list(TRY(store_->get(path_of(uri))));
+        if (!read) return unusable("has a manifest list that cannot be read, " + uri + ": " + read.error().detail);
+        return read;
+    }
+
+    Status read_newest_version() {
+        checked_us_ = clock_.elapsed_us();
+        version_ = 0;
+        oldest_ = INT64_MAX;
         TRY(store_->list(folder_ + 'v', [this](const StoredFile& file) {
             const std::int64_t version =
                 leading_number<std::int64_t>(std::string_view(file.path).substr(folder_.size() + 1));
-            if (file.path != version_path(version)) return Status();
+            if (file.path != version_path(version) && file.path != version_path(version, true)) return Status();
             version_ = std::max(version_, version);
             oldest_ = std::min(oldest_, version);
             return Status();
         }));
+        manifests_.clear();
         if (version_ == 0) {
-            create_table();
+            table_ = TableMetadata::of_new_table(store_->uri(sink_.target));
             oldest_ = 1;
-        } else {
-            table_ = Json::parse(TRY(store_->get(version_path(version_))));
-            TRY(read_manifests());
+            return {};
         }
-        position_ = table_.at("properties").value(position_property(), "");
-        const bool is_changed = TRY(match_schema());
-        return is_changed ? publish() : write_hint();
-    }
-
-    void create_table() {
-        table_ =
-            Json::parse(R"({"format-version": 2, "last-sequence-number": 0, "last-updated-ms": 0, "last-column-id": 0,
-            "current-schema-id": -1, "schemas": [], "default-spec-id": 0, "last-partition-id": 1000,
-            "default-sort-order-id": 0, "sort-orders": [{"order-id": 0, "fields": []}], "properties": {},
-            "current-snapshot-id": -1, "snapshots": [], "snapshot-log": [], "refs": {}})");
-        table_["table-uuid"] = random_uuid();
-        table_["location"] = store_->uri(sink_.target);
-    }
-
-    Status read_manifests() {
-        if (table_.at("location") != store_->uri(sink_.target)) return unusable("was moved here from another place");
-        const Json& snapshots = table_.at("snapshots");
-        if (snapshots.empty()) return {};
-        auto read = decode_manifest_list(TRY(store_->get(path_of(snapshots.back().at("manifest-list")))));
-        if (!read || snapshots.back().at("snapshot-id") != table_.at("current-snapshot-id"))
-            return unusable("was changed by another program; only sinks may write to it");
-        manifests_ = std::move(read).value();
+        std::optional<std::string> text = TRY(read_version(version_));
+        if (!text) return table_is_busy();
+        text_ = std::move(*text);
+        table_ = TableMetadata(text_);
+        if (const Status usable = table_.check(store_->uri(sink_.target)); !usable)
+            return unusable(usable.error().detail);
+        if (const std::string list = table_.current_list(); !list.empty()) manifests_ = TRY(read_list(list));
+        // A manifest that only names deleted files matters only to the snapshot that deleted them.
+        std::erase_if(manifests_, [](const Manifest& one) { return one.added_files + one.existing_files == 0; });
         return {};
     }
 
-    // Gives the fields their ids, by name. True: the table got a new schema.
-    Result<bool> match_schema() {
-        Json columns = table_.at("schemas").empty() ? Json::array() : table_.at("schemas").back().at("fields");
-        const std::size_t known = columns.size();
-        for (parquet::Field& field : fields_) {
-            const auto at = std::find_if(columns.begin(), columns.end(),
-                                         [&](const Json& one) { return one.at("name") == field.name; });
-            if (at != columns.end() && at->at("type") != iceberg_type(field.type))
-                return unusable("has another type in the column " + field.name);
-            if (at != columns.end()) {
-                field.id = at->at("id");
-                continue;
-            }
-            field.id = table_.at("last-column-id").get<std::int32_t>() + 1;
-            table_["last-column-id"] = field.id;
-            columns.push_back(
-                {{"id", field.id}, {"name", field.name}, {"required", false}, {"type", iceberg_type(field.type)}});
+    Status open_table() {
+        for (int attempt = 0; attempt < commit_attempts_max; attempt++) {
+            TRY(read_newest_version());
+            if (leading_number<std::uint64_t>(table_.property(run_property())) > sink_.run) return superseded();
+            position_ = table_.property(position_property());
+            fields_ = fields_of(sink_, [this](const std::string& name) { return table_.has_column(name); });
+            const Result<bool> is_changed =
+                table_.match_schema(fields_, sink_.relation.time_column.value_or(fields_.size() - 1));
+            if (!is_changed) return unusable(is_changed.error().detail);
+            // Hadoop keeps a checksum beside each local file that it writes, and would refuse our next hint.
+            if (sink_.connection.kind == connection::Kind::folder)
+                TRY(store_->remove(folder_ + ".version-hint.text.crc"));
+            if (!is_changed.value()) return write_hint();
+            if (TRY(publish())) return {};
         }
-        const parquet::Field& time = fields_[sink_.relation.time_column.value_or(fields_.size() - 1)];
-        const Json day{{"name", "_day"}, {"transform", "day"}, {"source-id", time.id}, {"field-id", 1000}};
-        const Json specs = Json::array({Json{{"spec-id", 0}, {"fields", Json::array({day})}}});
-        if (table_.value("partition-specs", specs) != specs)
-            return unusable("is not partitioned by the day of " + time.name);
-        table_["partition-specs"] = specs;
-        if (columns.size() == known) return false;
-        const int id = table_.at("current-schema-id").get<int>() + 1;
-        table_["schemas"].push_back({{"type", "struct"}, {"schema-id", id}, {"fields", std::move(columns)}});
-        table_["current-schema-id"] = id;
-        return true;
+        return table_is_busy();
     }
 
-    Status append(const std::string& id, const Position& after) {
+    // The text is compared too: on a local disk, Hadoop's commit can replace one that came just before it.
+    Result<bool> is_current() {
+        checked_us_ = clock_.elapsed_us();
+        if (text_.empty() || TRY(read_version(version_)) != text_) return false;
+        return !TRY(read_version(version_ + 1));
+    }
+
+    // The files that wait for their commit must still fit the table.
+    Status follow_others() {
+        const std::string position = position_;
+        const std::vector<parquet::Field> fields = fields_;
+        TRY(open_table());
+        if (position_ != position) return superseded();
+        if (std::ranges::equal(fields, fields_, {}, &parquet::Field::id, &parquet::Field::id)) return {};
+        return Error{Errc::recovering, "the table's columns were changed"};
+    }
+
+    // False: somebody else has committed first.
+    Result<bool> append(const std::vector<DataFile>& files, const std::vector<std::string>& uris,
+                        const Position& after) {
         const auto snapshot = static_cast<std::int64_t>(os::random_u64() >> 1);
-        const std::int64_t sequence = table_.at("last-sequence-number").get<std::int64_t>() + 1;
+        const std::int64_t sequence = table_.next_sequence();
         const std::string name = std::to_string(sequence) + '-' + std::to_string(snapshot);  // no other run has it
         ManifestWriter manifest(snapshot, sequence);
-        for (DataFile& file : files_->take()) {
-            const std::string path =
-                sink_.target + "/data/" + file.folder() + '/' + id + '-' + std::to_string(sink_.run) + ".parquet";
-            manifest.add(file, store_->uri(path), fields_);
-            TRY(store_->put(path, std::move(file.bytes)));
-        }
-        const Json merged = TRY(merge_small_manifests(manifest));
+        for (std::size_t at = 0; at < files.size(); at++)
+            manifest.add(files[at], uris[at], fields_);
+        TRY(merge_small_manifests(manifest));
         const std::string manifest_path = folder_ + "manifest-" + name + ".avro",
                           list_path = folder_ + "snap-" + name + ".avro";
-        TRY(store_->put(manifest_path,
-                        manifest.finish(store_->uri(manifest_path),
-                                        {{"schema", table_.at("schemas").back().dump()},
-                                         {"schema-id", table_.at("current-schema-id").dump()},
-                                         {"partition-spec", table_.at("partition-specs").at(0).at("fields").dump()},
-                                         {"partition-spec-id", "0"},
-                                         {"content", "data"}})));
+        TRY(store_->put(manifest_path, manifest.finish(store_->uri(manifest_path), table_.manifest_metadata())));
         manifests_.push_back(manifest.listed());
         TRY(store_->put(list_path, encode_manifest_list(manifests_)));
 
-        Json summary = totals();
-        summary[position_member] = table_["properties"][position_property()] = after.text();
-        if (!merged.empty()) summary[merged_manifests_member] = merged.dump();
-        add_snapshot({{"snapshot-id", snapshot},
-                      {"sequence-number", sequence},
-                      {"manifest-list", store_->uri(list_path)},
-                      {"schema-id", table_.at("current-schema-id")},
-                      {"summary", std::move(summary)}});
-        TRY(publish());
-        return remove_old_versions();
+        table_.add_snapshot(snapshot, store_->uri(list_path), summary(after), clock_.wall_ms());
+        table_.set_property(position_property(), after.text());
+        table_.set_property(run_property(), std::to_string(sink_.run));
+        TRY(expire_snapshots());
+        if (!TRY(publish())) return false;
+        position_ = after.text();
+        return true;
     }
 
-    // Returns those that `manifest` takes the place of.
-    Result<Json> merge_small_manifests(ManifestWriter& manifest) {
-        const auto is_small = [](const Manifest& one) { return one.bytes < small_manifest_bytes; };
-        Json merged = Json::array();
-        if (static_cast<std::size_t>(std::ranges::count_if(manifests_, is_small)) < small_manifests_max) return merged;
+    Status merge_small_manifests(ManifestWriter& manifest) {
+        const auto is_small = [this](const Manifest& one) {  // and ours
+            return one.bytes < small_manifest_bytes && path_of(one.uri).starts_with(folder_ + "manifest-");
+        };
+        if (static_cast<std::size_t>(std::ranges::count_if(manifests_, is_small)) < small_manifests_max) return {};
         for (const Manifest& one : manifests_) {
             if (!is_small(one)) continue;
             const std::string bytes = TRY(store_->get(path_of(one.uri)));
             if (!manifest.merge(one, bytes)) return unusable("has a damaged manifest: " + one.uri);
-            merged.push_back(one.uri);
         }
         std::erase_if(manifests_, is_small);
-        return merged;
+        return {};
     }
 
-    Json totals() const {
+    Json summary(const Position& after) const {
         std::int64_t files = 0, rows = 0;
         for (const Manifest& one : manifests_) {
+            if (one.content != 0) continue;
             files += one.added_files + one.existing_files;
             rows += one.added_rows + one.existing_rows;
         }
@@ -233,53 +236,64 @@ class IcebergTarget final : public Target {
                 {"added-data-files", std::to_string(manifests_.back().added_files)},
                 {"added-records", std::to_string(manifests_.back().added_rows)},
                 {"total-data-files", std::to_string(files)},
-                {"total-records", std::to_string(rows)}};
+                {"total-records", std::to_string(rows)},
+                {position_member, after.text()}};
     }
 
-    std::int64_t next_time_ms() { return std::max(clock_.wall_ms(), table_.at("last-updated-ms").get<std::int64_t>()); }
-
-    void add_snapshot(Json snapshot) {
-        Json &snapshots = table_.at("snapshots"), &history = table_.at("snapshot-log");
-        snapshot["timestamp-ms"] = table_["last-updated-ms"] = next_time_ms();
-        if (!snapshots.empty()) snapshot["parent-snapshot-id"] = table_.at("current-snapshot-id");
-        table_["current-snapshot-id"] = snapshot["snapshot-id"];
-        table_["last-sequence-number"] = snapshot["sequence-number"];
-        table_["refs"]["main"] = {{"snapshot-id", snapshot["snapshot-id"]}, {"type", "branch"}};
-        history.push_back({{"snapshot-id", snapshot["snapshot-id"]}, {"timestamp-ms", snapshot["timestamp-ms"]}});
-        snapshots.push_back(std::move(snapshot));
-        if (snapshots.size() <= snapshots_kept) return;
-        // The manifests that the oldest snapshot merged belong only to snapshots before it, which have expired.
-        Json expired = Json::parse(snapshots.at(0).at("summary").value(merged_manifests_member, "[]"));
-        expired.push_back(snapshots.at(0).at("manifest-list"));
-        table_["properties"][expired_files_property] = expired.dump();
-        snapshots.erase(0);
-        history.erase(0);
+    // Notes the metadata files that only the expired snapshots had. Data files are never removed here.
+    Status expire_snapshots() {
+        const TableMetadata::Expired expired = table_.expire_snapshots();
+        if (expired.gone.empty()) return {};
+        std::set<std::string> unused(expired.gone.begin(), expired.gone.end());
+        for (const std::string& list : expired.gone) {
+            const Result<std::vector<Manifest>> manifests = read_list(list);
+            if (!manifests && manifests.error().code == Errc::io) return manifests.error();
+            if (!manifests) continue;  // it must be able to expire although it is lost or damaged
+            for (const Manifest& one : manifests.value())
+                unused.insert(one.uri);
+        }
+        for (const std::string& list : expired.heirs) {
+            const Result<std::vector<Manifest>> manifests = read_list(list);
+            if (!manifests && manifests.error().code == Errc::io) return manifests.error();
+            if (!manifests) return {};  // nobody knows what it needs, so everything stays
+            for (const Manifest& one : manifests.value())
+                unused.erase(one.uri);
+        }
+        table_.set_property(expired_files_property, Json(unused).dump());
+        return {};
     }
 
-    Status publish() {
-        const std::int64_t began_us = clock_.elapsed_us();
-        if (version_ > 0) TRY(store_->get(version_path(version_)));
-        table_["last-updated-ms"] = next_time_ms();
-        std::string text = table_.dump();
-        if (clock_.elapsed_us() - began_us > commit_us_max)
+    // False: that version exists already.
+    Result<bool> publish() {
+        text_.clear();
+        std::string text = table_.text(clock_.wall_ms());
+        if (clock_.elapsed_us() - checked_us_ > commit_us_max)
             return Error{Errc::io, "an Iceberg commit took over a minute"};
-        const Status created = store_->put(version_path(version_ + 1), std::move(text), FileStore::Put::if_absent);
-        if (!created) return created.error().code == Errc::already_exists ? superseded() : created.error();
+        const Status created = store_->put(version_path(version_ + 1), text, FileStore::Put::if_absent);
+        if (!created && created.error().code == Errc::already_exists) return false;
+        TRY(Status(created));
+        text_ = std::move(text);
         version_++;
-        return write_hint();
+        TRY(write_hint());
+        return true;
     }
 
     Status write_hint() { return store_->put(folder_ + "version-hint.text", std::to_string(version_)); }
 
-    // A version goes a day after the next one took its place. Two at a time, to catch up.
+    // A version goes a day after the next one took its place. Several at a time, to catch up.
     Status remove_old_versions() {
-        for (int left = 2; left > 0 && oldest_ < version_ && clock_.wall_ms() >= next_removal_ms_; left--) {
-            const Json next = Json::parse(TRY(store_->get(version_path(oldest_ + 1))));
-            next_removal_ms_ = next.at("last-updated-ms").get<std::int64_t>() + metadata_kept_ms;
-            if (clock_.wall_ms() < next_removal_ms_) break;
-            for (const Json& uri : Json::parse(next.at("properties").value(expired_files_property, "[]")))
-                TRY(store_->remove(path_of(uri)));
-            TRY(store_->remove(version_path(oldest_++)));
+        for (int left = 4; left > 0 && oldest_ < version_ && clock_.wall_ms() >= next_removal_ms_; left--) {
+            if (const std::optional<std::string> text = TRY(read_version(oldest_ + 1))) {  // others remove them too
+                const TableMetadata next(*text);
+                next_removal_ms_ = next.updated_ms() + metadata_kept_ms;
+                if (clock_.wall_ms() < next_removal_ms_) break;
+                const std::string files = next.property(expired_files_property);
+                for (const Json& uri : Json::parse(files.empty() ? "[]" : files))
+                    TRY(store_->remove(path_of(uri)));
+            }
+            for (const bool is_gzip : {false, true})
+                TRY(store_->remove(version_path(oldest_, is_gzip)));
+            oldest_++;
         }
         return {};
     }
@@ -290,9 +304,11 @@ class IcebergTarget final : public Target {
     std::vector<parquet::Field> fields_;
     os::RealClock clock_;
     std::unique_ptr<DataFiles> files_;
-    Json table_;                       // the metadata of version_
+    TableMetadata table_;              // of version_
+    std::string text_;                 // its file; "": table_ has changes that were not committed
     std::vector<Manifest> manifests_;  // of its current snapshot
     std::int64_t version_ = 0, oldest_ = INT64_MAX;
+    std::int64_t checked_us_ = 0;  // when version_ was last known to be the newest
     std::int64_t next_removal_ms_ = 0;
     std::string position_;
 };

@@ -4,8 +4,11 @@
 // A document of a view carries its version in `_weir`, and no write replaces that of a later run. A deleted document
 // has no version, so for the first minutes of a run a deletion leaves a mark: an older run may still have a write on
 // its way. The marks are then removed, together with whatever older runs have written since.
+//
+// A time series collection has no unique index. There, events that may have been written are looked up first.
 #include "os/clock.h"
 #include "record/json_syntax.h"
+#include "record/time.h"
 #include "target/detail/bson.h"
 #include "target/detail/client_library.h"
 #include "target/sinks/sinks.h"
@@ -16,7 +19,9 @@
 #include <algorithm>
 #include <array>
 #include <mongoc/mongoc.h>
+#include <set>
 #include <utility>
+#include <vector>
 
 namespace weir::target {
 namespace {
@@ -83,32 +88,39 @@ std::string mongo_field(const std::string& name) {
     return name == "_id" || name == "_time" || name == "_weir" ? "_own" + name : name;
 }
 
+// A member of an event that a TIMESTAMP column has read. It becomes a BSON date.
+struct DateMember {
+    const std::vector<record::PathStep>* path = nullptr;
+    std::int64_t ms = 0;
+};
+
 // Adds JSON to a document, for nlohmann::json::sax_parse().
 class JsonToBson {
   public:
     // As the member `name`; or, if it is an object and `merges`, as the members that it has.
-    static Status add(Bson& out, std::string name, std::string_view json, bool merges) {
-        JsonToBson reader(out, std::move(name), merges);
+    static Status add(Bson& out, std::string name, std::string_view json, bool merges,
+                      std::span<const DateMember> dates = {}) {
+        JsonToBson reader(out, std::move(name), merges, dates);
         if (nlohmann::json::sax_parse(json, &reader)) return {};
         return Error{Errc::invalid_argument, "BSON cannot hold this JSON: a name has a NUL, or a number is too large"};
     }
 
-    bool null() { return added(out_.null(name_)); }
-    bool boolean(bool value) { return added(out_.boolean(name_, value)); }
-    bool number_integer(std::int64_t value) { return added(out_.integer(name_, value)); }
+    bool null() { return is_date() || added(out_.null(name_)); }
+    bool boolean(bool value) { return is_date() || added(out_.boolean(name_, value)); }
+    bool number_integer(std::int64_t value) { return is_date() || added(out_.integer(name_, value)); }
     bool number_unsigned(std::uint64_t value) {  // beyond 63 bits, text keeps the digits
-        return value > INT64_MAX ? added(out_.text(name_, std::to_string(value)))
-                                 : number_integer(static_cast<std::int64_t>(value));
+        return value > INT64_MAX ? string(std::to_string(value)) : number_integer(static_cast<std::int64_t>(value));
     }
-    bool number_float(double value, const std::string& /*text*/) { return added(out_.real(name_, value)); }
-    bool string(const std::string& value) { return added(out_.text(name_, value)); }
+    bool number_float(double value, const std::string& /*text*/) { return is_date() || added(out_.real(name_, value)); }
+    bool string(const std::string& value) { return is_date() || added(out_.text(name_, value)); }
     static bool binary(const nlohmann::json::binary_t& /*value*/) { return false; }
-    bool start_object(std::size_t /*size*/) { return (depth_++ == 0 && merges_) || added(out_.object(name_)); }
-    bool end_object() { return (--depth_ == 0 && merges_) || added(out_.end()); }
-    bool start_array(std::size_t /*size*/) { return ++depth_ > 0 && added(out_.array(name_)); }
-    bool end_array() { return depth_-- > 0 && added(out_.end()); }
+    bool start_object(std::size_t /*size*/) { return (enter(false) == 0 && merges_) || added(out_.object(name_)); }
+    bool end_object() { return (leave() == 0 && merges_) || added(out_.end()); }
+    bool start_array(std::size_t /*size*/) { return enter(true) >= 0 && added(out_.array(name_)); }
+    bool end_array() { return leave() >= 0 && added(out_.end()); }
     bool key(const std::string& name) {
-        name_ = depth_ == 1 && merges_ ? mongo_field(name) : name;
+        name_ = path_.size() == 1 && merges_ ? mongo_field(name) : name;
+        path_.back().name = name;
         return name.find('\0') == std::string::npos;
     }
     static bool parse_error(std::size_t /*at*/, const std::string& /*token*/,
@@ -117,13 +129,43 @@ class JsonToBson {
     }
 
   private:
-    JsonToBson(Bson& out, std::string name, bool merges) : out_(out), name_(std::move(name)), merges_(merges) {}
+    struct Place {
+        bool is_array = false;
+        std::int64_t index = -1;  // of the value that is being read
+        std::string name = {};
+    };
+
+    JsonToBson(Bson& out, std::string name, bool merges, std::span<const DateMember> dates)
+        : out_(out), name_(std::move(name)), merges_(merges), dates_(dates) {}
     static bool added(const Bson& /*out*/) { return true; }
+
+    // Both return the depth of the object or array itself.
+    std::ptrdiff_t enter(bool is_array) {
+        if (!path_.empty()) path_.back().index++;
+        path_.push_back({is_array});
+        return std::ssize(path_) - 1;
+    }
+    std::ptrdiff_t leave() {
+        path_.pop_back();
+        return std::ssize(path_);
+    }
+
+    // Called once for each scalar. True: it was added, as a date.
+    bool is_date() {
+        if (!path_.empty()) path_.back().index++;
+        const auto date = std::ranges::find_if(dates_, [this](const DateMember& one) {
+            return std::ranges::equal(*one.path, path_, [](const record::PathStep& step, const Place& place) {
+                return place.is_array ? step.index == place.index : step.index < 0 && step.name == place.name;
+            });
+        });
+        return date != dates_.end() && added(out_.date(name_, date->ms));
+    }
 
     Bson& out_;
     std::string name_;
     const bool merges_;
-    int depth_ = 0;
+    const std::span<const DateMember> dates_;
+    std::vector<Place> path_;
 };
 
 void add_scalar(Bson& out, std::string_view name, Type type, const store::Value& value) {
@@ -150,6 +192,7 @@ class MongoTarget final : public Target {
     Result<std::optional<Position>> begin() override {
         TRY(server_.connect(sink_.connection));
         if (sink_.relation.kind == Relation::Kind::keyed && !sink_.overwrites) TRY(check_owner());
+        if (sink_.relation.kind == Relation::Kind::events) is_time_series_ = TRY(is_time_series());
         Bson claim = command("findAndModify", "weir_sinks");
         claim.boolean("upsert", true).object("query").text("_id", sink_.id);
         add_not_newer(claim).end();
@@ -268,15 +311,68 @@ class MongoTarget final : public Target {
         return {};
     }
 
+    Result<bool> is_time_series() {
+        Bson list;  // with these options, the right to write the collection is enough
+        list.integer("listCollections", 1).boolean("nameOnly", true).boolean("authorizedCollections", true);
+        list.object("filter").text("name", sink_.target);
+        const nlohmann::json found = TRY(server_.run(list));
+        const auto type = "/cursor/firstBatch/0/type"_json_pointer;
+        return found.contains(type) && found.at(type) == "timeseries";
+    }
+
+    std::string id_of(const Row& row) const {
+        const std::string origin = row.origin.empty() ? sink_.origin : std::string(row.origin);
+        return sink_.id + '-' + origin + '-' + std::to_string(row.partition) + '-' + std::to_string(row.offset);
+    }
+
+    // The range of times lets MongoDB pass over most buckets.
+    Result<std::set<std::string>> find_written(std::span<const Row> rows) {
+        const auto times = std::ranges::minmax(rows, {}, &Row::time_ms);
+        Bson find;
+        find.text("distinct", sink_.target).text("key", "_id").object("query");
+        find.object("_time").date("$gte", times.min.time_ms).date("$lte", times.max.time_ms).end();
+        find.object("_id").array("$in");
+        for (const Row& row : rows)
+            find.text("", id_of(row));
+        std::set<std::string> ids;
+        for (const nlohmann::json& id : TRY(server_.run(find)).value("values", nlohmann::json::array()))
+            if (id.is_string()) ids.insert(id.get<std::string>());
+        return ids;
+    }
+
     Status insert(std::span<const Row> rows) {
+        const bool is_resent = !rows.front().origin.empty();
+        const bool is_in_doubt = is_time_series_ && (rows_in_doubt_ > 0 || is_resent);
+        const std::set<std::string> written = is_in_doubt ? TRY(find_written(rows)) : std::set<std::string>();
+        if (written.size() < rows.size()) {
+            if (const Status sent = insert_except(rows, written); !sent) {
+                rows_in_doubt_ = std::max(rows_in_doubt_, rows.size());  // the runner sends them again, in halves
+                return sent.error();
+            }
+        }
+        if (!is_resent) rows_in_doubt_ -= std::min(rows_in_doubt_, rows.size());
+        return {};
+    }
+
+    Status insert_except(std::span<const Row> rows, const std::set<std::string>& written) {
+        const std::vector<Column>& columns = sink_.relation.columns;
         Bson change = command("insert", sink_.target);
         change.boolean("ordered", false).array("documents");
+        std::vector<DateMember> dates;
         for (const Row& row : rows) {
-            const std::string prefix =
-                sink_.id + '-' + (row.origin.empty() ? sink_.origin : std::string(row.origin)) + '-';
-            change.object("").text("_id", prefix + std::to_string(row.partition) + '-' + std::to_string(row.offset));
-            change.date("_time", row.time_ms);
-            TRY(JsonToBson::add(change, "value", row.json, true));
+            const std::string id = id_of(row);
+            if (written.contains(id)) continue;
+            dates.clear();
+            for (std::size_t c = 0; sink_.created_in >= Format::v4 && c < columns.size(); c++) {
+                const store::Value& value = row.values[c];
+                if (columns[c].type != Type::timestamp || !columns[c].path) continue;
+                // A time with microseconds comes as text.
+                const auto ms =
+                    value.type == store::ValueType::integer ? value.integer : record::parse_rfc3339(value.text);
+                if (ms) dates.push_back({&*columns[c].path, *ms});
+            }
+            change.object("").text("_id", id).date("_time", row.time_ms);
+            TRY(JsonToBson::add(change, "value", row.json, true, dates));
             change.end();
         }
         return send(change);
@@ -328,6 +424,9 @@ class MongoTarget final : public Target {
     std::int64_t checked_us_ = INT64_MIN / 2;
     std::int64_t marks_until_us_ = 0;  // 0: no older run can write
     std::int64_t kept_before_ms_ = INT64_MAX;
+    bool is_time_series_ = false;
+    // So many of the next events may be in the collection. At first, that is the last batch of the run before.
+    std::size_t rows_in_doubt_ = Traits().rows_max;
 };
 
 }  // namespace

@@ -2,9 +2,12 @@
 //
 //   TARGET            a Redis stream of the events, or
 //   TARGET:KEY        a hash for each row of a view
-//   weir:ID           the sink's run and position
+//   weir:ID           the sink's run and position, and whether the stream or the next key existed
 //   weir:ID:rows      for each of those hashes, the pass that wrote it and its window
 //   weir:targets      the targets that sinks of views have taken
+//
+// Redis may evict any of these. Going on without the position would write events twice, and going on without one of the
+// others would lose rows, so the sink stops. Only a database that was emptied is filled again.
 #include "target/detail/redis_client.h"
 #include "target/sinks/sinks.h"
 #include "target/values.h"
@@ -12,12 +15,28 @@
 namespace weir::target {
 namespace {
 
-// ARGV: log, run, epoch.
+// Every script begins with this.
+constexpr const char* redis_read = R"lua(
+local was, reply = redis.call('HMGET', KEYS[1], 'log', 'run', 'position', 'epoch', 'filled'), ''
+local function is_filled() return redis.call('EXISTS', KEYS[2]) == 1 end
+local function evicts()
+  local stats = redis.pcall('INFO', 'stats')
+  return type(stats) == 'string' and string.find(stats, '\nevicted_keys:[1-9]') ~= nil
+end
+local function loss()
+  if not was[1] and (is_filled() or evicts()) then return 'lost ' .. KEYS[1] end
+  if was[5] == 'true' and not is_filled() and evicts() then return 'lost ' .. KEYS[2] end
+end
+)lua";
+
+// ARGV: log, run, epoch, and 'true' if a run of this epoch has been here before.
 constexpr const char* redis_claim = R"lua(
-local was = redis.call('HMGET', KEYS[1], 'log', 'run', 'epoch', 'position')
 if was[1] == ARGV[1] and tonumber(was[2]) >= tonumber(ARGV[2]) then return 'superseded' end
-local position = was[3] == ARGV[3] and was[4] or ''
-redis.call('HSET', KEYS[1], 'log', ARGV[1], 'run', ARGV[2], 'epoch', ARGV[3], 'position', position)
+local lost = ARGV[4] == 'true' and loss()
+if lost then return lost end
+local position = was[4] == ARGV[3] and was[3] or ''
+redis.call('HSET', KEYS[1], 'log', ARGV[1], 'run', ARGV[2], 'epoch', ARGV[3], 'position', position,
+           'filled', tostring(is_filled()))
 return position
 )lua";
 
@@ -30,10 +49,12 @@ return #found[2] > 0 and 'found' or found[1]
 
 // The other scripts stand between these two. ARGV: log, run, position before, position after, then their own.
 constexpr const char* redis_check = R"lua(
-local was, reply = redis.call('HMGET', KEYS[1], 'log', 'run', 'position'), ''
+local lost = loss()
+if lost then return lost end
 if was[1] ~= ARGV[1] or was[2] ~= ARGV[2] or was[3] ~= ARGV[3] then return 'superseded' end
 )lua";
-constexpr const char* redis_move = "redis.call('HSET', KEYS[1], 'position', ARGV[4]) return reply";
+constexpr const char* redis_move =
+    "redis.call('HSET', KEYS[1], 'position', ARGV[4], 'filled', tostring(is_filled())) return reply";
 
 constexpr const char* redis_add_events = "for i = 5, #ARGV do redis.call('XADD', KEYS[2], '*', 'event', ARGV[i]) end ";
 
@@ -69,7 +90,7 @@ class RedisTarget final : public Target {
     Result<std::optional<Position>> begin() override {
         TRY(client_.connect(sink_.connection));
         if (is_keyed_) TRY(take_target());
-        position_ = TRY(run(script(redis_claim).add(sink_.epoch)));
+        position_ = TRY(run(script(redis_claim).add(sink_.epoch).add(sink_.has_begun ? "true" : "false")));
         return stored_position(position_);
     }
 
@@ -113,7 +134,7 @@ class RedisTarget final : public Target {
     RedisCommand script(const std::string& text) const {
         const std::string own = "weir:" + sink_.id;
         RedisCommand command;
-        command.add("EVAL").add(text).add("2").add(own).add(is_keyed_ ? own + ":rows" : sink_.target);
+        command.add("EVAL").add(redis_read + text).add("2").add(own).add(is_keyed_ ? own + ":rows" : sink_.target);
         return command.add(std::to_string(sink_.log)).add(std::to_string(sink_.run));
     }
 
@@ -124,7 +145,12 @@ class RedisTarget final : public Target {
     Result<std::string> run(const RedisCommand& command) {
         std::string reply = TRY(client_.run(command));
         if (reply == "superseded") return superseded();
-        return reply;
+        if (!reply.starts_with("lost ")) return reply;
+        return Error{Errc::unsupported,
+                     "Redis has evicted or lost the key " + reply.substr(reply.find(' ') + 1) +
+                         ", so the sink cannot tell what was written. Set maxmemory-policy to noeviction or to a "
+                         "volatile policy. Then say where to go on: RESUME SINK " +
+                         sink_.name + " FROM NOW, FROM BEGINNING or FROM 'time'"};
     }
 
     // Different keys must get different names.
@@ -178,8 +204,14 @@ Result<std::string> test_redis(const connection::Connection& connection) {
     RedisClient client;
     TRY(client.connect(connection));
     // Deleting what is not there needs the rights that a sink needs.
-    const char* script =
-        "redis.call('HDEL', KEYS[1], 'test') return 'Redis ' .. (rawget(redis, 'REDIS_VERSION') or '')";
+    const char* script = R"lua(
+redis.call('HDEL', KEYS[1], 'test')
+local name, memory = 'Redis ' .. (rawget(redis, 'REDIS_VERSION') or ''), redis.pcall('INFO', 'memory')
+local policy = type(memory) == 'string' and string.match(memory, 'maxmemory_policy:(allkeys%S*)')
+if not policy then return name end
+return name .. '; warning: with maxmemory-policy ' .. policy .. ', Redis can evict rows and positions, ' ..
+       'and sinks then stop. Use noeviction or a volatile policy'
+)lua";
     return client.run(RedisCommand().add("EVAL").add(script).add("1").add("weir:test"));
 }
 

@@ -1,0 +1,194 @@
+#include "target/files/table_metadata.h"
+
+#include "base/encodings.h"
+#include "base/number_text.h"
+#include "base/wire.h"
+#include "os/clock.h"
+
+#include <algorithm>
+#include <set>
+#include <utility>
+
+namespace weir::target {
+namespace {
+
+constexpr std::size_t snapshots_kept_min = 50;
+constexpr std::size_t expired_at_once_max = 8;
+constexpr int day_field_id = 1000;
+
+const char* iceberg_type(parquet::Type type) {
+    using enum parquet::Type;
+    return type == boolean        ? "boolean"
+           : type == int32        ? "int"
+           : type == int64        ? "long"
+           : type == real         ? "double"
+           : type == timestamp_us ? "timestamptz"
+           : type == blob         ? "binary"
+                                  : "string";
+}
+
+std::string random_uuid() {
+    std::string bytes;
+    WireWriter(bytes).u64(os::random_u64());
+    WireWriter(bytes).u64(os::random_u64());
+    std::string uuid = to_hex(bytes);
+    uuid[12] = '4';
+    uuid[16] = '8';
+    for (const std::size_t at : {20U, 16U, 12U, 8U})
+        uuid.insert(at, "-");
+    return uuid;
+}
+
+}  // namespace
+
+TableMetadata TableMetadata::of_new_table(const std::string& location) {
+    TableMetadata table(R"({"format-version": 2, "last-sequence-number": 0, "last-updated-ms": 0, "last-column-id": 0,
+        "current-schema-id": -1, "schemas": [], "default-spec-id": 0, "partition-specs": [], "last-partition-id": 1000,
+        "default-sort-order-id": 0, "sort-orders": [{"order-id": 0, "fields": []}], "properties": {},
+        "current-snapshot-id": -1, "snapshots": [], "snapshot-log": [], "refs": {}})");
+    table.json_["table-uuid"] = random_uuid();
+    table.json_["location"] = location;
+    return table;
+}
+
+std::string TableMetadata::text(std::int64_t now_ms) {
+    json_["last-updated-ms"] = std::max(now_ms, updated_ms());
+    return json_.dump();
+}
+
+Status TableMetadata::check(const std::string& location) const {
+    if (json_.at("location") != location) return Error{Errc::unsupported, "was moved here from another place"};
+    if (json_.at("format-version") == 2) return {};
+    return Error{Errc::unsupported, "has format version " + json_.at("format-version").dump() +
+                                        ", and sinks write only version 2. Create a sink with another target"};
+}
+
+std::string TableMetadata::property(const std::string& name) const {
+    return json_.contains("properties") ? json_.at("properties").value(name, "") : "";
+}
+
+const nlohmann::json* TableMetadata::find(const char* list, const char* id_member, const nlohmann::json& id) const {
+    if (!json_.contains(list)) return nullptr;
+    for (const nlohmann::json& item : json_.at(list))
+        if (item.at(id_member) == id) return &item;
+    return nullptr;
+}
+
+const nlohmann::json& TableMetadata::schema() const {
+    static const nlohmann::json none{{"type", "struct"}, {"fields", nlohmann::json::array()}};
+    const nlohmann::json* const current = find("schemas", "schema-id", json_.at("current-schema-id"));
+    return current != nullptr ? *current : none;
+}
+
+bool TableMetadata::has_column(const std::string& name) const {
+    const nlohmann::json& columns = schema().at("fields");
+    return std::any_of(columns.begin(), columns.end(),
+                       [&](const nlohmann::json& one) { return one.at("name") == name; });
+}
+
+Result<bool> TableMetadata::match_schema(std::vector<parquet::Field>& fields, std::size_t time_field) {
+    using Json = nlohmann::json;
+    Json next = schema();
+    Json& columns = next.at("fields");
+    const std::size_t known = columns.size();
+    for (parquet::Field& field : fields) {
+        const auto at =
+            std::find_if(columns.begin(), columns.end(), [&](const Json& one) { return one.at("name") == field.name; });
+        if (at != columns.end() && at->at("type") != iceberg_type(field.type))
+            return Error{Errc::unsupported, "has another type in the column " + field.name};
+        if (at != columns.end()) {
+            field.id = at->at("id");
+            continue;
+        }
+        field.id = json_.at("last-column-id").get<std::int32_t>() + 1;
+        json_["last-column-id"] = field.id;
+        columns.push_back(
+            {{"id", field.id}, {"name", field.name}, {"required", false}, {"type", iceberg_type(field.type)}});
+    }
+    // Our files always follow spec 0, also if somebody has added another.
+    const parquet::Field& time = fields.at(time_field);
+    Json day{{"name", "_day"}, {"transform", "day"}, {"source-id", time.id}, {"field-id", day_field_id}};
+    if (json_.at("partition-specs").empty())
+        json_["partition-specs"].push_back({{"spec-id", 0}, {"fields", Json::array({day})}});
+    const Json* const spec = find("partition-specs", "spec-id", 0);
+    if (spec != nullptr && !spec->at("fields").empty()) day["name"] = spec->at("fields").at(0).at("name");
+    if (spec == nullptr || spec->at("fields") != Json::array({day}))
+        return Error{Errc::unsupported, "is not partitioned by the day of " + time.name};
+    if (columns.size() == known) return false;
+    int id = 0;
+    for (const Json& one : json_.at("schemas"))
+        id = std::max(id, one.at("schema-id").get<int>() + 1);
+    json_["current-schema-id"] = next["schema-id"] = id;
+    json_["schemas"].push_back(std::move(next));
+    return true;
+}
+
+std::map<std::string, std::string> TableMetadata::manifest_metadata() const {
+    const nlohmann::json* const spec = find("partition-specs", "spec-id", 0);
+    return {{"schema", schema().dump()},
+            {"schema-id", json_.at("current-schema-id").dump()},
+            {"partition-spec", spec != nullptr ? spec->at("fields").dump() : "[]"},
+            {"partition-spec-id", "0"},
+            {"format-version", "2"},
+            {"content", "data"}};
+}
+
+std::string TableMetadata::current_list() const {
+    const auto* const current = find("snapshots", "snapshot-id", json_.value("current-snapshot-id", nlohmann::json()));
+    return current != nullptr ? current->at("manifest-list").get<std::string>() : "";
+}
+
+void TableMetadata::add_snapshot(std::int64_t id, const std::string& list, nlohmann::json summary,
+                                 std::int64_t now_ms) {
+    const std::int64_t time_ms = std::max(now_ms, updated_ms()), sequence = next_sequence();
+    nlohmann::json snapshot{{"snapshot-id", id},       {"sequence-number", sequence},
+                            {"manifest-list", list},   {"schema-id", json_.at("current-schema-id")},
+                            {"timestamp-ms", time_ms}, {"summary", std::move(summary)}};
+    if (!current_list().empty()) snapshot["parent-snapshot-id"] = json_.at("current-snapshot-id");
+    json_["last-updated-ms"] = time_ms;
+    json_["last-sequence-number"] = sequence;
+    json_["current-snapshot-id"] = json_["refs"]["main"]["snapshot-id"] = id;
+    json_["refs"]["main"]["type"] = "branch";
+    json_["snapshot-log"].push_back({{"snapshot-id", id}, {"timestamp-ms", time_ms}});
+    json_["snapshots"].push_back(std::move(snapshot));
+}
+
+TableMetadata::Expired TableMetadata::expire_snapshots() {
+    using Json = nlohmann::json;
+    const std::size_t kept_min =
+        std::max(snapshots_kept_min, leading_number<std::size_t>(property("history.expire.min-snapshots-to-keep")));
+    Json &snapshots = json_.at("snapshots"), &history = json_.at("snapshot-log");
+    std::set<std::int64_t> named, gone, kept;
+    for (const Json& reference : json_.at("refs"))
+        named.insert(reference.at("snapshot-id").get<std::int64_t>());
+    Expired expired;
+    Json remaining = Json::array();
+    std::size_t older_count = 0;  // of those that remain: how many are older than one that is gone
+    for (std::size_t at = 0; at < snapshots.size(); at++) {
+        const std::int64_t id = snapshots[at].at("snapshot-id");
+        if (snapshots.size() - at > kept_min && !named.contains(id) && gone.size() < expired_at_once_max) {
+            gone.insert(id);
+            expired.gone.push_back(snapshots[at].at("manifest-list"));
+            older_count = remaining.size();
+        } else {
+            kept.insert(id);
+            remaining.push_back(std::move(snapshots[at]));
+        }
+    }
+    snapshots = std::move(remaining);
+    if (gone.empty()) return expired;
+    // A later snapshot has an old manifest only if its parent has it, so the first of each line stands for the rest.
+    for (std::size_t at = 0; at < snapshots.size(); at++) {
+        const Json parent = snapshots[at].value("parent-snapshot-id", Json());
+        if (at < older_count || parent.is_null() || !kept.contains(parent.get<std::int64_t>()))
+            expired.heirs.push_back(snapshots[at].at("manifest-list"));
+    }
+    // The history must have no gaps, or a query as of a time in one would get an older snapshot.
+    const auto last_gone = std::find_if(history.rbegin(), history.rend(), [&gone](const Json& entry) {
+        return gone.contains(entry.at("snapshot-id").get<std::int64_t>());
+    });
+    history.erase(history.begin(), last_gone.base());
+    return expired;
+}
+
+}  // namespace weir::target

@@ -1,0 +1,55 @@
+// One version of an Iceberg table's metadata file (table spec, version 2). Other programs change the table too, so
+// members that this class does not know stay as they are. It does no I/O.
+//
+// Every call throws nlohmann::json::exception if a member is missing or has another type.
+#pragma once
+
+#include "base/result.h"
+#include "parquet/format.h"
+
+#include <nlohmann/json.hpp>
+
+#include <cstdint>
+#include <map>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace weir::target {
+
+class TableMetadata {
+  public:
+    static TableMetadata of_new_table(const std::string& location);
+    explicit TableMetadata(std::string_view text) : json_(nlohmann::json::parse(text)) {}
+    std::string text(std::int64_t now_ms);  // of the next version
+
+    // Errors: unsupported, with the end of a sentence about the table.
+    Status check(const std::string& location) const;
+    std::int64_t updated_ms() const { return json_.at("last-updated-ms"); }
+    std::int64_t next_sequence() const { return json_.at("last-sequence-number").get<std::int64_t>() + 1; }
+    std::string property(const std::string& name) const;  // "": it is not set
+    void set_property(const std::string& name, const std::string& value) { json_["properties"][name] = value; }
+
+    bool has_column(const std::string& name) const;
+    // Gives the fields their ids, by name, and adds those that are missing. True: there were such.
+    // Errors: as check().
+    Result<bool> match_schema(std::vector<parquet::Field>& fields, std::size_t time_field);
+    std::map<std::string, std::string> manifest_metadata() const;
+
+    std::string current_list() const;  // the URI of the current snapshot's manifest list; "": there is none
+    void add_snapshot(std::int64_t id, const std::string& list, nlohmann::json summary, std::int64_t now_ms);
+
+    // URIs of manifest lists. A manifest of `gone` that none of `heirs` has is in no snapshot any more.
+    struct Expired {
+        std::vector<std::string> gone, heirs;
+    };
+    Expired expire_snapshots();
+
+  private:
+    const nlohmann::json* find(const char* list, const char* id_member, const nlohmann::json& id) const;
+    const nlohmann::json& schema() const;
+
+    nlohmann::json json_;
+};
+
+}  // namespace weir::target

@@ -1,0 +1,97 @@
+"""What single targets and the Kafka source promise: whole records, evicted keys, names, and the memory budget."""
+import base64
+import glob
+import json
+import random
+
+from harness import Server
+from kafka_port import KafkaServer, kcat
+from targets import Folder, Redis, becomes, events, settings
+from test_kafka_produce import TOPIC, batch, produce
+from test_registry import registry
+
+
+def state_of(server, name, columns="state", table="sinks"):
+    return server.sql(f"SELECT {columns} FROM sys.{table} WHERE name = '{name}'")[0]
+
+
+def test_kafka_source_stores_whole_records_once():
+    def records_of(server, topic, partition):
+        return kcat(server.kafka, "-C", "-e", "-q", "-t", topic, "-p", str(partition), "-f", "%K %k %S %s %h %T;")
+
+    with KafkaServer() as other, KafkaServer(env=settings(None, old="kafka://" + other.kafka)) as server:
+        other.sql("CREATE STREAM t " + TOPIC.format(2))
+        schema = {"type": "record", "name": "r", "fields": [{"name": "n", "type": "int"}]}
+        assert registry(server, "POST", "subjects/s/versions", {"schema": json.dumps(schema)}) == {"id": 1}
+        for name, definition in [("whole", TOPIC.format(2)),
+                                 ("strict", "(n INTEGER NOT NULL) PARTITIONS 1 ON ERROR REJECT"),
+                                 ("keyed", TOPIC.format(1) + " WITH ('cleanup.policy' = 'compact', "
+                                                             "'max.message.bytes' = '70')")]:
+            server.sql(f"CREATE STREAM {name} {definition}")
+            server.sql(f"CREATE SOURCE {name} FROM old('t') INTO {name}")
+        sent = [(b"avro", b"\0\0\0\0\1\n"), (b"gone", None), (None, b'{\n"n": 7}\n'), (b"", b""), (b"\xff", b"\r\n")]
+        for rounds in 1, 2:
+            for partition in 0, 1:
+                assert produce(other.kafka, "t", batch(sent), partition)[0] == 0
+            for name, stored in [("whole", 10), ("strict", 4), ("keyed", 8)]:
+                becomes(lambda: server.sql(f"SELECT count(*) FROM {name}"), [[stored * rounds]], name)
+                becomes(lambda: state_of(server, name, "written, refused", "sources"),
+                        [stored * rounds, (10 - stored) * rounds], "the counts of " + name)
+            if rounds == 1:
+                server.kill()
+                server.start()
+        for partition in 0, 1:
+            assert records_of(server, "whole", partition) == records_of(other, "t", partition) != b""
+        assert server.sql("SELECT n, count(*) FROM strict GROUP BY n ORDER BY n") == [[5, 4], [7, 4]]
+        assert server.sql("SELECT partition, offset FROM sys.source_errors WHERE error LIKE '%needs a key' "
+                          "ORDER BY 1, 2") == [[0, 2], [0, 7], [1, 2], [1, 7]]
+
+
+def test_redis_sink_stops_when_redis_has_evicted_its_keys():
+    with Redis() as redis, Server(env=settings(None, cache=redis.url)) as server:
+        def stops_at(number, key):
+            server.post("s", events([number]))
+            becomes(lambda: state_of(server, "r"), ["stopped"], "the sink")
+            assert f"has evicted or lost the key {key}," in state_of(server, "r", "error")[0]
+
+        assert b"warning" not in server.cli("connection", "test", "cache").stdout
+        server.sql("CREATE STREAM s (n INTEGER)")
+        server.sql("CREATE SINK r FROM s INTO cache('events')")
+        server.post("s", events(range(3)))
+        becomes(redis.numbers, [0, 1, 2], "the events")
+        redis.ask("FLUSHALL")
+        server.post("s", events([3]))
+        becomes(redis.numbers, [0, 1, 2, 3], "an emptied database")
+
+        position, = redis.ask("KEYS", "weir:*")
+        redis.ask("DEL", position)
+        stops_at(4, position)
+        assert redis.numbers() == [0, 1, 2, 3]
+        server.sql("RESUME SINK r FROM NOW")
+        server.post("s", events([5]))
+        becomes(redis.numbers, [0, 1, 2, 3, 5], "the resumed sink")
+
+        redis.ask("CONFIG", "SET", "maxmemory-policy", "allkeys-lru")
+        assert b"warning: with maxmemory-policy allkeys-lru" in server.cli("connection", "test", "cache").stdout
+        redis.ask("CONFIG", "SET", "maxmemory", "1")
+        becomes(lambda: redis.ask("DBSIZE"), 0, "evicted keys")
+        redis.ask("CONFIG", "SET", "maxmemory", "0")
+        stops_at(6, position)
+        assert redis.numbers() == []
+
+
+def test_file_sinks_share_one_memory_budget():
+    """A quarter of the memory is 16 MiB. Each sink alone could hold its 9 MB until EVERY is over."""
+    noise = random.Random(1)
+    with Folder() as files, Server(env={**settings(None, out=files.url), "WEIR_LIMITS_MEMORY": "64MiB"}) as server:
+        server.sql("CREATE STREAM s (day TEXT)")
+        for _ in range(9):
+            lines = (json.dumps({"day": "Monday", "x": base64.b64encode(noise.randbytes(75_000)).decode()}) + "\n"
+                     for _ in range(10))
+            assert server.post("s", "".join(lines))[0] == 200
+        for name in "abc":
+            server.sql(f"CREATE SINK {name} FROM s INTO out('{name}') FORMAT NDJSON EVERY 1h")
+        becomes(lambda: bool(glob.glob(files.path + "/*/event_day=*/*.ndjson")), True, "a file before EVERY is over")
+        for name in "abc":
+            server.sql(f"PAUSE SINK {name}")
+        becomes(lambda: server.metric("weir_sinks_memory_bytes"), 0, "the memory of paused sinks")
