@@ -127,7 +127,7 @@ def continues_its_flows(server, release):
 def test_released_clean_data_open_with_the_same_answers():
     opens(RELEASED, "clean", "0:81")
     opens(WITH_CLUSTERS, "clean", "0:87")
-    opens(WITH_FLOWS, "clean", "KEYED")
+    opens(WITH_FLOWS, "clean", "0:98")
 
 
 def is_refused_for_its_sqlite(release):
@@ -146,7 +146,7 @@ def test_released_killed_data_open_with_the_same_answers():
         return
     opens(RELEASED, "killed", "0:81")
     opens(WITH_CLUSTERS, "killed", "0:87", "answers.killed.json.gz")
-    opens(WITH_FLOWS, "killed", "KEYED", "answers.killed.json.gz")
+    opens(WITH_FLOWS, "killed", "0:97", "answers.killed.json.gz")
 
 
 def restores(release, keyed_at):
@@ -178,12 +178,12 @@ def starts_as_a_cluster(release, keyed_at):
 
 def test_released_backup_is_restored_with_the_same_answers():
     restores(WITH_CLUSTERS, "0:92")
-    restores(WITH_FLOWS, "KEYEDC")
+    restores(WITH_FLOWS, "0:101")
 
 
 def test_released_cluster_starts_with_the_same_answers():
     starts_as_a_cluster(WITH_CLUSTERS, "0:92")
-    starts_as_a_cluster(WITH_FLOWS, "KEYEDC")
+    starts_as_a_cluster(WITH_FLOWS, "0:101")
 
 
 def test_released_commands_and_flags_are_still_known():
