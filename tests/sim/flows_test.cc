@@ -178,7 +178,9 @@ class FlowHistory {
             auto create = std::get<sql::CreateStream>(sql::parse(next->second).value());
             if (create.query && step < 600) return send();
             if (create.query)
-                create = apply::settle_flow(create, nullptr, [&](auto name) { return present.stream(name); }).value();
+                create = apply::settle_flow(
+                             create, nullptr, [&](auto name) { return present.stream(name); }, Format::v3)
+                             .value();
             asked_ = next->first;
             node_->control(log::CatalogPut{log::ObjectKind::stream, create.name, sql::canonical(create)}, true);
         }

@@ -98,7 +98,7 @@ REFUSED = [
     ("SELECT * FROM (VALUES (1, 2)) AS t(a, b)", "(a", "WITH t(a, b)"),
     ("SELECT ts::date FROM o EXCEPT SELECT date_trunc('day', ts) FROM o", "EXCEPT", "epoch_ms(x)"),
     ("SHOW COLUMNS FROM o", "COLUMNS", "DESCRIBE"),
-    ("SELECT ts::date, ts + interval '1 day', nope FROM o", "nope", "no such column"),
+    ("SELECT ts::date, ts + interval '1 day', nope FROM (SELECT ts FROM o)", "nope", "no such column"),
 ]
 
 
@@ -268,7 +268,7 @@ def test_everyday_views_streams_and_checks_have_the_rules_of_queries() -> None:
             assert server.sql(text) == want, text
         assert server.sql("SELECT c0, c1, c2, c3, c4 FROM old") == [[f"{ms} {ms}", ms, None, 1, None]]
         assert server.sql("SELECT * FROM w") == [[shown, shown]]
-        assert server.sql("SELECT * FROM numbers") == [[ms, ms]]  # as approx_quantile() was released
+        assert server.sql("SELECT * FROM numbers") == [[shown, shown]]
 
 
 def test_everyday_a_computed_modifier_can_say_unixepoch() -> None:
@@ -362,7 +362,7 @@ def test_an_everyday_cast_with_colons_in_a_view_names_the_held_format():
         server.sql("CREATE STREAM s (n TEXT)")
         status, _, body = server.sql_answer(
             "CREATE MATERIALIZED VIEW v AS SELECT sum(n::int) AS total FROM TUMBLE(s, 1d) GROUP BY window_start")
-        assert status >= 400 and "format is held" in json.loads(body)["detail"], body
+        assert status == 503 and "hold_format" in json.loads(body)["detail"], body
 
 
 def test_everyday_percentiles_in_views_are_those_of_queries() -> None:
@@ -413,7 +413,7 @@ def test_everyday_new_checks_mean_what_queries_do_and_old_ones_keep_their_rules(
         server.stop()
         server.start()
         stated = json.loads(server.request("GET", "/v1/streams/new")[2])["settings"]["statement"]
-        assert "CHECK (c ~ '^x') SEMANTICS 3" in stated and "CHECK (n > 0)," in stated, stated
+        assert "CHECK (c ~ '^x') SEMANTICS 4" in stated and "CHECK (n > 0)," in stated, stated
         for again in new, stated.replace("CREATE STREAM", "CREATE OR REPLACE STREAM"):
             server.sql(again)
         for stream, event, accepted in [("old", {"a": "É"}, 1), ("old", {"b": "É"}, 0), ("new", {"a": "É"}, 0),

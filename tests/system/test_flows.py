@@ -213,7 +213,8 @@ def test_columns_keep_their_types_and_too_much_output_is_a_dead_letter() -> None
                                                  "day": "2026-03-06T00:00:00.000Z", "quoted": '12"'}
         answer = json.loads(server.sql_answer("SELECT * FROM typed LIMIT 1")[2])
         assert [column["type"] or None for column in answer["columns"]] == \
-            ["TEXT", "REAL", "BOOLEAN", "TIMESTAMP", "JSON", "BLOB", "INTEGER", None, "JSON", "JSON", "TIMESTAMP", None]
+            ["TEXT", "REAL", "BOOLEAN", "TIMESTAMP", "JSON", "BLOB", "INTEGER", "REAL", "JSON", "JSON", "TIMESTAMP",
+             "TEXT"]
         assert answer["rows"][0][7] == 3.0 and answer["rows"][0][11] == '12"'
         assert [list(e.values()) for e in events_of(server, "each")] == \
             [["a", [1], "array"], ['b"', "x,:]", "text"], [0, None, "null"], [1, 2.5, "real"]]

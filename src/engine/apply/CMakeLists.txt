@@ -6,5 +6,5 @@ room(apply LEVEL 5
           flows/join_deriver.cc flows/join_plan.cc flows/joins.cc flows/links.cc
           flows/replay.cc flows/step.cc flows/stored_events.cc flows/table.cc flows/view.cc
   DECODERS checkpoint.cc group_store.cc object_store.cc
-  USES base record schemas obs os log dedup store sql stream
+  USES types base record schemas obs os log dedup store sql stream
   LIBS json)

@@ -5,6 +5,7 @@
 #include "sql/rewrite.h"
 #include "sql/tokens.h"
 #include "store/expression.h"
+#include "types/type.h"
 
 #include <algorithm>
 #include <optional>
@@ -52,8 +53,8 @@ Status refuse_collation(const sql::Placed& value) {
 // Plans the expressions of one statement, and notes which columns they read.
 class FlowPlanner {
   public:
-    FlowPlanner(const sql::JoinedRow& row, FlowPlan& plan)
-        : row_(row), plan_(plan), shape_(sql::stream_shape("", row.schema())) {
+    FlowPlanner(const sql::JoinedRow& row, FlowPlan& plan, sql::FlowExpressions& expressions)
+        : row_(row), plan_(plan), expressions_(expressions), shape_(sql::stream_shape("", row.schema())) {
         plan.joins.schema = row.schema();
         plan.joins.own_columns = row.sources()[0].count;
         plan.joins.used.resize(row.schema().columns.size());
@@ -64,17 +65,34 @@ class FlowPlanner {
             plan_.joins.used[column] = true;
     }
 
-    Result<std::string> expression(const sql::Placed& bound) {
+    Result<sql::BoundExpression> bind(const sql::Placed& bound, sql::Role role) {
         use(bound.sql);
-        sql::Places places;
-        auto rewritten = sql::rewrite_expression(bound.sql, shape_, &places);
-        const Status sound =
-            rewritten ? store::check_constants(row_.schema(), rewritten.value()) : Status(rewritten.error());
-        if (sound) return rewritten;
-        Error error = sound.error();
-        error.position = sql::origin_of(rewritten ? sql::through(places, bound.places) : bound.places, error.position);
+        sql::BoundExpression made = TRY(expressions_.bind(bound, shape_, role));
+        const auto semantics = static_cast<store::Semantics>(expressions_.semantics());
+        Status sound = store::check_constants(row_.schema(), made.text.sql, store::Use::again, semantics);
+        if (sound) return made;
+        Error error = std::move(sound).error();
+        error.position = sql::origin_of(made.text.places, error.position);
         sql::explain_hidden_column(error);
         return error;
+    }
+
+    Result<std::string> expression(const sql::Placed& bound, sql::Role role = sql::Role::value) {
+        return TRY(bind(bound, role)).text.sql;
+    }
+
+    Status plan_column(const sql::Placed& bound, std::size_t c) {
+        ProjectionPlan& projection = plan_.projection;
+        const record::Column& column = projection.columns[c];
+        use(bound.sql);
+        stream::Input& value = projection.values.emplace_back();
+        value.column = row_.column_of(bound.sql);
+        if (value.column >= 0) return {};
+        const sql::BoundExpression made = TRY(bind(bound, column.is_untyped ? sql::Role::member : sql::Role::value));
+        const bool has_fraction = column.subtype == record::Subtype::interval && made.type == sql::real_duration;
+        value.sql = has_fraction ? "weir_interval(" + made.text.sql + "\n)" : made.text.sql;
+        projection.is_token[c] = column.is_untyped && made.type == sql::some_document;
+        return {};
     }
 
     Result<stream::Input> input(const sql::Placed& bound) {
@@ -152,24 +170,26 @@ class FlowPlanner {
             conditions.erase(gives);
         }
         for (const sql::Placed& condition : conditions)
-            planned.rest_sql = both(planned.rest_sql, TRY(expression(condition)));
+            planned.rest_sql = both(planned.rest_sql, TRY(expression(condition, sql::Role::condition)));
         return {};
     }
 
     const sql::JoinedRow& row_;
     FlowPlan& plan_;
+    sql::FlowExpressions& expressions_;
     sql::TableShape shape_;
 };
 
-Status plan_projection(const sql::CreateStream& statement, const sql::JoinedRow& row, FlowPlan& plan) {
+Status plan_projection(const sql::CreateStream& statement, const sql::JoinedRow& row, FlowPlan& plan,
+                       sql::FlowExpressions& expressions) {
     const sql::FlowQuery& query = *statement.query;
-    FlowPlanner planner(row, plan);
+    FlowPlanner planner(row, plan, expressions);
     ProjectionPlan& projection = plan.projection;
     const record::StreamPtr joined = query.joins.empty() ? nullptr : row.sources()[1].stream;
     if (joined != nullptr && !joined->is_table() && !statement.is_table) {
-        plan.stream_join =
-            TRY(plan_stream_join(query, plan.inputs[0]->schema, row,
-                                 [&planner](const sql::Placed& bound) { return planner.expression(bound); }));
+        plan.stream_join = TRY(plan_stream_join(
+            query, plan.inputs[0]->schema, row,
+            [&planner](const sql::Placed& bound, sql::Role role) { return planner.expression(bound, role); }));
         plan.inputs.push_back(joined);
     } else {
         projection.where_sql = TRY(planner.plan_joins(query.joins));
@@ -177,21 +197,26 @@ Status plan_projection(const sql::CreateStream& statement, const sql::JoinedRow&
     if (query.lateness_ms && !plan.stream_join)
         return refusal_at(query.lateness_position, "LATENESS belongs to a join of two streams, or to a view");
     if (!query.where.sql.empty())
-        projection.where_sql = both(projection.where_sql, TRY(planner.expression(TRY(row.bind(query.where)))));
+        projection.where_sql =
+            both(projection.where_sql, TRY(planner.expression(TRY(row.bind(query.where)), sql::Role::condition)));
     projection.keeps_bytes = query.is_whole_event();
     if (projection.keeps_bytes) {
         projection.registered = plan.inputs[0]->schema.registered;
         return {};
     }
     projection.columns = statement.schema.columns;
-    for (const sql::FlowItem& item : query.items)
-        projection.values.push_back(TRY(planner.input(TRY(row.bind(item.value)))));
+    projection.checks_integers = query.semantics >= 4;
+    projection.is_token.resize(projection.columns.size());
+    for (std::size_t c = 0; c < std::min(query.items.size(), projection.columns.size()); ++c)
+        TRY(planner.plan_column(TRY(row.bind(query.items[c].value)), c));
     if (statement.is_table) {
         const std::string deletes =
-            query.delete_when.sql.empty() ? "0" : TRY(planner.expression(TRY(row.bind(query.delete_when))));
+            query.delete_when.sql.empty()
+                ? "0"
+                : TRY(planner.expression(TRY(row.bind(query.delete_when)), sql::Role::condition));
         projection.values.push_back({-1, "(" + deletes + "\n) IS TRUE"});
     }
-    if (projection.values.size() != projection.columns.size())
+    if (query.items.size() + (statement.is_table ? 1 : 0) != projection.columns.size())
         return refusal_at(-1, "the columns of " + statement.name + " are not those of its SELECT");
     for (const int key : statement.primary_key) {
         const sql::Placed bound = TRY(row.bind(query.items.at(static_cast<std::size_t>(key)).value));
@@ -220,6 +245,38 @@ Result<std::vector<sql::FlowItem>> without_stars(const std::vector<sql::FlowItem
     return all;
 }
 
+// The column for an item of the SELECT. `plain`: the column of the row that it is, or -1.
+record::Column column_for(const std::string& name, const sql::Placed& bound, int plain, const sql::JoinedRow& row,
+                          const sql::FlowQuery& query) {
+    record::Column column = sql::member_column(name, std::nullopt);
+    if (plain >= 0) {
+        types::set_type(column, types::type_of(row.schema().columns[static_cast<std::size_t>(plain)]));
+    } else if (query.semantics < 4) {
+        column = sql::member_column(name, sql::computed_type(bound.sql, row.schema()));
+    } else {
+        const std::string type = sql::stored_type(sql::FlowExpressions(query.semantics, query.printed)
+                                                      .type_of(bound.sql, sql::stream_shape("", row.schema())));
+        types::set_type(column, type == sql::real_duration ? types::Type::interval
+                                : type == sql::some_text   ? types::Type::text
+                                : type.ends_with('?')      ? types::Type::any
+                                                           : types::type_named(type).value_or(types::Type::any));
+    }
+    return column;
+}
+
+// A column that a replaced stream has already keeps its type, if that can hold the values.
+void keep_column_types(sql::CreateStream& statement, const sql::CreateStream& present) {
+    const std::vector<sql::FlowItem>& items = statement.query->items;
+    const std::vector<sql::FlowItem>& before = present.query->items;
+    for (std::size_t c = 0; !present.query->is_whole_event() && c < std::min(items.size(), before.size()); ++c) {
+        record::Column& column = statement.schema.columns[c];
+        const record::Column& old = present.schema.columns[c];
+        const bool fits = old.is_untyped || items[c].value.sql == before[c].value.sql ||
+                          (old.type == column.type && !column.is_untyped && old.subtype == record::Subtype::none);
+        if (old.name == column.name && fits) types::set_type(column, types::type_of(old));
+    }
+}
+
 Status settle_columns(sql::CreateStream& statement, const record::Schema& source, const sql::JoinedRow& row) {
     sql::FlowQuery& query = *statement.query;
     record::Schema& schema = statement.schema;
@@ -233,15 +290,10 @@ Status settle_columns(sql::CreateStream& statement, const record::Schema& source
             return refusal_at(item.position, "two columns are called " + item.name + ": give one another name with AS");
         const sql::Placed bound = TRY(row.bind(item.value));
         const int plain = row.column_of(bound.sql);
-        std::optional<record::ColumnType> type;
-        if (plain < 0)
-            type = sql::computed_type(bound.sql, row.schema());
-        else if (const record::Column& from = row.schema().columns[static_cast<std::size_t>(plain)]; !from.is_untyped)
-            type = from.type;
         // An undeclared stream's event may have another time than its column says.
         if (plain >= 0 && plain == source.event_time && !source.lenient && schema.event_time < 0)
             schema.event_time = static_cast<int>(schema.columns.size());
-        schema.columns.push_back(sql::member_column(item.name, type));
+        schema.columns.push_back(column_for(item.name, bound, plain, row, query));
     }
     if (!statement.is_table) return {};
     for (const sql::Placed& key : std::exchange(query.primary_key, {})) {
@@ -279,7 +331,7 @@ Status keep_stated_columns(sql::CreateStream& statement, const record::Schema& s
         std::max(statement.schema.event_time, statement.schema.partition_by) < static_cast<int>(count))
         columns.resize(count);
     const auto is_same = [](const record::Column& a, const record::Column& b) {
-        return a.name == b.name && a.type == b.type && a.is_untyped == b.is_untyped;
+        return a.name == b.name && a.declared_type() == b.declared_type();
     };
     if (std::ranges::equal(columns, stated.columns, is_same)) return {};
     return refusal_at(-1, "the SELECT gives " + statement.name + " its columns: leave the list of columns out");
@@ -301,7 +353,9 @@ Result<FlowPlan> plan_flow(const sql::CreateStream& statement, const sql::FindSt
     if (source.partitions != statement.schema.partitions)
         return refusal_at(query.stream_position, statement.name + " must have as many partitions as " + query.stream);
     const sql::JoinedRow row = TRY(sql::JoinedRow::make(query.stream, source, query.alias, query.joins, find));
-    TRY(plan_projection(statement, row, plan));
+    sql::FlowExpressions expressions(std::max(query.semantics, 3), query.printed);
+    TRY(plan_projection(statement, row, plan, expressions));
+    plan.printed = expressions.used();
     if (plan.stream_join) TRY(keep_columns(*plan.stream_join, row, plan.projection));
     return plan;
 }
@@ -312,12 +366,14 @@ Result<FlowPlan> plan_flow(const record::Stream& source, const sql::CreateView& 
     const sql::JoinedRow row =
         TRY(sql::JoinedRow::make(statement.stream, source.schema, statement.alias, statement.joins, find));
     FlowPlan plan;
-    FlowPlanner planner(row, plan);
+    sql::FlowExpressions expressions(statement.semantics, statement.printed);
+    FlowPlanner planner(row, plan, expressions);
     const std::string has_partners = TRY(planner.plan_joins(statement.joins));
     const sql::CreateView bound = TRY(row.bind(statement));
     record::Stream joined = source;
     joined.schema = row.schema();
-    plan.view = TRY(plan_view(joined, bound));
+    plan.view = TRY(plan_view(joined, bound, expressions));
+    plan.printed = expressions.used();
     plan.inputs.push_back(std::make_shared<const record::Stream>(source));
     if (statement.joins.empty()) return plan;
     plan.view.aggregation.where_sql = both(has_partners, plan.view.aggregation.where_sql);
@@ -330,16 +386,25 @@ Result<FlowPlan> plan_flow(const record::Stream& source, const sql::CreateView& 
     return plan;
 }
 
-Result<sql::CreateStream> settle_flow(sql::CreateStream statement, const sql::CreateStream* present,
-                                      const sql::FindStream& find, Format) {
+namespace {
+
+Result<sql::CreateStream> settled_as(int semantics, sql::CreateStream statement, const sql::CreateStream* present,
+                                     const sql::FindStream& find) {
     const sql::CreateStream sent = statement;
     sql::FlowQuery& query = *statement.query;
+    const bool replaces = present != nullptr && present->query;
+    query.semantics = semantics;
+    // The expressions that stay keep their meaning, also those of an earlier SEMANTICS.
+    query.printed = replaces && semantics >= 4 ? TRY(plan_flow(*present, find)).printed : std::vector<sql::Printed>();
     const record::StreamPtr source = TRY(source_of(query, find));
     const sql::JoinedRow row = TRY(sql::JoinedRow::make(query.stream, source->schema, query.alias, query.joins, find));
-    if (query.is_whole_event() && !statement.is_table)
+    TRY(sql::write_members(query, row));
+    if (query.is_whole_event() && !statement.is_table) {
         take_whole_schema(statement.schema, source->schema);
-    else
+    } else {
         TRY(settle_columns(statement, source->schema, row));
+        if (replaces && semantics >= 4) keep_column_types(statement, *present);
+    }
     statement.check_places.clear();
     statement.default_places.clear();
 
@@ -353,10 +418,31 @@ Result<sql::CreateStream> settle_flow(sql::CreateStream statement, const sql::Cr
     if (model != nullptr && times.event_time < 0) statement.schema.event_time = -1;
     statement.retain_ms = std::exchange(query.retain_ms, {}).value_or(model ? model->retain_ms : source->retain_ms);
     statement.retain_bytes = std::exchange(query.retain_bytes, {}).value_or(model ? model->retain_bytes : -1);
-    if (present != nullptr && present->query) query.from_now = present->query->from_now;
+    if (replaces) query.from_now = present->query->from_now;
     TRY(plan_flow(statement, find));
+    if (semantics >= 4) {  // by the text that apply will read
+        query.printed =
+            TRY(plan_flow(std::get<sql::CreateStream>(TRY(sql::parse(sql::canonical(statement)))), find)).printed;
+    }
     TRY(sql::check_length(sql::canonical(statement), "with its columns written out"));
     return statement;
+}
+
+}  // namespace
+
+Result<sql::CreateStream> settle_flow(const sql::CreateStream& statement, const sql::CreateStream* present,
+                                      const sql::FindStream& find, Format in_force) {
+    const int said = statement.query->semantics;
+    if (said >= 4) TRY(require_format(in_force, Format::v4, "SEMANTICS 4"));
+    if (said != 0) return settled_as(said, statement, present, find);
+    const bool was_early = present != nullptr && present->query && present->query->semantics < 4;
+    if (in_force >= Format::v4 && !was_early) return settled_as(4, statement, present, find);
+    auto early = settled_as(3, statement, present, find);
+    if (early && (in_force < Format::v4 || sql::query_text(*early.value().query) == sql::query_text(*present->query)))
+        return early;
+    auto newest = settled_as(4, statement, present, find);
+    if (newest) TRY(require_format(in_force, Format::v4, "a function or an operator of this statement"));
+    return newest;
 }
 
 }  // namespace weir::apply

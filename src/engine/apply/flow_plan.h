@@ -40,6 +40,7 @@ struct ProjectionPlan {
     std::shared_ptr<const record::RegisteredSchemas> registered;  // with it, an encoded event is kept as its JSON
     std::vector<stream::Input> values;                            // else one for each of `columns`
     std::vector<record::Column> columns;
+    std::vector<bool> is_token;    // by column: its type is ANY, and its value is JSON that the event takes as it is
     bool checks_integers = false;  // a value beyond an INTEGER column makes a dead letter
 };
 
@@ -59,8 +60,9 @@ Result<FlowPlan> plan_flow(const sql::CreateStream& statement, const sql::FindSt
 Result<FlowPlan> plan_flow(const record::Stream& source, const sql::CreateView& statement, const sql::FindStream& find);
 
 // CREATE ... AS SELECT as it was sent, to the definition that is stored: with its columns, and with what it takes over
-// from its source. `present`: the definition that it replaces, or null. Errors: as plan_flow().
-Result<sql::CreateStream> settle_flow(sql::CreateStream statement, const sql::CreateStream* present,
-                                      const sql::FindStream& find, Format in_force = Format::v3);
+// from its source. `present`: the definition that it replaces, or null. Errors: as plan_flow(); recovering (it
+// needs a newer format).
+Result<sql::CreateStream> settle_flow(const sql::CreateStream& statement, const sql::CreateStream* present,
+                                      const sql::FindStream& find, Format in_force);
 
 }  // namespace weir::apply

@@ -105,14 +105,6 @@ Error placed(Error error, const sql::Places& places) {
     return error;
 }
 
-Result<Placed> rewritten(const std::string& text, const sql::Places& places, const sql::TableShape& shape,
-                         store::Semantics semantics) {
-    sql::Places inner;
-    auto sql = sql::rewrite_expression(text, shape, &inner, static_cast<int>(semantics));
-    if (!sql) return placed(std::move(sql).error(), places);
-    return Placed{std::move(sql).value(), sql::through(inner, places)};
-}
-
 // A window's bounds are known where its rows are, and expressions are read before that.
 void explain_window_bound(Error& error) {
     for (const std::string_view bound : {"window_start", "window_end"}) {
@@ -156,8 +148,10 @@ bool is_told_only(const SlotType& type) {
                                         type.told == sql::some_duration || type.told == sql::some_text);
 }
 
+using SlotTerms = std::map<std::string, std::string, std::less<>>;
+
 // Puts the terms in the place of the names that stood for them.
-Result<Placed> with_terms(const Placed& expression, const std::map<std::string, std::string, std::less<>>& terms) {
+Result<Placed> with_terms(const Placed& expression, const SlotTerms& terms) {
     std::string out;
     sql::Places places{{0, 0}};
     std::size_t copied = 0;
@@ -171,45 +165,66 @@ Result<Placed> with_terms(const Placed& expression, const std::map<std::string, 
     return Placed{out + expression.sql.substr(copied), sql::through(places, expression.places)};
 }
 
-// HAVING or a computed column as an expression over the operator's row; times are compared in time. `what` starts an
-// error message.
-Result<std::string> over_row(const record::Schema& schema, const stream::AggregationPlan& plan,
-                             const std::vector<sql::RowPiece>& pieces, const std::vector<SlotType>& types,
-                             const std::string& what) {
-    sql::TableShape row;
-    Placed whole;
-    std::map<std::string, std::string, std::less<>> named_terms;  // the rewriter knows the types of names only
-    for (const auto& piece : pieces) {
-        whole.sql += whole.sql.empty() ? "" : " ";
-        for (const auto& [at, origin] : piece.places)
-            whole.places.emplace_back(whole.sql.size() + at, origin);
-        if (piece.key < 0 && piece.aggregate < 0) {
-            whole.sql += piece.text;
-            continue;
-        }
-        const std::size_t slot = piece.slot(plan.keys.size());
-        const std::string term = stream::row_term(schema, plan, slot);
-        const SlotType& type = types.at(slot);
-        if (plan.semantics >= store::Semantics::third && is_told_only(type)) {
-            const std::string name = "weir_slot_" + std::to_string(slot);
-            named_terms.emplace(name, term);
-            row.columns.emplace_back(name, type.told);
-            whole.sql += name;
-            continue;
-        }
-        row.columns.emplace_back(term, type.stored);
-        // The call changes no value. It marks the term as one from JSON, which is compared as it is in a query.
-        const bool is_json = type.told == sql::some_json || type.told == "JSON";
-        whole.sql += is_json && plan.semantics != store::Semantics::first ? "weir_json_like(" + term + ", NULL)" : term;
+// HAVING and computed columns as expressions over the operator's row.
+class RowPlanner {
+  public:
+    RowPlanner(const record::Schema& schema, const sql::CreateView& statement, const stream::AggregationPlan& plan,
+               std::vector<SlotType> types, sql::FlowExpressions& expressions)
+        : schema_(schema), plan_(plan), types_(std::move(types)), expressions_(expressions) {
+        if (statement.semantics >= 4) slots_ = sql::slot_shape(statement, schema, expressions);
     }
-    Placed expression = TRY(rewritten(whole.sql, whole.places, row, plan.semantics));
-    if (!named_terms.empty()) expression = TRY(with_terms(expression, named_terms));
-    auto checked = stream::check_row_expression(schema, plan, expression.sql);
-    if (checked) return std::move(expression.sql);
-    Error error = placed(std::move(checked).error(), expression.places);
-    error.detail = what + ": " + error.detail;
-    return error;
-}
+
+    // An average of times is a REAL in the operator's row, and a TIMESTAMP to everybody else.
+    bool is_mean_time(std::size_t slot) const {
+        return slot < slots_.columns.size() && slots_.columns[slot].second == "TIMESTAMP" &&
+               types_[slot].stored == "REAL";
+    }
+    std::string term(std::size_t slot) const {
+        const std::string value = stream::row_term(schema_, plan_, slot);
+        return is_mean_time(slot) ? "bucket(" + value + ", '1ms')" : value;
+    }
+
+    // `what` starts an error message.
+    Result<std::string> plan(std::vector<sql::RowPiece> pieces, sql::Role role, const std::string& what) {
+        sql::TableShape row = slots_;
+        if (plan_.semantics < store::Semantics::fourth) write_early_terms(pieces, row);
+        SlotTerms terms;
+        for (std::size_t slot = 0; slot < types_.size(); ++slot)
+            terms.emplace("weir_slot_" + std::to_string(slot), term(slot));
+        const Placed bound = TRY(expressions_.bind(sql::slot_text(pieces, plan_.keys.size()), row, role)).text;
+        Placed expression = TRY(with_terms(bound, terms));
+        auto checked = stream::check_row_expression(schema_, plan_, expression.sql);
+        if (checked) return std::move(expression.sql);
+        Error error = placed(std::move(checked).error(), expression.places);
+        error.detail = what + ": " + error.detail;
+        return error;
+    }
+
+  private:
+    // Before SEMANTICS 4 the binder saw most slots as the terms that read them, and so knew less about them.
+    void write_early_terms(std::vector<sql::RowPiece>& pieces, sql::TableShape& row) const {
+        for (sql::RowPiece& piece : pieces) {
+            if (piece.key < 0 && piece.aggregate < 0) continue;
+            const std::size_t slot = piece.slot(plan_.keys.size());
+            const SlotType& type = types_.at(slot);
+            if (plan_.semantics >= store::Semantics::third && is_told_only(type)) {
+                row.columns.emplace_back("weir_slot_" + std::to_string(slot), type.told);
+                continue;
+            }
+            row.columns.emplace_back(term(slot), type.stored);
+            // The call changes no value. It marks the term as one from JSON, which is compared as it is in a query.
+            const bool is_json =
+                (type.told == sql::some_json || type.told == "JSON") && plan_.semantics != store::Semantics::first;
+            piece = {is_json ? "weir_json_like(" + term(slot) + ", NULL)" : term(slot), -1, -1, piece.places};
+        }
+    }
+
+    const record::Schema& schema_;
+    const stream::AggregationPlan& plan_;
+    const std::vector<SlotType> types_;
+    sql::FlowExpressions& expressions_;
+    sql::TableShape slots_;
+};
 
 Result<stream::Windows> windows_of(const sql::ViewWindow& window) {
     constexpr std::int64_t day_ms = 86'400'000;
@@ -227,6 +242,11 @@ Result<stream::Windows> windows_of(const sql::ViewWindow& window) {
 }  // namespace
 
 Result<ViewPlan> plan_view(const record::Stream& stream, const sql::CreateView& statement) {
+    sql::FlowExpressions expressions(statement.semantics, statement.printed);
+    return plan_view(stream, statement, expressions);
+}
+
+Result<ViewPlan> plan_view(const record::Stream& stream, const sql::CreateView& statement, sql::FlowExpressions& flow) {
     const auto shape = sql::stream_shape(stream.name, stream.schema);
     ViewPlan plan;
     auto& aggregation = plan.aggregation;
@@ -240,14 +260,15 @@ Result<ViewPlan> plan_view(const record::Stream& stream, const sql::CreateView& 
     aggregation.partitions = stream.schema.partitions;
 
     std::vector<Placed> expressions;  // compiled once here, to refuse what does not
-    auto input_of = [&](const std::string& sql, const sql::Places& places, std::string& type) -> Result<stream::Input> {
+    auto input_of = [&](const std::string& sql, const sql::Places& places, std::string& type,
+                        sql::Role role = sql::Role::value) -> Result<stream::Input> {
         stream::Input input;
         input.column = plain_column(stream.schema, sql);
         if (input.column >= 0) {
             type = record::type_name(stream.schema.columns[static_cast<std::size_t>(input.column)].type);
             return input;
         }
-        expressions.push_back(TRY(rewritten(sql, places, shape, aggregation.semantics)));
+        expressions.push_back(TRY(flow.bind({sql, places}, shape, role)).text);
         input.sql = expressions.back().sql;
         return input;
     };
@@ -259,13 +280,11 @@ Result<ViewPlan> plan_view(const record::Stream& stream, const sql::CreateView& 
             const record::Column& column = stream.schema.columns[static_cast<std::size_t>(input.column)];
             input = {-1, sql::quoted_name(column.name), column.type};
         }
-        expressions.push_back(TRY(rewritten(item.filter_sql, item.filter_places, shape, aggregation.semantics)));
+        expressions.push_back(TRY(flow.bind({item.filter_sql, item.filter_places}, shape, sql::Role::condition)).text);
         input.sql = "CASE WHEN (" + expressions.back().sql + "\n) THEN (" + input.sql + "\n) END";
         return {};
     };
-    const auto told_type = [&](const std::string& text) {
-        return sql::expression_type(text, shape, statement.semantics);
-    };
+    const auto told_type = [&](const std::string& text) { return flow.type_of(text, shape); };
 
     std::vector<SlotType> slot_types;
     for (const auto& key : statement.keys) {
@@ -291,15 +310,18 @@ Result<ViewPlan> plan_view(const record::Stream& stream, const sql::CreateView& 
         stream::AggregateTerm aggregate;
         aggregate.kind = aggregate_of(item.aggregate);
         std::string type;
+        const bool is_distinct = item.aggregate == sql::AggregateKind::count_distinct;
         if (item.aggregate != sql::AggregateKind::count_star)
-            aggregate.input = TRY(input_of(item.argument_sql, item.places, type));
+            aggregate.input = TRY(
+                input_of(item.argument_sql, item.places, type, is_distinct ? sql::Role::distinct : sql::Role::value));
         bool has_by = item.aggregate == sql::AggregateKind::arg_max || item.aggregate == sql::AggregateKind::arg_min;
         std::string by_type;
         if (has_by) aggregate.by = TRY(input_of(item.second_sql, item.second_places, by_type));
         // As in a query, text from JSON that says a number is ordered as that number.
         const bool is_extreme = item.aggregate == sql::AggregateKind::min || item.aggregate == sql::AggregateKind::max;
-        if (statement.semantics >= 3 && (has_by || is_extreme) &&
-            told_type(has_by ? item.second_sql : item.argument_sql) == sql::some_json) {
+        const std::string told = is_distinct ? "" : told_type(item.argument_sql);
+        const std::string ordered = has_by ? told_type(item.second_sql) : is_extreme ? told : "";
+        if (statement.semantics >= 3 && (ordered == sql::some_json || ordered == sql::some_document)) {
             aggregate.by.sql =
                 (has_by ? "weir_json_order(" + aggregate.by.sql : "weir_json_key(" + aggregate.input.sql) + "\n)";
             if (item.aggregate == sql::AggregateKind::min) aggregate.kind = stream::Aggregate::arg_min;
@@ -313,7 +335,6 @@ Result<ViewPlan> plan_view(const record::Stream& stream, const sql::CreateView& 
         TRY(filter(item, has_by ? aggregate.by : aggregate.input));
         aggregate.quantile = item.quantile;
         aggregation.aggregates.push_back(std::move(aggregate));
-        const std::string told = told_type(item.argument_sql);
         const bool is_duration = told == sql::some_duration && sql::keeps_duration(item.aggregate);
         slot_types.push_back(
             {aggregate_type(item.aggregate, type), is_duration ? told : aggregate_type(item.aggregate, told)});
@@ -333,7 +354,7 @@ Result<ViewPlan> plan_view(const record::Stream& stream, const sql::CreateView& 
         TRY(add_aggregate(item));
     if (!statement.where_sql.empty()) {
         expressions.push_back(
-            TRY(rewritten(statement.where_sql, statement.where_places, shape, aggregation.semantics)));
+            TRY(flow.bind({statement.where_sql, statement.where_places}, shape, sql::Role::condition)).text);
         aggregation.where_sql = expressions.back().sql;
     }
     TRY(check_expressions(stream.schema, expressions, aggregation.semantics));
@@ -341,15 +362,20 @@ Result<ViewPlan> plan_view(const record::Stream& stream, const sql::CreateView& 
     aggregation.emit_every_ms = statement.emit_every_ms;
     plan.row_per_group = aggregation.emit == stream::Emit::changes && aggregation.emit_every_ms == 0 &&
                          statement.having_sql.empty() && statement.keep_ms < 0 && aggregation.session_gap_ms == 0;
+    const std::size_t slots = slot_types.size();
+    RowPlanner row(stream.schema, statement, aggregation, std::move(slot_types), flow);
     for (std::size_t i = 0; i < statement.items.size(); ++i) {
         const sql::ViewItem& item = statement.items[i];
-        if (item.computed.empty()) continue;
-        plan.columns[i].slot = slot_types.size() + aggregation.computed_sql.size();
-        aggregation.computed_sql.push_back(
-            TRY(over_row(stream.schema, aggregation, item.computed, slot_types, "column " + item.name)));
+        ViewColumn& column = plan.columns[i];
+        if (item.computed.empty() && !row.is_mean_time(column.slot)) continue;
+        if (item.computed.empty()) column.type = "TIMESTAMP";
+        aggregation.computed_sql.push_back(item.computed.empty()
+                                               ? row.term(column.slot)
+                                               : TRY(row.plan(item.computed, sql::Role::value, "column " + item.name)));
+        column.slot = slots + aggregation.computed_sql.size() - 1;
     }
     if (!statement.having.empty())
-        aggregation.having_sql = TRY(over_row(stream.schema, aggregation, statement.having, slot_types, "HAVING"));
+        aggregation.having_sql = TRY(row.plan(statement.having, sql::Role::condition, "HAVING"));
     return plan;
 }
 

@@ -29,7 +29,6 @@ struct ViewPlan {
 // `statement` is settled. Errors: invalid_argument (no such column, an expression that does not compile), forbidden
 // (not deterministic); with the place in the text that `statement` was parsed from.
 Result<ViewPlan> plan_view(const record::Stream& stream, const sql::CreateView& statement);
-Result<ViewPlan> plan_view(const record::Stream& stream, const sql::CreateView& statement,
-                           sql::FlowExpressions& expressions);
+Result<ViewPlan> plan_view(const record::Stream& stream, const sql::CreateView& statement, sql::FlowExpressions& flow);
 
 }  // namespace weir::apply

@@ -101,9 +101,12 @@ class ViewPages final : public ShortReads {
             const bool is_text = page.literals[i].type == store::ValueType::text;
             for (const auto& [name, type] : shape.columns) {
                 if (!sql::same_word(name, page.compared[i])) continue;
-                if (type.starts_with("TIMESTAMP") && is_text && !record::parse_time(page.literals[i].text))
-                    return false;
-                if (type.starts_with("JSON") || (type == "TEXT" && !is_text)) return false;
+                const std::string shown = sql::shown_type(type);
+                const bool fits =
+                    type.starts_with("TIMESTAMP") ? !is_text || record::parse_time(page.literals[i].text)
+                    : is_text                     ? type == "TEXT" || type == sql::some_text
+                              : shown == "INTEGER" || shown == "REAL" || shown == "BOOLEAN" || type == sql::some_number;
+                if (!fits && !type.empty()) return false;
             }
         }
         return true;

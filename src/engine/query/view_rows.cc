@@ -69,7 +69,8 @@ class ShardViewRows final : public ViewRows {
         if (found == nullptr || !catalog_.is_view(name)) return none;
         ViewShape view;
         for (const auto& [column, type] : found->columns) {
-            view.columns.push_back({column, sql::shown_type(type)});
+            // The sinks of views before SEMANTICS 4 have made their tables with a number here.
+            view.columns.push_back({column, type == sql::some_duration ? "" : sql::shown_type(type)});
             if (type == sql::some_number || type == sql::some_duration) view.numbers.push_back(column);
         }
         std::string state;

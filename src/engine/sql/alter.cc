@@ -4,6 +4,7 @@
 #include "record/time.h"
 #include "record/time_rule.h"
 #include "sql/detail/parse_stream.h"
+#include "sql/flow_expressions.h"
 #include "sql/rewrite.h"
 #include "sql/settle_stream.h"
 #include "sql/statement.h"
@@ -242,12 +243,33 @@ Status settle_time_rule(record::Column& column, const record::TimeRule* before, 
     return {};
 }
 
-// `before`: the column so far, or null. A CHECK keeps its rules when it is stated again.
-Status settle_check(record::Column& column, const record::Column* before, Format in_force) {
-    if (column.check_semantics >= 3) return require_format(in_force, Format::v3, "SEMANTICS 3");
-    const bool stays = before != nullptr && before->check_semantics < 3 && before->check_sql == column.check_sql;
-    if (!column.check_sql.empty() && !stays && in_force >= Format::v3) column.check_semantics = 3;
+// Whether it is the CHECK of `before`, stated again.
+bool restates_check(const record::Column& column, const record::Column* before) {
+    if (before == nullptr || before->check_sql.empty()) return false;
+    if (column.check_semantics >= 3 && column.check_semantics != before->check_semantics) return false;
+    return before->check_semantics < 3 ? before->check_sql == column.check_sql
+                                       : before->check_as_written == column.check_as_written;
+}
+
+Status settle_check(record::Column& column, Format in_force) {
+    if (column.check_sql.empty()) return {};
+    if (column.check_semantics >= 3)
+        return require_format(in_force, static_cast<Format>(column.check_semantics),
+                              "SEMANTICS " + std::to_string(column.check_semantics));
+    column.check_semantics = newest_semantics(in_force);
     return {};
+}
+
+// A CHECK that only a later SEMANTICS can read has to wait for its format.
+Status bind_checks(CreateStream& stream, std::size_t first) {
+    Status bound = rewrite_checks(stream, first, true);
+    if (bound) return bound;
+    CreateStream later = stream;
+    int semantics = 0;
+    for (record::Column& column : later.schema.columns)
+        semantics = std::max(semantics, std::exchange(column.check_semantics, view_semantics));
+    if (semantics == view_semantics || !rewrite_checks(later, first, true)) return bound;
+    return require_format(static_cast<Format>(semantics), Format::v4, "a function or an operator of this CHECK");
 }
 
 Status check_source(const record::Column& column, Format in_force) {
@@ -268,14 +290,24 @@ Status check_retain(std::int64_t retain_ms, Format in_force) {
 Status settle_stream(CreateStream& statement, const record::Schema* present, Format in_force) {
     if (statement.is_table || statement.query)
         TRY(require_format(in_force, Format::v3, statement.is_table ? "a table" : "a derived stream"));
+    std::vector<std::size_t> restated;
     for (std::size_t c = 0; c < statement.schema.columns.size(); ++c) {
         const bool was_there = present != nullptr && c < present->columns.size();
         TRY(settle_time_rule(statement.schema.columns[c], was_there ? present->columns[c].time_rule.get() : nullptr,
                              in_force));
         TRY(check_source(statement.schema.columns[c], in_force));
-        TRY(settle_check(statement.schema.columns[c], was_there ? &present->columns[c] : nullptr, in_force));
+        if (record::Column& column = statement.schema.columns[c];
+            restates_check(column, was_there ? &present->columns[c] : nullptr)) {
+            restated.push_back(c);
+            column.check_sql.clear();
+        }
+        TRY(settle_check(statement.schema.columns[c], in_force));
     }
-    TRY(rewrite_checks(statement, 0));
+    TRY(in_force >= Format::v4 ? rewrite_checks(statement, 0, true) : bind_checks(statement, 0));
+    for (const std::size_t c : restated) {  // it keeps its rules
+        statement.schema.columns[c].check_sql = present->columns[c].check_sql;
+        statement.schema.columns[c].check_semantics = present->columns[c].check_semantics;
+    }
     if (!statement.query && std::ranges::any_of(statement.schema.columns, &record::Column::is_untyped))
         TRY(require_format(in_force, Format::v4, "ANY in a topic"));
     if (statement.schema.keeps_all()) TRY(require_format(in_force, Format::v3, "ON ERROR KEEP"));
@@ -293,7 +325,7 @@ Status settle_stream(AlterStream& statement, Format in_force) {
         TRY(settle_time_rule(added.column, nullptr, in_force));
         TRY(check_source(added.column, in_force));
         if (added.column.is_untyped) TRY(require_format(in_force, Format::v4, "ANY in a topic"));
-        TRY(settle_check(added.column, nullptr, in_force));
+        TRY(settle_check(added.column, in_force));
     }
     if (statement.subject) TRY(require_format(in_force, Format::v3, "SET SCHEMA"));
     if (statement.partitions) TRY(require_format(in_force, Format::v3, "SET PARTITIONS"));
@@ -330,7 +362,7 @@ Result<CreateStream> altered(CreateStream stream, const AlterStream& statement) 
     stream.default_places.assign(columns_before, {});
     for (const auto& added : statement.columns)
         TRY(add(stream, added));
-    TRY(rewrite_checks(stream, columns_before));
+    TRY(bind_checks(stream, columns_before));
     for (record::Column& column : schema.columns) {
         const std::shared_ptr<const record::TimeRule> rule = column.time_rule;
         if (statement.zone_table.empty() || rule == nullptr || rule->zone().empty()) continue;

@@ -21,8 +21,11 @@ std::string column_text(const record::Column& column) {
     if (column.number_format != record::NumberFormat::plain)
         out += " FORMAT " + quote_string(record::number_format_name(column.number_format));
     if (column.not_null) out += " NOT NULL";
-    if (!column.check_sql.empty())
-        out += " CHECK (" + column.stated_check() + (column.check_semantics >= 3 ? ") SEMANTICS 3" : ")");
+    if (!column.check_sql.empty()) {
+        out += " CHECK (" + column.stated_check() + ")";
+        if (column.check_semantics >= 3) out += " SEMANTICS " + std::to_string(column.check_semantics);
+        if (column.check_semantics >= 4) out += " PRINTED " + quote_string(column.check_sql);
+    }
     if (!column.default_sql.empty()) out += " DEFAULT (" + column.default_sql + ")";
     if (column.source != record::ColumnSource::value) return out + " FROM " + column.path_text;
     if (column.path != std::vector<record::PathStep>{default_path_step(column.name)})
@@ -167,7 +170,7 @@ std::string canonical(const CreateView& statement) {
     if (statement.emit_every_ms > 0) out += " EVERY " + record::format_duration(statement.emit_every_ms);
     if (statement.from_now) out += " FROM NOW";
     if (statement.from_retained) out += " FROM RETAINED";
-    if (statement.semantics > 1) out += " SEMANTICS " + std::to_string(statement.semantics);
+    if (statement.semantics > 1) out += semantics_text(statement.semantics, statement.printed);
     return out;
 }
 

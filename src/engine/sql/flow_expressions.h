@@ -1,6 +1,7 @@
 // The expressions of one flow. Each is bound by the flow's SEMANTICS, or recalled from what its definition stores.
 #pragma once
 
+#include "base/format.h"
 #include "base/result.h"
 #include "record/schema.h"
 #include "sql/flow.h"
@@ -8,12 +9,19 @@
 #include "sql/rewrite.h"
 #include "sql/statement.h"
 
+#include <algorithm>
 #include <cstddef>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
 namespace weir::sql {
+
+// What new flows and CHECKs get. A SEMANTICS has the number of the format that it needs.
+inline int newest_semantics(Format in_force) {
+    return std::min(static_cast<int>(in_force), view_semantics);
+}
 
 class FlowExpressions {
   public:
@@ -35,6 +43,8 @@ class FlowExpressions {
 TableShape slot_shape(const CreateView& view, const record::Schema& schema, FlowExpressions& expressions);
 // HAVING or a computed column as an expression over those.
 Placed slot_text(const std::vector<RowPiece>& pieces, std::size_t keys);
+// The type that a flow of SEMANTICS 4 gives to a column with such values: a condition is stored as a BOOLEAN.
+std::string stored_type(std::string_view type);
 // Whether the aggregate is an average or a percentile, which may lie between two values.
 bool is_mean(AggregateKind kind);
 

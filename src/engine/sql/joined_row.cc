@@ -114,6 +114,7 @@ Result<JoinedRow> JoinedRow::make(const std::string& stream, const record::Schem
             for (std::size_t c = 0; c < source.count; ++c) {
                 const record::Column& column = source.stream->schema.columns[c];
                 columns.push_back(joined_column(join.alias, column.name, column.type, column.is_untyped));
+                columns.back().subtype = column.subtype;
             }
             columns.push_back(joined_column(join.alias, "(has a partner)", ColumnType::integer, false));
         }

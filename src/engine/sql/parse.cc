@@ -94,7 +94,7 @@ Result<Statement> parse_create(Cursor& cursor, std::string_view text) {
         TRY(check_both());
         CreateStream stream = TRY(parse_create_stream(cursor, where.is_word("TABLE")));
         stream.or_replace = or_replace;
-        TRY(rewrite_checks(stream, 0));
+        TRY(rewrite_checks(stream, 0, false));
         TRY(check_length(canonical(stream), "with its defaults and times written out"));
         return Statement(std::move(stream));
     }
@@ -390,7 +390,7 @@ bool calls_function(std::string_view text) {
 
 }  // namespace
 
-Status rewrite_checks(CreateStream& stream, std::size_t first) {
+Status rewrite_checks(CreateStream& stream, std::size_t first, bool is_settled) {
     TableShape shape;
     stream.check_places.resize(stream.schema.columns.size());
     stream.written_check_places.resize(stream.schema.columns.size());
@@ -399,22 +399,27 @@ Status rewrite_checks(CreateStream& stream, std::size_t first) {
         if (column.check_sql.empty()) continue;
         if (shape.columns.empty()) shape = stream_shape(stream.name, stream.schema);
         Places& places = stream.written_check_places[c];
-        if (column.check_as_written.empty()) {
-            column.check_as_written = column.check_sql;
-            places = stream.check_places[c];
+        if (places.empty()) places = stream.check_places[c];
+        if (!is_settled && !column.check_as_written.empty()) continue;  // PRINTED
+        if (column.check_as_written.empty()) column.check_as_written = column.check_sql;
+        const auto bound_by = [&](int semantics) {
+            return bind_expression(column.check_as_written, shape, semantics, Role::condition);
+        };
+        auto bound = bound_by(column.check_semantics);
+        if (!bound && !is_settled && column.check_semantics < 3) {  // it may get a later SEMANTICS
+            bound = bound_by(view_semantics);
+            if (bound) continue;
         }
-        Places rewritten_places;
-        auto rewritten = rewrite_expression(column.check_as_written, shape, &rewritten_places, column.check_semantics);
-        if (!rewritten) {
-            Error error = std::move(rewritten).error();
+        if (!bound) {
+            Error error = std::move(bound).error();
             error.position = origin_of(places, error.position);
             return error;
         }
-        column.check_sql = std::move(rewritten).value();
-        stream.check_places[c] = through(rewritten_places, places);
+        column.check_sql = bound.value().text.sql;
+        stream.check_places[c] = through(bound.value().text.places, places);
         if (column.check_semantics < 3 || calls_function(column.check_as_written)) continue;
-        const auto older = rewrite_expression(column.check_as_written, shape, nullptr, 2);
-        if (older && older.value() == column.check_sql) column.check_semantics = 2;
+        const auto older = bound_by(2);
+        if (older && older.value().text.sql == column.check_sql) column.check_semantics = 2;
     }
     return {};
 }

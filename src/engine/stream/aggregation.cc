@@ -463,6 +463,7 @@ std::uint64_t SharedCache::grow(std::uint64_t held, std::uint64_t wanted) {
 }
 
 Status check_constants(const record::Schema& schema, const AggregationPlan& plan) {
+    const store::Semantics semantics = std::max(plan.semantics, store::Semantics::third);
     std::vector<std::string> expressions;
     const auto add = [&expressions](const std::string& sql) {
         if (!sql.empty()) expressions.push_back(sql);
@@ -475,11 +476,12 @@ Status check_constants(const record::Schema& schema, const AggregationPlan& plan
         add(aggregate.by.sql);
     }
     for (const std::string& sql : expressions)
-        TRY(store::check_constants(schema, sql));
+        TRY(store::check_constants(schema, sql, store::Use::again, semantics));
     const record::Schema row = detail::row_schema(schema, plan);
     for (const std::string& sql : plan.computed_sql)
-        TRY(store::check_constants(row, sql));
-    return plan.having_sql.empty() ? Status() : store::check_constants(row, plan.having_sql);
+        TRY(store::check_constants(row, sql, store::Use::again, semantics));
+    return plan.having_sql.empty() ? Status()
+                                   : store::check_constants(row, plan.having_sql, store::Use::again, semantics);
 }
 
 Result<std::unique_ptr<Operator>> open_aggregation(const record::Schema& schema, AggregationPlan plan,

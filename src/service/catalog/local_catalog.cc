@@ -101,6 +101,34 @@ Status check_view(const CatalogSnapshot& present, const record::Stream& stream, 
     return error;
 }
 
+// Checks the view, and gives it what SEMANTICS 4 stores of its expressions.
+Status settle_view(const CatalogSnapshot& present, const record::Stream& stream, sql::CreateView& statement,
+                   bool has_said) {
+    const Status sound = check_view(present, stream, statement);
+    if (!sound && !has_said && statement.semantics < 4) {
+        sql::CreateView later = statement;
+        later.semantics = 4;
+        if (check_view(present, stream, later))
+            TRY(require_format(present.format, Format::v4, "a function or an operator of this view"));
+    }
+    TRY(Status(sound));
+    auto stored = sql::stored_view(sql::canonical(statement));  // the text that apply will read
+    if (!stored) return Error{stored.error().code, "with its members written out: " + stored.error().detail};
+    if (statement.semantics < 4) return {};
+    statement.printed = TRY(apply::plan_flow(stream, stored.value(), streams_of(present))).printed;
+    return sql::check_length(sql::canonical(statement), "with its expressions printed");
+}
+
+// The view as it was sent, with bare names of members written out. What PRINTED said does not count.
+Result<sql::CreateView> with_members(const CatalogSnapshot& present, sql::CreateView view) {
+    view.printed.clear();
+    const record::StreamPtr stream = present.stream(view.stream);
+    if (stream == nullptr) return view;
+    const auto row = sql::JoinedRow::make(view.stream, stream->schema, view.alias, view.joins, streams_of(present));
+    if (row) TRY(sql::write_members(view, row.value()));
+    return view;
+}
+
 // A CHECK that does not compile, or that fails by its constants, would refuse every event of its stream. Errors: as
 // compile_checks, with the place in the statement.
 Status check_checks(const sql::CreateStream& statement) {
@@ -178,6 +206,7 @@ bool is_unchanged(const std::string& definition, sql::CreateView statement) {
     auto present = sql::stored_view(definition);
     if (!present) return false;
     sql::settle(statement, present.value().semantics);
+    statement.printed = present.value().printed;
     return sql::definition(std::move(present).value()) == sql::definition(std::move(statement));
 }
 
@@ -505,7 +534,7 @@ Result<Changed> Local::create(const sql::CreateStream& as_written) {
             if (statement.or_replace) TRY(check_shard(*present, statement));
             if (statement.or_replace && taken->name == statement.name && statement.query) {
                 const sql::CreateStream before = TRY(stream_of(*taken->value));
-                statement = TRY(apply::settle_flow(statement, &before, streams_of(*present)));
+                statement = TRY(apply::settle_flow(statement, &before, streams_of(*present), present->format));
             }
             if (statement.or_replace && taken->name == statement.name) return replace(*taken->value, statement);
             return apply::name_taken(log::ObjectKind::stream, taken->name, statement.name);
@@ -517,7 +546,8 @@ Result<Changed> Local::create(const sql::CreateStream& as_written) {
             return Error{Errc::invalid_argument, statement.query->stream + " is a view, and FROM needs a stream", 0,
                          statement.query->stream_position};
         const sql::CreateStream settled =
-            statement.query ? TRY(apply::settle_flow(statement, nullptr, streams_of(*present))) : statement;
+            statement.query ? TRY(apply::settle_flow(statement, nullptr, streams_of(*present), present->format))
+                            : statement;
         TRY(check_checks(settled));
         TRY(check_shard(*present, statement));
         const apply::NameType type = settled.is_table ? apply::NameType::table : apply::NameType::stream;
@@ -582,12 +612,14 @@ Result<Changed> Local::alter(const sql::AlterStream& as_written) {
     return redefine(*stream, std::move(next), as_written.sent);
 }
 
-Result<Changed> Local::create(const sql::CreateView& as_written) {
+Result<Changed> Local::create(const sql::CreateView& sent) {
     TRY(may_change());
+    const sql::CreateView as_written = TRY(with_members(*snapshot(), sent));
     TRY(sql::check_new_name(as_written.name, snapshot()->format));
     sql::CreateView statement = as_written;
     const Format format = snapshot()->format;
-    sql::settle(statement, format >= Format::v3 ? 3 : 2);
+    sql::settle(statement, sql::newest_semantics(format));
+    if (statement.semantics >= 4) TRY(require_format(format, Format::v4, "SEMANTICS 4"));
     if (statement.from_retained) TRY(require_format(format, Format::v3, "FROM RETAINED"));
     if (statement.semantics >= 3) {
         const std::string_view feature = sql::third_feature(statement);
@@ -607,14 +639,16 @@ Result<Changed> Local::create(const sql::CreateView& as_written) {
             if (statement.if_not_exists || same) return Changed{false, view.id, shard_->visible()};
             if (statement.or_replace && is_unchanged(view.statement, as_written)) {  // apply ends the other build
                 statement = as_written;
-                sql::settle(statement, TRY(sql::stored_view(view.statement)).semantics);
+                const sql::CreateView running = TRY(sql::stored_view(view.statement));
+                sql::settle(statement, running.semantics);
+                statement.printed = running.printed;
             }
             if (!statement.or_replace) return apply::name_taken(log::ObjectKind::view, taken->name, statement.name);
         }
         const auto stream = present->stream(statement.stream);
         if (stream == nullptr) return no_source(*present, statement);
         TRY(check_time_column(*stream, statement.window));
-        TRY(check_view(*present, *stream, statement));
+        TRY(settle_view(*present, *stream, statement, sent.semantics != 0));
         const std::uint64_t epoch = TRY(claim({{}, statement.name, apply::NameType::view},
                                               present->views.find(statement.name) != nullptr, statement.if_not_exists));
         auto changed = create_object({log::ObjectKind::view, statement.name, sql::canonical(statement), epoch},

@@ -27,8 +27,9 @@ struct FlowBench : Bench {
     void create(const std::string& text) {
         auto statement = std::get<sql::CreateStream>(sql::parse(text).value());
         if (statement.query)
-            statement =
-                settle_flow(statement, nullptr, [this](auto name) { return definitions->stream(name); }).value();
+            statement = settle_flow(
+                            statement, nullptr, [this](auto name) { return definitions->stream(name); }, Format::v3)
+                            .value();
         make(log::ObjectKind::stream, statement.name.c_str(), sql::canonical(statement).c_str());
     }
     log::BatchSection events(const std::string& to, const std::vector<std::string>& values, std::int64_t time_ms = t0) {

@@ -111,10 +111,18 @@ void Projection::add_event(const record::ColumnBatch& batch, std::size_t i, std:
         events_ += members_[v];
         const auto from = static_cast<std::size_t>(plan_.values[v].column);
         // Its token, so that an element which is an object stays one.
-        if (plan_.values[v].column >= 0 && schema_.columns[from].is_untyped && batch.columns[from].present[row] != 0)
+        if (plan_.values[v].column >= 0 && schema_.columns[from].is_untyped && batch.columns[from].present[row] != 0) {
             events_ += batch.text(from, row);
+            continue;
+        }
+        const record::Column& column = plan_.columns[v];
+        const store::Value value = values_.at(i, v);
+        if (plan_.checks_integers && column.type == record::ColumnType::integer && value.type == store::ValueType::real)
+            overflowed_ = column.name;
+        if (v < plan_.is_token.size() && plan_.is_token[v])
+            append_json_token(events_, value);
         else
-            append_json_value(events_, plan_.columns[v], values_.at(i, v));
+            append_json_value(events_, column, value);
     }
     if (!plan_.keeps_bytes) events_ += '}';
     ends_.push_back(events_.size());
@@ -124,7 +132,11 @@ void Projection::add_event(const record::ColumnBatch& batch, std::size_t i, std:
 }
 
 Status Projection::end_origin(const record::Record& origin, PartitionNo partition, DerivedLog& log) {
-    if (is_too_much_) {
+    if (const std::string column = std::exchange(overflowed_, {}); !column.empty()) {
+        ends_.clear();
+        TRY(log.add_dead_letter(
+            origin, "column " + column + " would exceed the 64 bits of an INTEGER; CAST an operand to REAL"));
+    } else if (is_too_much_) {
         ends_.clear();
         TRY(log.add_dead_letter(origin,
                                 "this event would give more than 10000 events, more than 16 MiB, or an event "

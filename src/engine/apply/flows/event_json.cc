@@ -26,6 +26,15 @@ void append_json_number(std::string& out, const store::Value& value) {
     append_integer(out, value.integer);
 }
 
+void append_json_token(std::string& out, const store::Value& json) {
+    const bool is_whole = json.text.find_first_not_of("-0123456789") == std::string_view::npos;
+    record::Column column;
+    // An integer beyond 64 bits is text, as ->> gives it, so that it keeps its digits.
+    column.type =
+        is_whole && !number_from<std::int64_t>(json.text) ? record::ColumnType::text : record::ColumnType::json;
+    append_json_value(out, column, json);
+}
+
 void append_json_value(std::string& out, const record::Column& column, const store::Value& value) {
     switch (value.type) {
         case store::ValueType::null:

@@ -16,4 +16,7 @@ void append_json_value(std::string& out, const record::Column& column, const sto
 // `value` is an integer, or a real that is finite.
 void append_json_number(std::string& out, const store::Value& value);
 
+// What -> gave, for a column of type ANY.
+void append_json_token(std::string& out, const store::Value& json);
+
 }  // namespace weir::apply

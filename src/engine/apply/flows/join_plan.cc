@@ -48,6 +48,7 @@ class StreamJoinPlanner {
         for (std::size_t c = 0; c < right_.count; ++c)
             right.columns[c].name = row.schema().columns[right_.first + c].name;
         plan_.joined = row.schema();
+        plan_.semantics = store::Semantics::fourth;
         plan_.is_left_join = join_.kind == sql::Join::Kind::left;
     }
 
@@ -55,7 +56,8 @@ class StreamJoinPlanner {
         TRY(check_sources());
         for (const sql::Placed& condition : sql::conjuncts(TRY(row_.bind(join_.on)))) {
             if (take_interval(condition) || TRY(take_key(condition))) continue;
-            plan_.condition_sql += (plan_.condition_sql.empty() ? "(" : " AND (") + TRY(expression_(condition)) + "\n)";
+            plan_.condition_sql += (plan_.condition_sql.empty() ? "(" : " AND (") +
+                                   TRY(expression_(condition, sql::Role::condition)) + "\n)";
         }
         const std::int64_t on = sql::origin_of(join_.on.places, 0);
         if (plan_.sides[stream::left_side].keys.empty())
@@ -187,7 +189,7 @@ class StreamJoinPlanner {
                 key.column = column - static_cast<int>(row_.sources()[side].first);
                 continue;
             }
-            key.sql = "(" + TRY(expression_(values[side])) + "\n)";
+            key.sql = "(" + TRY(expression_(values[side], sql::Role::value)) + "\n)";
             // SQL may take a text for the number that it says. So does the key, and the condition decides.
             const std::string number = "CAST(" + key.sql + " AS weir_numeric)";
             if (!are_alike)
@@ -218,7 +220,9 @@ Status keep_columns(stream::IntervalJoinPlan& join, const sql::JoinedRow& row, c
     for (const stream::Input& value : projection.values)
         expressions.push_back(value.sql);
     std::erase(expressions, std::string());
-    std::vector<bool> used = TRY(store::Expression::compile(join.joined, expressions))->columns_used();
+    std::vector<bool> used =
+        TRY(store::Expression::compile(join.joined, expressions, store::Use::again, {}, join.semantics))
+            ->columns_used();
     for (const stream::Input& value : projection.values)
         if (value.column >= 0) used[static_cast<std::size_t>(value.column)] = true;
     join.columns.resize(join.joined.columns.size());

@@ -13,7 +13,7 @@
 namespace weir::apply {
 
 // Makes a bound expression ready for SQLite.
-using PlanExpression = std::function<Result<std::string>(const sql::Placed& bound)>;
+using PlanExpression = std::function<Result<std::string>(const sql::Placed& bound, sql::Role role)>;
 
 // The query's first join is with a stream, and `left` is the schema of its first source. keep_columns() must follow.
 // Errors: invalid_argument with a position, and those of `expression`.

@@ -48,7 +48,7 @@ class Terms {
         }
         if (expressions.empty()) return {};
         expression_ = TRY(store::Expression::compile(schema, expressions, store::Use::again,
-                                                     {.batch_bytes = 16 * limits::mib}, store::Semantics::third));
+                                                     {.batch_bytes = 16 * limits::mib}, store::Semantics::fourth));
         return {};
     }
     // One term, which is 1 where the condition holds and else 0. An empty condition makes none.

@@ -94,8 +94,10 @@ class Binder {
         if (role == Role::distinct && value->kind == Kind::row) make_one_value(typed_, *value);
         convert(*value, scope);
         if (role == Role::condition && !typed_.is_early()) convert_condition(typed_, *value);
-        if (role == Role::member && value->is(Op::member_value))
+        if (role == Role::member && value->is(Op::member_value)) {
             TypedTree::replace(*value, *typed_.formed("$1 -> $2", *value, value->args));
+            value->type = of::json | of::computed;
+        }
         const TypeSet type = typed_.is_early() ? value->type : common_type(value->type);
         return BoundExpression{TRY(print_in_place(expr, *value)), std::string(name_of(type))};
     }

@@ -223,9 +223,8 @@ class Comparisons {
             warn("a time of day is compared with a number or a date");
         if (some(of::blob) && some(of::number | of::text | of::literal | of::stamp))
             warn("a BLOB is compared with another type");
-        for (Node* part : parts)
-            if (some(of::interval) && part->type.is(of::number))
-                check_milliseconds(typed_, *part, "that is compared with a length of time");
+        for (Node* part : some(of::interval) ? parts : Nodes())
+            if (part->type.is(of::number)) check_milliseconds(typed_, *part, "that is compared with a length of time");
     }
 
     void columns_to_time(Node& query, const std::vector<TypeSet>& all) {

@@ -340,7 +340,8 @@ void convert_branch(TypedTree& typed, Node& branch, TypeSet all, bool has_real) 
     if (const auto clock = all.is(of::clock) && branch.kind == Kind::string ? padded_clock(branch.text) : std::nullopt)
         TypedTree::replace(branch, *typed.leaf(Kind::string, branch, *clock));
     if (all.is(of::number | of::boolean) && has_real && type.has(of::integer | of::boolean))
-        typed.apply(branch, "weir_decimal($1)", of::real | of::computed);
+        typed.apply(branch, "weir_decimal($1)",
+                    of::real | of::computed | (constant_of(branch).value_or(0x1p53) < 0x1p53 ? TypeSet{} : of::wide));
 }
 
 // now() - 3600 is 3.6 seconds ago. Multiples of five seconds are taken to be meant, except 100 * 86400.

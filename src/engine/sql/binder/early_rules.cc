@@ -15,18 +15,22 @@ bool is_open_condition(const Node& node) {
     return node.parentheses == 0 && is_condition(node);
 }
 
+// A value lost the name of its type as soon as anything stood around it.
+TypeSet unnamed(TypeSet type) {
+    if (type.has(of::number | of::boolean)) type = type.without(of::boolean) | of::number;
+    if (type.has(of::interval)) type = type.without(of::number);
+    return type | of::computed | (type.has(of::json) ? of::any : TypeSet{});
+}
+
 TypeSet chosen_type(const Nodes& values) {
     TypeSet all;
     for (const Node* value : values) {
         const bool is_plain = value->parentheses == 0 || (value->kind != Kind::string && value->kind != Kind::null);
         all = all | (is_plain ? value->type : value->kind == Kind::null ? of::other : of::unknown);
     }
-    if (all.has(of::number | of::boolean)) all = all.without(of::boolean) | of::number;
-    if (all.has(of::interval)) all = all.without(of::number);
-    if (all.has(of::json)) all = all | of::any;
     if (all.has(of::moment)) all = all.without(of::moment) | of::text;
     if (all.has(of::clock | of::blob) || all.is_null() || all.is(of::literal)) all = all | of::unknown;
-    return all | of::computed | (all.is_time() ? TypeSet{} : of::unsure);
+    return unnamed(all) | (all.is_time() ? TypeSet{} : of::unsure);
 }
 
 TypeSet call_type(const Node& call) {
@@ -142,6 +146,7 @@ Node& last_operand(Node& node) {
 
 TypeSet type_of(const TypedTree& typed, Node& node) {
     if (node.kind == Kind::null) return {};
+    if (node.kind == Kind::collate || node.is(Op::unary_plus)) return unnamed(node.args[0]->type);
     if (node.kind == Kind::string) return of::literal;
     if (node.kind == Kind::number) return of::number;
     if (node.is(Op::logical_not)) return of::unknown;
@@ -161,6 +166,17 @@ TypeSet type_of(const TypedTree& typed, Node& node) {
 
 TypeSet type_of_column(TypeSet type) {
     return type.has(of::blob) || (type.has(of::computed) && type.is_number()) ? type | of::unsure : type;
+}
+
+bool lacks_syntax(const Node& node) {
+    if (node.kind == Kind::call) {
+        const types::Function* function = types::find_function(node.text, node.args.size());
+        return function != nullptr && function->flows == types::Flows::since_4;
+    }
+    if (node.kind == Kind::at_time_zone) return node.written->span.last != node.token + 4;
+    if (node.is(Op::power)) return node.args[0]->is(Op::power) && node.args[0]->parentheses == 0;
+    return node.kind == Kind::quantified || node.is(Op::has_member) || node.is(Op::contains) ||
+           node.is(Op::contained_in);
 }
 
 types::Takes takes(const Node& call, types::Takes today) {

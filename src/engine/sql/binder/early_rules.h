@@ -13,6 +13,9 @@ namespace weir::sql::binder::early {
 TypeSet type_of(const TypedTree& typed, Node& node);
 TypeSet type_of_column(TypeSet type);
 
+// Whether version 0.2 could not read this node, so that a definition of its SEMANTICS must not have it.
+bool lacks_syntax(const Node& node);
+
 // What an argument is converted to. `today`: what the table of functions says.
 types::Takes takes(const Node& call, types::Takes today);
 // Whether it sees times as text. This is done with the comparisons, because it is as old as they are.

@@ -3,6 +3,7 @@
 #include "record/json_look_up.h"
 #include "record/json_syntax.h"
 #include "record/time.h"
+#include "record/time_math.h"
 #include "sql/binder/early_rules.h"
 #include "types/functions.h"
 
@@ -82,6 +83,12 @@ TypeSet call_type(const TypedTree& typed, const Node& node) {
     if (node.text == "datetime") return of::moment;
     if (node.text == "weir_interval") return of::interval | of::stated;
     if (node.text == "weir_shown_time") return of::instant | of::timely | of::unsure;
+    if (node.text == "weir_decimal" && node.args.size() == 1 && !node.args[0]->type.is(of::real))
+        return of::real | of::wide;
+    if (node.calls({"date_part", "weir_duration_part"}) && !node.args.empty() && node.args[0]->kind == Kind::string) {
+        const std::optional<record::TimeField> field = record::time_field(node.args[0]->text);
+        return field == record::TimeField::epoch || field == record::TimeField::second ? of::real : of::integer;
+    }
     if (node.text == "weir_time") return of::stamp;
     if (node.text == "weir_local") return of::timestamp | of::local;
     const types::Function* function = types::find_function(node.text, node.args.size());
@@ -150,8 +157,8 @@ TypeSet infer(const TypedTree& typed, Node& node) {
     TypeSet marks = below & (node.calls({"weir_utc", "weir_timestamp"}) ? of::spelled : of::spelled | of::local);
     if (node.is(Op::member_value) || (!typed.is_early() && below.has(of::any | of::boolean)))
         marks = marks | of::spelled;
-    if (node.kind == Kind::collate || node.is(Op::unary_plus)) return node.args[0]->type;
     if (typed.is_early()) return early::type_of(typed, node) | marks;
+    if (node.kind == Kind::collate || node.is(Op::unary_plus)) return node.args[0]->type;
     const TypeSet type = present_type(typed, node);
     return type | marks | (keeps_stored_form(node) && !type.has(of::text) ? TypeSet{} : of::computed);
 }

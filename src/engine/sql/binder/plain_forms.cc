@@ -2,6 +2,7 @@
 
 #include "record/time.h"
 #include "record/time_math.h"
+#include "sql/binder/early_rules.h"
 #include "sql/binder/plain_calls.h"
 #include "sql/tokens.h"
 #include "types/type.h"
@@ -51,6 +52,7 @@ class PlainForms {
     }
 
     Plain lower(Node& node) {
+        if (typed_.is_early() && early::lacks_syntax(node)) typed_.fail_near(node, "this needs SEMANTICS 4");
         if (is_sum(node)) return sum(node);
         if (is_product(node)) return product(node);
         if (node.kind == Kind::unary && node.op != Op::logical_not) return sign(node);

@@ -56,13 +56,15 @@ std::string_view name_of(TypeSet set) {
     };
     if (set.is(of::stamp)) return "TIMESTAMP";
     if (set.is_time()) return some_time;
-    if (set.has(of::date)) return either("DATE", some_date);
-    if (set.has(of::interval)) return set.has(of::real) ? real_duration : either("INTERVAL", some_duration);
+    const bool is_loose = set.has(of::unsure);  // the early rules named such a set after one of its types
+    if (set.has(of::date) && (is_loose || set.is(of::date))) return either("DATE", some_date);
+    if (set.has(of::interval) && (is_loose || set.is_number()))
+        return set.has(of::real) ? real_duration : either("INTERVAL", some_duration);
     if (set.is(of::json)) return either("JSON", some_document);
     if (set.is_json()) return some_json;
     if (set.is(of::boolean)) return either("BOOLEAN", some_condition);
     if (set.is(of::integer | of::boolean)) return "INTEGER";
-    if (set.is(of::real)) return "REAL";
+    if (set.is(of::real) && !set.has(of::wide)) return "REAL";
     if (set.is_number() || set.is(of::instant)) return some_number;
     if (set.is_text()) return either("TEXT", some_text);
     if (set.is(of::clock)) return "TIME";

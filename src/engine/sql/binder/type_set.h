@@ -60,6 +60,7 @@ inline constexpr TypeSet stated{1U << 19};    // an interval that was written as
 inline constexpr TypeSet scaled{1U << 20};    // an interval in another unit: (b - a) / 1000
 inline constexpr TypeSet spelled{1U << 21};   // made from a value in which true had become 1
 inline constexpr TypeSet local{1U << 22};     // made from what a local clock shows
+inline constexpr TypeSet wide{1U << 23};      // a REAL that may be an integer which no REAL holds
 
 inline constexpr TypeSet number = integer | real;
 inline constexpr TypeSet timestamp = stamp | timely;

@@ -212,7 +212,8 @@ class FlowParser {
         } else if (cursor_.accept({"FROM", "NOW"})) {
             query_.from_now = true;
         } else if (cursor_.accept({"SEMANTICS"})) {
-            TRY(cursor_.integer("SEMANTICS", 3, 3));
+            query_.semantics = static_cast<int>(TRY(cursor_.integer("SEMANTICS", 3, view_semantics)));
+            if (query_.semantics >= 4) query_.printed = TRY(parse_printed(cursor_));
         } else if (cursor_.sees({"GROUP"}) || cursor_.sees({"HAVING"}) || cursor_.sees({"EMIT"})) {
             return refuse("GROUP BY, HAVING or EMIT", "use CREATE MATERIALIZED VIEW");
         } else if (cursor_.sees({"ORDER"}) || cursor_.sees({"LIMIT"}) || cursor_.sees({"UNION"})) {
@@ -246,6 +247,29 @@ Status parse_joins(Cursor& cursor, const std::string& stream, std::string& alias
         joins.push_back(join);
     }
     return {};
+}
+
+Result<std::vector<Printed>> parse_printed(Cursor& cursor) {
+    std::vector<Printed> all;
+    if (!cursor.accept({"PRINTED"})) return all;
+    TRY(cursor.expect_op("(", "PRINTED"));
+    do {
+        Printed& one = all.emplace_back();
+        one.written = TRY(parse_printed_text(cursor));
+        one.type = TRY(parse_printed_text(cursor));
+        one.sql = cursor.accept({"AS"}) ? TRY(parse_printed_text(cursor)) : one.written;
+    } while (cursor.accept_op(","));
+    TRY(cursor.expect_op(")", "the list after PRINTED"));
+    return all;
+}
+
+Result<std::string> parse_printed_text(Cursor& cursor) {
+    const Token& text = cursor.peek();
+    if (text.kind != TokenKind::string)
+        return cursor.error(text,
+                            place_of(text) + ": expected text in quotes; the server writes PRINTED, so leave it out");
+    cursor.advance();
+    return token_value(text);
 }
 
 Result<FlowQuery> parse_flow_query(Cursor& cursor, bool is_table) {

@@ -17,6 +17,7 @@ Result<FlowQuery> parse_flow_query(Cursor& cursor, bool is_table);
 
 // The cursor stands behind SEMANTICS 4. Empty: no PRINTED follows.
 Result<std::vector<Printed>> parse_printed(Cursor& cursor);
+Result<std::string> parse_printed_text(Cursor& cursor);
 
 // `alias.column`
 inline bool is_qualified_name(const Cursor& cursor, TokenSpan span) {

@@ -111,7 +111,9 @@ class StreamParser {
                 column.check_sql = cursor_.text(span);
                 check_places = cursor_.places(span);
                 if (cursor_.accept({"SEMANTICS"}))
-                    column.check_semantics = static_cast<int>(TRY(cursor_.integer("SEMANTICS", 3, 3)));
+                    column.check_semantics = static_cast<int>(TRY(cursor_.integer("SEMANTICS", 3, view_semantics)));
+                if (column.check_semantics >= 4 && cursor_.accept({"PRINTED"}))
+                    column.check_as_written = std::exchange(column.check_sql, TRY(parse_printed_text(cursor_)));
             } else if (cursor_.accept({"DEFAULT"})) {
                 if (!default_places.empty())
                     return cursor_.error(at, "column " + column.name + " has a second DEFAULT");

@@ -21,10 +21,11 @@ Result<std::vector<ConfigChange>> parse_configs(Cursor& cursor);
 void configure(CreateStream& stream, const std::vector<ConfigChange>& changes);
 // Whether the stream's other clauses go with ON ERROR KEEP and with its topic configs. Errors: invalid_argument.
 Status check_topic_clauses(const CreateStream& stream);
-// In the CHECKs from column `first` on a TIMESTAMP is compared in time. Once all columns are known, for a CHECK may
-// name those behind it. A CHECK that means the same in SEMANTICS 2 and 3 gets 2, which its definition need not state.
-// Errors: as rewrite_expression, with the place in the statement.
-Status rewrite_checks(CreateStream& stream, std::size_t first);
+// Binds the CHECKs from column `first` on, once all columns are known, because a CHECK may name those behind it. One
+// that means the same in SEMANTICS 2 gets 2, which its definition need not state. `is_settled`: their SEMANTICS have
+// been chosen, and what they say after PRINTED does not count. Errors: as bind_expression, with the place in the
+// statement.
+Status rewrite_checks(CreateStream& stream, std::size_t first, bool is_settled);
 // The cursor stands behind VIEW.
 Result<CreateView> parse_create_view(Cursor& cursor);
 

@@ -248,7 +248,8 @@ class ViewParser {
             } else if (cursor_.accept({"SEMANTICS"})) {
                 if (view_.semantics != 0) return cursor_.error(where, "SEMANTICS is given twice");
                 semantics_ = &where;
-                view_.semantics = static_cast<int>(TRY(cursor_.integer("SEMANTICS", 1, 3)));
+                view_.semantics = static_cast<int>(TRY(cursor_.integer("SEMANTICS", 1, view_semantics)));
+                if (view_.semantics >= 4) view_.printed = TRY(parse_printed(cursor_));
             } else {
                 TRY(refuse_clause());
                 return cursor_.unexpected(

@@ -432,6 +432,7 @@ void Rows::clear() {
 target::Column column_of(const Job& job, const std::string& name, std::string_view sql_type) {
     using enum target::Type;
     constexpr auto types = std::to_array<std::pair<std::string_view, target::Type>>({{"INTEGER", integer},
+                                                                                     {"INTERVAL", integer},
                                                                                      {"REAL", real},
                                                                                      {"BOOLEAN", boolean},
                                                                                      {"TIMESTAMP", timestamp},

@@ -195,13 +195,12 @@ class ChangePlacer {
 std::vector<std::string> table_names(const std::string& text) {
     const auto explain = query::read_explain(text);
     if (explain && (explain->is_view || explain->is_describe)) return {explain->text};
-    // The rewriter tries a, then a-b, and asks once more for the longest. It may fail later, for lack of columns.
+    // Binding may fail for lack of columns, but it asks for all tables.
     std::vector<std::string> names;
     sql::TableShape last;
     (void)sql::rewrite_query(explain ? explain->text : text, [&](std::string_view name) {
-        const bool is_repeated = name == last.name;
         const auto is_it = [name](const std::string& other) { return sql::same_word(other, name); };
-        if (is_repeated && std::ranges::none_of(names, is_it)) names.emplace_back(name);
+        if (std::ranges::none_of(names, is_it)) names.emplace_back(name);
         last.name = name;
         return &last;
     });

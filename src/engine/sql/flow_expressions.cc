@@ -1,0 +1,213 @@
+#include "sql/flow_expressions.h"
+
+#include "sql/binder/binder.h"
+#include "sql/tokens.h"
+#include "syntax/parser.h"
+#include "types/type.h"
+
+#include <algorithm>
+#include <array>
+#include <span>
+#include <string_view>
+
+namespace weir::sql {
+namespace {
+
+bool counts_rows(AggregateKind kind) {
+    return kind == AggregateKind::count_star || kind == AggregateKind::count || kind == AggregateKind::count_distinct;
+}
+
+std::string aggregate_type(AggregateKind kind, const std::string& argument, int semantics) {
+    const bool is_number = argument == "INTEGER" || argument == "REAL";
+    const bool is_duration =
+        argument == some_duration || (semantics >= 4 && (argument == "INTERVAL" || argument == real_duration));
+    const bool gives_real = kind == AggregateKind::avg ||
+                            (kind >= AggregateKind::approx_quantile && kind != AggregateKind::percentile_disc);
+    if (is_duration && keeps_duration(kind)) return std::string(gives_real ? real_duration : argument);
+    if (gives_real) return semantics >= 4 && is_mean(kind) && argument == "TIMESTAMP" ? argument : "REAL";
+    if (kind == AggregateKind::percentile_disc && argument == "TIMESTAMP") return argument;
+    if (kind != AggregateKind::sum && kind != AggregateKind::percentile_disc) return argument;
+    if (semantics >= 4 && (argument == "BOOLEAN" || argument == some_condition)) return "INTEGER";
+    return is_number ? argument : std::string(some_number);
+}
+
+// For the keys, then for all aggregates.
+std::vector<std::string> slot_types(const CreateView& view, const record::Schema& schema,
+                                    FlowExpressions& expressions) {
+    const TableShape stream = stream_shape(view.stream, schema);
+    std::vector<std::string> types;
+    types.reserve(view.keys.size());
+    for (const ViewKey& key : view.keys)
+        types.push_back(key.kind == ViewKey::Kind::expression ? expressions.type_of(key.sql, stream) : "TIMESTAMP");
+    for (const auto* items : {&view.items, &view.inner_aggregates}) {
+        for (const ViewItem& item : *items) {
+            if (!item.is_aggregate) continue;
+            types.push_back(
+                counts_rows(item.aggregate)
+                    ? "INTEGER"
+                    : aggregate_type(item.aggregate, expressions.type_of(item.argument_sql, stream), view.semantics));
+        }
+    }
+    return types;
+}
+
+std::string slot_column(std::size_t slot) {
+    return "weir_slot_" + std::to_string(slot);
+}
+
+class MemberWriter {
+  public:
+    explicit MemberWriter(const JoinedRow& row) {
+        for (const JoinedRow::Source& source : row.sources()) {
+            record::Schema own;
+            for (std::size_t c = source.first; c < source.first + source.count; ++c)
+                own.columns.emplace_back(row.schema().columns[c]).name = row.own_name(c);
+            has_payload_ = has_payload_ || own.column("payload") >= 0;
+            sources_.push_back(stream_shape(source.alias, own));
+        }
+    }
+
+    // What does not parse is left to the planner, which says why.
+    Status write(std::string& text, Places& places, std::span<const std::string> aliases = {}) const {
+        const auto tokens = tokenize(text);
+        if (!has_payload_ || !tokens) return {};
+        syntax::Tree tree(tokens.value());
+        const auto expr = syntax::parse_expression(tree, syntax::Grammar::weir);
+        if (!expr) return {};
+        auto written = binder::bind_members(tree, *expr.value(), sources_, aliases);
+        if (!written) {
+            Error error = std::move(written).error();
+            error.position = origin_of(places, error.position);
+            return error;
+        }
+        // The printer also adds parentheses, which must not change a definition that has no such name.
+        if (written.value().places.empty() || arrows_in(written.value().sql) == arrows_in(text)) return {};
+        places = through(written.value().places, places);
+        text = std::move(written).value().sql;
+        return {};
+    }
+    Status write(Placed& text) const { return write(text.sql, text.places); }
+
+  private:
+    static std::ptrdiff_t arrows_in(std::string_view text) { return std::ranges::count(text, '>'); }
+
+    std::vector<TableShape> sources_;
+    bool has_payload_ = false;
+};
+
+}  // namespace
+
+Result<BoundExpression> FlowExpressions::bind(const Placed& text, const TableShape& shape, Role role) {
+    constexpr auto prefixes = std::to_array<std::string_view>({"", "WHERE ", "DISTINCT ", "JSON "});
+    const std::string written = std::string(prefixes.at(static_cast<std::size_t>(role))) + text.sql;
+    BoundExpression bound;
+    if (const auto stored = std::ranges::find(stored_, written, &Printed::written); stored != stored_.end()) {
+        bound = {{stored->sql, text.places}, stored->type};
+    } else {
+        auto made = bind_expression(text.sql, shape, semantics_, semantics_ >= 4 ? role : Role::value);
+        if (!made) {
+            Error error = std::move(made).error();
+            error.position = origin_of(text.places, error.position);
+            return error;
+        }
+        bound = std::move(made).value();
+        bound.text.places = through(bound.text.places, text.places);
+    }
+    const Token first = next_token(text.sql, 0);
+    const bool is_column = role == Role::value && first.is_name() && first.end() == text.sql.size();
+    if (!is_column && std::ranges::count(used_, written, &Printed::written) == 0)
+        used_.push_back({written, bound.type, bound.text.sql});
+    return bound;
+}
+
+std::string FlowExpressions::type_of(const std::string& text, const TableShape& shape) {
+    auto bound = bind({text}, shape);
+    return bound ? std::move(bound).value().type : std::string();
+}
+
+bool keeps_duration(AggregateKind kind) {
+    return !counts_rows(kind) && kind != AggregateKind::var_samp && kind != AggregateKind::var_pop;
+}
+
+bool is_mean(AggregateKind kind) {
+    return kind == AggregateKind::avg || kind == AggregateKind::approx_quantile ||
+           kind == AggregateKind::percentile_cont;
+}
+
+TableShape slot_shape(const CreateView& view, const record::Schema& schema, FlowExpressions& expressions) {
+    TableShape row;
+    for (std::string& type : slot_types(view, schema, expressions)) {
+        const bool is_computed_text = view.semantics >= 4 && type == "TEXT" && row.columns.size() >= view.keys.size();
+        row.columns.emplace_back(slot_column(row.columns.size()), is_computed_text ? some_text : std::move(type));
+    }
+    return row;
+}
+
+Placed slot_text(const std::vector<RowPiece>& pieces, std::size_t keys) {
+    Placed whole;
+    for (const RowPiece& piece : pieces) {
+        whole.sql += whole.sql.empty() ? "" : " ";
+        for (const auto& [at, origin] : piece.places)
+            whole.places.emplace_back(whole.sql.size() + at, origin);
+        whole.sql += piece.key < 0 && piece.aggregate < 0 ? piece.text : slot_column(piece.slot(keys));
+    }
+    return whole;
+}
+
+std::string stored_type(std::string_view type) {
+    if (type == some_condition) return "BOOLEAN";
+    if (type == some_document) return "JSON";
+    if (type == some_date) return "DATE";
+    return std::string(type == some_duration ? "INTERVAL" : type);
+}
+
+TableShape view_shape(const CreateView& view, const record::Schema& schema) {
+    FlowExpressions expressions(view.semantics, view.printed);
+    const TableShape row = slot_shape(view, schema, expressions);
+    TableShape shape;
+    shape.name = view.name;
+    std::size_t next_aggregate = view.keys.size();
+    for (const ViewItem& item : view.items) {
+        const std::string type =
+            !item.computed.empty()
+                ? expressions.type_of(slot_text(item.computed, view.keys.size()).sql, row)
+                : row.columns[item.is_aggregate ? next_aggregate++ : static_cast<std::size_t>(item.key)].second;
+        shape.columns.emplace_back(item.name, view.semantics >= 4 ? stored_type(type) : type);
+    }
+    return shape;
+}
+
+Status write_members(FlowQuery& query, const JoinedRow& row) {
+    const MemberWriter writer(row);
+    for (FlowItem& item : query.items)
+        TRY(writer.write(item.value));
+    for (Join& join : query.joins)
+        TRY(writer.write(join.on));
+    TRY(writer.write(query.where));
+    return writer.write(query.delete_when);
+}
+
+Status write_members(CreateView& view, const JoinedRow& row) {
+    const MemberWriter writer(row);
+    for (Join& join : view.joins)
+        TRY(writer.write(join.on));
+    for (ViewKey& key : view.keys)
+        if (key.kind == ViewKey::Kind::expression) TRY(writer.write(key.sql, key.places));
+    Places unused;
+    for (auto* items : {&view.items, &view.inner_aggregates}) {
+        for (ViewItem& item : *items) {
+            TRY(writer.write(item.argument_sql, item.places));
+            TRY(writer.write(item.second_sql, item.second_places));
+            TRY(writer.write(item.filter_sql, item.filter_places));
+            TRY(writer.write(item.computed_sql, unused));
+        }
+    }
+    std::vector<std::string> names;
+    names.reserve(view.items.size());
+    for (const ViewItem& item : view.items)
+        names.push_back(item.name);
+    TRY(writer.write(view.having_sql, unused, names));
+    return writer.write(view.where_sql, view.where_places);
+}
+
+}  // namespace weir::sql
