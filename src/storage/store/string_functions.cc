@@ -193,6 +193,7 @@ void capitalise_words(sqlite3_context* context, int count, sqlite3_value** argum
 }
 
 // A TIMESTAMP comes as its text. Text that says a number is one.
+template <bool is_interval>
 void to_char(sqlite3_context* context, int count, sqlite3_value** arguments) {
     if (has_null(count, arguments)) return;
     constexpr std::size_t format_bytes_max = 1000;
@@ -205,6 +206,7 @@ void to_char(sqlite3_context* context, int count, sqlite3_value** arguments) {
         if (!made) return fail_with(context, made.error().detail);
         give_string(context, made.value());
     };
+    if (is_interval) return give(interval_to_char(sqlite3_value_int64(arguments[0]), format));
     if (is_real) return give(number_to_char(text, format));
     if (const auto number = record::number_of_text(text))
         return give(
@@ -221,7 +223,8 @@ Status register_later_string_functions(sqlite3* db, Warnings* warnings) {
     constexpr ScalarFunction functions[] = {{"chr", 1, character_of_code},
                                             {"initcap", 1, capitalise_words},
                                             {"repeat", 2, repeat_text},
-                                            {"to_char", 2, to_char}};
+                                            {"to_char", 2, to_char<false>},
+                                            {"weir_interval_to_char", 2, to_char<true>}};
     return register_scalars(db, functions, warnings);
 }
 

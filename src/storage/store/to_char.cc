@@ -236,6 +236,31 @@ Result<std::string> time_to_char(std::int64_t ms, std::string_view format) {
     return out;
 }
 
+Result<std::string> interval_to_char(std::int64_t ms, std::string_view format) {
+    constexpr std::int64_t hour_ms = 3'600'000, day_ms = 24 * hour_ms;
+    constexpr auto of_clock = std::to_array<std::string_view>({"MI", "SS", "MS", "US"});
+    const std::vector<FormatPiece> pieces = format_pieces(format, time_patterns);
+    const bool has_days = std::ranges::count(pieces, "DD", &FormatPiece::pattern) > 0;
+    const std::int64_t days = std::abs(ms / day_ms), rest_ms = std::abs(ms % day_ms);
+    std::string out = ms < 0 ? "-" : "";
+    bool is_padded = true;
+    for (const auto& [pattern, written] : pieces) {
+        const bool pads = std::exchange(is_padded, pattern != "FM");
+        if (pattern == "DD" || pattern == "HH24") {
+            const std::int64_t number = pattern == "DD" ? days : rest_ms / hour_ms + (has_days ? 0 : days * 24);
+            out += (pads && number < 10 ? "0" : "") + std::to_string(number);
+        } else if (std::ranges::count(of_clock, pattern) > 0) {
+            out += TRY(time_to_char(rest_ms, (pads ? "" : "FM") + std::string(pattern)));
+        } else if (pattern.empty()) {
+            out += written;
+        } else if (is_padded) {
+            return Error{Errc::invalid_argument,
+                         "to_char() of an interval has DD, HH24, MI, SS, MS and US, but not " + std::string(written)};
+        }
+    }
+    return out;
+}
+
 Result<std::string> number_to_char(std::string_view number, std::string_view format) {
     const std::vector<FormatPiece> pieces = format_pieces(format, number_patterns);
     const NumberLayout layout = TRY(layout_of(pieces));

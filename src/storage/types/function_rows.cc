@@ -241,6 +241,7 @@ constexpr Function all[] = {
     {"weir_duration_part", of(value, value), to_numeric, since_3},
     {"weir_integer", of(value), to_integer, since_3},
     {"weir_interval", of(value), to_interval, since_3},
+    {"weir_interval_to_char", of(value, text), to_text, since_4},
     {"weir_join", many(3, of(text, text, value, key)), to_text, never, "", "", aggregate},
     {"weir_json_as", of(value, value), to_any, since_4},
     {"weir_json_contains", of(document, document), to_boolean, since_4},

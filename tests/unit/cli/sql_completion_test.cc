@@ -37,7 +37,7 @@ TEST_CASE("columns of the tables that are named, behind them or before") {
     completes("SELECT a FROM access WHERE sta", {"stamp", "status"});
     completes("SELECT a FROM access WHERE a.us", {"user_id", "using"});
     completes("SELECT a FROM access WHERE od", {"\"odd name\""});
-    completes("SELECT a FROM access, orders WHERE tot", {"total", "total("});
+    completes("SELECT a FROM access, orders WHERE to", {"total"});
     completes("SELECT a FROM orders WHERE stat", {});
     completes("SELECT a FROM access; SELECT a FROM orders WHERE stat", {});
     completes("SELECT _o FROM access WHERE _of", {"_offset"});

@@ -126,6 +126,19 @@ TEST_CASE("parquet: statistics cover all row groups, and leave out long bounds")
     CHECK(must(cells_of(file, Layout::portable, 0)).at(3) == "4");
 }
 
+TEST_CASE("parquet: a decimal is rounded to its scale, and must fit its precision") {
+    const auto bytes = [](std::uint8_t precision, std::uint8_t scale, std::string_view digits) {
+        return decimal_bytes({"d", Type::decimal, -1, false, precision, scale}, digits);
+    };
+    CHECK(bytes(4, 2, "12.345") == "\x04\xd3");
+    CHECK(bytes(4, 2, "-0.01") == "\xff\xff");
+    CHECK(bytes(2, 2, "0.5") == "\x32");
+    CHECK(bytes(38, 0, std::string(38, '9')).value_or("").size() == 16);
+    CHECK(!bytes(4, 2, "100"));
+    CHECK(!bytes(4, 2, "99.995"));
+    CHECK(!bytes(38, 0, std::string(50, '9')));
+}
+
 TEST_CASE("parquet: a checked file notices any changed byte") {
     Cells want;
     const std::string file = random_file(Type::text, Layout::checked, {100, 7, 10}, want);

@@ -87,6 +87,10 @@ TEST_CASE("to_char of times and of numbers") {
     gives("-7", "999PR", "  <7>");
     gives("1000", "999", " ###");
     gives("'9223372036854775807'", "FM9999999999999999999", "9223372036854775807");
+    CHECK(
+        f.run(
+            "SELECT weir_interval_to_char(93784005, 'HH24:MI:SS.MS'), weir_interval_to_char(-93784005, 'FMDD HH24')") ==
+        "'26:03:04.005','-1 02'");
     CHECK(f.run("SELECT to_char('soon', 'YYYY')") == "null");
     for (const char* call : {"to_char(5, 'YYYY')", "to_char(5, 'L99')", "to_char('2027-01-02', 'RM')"})
         CHECK(f.run(std::string("SELECT ") + call).starts_with("error"));

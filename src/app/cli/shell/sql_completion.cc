@@ -169,12 +169,14 @@ SqlCompletion complete_sql(std::string_view text, const SqlCatalog& catalog) {
             for (const std::string& column : columns->second)
                 offer_name(column);
         }
-        if (!word.empty()) {
-            for (const std::string_view keyword : keywords)
-                offer(keyword, true);
+        if (!word.empty() && candidates.empty()) {  // there are so many that they would get in a column's way
             for (const types::Listed& function : types::list_functions())
                 if (function.kind != "alias")
                     offer(function.name + (function.call.ends_with("()") ? "()" : "("), false);
+        }
+        if (!word.empty()) {
+            for (const std::string_view keyword : keywords)
+                offer(keyword, true);
             if (word.front() == '_') {
                 for (const std::string_view column : hidden_columns)
                     offer(column, false);

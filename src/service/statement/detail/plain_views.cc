@@ -2,6 +2,7 @@
 
 #include "base/ascii.h"
 #include "base/limits.h"
+#include "cluster/shard_calls.h"
 #include "query/explain.h"
 #include "sql/tokens.h"
 #include "statement/detail/placement.h"

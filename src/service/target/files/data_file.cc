@@ -1,6 +1,7 @@
 #include "target/files/data_file.h"
 
 #include "base/ascii.h"
+#include "record/subtypes.h"
 #include "record/time.h"
 #include "target/values.h"
 
@@ -39,6 +40,31 @@ bool fits_column(Type type, const store::Value& value) {
         return value.type == store::ValueType::real && (type == Type::real || type == Type::number);
     if (type == Type::number) return value.integer >= -exact_integer_max && value.integer <= exact_integer_max;
     return type != Type::timestamp || (value.integer > -time_ms_max && value.integer < time_ms_max);
+}
+
+void take_subtype(parquet::Field& field, const Column& column) {
+    if (column.subtype == record::Subtype::date) field.type = parquet::Type::date;
+    if (column.subtype == record::Subtype::microseconds) field.type = parquet::Type::timestamp_us;
+    if (column.subtype == record::Subtype::decimal) field.type = parquet::Type::decimal;
+    field.precision = column.precision;
+    field.scale = column.scale;
+}
+
+// The field holds no text, but the value comes as text.
+bool is_read_from_text(const parquet::Field& field, const store::Value& value) {
+    return field.type == parquet::Type::decimal || field.type == parquet::Type::date ||
+           (field.type == parquet::Type::timestamp_us && value.type == store::ValueType::text);
+}
+
+bool fits_field(const parquet::Field& field, Type type, const store::Value& value) {
+    if (value.type == store::ValueType::null || !is_read_from_text(field, value)) return fits_column(type, value);
+    if (value.type != store::ValueType::text) return false;
+    return field.type == parquet::Type::decimal ? parquet::decimal_bytes(field, value.text).has_value()
+                                                : record::parse_time_literal(value.text).has_value();
+}
+
+std::int64_t time_of_cell(const store::Value& value) {
+    return value.type == store::ValueType::text ? record::parse_time_literal(value.text).value_or(0) : value.integer;
 }
 
 std::int32_t day_number(std::int64_t time_ms) {
@@ -80,6 +106,7 @@ std::vector<parquet::Field> fields_of(const Sink& sink, const std::function<bool
             name = is_added ? own : choose(name, own);
         }
         fields.push_back({std::move(name), by_type.at(static_cast<std::size_t>(column.type))});
+        take_subtype(fields.back(), column);
     }
     fields.insert(fields.end(), added.begin(), added.end());
     return fields;
@@ -90,7 +117,7 @@ Status DataFiles::add(std::span<const Row> rows) {
     const bool is_parquet = sink_.format != FileFormat::ndjson;
     for (const Row& row : rows) {
         for (std::size_t c = 0; is_parquet && c < relation.columns.size(); c++) {
-            if (!fits_column(relation.columns[c].type, row.values[c]))
+            if (!fits_field(fields_[c], relation.columns[c].type, row.values[c]))
                 return Error{Errc::invalid_argument,
                              "the value of " + relation.columns[c].name + " does not fit the column's type"};
         }
@@ -99,7 +126,7 @@ Status DataFiles::add(std::span<const Row> rows) {
         std::optional<std::int32_t> day = day_number(row.time_ms);
         if (sink_.format == FileFormat::iceberg && relation.time_column) {  // readers rely on the column's own day
             const store::Value& time = row.values[*relation.time_column];
-            day = time.type == store::ValueType::null ? std::nullopt : std::optional(day_number(time.integer));
+            day = time.type == store::ValueType::null ? std::nullopt : std::optional(day_number(time_of_cell(time)));
         }
         Open& open = days_[day];
         open.file.rows++;
@@ -123,7 +150,13 @@ void DataFiles::add_parquet_row(parquet::Writer& writer, const Row& row) const {
         const store::Value& value = row.values[c];
         const Type type = columns[c].type;
         if (value.type == store::ValueType::null) continue;
-        if (value.type == store::ValueType::text || value.type == store::ValueType::blob) {
+        if (fields_[c].type == parquet::Type::decimal) {
+            writer.add_bytes(c, parquet::decimal_bytes(fields_[c], value.text).value_or(""));
+        } else if (fields_[c].type == parquet::Type::date) {
+            writer.add_integer(c, day_number(time_of_cell(value)));
+        } else if (is_read_from_text(fields_[c], value)) {
+            writer.add_integer(c, record::microseconds_of(value.text, time_of_cell(value)));
+        } else if (value.type == store::ValueType::text || value.type == store::ValueType::blob) {
             writer.add_bytes(c, value.text);
         } else if (type == Type::text || type == Type::json || type == Type::blob) {
             std::string digits;

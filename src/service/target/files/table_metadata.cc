@@ -16,8 +16,11 @@ constexpr std::size_t snapshots_kept_min = 50;
 constexpr std::size_t expired_at_once_max = 8;
 constexpr int day_field_id = 1000;
 
-const char* iceberg_type(parquet::Type type) {
+std::string iceberg_type(const parquet::Field& field) {
     using enum parquet::Type;
+    const parquet::Type type = field.type;
+    if (type == decimal) return "decimal(" + std::to_string(field.precision) + ", " + std::to_string(field.scale) + ")";
+    if (type == date) return "date";
     return type == boolean        ? "boolean"
            : type == int32        ? "int"
            : type == int64        ? "long"
@@ -25,6 +28,13 @@ const char* iceberg_type(parquet::Type type) {
            : type == timestamp_us ? "timestamptz"
            : type == blob         ? "binary"
                                   : "string";
+}
+
+// Writers differ in "decimal(9,2)" and "decimal(9, 2)".
+std::string without_spaces(const nlohmann::json& type) {
+    std::string text = type.dump();
+    std::erase(text, ' ');
+    return text;
 }
 
 std::string random_uuid() {
@@ -94,7 +104,7 @@ Result<bool> TableMetadata::match_schema(std::vector<parquet::Field>& fields, st
     for (parquet::Field& field : fields) {
         const auto at =
             std::find_if(columns.begin(), columns.end(), [&](const Json& one) { return one.at("name") == field.name; });
-        if (at != columns.end() && at->at("type") != iceberg_type(field.type))
+        if (at != columns.end() && without_spaces(at->at("type")) != without_spaces(iceberg_type(field)))
             return Error{Errc::unsupported, "has another type in the column " + field.name};
         if (at != columns.end()) {
             field.id = at->at("id");
@@ -102,8 +112,7 @@ Result<bool> TableMetadata::match_schema(std::vector<parquet::Field>& fields, st
         }
         field.id = json_.at("last-column-id").get<std::int32_t>() + 1;
         json_["last-column-id"] = field.id;
-        columns.push_back(
-            {{"id", field.id}, {"name", field.name}, {"required", false}, {"type", iceberg_type(field.type)}});
+        columns.push_back({{"id", field.id}, {"name", field.name}, {"required", false}, {"type", iceberg_type(field)}});
     }
     // Our files always follow spec 0, also if somebody has added another.
     const parquet::Field& time = fields.at(time_field);
