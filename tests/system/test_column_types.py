@@ -35,3 +35,20 @@ def test_a_window_names_only_the_event_time_and_warns_of_the_weekday() -> None:
         assert "start on Thursday" in json.loads(create("TUMBLE(s, 1w) OFFSET 6h")[1])["warnings"][0]
         assert create("TUMBLE(s, TS, INTERVAL '1' WEEK) OFFSET MONDAY 6h")[0] == 200
         becomes(lambda: server.sql("SELECT * FROM v"), [["2026-03-02T06:00:00.000Z", 1]], "Monday's week")
+
+
+def test_series_formats_and_mathematics_know_their_types() -> None:
+    with Server() as server:
+        assert server.sql("SELECT g, i FROM generate_series(1, 2) g, generate_series(g, 2) t(i) ORDER BY g, t.i") == \
+            [[1, 1], [1, 2], [2, 2]]
+        assert server.sql("SELECT max(d) FROM (SELECT * FROM generate_series(DATE '2026-01-31', DATE '2026-03-31', "
+                          "INTERVAL '1 month') g(d))") == [["2026-03-28T00:00:00.000Z"]]
+        server.sql("CREATE STREAM s (x REAL, a TIMESTAMP, b TIMESTAMP, tag TEXT DEFAULT (repeat('ab', 2)) "
+                   "CHECK (md5(tag) <> ''))")
+        items = "log10(x) AS l, pow(x, 0) AS p, to_char(b - a, 'HH24:MI') AS took, to_char(a, 'Dy') AS day, " \
+                "to_char(x, 'FM9,999.0') AS shown, initcap(tag) AS tag"
+        server.sql(f"CREATE STREAM d AS SELECT {items} FROM s")
+        server.post("s", '{"x":1000,"a":"2026-03-01T00:00:00Z","b":"2026-03-02T02:30:00Z"}')
+        want = [[3.0, 1.0, "26:30", "Sun", "1,000.0", "Abab"]]
+        assert server.sql(f"SELECT {items} FROM s") == want
+        becomes(lambda: server.sql("SELECT * FROM d"), want, "the derived event")

@@ -20,7 +20,7 @@ def test_a_plain_view_is_read_like_a_table() -> None:
         server.post("s", '{"n":1,"ts":"2026-03-01T00:00:00Z"}\n{"n":7,"ts":"2026-03-02T00:00:00Z"}')
         server.sql("CREATE VIEW Large AS SELECT n, ts FROM s WHERE n > 5 -- a comment")
         server.sql('CREATE VIEW "sum-up" (total, latest) AS SELECT sum(n), max(ts) FROM large')
-        assert server.sql('SELECT * FROM "sum-up"') == [[7, "2026-03-02T00:00:00.000Z"]]
+        assert server.sql("SELECT * FROM sum-up") == [[7, "2026-03-02T00:00:00.000Z"]]
         assert server.sql("SELECT n FROM large WHERE ts > ?", params=["2026-03-01"]) == [[7]]
         assert server.sql("WITH RECURSIVE w AS (SELECT n FROM large) SELECT w.n + l.n FROM w, LARGE l") == [[14]]
         assert server.sql("WITH large AS (SELECT 2 AS n) SELECT n FROM large") == [[2]]
@@ -35,6 +35,7 @@ def test_a_plain_view_is_read_like_a_table() -> None:
                 ("CREATE VIEW v AS SELECT ?", 400, "parameters", "?"),
                 ("WITH s AS (SELECT 9 AS n, 0 AS ts) SELECT * FROM large", 400, "hides", ""),
                 ('CREATE OR REPLACE VIEW large AS SELECT * FROM "sum-up"', 400, "itself", ""),
+                ("CREATE STREAM d AS SELECT * FROM large", 400, "plain view", ""),
                 ("CREATE VIEW LARGE AS SELECT 1", 409, "already exists", ""),
                 ("CREATE VIEW S AS SELECT 1", 409, "", ""),
                 ("CREATE STREAM IF NOT EXISTS large (n INTEGER)", 409, "plain view", ""),

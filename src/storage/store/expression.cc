@@ -546,7 +546,7 @@ Status check_constants(const record::Schema& schema, const std::string& sql, Use
 
 Result<std::string> constant_literal(const std::string& sql) {
     const record::Schema no_columns;
-    auto expression = TRY(Expression::compile(no_columns, {sql}, Use::once));
+    auto expression = TRY(Expression::compile(no_columns, {sql}, Use::once, {}, Semantics::fourth));
     record::ColumnBatch one_row;
     one_row.rows = 1;
     Evaluated result;

@@ -446,6 +446,7 @@ class SqliteReader final : public Reader {
                              "newer events"};
             return from_source;
         }
+        if (error.detail == "no such function: generate_series") error.detail += "; write it in FROM, like a table";
         for (const std::string_view missing : {"no such table", "no such column", "no such function"}) {
             if (error.detail.rfind(missing, 0) == 0) error.code = Errc::not_found;
         }

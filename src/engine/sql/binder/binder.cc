@@ -402,6 +402,10 @@ class Binder {
             if (!qualifier.empty() && !same_word(source.qualifier, qualifier)) continue;
             is_found = true;
             outputs.is_whole = outputs.is_whole && source.is_known;
+            if (!source.series_name.empty() && (!qualifier.empty() || scope.sources.size() == 1)) {
+                outputs.add({source.series_name, source.columns[0].type}, nullptr);
+                return put(one.span, source.series_column() + " AS " + quoted_name(source.series_name), owner);
+            }
             for (const Column& column : source.columns)
                 if (!column.is_hidden && !(column.is_merged && qualifier.empty()) &&
                     outputs.columns.size() < outputs_max)
@@ -424,7 +428,11 @@ class Binder {
             owner.holes.push_back({tree_.text(table.query->span), query(*table.query, scope.parent, outputs)});
             found = source_from(outputs, "");
         }
-        if (!table.columns.empty())
+        const bool is_series = table.form == Table::Form::function && same_word(table.name, "generate_series");
+        if (is_series && table.alias && table.columns.size() <= 1) {
+            found.series_name = table.columns.empty() ? *table.alias : table.columns[0];
+            if (!table.columns.empty()) put({table.end - 3, table.end}, " ", owner);
+        } else if (!table.columns.empty())
             typed_.fail(table.end - 2 * table.columns.size() - 1,
                         "an alias cannot name columns: write WITH t(a, b) AS (...) SELECT ... FROM t",
                         Errc::unsupported);
@@ -433,8 +441,11 @@ class Binder {
     }
 
     Source named_source(const Table& table, Node& owner) {
-        for (auto common = commons_.rbegin(); common != commons_.rend(); ++common)
-            if (same_word(common->first->name, table.name)) return common->second;
+        for (auto common = commons_.rbegin(); common != commons_.rend(); ++common) {
+            if (!same_word(common->first->name, table.name)) continue;
+            if (table.span.last > table.span.first + 1) put(table.span, quoted_name(table.name), owner);  // my-view
+            return common->second;
+        }
         const TableShape* shape = (*find_)(table.name);
         if (shape == nullptr) return {table.name, {}, false};
         if (++mentions_ > tables_max)

@@ -118,6 +118,12 @@ class Conversions {
             node.has_given_type = node.has_given_type || !typed_.is_early();
             return true;
         }
+        if (node.text == "to_char" && node.args.size() == 2 && first.type.is(of::interval | of::real) &&
+            first.type.has(of::interval)) {
+            TypedTree::replace(node, *typed_.call("weir_interval_to_char", node, node.args));
+            node.give_type(shown_text);
+            return true;
+        }
         if (node.calls({"rfc3339", "epoch_ms"}) && first.type.is_json())
             to_time(first);
         else if (node.text == "rfc3339" && !first.type.is_pure_time())

@@ -35,6 +35,7 @@ class Resolver {
           reads_members_(reads_members) {}
 
     std::optional<Member> run() {
+        if (names_series()) return std::nullopt;
         for (const Scope* scope = &scope_; scope != nullptr; scope = scope->parent)
             for (const Source& source : scope->sources)
                 for (std::size_t parts = 1; parts < std::min<std::size_t>(path_.size(), 4); ++parts)
@@ -50,6 +51,22 @@ class Resolver {
     }
 
   private:
+    bool names_series() {
+        for (const Scope* scope = &scope_; scope != nullptr; scope = scope->parent) {
+            const auto has_it = [this](const Source& source) { return source.find(path_[0].text) != nullptr; };
+            if (path_.size() == 1 && std::ranges::any_of(scope->sources, has_it)) return false;
+            for (const Source& source : scope->sources) {
+                if (source.series_name.empty() || !same_word(source.series_name, path_.back().text) ||
+                    (path_.size() > 1 && !same_word(source.qualifier, joined(path_.first(path_.size() - 1)))))
+                    continue;
+                node_.source = typed_.leaf(Kind::column, node_, source.series_column())->source;
+                node_.give_type(source.columns[0].type);
+                return true;
+            }
+        }
+        return false;
+    }
+
     bool qualified(const Source& source, std::size_t parts) {
         const std::string of = quoted_if_needed(source.qualifier) + ".";
         const Column* column = source.find(path_[parts].text);
@@ -134,6 +151,10 @@ class Resolver {
 const Column* Source::find(std::string_view name) const {
     const auto found = std::ranges::find_if(columns, [name](const Column& one) { return same_word(one.name, name); });
     return found == columns.end() ? nullptr : &*found;
+}
+
+std::string Source::series_column() const {
+    return quoted_if_needed(qualifier) + "." + columns[0].name;
 }
 
 Source source_of(const TableShape& shape) {

@@ -27,8 +27,10 @@ struct Source {
     bool is_known = true;  // false: it may have more columns than these
     bool is_stream = false;
     std::string event_time = {};
+    std::string series_name = {};  // of generate_series() AS g or AS g(i): another name for its column
 
     const Column* find(std::string_view name) const;
+    std::string series_column() const;  // as SQLite calls it
 };
 Source source_of(const TableShape& shape);
 

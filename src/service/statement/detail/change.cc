@@ -32,6 +32,10 @@ std::optional<Outcome> check_visible(const Run& run, const char* kind, std::stri
 }
 
 std::optional<Outcome> check_sources(const Run& run, std::string& stream, std::vector<sql::Join>& joins) {
+    if (!run.caller.streams.is_limited() && apply::find_plain_view(*run.context.catalog.snapshot()->objects, stream))
+        return Outcome{
+            Error{Errc::invalid_argument, stream + " is a plain view, which only queries can read; "
+                                                   "CREATE STREAM ... AS SELECT makes a stream that flows can read"}};
     for (sql::Join& join : joins) {
         if (join.kind == sql::Join::Kind::each) continue;
         if (auto absent = check_visible(run, "table", join.name, false)) return absent;
