@@ -3,23 +3,17 @@
 // column, by which b keeps its rows (store/detail/kept_rows.h). The column is NUMERIC, so it equals whatever the member
 // equals, and more: the user's own condition stays, and decides.
 #include "query/catalog_reader.h"
-#include "sql/tokens.h"
 #include "store/expression.h"
+#include "syntax/parser.h"
 
 #include <algorithm>
-#include <array>
 #include <map>
 #include <memory>
 #include <optional>
-#include <span>
 #include <utility>
 
 namespace weir::query {
 namespace {
-
-using sql::Token;
-using sql::TokenKind;
-using TokenRun = std::span<const Token>;
 
 constexpr std::size_t joined_members_max = 16;  // of one stream in one query
 
@@ -112,87 +106,50 @@ class MemberSource final : public store::TableSource {
     std::vector<std::unique_ptr<store::Expression>> members_;
 };
 
-bool is_any_word(const Token& token, std::initializer_list<std::string_view> words) {
-    return std::ranges::any_of(words, [&token](std::string_view word) { return token.is_word(word); });
-}
-
-// The conditions that AND joins in the ON at the start of `rest`. Empty where OR or CASE might make them mean less.
-std::vector<TokenRun> conditions_of_on(TokenRun rest) {
-    std::vector<TokenRun> conditions;
-    std::size_t first = 1, depth = 0, betweens = 0;
-    for (std::size_t i = first;; ++i) {
-        const Token& token = rest[i];
-        if (token.is("(") || (token.is(")") && depth > 0)) {
-            depth = token.is("(") ? depth + 1 : depth - 1;
-            continue;
+// The tables with an ON. Those in a subquery that is a value are left out, because its text may name a column.
+void find_joined_tables(const syntax::Query& query, std::vector<const syntax::Table*>& out) {
+    for (const syntax::CommonTable& common : query.with)
+        find_joined_tables(*common.query, out);
+    for (const syntax::Select* select : query.selects) {
+        for (const syntax::Table* table : tables_of(select->from)) {
+            if (table->query != nullptr) find_joined_tables(*table->query, out);
+            if (table->form == syntax::Table::Form::name && table->on != nullptr && !table->is_not_indexed)
+                out.push_back(table);
         }
-        if (depth > 0 && token.kind != TokenKind::end) continue;
-        if (is_any_word(token, {"OR", "CASE"})) return {};
-        if (token.is_word("BETWEEN")) ++betweens;
-        const bool is_end =
-            token.kind == TokenKind::end || token.is(")") || token.is(",") ||
-            is_any_word(token, {"JOIN", "LEFT", "RIGHT", "FULL", "INNER", "CROSS", "NATURAL", "WHERE", "GROUP",
-                                "HAVING", "WINDOW", "ORDER", "LIMIT", "UNION", "INTERSECT", "EXCEPT"});
-        if (is_end && rest[i - 1].is(".")) return {};  // a column of that name
-        if (!is_end && !token.is_word("AND")) continue;
-        if (!is_end && betweens > 0) {
-            --betweens;
-            continue;
-        }
-        conditions.push_back(rest.subspan(first, i - first));
-        if (is_end) return conditions;
-        first = i + 1;
     }
 }
 
-// Where the condition is one equality of two values that may be evaluated twice: the place of its `=`.
-std::optional<std::size_t> equals_sign_of(TokenRun condition) {
-    std::optional<std::size_t> sign;
-    std::size_t depth = 0;
-    for (std::size_t i = 0; i < condition.size(); ++i) {
-        const Token& token = condition[i];
-        if (token.kind == TokenKind::parameter || is_any_word(token, {"SELECT", "COLLATE", "random", "randomblob"}))
-            return std::nullopt;
-        depth = token.is("(") ? depth + 1 : token.is(")") ? depth - 1 : depth;
-        if (depth > 0) continue;
-        const bool is_sign = token.is("=") || token.is("==");
-        if ((is_sign && sign) || token.is("!=") || token.is("<>") ||
-            is_any_word(token, {"NOT", "IS", "IN", "LIKE", "GLOB", "REGEXP", "MATCH", "BETWEEN", "ISNULL", "NOTNULL"}))
-            return std::nullopt;
-        if (is_sign) sign = i;
-    }
-    return sign;
+bool can_be_evaluated_twice(const syntax::Expr& expr) {
+    return !contains(expr, [](const syntax::Expr& part) {
+        return part.query != nullptr || part.kind == syntax::Kind::parameter || part.kind == syntax::Kind::collate ||
+               part.is_call("random") || part.is_call("randomblob");
+    });
 }
 
-bool is_qualifier(TokenRun run, std::size_t i, const std::string& alias) {
-    return i + 1 < run.size() && run[i + 1].is(".") && run[i].is_name() &&
-           sql::same_word(sql::token_value(run[i]), alias);
-}
-
-std::string text_of_run(TokenRun run, const std::string& left_out = {}) {
+std::string without_qualifier(const syntax::Tree& tree, const syntax::Expr& expr, const std::string& alias) {
     std::string text;
-    for (std::size_t i = 0; i < run.size(); ++i) {
-        if (is_qualifier(run, i, left_out)) {
+    for (std::size_t i = expr.span.first; i < expr.span.last; ++i) {
+        if (tree.tokens[i + 1].is(".") && syntax::same_word(token_value(tree.tokens[i]), alias)) {
             ++i;
         } else {
-            text.append(run[i].text).append(" ");
+            text.append(tree.tokens[i].text).append(" ");
         }
     }
     return text;
 }
 
-// What to put behind ON; empty: nothing.
-std::string member_condition(TokenRun on, const std::string& alias, MemberSource& source) {
-    for (const TokenRun condition : conditions_of_on(on)) {
-        const std::optional<std::size_t> sign = equals_sign_of(condition);
-        if (!sign) continue;
-        const std::array<TokenRun, 2> sides{condition.first(*sign), condition.subspan(*sign + 1)};
-        for (std::size_t s = 0; s < sides.size(); ++s) {
-            if (std::ranges::none_of(sides[s], [](const Token& token) { return token.is("->>"); })) continue;
-            const std::string column = source.add_member(text_of_run(sides[s], alias));
+// What to put before the condition of ON; empty: nothing.
+std::string member_condition(const syntax::Tree& tree, const syntax::Table& table, MemberSource& source) {
+    const std::string alias = table.alias.value_or(table.name);
+    for (const syntax::Expr* condition : conjuncts(table.on)) {
+        if (!condition->is(syntax::Op::equal) || !can_be_evaluated_twice(*condition)) continue;
+        for (std::size_t s = 0; s < 2; ++s) {
+            const syntax::Expr& side = *condition->args[s];
+            if (!contains(side, [](const syntax::Expr& part) { return part.is(syntax::Op::member_value); })) continue;
+            const std::string column = source.add_member(without_qualifier(tree, side, alias));
             if (column.empty()) continue;
-            return " " + sql::quoted_name(alias) + "." + sql::quoted_name(column) + " = (" + text_of_run(sides[1 - s]) +
-                   ") AND ";
+            return " " + syntax::quoted_name(alias) + "." + syntax::quoted_name(column) + " = (" +
+                   std::string(tree.text(condition->args[1 - s]->span)) + ") AND ";
         }
     }
     return {};
@@ -202,24 +159,22 @@ std::string member_condition(TokenRun on, const std::string& alias, MemberSource
 
 Result<std::optional<std::string>> CatalogReader::look_up_members(const std::string& query) {
     if (query.find("->>") == std::string::npos) return std::optional<std::string>();
-    const std::vector<Token> tokens = TRY(sql::tokenize(query));
+    const auto parsed = syntax::read_query(query, syntax::Grammar::sqlite);
+    if (!parsed) return std::optional<std::string>();  // SQLite says why
+    const syntax::Tree& tree = parsed.value().tree;
+    std::vector<const syntax::Table*> tables;
+    find_joined_tables(*parsed.value().root, tables);
     std::map<std::string, std::shared_ptr<MemberSource>> sources;
     std::string text;
     std::size_t copied = 0;
-    std::size_t in_values = 0;  // open parentheses within a subquery that is a value: its text may name a column
-    for (std::size_t i = 1; i + 3 < tokens.size(); ++i) {
-        const bool opens_table = is_any_word(tokens[i - 1], {"FROM", "JOIN", "AS", "MATERIALIZED"});
-        if (tokens[i].is("(") && (in_values > 0 || !opens_table)) ++in_values;
-        if (tokens[i].is(")") && in_values > 0) --in_values;
-        if (in_values > 0 || !tokens[i].is_word("JOIN") || !tokens[i + 1].is_name()) continue;
-        const auto stream = stream_rows_.find(sql::token_value(tokens[i + 1]));
-        const std::size_t on = tokens[i + 2].is_word("ON") ? i + 2 : tokens[i + 2].is_word("AS") ? i + 4 : i + 3;
-        if (stream == stream_rows_.end() || on >= tokens.size() || !tokens[on].is_word("ON")) continue;
+    for (const syntax::Table* table : tables) {
+        const auto stream = stream_rows_.find(table->name);
+        if (stream == stream_rows_.end()) continue;
         std::shared_ptr<MemberSource>& source = sources[stream->first];
         if (!source) source = std::make_shared<MemberSource>(stream->second);
-        text.append(query, copied, tokens[on].end() - copied);
-        copied = tokens[on].end();
-        text += member_condition(TokenRun(tokens).subspan(on), sql::token_value(tokens[on - 1]), *source);
+        text.append(query, copied, tree.begin(table->on->span) - copied);
+        copied = tree.begin(table->on->span);
+        text += member_condition(tree, *table, *source);
     }
     std::erase_if(sources, [](const auto& named) { return !named.second->has_members(); });
     if (sources.empty()) return std::optional<std::string>();

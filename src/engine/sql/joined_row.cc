@@ -1,10 +1,9 @@
 #include "sql/joined_row.h"
 
-#include "base/ascii.h"
 #include "sql/detail/cursor.h"
 #include "sql/detail/edits.h"
-#include "sql/detail/translate.h"
 #include "sql/rewrite.h"
+#include "syntax/parser.h"
 
 #include <algorithm>
 #include <array>
@@ -15,66 +14,44 @@ namespace {
 
 using record::ColumnType;
 
-constexpr std::array<std::string_view, 13> comparing_words = {
-    "and", "or", "not", "is", "in", "between", "like", "glob", "ilike", "regexp", "isnull", "notnull", "match"};
-constexpr std::array<std::string_view, 13> structure_words = {
-    "case", "when", "then", "else", "end", "null", "true", "false", "as", "from", "distinct", "collate", "escape"};
+// These stay as they are, and SQLite says whether they are columns.
+constexpr auto unbound_words =
+    std::to_array<std::string_view>({"true", "false", "end", "like", "glob", "ilike", "regexp", "match"});
 constexpr std::array<std::string_view, 8> json_makers = {"json",       "json_object", "json_array",   "json_set",
                                                          "json_patch", "json_insert", "json_replace", "json_remove"};
 
-// For text that has been through the parser. Any other has no tokens.
-Cursor cursor_over(std::string_view text) {
-    auto tokens = tokenize(text);
-    return Cursor(tokens ? std::move(tokens).value() : std::vector<Token>(1));
-}
-
-std::size_t token_count(const Cursor& cursor) {
-    std::size_t count = 0;
-    while (cursor.token(count).kind != TokenKind::end)
-        ++count;
-    return count;
+Result<syntax::Parsed<syntax::Expr>> tree_of(std::string_view text) {
+    return syntax::read_expression(text, syntax::Grammar::weir);
 }
 
 // Each `name` and `alias.name` that may be a column.
-std::vector<TokenSpan> column_references(const Cursor& cursor) {
+std::vector<TokenSpan> column_references(const syntax::Tree& tree) {
     std::vector<TokenSpan> found;
-    for (std::size_t i = 0; cursor.token(i).kind != TokenKind::end;) {
-        const Token& token = cursor.token(i);
-        const std::size_t behind = token.is_word("as") ? type_end(cursor, i + 1) : behind_syntax(cursor, i);
-        if (behind > i) {
-            i = std::min(behind, token_count(cursor));
-        } else if (token.is_name() && cursor.token(i + 1).is(".") && cursor.token(i + 2).is_name()) {
-            found.push_back({i, i + 3});
-            i += 3;
-        } else {
-            const bool is_syntax = token.is_one_of(comparing_words) || token.is_one_of(structure_words) ||
-                                   (i > 0 && cursor.token(i - 1).is_word("collate"));
-            if (token.is_name() && !is_syntax && !cursor.token(i + 1).is("(")) found.push_back({i, i + 1});
-            ++i;
-        }
+    for (const syntax::Expr& expr : tree.exprs) {
+        if (expr.path.size() > 1)
+            found.push_back({expr.token, expr.token + 3});
+        else if ((expr.kind == syntax::Kind::column || expr.kind == syntax::Kind::clock) &&
+                 !tree.tokens[expr.token].is_one_of(unbound_words))
+            found.push_back(expr.span);
     }
     return found;
-}
-
-// The tokens of `span` that stand in no parentheses and no CASE; of those, the opening token counts.
-std::vector<std::size_t> outer_tokens(const Cursor& cursor, TokenSpan span) {
-    std::vector<std::size_t> outer;
-    int depth = 0;
-    for (std::size_t i = span.first; i < span.last; ++i) {
-        const Token& token = cursor.token(i);
-        if (depth == 0) outer.push_back(i);
-        if (token.is("(") || token.is_word("case")) ++depth;
-        if (token.is(")") || token.is_word("end")) --depth;
-    }
-    return outer;
 }
 
 Placed part_of(const Cursor& cursor, TokenSpan span, const Placed& whole) {
     return {cursor.text(span), through(cursor.places(span), whole.places)};
 }
 
-std::optional<ColumnType> type_called(const Token& word) {
-    const std::string name = lower_ascii(word.text);
+bool is_suffixed(const syntax::Expr& expr) {
+    return expr.cast_form == syntax::CastForm::colons || expr.kind == syntax::Kind::at_time_zone;
+}
+
+// Whether it has no other operator than ->, outside of parentheses.
+bool has_only_arrows(const syntax::Expr& expr) {
+    if (expr.is(syntax::Op::member)) return has_only_arrows(*expr.args[0]) && has_only_arrows(*expr.args[1]);
+    return binding_of(expr) == syntax::Binding::operand && !is_suffixed(expr);
+}
+
+std::optional<ColumnType> type_called(const std::string& name) {
     const auto has = [&name](std::string_view part) { return name.find(part) != std::string::npos; };
     if (name == "json" || name == "jsonb") return ColumnType::json;
     if (has("int") && name != "interval") return ColumnType::integer;
@@ -148,11 +125,13 @@ int JoinedRow::find_in(const Source& source, std::string_view name) const {
 }
 
 Result<Placed> JoinedRow::bind(const Placed& expression, std::size_t visible) const {
-    const Cursor cursor = cursor_over(expression.sql);
+    const auto parsed = tree_of(expression.sql);
+    if (!parsed) return expression;  // whoever compiles it says why
+    const syntax::Tree& tree = parsed.value().tree;
     std::vector<Edit> edits;
-    for (const TokenSpan span : column_references(cursor)) {
-        const Token& first = cursor.token(span.first);
-        const Token& last = cursor.token(span.last - 1);
+    for (const TokenSpan span : column_references(tree)) {
+        const Token& first = tree.tokens[span.first];
+        const Token& last = tree.tokens[span.last - 1];
         const std::string name = token_value(last);
         const auto refuse = [&](const std::string& why) {
             return Error{Errc::invalid_argument, why, 0,
@@ -171,7 +150,7 @@ Result<Placed> JoinedRow::bind(const Placed& expression, std::size_t visible) co
             found = std::max(found, column);
         }
         if (found < 0 && is_qualified) {
-            Error error = refuse("no such column: " + cursor.text(span));
+            Error error = refuse("no such column: " + std::string(tree.text(span)));
             explain_hidden_column(error);
             return error;
         }
@@ -207,9 +186,9 @@ Result<CreateView> JoinedRow::bind(CreateView view) const {
 }
 
 int JoinedRow::column_of(std::string_view bound) const {
-    const Cursor cursor = cursor_over(bound);
-    const bool is_name = cursor.peek().kind == TokenKind::quoted && cursor.peek(1).kind == TokenKind::end;
-    return is_name ? schema_.column(token_value(cursor.peek())) : -1;
+    const Token name = next_token(bound, 0);
+    const bool is_name = name.kind == TokenKind::quoted && next_token(bound, name.end()).kind == TokenKind::end;
+    return is_name ? schema_.column(token_value(name)) : -1;
 }
 
 std::vector<std::size_t> JoinedRow::columns_in(std::string_view bound) const {
@@ -224,85 +203,54 @@ std::vector<std::size_t> JoinedRow::columns_in(std::string_view bound) const {
 
 std::uint32_t JoinedRow::sources_of(std::string_view bound) const {
     std::uint32_t sources = 0;
-    const Cursor cursor = cursor_over(bound);
-    for (const TokenSpan span : column_references(cursor)) {
-        const int column = schema_.column(token_value(cursor.token(span.first)));
+    const auto parsed = tree_of(bound);
+    if (!parsed) return sources;
+    for (const TokenSpan span : column_references(parsed.value().tree)) {
+        const int column = schema_.column(token_value(parsed.value().tokens[span.first]));
         if (column >= 0) sources |= 1u << source_of(static_cast<std::size_t>(column));
     }
     return sources;
 }
 
 std::vector<Placed> conjuncts(const Placed& condition) {
-    const Cursor cursor = cursor_over(condition.sql);
+    const auto parsed = tree_of(condition.sql);
+    if (!parsed) return {condition};
+    const Cursor cursor(parsed.value().tokens);
     std::vector<Placed> found;
-    std::vector<TokenSpan> waiting{{0, token_count(cursor)}};  // the next one last
-    while (!waiting.empty()) {
-        const TokenSpan span = waiting.back();
-        waiting.pop_back();
-        const std::vector<std::size_t> outer = outer_tokens(cursor, span);
-        if (outer.size() == 1 && cursor.token(span.first).is("(") && span.last > span.first + 2) {
-            waiting.push_back({span.first + 1, span.last - 1});
-            continue;
-        }
-        std::vector<TokenSpan> parts{span};
-        bool in_between = false, has_or = false;
-        for (const std::size_t i : outer) {
-            has_or = has_or || cursor.token(i).is_word("or");
-            in_between = in_between || cursor.token(i).is_word("between");
-            if (!cursor.token(i).is_word("and") || std::exchange(in_between, false)) continue;
-            parts.back().last = i;
-            parts.push_back({i + 1, span.last});
-        }
-        if (has_or || parts.size() == 1)
-            found.push_back(part_of(cursor, span, condition));
-        else
-            waiting.insert(waiting.end(), parts.rbegin(), parts.rend());
-    }
+    for (const syntax::Expr* part : syntax::conjuncts(parsed.value().root))
+        found.push_back(part_of(cursor, part->span, condition));
     return found;
 }
 
 std::optional<Comparison> comparison(const Placed& condition) {
-    const Cursor cursor = cursor_over(condition.sql);
-    const std::size_t count = token_count(cursor);
-    std::size_t at = 0;
-    for (const std::size_t i : outer_tokens(cursor, {0, count})) {
-        const Token& token = cursor.token(i);
-        if (token.is_one_of(comparing_words) || token.is("!=") || token.is("<>")) return std::nullopt;
-        if (!token.is("=") && !token.is("==") && !token.is("<") && !token.is("<=") && !token.is(">") && !token.is(">="))
-            continue;
-        if (at != 0) return std::nullopt;
-        at = i;
-    }
-    if (at == 0 || at + 1 == count) return std::nullopt;
-    return Comparison{part_of(cursor, {0, at}, condition), part_of(cursor, {at + 1, count}, condition),
-                      cursor.token(at).is("==") ? "=" : std::string(cursor.token(at).text)};
+    const auto parsed = tree_of(condition.sql);
+    if (!parsed) return std::nullopt;
+    const syntax::Expr& test = *parsed.value().root;
+    const bool is_equality = test.is(syntax::Op::equal);
+    if (!is_equality && !(test.kind == syntax::Kind::binary && binding_of(test) == syntax::Binding::order))
+        return std::nullopt;
+    for (const syntax::Expr* side : test.args)
+        if (binding_of(*side) <= syntax::Binding::order) return std::nullopt;
+    const Cursor cursor(parsed.value().tokens);
+    return Comparison{part_of(cursor, test.args[0]->span, condition), part_of(cursor, test.args[1]->span, condition),
+                      is_equality ? "=" : std::string(cursor.token(test.token).text)};
 }
 
 std::optional<ColumnType> computed_type(const std::string& bound, const record::Schema& schema) {
     const std::string told = expression_type(bound, stream_shape("", schema));
     for (const ColumnType type : {ColumnType::timestamp, ColumnType::boolean})
         if (told == record::type_name(type)) return type;
-    const Cursor cursor = cursor_over(bound);
-    const std::vector<std::size_t> outer = outer_tokens(cursor, {0, token_count(cursor)});
-    if (outer.size() == 2 && cursor.token(1).is("(")) {
-        if (cursor.token(0).is_one_of(json_makers)) return ColumnType::json;
-        if (!cursor.token(0).is_word("cast") && !cursor.token(0).is_word("try_cast")) return std::nullopt;
-        for (const std::size_t i : outer_tokens(cursor, {2, token_count(cursor) - 1}))
-            if (cursor.token(i).is_word("as")) return type_called(cursor.token(i + 1));
-        return std::nullopt;
-    }
-    // x -> 'a' -> 'b', and x::INTEGER where x is one operand.
-    std::vector<std::size_t> operators;
-    for (const std::size_t i : outer) {
-        const Token& token = cursor.token(i);
-        if ((token.kind == TokenKind::op && !token.is("(")) || token.is_one_of(comparing_words)) operators.push_back(i);
-    }
-    const auto are_all = [&](std::string_view op) {
-        return !operators.empty() &&
-               std::ranges::all_of(operators, [&](std::size_t i) { return cursor.token(i).is(op); });
-    };
-    if (are_all("->")) return ColumnType::json;
-    return are_all("::") ? type_called(cursor.token(operators.back() + 1)) : std::nullopt;
+    const auto parsed = tree_of(bound);
+    if (!parsed) return std::nullopt;
+    const syntax::Expr& whole = *parsed.value().root;
+    const bool makes_json = whole.kind == syntax::Kind::call && parsed.value().tokens[0].is_one_of(json_makers);
+    if (makes_json || (whole.is(syntax::Op::member) && has_only_arrows(whole))) return ColumnType::json;
+    if (whole.kind != syntax::Kind::cast) return std::nullopt;
+    // x::INTEGER counts only where x is one operand.
+    const syntax::Expr* operand = &whole;
+    while (is_suffixed(*operand))
+        operand = operand->args[0];
+    return binding_of(*operand) == syntax::Binding::operand ? type_called(whole.type->word) : std::nullopt;
 }
 
 }  // namespace weir::sql

@@ -1,20 +1,15 @@
 // CHECK expressions as the decoder wants them: the common shapes by comparison of integers, the rest by SQLite.
-#include "store/detail/lexer.h"
+#include "base/number_text.h"
 #include "store/expression.h"
+#include "syntax/parser.h"
 
 #include <algorithm>
-#include <charconv>
 #include <map>
 #include <optional>
 
 namespace weir::store {
 
 namespace {
-
-using detail::Lexer;
-using detail::same_name;
-using detail::Token;
-using detail::TokenKind;
 
 // The row fails when the column is present and its value lies outside of [low, high] (`inside` fails: inside of it).
 struct Term {
@@ -29,110 +24,45 @@ bool is_whole_number(record::ColumnType type) {
            type == record::ColumnType::timestamp;
 }
 
-// Reads `c op n AND c BETWEEN a AND b ...`, parentheses around terms included. Nothing: another shape, or one whose
-// meaning this reader would have to argue about.
-class NativeReader {
-  public:
-    NativeReader(const record::Schema& schema, std::string_view sql) : schema_(schema), lexer_(sql) { advance(); }
+// Plain decimal digits with an optional minus. The least integer is left to SQLite.
+std::optional<std::int64_t> integer_literal(const syntax::Expr& expr) {
+    const bool is_negative = expr.is(syntax::Op::negate);
+    const syntax::Expr& digits = is_negative ? *expr.args[0] : expr;
+    const auto value = digits.kind == syntax::Kind::number ? number_from<std::int64_t>(digits.text) : std::nullopt;
+    return value && is_negative ? -*value : value;
+}
 
-    std::optional<std::vector<Term>> read() {
-        std::vector<Term> terms;
-        int open = 0;
-        while (true) {
-            while (take_symbol("("))
-                ++open;
-            const auto term = read_term();
-            if (!term) return std::nullopt;
-            terms.push_back(*term);
-            // Only AND joins terms, so parentheses change nothing as long as they balance.
-            while (open > 0 && take_symbol(")"))
-                --open;
-            if (token_.kind == TokenKind::end) break;
-            if (!take_word("and")) return std::nullopt;
-        }
-        if (open != 0) return std::nullopt;
-        return terms;
-    }
+// `c op n` or `c BETWEEN a AND b`. Nothing: another shape.
+std::optional<Term> native_term(const record::Schema& schema, const syntax::Expr& test) {
+    using syntax::Op;
+    const bool is_between = test.kind == syntax::Kind::between;
+    if ((!is_between && test.kind != syntax::Kind::binary) || test.is_negated || test.args[0]->path.size() != 1)
+        return std::nullopt;
+    const auto found = std::ranges::find_if(schema.columns, [&](const record::Column& column) {
+        return syntax::same_word(column.name, test.args[0]->path[0].text);
+    });
+    const auto n = integer_literal(*test.args[1]), last = integer_literal(*test.args.back());
+    if (found == schema.columns.end() || !is_whole_number(found->type) || !n || !last) return std::nullopt;
+    const auto column = static_cast<std::size_t>(found - schema.columns.begin());
+    if (is_between || test.is(Op::equal) || test.is(Op::not_equal))
+        return Term{column, *n, *last, test.is(Op::not_equal)};
+    if (test.is(Op::less_equal) || test.is(Op::greater)) return Term{column, INT64_MIN, *n, test.is(Op::greater)};
+    if (test.is(Op::greater_equal) || test.is(Op::less)) return Term{column, *n, INT64_MAX, test.is(Op::less)};
+    return std::nullopt;
+}
 
-  private:
-    void advance() { token_ = lexer_.next(); }
-    bool take_symbol(std::string_view symbol) {
-        if (token_.kind != TokenKind::symbol || token_.text != symbol) return false;
-        advance();
-        return true;
+// Such terms, joined by AND.
+std::optional<std::vector<Term>> native_terms(const record::Schema& schema, std::string_view sql) {
+    const auto parsed = syntax::read_expression(sql, syntax::Grammar::sqlite);
+    if (!parsed) return std::nullopt;
+    std::vector<Term> terms;
+    for (const syntax::Expr* test : syntax::conjuncts(parsed.value().root)) {
+        const std::optional<Term> term = native_term(schema, *test);
+        if (!term) return std::nullopt;
+        terms.push_back(*term);
     }
-    bool take_word(std::string_view word) {
-        if (token_.kind != TokenKind::name || !same_name(token_.text, word)) return false;
-        advance();
-        return true;
-    }
-
-    // Plain decimal digits with an optional sign, within int64.
-    std::optional<std::int64_t> read_integer() {
-        const bool negative = take_symbol("-");
-        if (token_.kind != TokenKind::number) return std::nullopt;
-        std::string digits = negative ? "-" : "";
-        digits += token_.text;
-        std::int64_t value = 0;
-        const auto [end, error] = std::from_chars(digits.data(), digits.data() + digits.size(), value);
-        if (error != std::errc() || end != digits.data() + digits.size()) return std::nullopt;
-        // SQLite reads -9223372036854775808 as an integer only in this very form; leave that edge to it.
-        if (value == INT64_MIN) return std::nullopt;
-        advance();
-        return value;
-    }
-
-    std::optional<Term> read_term() {
-        if (token_.kind != TokenKind::name && token_.kind != TokenKind::quoted_name) return std::nullopt;
-        const std::string name = detail::unquote(token_);
-        const auto found = std::find_if(schema_.columns.begin(), schema_.columns.end(),
-                                        [&](const record::Column& c) { return same_name(c.name, name); });
-        if (found == schema_.columns.end() || !is_whole_number(found->type)) return std::nullopt;
-        Term term;
-        term.column = static_cast<std::size_t>(found - schema_.columns.begin());
-        advance();
-        if (take_word("between")) {
-            const auto low = read_integer();
-            if (!low || !take_word("and")) return std::nullopt;
-            const auto high = read_integer();
-            if (!high) return std::nullopt;
-            term.low = *low;
-            term.high = *high;
-            return term;
-        }
-        if (token_.kind != TokenKind::symbol) return std::nullopt;
-        const std::string op(token_.text);
-        advance();
-        const auto n = read_integer();
-        if (!n) return std::nullopt;
-        // read_integer excludes INT64_MIN; n - 1 fits, n + 1 needs care.
-        if (op == "=" || op == "==") {
-            term.low = term.high = *n;
-        } else if (op == "<>" || op == "!=") {
-            term.low = term.high = *n;
-            term.inside_fails = true;
-        } else if (op == "<") {
-            term.high = *n - 1;
-        } else if (op == "<=") {
-            term.high = *n;
-        } else if (op == ">=") {
-            term.low = *n;
-        } else if (op == ">") {
-            if (*n == INT64_MAX) {
-                term.inside_fails = true;  // nothing is greater: everything fails
-            } else {
-                term.low = *n + 1;
-            }
-        } else {
-            return std::nullopt;
-        }
-        return term;
-    }
-
-    const record::Schema& schema_;
-    Lexer lexer_;
-    Token token_;
-};
+    return terms;
+}
 
 class SchemaCheck final : public record::ColumnCheck {
   public:
@@ -220,7 +150,7 @@ Result<std::unique_ptr<record::ColumnCheck>> compile_checks(const record::Schema
         const record::Column& column = schema.columns[i];
         if (column.check_sql.empty()) continue;
         const auto owner = static_cast<std::int32_t>(i);
-        if (auto terms = NativeReader(schema, column.check_sql).read()) {
+        if (auto terms = native_terms(schema, column.check_sql)) {
             check->native.push_back({owner, std::move(*terms)});
             continue;
         }

@@ -8,12 +8,12 @@
 #include "store/detail/function_table.h"
 #include "store/detail/guards.h"
 #include "store/detail/known_functions.h"
-#include "store/detail/lexer.h"
 #include "store/detail/pattern.h"
 #include "store/detail/sqlite.h"
 #include "store/detail/text_functions.h"
 #include "store/functions.h"
 #include "store/untyped.h"
+#include "syntax/tokens.h"
 
 #include <algorithm>
 #include <array>
@@ -27,8 +27,8 @@ namespace {
 
 using detail::Connection;
 using detail::Prepared;
-using detail::Token;
-using detail::TokenKind;
+using syntax::Token;
+using syntax::TokenKind;
 
 constexpr std::size_t result_bytes_max = 20 << 20;  // above the largest event; replace() and || could grow without it
 // What a view's function may make of a short event, and of a long one for each byte of its text.
@@ -186,24 +186,20 @@ constexpr sqlite3_module batch_module = {
 // Why a text is not one expression, with the position; SQLite finds everything else. Parentheses that close more than
 // they open would end the ones that this room puts around the text.
 Status check_shape(std::string_view sql) {
-    detail::Lexer lexer(sql);
     int open = 0;
     std::size_t tokens = 0;
-    for (Token t = lexer.next(); t.kind != TokenKind::end; t = lexer.next()) {
+    for (Token t = syntax::next_token(sql, 0); t.kind != TokenKind::end; t = syntax::next_token(sql, t.end())) {
         ++tokens;
-        const auto fail = [&](const char* why) {
+        const auto fail = [&](const std::string& why) {
             return Error{Errc::invalid_argument, why, 0, static_cast<std::int64_t>(t.position)};
         };
-        if (t.kind == TokenKind::broken) return fail("a quote or comment is not closed");
-        if (t.kind != TokenKind::symbol) continue;
+        if (t.kind == TokenKind::bad) return fail(syntax::bad_token_reason(t));
+        if (t.kind == TokenKind::parameter) return fail("an expression cannot contain parameters");
         if (t.text == ";") return fail("an expression cannot contain ';'");
-        if (sql.substr(t.position).starts_with("::")) {
+        if (t.is("::")) {
             return fail(
                 "'::' needs a view with SEMANTICS 3, which cannot be created while the storage format is held; "
                 "here, write CAST(x AS INTEGER), CAST(x AS REAL) or CAST(x AS TEXT)");
-        }
-        if (t.text == "?" || t.text == ":" || t.text == "@" || t.text == "#" || t.text == "$") {
-            return fail("an expression cannot contain parameters");
         }
         if (t.text == "(") ++open;
         if (t.text == ")" && --open < 0) return fail("')' without '('");
@@ -215,9 +211,8 @@ Status check_shape(std::string_view sql) {
 
 // The authoriser is told what, not where.
 std::int64_t position_of_word(std::string_view sql, std::string_view word) {
-    detail::Lexer lexer(sql);
-    for (Token t = lexer.next(); t.kind != TokenKind::end; t = lexer.next())
-        if (t.kind == TokenKind::name && detail::same_name(t.text, word)) return static_cast<std::int64_t>(t.position);
+    for (Token t = syntax::next_token(sql, 0); t.kind != TokenKind::end; t = syntax::next_token(sql, t.end()))
+        if (t.is_word(word)) return static_cast<std::int64_t>(t.position);
     return -1;
 }
 
@@ -495,12 +490,11 @@ namespace {
 // Where there is no column of these names, SQLite takes them for the row's number, which is always 0 here. Definitions
 // of earlier versions may have them, so they still compile.
 Status check_row_numbers(const record::Schema& schema, const std::string& sql) {
-    detail::Lexer lexer(sql);
-    for (Token t = lexer.next(); t.kind != TokenKind::end; t = lexer.next()) {
-        if (t.kind != TokenKind::name && t.kind != TokenKind::quoted_name) continue;
-        const std::string name = detail::unquote(t);
+    for (Token t = syntax::next_token(sql, 0); t.kind != TokenKind::end; t = syntax::next_token(sql, t.end())) {
+        if (!t.is_name()) continue;
+        const std::string name = syntax::token_value(t);
         for (const std::string_view number : {"rowid", "_rowid_", "oid"})
-            if (detail::same_name(name, number) && schema.column(name) < 0)
+            if (syntax::same_word(name, number) && schema.column(name) < 0)
                 return Error{Errc::invalid_argument, "no such column: " + name, 0,
                              static_cast<std::int64_t>(t.position)};
     }

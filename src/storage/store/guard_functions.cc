@@ -1,7 +1,7 @@
 // The guards that detail/guards.h puts into expressions, as SQLite calls them.
 #include "store/detail/guards.h"
-#include "store/detail/lexer.h"
 #include "store/detail/real_text.h"
+#include "syntax/tokens.h"
 
 #include <algorithm>
 #include <array>
@@ -100,7 +100,7 @@ std::string guard_fault(Guard guard, std::string_view text) {
     if (begin == std::string_view::npos) return {};
     text = text.substr(begin, text.find_last_not_of(blanks) + 1 - begin);
     for (const ClockWord& clock : clock_words) {
-        if (clock.guard == guard && same_name(clock.word, text))
+        if (clock.guard == guard && syntax::same_word(clock.word, text))
             return "'" + std::string(clock.word) + "'" + std::string(clock.why);
     }
     return {};

@@ -5,12 +5,12 @@
 #include "base/limits.h"
 #include "store/database.h"
 #include "store/detail/function_table.h"
-#include "store/detail/lexer.h"
 #include "store/detail/source_module.h"
 #include "store/detail/sqlite.h"
 #include "store/detail/sum_functions.h"
 #include "store/detail/text_functions.h"
 #include "store/functions.h"
+#include "syntax/tokens.h"
 #include "types/functions.h"
 
 #include <cctype>
@@ -373,12 +373,12 @@ class SqliteReader final : public Reader {
             return error;
         }
         if (statement == nullptr) return Error{Errc::invalid_argument, "there is no statement", 0, 0};
-        detail::Lexer rest(std::string_view(sql).substr(static_cast<std::size_t>(tail - sql.data())));
-        for (detail::Token t = rest.next(); t.kind != detail::TokenKind::end; t = rest.next()) {
-            if (t.text == ";") continue;
+        syntax::Token rest = syntax::next_token(sql, static_cast<std::size_t>(tail - sql.data()));
+        while (rest.is(";"))
+            rest = syntax::next_token(sql, rest.end());
+        if (rest.kind != syntax::TokenKind::end)
             return Error{Errc::invalid_argument, "one statement at a time", 0,
-                         static_cast<std::int64_t>(static_cast<std::size_t>(tail - sql.data()) + t.position)};
-        }
+                         static_cast<std::int64_t>(rest.position)};
         // The authoriser sees to both; these are the second lock.
         if (sqlite3_stmt_readonly(raw) == 0 || sqlite3_column_count(raw) == 0) {
             return Error{Errc::forbidden, "only SELECT, WITH, VALUES and EXPLAIN QUERY PLAN can be run here"};

@@ -5,7 +5,6 @@
 #include "base/ascii.h"
 #include "store/database.h"
 #include "store/detail/kept_rows.h"
-#include "store/detail/lexer.h"
 #include "store/detail/source_module.h"
 
 #include <algorithm>

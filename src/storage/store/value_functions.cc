@@ -14,9 +14,9 @@
 //   round(x, -2)              rounds to hundreds
 #include "record/json_look_up.h"
 #include "store/detail/function_table.h"
-#include "store/detail/lexer.h"
 #include "store/detail/real_round.h"
 #include "store/detail/value_order.h"
+#include "syntax/tokens.h"
 
 #include <algorithm>
 #include <bit>
@@ -52,9 +52,9 @@ void cast_to_boolean(sqlite3_context* context, int, sqlite3_value** arguments) {
     if (value.type == ValueType::integer || value.type == ValueType::real)
         return sqlite3_result_int(context, sqlite3_value_double(arguments[0]) != 0 ? 1 : 0);
     for (const std::string_view word : {"true", "t", "yes", "y", "on", "1"})
-        if (same_name(unquoted(value.text), word)) return sqlite3_result_int(context, 1);
+        if (syntax::same_word(unquoted(value.text), word)) return sqlite3_result_int(context, 1);
     for (const std::string_view word : {"false", "f", "no", "n", "off", "0"})
-        if (same_name(unquoted(value.text), word)) return sqlite3_result_int(context, 0);
+        if (syntax::same_word(unquoted(value.text), word)) return sqlite3_result_int(context, 0);
     warn(context, Warnings::Kind::boolean, value.text);
 }
 
@@ -125,7 +125,9 @@ void json_like_other(sqlite3_context* context, int, sqlite3_value** arguments) {
     for (std::string_view words = is_number && other.type == ValueType::text ? other.text : ""; !words.empty();) {
         const std::string_view word = words.substr(0, words.find(' '));
         words.remove_prefix(std::min(word.size() + 1, words.size()));
-        const Value said = said_number(same_name(word, "true") ? "1" : same_name(word, "false") ? "0" : word);
+        const Value said = said_number(syntax::same_word(word, "true")    ? "1"
+                                       : syntax::same_word(word, "false") ? "0"
+                                                                          : word);
         if (said.type != ValueType::null && compare_values(said, value) == 0) return give_string(context, word);
     }
     sqlite3_result_value(context, arguments[0]);

@@ -176,6 +176,14 @@ class Parser {
                     reads(tree_.tokens[at + 1], second))
                     fail(at, "this clause is not supported: write " + std::string(instead));
         }
+        std::vector<std::size_t> open;
+        for (std::size_t i = 0; !fault_ && i < tree_.tokens.size(); ++i) {
+            if (tree_.tokens[i].is("(")) open.push_back(i);
+            if (!tree_.tokens[i].is(")")) continue;
+            if (open.empty() && i == at_) refuse(i, "this ')' has no '('");
+            if (!open.empty()) open.pop_back();
+        }
+        if (what == "')'" && !open.empty()) refuse(open.back(), "this '(' has no ')'");
         fail(at_, "syntax error, expected " + std::string(what));
     }
     bool sees(std::string_view text, std::size_t ahead = 0) const { return reads(peek(ahead), text); }

@@ -354,12 +354,12 @@ TEST_CASE("CREATE MATERIALIZED VIEW: aggregates of two arguments") {
     REQUIRE(v.inner_aggregates.size() == 1);
     CHECK(v.inner_aggregates[0].quantile == 1);
     invalid(view_of("window_start, arg_max(a)", "GROUP BY 1"), "a) FROM", "arg_max(x, y) is the x where y is greatest");
-    invalid(view_of("window_start, arg_min(a, )", "GROUP BY 1"), "a, )", "arg_min(x, y) is the x where y is least");
+    invalid(view_of("window_start, arg_min(a, )", "GROUP BY 1"), ") FROM", "the rest of an expression");
     invalid(view_of("window_start, arg_max(a, b, c)", "GROUP BY 1"), "a, b, c", "expected two arguments");
-    invalid(view_of("window_start, arg_max(a, *)", "GROUP BY 1"), "a, *", "expected two arguments");
+    invalid(view_of("window_start, arg_max(a, *)", "GROUP BY 1"), "*", "the rest of an expression");
     invalid(view_of("window_start, approx_quantile(a)", "GROUP BY 1"), "a) FROM", "expected two arguments");
-    invalid(view_of("window_start, arg_max(, b)", "GROUP BY 1"), ", b)", "arg_max() needs an expression");
-    invalid(view_of("window_start, arg_max(*, b)", "GROUP BY 1"), "*, b)", "arg_max() needs an expression");
+    invalid(view_of("window_start, arg_max(, b)", "GROUP BY 1"), ", b)", "the rest of an expression");
+    invalid(view_of("window_start, arg_max(*, b)", "GROUP BY 1"), ", b)", "expected ')'");
     for (const char* q : {"-0.5", "1.01", "'0.5'", "a", "0.5 + 0.1", "1e999", "50", "0x1"})
         invalid(view_of("window_start, approx_quantile(path, " + std::string(q) + ")", "GROUP BY 1"),
                 std::string(q) + ")", "a number from 0 to 1");
@@ -449,6 +449,22 @@ TEST_CASE("CREATE MATERIALIZED VIEW: 200 terms, not 201") {
     invalid(view_of("window_start", "GROUP BY " + group + ", last"), "last", "at most 200 terms");
 }
 
+TEST_CASE("a flow gets SEMANTICS 4 if the parser of format 3 could not read it") {
+    const auto semantics = [](const std::string& query) {
+        const auto parsed = parse("CREATE MATERIALIZED VIEW v AS " + query);
+        return parsed ? std::get<CreateView>(parsed.value()).semantics : -1;
+    };
+    for (const std::string condition : {"b - a > 5s", "a ILIKE b", "a > b + INTERVAL (n) DAY", "emit = 1"}) {
+        INFO(condition);
+        CHECK(semantics("SELECT count(*) FROM s WHERE " + condition) == 4);
+        CHECK(semantics("SELECT count(*) FROM s WHERE " + condition + " SEMANTICS 3") == -1);
+        CHECK(semantics("SELECT count(*) FROM s WHERE (" + condition + ")") == 0);
+    }
+    CHECK(semantics("SELECT j->>'a'::int + 1 AS n FROM s GROUP BY j->>'a'") == 4);
+    CHECK(semantics("SELECT a > 1 AND b AS n FROM s GROUP BY a > 1, a, b SEMANTICS 3") == 3);
+    CHECK(semantics("SELECT to, sum(order) AS n FROM s WHERE n > 2020-01-01 GROUP BY to") == 0);
+}
+
 TEST_CASE("a definition has 200 parentheses within each other, not 201") {
     const auto nested = [](std::size_t depth) {
         std::string calls;
@@ -482,7 +498,7 @@ TEST_CASE("CREATE MATERIALIZED VIEW: windows and columns that cannot work") {
     from("s SEMANTICS 2", "SEMANTICS", "needs SEMANTICS 3");
     from("s FROM NOW FROM RETAINED", "FROM RETAINED", "cannot be combined");
     invalid(start + "a FROM s", "SELECT", "an aggregate or GROUP BY");
-    invalid(start + "sum(a) FILTER (b) FROM s", "b)", "FILTER (WHERE");
+    invalid(start + "sum(a) FILTER (b) FROM s", "b)", "expected WHERE");
     invalid(start + "sum(a) + b FROM s", "b FROM", "nor in GROUP BY");
     invalid(start + "x + y * 2 FROM s GROUP BY x + y", "x + y * 2", "nor in GROUP BY");
     invalid(start + "2 - x - y FROM s GROUP BY x - y", "x - y FROM", "nor in GROUP BY");

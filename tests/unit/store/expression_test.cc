@@ -497,7 +497,7 @@ TEST_CASE("a REAL becomes the text that it is in a query") {
         CHECK(eval(sql) == queried(sql));
     }
     CHECK(eval("price || ''") == "'1.5' null null");
-    CHECK(eval("0xe+price || ''") == "forbidden");  // one token to the lexer, three to SQLite
+    CHECK(eval("0xe+price || ''") == eval("14 + price || ''"));
 }
 
 TEST_CASE("what never is a REAL becomes text as usual") {

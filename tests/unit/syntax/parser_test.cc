@@ -130,7 +130,9 @@ TEST_CASE("parser: an expression ends where nothing continues it") {
 
 TEST_CASE("parser: errors say what is expected, and where") {
     refuses("SELECT 1 + FROM t", "FROM", "near 'FROM': syntax error, expected an expression");
-    refuses("SELECT (1", "", "at the end: syntax error, expected ')'");
+    refuses("SELECT (1", "(1", "has no ')'");
+    refuses("SELECT 1)", ")", "has no '('");
+    refuses("SELECT (1 2)", "2", "expected ')'");
     refuses("SELECT CASE WHEN 1 2 END", "2", "expected THEN");
     refuses("SELECT 1 FROM t LEFT u", "u", "expected JOIN");
     refuses("SELECT 1; SELECT 2", ";", "one statement at a time");

@@ -4,10 +4,12 @@
 #include "base/check.h"
 #include "record/time.h"
 #include "sql/detail/translate.h"
+#include "syntax/parser.h"
 
 #include <algorithm>
 #include <array>
 #include <charconv>
+#include <set>
 
 namespace weir::sql {
 namespace {
@@ -59,7 +61,37 @@ std::string joined(std::initializer_list<std::string_view> words, std::string_vi
     return out;
 }
 
+// The parser of format 3 ends an expression at these, unless they stand in parentheses. In ON it goes on after a
+// duration that AND follows.
+bool is_new_syntax(const std::vector<Token>& tokens, const syntax::Expr& root) {
+    constexpr auto ends = std::to_array<std::string_view>(
+        {"where", "group", "having", "order", "limit", "lateness", "emit", "select", "by", "on", "join", "union"});
+    const bool is_on = root.span.first > 0 && tokens[root.span.first - 1].is_word("on");
+    std::set<std::size_t> new_forms;
+    walk(root, [&](const syntax::Expr& part) {
+        if (has_computed_operand(tokens, part)) new_forms.insert(part.token);
+        return true;
+    });
+    std::size_t depth = 0;
+    for (std::size_t i = root.span.first; i < root.span.last; ++i) {
+        const Token& token = tokens[i];
+        const bool ends_bound = is_on && (i + 1 == root.span.last || tokens[i + 1].is_word("and"));
+        const bool is_end = (token.kind == TokenKind::duration && !ends_bound) || new_forms.contains(i) ||
+                            (token.is_one_of(ends) && !tokens[i - 1].is_word("within"));
+        if (depth == 0 && is_end) return true;
+        depth = token.is("(") ? depth + 1 : token.is(")") ? depth - 1 : depth;
+    }
+    return false;
+}
+
 }  // namespace
+
+bool has_computed_operand(std::span<const Token> tokens, const syntax::Expr& expr) {
+    const bool is_interval = expr.kind == syntax::Kind::interval;
+    if (!is_interval && !expr.is(syntax::Op::ilike) && expr.kind != syntax::Kind::at_time_zone) return false;
+    const TokenKind first = tokens[expr.args[is_interval ? 0 : 1]->span.first].kind;
+    return first != TokenKind::string && !(is_interval && first == TokenKind::number);
+}
 
 std::string_view nearest_word(std::string_view written, const std::vector<std::string_view>& candidates) {
     const std::string folded = lower_ascii(written);
@@ -237,6 +269,35 @@ Result<TokenSpan> Cursor::expression(std::string_view what, bool with_filter) {
                                  std::string(what));
     }
     return span;
+}
+
+Result<const syntax::Expr*> Cursor::tree(std::string_view what) {
+    if (!tree_) tree_ = std::make_shared<syntax::Tree>(tokens_);
+    auto parsed = parse_expression_at(*tree_, syntax::Grammar::weir, at_);
+    if (!parsed) {
+        // Our additions refuse what views of SEMANTICS 1 and 2 may have, such as 2026-03-01 for a difference.
+        const std::int64_t fault = parsed.error().position;
+        auto plain = parse_expression_at(*tree_, syntax::Grammar::sqlite, at_);
+        if (plain && static_cast<std::int64_t>(tree_->end(plain.value()->span)) > fault) {
+            parsed = std::move(plain);
+        } else if (parsed.error().detail.ends_with("expected an expression")) {
+            const Token where =
+                *std::ranges::lower_bound(tokens_, static_cast<std::size_t>(fault), {}, &Token::position);
+            return error(where, place_of(where) + ": syntax error, expected " +
+                                    (where.position == peek().position ? "" : "the rest of ") + std::string(what));
+        }
+    }
+    const syntax::Expr* root = TRY(std::move(parsed));
+    if (is_new_syntax(tokens_, *root)) require_fourth_format();
+    at_ = root->span.last;
+    return root;
+}
+
+Status Cursor::settle_semantics(int& semantics) const {
+    if (!needs_fourth_format_ || semantics >= 4) return {};
+    if (semantics != 0) return error(peek(), "this statement has syntax that needs SEMANTICS 4");
+    semantics = 4;
+    return {};
 }
 
 std::string Cursor::text(TokenSpan span) const {

@@ -3,7 +3,9 @@
 #include "sql/tokens.h"
 
 #include <algorithm>
+#include <set>
 #include <tuple>
+#include <utility>
 
 namespace weir::sql {
 
@@ -19,6 +21,32 @@ void keep_names(std::string_view text, const Cursor& cursor, const Scopes& scope
         if (first == changed.end() || *first >= to) continue;
         edits.push_back({Edit::Order::names, to, to, " AS " + quoted_name(text.substr(from, to - from))});
     }
+}
+
+void keep_names(const syntax::Tree& tree, std::vector<Edit>& edits) {
+    std::set<std::size_t> changed;
+    for (const Edit& edit : edits)
+        changed.insert(edit.from);
+    for (const syntax::Select& select : tree.selects) {
+        for (const syntax::Item& item : select.items) {
+            if (item.value == nullptr || item.alias) continue;
+            const std::size_t to = tree.end(item.span);
+            if (const auto first = changed.lower_bound(tree.begin(item.span)); first != changed.end() && *first < to)
+                edits.push_back({Edit::Order::names, to, to, " AS " + quoted_name(tree.text(item.span))});
+        }
+    }
+}
+
+Edit replacing(const syntax::Tree& tree, TokenSpan span, std::string text) {
+    return {Edit::Order::opens, tree.begin(span), tree.end(span), std::move(text)};
+}
+
+std::vector<Edit> number_parameters(const syntax::Tree& tree) {
+    std::vector<Edit> edits;
+    for (const syntax::Expr& expr : tree.exprs)
+        if (expr.kind == syntax::Kind::parameter && (expr.text == "?" || expr.text[0] != '?'))
+            edits.push_back(replacing(tree, expr.span, "?" + std::to_string(expr.number)));
+    return edits;
 }
 
 std::string apply_edits(std::string_view text, std::size_t from, std::size_t to, std::vector<Edit>& edits,

@@ -4,6 +4,7 @@
 #include "sql/detail/cursor.h"
 #include "sql/detail/scopes.h"
 #include "sql/places.h"
+#include "syntax/tree.h"
 
 #include <cstddef>
 #include <string>
@@ -25,6 +26,11 @@ struct Edit {
 // A column without a name is called by its text, which is the user's and not what became of it: where an edit changes
 // one, its text as it was becomes its name.
 void keep_names(std::string_view text, const Cursor& cursor, const Scopes& scopes, std::vector<Edit>& edits);
+void keep_names(const syntax::Tree& tree, std::vector<Edit>& edits);
+
+Edit replacing(const syntax::Tree& tree, TokenSpan span, std::string text);
+// Gives each parameter the number that SQLite would, so that it can move.
+std::vector<Edit> number_parameters(const syntax::Tree& tree);
 
 // Bytes [from, to) of `text` with the edits, in order of place; one within another is left out. What were two tokens
 // without a space between them stays two. `positions`, where given: of the result in `text`.

@@ -42,31 +42,16 @@ Result<std::string> parse_source_name(Cursor& cursor, std::string_view what) {
                         place_of(cursor.peek()) + ": a name that contains '-' or '.' needs double quotes");
 }
 
-// Unlike other expressions it may contain durations: p.ts BETWEEN o.ts - 5s AND o.ts + 1h.
-Result<TokenSpan> parse_on_condition(Cursor& cursor) {
-    const std::size_t first = cursor.at();
-    for (;;) {
-        const Result<TokenSpan> part = cursor.expression("the condition after ON");
-        if (cursor.peek().kind != TokenKind::duration) {
-            if (!part) return part.error();
-            break;
-        }
-        cursor.advance();
-        if (!cursor.accept({"AND"})) break;
-    }
-    return TokenSpan{first, cursor.at()};
-}
-
 Status parse_each(Cursor& cursor, Join& join) {
     join.kind = Join::Kind::each;
     join.name = "json_each";
     cursor.advance();
     TRY(cursor.expect_op("(", "json_each"));
-    const TokenSpan span = TRY(cursor.expression("the array or object in json_each"));
+    const syntax::Expr* array = TRY(cursor.tree("the array or object in json_each"));
     if (cursor.peek().is(","))
         return cursor.error(cursor.peek(), "json_each takes one argument here: write json_each(x -> '$.path')");
-    TRY(refuse_aggregates(cursor, span));
-    join.on = placed_span(cursor, span);
+    TRY(refuse_aggregates(cursor, *array));
+    join.on = placed_span(cursor, array->span);
     return cursor.expect_op(")", "the argument of json_each");
 }
 
@@ -104,9 +89,9 @@ Result<bool> parse_join(Cursor& cursor, Join& join) {
     if (join.kind == Join::Kind::each) return true;
     if (cursor.sees({"USING"})) return cursor.unsupported(cursor.peek(), "USING is not supported: write ON a.x = b.x");
     TRY(cursor.expect({"ON"}));
-    const TokenSpan on = TRY(parse_on_condition(cursor));
-    TRY(refuse_aggregates(cursor, on));
-    join.on = placed_span(cursor, on);
+    const syntax::Expr* on = TRY(cursor.tree("the condition after ON"));
+    TRY(refuse_aggregates(cursor, *on));
+    join.on = placed_span(cursor, on->span);
     return true;
 }
 
@@ -135,6 +120,7 @@ class FlowParser {
             said_.push_back(name);
             TRY(clause());
         }
+        TRY(cursor_.settle_semantics(query_.semantics));
         return std::move(query_);
     }
 
@@ -145,13 +131,16 @@ class FlowParser {
     }
 
     Result<TokenSpan> span_without_aggregates(std::string_view what) {
-        const TokenSpan span = TRY(cursor_.expression(what));
-        for (std::size_t at = span.first; at < span.last; ++at) {
-            if (!TRY(aggregate_at(cursor_, at))) continue;
-            cursor_.back_to(at);
+        const syntax::Expr* value = TRY(cursor_.tree(what));
+        if (const syntax::Expr* call = TRY(find_aggregate(cursor_, *value))) {
+            cursor_.back_to(call->token);
             return refuse("an aggregate", "use CREATE MATERIALIZED VIEW");
         }
-        return span;
+        if (const Token* over = find_over(cursor_, *value)) {
+            cursor_.back_to(static_cast<std::size_t>(over - &cursor_.token(0)));
+            return refuse("OVER", "use it when you query");
+        }
+        return value->span;
     }
 
     Result<Placed> expression(std::string_view what) {
@@ -172,7 +161,6 @@ class FlowParser {
         const TokenSpan span = TRY(span_without_aggregates("an expression after SELECT"));
         added.value = placed_span(cursor_, span);
         const Token& last = cursor_.token(span.last - 1);
-        if (cursor_.sees({"OVER"})) return refuse("OVER", "use it when you query");
         const bool is_followed = cursor_.peek(1).is(",") || cursor_.peek(1).is_word("FROM");
         if (cursor_.accept({"AS"}) || (cursor_.peek().is_name() && !cursor_.sees({"FROM"}) && is_followed))
             added.name = TRY(cursor_.name("a name after AS"));

@@ -2,157 +2,91 @@
 
 #include "base/limits.h"
 #include "sql/detail/parse_flow.h"
-#include "sql/detail/translate.h"
 #include "sql/detail/view_aggregates.h"
+#include "syntax/parser.h"
 
 #include <algorithm>
 #include <array>
-#include <set>
 #include <utility>
 
 namespace weir::sql {
 namespace {
 
-// Words of an expression that name nothing. They are names where they stand in quotes.
-constexpr std::array<std::string_view, 32> expression_words = {
-    "and",  "or",    "not",      "is",   "null",   "in",     "between", "like", "glob", "match",   "regexp",
-    "case", "when",  "then",     "else", "end",    "isnull", "notnull", "cast", "as",   "collate", "escape",
-    "true", "false", "distinct", "from", "exists", "select", "where",   "all",  "over", "filter"};
-
 constexpr std::size_t term_tokens_max = 64;  // of a GROUP BY term that is recognised inside a computed column
 
-// How tightly an operator binds, as in SQLite. 0: it ends an expression. Words other than COLLATE count as one level.
-int binding_of(const Token& token) {
-    constexpr std::array<std::string_view, 6> ends = {"case", "when", "then", "else", "end", "as"};
-    if (token.is("(") || token.is(")") || token.is(",") || token.is_one_of(ends)) return 0;
-    if (token.is_word("collate") || token.is("~") || token.is("::")) return 7;
-    if (token.is("||") || token.is("->") || token.is("->>")) return 6;
-    if (token.is("*") || token.is("/") || token.is("%")) return 5;
-    if (token.is("+") || token.is("-")) return 4;
-    return token.is("&") || token.is("|") || token.is("<<") || token.is(">>") ? 3 : 1;
+// The parser of format 3 finds a term of several tokens only between operators that clearly bind looser.
+bool is_found_by_third_format(const Cursor& cursor, const syntax::Expr& term, const syntax::Expr& whole) {
+    const Token &before = cursor.token(term.span.first - 1), &after = cursor.token(term.span.last);
+    if (binding_of(term) == syntax::Binding::concat) return !before.is("||") && !after.is("::");
+    if (binding_of(term) > syntax::Binding::order && !term.is(syntax::Op::power) &&
+        term.kind != syntax::Kind::at_time_zone)
+        return true;
+    constexpr auto ends = std::to_array<std::string_view>({"case", "when", "then", "else", "end", "as"});
+    const auto is_end = [&ends](const Token& token) {
+        return token.is("(") || token.is(")") || token.is(",") || token.is_one_of(ends);
+    };
+    return (term.span.first == whole.span.first || is_end(before)) &&
+           (term.span.last == whole.span.last || is_end(after));
 }
 
 class HavingResolver {
   public:
-    HavingResolver(const Cursor& cursor, RowClause clause, HavingNames& names, CreateView& view)
+    HavingResolver(Cursor& cursor, const syntax::Expr& whole, RowClause clause, HavingNames& names, CreateView& view)
         : cursor_(cursor),
+          whole_(whole),
           is_having_(clause == RowClause::having),
           names_(names),
           view_(view),
-          sorted_keys_(names.keys.begin(), names.keys.end()) {}
+          copied_(whole.span.first) {}
 
-    Result<std::vector<RowPiece>> resolve(TokenSpan span) {
-        for (std::size_t i = span.first; i < span.last;) {
-            if (const TokenSpan term = long_term_at(i, span); !term.empty()) {
-                add(key_of(term), -1, i);
-                i = term.last;
-                continue;
-            }
-            const Token& token = cursor_.token(i);
-            if (const std::size_t behind = behind_syntax(cursor_, i); behind > i) {
-                text(i, behind);
-                i = behind;
-                continue;
-            }
-            if (!token.is_name() || is_word_of_expression(token)) {
-                i = copy(i, span);
-                continue;
-            }
-            if ((!view_.alias.empty() || !view_.joins.empty()) && is_qualified_name(cursor_, {i, i + 3})) {
-                const int key = key_of({i, i + 3});
-                if (key < 0) return cursor_.error(token, "'" + cursor_.text({i, i + 3}) + "' is not in GROUP BY");
-                add(key, -1, i);
-                i += 3;
-                continue;
-            }
-            if (cursor_.token(i + 1).is(".") || (i > span.first && cursor_.token(i - 1).is("."))) {
-                return cursor_.error(token, place_of(token) + (is_having_ ? ": HAVING in" : ": a column of") +
-                                                " a view takes only unqualified names: GROUP BY terms, "
-                                                "names given with AS, aggregates");
-            }
-            i = cursor_.token(i + 1).is("(") ? TRY(call(i)) : TRY(name(i));
-        }
-        flush();
+    Result<std::vector<RowPiece>> resolve() {
+        TRY(visit(whole_));
+        flush(whole_.span.last);
         return std::move(pieces_);
     }
 
   private:
-    // The longest GROUP BY term of several tokens that is an operand at token i: `a + b` is one in `(a + b) * 2` and in
-    // `a + b > 2`, and not in `a + b * 2`. Never in HAVING, where stored views may mean items by the same names.
-    TokenSpan long_term_at(std::size_t i, TokenSpan span) const {
-        TokenSpan found;
-        if (is_having_) return found;
-        int before = i == span.first ? 0 : binding_of(cursor_.token(i - 1));
-        if (before == 4 && (i - 1 == span.first || !ends_operand(cursor_.token(i - 2)))) before = 7;         // a sign
-        if (i > span.first && cursor_.token(i).is("(") && ends_operand(cursor_.token(i - 1))) return found;  // a call
-        int weakest = 8, depth = 0;
-        std::string term;
-        for (std::size_t at = i; at < std::min(span.last, i + term_tokens_max); ++at) {
-            const Token& token = cursor_.token(at);
-            term += cursor_.key({at, at + 1});
-            const auto next = sorted_keys_.lower_bound(term);
-            if (next == sorted_keys_.end() || !next->starts_with(term)) break;
-            if (token.is("(") || token.is_word("case")) {
-                ++depth;
-            } else if (token.is(")") || token.is_word("end")) {
-                --depth;
-            } else if (depth == 0 && !ends_operand(token) && !token.is_word("cast")) {
-                weakest = std::min(weakest, binding_of(token));
-            }
-            const int after = at + 1 == span.last ? 0 : binding_of(cursor_.token(at + 1));
-            const bool is_operand = before < weakest && (after < weakest || (after == weakest && weakest > 1));
-            if (at > i && is_operand && !cursor_.token(at + 1).is("(") && *next == term) found = {i, at + 1};
+    Status visit(const syntax::Expr& expr) {
+        if (expr.kind == syntax::Kind::column || expr.kind == syntax::Kind::clock) return column(expr);
+        if (const Token* over = expr.over == nullptr ? nullptr : find_over(cursor_, expr))
+            return cursor_.unsupported(*over, "OVER (window functions) in a view is not built yet");
+        if (const auto aggregate = TRY(aggregate_of(cursor_, expr))) return add_aggregate(*aggregate, expr.span);
+        // HAVING looks only for calls, because stored views may mean items by the names in other terms.
+        const bool is_call = expr.kind == syntax::Kind::call || expr.cast_form == syntax::CastForm::try_cast;
+        const std::size_t tokens = expr.span.last - expr.span.first;
+        const bool may_be_key = is_call || (!is_having_ && tokens > 1 && tokens <= term_tokens_max);
+        const int key = may_be_key ? key_of(expr.span) : -1;
+        const bool is_new = key >= 0 && !is_found_by_third_format(cursor_, expr, whole_);
+        if (key >= 0 && (!is_new || view_.semantics == 0 || view_.semantics >= 4)) {
+            if (is_new) cursor_.require_fourth_format();
+            add(key, -1, expr.span);
+            return {};
         }
-        return found;
+        TRY(refuse_aggregate(cursor_, expr));
+        // Format 3 takes BOTH, LEADING, TRAILING and FOR for names here.
+        if (expr.call_form >= syntax::CallForm::both || has_computed_operand(cursor_.tokens(), expr) ||
+            (expr.args.size() > 1 && expr.kind == syntax::Kind::call &&
+             cursor_.token(expr.args.back()->span.first - 1).is_word("FOR")))
+            cursor_.require_fourth_format();
+        for (const syntax::Expr* part : parts_of(expr))
+            TRY(visit(*part));
+        return {};
     }
 
-    static bool ends_operand(const Token& token) {
-        if (token.kind == TokenKind::op) return token.is(")");
-        return !is_word_of_expression(token) || token.is_word("end") || token.is_word("null");
+    Status column(const syntax::Expr& expr) {
+        const Token& token = cursor_.token(expr.token);
+        if (expr.path.size() <= 1) return token.is_word("true") || token.is_word("false") ? Status() : name(expr.token);
+        if ((view_.alias.empty() && view_.joins.empty()) || expr.path.size() > 2)
+            return cursor_.error(token, place_of(token) + (is_having_ ? ": HAVING in" : ": a column of") +
+                                            " a view takes only unqualified names: GROUP BY terms, "
+                                            "names given with AS, aggregates");
+        const int key = key_of(expr.span);
+        if (key < 0) return cursor_.error(token, "'" + cursor_.text(expr.span) + "' is not in GROUP BY");
+        add(key, -1, expr.span);
+        return {};
     }
 
-    static bool is_word_of_expression(const Token& token) {
-        return token.kind == TokenKind::word &&
-               std::ranges::any_of(expression_words, [&](std::string_view word) { return token.is_word(word); });
-    }
-
-    // Copies what names nothing; answers where the next token is.
-    std::size_t copy(std::size_t i, TokenSpan span) {
-        const Token& token = cursor_.token(i);
-        text(i, i + 1);
-        if (token.is_word("collate") && i + 1 < span.last) {
-            text(i + 1, i + 2);
-            return i + 2;
-        }
-        if (!token.is_word("as")) return i + 1;
-        // CAST(x AS type): up to the parenthesis that closes the CAST.
-        std::size_t depth = 0;
-        std::size_t at = i + 1;
-        for (; at < span.last; ++at) {
-            if (cursor_.token(at).is("(")) ++depth;
-            if (cursor_.token(at).is(")") && depth-- == 0) break;
-            text(at, at + 1);
-        }
-        return at;
-    }
-
-    Result<std::size_t> call(std::size_t i) {
-        const auto aggregate = TRY(aggregate_at(cursor_, i));
-        if (aggregate) {
-            TRY(add_aggregate(*aggregate, i));
-            return aggregate->last;
-        }
-        const TokenSpan whole{i, closing_of(cursor_, i + 1) + 1};
-        if (const int key = key_of(whole); key >= 0) {
-            add(key, -1, i);
-            return whole.last;
-        }
-        TRY(refuse_aggregates(cursor_, {i, i + 2}));
-        text(i, i + 1);
-        return i + 1;
-    }
-
-    Result<std::size_t> name(std::size_t i) {
+    Status name(std::size_t i) {
         const Token& token = cursor_.token(i);
         const std::string value = token_value(token);
         int key = key_of({i, i + 1});
@@ -183,21 +117,22 @@ class HavingResolver {
                                             ": HAVING can only use GROUP BY terms, names given with AS and " +
                                             "aggregates (" + std::string(aggregate_names()) + ")");
         }
-        add(key, aggregate, i);
-        return i + 1;
+        add(key, aggregate, {i, i + 1});
+        return {};
     }
 
     // In the place of its name, which is this token.
-    Result<std::size_t> add_computed(const ViewItem& item, std::size_t token) {
+    Status add_computed(const ViewItem& item, std::size_t token) {
         copied_bytes_ += item.computed_sql.size();
         if (copied_bytes_ > limits::sql_bytes_max)
             return cursor_.error(cursor_.token(token), "with its columns written out, HAVING is too long");
-        flush();
+        flush(token);
         const Places place = {{0, cursor_.token(token).position}};
         pieces_.push_back({"(", -1, -1, place});
         pieces_.insert(pieces_.end(), item.computed.begin(), item.computed.end());
         pieces_.push_back({")", -1, -1, place});
-        return token + 1;
+        copied_ = token + 1;
+        return {};
     }
 
     int key_of(TokenSpan span) const {
@@ -205,12 +140,12 @@ class HavingResolver {
         return found == names_.keys.end() ? -1 : static_cast<int>(found - names_.keys.begin());
     }
 
-    Status add_aggregate(const AggregateCall& call, std::size_t token) {
+    Status add_aggregate(const AggregateCall& call, TokenSpan span) {
         const std::string key = call.key(cursor_);
         auto found = std::ranges::find(names_.aggregates, key);
         if (found == names_.aggregates.end()) {
             if (view_.inner_aggregates.size() == limits::columns_max) {
-                return cursor_.error(cursor_.token(is_having_ ? call.argument.first : token),
+                return cursor_.error(cursor_.token(is_having_ ? call.argument.first : span.first),
                                      is_having_ ? "HAVING has at most 200 aggregates of its own"
                                                 : "the computed columns have at most 200 aggregates of their own");
             }
@@ -218,41 +153,42 @@ class HavingResolver {
             names_.aggregates.push_back(key);
             found = names_.aggregates.end() - 1;
         }
-        add(-1, static_cast<int>(found - names_.aggregates.begin()), token);
+        add(-1, static_cast<int>(found - names_.aggregates.begin()), span);
         return {};
     }
 
-    void text(std::size_t first, std::size_t last) {
-        if (!text_.empty()) text_ += ' ';
-        for (const auto& [at, origin] : cursor_.places({first, last}))
-            places_.emplace_back(text_.size() + at, origin);
-        text_ += cursor_.text({first, last});
+    // Copies the tokens before `until`, which name nothing.
+    void flush(std::size_t until) {
+        RowPiece piece{{}, -1, -1, {}};
+        for (; copied_ < until; ++copied_) {
+            if (!piece.text.empty()) piece.text += ' ';
+            piece.places.emplace_back(piece.text.size(), cursor_.token(copied_).position);
+            piece.text += cursor_.token(copied_).text;
+        }
+        if (!piece.text.empty()) pieces_.push_back(std::move(piece));
     }
-    void flush() {
-        if (!text_.empty()) pieces_.push_back({std::exchange(text_, {}), -1, -1, std::exchange(places_, {})});
-    }
-    // In the place of what begins at this token.
-    void add(int key, int aggregate, std::size_t token) {
-        flush();
-        pieces_.push_back({{}, key, aggregate, {{0, cursor_.token(token).position}}});
+    // In the place of these tokens.
+    void add(int key, int aggregate, TokenSpan span) {
+        flush(span.first);
+        pieces_.push_back({{}, key, aggregate, {{0, cursor_.token(span.first).position}}});
+        copied_ = span.last;
     }
 
-    const Cursor& cursor_;
+    Cursor& cursor_;
+    const syntax::Expr& whole_;
     bool is_having_;
     HavingNames& names_;
     CreateView& view_;
-    std::set<std::string> sorted_keys_;
     std::vector<RowPiece> pieces_;
+    std::size_t copied_;            // the first token that is in no piece yet
     std::size_t copied_bytes_ = 0;  // of computed columns that HAVING names
-    std::string text_;
-    Places places_;  // of text_
 };
 
 }  // namespace
 
-Result<std::vector<RowPiece>> resolve_row(const Cursor& cursor, TokenSpan span, RowClause clause, HavingNames& names,
-                                          CreateView& view) {
-    return HavingResolver(cursor, clause, names, view).resolve(span);
+Result<std::vector<RowPiece>> resolve_row(Cursor& cursor, const syntax::Expr& expr, RowClause clause,
+                                          HavingNames& names, CreateView& view) {
+    return HavingResolver(cursor, expr, clause, names, view).resolve();
 }
 
 }  // namespace weir::sql

@@ -25,7 +25,7 @@ enum class RowClause : std::uint8_t { column, having };
 
 // An expression over the view's row, in pieces. Adds to view.inner_aggregates and to `names`. HAVING can also name the
 // items; a GROUP BY term goes before an item's name, as everywhere in a view. Errors: invalid_argument, unsupported.
-Result<std::vector<RowPiece>> resolve_row(const Cursor& cursor, TokenSpan span, RowClause clause, HavingNames& names,
-                                          CreateView& view);
+Result<std::vector<RowPiece>> resolve_row(Cursor& cursor, const syntax::Expr& expr, RowClause clause,
+                                          HavingNames& names, CreateView& view);
 
 }  // namespace weir::sql

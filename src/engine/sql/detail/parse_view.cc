@@ -12,6 +12,7 @@ namespace {
 
 // One SELECT item before GROUP BY is known.
 struct Item {
+    const syntax::Expr* value = nullptr;
     TokenSpan span;
     std::string alias;                       // empty: none
     std::optional<AggregateCall> aggregate;  // where it is one as a whole
@@ -38,7 +39,7 @@ class ViewParser {
         cursor_.advance();
         TRY(parse_source(cursor_, view_));
         if (cursor_.accept({"WHERE"})) {
-            const TokenSpan where = TRY(cursor_.expression("the condition after WHERE"));
+            const TokenSpan where = TRY(cursor_.tree("the condition after WHERE"))->span;
             view_.where_sql = cursor_.text(where);
             view_.where_places = cursor_.places(where);
         }
@@ -47,6 +48,7 @@ class ViewParser {
         TRY(check_sessions());
         TRY(resolve_items());
         TRY(resolve_expressions());
+        TRY(cursor_.settle_semantics(view_.semantics));
         if (const std::string_view feature = third_feature(view_);
             semantics_ != nullptr && view_.semantics < 3 && !feature.empty())
             return cursor_.error(*semantics_, std::string(feature) + " needs SEMANTICS 3");
@@ -58,9 +60,10 @@ class ViewParser {
         Item item;
         const Token& where = cursor_.peek();
         if (where.is("*")) return cursor_.error(where, "SELECT * in a view: name the GROUP BY terms and aggregates");
-        item.span = TRY(cursor_.expression("an expression after SELECT", true));
-        if (cursor_.sees({"OVER"}))
-            return cursor_.unsupported(cursor_.peek(), "OVER (window functions) in a view is not built yet");
+        item.value = TRY(cursor_.tree("an expression after SELECT"));
+        item.span = item.value->span;
+        if (const Token* over = find_over(cursor_, *item.value))
+            return cursor_.unsupported(*over, "OVER (window functions) in a view is not built yet");
         if (cursor_.sees({"FILTER"}))
             return cursor_.error(cursor_.peek(), "FILTER follows an aggregate: count(*) FILTER (WHERE condition)");
         TRY(classify(item));
@@ -84,12 +87,9 @@ class ViewParser {
     }
 
     Status classify(Item& item) {
-        for (std::size_t at = item.span.first; at < item.span.last && !item.has_aggregate; ++at) {
-            const auto call = TRY(aggregate_at(cursor_, at));
-            item.has_aggregate = call.has_value();
-            if (call && at == item.span.first && call->last == item.span.last) item.aggregate = call;
-        }
-        return item.has_aggregate ? Status() : refuse_aggregates(cursor_, item.span);
+        item.aggregate = TRY(aggregate_of(cursor_, *item.value));
+        item.has_aggregate = TRY(find_aggregate(cursor_, *item.value)) != nullptr;
+        return item.has_aggregate ? Status() : refuse_aggregates(cursor_, *item.value);
     }
 
     bool has_window() const { return view_.window.kind != WindowKind::none; }
@@ -136,16 +136,13 @@ class ViewParser {
         if (view_.keys.size() == limits::columns_max) {
             return cursor_.error(where, "GROUP BY has at most 200 terms");
         }
-        TokenSpan span = TRY(cursor_.expression("a term after GROUP BY"));
-        if (span.last == span.first + 1) {
-            if (where.kind == TokenKind::number) {
-                const Item* item = TRY(ordinal(where));
-                span = item->span;
-            } else if (where.is_name()) {
-                span = by_alias(span);
-            }
-        }
-        TRY(refuse_aggregates(cursor_, span));
+        const syntax::Expr* term = TRY(cursor_.tree("a term after GROUP BY"));
+        if (term->kind == syntax::Kind::number)
+            term = TRY(ordinal(where))->value;
+        else if (term->path.size() == 1)
+            term = by_alias(term);
+        TRY(refuse_aggregates(cursor_, *term));
+        const TokenSpan span = term->span;
         if (span.last == span.first + 1 && !cursor_.token(span.first).is_name())
             return cursor_.error(where, "GROUP BY a constant makes one group");
         const std::string key = cursor_.key(span);
@@ -156,14 +153,14 @@ class ViewParser {
     }
 
     // An item's own text goes before another item's alias, so that SELECT lower(a) AS b, b AS c can be grouped by both.
-    TokenSpan by_alias(TokenSpan term) const {
-        const std::string key = cursor_.key(term);
+    const syntax::Expr* by_alias(const syntax::Expr* term) const {
+        const std::string key = cursor_.key(term->span);
         if (std::ranges::any_of(items_, [&](const Item& item) { return cursor_.key(item.span) == key; })) return term;
-        const std::string name = token_value(cursor_.token(term.first));
+        const std::string& name = term->path[0].text;
         for (const Item& item : items_) {
-            if (!item.alias.empty() && !item.has_aggregate && same_word(item.alias, name)) return item.span;
+            if (!item.alias.empty() && !item.has_aggregate && same_word(item.alias, name)) return item.value;
             if (item.alias.empty() && is_joined_name(item.span) && same_word(plain_name(item.span), name))
-                return item.span;
+                return item.value;
         }
         return term;
     }
@@ -233,9 +230,9 @@ class ViewParser {
                 view_.keep_ms = TRY(cursor_.duration("KEEP"));
                 if (view_.keep_ms == 0) return cursor_.error(duration, "KEEP needs a duration above zero");
             } else if (cursor_.accept({"HAVING"})) {
-                if (!having_.empty()) return cursor_.error(where, "HAVING is given twice");
-                having_ = TRY(cursor_.expression("the condition after HAVING", true));
-                view_.having_sql = cursor_.text(having_);
+                if (having_ != nullptr) return cursor_.error(where, "HAVING is given twice");
+                having_ = TRY(cursor_.tree("the condition after HAVING"));
+                view_.having_sql = cursor_.text(having_->span);
             } else if (cursor_.accept({"EMIT"})) {
                 if (has_emit) return cursor_.error(where, "EMIT is given twice");
                 has_emit = true;
@@ -347,9 +344,9 @@ class ViewParser {
         }
         for (std::size_t i = 0; i < items_.size(); ++i) {
             if (view_.items[i].computed_sql.empty()) continue;
-            view_.items[i].computed = TRY(resolve_row(cursor_, items_[i].span, RowClause::column, names, view_));
+            view_.items[i].computed = TRY(resolve_row(cursor_, *items_[i].value, RowClause::column, names, view_));
         }
-        view_.having = TRY(resolve_row(cursor_, having_, RowClause::having, names, view_));
+        if (having_ != nullptr) view_.having = TRY(resolve_row(cursor_, *having_, RowClause::having, names, view_));
         return {};
     }
 
@@ -383,7 +380,7 @@ class ViewParser {
     std::vector<Item> items_;
     std::vector<std::string> key_texts_;                            // Cursor::key of each of view_.keys
     std::vector<std::pair<std::string, std::string>> joined_keys_;  // of those like p.kind: that, and the key of kind
-    TokenSpan having_;
+    const syntax::Expr* having_ = nullptr;
     const Token* semantics_ = nullptr;  // the word, where it is said
     const Token* emit_ = nullptr;       // the same
 };

@@ -7,31 +7,43 @@
 
 #include <algorithm>
 #include <array>
+#include <initializer_list>
+#include <iterator>
 #include <numeric>
 #include <utility>
 
 namespace weir::sql {
 namespace {
 
-using NodeKind = SelectTree::Node::Kind;
+using NodeKind = syntax::Kind;
+using NodeOp = syntax::Op;
 using TermKind = PushedScan::Term::Kind;
 using ScanCondition = PushedScan::Condition;
 
 constexpr std::int64_t grain_minute_ms = 60'000, grain_hour_ms = 3'600'000;
 
-bool is_pushed_aggregate(const SelectTree::Node& call) {
+bool is_pushed_aggregate(const syntax::Expr& call) {
     constexpr auto names = std::to_array<std::string_view>(
         {"count", "sum", "total", "avg", "median", "percentile_cont", "percentile_disc", "approx_quantile"});
-    if (call.name == "min" || call.name == "max") return call.children.size() == 1;
-    return std::ranges::find(names, call.name) != names.end();
+    if (call.text == "min" || call.text == "max") return call.args.size() == 1;
+    return std::ranges::find(names, call.text) != names.end();
 }
 
-unsigned orders_of(std::string_view name) {
-    if (name == "=" || name == "==") return ScanCondition::equal;
-    if (name == "<>" || name == "!=") return ScanCondition::less | ScanCondition::greater;
-    if (name != "<" && name != "<=" && name != ">" && name != ">=") return 0;
-    const unsigned strict = name[0] == '<' ? ScanCondition::less : ScanCondition::greater;
-    return name.size() == 1 ? strict : strict | ScanCondition::equal;
+unsigned orders_of(NodeOp op) {
+    const auto order_if = [op](ScanCondition::Order order, std::initializer_list<NodeOp> ops) {
+        return std::ranges::count(ops, op) > 0 ? unsigned{order} : 0U;
+    };
+    return order_if(ScanCondition::less, {NodeOp::less, NodeOp::less_equal, NodeOp::not_equal}) |
+           order_if(ScanCondition::equal, {NodeOp::equal, NodeOp::less_equal, NodeOp::greater_equal}) |
+           order_if(ScanCondition::greater, {NodeOp::greater, NodeOp::greater_equal, NodeOp::not_equal});
+}
+
+std::optional<std::string> string_at(ScanNode node) {
+    return node->kind == NodeKind::string ? std::optional(node->text) : std::nullopt;
+}
+
+ScanNode operand_at(ScanNode node, std::size_t index) {
+    return &node->args[index]->bare();
 }
 
 // The longest time in which a format of strftime() gives one text.
@@ -47,45 +59,94 @@ std::int64_t grain_of_format(std::string_view format) {
 
 }  // namespace
 
+ScanNode scan_node(const syntax::Expr* expr) {
+    return expr == nullptr ? nullptr : &expr->bare();
+}
+
+std::vector<ScanNode> operands_of(ScanNode node) {
+    std::vector<ScanNode> parts = parts_of(*node);
+    std::erase(parts, node->filter);
+    std::ranges::transform(parts, parts.begin(), scan_node);
+    return parts;
+}
+
+std::optional<ScannedSelect> ScannedSelect::of(const syntax::Query& query, const syntax::Select& select) {
+    const bool is_behind_in = !select.items.empty() && select.items[0].span.empty();  // x IN name
+    if (select.from.empty() || !select.windows.empty() || is_behind_in) return std::nullopt;
+    ScannedSelect out{query, select, query.selects.size() > 1};
+    for (const syntax::Table& table : select.from) {
+        if (table.form == syntax::Table::Form::group || table.is_natural || !table.using_columns.empty() ||
+            table.join == syntax::Join::right || table.join == syntax::Join::full)
+            return std::nullopt;
+        std::ranges::transform(table.args, std::back_inserter(out.joins), scan_node);
+        if (table.on != nullptr) out.joins.push_back(scan_node(table.on));
+    }
+    for (const syntax::Item& item : select.items)
+        out.items.push_back(scan_node(item.value));
+    std::ranges::transform(select.group_by, std::back_inserter(out.group_by), scan_node);
+    out.having = scan_node(select.having);
+    std::vector<ScanNode> roots = parts_of(select);
+    if (!out.is_compound) {
+        for (const syntax::Sort& sort : query.order_by)
+            out.order_by.push_back(scan_node(sort.value));
+        out.limit = scan_node(query.limit);
+        out.offset = scan_node(query.offset);
+        roots.insert(roots.end(), out.order_by.begin(), out.order_by.end());
+        roots.insert(roots.end(), {out.limit, out.offset});
+        std::erase(roots, nullptr);
+    }
+    bool is_known = true;
+    for (const ScanNode root : roots) {
+        walk(*root, [&](const syntax::Expr& node) {
+            if (node.kind != NodeKind::parentheses) out.nodes.push_back(&node);
+            is_known = is_known && !node.is(NodeOp::match) && !(node.type != nullptr && node.type->span.empty());
+            return true;
+        });
+    }
+    std::ranges::reverse(out.nodes);
+    return is_known ? std::optional(std::move(out)) : std::nullopt;
+}
+
 ScanTerms::ScanTerms(ScannedTable table, const PushdownCatalog& catalog, PushedScan& scan)
-    : table_(std::move(table)), scan_(scan), facts_(table_.tree.nodes.size()) {
-    for (std::size_t n = 0; n < facts_.size(); ++n) {
-        const Node& node = at(n);
-        Facts& facts = facts_[n];
-        if (node.kind == NodeKind::reference) resolve(n);
-        if (node.kind == NodeKind::query || node.kind == NodeKind::window) facts.is_own = false;
-        if (node.kind == NodeKind::call) {
-            facts.is_aggregate = is_pushed_aggregate(node);
-            facts.is_own = !facts.is_aggregate && catalog.is_deterministic_scalar(node.name);
+    : table_(std::move(table)), scan_(scan) {
+    for (const ScanNode node : table_.select.nodes) {
+        Facts& facts = facts_[node];
+        if (node->kind == NodeKind::column) resolve(node);
+        has_other_names_ = has_other_names_ || node->kind == NodeKind::clock;
+        if (node->query != nullptr || node->over != nullptr || node->kind == NodeKind::clock) {
+            facts.is_own = false;
+        } else if (node->kind == NodeKind::call) {
+            facts.is_aggregate = is_pushed_aggregate(*node);
+            facts.is_own = !facts.is_aggregate && catalog.is_deterministic_scalar(node->text);
             has_unknown_calls_ = has_unknown_calls_ || !(facts.is_own || facts.is_aggregate);
         }
-        facts.has_collation = node.kind == NodeKind::operation && node.name == "collate";
-        for (const std::size_t child : node.children) {
-            facts.is_own = facts.is_own && facts_[child].is_own;
-            facts.has_input = facts.has_input || facts_[child].has_input;
-            facts.has_collation = facts.has_collation || facts_[child].has_collation;
+        facts.has_collation = node->kind == NodeKind::collate;
+        for (const ScanNode child : operands_of(node)) {
+            facts.is_own = facts.is_own && facts_.at(child).is_own;
+            facts.has_input = facts.has_input || facts_.at(child).has_input;
+            facts.has_collation = facts.has_collation || facts_.at(child).has_collation;
         }
-        find_member(n);
+        find_member(node);
     }
 }
 
 // A column comes before an item's name, except where the name is all of an ORDER BY term.
-void ScanTerms::resolve(std::size_t node) {
-    const TokenSpan span = at(node).span;
-    const Token& last = table_.cursor.token(span.last - 1);
-    const std::string name = token_value(last);
-    const bool is_bare = span.last == span.first + 1;
-    const SelectTree& tree = table_.tree;
+void ScanTerms::resolve(ScanNode node) {
+    const Token& last = table_.tree.tokens[node->span.last - 1];
+    const std::string& name = node->path.back().text;
+    const bool is_bare = node->path.size() == 1;
+    const syntax::Select& select = table_.select.select;
     const auto& columns = table_.shape.columns;
     const auto column = std::ranges::find_if(columns, [&](const auto& known) { return same_word(known.first, name); });
-    const auto item = std::ranges::find_if(tree.items, [&](const auto& known) { return same_word(known.alias, name); });
+    const auto item = std::ranges::find_if(
+        select.items, [&](const syntax::Item& known) { return known.alias && same_word(*known.alias, name); });
     const bool is_column =
-        column != columns.end() && (is_bare || same_word(token_value(table_.cursor.token(span.first)), table_.alias));
-    const bool is_item = is_bare && item != tree.items.end() && span.first >= tree.tables.front().name.first;
-    const bool is_sorted = std::ranges::find(tree.order_by, node, &SelectTree::Sort::node) != tree.order_by.end();
-    Facts& facts = facts_[node];
+        column != columns.end() && (is_bare || (node->path.size() == 2 && same_word(node->path[0].text, table_.alias)));
+    const bool is_item = is_bare && item != select.items.end() && node->span.first >= select.items_end;
+    const bool is_sorted = std::ranges::count(table_.select.order_by, node) > 0;
+    Facts& facts = facts_.at(node);
     if (is_item && (is_sorted || !is_column)) {
-        facts.item = static_cast<std::size_t>(item - tree.items.begin());
+        facts.item = static_cast<std::size_t>(item - select.items.begin());
         facts.is_own = false;
     } else if (is_column) {
         facts.column = static_cast<std::size_t>(column - columns.begin());
@@ -98,19 +159,11 @@ void ScanTerms::resolve(std::size_t node) {
     }
 }
 
-std::optional<std::string> ScanTerms::string_at(std::size_t node) const {
-    const Token& token = table_.cursor.token(at(node).span.first);
-    if (at(node).kind != NodeKind::literal || token.kind != TokenKind::string) return std::nullopt;
-    return token_value(token);
-}
-
-void ScanTerms::find_member(std::size_t node) {
-    const Node& access = at(node);
-    const bool is_call = access.kind == NodeKind::call && access.name == "json_extract";
-    const bool is_arrow = access.kind == NodeKind::operation && (access.name == "->" || access.name == "->>");
-    if ((!is_call && !is_arrow) || access.children.size() != 2) return;
-    const Facts& json = facts_[access.children[0]];
-    const std::optional<std::string> right = string_at(access.children[1]);
+void ScanTerms::find_member(ScanNode node) {
+    const bool is_call = node->is_call("json_extract") && node->over == nullptr;
+    if ((!is_call && !node->is(NodeOp::member) && !node->is(NodeOp::member_value)) || node->args.size() != 2) return;
+    const Facts& json = facts_.at(operand_at(node, 0));
+    const std::optional<std::string> right = string_at(operand_at(node, 1));
     if (json.root == none || json.is_member || !right) return;
     std::vector<std::string> path = json.path;
     if (const auto steps = record::parse_sql_path(*right); steps && !steps->empty()) {
@@ -125,17 +178,17 @@ void ScanTerms::find_member(std::size_t node) {
             return;
         path.push_back(*right);
     }
-    facts_[node].root = json.root;
-    facts_[node].path = std::move(path);
-    facts_[node].is_member = access.name != "->";
+    facts_.at(node).root = json.root;
+    facts_.at(node).path = std::move(path);
+    facts_.at(node).is_member = !node->is(NodeOp::member);
 }
 
-bool ScanTerms::is_term(std::size_t node) const {
-    return facts_[node].is_own && !facts_[node].has_collation && at(node).kind != NodeKind::row;
+bool ScanTerms::is_term(ScanNode node) const {
+    return facts_.at(node).is_own && !facts_.at(node).has_collation && node->kind != NodeKind::row;
 }
 
-std::size_t ScanTerms::input_of(std::size_t node) {
-    const Facts& facts = facts_[node];
+std::size_t ScanTerms::input_of(ScanNode node) {
+    const Facts& facts = facts_.at(node);
     if (!facts.is_member) return facts.column;
     std::size_t known = 0;
     while (known < scan_.members.size() &&
@@ -146,92 +199,89 @@ std::size_t ScanTerms::input_of(std::size_t node) {
     return table_.shape.columns.size() + known;
 }
 
-const std::string& ScanTerms::member_name(std::size_t node) {
+const std::string& ScanTerms::member_name(ScanNode node) {
     const std::size_t input = input_of(node);
     return scan_.members[input - table_.shape.columns.size()].name;
 }
 
-void ScanTerms::collect_inputs(std::size_t node, std::vector<std::size_t>& nodes) const {
-    if (facts_[node].is_member || facts_[node].column != none) return nodes.push_back(node);
-    for (const std::size_t child : at(node).children)
+void ScanTerms::collect_inputs(ScanNode node, std::vector<ScanNode>& nodes) const {
+    if (facts_.at(node).is_member || facts_.at(node).column != none) return nodes.push_back(node);
+    for (const ScanNode child : operands_of(node))
         collect_inputs(child, nodes);
 }
 
-Edit ScanTerms::replace(std::size_t node, std::string text) const {
-    const TokenSpan span = at(node).span;
-    return {Edit::Order::opens, table_.cursor.token(span.first).position, table_.cursor.token(span.last - 1).end(),
-            std::move(text)};
+Edit ScanTerms::replace(ScanNode node, std::string text) const {
+    return replacing(table_.tree, node->span, std::move(text));
 }
 
-std::string ScanTerms::stand_in(std::size_t node, const std::string& column) const {
-    std::size_t inner = node;
-    while (at(inner).kind == NodeKind::cast || (at(inner).kind == NodeKind::operation && at(inner).name == "unary +"))
-        inner = at(inner).children.front();
-    const std::string value =
-        facts_[inner].column != none ? "(+" + quoted_name(column) + ")" : "coalesce(" + quoted_name(column) + ", NULL)";
-    return at(node).kind == NodeKind::cast ? "CAST(" + value + " AS " + at(node).name + ")" : value;
+std::string ScanTerms::stand_in(ScanNode node, const std::string& column) const {
+    ScanNode inner = node;
+    while (inner->kind == NodeKind::cast || inner->is(NodeOp::unary_plus))
+        inner = operand_at(inner, 0);
+    std::string value = facts_.at(inner).column != none ? "(+" + quoted_name(column) + ")"
+                                                        : "coalesce(" + quoted_name(column) + ", NULL)";
+    if (node->kind != NodeKind::cast) return value;
+    return "CAST(" + value + " AS " + std::string(table_.tree.text(node->type->span)) + ")";
 }
 
-std::string ScanTerms::text(std::size_t node) {
-    std::vector<std::size_t> inputs;
+std::string ScanTerms::text(ScanNode node) {
+    std::vector<ScanNode> inputs;
     collect_inputs(node, inputs);
     std::vector<Edit> edits;
     edits.reserve(inputs.size());
-    for (const std::size_t input : inputs)
-        edits.push_back(replace(input, facts_[input].is_member
+    for (const ScanNode input : inputs)
+        edits.push_back(replace(input, facts_.at(input).is_member
                                            ? stand_in(input, member_name(input))
-                                           : quoted_name(table_.shape.columns[facts_[input].column].first)));
+                                           : quoted_name(table_.shape.columns[facts_.at(input).column].first)));
     const Edit whole = replace(node, "");
     return "(" + apply_edits(table_.sql, whole.from, whole.to, edits, nullptr) + ")";
 }
 
-bool ScanTerms::is_time_column(std::size_t node) const {
-    return facts_[node].column != none && table_.shape.columns[facts_[node].column].second == "TIMESTAMP";
+bool ScanTerms::is_time_column(ScanNode node) const {
+    return facts_.at(node).column != none && table_.shape.columns[facts_.at(node).column].second == "TIMESTAMP";
 }
 
 // 0: it is no bucket() of a TIMESTAMP column with a fixed size.
-std::int64_t ScanTerms::bucket_size(std::size_t node) const {
-    const Node& call = at(node);
-    if (call.kind != NodeKind::call || call.name != "bucket" || call.children.size() != 2) return 0;
-    if (!is_time_column(call.children[0])) return 0;
-    return std::max<std::int64_t>(record::parse_duration_ms(string_at(call.children[1]).value_or("")).value_or(0), 0);
+std::int64_t ScanTerms::bucket_size(ScanNode node) const {
+    if (!node->is_call("bucket") || node->args.size() != 2 || !is_time_column(operand_at(node, 0))) return 0;
+    return std::max<std::int64_t>(record::parse_duration_ms(string_at(operand_at(node, 1)).value_or("")).value_or(0),
+                                  0);
 }
 
 // A length of time that divides an hour, and within whose buckets the node has one value. 0: it reads no input.
-std::int64_t ScanTerms::grain(std::size_t node) const {
-    const Node& call = at(node);
-    if (facts_[node].is_member || facts_[node].column != none) return 1;
+std::int64_t ScanTerms::grain(ScanNode node) const {
+    const syntax::Expr& call = *node;
+    if (facts_.at(node).is_member || facts_.at(node).column != none) return 1;
     if (const std::int64_t size_ms = bucket_size(node); size_ms > 0) return std::gcd(size_ms, grain_hour_ms);
-    if (call.kind == NodeKind::call && !call.children.empty() && call.children.size() <= 2) {
-        const Node& last = at(call.children.back());
-        const bool is_time = is_time_column(call.children.back());
-        const bool is_shown = last.kind == NodeKind::call && last.name == "rfc3339" && last.children.size() == 1 &&
-                              is_time_column(last.children[0]);
-        const std::optional<std::string> first = string_at(call.children[0]);
+    if (call.kind == NodeKind::call && !call.args.empty() && call.args.size() <= 2) {
+        const ScanNode last = operand_at(node, call.args.size() - 1);
+        const bool is_time = is_time_column(last);
+        const bool is_shown = last->is_call("rfc3339") && last->args.size() == 1 && is_time_column(operand_at(last, 0));
+        const std::optional<std::string> first = string_at(operand_at(node, 0));
         constexpr auto fields = std::to_array<std::string_view>(
             {"year", "quarter", "month", "week", "day", "dow", "isodow", "doy", "hour"});
-        if (call.children.size() == 1 && ((call.name == "weir_date" && is_time) || (call.name == "date" && is_shown)))
+        if (call.args.size() == 1 && ((call.text == "weir_date" && is_time) || (call.text == "date" && is_shown)))
             return grain_hour_ms;
-        if (first && ((call.name == "weir_strftime" && (is_time || is_shown)) || (call.name == "strftime" && is_shown)))
+        if (first && ((call.text == "weir_strftime" && (is_time || is_shown)) || (call.text == "strftime" && is_shown)))
             return grain_of_format(*first);
-        if (first && call.name == "date_part" && is_time) {
+        if (first && call.text == "date_part" && is_time) {
             if (std::ranges::find(fields, lower_ascii(*first)) != fields.end()) return grain_hour_ms;
             if (same_word(*first, "minute")) return grain_minute_ms;
         }
     }
     std::int64_t common = 0;
-    for (const std::size_t child : call.children)
+    for (const ScanNode child : operands_of(node))
         common = std::gcd(common, grain(child));
     return common;
 }
 
-std::size_t ScanTerms::add_term(std::size_t node, const std::string& sql, TermKind kind) {
+std::size_t ScanTerms::add_term(ScanNode node, const std::string& sql, TermKind kind) {
     const auto known = std::ranges::find(scan_.terms, sql, &PushedScan::Term::sql);
     if (known != scan_.terms.end()) return static_cast<std::size_t>(known - scan_.terms.begin());
     PushedScan::Term added{kind, sql};
-    std::vector<std::size_t> nodes;
+    std::vector<ScanNode> nodes;
     collect_inputs(node, nodes);
-    for (const std::size_t input : nodes)
+    for (const ScanNode input : nodes)
         if (std::ranges::find(added.inputs, input_of(input)) == added.inputs.end())
             added.inputs.push_back(input_of(input));
     if (added.inputs.size() == 1) added.grain_ms = kind == TermKind::bucket ? bucket_size(node) : grain(node);
@@ -239,54 +289,54 @@ std::size_t ScanTerms::add_term(std::size_t node, const std::string& sql, TermKi
     return scan_.terms.size() - 1;
 }
 
-std::size_t ScanTerms::term(std::size_t node) {
-    const Node& call = at(node);
-    const bool keeps_numbers = call.kind == NodeKind::call && call.children.size() == 1 &&
-                               (call.name == "weir_number" || call.name == "weir_json_number");
+std::size_t ScanTerms::term(ScanNode node) {
+    const syntax::Expr& call = *node;
+    const bool keeps_numbers = call.kind == NodeKind::call && call.args.size() == 1 &&
+                               (call.text == "weir_number" || call.text == "weir_json_number");
     TermKind kind = TermKind::other;
     if (input_of(node) != none) kind = TermKind::input;
     if (bucket_size(node) > 0) kind = TermKind::bucket;
-    if (keeps_numbers && input_of(call.children[0]) != none) kind = TermKind::number;
+    if (keeps_numbers && input_of(operand_at(node, 0)) != none) kind = TermKind::number;
     return add_term(node, text(node), kind);
 }
 
-std::size_t ScanTerms::number_term(std::size_t node) {
+std::size_t ScanTerms::number_term(ScanNode node) {
     const std::string sql = "weir_number(" + text(node) + ")";
     return add_term(node, sql, input_of(node) != none ? TermKind::number : TermKind::other);
 }
 
-std::size_t ScanTerms::truth_term(std::size_t node) {
+std::size_t ScanTerms::truth_term(ScanNode node) {
     return add_term(node, "CASE WHEN " + text(node) + " THEN 1 END", TermKind::other);
 }
 
 // A CAST would convert the other side.
-bool ScanTerms::add_comparison(std::size_t node, std::size_t operand, unsigned orders, std::size_t constant) {
-    if (!is_term(operand) || !facts_[operand].has_input || !is_constant(constant) ||
-        at(operand).kind == NodeKind::cast || at(constant).kind == NodeKind::cast)
+bool ScanTerms::add_comparison(ScanNode node, ScanNode operand, unsigned orders, ScanNode constant) {
+    if (!is_term(operand) || !facts_.at(operand).has_input || !is_constant(constant) ||
+        operand->kind == NodeKind::cast || constant->kind == NodeKind::cast)
         return false;
     scan_.conditions.push_back(
         {ScanCondition::Kind::compares, term(operand), false, orders, text(constant), truth_term(node)});
     return true;
 }
 
-void ScanTerms::add_condition(std::size_t node) {
-    const Node& test = at(node);
-    const std::vector<std::size_t>& sides = test.children;
-    const std::string name = test.kind == NodeKind::operation && !facts_[node].has_collation ? test.name : "";
-    if (const unsigned orders = orders_of(name); orders != 0) {
+void ScanTerms::add_condition(ScanNode node) {
+    const std::vector<ScanNode> sides = operands_of(node);
+    const bool is_plain = !facts_.at(node).has_collation;
+    if (const unsigned orders = orders_of(node->op); is_plain && orders != 0) {
         const unsigned mirrored = (orders & ScanCondition::equal) | (orders & ScanCondition::less) << 2 | orders >> 2;
         if (add_comparison(node, sides[0], orders, sides[1]) || add_comparison(node, sides[1], mirrored, sides[0]))
             return;
     }
-    if (name == "between" && add_comparison(node, sides[0], orders_of(">="), sides[1]) &&
-        add_comparison(node, sides[0], orders_of("<="), sides[2]))
+    if (is_plain && node->kind == NodeKind::between && !node->is_negated &&
+        add_comparison(node, sides[0], orders_of(NodeOp::greater_equal), sides[1]) &&
+        add_comparison(node, sides[0], orders_of(NodeOp::less_equal), sides[2]))
         return;
-    const bool has_operand = sides.size() == 2 && is_term(sides[0]);
-    if (has_operand && (name == "like" || name == "not like") && is_constant(sides[1]))
+    const bool has_operand = is_plain && sides.size() == 2 && is_term(sides[0]);
+    if (has_operand && node->is(NodeOp::like) && is_constant(sides[1]))
         return scan_.conditions.push_back(
-            {ScanCondition::Kind::is_like, term(sides[0]), name != "like", 0, text(sides[1]), truth_term(node)});
-    if (has_operand && (name == "is" || name == "is not") && same_word(text(sides[1]), "(null)"))
-        return scan_.conditions.push_back({ScanCondition::Kind::is_present, term(sides[0]), name == "is"});
+            {ScanCondition::Kind::is_like, term(sides[0]), node->is_negated, 0, text(sides[1]), truth_term(node)});
+    if (has_operand && node->is(NodeOp::is) && sides[1]->kind == NodeKind::null)
+        return scan_.conditions.push_back({ScanCondition::Kind::is_present, term(sides[0]), !node->is_negated});
     scan_.conditions.push_back({ScanCondition::Kind::is_present, truth_term(node)});
 }
 

@@ -2,24 +2,45 @@
 // become. Private to sql/.
 #pragma once
 
-#include "sql/detail/cursor.h"
 #include "sql/detail/edits.h"
-#include "sql/detail/select_tree.h"
 #include "sql/pushdown.h"
+#include "syntax/tree.h"
 
 #include <cstddef>
 #include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
+#include <unordered_map>
 #include <vector>
 
 namespace weir::sql {
 
+// An expression without the parentheses around it. nullptr: there is none.
+using ScanNode = const syntax::Expr*;
+ScanNode scan_node(const syntax::Expr* expr);
+// The nodes right below it, except for its FILTER.
+std::vector<ScanNode> operands_of(ScanNode node);
+
+// A SELECT with the clauses of its query. One side of a UNION or the like has no ORDER BY or LIMIT of its own.
+struct ScannedSelect {
+    // nullopt: it has no FROM, or has NATURAL, USING, RIGHT, FULL, joins in parentheses, WINDOW or MATCH.
+    static std::optional<ScannedSelect> of(const syntax::Query& query, const syntax::Select& select);
+
+    const syntax::Query& query;
+    const syntax::Select& select;
+    bool is_compound = false;
+    std::vector<ScanNode> items = {};  // nullptr: *
+    std::vector<ScanNode> joins = {};  // ON conditions and the arguments of table functions
+    std::vector<ScanNode> group_by = {}, order_by = {};
+    ScanNode having = nullptr, limit = nullptr, offset = nullptr;
+    std::vector<ScanNode> nodes = {};  // all outside of subqueries, each after its operands
+};
+
 struct ScannedTable {
     const std::string& sql;
-    const Cursor& cursor;
-    const SelectTree& tree;
+    const syntax::Tree& tree;
+    const ScannedSelect& select;
     const TableShape& shape;
     std::string alias;
 };
@@ -41,41 +62,38 @@ class ScanTerms {
     // Members, terms and conditions are added to `scan`, which has its name.
     ScanTerms(ScannedTable table, const PushdownCatalog& catalog, PushedScan& scan);
 
-    const Facts& operator[](std::size_t node) const { return facts_[node]; }
+    const Facts& operator[](ScanNode node) const { return facts_.at(node); }
     bool has_other_names() const { return has_other_names_; }      // of other tables, of an outer SELECT, rowid
     bool has_unknown_calls() const { return has_unknown_calls_; }  // aggregates, or not deterministic
     // Whether a column with its value can stand for it.
-    bool is_term(std::size_t node) const;
-    bool is_constant(std::size_t node) const { return is_term(node) && !facts_[node].has_input; }
+    bool is_term(ScanNode node) const;
+    bool is_constant(ScanNode node) const { return is_term(node) && !facts_.at(node).has_input; }
 
-    std::string text(std::size_t node);  // over the table of all inputs
-    std::size_t term(std::size_t node);
-    std::size_t number_term(std::size_t node);  // what sum() makes of it
-    std::size_t truth_term(std::size_t node);   // NULL where it does not hold
-    void add_condition(std::size_t node);
+    std::string text(ScanNode node);  // over the table of all inputs
+    std::size_t term(ScanNode node);
+    std::size_t number_term(ScanNode node);  // what sum() makes of it
+    std::size_t truth_term(ScanNode node);   // NULL where it does not hold
+    void add_condition(ScanNode node);
 
-    Edit replace(std::size_t node, std::string text) const;
+    Edit replace(ScanNode node, std::string text) const;
     // An expression that reads `column` and compares as `node` does: with its affinity and collation.
-    std::string stand_in(std::size_t node, const std::string& column) const;
-    const std::string& member_name(std::size_t node);
+    std::string stand_in(ScanNode node, const std::string& column) const;
+    const std::string& member_name(ScanNode node);
 
   private:
-    using Node = SelectTree::Node;
-    const Node& at(std::size_t node) const { return table_.tree.nodes[node]; }
-    std::optional<std::string> string_at(std::size_t node) const;
-    void resolve(std::size_t node);
-    void find_member(std::size_t node);
-    std::size_t input_of(std::size_t node);
-    void collect_inputs(std::size_t node, std::vector<std::size_t>& nodes) const;
-    std::size_t add_term(std::size_t node, const std::string& sql, PushedScan::Term::Kind kind);
-    bool is_time_column(std::size_t node) const;
-    std::int64_t bucket_size(std::size_t node) const;
-    std::int64_t grain(std::size_t node) const;
-    bool add_comparison(std::size_t node, std::size_t operand, unsigned orders, std::size_t constant);
+    void resolve(ScanNode node);
+    void find_member(ScanNode node);
+    std::size_t input_of(ScanNode node);
+    void collect_inputs(ScanNode node, std::vector<ScanNode>& nodes) const;
+    std::size_t add_term(ScanNode node, const std::string& sql, PushedScan::Term::Kind kind);
+    bool is_time_column(ScanNode node) const;
+    std::int64_t bucket_size(ScanNode node) const;
+    std::int64_t grain(ScanNode node) const;
+    bool add_comparison(ScanNode node, ScanNode operand, unsigned orders, ScanNode constant);
 
     ScannedTable table_;
     PushedScan& scan_;
-    std::vector<Facts> facts_;
+    std::unordered_map<ScanNode, Facts> facts_;
     bool has_other_names_ = false, has_unknown_calls_ = false;
 };
 

@@ -1,7 +1,5 @@
 #include "sql/detail/view_aggregates.h"
 
-#include "base/ascii.h"
-
 #include <algorithm>
 #include <array>
 #include <charconv>
@@ -56,24 +54,8 @@ constexpr auto other_aggregates = std::to_array<std::string_view>({"total",
                                                                    "max_by",
                                                                    "min_by"});
 
-bool is_call(const Cursor& cursor, std::size_t at) {
-    return cursor.token(at).kind == TokenKind::word && cursor.token(at + 1).is("(");
-}
-
-// The first comma of the outermost level, or the span's end.
-std::size_t comma_in(const Cursor& cursor, TokenSpan span) {
-    std::size_t depth = 0;
-    std::size_t i = span.first;
-    for (; i < span.last; ++i) {
-        if (cursor.token(i).is("(")) ++depth;
-        if (cursor.token(i).is(")")) --depth;
-        if (cursor.token(i).is(",") && depth == 0) break;
-    }
-    return i;
-}
-
-bool is_star(const Cursor& cursor, TokenSpan span) {
-    return span.last == span.first + 1 && cursor.token(span.first).is("*");
+bool is_bare_call(const Cursor& cursor, const syntax::Expr& expr) {
+    return expr.kind == syntax::Kind::call && cursor.token(expr.token).kind == TokenKind::word;
 }
 
 bool takes_share(AggregateKind kind) {
@@ -91,48 +73,40 @@ Status read_share(const Cursor& cursor, const std::string& name, AggregateCall& 
     return {};
 }
 
-// Cuts `call.argument` in two.
-Status split_arguments(const Cursor& cursor, const std::string& name, AggregateCall& call) {
-    const Token& where = cursor.token(call.argument.first);
-    const std::size_t comma = comma_in(cursor, call.argument);
-    if (comma < call.argument.last) {
-        call.second = {comma + 1, call.argument.last};
-        call.argument.last = comma;
+// Sets `call.second`, and answers the expression that is aggregated; nullptr: there is none.
+Result<const syntax::Expr*> read_arguments(const Cursor& cursor, const syntax::Expr& expr, AggregateCall& call) {
+    const std::string& name = expr.text;
+    const Token& first = cursor.token(expr.token + (expr.is_distinct ? 3 : 2));
+    if (expr.is_within_group) {
+        if (!name.starts_with("percentile_") || expr.args.size() != 1 || expr.order_by.size() != 1 ||
+            expr.order_by[0].is_descending || expr.order_by[0].has_nulls_first)
+            return cursor.error(
+                cursor.token(expr.order_by[0].value->span.first - 5),
+                "expected percentile_cont(q) or percentile_disc(q) WITHIN GROUP (ORDER BY x), without DESC");
+        call.second = expr.args[0]->span;
+        TRY(read_share(cursor, name, call));
+        return expr.order_by[0].value;
     }
-    if (call.second.empty() || is_star(cursor, call.second) || comma_in(cursor, call.second) != call.second.last) {
-        const char* how = takes_share(call.kind)                ? "(x, 0.99)"
-                          : call.kind == AggregateKind::arg_max ? "(x, y) is the x where y is greatest"
-                                                                : "(x, y) is the x where y is least";
-        return cursor.error(where, "expected two arguments: " + name + how);
+    if (!expr.order_by.empty())
+        return cursor.unsupported(cursor.token(expr.order_by[0].value->span.first - 2),
+                                  "an aggregate of a view cannot have ORDER BY: use arg_max(x, ts) or arg_min(x, ts)");
+    if (name == "median") {
+        call.quantile = 0.5;
+    } else if (call.kind == AggregateKind::arg_max || call.kind == AggregateKind::arg_min || takes_share(call.kind)) {
+        if (expr.args.size() != 2 || expr.call_form != syntax::CallForm::plain) {
+            const char* how = takes_share(call.kind)                ? "(x, 0.99)"
+                              : call.kind == AggregateKind::arg_max ? "(x, y) is the x where y is greatest"
+                                                                    : "(x, y) is the x where y is least";
+            return cursor.error(first, "expected two arguments: " + name + how);
+        }
+        call.second = expr.args[1]->span;
+        TRY(takes_share(call.kind) ? read_share(cursor, name, call) : refuse_aggregates(cursor, *expr.args[1]));
+        return expr.args[0];
     }
-    return takes_share(call.kind) ? read_share(cursor, name, call) : refuse_aggregates(cursor, call.second);
-}
-
-// percentile_cont(q) WITHIN GROUP (ORDER BY x), with `call.last` at WITHIN.
-Status read_within_group(const Cursor& cursor, const std::string& name, AggregateCall& call) {
-    const std::size_t open = call.last + 2;
-    const std::size_t closing = closing_of(cursor, open);
-    const bool has_order = cursor.token(open + 1).is_word("ORDER") && cursor.token(open + 2).is_word("BY");
-    if (!name.starts_with("percentile_") || !has_order || cursor.token(closing - 1).is_word("DESC"))
-        return cursor.error(
-            cursor.token(call.last),
-            "expected percentile_cont(q) or percentile_disc(q) WITHIN GROUP (ORDER BY x), without DESC");
-    call.second = call.argument;
-    call.argument = {open + 3, closing - (cursor.token(closing - 1).is_word("ASC") ? 1 : 0)};
-    call.last = closing + 1;
-    return read_share(cursor, name, call);
-}
-
-// FILTER (WHERE ...) behind the call.
-Status read_filter(const Cursor& cursor, AggregateCall& call) {
-    if (!cursor.token(call.last).is_word("FILTER") || !cursor.token(call.last + 1).is("(")) return {};
-    const Token& where = cursor.token(call.last + 2);
-    const std::size_t closing = closing_of(cursor, call.last + 1);
-    if (!where.is_word("WHERE") || closing <= call.last + 3)
-        return cursor.error(where, place_of(where) + ": expected FILTER (WHERE condition)");
-    call.filter = {call.last + 3, closing};
-    call.last = closing + 1;
-    return refuse_aggregates(cursor, call.filter);
+    if (expr.args.size() > 1) return cursor.error(first, name + "() takes one argument");
+    if (expr.args.empty() && call.kind != AggregateKind::count)
+        return cursor.error(first, name + "() needs an expression over the stream's columns");
+    return expr.args.empty() ? nullptr : expr.args[0];
 }
 
 }  // namespace
@@ -142,60 +116,40 @@ std::string_view aggregate_names() {
            "percentile_disc and approx_quantile";
 }
 
-std::size_t closing_of(const Cursor& cursor, std::size_t open) {
-    std::size_t depth = 0;
-    std::size_t i = open;
-    for (; cursor.token(i).kind != TokenKind::end; ++i) {
-        if (cursor.token(i).is("(")) ++depth;
-        if (cursor.token(i).is(")") && --depth == 0) break;
-    }
-    return i;
-}
-
-Result<std::optional<AggregateCall>> aggregate_at(const Cursor& cursor, std::size_t at) {
-    if (!is_call(cursor, at)) return std::optional<AggregateCall>();
-    const Token& name = cursor.token(at);
-    const auto* found = std::ranges::find_if(aggregates, [&](const auto& a) { return name.is_word(a.first); });
-    if (found == aggregates.end()) return std::optional<AggregateCall>();
-
+Result<std::optional<AggregateCall>> aggregate_of(const Cursor& cursor, const syntax::Expr& expr) {
+    const auto* found = std::ranges::find_if(aggregates, [&](const auto& known) { return expr.is_call(known.first); });
+    if (found == aggregates.end() || !is_bare_call(cursor, expr)) return std::optional<AggregateCall>();
     AggregateCall call;
     call.kind = found->second;
-    call.last = closing_of(cursor, at + 1) + 1;
-    call.argument = {at + 2, call.last - 1};
-    const Token& argument = cursor.token(call.argument.first);
-    const std::string written = lower_ascii(name.text);
-    if (argument.is_word("DISTINCT") && !call.argument.empty()) {
-        if (call.kind != AggregateKind::count) {
-            return cursor.unsupported(argument, written + "(DISTINCT ...) in a view is not built yet");
-        }
+    if (expr.is_distinct) {
+        if (call.kind != AggregateKind::count)
+            return cursor.unsupported(cursor.token(expr.token + 2),
+                                      expr.text + "(DISTINCT ...) in a view is not built yet");
         call.kind = AggregateKind::count_distinct;
-        ++call.argument.first;
     }
-    const Token& first = cursor.token(call.argument.first);
-    if (cursor.is_within_group(call.last)) {
-        TRY(read_within_group(cursor, written, call));
-    } else if (written == "median") {
-        call.quantile = 0.5;
-    } else if (call.kind == AggregateKind::arg_max || call.kind == AggregateKind::arg_min || takes_share(call.kind)) {
-        TRY(split_arguments(cursor, written, call));
-    }
-    const bool has_comma = comma_in(cursor, call.argument) != call.argument.last;
     // min(a, b) is the smaller of two values of one row: an expression, not an aggregate.
-    if (has_comma && (call.kind == AggregateKind::min || call.kind == AggregateKind::max))
+    if (expr.args.size() > 1 && (call.kind == AggregateKind::min || call.kind == AggregateKind::max))
         return std::optional<AggregateCall>();
-    if (has_comma) return cursor.error(first, written + "() takes one argument");
-    TRY(read_filter(cursor, call));
-    const bool star = is_star(cursor, call.argument);
-    if (call.kind == AggregateKind::count && (star || call.argument.empty())) {
+    const syntax::Expr* argument = TRY(read_arguments(cursor, expr, call));
+    if (expr.filter != nullptr) {
+        call.filter = expr.filter->span;
+        TRY(refuse_aggregates(cursor, *expr.filter));
+    }
+    if (argument == nullptr) {
         call.kind = AggregateKind::count_star;
-        call.argument = {};
         return std::optional(call);
     }
-    if (star || call.argument.empty()) {
-        return cursor.error(first, written + "() needs an expression over the stream's columns");
-    }
-    TRY(refuse_aggregates(cursor, call.argument));
+    call.argument = argument->span;
+    TRY(refuse_aggregates(cursor, *argument));
     return std::optional(call);
+}
+
+Result<const syntax::Expr*> find_aggregate(const Cursor& cursor, const syntax::Expr& expr) {
+    if (TRY(aggregate_of(cursor, expr))) return &expr;
+    const syntax::Expr* found = nullptr;
+    for (const syntax::Expr* part : parts_of(expr))
+        if (found == nullptr) found = TRY(find_aggregate(cursor, *part));
+    return found;
 }
 
 ViewItem aggregate_item(const Cursor& cursor, const AggregateCall& call) {
@@ -212,26 +166,35 @@ ViewItem aggregate_item(const Cursor& cursor, const AggregateCall& call) {
     return item;
 }
 
-Status refuse_aggregates(const Cursor& cursor, TokenSpan span) {
-    for (std::size_t i = span.first; i + 1 < span.last; ++i) {
-        if (!is_call(cursor, i)) continue;
-        const Token& token = cursor.token(i);
-        for (const std::string_view name : other_aggregates) {
-            if (token.is_word(name)) {
-                return cursor.unsupported(token, std::string(name) +
-                                                     "() in a view is not built yet: the aggregates are " +
-                                                     std::string(aggregate_names()));
-            }
-        }
-        // min and max of one row's values are no aggregates.
-        for (const auto& [name, kind] : aggregates) {
-            if (kind == AggregateKind::min || kind == AggregateKind::max || !token.is_word(name)) continue;
-            return cursor.error(token, std::string(name) +
-                                           "() is an aggregate: it cannot be used in GROUP BY, in FILTER or inside "
-                                           "another aggregate");
-        }
+Status refuse_aggregate(const Cursor& cursor, const syntax::Expr& call) {
+    if (!is_bare_call(cursor, call)) return {};
+    const Token& token = cursor.token(call.token);
+    if (token.is_one_of(other_aggregates))
+        return cursor.unsupported(
+            token, call.text + "() in a view is not built yet: the aggregates are " + std::string(aggregate_names()));
+    // min and max of one row's values are no aggregates.
+    for (const auto& [name, kind] : aggregates) {
+        if (kind == AggregateKind::min || kind == AggregateKind::max || call.text != name) continue;
+        return cursor.error(
+            token,
+            call.text + "() is an aggregate: it cannot be used in GROUP BY, in FILTER or inside another aggregate");
     }
     return {};
+}
+
+Status refuse_aggregates(const Cursor& cursor, const syntax::Expr& expr) {
+    TRY(refuse_aggregate(cursor, expr));
+    for (const syntax::Expr* part : parts_of(expr))
+        TRY(refuse_aggregates(cursor, *part));
+    return {};
+}
+
+const Token* find_over(const Cursor& cursor, const syntax::Expr& expr) {
+    if (!contains(expr, [](const syntax::Expr& part) { return part.over != nullptr; })) return nullptr;
+    std::size_t at = expr.span.first + 1;
+    while (!cursor.token(at).is_word("OVER") || !cursor.token(at - 1).is(")"))
+        ++at;
+    return &cursor.token(at);
 }
 
 }  // namespace weir::sql

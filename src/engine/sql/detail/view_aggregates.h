@@ -13,11 +13,10 @@ namespace weir::sql {
 
 struct AggregateCall {
     AggregateKind kind = AggregateKind::count_star;
-    TokenSpan argument;    // empty of count(*)
-    TokenSpan second;      // y of arg_max and arg_min, q of a percentile
-    double quantile = 0;   // what q says
-    TokenSpan filter;      // the condition of FILTER (WHERE ...)
-    std::size_t last = 0;  // behind its last ')'
+    TokenSpan argument;   // empty of count(*)
+    TokenSpan second;     // y of arg_max and arg_min, q of a percentile
+    double quantile = 0;  // what q says
+    TokenSpan filter;     // the condition of FILTER (WHERE ...)
 
     // Equal for calls that mean the same.
     std::string key(const Cursor& cursor) const {
@@ -26,18 +25,22 @@ struct AggregateCall {
     }
 };
 
-// The aggregate call whose name is token `at`; nullopt: it is none (min(a, b) is the smaller of two values of a row).
+// The aggregate call that `expr` is; nullopt: it is none (min(a, b) is the smaller of two values of a row).
 // Errors: invalid_argument and unsupported, about what stands in its parentheses.
-Result<std::optional<AggregateCall>> aggregate_at(const Cursor& cursor, std::size_t at);
+Result<std::optional<AggregateCall>> aggregate_of(const Cursor& cursor, const syntax::Expr& expr);
+
+// The first aggregate call in `expr`; nullptr: there is none. Errors: the same.
+Result<const syntax::Expr*> find_aggregate(const Cursor& cursor, const syntax::Expr& expr);
 
 // The call as an item of the view that has no name yet.
 ViewItem aggregate_item(const Cursor& cursor, const AggregateCall& call);
 
 // Where no aggregate may stand.
-Status refuse_aggregates(const Cursor& cursor, TokenSpan span);
+Status refuse_aggregates(const Cursor& cursor, const syntax::Expr& expr);
+Status refuse_aggregate(const Cursor& cursor, const syntax::Expr& call);  // without its arguments
 
-// The ')' of the '(' at token `open`, or the end.
-std::size_t closing_of(const Cursor& cursor, std::size_t open);
+// The token OVER of a window function in `expr`; nullptr: there is none.
+const Token* find_over(const Cursor& cursor, const syntax::Expr& expr);
 
 // "count, sum, ... and approx_quantile", for messages.
 std::string_view aggregate_names();

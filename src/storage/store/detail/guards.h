@@ -1,5 +1,5 @@
 // Keeps an expression from giving one thing here and another there, where its functions alone would not: a walk over
-// the text puts calls of guards around the operands that need one.
+// its tree puts calls of guards around the operands that need one.
 //
 //   a number where text is wanted     how SQLite writes a REAL has changed with its version: written by real_text()
 //     (||, CAST, LIKE, TEXT compared with what has no affinity, text and JSON functions); by SQLite only where BETWEEN
@@ -9,8 +9,8 @@
 //   a path of json_set() ...          SQLite makes its members one within the other, until the stack ends: an error
 //   a patch of json_patch()           takes SQLite its members times the document's: an error where it is long
 //
-// What says so itself, such as date('now') or printf('%f') in a view, is refused with its position. What the walk does
-// not know it refuses too, so it need not follow SQLite's grammar into every corner. Private to store/.
+// What says so itself, such as date('now') or printf('%f') in a view, is refused with its position. So is whatever
+// the walk has no rule for. Private to store/.
 #pragma once
 
 #include "base/result.h"
