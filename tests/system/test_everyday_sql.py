@@ -91,7 +91,6 @@ REFUSED = [
     ("SELECT id FROM o WHERE ts > 03/06/2026", "03", "quotes"),
     ("CREATE MATERIALIZED VIEW v AS SELECT countIf(paid) AS n FROM o", "countIf", "the aggregates are"),
     ("SELECT ts::date, date_format(ts, '%Y') FROM o", "date_format", "strftime"),
-    ("SELECT DISTINCT ON (name) id FROM o", "DISTINCT", "arg_max"),
     ("SELECT id FROM o FETCH FIRST 3 ROWS ONLY", "FETCH", "LIMIT"),
     ("SELECT strftime('%Q', ts) FROM o", "'%Q'", "%Y"),
     ("SELECT date(ts, 'start of week') FROM o", "'start", "date_trunc"),

@@ -1,12 +1,14 @@
 #include "sql/rewrite.h"
 
 #include "sql/binder/binder.h"
+#include "sql/detail/restructure.h"
 #include "sql/tokens.h"
 #include "syntax/parser.h"
 #include "types/type.h"
 
 #include <algorithm>
 #include <array>
+#include <optional>
 #include <utility>
 
 namespace weir::sql {
@@ -38,11 +40,17 @@ std::string shown_type(std::string_view type) {
 }
 
 Result<RewrittenQuery> rewrite_query(std::string_view text, const FindShape& find) {
-    const std::vector<Token> tokens = TRY(tokenize(text));
-    const bool is_explained =
-        tokens.size() > 3 && tokens[0].is_word("explain") && tokens[1].is_word("query") && tokens[2].is_word("plan");
-    syntax::Tree tree(tokens);
-    return binder::bind_query(tree, *TRY(syntax::parse_query(tree, syntax::Grammar::weir, is_explained ? 3 : 0)), find);
+    const auto parsed = TRY(read_query(text, syntax::Grammar::weir));
+    const std::optional<Placed> plain = TRY(restructure(text, parsed.tree, find));
+    if (!plain) return binder::bind_query(parsed.tree, *parsed.root, find);
+    auto query = rewrite_query(plain->sql, find);  // once: nothing is left to restructure
+    if (query) {
+        query.value().positions = through(query.value().positions, plain->places);
+        return query;
+    }
+    Error error = std::move(query).error();
+    if (error.position >= 0) error.position = origin_of(plain->places, error.position);
+    return error;
 }
 
 std::size_t RewrittenQuery::user_position(std::size_t rewritten) const {

@@ -1,0 +1,528 @@
+// Each step rewrites one clause of one SELECT, and the text is parsed again. So a step can leave other clauses in what
+// it writes, and copy what it does not understand. The names that steps make up contain a space.
+#include "sql/detail/restructure.h"
+
+#include "base/limits.h"
+#include "base/number_text.h"
+#include "sql/detail/edits.h"
+#include "sql/detail/from_columns.h"
+#include "sql/tokens.h"
+#include "syntax/parser.h"
+#include "types/functions.h"
+
+#include <algorithm>
+#include <span>
+#include <string>
+#include <utility>
+#include <vector>
+
+namespace weir::sql {
+namespace {
+
+constexpr std::size_t restructure_steps_max = 64;
+constexpr std::size_t grouping_sets_max = 20;  // SQLite's limit for the SELECTs of a UNION
+
+bool is_aggregate_call(const syntax::Expr& call) {
+    if (call.kind != syntax::Kind::call || call.over != nullptr) return false;
+    if (call.filter != nullptr || !call.order_by.empty()) return true;
+    if (const types::Alias* alias = types::find_alias(call.text, call.args.size())) {
+        const Token name = next_token(alias->form, 0);
+        const types::Function* meant = types::find_function(name.text, 1);
+        return meant != nullptr && meant->kind == types::Kind::aggregate;
+    }
+    const types::Function* function = types::find_function(call.text, call.args.size());
+    return function != nullptr && function->kind == types::Kind::aggregate;
+}
+
+bool is_rollup_call(const syntax::Expr* term) {
+    return term->is_call("rollup");
+}
+
+std::string made_up_column(std::size_t index) {
+    return "\"column " + std::to_string(index + 1) + "\"";
+}
+
+// One SELECT, and the text that a step writes in its place.
+class Step {
+  public:
+    Step(std::string_view text, const syntax::Tree& tree, const syntax::Query& query, const syntax::Select& select,
+         FromColumns from)
+        : text_(text), tree_(tree), select_(select), from_(std::move(from)), span_(select.span) {
+        if (query.selects.size() > 1) return;
+        order_by_ = query.order_by;
+        span_.last = query.order_end;
+    }
+
+    // The whole statement.
+    Result<Placed> run() {
+        origin_ = span_.first;
+        const auto asof = std::ranges::find_if(from_.tables, &syntax::Table::is_asof);
+        if (asof != from_.tables.end())
+            TRY(asof_join(**asof));
+        else if (select_.groups_by_all)
+            group_by_all();
+        else if (select_.has_rollup || std::ranges::any_of(select_.group_by, is_rollup_call))
+            TRY(rollup());
+        else
+            filter_rows();
+        // The items around a subquery keep their names.
+        std::vector<Edit> before, after{{Edit::Order::opens, tree_.begin(span_), tree_.begin(span_), ""}};
+        keep_names(tree_, after);
+        after.erase(after.begin());
+        Placed middle = std::exchange(out_, {});
+        copy_bytes(0, tree_.begin(span_), before);
+        append(middle);
+        copy_bytes(tree_.end(span_), text_.size(), after);
+        return std::move(out_);
+    }
+
+  private:
+    using Expr = syntax::Expr;
+
+    // Writing.
+
+    void append(const Placed& piece) {
+        if (out_.sql.size() > limits::sql_bytes_max) return;  // too large already, which the next parse reports
+        if (!out_.sql.empty() && !piece.sql.empty() && run_together(out_.sql.back(), piece.sql.front()))
+            out_.sql += ' ';
+        for (const auto& [at, origin] : piece.places)
+            out_.places.emplace_back(out_.sql.size() + at, origin);
+        out_.sql += piece.sql;
+    }
+    void write(std::string words) { append({std::move(words), {{0, tree_.tokens[origin_].position}}}); }
+    void copy_bytes(std::size_t from, std::size_t to, std::vector<Edit>& edits) {
+        Placed piece;
+        piece.sql = apply_edits(text_, from, to, edits, &piece.places);
+        append(piece);
+    }
+    void copy(TokenSpan span, std::vector<Edit> edits = {}) {
+        if (span.empty()) return;
+        write(" ");
+        copy_bytes(tree_.begin(span), tree_.end(span), edits);
+    }
+    // For a place where SQLite would not see the aliases of the items.
+    void copy_without_aliases(const Expr& expr) {
+        std::vector<Edit> edits;
+        walk(expr, [&](const Expr& part) {
+            if (const syntax::Item* item = aliased(part); item != nullptr && from_.find(*item->alias) == nullptr)
+                edits.push_back(replacing(tree_, part.span, "(" + std::string(tree_.text(item->span)) + ")"));
+            return true;
+        });
+        copy(expr.span, std::move(edits));
+    }
+    // WITH names the columns of a subquery by their places, so its items can stay as they are.
+    void open_rows(std::size_t columns) {
+        write(" FROM (WITH \"all rows\"(");
+        for (std::size_t i = 0; i < columns; ++i)
+            write((i == 0 ? "" : ", ") + made_up_column(i));
+        write(") AS (");
+    }
+
+    // Names.
+
+    const syntax::Item* aliased(const Expr& expr) const {
+        if (expr.path.size() != 1) return nullptr;
+        const auto found = std::ranges::find_if(select_.items, [&expr](const syntax::Item& item) {
+            return item.alias && same_word(*item.alias, expr.path[0].text);
+        });
+        return found == select_.items.end() ? nullptr : &*found;
+    }
+    static std::size_t ordinal_of(const Expr& term) {
+        return term.kind == syntax::Kind::number ? number_from<std::size_t>(term.text).value_or(0) : 0;
+    }
+    bool is_same(const Expr& a, const Expr& b) const {
+        if (a.kind != b.kind) return false;
+        if (a.kind == syntax::Kind::column && a.path.size() < b.path.size()) return is_same(b, a);
+        const bool drops_table =
+            a.kind == syntax::Kind::column && a.path.size() == b.path.size() + 1 && from_.qualifying(a) != nullptr;
+        const auto tokens = [this](TokenSpan span) { return tree_.tokens.subspan(span.first, span.last - span.first); };
+        return std::ranges::equal(
+            tokens(a.span).subspan(drops_table ? 2 : 0), tokens(b.span), [](const Token& x, const Token& y) {
+                return x.is_name() && y.is_name() ? same_word(token_value(x), token_value(y)) : x.text == y.text;
+            });
+    }
+
+    // ASOF JOIN: each row of the table learns the time of the next row with its keys, and matches only until then.
+
+    struct Sides {
+        const Expr* test = nullptr;
+        const Expr* own = nullptr;  // reads the joined table and no other
+        const Expr* other = nullptr;
+        bool looks_back = false;
+    };
+
+    std::optional<Sides> sides_of(const Expr& test, const syntax::Table& table) const {
+        if (test.kind != syntax::Kind::binary ||
+            (!test.is(syntax::Op::equal) && binding_of(test) != syntax::Binding::order))
+            return std::nullopt;
+        const auto reads = [&](const Expr& side, bool this_table) {
+            return contains(side, [&](const Expr& part) {
+                if (part.kind != syntax::Kind::column) return false;
+                const syntax::Table* named = from_.qualifying(part);
+                return (named != nullptr ? named == &table : from_.find(part.path[0].text, &table) != nullptr) ==
+                       this_table;
+            });
+        };
+        const bool is_less = test.is(syntax::Op::less) || test.is(syntax::Op::less_equal);
+        for (const std::size_t s : {0U, 1U}) {
+            const Expr &own = *test.args[s], &other = *test.args[1 - s];
+            if (!from_.is_complete || (reads(own, true) && !reads(own, false) && !reads(other, true)))
+                return Sides{&test, &own, &other, is_less == (s == 0)};
+        }
+        return std::nullopt;
+    }
+
+    // Of several inequalities, the time is one with the earlier tables, on a TIMESTAMP, that looks back.
+    int rank_as_time(const Sides& sides, const syntax::Table& table) const {
+        const Expr& own = sides.own->bare();
+        const FromColumns::Column* column = own.path.empty() ? nullptr : from_.find(own.path.back().text, &table);
+        const bool varies = contains(*sides.other, [](const Expr& part) { return part.kind == syntax::Kind::column; });
+        return (varies ? 4 : 0) + (column != nullptr && column->is_time ? 2 : 0) + (sides.looks_back ? 1 : 0);
+    }
+
+    std::vector<Edit> stars_written_out() const {
+        std::vector<Edit> edits;
+        for (const syntax::Item& item : select_.items) {
+            if (item.value != nullptr) continue;
+            std::string list;
+            for (const FromColumns::Column& column : from_.starred(item)) {
+                const std::string qualifier = qualifier_of(*column.table);
+                list += (list.empty() ? "" : ", ") + (qualifier.empty() ? "" : quoted_name(qualifier) + ".") +
+                        quoted_name(column.name);
+            }
+            if (!list.empty()) edits.push_back(replacing(tree_, item.span, list));
+        }
+        return edits;
+    }
+
+    Status asof_join(const syntax::Table& table) {
+        origin_ = table.join_span.first;
+        if ((table.join != syntax::Join::inner && table.join != syntax::Join::left) ||
+            table.form == syntax::Table::Form::function)
+            return tree_.error(origin_, "ASOF can only be a JOIN or a LEFT JOIN with a table or a subquery");
+        std::vector<const Expr*> keys;
+        std::optional<Sides> time;
+        for (const Expr* test : conjuncts(table.on)) {
+            const std::optional<Sides> sides = sides_of(*test, table);
+            if (sides && test->is(syntax::Op::equal))
+                keys.push_back(sides->own);
+            else if (sides && (!time || rank_as_time(*sides, table) > rank_as_time(*time, table)))
+                time = sides;
+        }
+        if (!time)
+            return tree_.error(
+                origin_,
+                "ASOF JOIN needs ON with a comparison of times, joined by AND: ON p.sku = o.sku AND p.since <= o.ts");
+        const std::string next = "\"next " + std::to_string(table.span.first) + "\"";
+        copy({span_.first, table.join_span.first}, stars_written_out());
+        write(table.join == syntax::Join::left ? " LEFT JOIN (SELECT *" : " JOIN (SELECT *");
+        for (const FromColumns::Column& column : from_.columns)
+            if (column.table == &table && column.is_hidden && is_mentioned(column.name))
+                write(", " + quoted_name(column.name));
+        write(", lead(");
+        copy(time->own->span);
+        write(") OVER (");
+        for (std::size_t i = 0; i < keys.size(); ++i) {
+            write(i == 0 ? "PARTITION BY" : ",");
+            copy(keys[i]->span);
+        }
+        write(" ORDER BY");
+        copy(time->own->span);
+        write(time->looks_back ? "" : " DESC");
+        // Of events with the same time, the last one counts.
+        if (from_.find("_offset", &table) != nullptr && from_.find("_append_time", &table) != nullptr)
+            write(", _append_time, _offset");
+        write(") AS " + next + " FROM");
+        copy({table.span.first, table.end});
+        write(qualifier_of(table).empty() ? ")" : ") AS " + quoted_name(qualifier_of(table)));
+        write(" ON (" + next + " IS NULL OR NOT");
+        copy(time->test->span, {replacing(tree_, time->own->span, next)});
+        write(") AND");
+        copy({table.on->span.first, span_.last});
+        return {};
+    }
+
+    bool is_mentioned(const std::string& name) const {
+        return std::ranges::any_of(tree_.tokens, [&name](const Token& token) {
+            return token.is_name() && same_word(token_value(token), name);
+        });
+    }
+
+    // GROUP BY ALL: the numbers of the items that read a row and no group.
+
+    void group_by_all() {
+        origin_ = select_.where_end;
+        std::string numbers;
+        std::size_t place = 0;
+        for (const syntax::Item& item : select_.items) {
+            const auto reads_row = [](const Expr& part) {
+                return part.kind == syntax::Kind::column || part.query != nullptr;
+            };
+            const auto reads_group = [](const Expr& part) {
+                return is_aggregate_call(part) || part.over != nullptr || part.is_call("grouping");
+            };
+            const bool is_key =
+                item.value == nullptr || (contains(*item.value, reads_row) && !contains(*item.value, reads_group));
+            for (std::size_t left = from_.names_of(tree_, item).size(); left > 0; --left) {
+                ++place;
+                if (is_key) numbers += (numbers.empty() ? " GROUP BY " : ", ") + std::to_string(place);
+            }
+        }
+        copy({span_.first, select_.where_end});
+        write(numbers);
+        copy({numbers.empty() ? select_.group_end : select_.where_end + 3, span_.last});
+    }
+
+    // ROLLUP: one SELECT for each set of keys gives the keys, the aggregates and grouping(). The rest reads their
+    // union.
+
+    using KeySet = std::vector<std::size_t>;  // places in `grouped_`
+
+    // The place in `grouped_`, where it is added if it is new.
+    std::size_t grouped_place(const Expr& expr) {
+        const auto found = std::ranges::find_if(grouped_, [&](const Expr* known) { return is_same(*known, expr); });
+        if (found != grouped_.end()) return static_cast<std::size_t>(found - grouped_.begin());
+        grouped_.push_back(&expr);
+        return grouped_.size() - 1;
+    }
+
+    const Expr& meant_by(const Expr& written) const {
+        const Expr& term = written.bare();
+        const std::size_t ordinal = ordinal_of(term);
+        const syntax::Item* item =
+            ordinal > 0 && ordinal <= select_.items.size() ? &select_.items[ordinal - 1] : aliased(term);
+        const bool is_column = ordinal == 0 && item != nullptr && from_.find(*item->alias) != nullptr;
+        return item == nullptr || is_column ? term : item->value->bare();
+    }
+
+    void add_keys(const Expr& term, KeySet& set) {
+        for (const Expr* key : term.kind == syntax::Kind::row ? term.args : std::vector{&term})
+            set.push_back(grouped_place(meant_by(*key)));
+    }
+
+    Result<std::vector<KeySet>> grouping_sets() {
+        std::vector<KeySet> sets(1);
+        for (const Expr* term : select_.has_rollup ? std::vector<const Expr*>{nullptr} : select_.group_by) {
+            const bool rolls_up = term == nullptr || is_rollup_call(term);
+            std::vector<KeySet> longer;
+            for (KeySet set : sets) {
+                const auto end = static_cast<std::ptrdiff_t>(longer.size());
+                if (rolls_up) longer.push_back(set);
+                for (const Expr* unit : term == nullptr ? select_.group_by
+                                        : rolls_up      ? term->args
+                                                        : std::vector{term}) {
+                    add_keys(*unit, set);
+                    longer.insert(longer.begin() + end, set);
+                    if (longer.size() > grouping_sets_max)
+                        return tree_.error(origin_,
+                                           "ROLLUP can make at most " + std::to_string(grouping_sets_max) + " levels");
+                }
+            }
+            sets = std::move(longer);
+        }
+        return sets;
+    }
+
+    // Makes an expression read the columns of the union.
+    Status regroup(const Expr& expr, std::size_t key_count, std::vector<Edit>& edits) {
+        const auto is_key = [&](const Expr& value) {
+            return std::ranges::any_of(std::span(grouped_).first(key_count),
+                                       [&](const Expr* key) { return is_same(*key, value); });
+        };
+        if (expr.is_call("grouping")) {
+            if (expr.args.empty() || expr.args.size() > 31 ||
+                !std::ranges::all_of(expr.args, [&](const Expr* key) { return is_key(meant_by(*key)); }))
+                return tree_.error(expr.token, "grouping() takes terms of GROUP BY");
+        } else if (!is_key(expr) && !is_aggregate_call(expr)) {
+            if (expr.kind == syntax::Kind::column && aliased(expr) == nullptr &&
+                (from_.qualifying(expr) != nullptr || from_.find(expr.path[0].text) != nullptr))
+                return tree_.error(expr.token, "'" + std::string(tree_.text(expr.span)) +
+                                                   "' is neither in an aggregate nor in GROUP BY");
+            for (const Expr* part : parts_of(expr))
+                TRY(regroup(*part, key_count, edits));
+            return {};
+        }
+        edits.push_back(replacing(tree_, expr.span, made_up_column(grouped_place(expr))));
+        return {};
+    }
+
+    Result<std::vector<Edit>> regrouped_clauses(std::size_t key_count) {
+        std::vector<Edit> edits;
+        for (const Expr* part : parts_of(select_)) {
+            const bool is_below = part->span.first >= select_.items_end && part->span.first < select_.group_end;
+            const bool is_term = std::ranges::count(select_.distinct_on, part) > 0;
+            if (!is_below && !(is_term && aliased(*part) != nullptr)) TRY(regroup(*part, key_count, edits));
+        }
+        for (const syntax::Sort& sort : order_by_)
+            if (aliased(*sort.value) == nullptr) TRY(regroup(*sort.value, key_count, edits));
+        for (const syntax::Item& item : select_.items)
+            if (!item.alias)
+                edits.push_back({Edit::Order::names, tree_.end(item.span), tree_.end(item.span),
+                                 " AS " + quoted_name(from_.names_of(tree_, item)[0])});
+        if (select_.having != nullptr)
+            edits.push_back(replacing(tree_, {select_.group_end, select_.group_end + 1}, "WHERE"));
+        return edits;
+    }
+
+    void write_level(const KeySet& set, std::size_t key_count) {
+        const auto has = [&set](std::size_t key) { return std::ranges::count(set, key) > 0; };
+        write("SELECT");
+        for (std::size_t i = 0; i < grouped_.size(); ++i) {
+            if (grouped_[i]->is_call("grouping")) {
+                std::size_t bits = 0;
+                for (const Expr* key : grouped_[i]->args)
+                    bits = bits * 2 + (has(grouped_place(meant_by(*key))) ? 0 : 1);
+                write(" " + std::to_string(bits));
+            } else if (i < key_count && !has(i)) {
+                write(" NULL");
+            } else {
+                copy_without_aliases(*grouped_[i]);
+            }
+            write(",");
+        }
+        write(" count(*)");  // the total is one row also without another aggregate
+        copy({select_.items_end, select_.from_end});
+        if (select_.where != nullptr) {
+            write(" WHERE");
+            copy_without_aliases(*select_.where);
+        }
+        for (std::size_t i = 0; i < set.size(); ++i)
+            write((i == 0 ? " GROUP BY " : ", ") + std::to_string(set[i] + 1));
+    }
+
+    Status rollup() {
+        origin_ = select_.where_end;
+        for (const syntax::Item& item : select_.items)
+            if (item.value == nullptr)
+                return tree_.error(item.span.first, "with ROLLUP, name the columns in place of *");
+        const std::vector<KeySet> sets = TRY(grouping_sets());
+        const std::size_t key_count = grouped_.size();
+        const std::vector<Edit> edits = TRY(regrouped_clauses(key_count));
+        copy({span_.first, select_.items_end}, edits);
+        open_rows(grouped_.size() + 1);
+        for (const KeySet& set : sets) {
+            if (&set != sets.data()) write(" UNION ALL ");
+            write_level(set, key_count);
+        }
+        write(") SELECT * FROM \"all rows\")");
+        copy({select_.group_end, span_.last}, edits);
+        return {};
+    }
+
+    // QUALIFY and DISTINCT ON: a subquery gives the items and what these clauses and ORDER BY read.
+
+    // The subquery's column for a term of DISTINCT ON or ORDER BY. `added` are the columns behind the items.
+    std::string column_for(const Expr& written, const std::vector<std::string>& names,
+                           std::vector<const Expr*>& added) const {
+        const Expr& term = written.bare();
+        if (term.kind == syntax::Kind::collate)
+            return column_for(*term.args[0], names, added) + " COLLATE " + quoted_name(term.text);
+        if (const std::size_t ordinal = ordinal_of(term); ordinal > 0 && ordinal <= names.size())
+            return made_up_column(ordinal - 1);
+        std::size_t place = 0;
+        for (const syntax::Item& item : select_.items) {
+            const syntax::Item* named = aliased(term);
+            if (named != nullptr ? named == &item : item.value != nullptr && is_same(item.value->bare(), term))
+                return made_up_column(place);
+            place += from_.names_of(tree_, item).size();
+        }
+        added.push_back(&term);
+        return made_up_column(names.size() + added.size() - 1);
+    }
+
+    void filter_rows() {
+        std::vector<std::string> names;
+        for (const syntax::Item& item : select_.items)
+            for (std::string& name : from_.names_of(tree_, item))
+                if (names.size() < limits::sql_bytes_max) names.push_back(std::move(name));
+        std::vector<const Expr*> added;
+        std::string keys, order;
+        for (const Expr* term : select_.distinct_on)
+            keys += (keys.empty() ? "PARTITION BY " : ", ") + column_for(*term, names, added);
+        for (const syntax::Sort& sort : order_by_) {
+            order += (order.empty() ? " ORDER BY " : ", ") + column_for(*sort.value, names, added) +
+                     (sort.is_descending ? " DESC" : "");
+            if (sort.has_nulls_first) order += *sort.has_nulls_first ? " NULLS FIRST" : " NULLS LAST";
+        }
+        write(select_.is_distinct ? "SELECT DISTINCT " : "SELECT ");
+        for (std::size_t i = 0; i < names.size(); ++i)
+            write((i == 0 ? "" : ", ") + made_up_column(i) + " AS " + quoted_name(names[i]));
+        if (names.empty()) write("*");  // of a table that does not exist
+        const std::size_t verdict = names.size() + added.size();
+        open_rows(verdict + 1);
+        write("SELECT");
+        copy({select_.items.front().span.first, select_.items_end});
+        for (const Expr* term : added) {
+            write(",");
+            copy_without_aliases(*term);
+        }
+        write(select_.qualify == nullptr ? ", 1" : ", CASE WHEN");
+        if (select_.qualify != nullptr) {
+            copy_without_aliases(*select_.qualify);
+            write(" THEN 1 END");
+        }
+        copy({select_.items_end, select_.qualify == nullptr ? select_.span.last : select_.qualify->span.first - 1});
+        write(keys.empty() ? ") SELECT *" : ") SELECT *, row_number() OVER (" + keys + order + ") AS \"row number\"");
+        write(" FROM \"all rows\" WHERE " + made_up_column(verdict) +
+              (keys.empty() ? ")" : ") WHERE \"row number\" = 1") + order);
+    }
+
+    std::string_view text_;
+    const syntax::Tree& tree_;
+    const syntax::Select& select_;
+    const FromColumns from_;
+    TokenSpan span_;  // that is replaced: with ORDER BY, unless that belongs to a UNION or the like
+    std::vector<syntax::Sort> order_by_;
+    std::vector<const Expr*> grouped_;  // the columns of a ROLLUP: keys first
+    std::size_t origin_ = 0;            // the token that errors in written text point to
+    Placed out_;
+};
+
+bool needs_a_step(const syntax::Select& select) {
+    return !select.distinct_on.empty() || select.qualify != nullptr || select.groups_by_all || select.has_rollup ||
+           std::ranges::any_of(select.group_by, is_rollup_call) ||
+           std::ranges::any_of(tables_of(select.from), &syntax::Table::is_asof);
+}
+
+// nullopt: there is none left.
+Result<std::optional<Placed>> next_step(std::string_view text, const syntax::Tree& tree, const FindShape& find) {
+    for (const syntax::Query& query : tree.queries) {
+        for (const syntax::Select* select : query.selects) {
+            if (!needs_a_step(*select)) continue;
+            Placed out;
+            // Steps copy and move parameters.
+            if (std::vector<Edit> edits = number_parameters(tree); !edits.empty()) {
+                keep_names(tree, edits);
+                out.sql = apply_edits(text, 0, text.size(), edits, &out.places);
+            } else {
+                out = TRY(Step(text, tree, query, *select, TRY(FromColumns::of(tree, *select, find))).run());
+            }
+            return std::optional(std::move(out));
+        }
+    }
+    return std::optional<Placed>();
+}
+
+}  // namespace
+
+Result<std::optional<Placed>> restructure(std::string_view text, const syntax::Tree& tree, const FindShape& find) {
+    std::optional<Placed> done = TRY(next_step(text, tree, find));
+    for (std::size_t steps = 1; done; ++steps) {
+        if (steps > restructure_steps_max || done->sql.size() > limits::sql_bytes_max)
+            return Error{Errc::too_large,
+                         "the query has too many ASOF JOIN, ROLLUP, QUALIFY and DISTINCT ON clauses, or too long ones"};
+        const auto parsed = read_query(done->sql, syntax::Grammar::weir);
+        auto next =
+            parsed ? next_step(done->sql, parsed.value().tree, find) : Result<std::optional<Placed>>(parsed.error());
+        if (!next) {
+            Error error = std::move(next).error();
+            if (error.position >= 0) error.position = origin_of(done->places, error.position);
+            return error;
+        }
+        if (!next.value()) break;
+        done = Placed{std::move(next.value()->sql), through(next.value()->places, done->places)};
+    }
+    return done;
+}
+
+}  // namespace weir::sql
