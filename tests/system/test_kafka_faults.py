@@ -131,11 +131,12 @@ def test_kafka_faults_each_key_has_a_share_of_streams_and_schemas() -> None:
     keys = keys_variable()
     keys["WEIR_AUTH_KEYS"] = keys["WEIR_AUTH_KEYS"].replace("analyst:reader", "analyst:writer")
     with KafkaServer(env=keys) as server:
-        large = {name: "1" * 4096 for name in ("message_format_version", "leader_replication_throttled_replicas",
-                                               "follower_replication_throttled_replicas")}
+        large = {name: "1000".rjust(4096) for name in (
+            "flush_ms", "flush_messages", "segment_ms", "segment_bytes", "segment_jitter_ms", "segment_index_bytes",
+            "index_interval_bytes", "delete_retention_ms", "file_delete_delay_ms", "min_compaction_lag_ms")}
         wire = logged_in(server, "analyst")
-        count = next(n for n in range(400) if wire.create(f"t{n}", 1, **large) != 0)
-        assert 320 < count < 342  # 4 MiB
+        count = next(n for n in range(110) if wire.create(f"t{n}", 1, **large) != 0)
+        assert 95 < count < 103  # 4 MiB
         assert server.stop() == 0
         server.start()
         wire = logged_in(server, "analyst")
@@ -144,15 +145,15 @@ def test_kafka_faults_each_key_has_a_share_of_streams_and_schemas() -> None:
         Client(server, "ops").sql("DROP STREAM t0")
         assert wire.create("more", 1, **large) == 0
 
-        def add(key: str, number: int) -> Any:
+        def add(key: str, topic: int, number: int) -> Any:
             schema = {"type": "fixed", "name": f"n{number}", "size": 1, "doc": "x" * 260_000}
-            return register(server, "more-value", {"schema": json.dumps(schema)}, key)
-        registry(server, "PUT", "config", {"compatibility": "NONE"}, "ops")
-        for first in 1, 18, 35, 52:  # more than the whole registry, although a stream had them all
-            assert [add("till", first + n) for n in range(17)] == [*range(first, first + 16), -42209]
-            assert add("analyst", first + 16) == first + 16
-            for how in "", "?permanent=true":
-                assert len(registry(server, "DELETE", f"subjects/more-value{how}", key="ops")) == 17
+            return register(server, f"t{topic}-value", {"schema": json.dumps(schema)}, key)
+        for first in 1, 18, 35:  # more than senders may hold at once, although streams had them all
+            assert [add("till", 1 + n, first + n) for n in range(17)] == [*range(first, first + 16), -42209]
+            assert add("analyst", 17, first + 16) == first + 16
+            for topic in range(1, 18):
+                for how in "", "?permanent=true":
+                    assert registry(server, "DELETE", f"subjects/t{topic}-value{how}", key="ops") == [1]
 
 
 def test_kafka_faults_only_what_needs_a_silent_shard_fails() -> None:
@@ -177,6 +178,8 @@ def test_kafka_faults_only_what_needs_a_silent_shard_fails() -> None:
         wire = Wire(kafka_address(first.output()))
         wait_for(lambda: offset_of(wire, "g", "s0") == (0, 0, 0), "the offset in shard 0", PATIENCE)
         assert offset_of(wire, "g", "s1") == (15,)
+        resets = [first.request("POST", f"/v1/groups/g/reset?to=end&stream={name}")[0] for name in ("s0", "s1")]
+        assert resets == [200, 503]
 
         cluster.start()
         wire = Wire(kafka_address(second.output()))

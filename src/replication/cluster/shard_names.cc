@@ -74,7 +74,9 @@ Status ShardSet::claim(const apply::Claim& wanted) {
     Status taken = put_at_home(wanted.take());
     if (taken) return {};
     const Errc code = taken.error().code;
-    if (code == Errc::already_exists || code == Errc::conflict || code == Errc::too_large) return taken;
+    if (code == Errc::already_exists || code == Errc::conflict || code == Errc::too_large ||
+        code == Errc::invalid_argument)
+        return taken;
     // A claim alone changes nothing, so even one whose outcome is unknown may be tried again.
     return Error{Errc::not_leader, "new names need shard 0, which is not available (" + taken.error().detail + "); " +
                                        wanted.name + " was not created: try again later"};

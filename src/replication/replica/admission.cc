@@ -469,8 +469,9 @@ void Admission::admit(IngestRequest&& request) {
     }
 
     if (pending_) pending_->bytes_max += entry_bytes;
-    const bool stored = waiter.outcome.accepted > 0 ||
-                        (waiter.outcome.rejected > 0 && state->stream->schema.on_error != record::OnError::reject);
+    const bool has_dead_letters = waiter.outcome.rejected > 0 && waiter.outcome.fault == BatchFault::none &&
+                                  state->stream->schema.on_error != record::OnError::reject;
+    const bool stored = waiter.outcome.accepted > 0 || has_dead_letters;
     if ((state->duplicate > 0 || state->refused > 0 || state->bad_times > 0) && counts_since_us_ < 0)
         counts_since_us_ = raw_clock_.monotonic_us();
     if (stored || (pending_ && wait_on == next_index_)) {

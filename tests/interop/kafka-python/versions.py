@@ -12,6 +12,7 @@ import sys
 from collections.abc import Iterator
 from typing import Any
 
+CONSUMER_GROUP_HEARTBEAT = 68  # kafka-python has no definition of it
 NUMBERS = {"int8": "b", "int16": "h", "int32": "i", "int64": "q", "bool": "?", "uuid": "16s"}
 # By the name of a field. Others get their default, and an array of structs gets one element.
 VALUES: dict[str, Any] = {
@@ -25,7 +26,7 @@ VALUES: dict[str, Any] = {
 EXPECTED = {"Produce": {2, 87}, "JoinGroup": {79}, "SyncGroup": {25}, "Heartbeat": {25}, "LeaveGroup": {25},
             "CreateTopics": {36}, "DeleteTopics": {3}, "DeleteGroups": {69}, "SaslAuthenticate": {34},
             "CreatePartitions": {37, 39}, "OffsetDelete": {69}, "DescribeAcls": {54}, "CreateAcls": {54},
-            "DeleteAcls": {54}, "ConsumerGroupHeartbeat": {35}}
+            "DeleteAcls": {54}}
 
 
 def holds(versions: str, version: int) -> bool:
@@ -116,6 +117,8 @@ def main() -> None:
     table = ask(known[18, "request"], known[18, "response"], 0).read()[6:]
     asked = 0
     for key, low, high in struct.iter_unpack(">hhh", table):
+        if key == CONSUMER_GROUP_HEARTBEAT:
+            continue
         for version in range(max(low, 3) if key == 0 else low, high + 1):
             ask(known[key, "request"], known[key, "response"], version)
             asked += 1

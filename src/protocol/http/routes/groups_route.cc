@@ -33,9 +33,10 @@ struct GroupsRead {
     std::vector<query::GroupPosition> positions;
 };
 
-// `name` nullopt: all that the caller may see.
+// `name` nullopt: all that the caller may see. `only_commits`: the positions need no names and lags, so shard 0 is
+// enough; they may include hidden streams then.
 Result<GroupsRead> read_visible_groups(const RouteContext& context, const Call& call,
-                                       std::optional<std::string_view> name) {
+                                       std::optional<std::string_view> name, bool only_commits = false) {
     TRY(check_ready(context));
     if (name) TRY(context.statements.auth.check_group(call.caller, *name, call.route->name));
     shard::Handle& shard = context.parts.catalog.home();
@@ -44,9 +45,10 @@ Result<GroupsRead> read_visible_groups(const RouteContext& context, const Call& 
     read.reader = TRY(open_tables(context, shard));
     TRY(read.reader->begin_snapshot());
     read.groups = TRY(query::read_groups(*read.reader, name, false));
-    read.positions = TRY(cluster::is_sharded(context.options.shards)
-                             ? statement::group_positions(context.statements, name, call.caller.streams)
-                             : query::read_positions(*read.reader, name, call.caller.streams));
+    read.positions = TRY(!cluster::is_sharded(context.options.shards)
+                             ? query::read_positions(*read.reader, name, call.caller.streams)
+                         : only_commits ? statement::group_commits(context.statements, name)
+                                        : statement::group_positions(context.statements, name, call.caller.streams));
     std::erase_if(read.groups, [&call](const auto& group) { return !call.caller.groups.has(group.group); });
     std::erase_if(read.positions, [&call](const auto& position) { return !call.caller.groups.has(position.group); });
     return read;
@@ -181,7 +183,7 @@ Result<ResetWanted> parse_reset(const Parameters& parameters, std::int64_t now_m
 Result<std::string> reset_group(const RouteContext& context, const Call& call, const Parameters& parameters) {
     const ResetWanted wanted = TRY(parse_reset(parameters, context.parts.clock.wall_ms()));
     TRY(log::check_group_name(call.parameter));
-    const GroupsRead read = TRY(read_visible_groups(context, call, call.parameter));
+    const GroupsRead read = TRY(read_visible_groups(context, call, call.parameter, wanted.stream.has_value()));
     std::set<std::string_view> streams;
     std::map<log::GroupPartition, std::optional<std::int64_t>> before;
     for (const query::GroupPosition& position : read.positions) {
