@@ -109,6 +109,14 @@ groups:
           summary: "Sink {{ $labels.sink }} is not running."
           description: "sys.sinks has its error."
 
+      - alert: WeirSinkDeadLetters
+        expr: max by (job, sink) (weir_sink_dead_letters) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The target of sink {{ $labels.sink }} has refused {{ $value }} rows."
+          description: "sys.sink_dead_letters says why. Correct the target, then run weir sink resend."
+
       - alert: WeirSourceDown
         expr: max by (job, source) (weir_source_up) == 0
         for: 5m

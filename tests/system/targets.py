@@ -152,6 +152,7 @@ class Redis(Program):
 
 class Receiver(Target):
     """A webhook's receiver that checks signatures. `messages`: headers and body of each request, as they came."""
+    headers: dict[str, str] = {}  # of each response
 
     def __init__(self):
         self.key = os.urandom(24)
@@ -182,7 +183,8 @@ class Receiver(Target):
                 if len(body := self.rfile.read(size)) == size:
                     with contextlib.suppress(OSError):
                         self.send_response(receiver.status_of(self.headers, body))
-                        self.send_header("Content-Length", "0")
+                        for name, value in {"Content-Length": "0", **receiver.headers}.items():
+                            self.send_header(name, value)
                         self.end_headers()
 
             def log_message(self, *_):
@@ -328,4 +330,5 @@ def survives_faults(targets, down_seconds=0):
             refused = int(target.refuses)
             becomes(lambda: leader.sql(f"SELECT state, written, refused, lag FROM sys.sinks WHERE name = '{name}'"),
                     [["running", len(sent) - refused, refused, 0]], f"sys.sinks of {name}")
-            assert leader.sql(f"SELECT key FROM sys.sink_errors WHERE sink = '{name}'") == [[f"e{REFUSED}"]] * refused
+            for table in "sink_errors", "sink_dead_letters":
+                assert leader.sql(f"SELECT key FROM sys.{table} WHERE sink = '{name}'") == [[f"e{REFUSED}"]] * refused

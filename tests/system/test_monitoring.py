@@ -37,6 +37,7 @@ CASES = {
     "WeirLateEvents": {"weir_late_events_total": ("0+1", "9+0")},
     "WeirConsumerLags": {'weir_group_lag_events{group="g",stream="s"}': ("0+1000", "900000-1000")},
     "WeirSinkDown": {'weir_sink_up{sink="k"}': ("0+0", "1+0")},
+    "WeirSinkDeadLetters": {'weir_sink_dead_letters{sink="k"}': ("1+0", "0+0")},
     "WeirSourceDown": {'weir_source_up{source="k"}': ("0+0", "1+0")},
     "WeirSinkWillMissEvents": {'weir_sink_retain_used_ratio{sink="k"}': ("0.6+0", "0.1+0")},
     "WeirSyslogDropped": {'weir_tcp_dropped_total{listener="a"}': ("0+1", "9+0")},

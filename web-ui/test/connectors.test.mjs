@@ -1,4 +1,5 @@
 import fs from "node:fs";
+import http from "node:http";
 import os from "node:os";
 import path from "node:path";
 import test from "node:test";
@@ -27,6 +28,28 @@ test("a sink shows its progress and its error; it is paused and dropped, and its
   await page.getByLabel("Type history to confirm").fill("history");
   await page.getByRole("button", { name: "Drop", exact: true }).click();
   await page.getByRole("heading", { name: "No sinks or sources yet" }).waitFor();
+  noFaults(page);
+  await page.context().close();
+});
+
+test("a refused row is skipped, shown with its data, and sent again", async (t) => {
+  let isStrict = true;
+  const receiver = http.createServer((request, response) => {
+    let body = "";
+    request.on("data", (piece) => (body += piece)).on("end", () => response.writeHead(isStrict && body.includes("odd") ? 422 : 204).end());
+  });
+  await new Promise((listens) => receiver.listen(0, "127.0.0.1", listens));
+  t.after(() => receiver.close().closeAllConnections());
+  const node = await Node.start({ env: { WEIR_CONNECTIONS: `{ hook = { url = "http://127.0.0.1:${receiver.address().port}/" } }` } });
+  await node.ask("/v1/streams/orders/events", { body: '{"a":"<b>odd"}' });
+  await node.sql("CREATE SINK calls FROM orders INTO hook ON ERROR STOP");
+  const page = await tab(`${node.url}/connectors`);
+  await page.getByRole("button", { name: "Skip the row that calls waits at" }).click();
+  const refused = page.getByRole("region", { name: "Refused" });
+  await refused.getByText('{"a":"<b>odd"}').waitFor();
+  isStrict = false;
+  await page.getByRole("button", { name: "Resend the dead letters of calls" }).click();
+  await refused.waitFor({ state: "detached" });
   noFaults(page);
   await page.context().close();
 });

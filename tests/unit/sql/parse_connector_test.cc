@@ -29,6 +29,12 @@ TEST_CASE("statements about sinks and sources") {
     CHECK(connector_of("RESUME SINK h FROM '1970-01-02'").from_ms == 86'400'000);
     CHECK(connector_of("PAUSE SOURCE d").verb == ChangeConnector::Verb::pause);
     CHECK(connector_of("DROP SINK IF EXISTS h").is_optional);
+    const ChangeConnector strict = connector_of("CREATE SINK h FROM v INTO pg('v') ON ERROR STOP OVERWRITE");
+    CHECK((strict.stops_on_error && strict.overwrites && !sink.stops_on_error && !sink.overwrites));
+    CHECK(connector_of("RESUME SINK h SKIP").skips);
+    CHECK(connector_of("RESUME SINK h FROM NOW OVERWRITE").overwrites);
+    CHECK(connector_of("ALTER SINK h RESEND DEAD LETTERS").verb == ChangeConnector::Verb::resend);
+    CHECK(connector_of("ALTER SINK h DISCARD DEAD LETTERS").verb == ChangeConnector::Verb::discard);
 }
 
 TEST_CASE("mistakes in statements about sinks and sources") {
@@ -38,6 +44,8 @@ TEST_CASE("mistakes in statements about sinks and sources") {
         INFO(parsed.error().detail);
         CHECK(parsed.error().detail.find(why) != std::string::npos);
     };
+    refuses("RESUME SOURCE d SKIP", "end of the statement");
+    refuses("ALTER SINK h RENAME TO i", "RESEND or DISCARD");
     refuses("PAUSE h", "SINK or SOURCE");
     refuses("CREATE SINK h FROM orders INTO pg(orders)", "single quotes");
     refuses("CREATE SINK h FROM orders pg('a')", "INTO");

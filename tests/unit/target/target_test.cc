@@ -64,7 +64,7 @@ struct FolderSink {
 };
 
 TEST_CASE("a position is read back as it was, and damage is noticed") {
-    for (const Position& position : {Position(), Position{"0.7:12:3", 5, 4, 1}})
+    for (const Position& position : {Position(), Position{"0.7:12:3", 5, 4, 1}, Position{"", 5, 4, 1, 9}})
         CHECK(Position::parse(position.text()) == position);
     for (const char* text : {"", "1 2 3", "1 2 3 c", "1 2 @c", "1 2 3 @c d"})
         CHECK_FALSE(Position::parse(text));

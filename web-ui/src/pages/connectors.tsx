@@ -24,13 +24,16 @@ interface Connector {
   lag_ms: number | null;
   error: string | null;
   statement: string;
+  dead_letters: number;
+  warning: string | null;
 }
-interface Refusal { name: string; time: string; partition: number | null; offset: number | null; key: string | null; error: string }
+interface Refusal { name: string; time: string; partition: number | null; offset: number | null; key: string | null; error: string; data: string | null }
 interface Connection { name: string; kind: string; address: string }
 
 const members = "name, relation, connection, target, state, node, written, refused, lag, lag_ms, error, statement";
-const statement = `SELECT 'SINK' AS kind, ${members} FROM sys.sinks UNION ALL SELECT 'SOURCE', ${members} FROM sys.sources ORDER BY name`;
-const refusals = "SELECT sink AS name, time, partition, offset, key, error FROM sys.sink_errors UNION ALL SELECT * FROM sys.source_errors ORDER BY time DESC LIMIT 50";
+const statement = `SELECT 'SINK' AS kind, ${members}, dead_letters, warning FROM sys.sinks UNION ALL SELECT 'SOURCE', ${members}, 0, NULL FROM sys.sources ORDER BY name`;
+const refusals = `SELECT sink AS name, time, partition, offset, key, error, substr(data, 1, 300) AS data FROM sys.sink_dead_letters
+UNION ALL SELECT source, time, partition, offset, key, error, NULL FROM sys.source_errors ORDER BY time DESC LIMIT 50`;
 const tones: Record<string, Tone> = { running: "ok", retrying: "warn", paused: "off" };
 const why = (e: unknown) => (e instanceof Problem ? e.detail : String(e));
 
@@ -78,7 +81,10 @@ export default function Connectors() {
 function List({ connectors, reload }: { connectors: Connector[]; reload: () => void }) {
   const refusal = useSignal("");
   const dropping = useSignal<Connector | undefined>(undefined);
-  const change = (verb: string, c: Connector) => `${verb} ${c.kind} ${ident(c.name)}`;
+  const change = (verb: string, c: Connector) => {
+    if (verb === "RESEND") return `ALTER SINK ${ident(c.name)} RESEND DEAD LETTERS`;
+    return verb === "SKIP" ? `RESUME SINK ${ident(c.name)} SKIP` : `${verb} ${c.kind} ${ident(c.name)}`;
+  };
   const run = async (verb: string, c: Connector) => {
     await sql(change(verb, c));
     say(`${change(verb, c)}: done`);
@@ -109,13 +115,19 @@ function List({ connectors, reload }: { connectors: Connector[]; reload: () => v
                   <td class="connectors-text">
                     <span title={c.statement}>{c.kind === "SINK" ? `${c.relation} → ${there}` : `${there} → ${c.relation}`}</span>
                     {c.error && <div class="dim">{c.error}</div>}
+                    {c.warning && <div><Status tone="warn">{c.warning}</Status></div>}
                   </td>
                   <td class="right"><Count of={c.written} /></td>
-                  <td class="right"><Count of={c.refused} /></td>
+                  <td class="right">
+                    <Count of={c.refused} />
+                    {c.dead_letters > 0 && <div><Status tone="warn"><Count of={c.dead_letters} /> kept</Status></div>}
+                  </td>
                   <td class="right"><Count of={c.lag} />{!!c.lag_ms && <span class="dim"> ({f.seconds(c.lag_ms / 1000)})</span>}</td>
                   <td>{c.node}</td>
                   <td>
                     <button type="button" class="button small" aria-label={`${verb} ${c.name}`} onClick={() => toggle(verb, c)}>{verb}</button>{" "}
+                    {c.dead_letters > 0 && <><button type="button" class="button small" aria-label={`Resend the dead letters of ${c.name}`} onClick={() => toggle("resend", c)}>Resend</button>{" "}</>}
+                    {c.error?.endsWith(" SKIP") && <><button type="button" class="button small" aria-label={`Skip the row that ${c.name} waits at`} onClick={() => toggle("skip", c)}>Skip</button>{" "}</>}
                     <button type="button" class="button small" aria-label={`Drop ${c.name}`} onClick={() => (dropping.value = c)}>Drop</button>
                   </td>
                 </tr>
@@ -127,6 +139,7 @@ function List({ connectors, reload }: { connectors: Connector[]; reload: () => v
       {dropped && (
         <Danger title={`Drop ${dropped.name}`} text={change("DROP", dropped)} name={dropped.name} verb="Drop" close={() => (dropping.value = undefined)} run={() => run("DROP", dropped)}>
           <p>What it has written stays. Its position is lost, so a new one would start from the beginning.</p>
+          {dropped.dead_letters > 0 && <p>Its dead letters are deleted: <Count of={dropped.dead_letters} />.</p>}
         </Danger>
       )}
     </section>
@@ -136,7 +149,7 @@ function List({ connectors, reload }: { connectors: Connector[]; reload: () => v
 function Refused({ refused }: { refused: Refusal[] }) {
   return (
     <section class="panel">
-      <div class="panel-head"><h2>Refused</h2><span class="dim">the last 50 rows and files that were skipped</span></div>
+      <div class="panel-head"><h2>Refused</h2><span class="dim">the last 50 dead letters of sinks and errors of sources</span></div>
       <Wide name="Refused">
         <table class="table connectors">
           <thead><tr><th>Time ({f.zoneName()})</th><th>Connector</th><th>Event</th><th>Key or file</th><th>Why</th></tr></thead>
@@ -147,7 +160,7 @@ function Refused({ refused }: { refused: Refusal[] }) {
                 <td>{r.name}</td>
                 <td class="num">{r.partition !== null && `${r.partition}:${r.offset}`}</td>
                 <td>{r.key}</td>
-                <td class="connectors-text">{r.error}</td>
+                <td class="connectors-text">{r.error}{r.data && <div class="dim"><code>{r.data}</code></div>}</td>
               </tr>
             ))}
           </tbody>

@@ -23,7 +23,7 @@ const mostTables = 2000;
 const system = [
   "alerts", "audit", "changes", "config", "connections", "counters", "dashboard_links", "dashboards", "fields", "functions", "group_members", "group_offsets",
   "groups", "history", "history_day", "lineage", "metrics", "nodes", "open_windows", "plain_views", "queries", "query_log", "resent", "schemas", "shards",
-  "sink_errors", "sinks", "source_errors", "sources", "streams", "usage", "views", "watermarks",
+  "sink_dead_letters", "sink_errors", "sinks", "source_errors", "sources", "streams", "usage", "views", "watermarks",
 ];
 
 export const catalog = signal<Catalog>({ tables: [], columns: new Map() });

@@ -7,7 +7,6 @@
 #include "connect/detail/dead_letter.h"
 #include "connect/worker/readers.h"
 
-#include <cstddef>
 #include <cstdint>
 #include <map>
 #include <span>
