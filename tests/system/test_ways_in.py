@@ -48,7 +48,7 @@ def test_ways_in_a_stray_byte_in_a_pipe_affects_only_its_line():
     with Server() as server:
         server.sql("CREATE STREAM log (message TEXT) PARTITIONS 1")
         url = f"http://127.0.0.1:{server.port}"
-        with subprocess.Popen([harness.WEIR, "produce", "log", "--format", "raw", "--url", url],
+        with subprocess.Popen([harness.WEIR, "produce", "log", "--format", "raw", "--server", url],
                               stdin=subprocess.PIPE, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) as pipe:
             pipe.stdin.write(b"GET /caf\xe9\n")
             pipe.stdin.flush()

@@ -96,7 +96,7 @@ bool is_line_in(TextEncoding guessed, std::string_view line) {
     if (std::ranges::all_of(line, is_ascii)) return false;
     if (!is_utf8(line)) {
         const auto is_defined = [guessed](const char& c) {
-            return is_ascii(c) || code_page_of(guessed).read({&c, 1}).code != 0;
+            return is_ascii(c) || code_page_of(guessed).read({&c, 1}).code >= 0xA0;  // not a control character
         };
         return utf8_majority(std::string(line) + "   ") <= 0 && std::ranges::all_of(line, is_defined);
     }

@@ -240,9 +240,8 @@ TEST_CASE("A table is read as NDJSON made of its rows, and a row's number is its
     CHECK(door.catalog.shard.bodies[1] == "\n{\"event_id\":\"M\u00FCller\"}\n");
     CHECK(door.ask(post("clicks", gzipped("event_id\na\n"), "text/csv", "Content-Encoding: gzip\r\n")).status == 200);
     CHECK(door.ask(post("clicks", "event_id\n", "text/csv")).status == 200);
-    CHECK(has(
-        door.ask(post("clicks", "event_id,,event_id\na,b,c\n", "text/csv")).body,
-        "\"warnings\":[{\"code\":\"table\",\"message\":\"column 2 of the table left out: no name in the header\"},"));
+    CHECK(has(door.ask(post("clicks", "event_id,,event_id\na,b,c\n", "text/csv")).body,
+              "{\"code\":\"table\",\"message\":\"column 2 of the table left out: no name in the header\"},"));
     CHECK(door.ask(post("clicks", "a", "text/csv; charset=utf-7")).status == 415);
     const Response quote = door.ask(post("clicks", "n,b\n1,\"said \\\"yes\\\"\"\n", "text/csv"));
     CHECK(quote.status == 400);

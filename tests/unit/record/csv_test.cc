@@ -75,16 +75,16 @@ TEST_CASE("a header names the members; a plain number is a number, and all else 
 
 TEST_CASE("an empty field is absent, an empty text is one, and a row without anything is none") {
     CHECK(rows_of("a,b,c\n,\"\",x\n1\n,,\n   \n") == "2: {\"b\":\"\",\"c\":\"x\"}\n3: {\"a\":1}\n");
-    CHECK(rows_of("\"a\",\"b\"\n\"\",\"x\"\n\"\",\"\"\n") == "2: {\"b\":\"x\"}\n");
+    CHECK(rows_of("\"a\",\"b\"\n\"\",\"x\"\n\"\",\"\"\n", {.has_header = true}) == "2: {\"b\":\"x\"}\n");
     CHECK(rows_of("total,note\n\"\",\"\"\n", {}, orders) == "2: {\"note\":\"\"}\n");
     CHECK(rows_of("").empty());
-    CHECK(rows_of("a,b\n").empty());
+    CHECK(rows_of("a,b\n", {.has_header = true}).empty());
 }
 
 TEST_CASE("quotes hold separators, quotes and line ends; spaces around a field do not count") {
-    CHECK(rows_of("a,b\r\n\"x, \"\"y\"\"\",\"1\r\n2\n3\"\r\nz,\r\n") ==
+    CHECK(rows_of("a,b\r\n\"x, \"\"y\"\"\",\"1\r\n2\n3\"\r\nz,\r\n", {.has_header = true}) ==
           "2: {\"a\":\"x, \\\"y\\\"\",\"b\":\"1\\u000d\\u000a2\\u000a3\"}\n5: {\"a\":\"z\"}\n");
-    CHECK(rows_of("a, b \n x , \" y, z \" \n") == "2: {\"a\":\"x\",\"b\":\" y, z \"}\n");
+    CHECK(rows_of("a, b \n x , \" y, z \" \n", {.has_header = true}) == "2: {\"a\":\"x\",\"b\":\" y, z \"}\n");
     CHECK(rows_of("a,b\nx\ry,2\n") == "2: {\"a\":\"x\\u000dy\",\"b\":2}\n");
     CHECK(rows_of("a,b\rx,\"1\n2\"\ry,3\r") == "2: {\"a\":\"x\",\"b\":\"1\\u000a2\"}\n3: {\"a\":\"y\",\"b\":\"3\"}\n");
 }
@@ -92,8 +92,8 @@ TEST_CASE("quotes hold separators, quotes and line ends; spaces around a field d
 TEST_CASE("a quote after a backslash is an error that names the line") {
     const std::string why = ": a quote after a backslash; within quotes, CSV writes a quote twice (\"\")\n";
     CHECK(rows_of("a,b\n1,x\n2,\"said \\\"yes\\\"\"\n") == "2: {\"a\":1,\"b\":\"x\"}\n!line 3" + why);
-    CHECK(rows_of("a,b\n1,\"\\\"\"\n2,\"x\"\n") == "!line 2" + why);
-    CHECK(rows_of("a,b\n1,\"5\\\", 6\\\" pipes\"\n") == "!line 2" + why);
+    CHECK(rows_of("a,b\n1,\"\\\"\"\n2,\"x\"\n", {.has_header = true}) == "!line 2" + why);
+    CHECK(rows_of("a,b\n1,\"5\\\", 6\\\" pipes\"\n", {.has_header = true}) == "!line 2" + why);
     // These are what the rules say: a path that ends in a backslash, and JSON in a field.
     CHECK(rows_of("a,b\n\"C:\\dir\\\",1\n") == "2: {\"a\":\"C:\\\\dir\\\\\",\"b\":1}\n");
     CHECK(rows_of("a\n\"{\"\"q\"\":\"\"\\\"\"\"\"}\"\n", {}, {column_at("a", ColumnType::json)}) ==
@@ -113,7 +113,7 @@ TEST_CASE("the rows tell what separates fields") {
     CHECK(rows_of("\n\na\tb\n1\tx;y\n") == "4: {\"a\":1,\"b\":\"x;y\"}\n");
     CHECK(rows_of("last, first\tage\nSmith\t42\n") == "2: {\"last, first\":\"Smith\",\"age\":42}\n");
     CHECK(rows_of("a|b\n1|2\n") == "2: {\"a\":1,\"b\":2}\n");
-    CHECK(rows_of("a\n1;2\n", {.title_rows = 0}) == "2: {\"a\":\"1;2\"}\n");
+    CHECK(rows_of("a\n1;2\n", {.title_rows = 0, .has_header = true}) == "2: {\"a\":\"1;2\"}\n");
     CHECK(rows_of("sep=#\r\na#b\r\n1#x,y\r\n") == "3: {\"a\":1,\"b\":\"x,y\"}\n");
     CHECK(rows_of("a,b;c\n1,2;3\n", {.separator = ';', .decimal_mark = {}, .title_rows = {}}) ==
           "2: {\"a,b\":1.2,\"c\":3}\n");

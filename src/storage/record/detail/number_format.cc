@@ -106,7 +106,10 @@ std::optional<std::string> formatted_number(NumberFormat format, std::string_vie
     const bool is_percent = format == NumberFormat::percent && parts->has_percent();
     if (!is_bare && !is_percent && !(format == NumberFormat::money && parts->has_currency())) return std::nullopt;
     char mark = 0;
-    if (has_unclear_mark(parts->digits)) mark = decimal_mark != 0 ? decimal_mark : customary_mark(*parts);
+    if (has_unclear_mark(parts->digits)) {
+        mark = decimal_mark != 0 ? decimal_mark : customary_mark(*parts);
+        if (mark == 0) return std::nullopt;
+    }
     std::optional<std::string> number = column_number_of(parts->digits, mark);
     if (!number && is_bare && mark == 0 && is_json(parts->digits)) number = parts->digits;  // 1e-05
     if (!number || (!is_bare && !is_plain_number(*number))) return std::nullopt;
