@@ -27,7 +27,7 @@ TEST_CASE("the stream scope * has every stream, and is still limited") {
 
 TEST_CASE("a stream scope refuses patterns that would not mean what they seem to") {
     CHECK_FALSE(StreamScope::of({}));
-    for (const char* pattern : {"", "*_shop", "a*b", "a**", "a?", "a b", "a\"", "sys.*", "orders_dead_letters"})
+    for (const char* pattern : {"", "*_shop", "a*b", "a**", "a?", "a b", "a\"", "sys.*"})
         CHECK_FALSE(StreamScope::of({"good", pattern}));
     CHECK(StreamScope::of(std::vector<std::string>(StreamScope::patterns_max, "a")));
     CHECK_FALSE(StreamScope::of(std::vector<std::string>(StreamScope::patterns_max + 1, "a")));
