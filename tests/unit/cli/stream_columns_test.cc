@@ -19,6 +19,7 @@ TEST_CASE("the columns of a declared stream are known, and those of others are n
     const auto undeclared = parse_stream_columns(
         R"({"columns":[{"name":"key","type":"TEXT","path":"$.key"}],"settings":{"undeclared":true}})");
     CHECK(undeclared.value().empty());
+    CHECK(parse_stream_columns(R"({"columns":[{"name":"n","type":"ANY","path":"$.n"}]})"));
     CHECK_FALSE(parse_stream_columns("{}"));
     CHECK_FALSE(parse_stream_columns(R"({"columns":[{"name":"n","type":"WHAT","path":"$.n"}]})"));
 }

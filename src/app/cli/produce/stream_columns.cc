@@ -28,7 +28,7 @@ Result<record::CsvColumns> parse_stream_columns(std::string_view answer) {
     using enum record::ColumnType;
     constexpr std::array types{text, integer, real, boolean, timestamp, json, blob};
     for (const Json& column : member(parsed.value(), "columns")) {
-        const std::string type = string_of(member(column, "type"));
+        const std::string type = member(column, "type") == "ANY" ? "JSON" : string_of(member(column, "type"));
         const auto* const known = std::find_if(types.begin(), types.end(),
                                                [&](record::ColumnType t) { return record::type_name(t) == type; });
         const std::string from = string_of(member(column, "path"));
