@@ -61,7 +61,8 @@ def test_kafka_faults_a_suffix_is_reserved_only_beside_its_stream_or_view() -> N
                           "CREATE STREAM c AS SELECT key FROM b", "CREATE STREAM IF NOT EXISTS a (n TEXT)"):
             assert server.request("POST", "/v1/sql", statement)[0] == 400, statement
         assert server.post("b_dead_letters", "{}")[0] == 400
-        assert b"dead letters are a table" in server.cli("tail", "b_dead_letters").stderr
+        ran = server.cli("tail", "b_dead_letters")
+        assert ran.returncode == 2 and b"dead letters are a table" in ran.stderr, ran
         server.kill()
         server.start()
         assert server.sql("SELECT _value FROM a_dead_letters") == [["x"]]

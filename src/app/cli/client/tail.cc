@@ -387,6 +387,8 @@ class TailRun {
         if (problem.exit == Exit::not_found && is_view(client_, source.stream)) {
             problem.detail = source.stream + " is a view, not a stream: it has rows instead of events";
             next = "weir sql 'SELECT * FROM " + sql_name(source.stream) + "'";
+        } else if (problem.exit == Exit::not_found && !sql::companion_suffix(source.stream).empty()) {
+            problem.exit = Exit::usage;  // as released: dead letters and late events are tables
         }
         return fail(std::move(problem), next);
     }
