@@ -22,7 +22,7 @@ def test_kafka_source_stores_whole_records_once():
     with KafkaServer() as other, KafkaServer(env=settings(None, old="kafka://" + other.kafka)) as server:
         other.sql("CREATE STREAM t " + TOPIC.format(2))
         schema = {"type": "record", "name": "r", "fields": [{"name": "n", "type": "int"}]}
-        assert registry(server, "POST", "subjects/s/versions", {"schema": json.dumps(schema)}) == {"id": 1}
+        assert registry(server, "POST", "subjects/strict-value/versions", {"schema": json.dumps(schema)}) == {"id": 1}
         for name, definition in [("whole", TOPIC.format(2)),
                                  ("strict", "(n INTEGER NOT NULL) PARTITIONS 1 ON ERROR REJECT"),
                                  ("keyed", TOPIC.format(1) + " WITH ('cleanup.policy' = 'compact', "

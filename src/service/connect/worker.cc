@@ -1,6 +1,7 @@
 #include "connect/worker.h"
 
 #include "connect/worker/job.h"
+#include "os/heap.h"
 #include "os/process.h"
 
 #include <csignal>
@@ -26,6 +27,7 @@ Result<std::string> work(const Channel& channel, const FileReaders& readers) {
 }  // namespace
 
 int worker_main(int socket, const FileReaders& readers) {
+    os::begin_heap();  // or the memory of a file that was written would stay with the process
     // A terminal sends these to the server too, which then decides.
     for (const int number : {SIGINT, SIGHUP})
         std::signal(number, SIG_IGN);
