@@ -5,6 +5,7 @@
 #include "cli/client/rows.h"
 #include "cli/detail/json.h"
 #include "record/time.h"
+#include "sql/statement.h"
 
 #include <algorithm>
 #include <charconv>
