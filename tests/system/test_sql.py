@@ -51,7 +51,7 @@ HOSTILE = [
     ("VACUUM INTO '/tmp/x'", {400: {"unsupported"}}),
     ("CREATE TEMP TABLE t (a)", {400: {"unsupported"}}),
     ("INSERT INTO hostile VALUES (1)", {400: {"unsupported"}}),
-    ("WITH x AS (SELECT 1) DELETE FROM hostile", {404: {"not_found"}}),
+    ("WITH x AS (SELECT 1) DELETE FROM hostile", {400: {"sql_error"}}),
     ("BEGIN EXCLUSIVE", {400: {"unsupported"}}),
 ]
 

@@ -172,7 +172,8 @@ TableShape view_shape(const CreateView& view, const record::Schema& schema) {
             !item.computed.empty()
                 ? expressions.type_of(slot_text(item.computed, view.keys.size()).sql, row)
                 : row.columns[item.is_aggregate ? next_aggregate++ : static_cast<std::size_t>(item.key)].second;
-        shape.columns.emplace_back(item.name, view.semantics >= 4 ? stored_type(type) : type);
+        // Computed JSON has always been a string in the rows of a view, as it is in a query.
+        shape.columns.emplace_back(item.name, view.semantics >= 4 && type != some_document ? stored_type(type) : type);
     }
     return shape;
 }

@@ -21,7 +21,7 @@ record::Stream a_stream() {
 
 Result<ViewPlan> plan(const std::string& text) {
     auto parsed = sql::parse(text);
-    REQUIRE(parsed.has_value());
+    if (!parsed) return parsed.error();
     return plan_view(a_stream(), std::get<sql::CreateView>(parsed.value()));
 }
 

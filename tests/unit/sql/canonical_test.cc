@@ -248,7 +248,7 @@ TEST_CASE("canonical: a CHECK compares times, once and for all") {
     check("c TEXT CHECK (t BETWEEN '2015-01-01' AND '2016-01-01' OR c = '2015-01-01')",
           "t BETWEEN weir_time('2015-01-01') AND weir_time('2016-01-01') OR c = '2015-01-01'");
     check("c TIMESTAMP CHECK (c = '2015-01-01' = 'x')", "c = weir_time('2015-01-01') = 'x'");
-    check("c INTEGER CHECK (check ('x'))", "check ('x')");
+    check("c INTEGER CHECK (\"check\" IN ('x'))", "\"check\" IN ('x')");
     check("c INTEGER CHECK (_append_time > '2015-01-01')", "_append_time > weir_time('2015-01-01')");
     check("c TIMESTAMP CHECK (c > 5)", "c > 5");
 

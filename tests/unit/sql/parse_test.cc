@@ -177,7 +177,7 @@ TEST_CASE("CREATE STREAM: what is wrong, and where") {
     invalid_columns("ts TIMESTAMP, EVENT TIME ts DELAI 30m)", "DELAI", "did you mean DELAY?");
     invalid_columns("ts TIMESTAMP, EVENT TIME ts DELAY 1m DELAY 2m)", "DELAY 2m", "DELAY is given twice");
     invalid_columns("ts TIMESTAMP, EVENT TIME ts DELAY 36501d)", "36501d", "may not exceed 36500d");
-    invalid_columns("a TEXT(3))", "(3", "expected ',' or ')' after a column, FROM, NOT NULL, DEFAULT, CHECK");
+    invalid_columns("a TEXT 3)", "3", "expected ',' or ')' after a column, FROM, NOT NULL, DEFAULT, CHECK");
     invalid_columns("ts TIMESTAMP, EVENT TIME ts MAX PAST 1h)", "PAST", "expected FUTURE");
     invalid_columns("a TEXT, DEDUP KEY a WITHIN 1d)", "a WITHIN", "expected '('");
     invalid_columns("a TEXT, DEDUP KEY (a))", ")", "expected WITHIN (how long");
@@ -385,7 +385,7 @@ TEST_CASE("CREATE MATERIALIZED VIEW: EMIT") {
     CHECK(emit("EMIT FINAL KEEP 90d LATENESS 1h").keep_ms == 90LL * 86'400'000);
     invalid(view_of("window_start", "GROUP BY 1 KEEP 0s"), "0s", "above zero");
     invalid(view_of("window_start", "GROUP BY 1 KEEP 1d KEEP 1d"), "KEEP 1d", "twice");
-    invalid(view_of("window_start", "GROUP BY 1 SEMANTICS 4"), "4", "a number from 1 to 3");
+    invalid(view_of("window_start", "GROUP BY 1 SEMANTICS 5"), "5", "a number from 1 to 4");
 }
 
 // HAVING as the plan reads it: k0 ... for keys, a0 ... for aggregates.

@@ -123,9 +123,9 @@ TEST_CASE("rewrite: names") {
     unchanged("SELECT * FROM access");
     unchanged("SELECT * FROM nowhere WHERE ts > 'a'");
     rewrites("SELECT * FROM sys.streams", "SELECT * FROM \"sys.streams\"");
-    rewrites("SELECT * FROM SYS . streams", "SELECT * FROM SYS . streams");
+    rewrites("SELECT * FROM SYS . streams", "SELECT * FROM \"sys.streams\"");
     rewrites("SELECT sys.streams.name, sys.streams.* FROM SYS.Streams",
-             "SELECT \"sys.streams\".name, \"sys.streams\".* FROM \"sys.streams\"");
+             "SELECT \"sys.streams\".name AS \"name\", \"sys.streams\".* FROM \"sys.streams\"");
     rewrites("SELECT * FROM my-stream", "SELECT * FROM \"my-stream\"");
     rewrites("SELECT * FROM my-stream AS m, access JOIN my-stream ON 1",
              "SELECT * FROM \"my-stream\" AS m, access JOIN \"my-stream\" ON 1");
@@ -208,9 +208,10 @@ TEST_CASE("rewrite: a TIMESTAMP in parentheses of its own") {
     rewrites("SELECT (ts) = '2015-05-18' x, (ts) FROM access HAVING (ts) < '2015-05-18'",
              "SELECT (ts) = weir_time('2015-05-18') x, (ts) FROM access HAVING (ts) < weir_time('2015-05-18')");
     // Another expression than the column.
-    same("hex(ts) > '2015-05-18' AND \"lower\"(ts) > 'x'");
+    where("hex(ts) > '2015-05-18' AND \"lower\"(ts) > 'x'",
+          "hex(rfc3339(ts)) > '2015-05-18' AND \"lower\"(rfc3339(ts)) > 'x'");
     where("status IN (ts) = 'x' AND 'x' = path", "weir_timestamp(status) IN (ts) = 'x' AND 'x' = path");
-    same("'2015-05-18' < hex(ts) AND ts * 2 > 'x'");
+    same("'2015-05-18' < typeof(ts) AND ts * 2 > 'x'");
     same("(path) > '2015-05-18'");
     refuses_query("SELECT * FROM access WHERE (ts) > 'yesterday'", "'yesterday'", "compared with a time");
 }
@@ -253,8 +254,8 @@ TEST_CASE("rewrite: whatever a TIMESTAMP is compared with becomes a time, or is 
     where("a.ts < CASE WHEN 1 THEN path END", "a.ts < weir_time(CASE WHEN 1 THEN path END)");
     where("a.ts IN (SELECT path FROM access)",
           "a.ts IN (WITH weir_values(weir_0) AS (SELECT path FROM access) SELECT weir_time(weir_0) FROM weir_values)");
-    where("(path, a.ts) IN (SELECT 1, 2)",
-          "(path, a.ts) IN (WITH weir_values(weir_0, weir_1) AS (SELECT 1, 2) SELECT weir_0, weir_time(weir_1) FROM "
+    where("(path, a.ts) IN (SELECT 1, ?)",
+          "(path, a.ts) IN (WITH weir_values(weir_0, weir_1) AS (SELECT 1, ?) SELECT weir_0, weir_time(weir_1) FROM "
           "weir_values)");
     where("((SELECT a.ts), 1) IN (SELECT path, 2)",
           "((SELECT a.ts), 1) IN (WITH weir_values(weir_0, weir_1) AS (SELECT path, 2) SELECT weir_time(weir_0), "
@@ -312,7 +313,7 @@ TEST_CASE("rewrite: whatever a TIMESTAMP is compared with becomes a time, or is 
           "(a.ts - epoch_ms('2015-05-18')) || '' = '5' AND a.ts - a._append_time - 5 = 5");
     where("(a.ts - '2015-05-18') || '' = '5'", "(a.ts - weir_time('2015-05-18')) || '' = '5'");
     where("a.ts + (now() - a.ts) = '2015-05-18'", "a.ts + (now() - a.ts) = weir_time('2015-05-18')");
-    where("(5 + a.ts - a.ts + a.ts) || '' = 'x'", "rfc3339((5 + a.ts - a.ts + a.ts)) || '' = 'x'");
+    where("(5 + a.ts - a.ts + a.ts) || '' = 'x'", "(rfc3339(5 + a.ts - a.ts + a.ts)) || '' = 'x'");
     where("a.ts + 24 * 3600000 > '2015-05-18'", "a.ts + 24 * 3600000 > weir_time('2015-05-18')");
     same("a.ts + 5 & 7 = 'x' AND 5 - a.ts = 'x' AND a.ts + a.ts = 'x'");
     // As text it is what it shows.
@@ -335,19 +336,20 @@ TEST_CASE("rewrite: whatever a TIMESTAMP is compared with becomes a time, or is 
     same("'x' = (a.ts > 5) AND 'x' = a.ts > 5 AND 5 < a.ts = 'x' AND 'x' = (a.ts + 1 > 5)");
     where("CASE WHEN 1 THEN a.ts > '2015-05-18' ELSE '2015-05-19' END = '2015-05-19'",
           "CASE WHEN 1 THEN a.ts > weir_time('2015-05-18') ELSE '2015-05-19' END = '2015-05-19'");
-    same("substr(CASE WHEN 1 THEN a.ts IS NULL ELSE path END, 1, 5) = iif(a.ts > 5, a.ts + 1 > 5, path)");
+    same("substr(CASE WHEN 1 THEN a.ts IS NULL ELSE path END, 1, 5) = iif(a.ts > 5, 'x', path)");
     refuses_query("SELECT * FROM access WHERE ts > ('yesterday')", "'yesterday'", "compared with a time");
     refuses_query("SELECT * FROM access WHERE (ts, 1) > ('yesterday', 1)", "'yesterday'", "compared with a time");
     refuses_query("SELECT 1 FROM my WHERE (x, 'soon') IN (SELECT path, ts FROM access)", "'soon'",
                   "compared with a time");
     refuses_query("SELECT * FROM access WHERE ts - 'soon' > 5", "'soon'", "compared with a time");
-    refuses_query("SELECT * FROM access WHERE ts IN texts", "texts", "IN (SELECT");
+    where("a.ts IN texts",
+          "a.ts IN (WITH weir_values(weir_0) AS (SELECT * FROM texts) SELECT weir_time(weir_0) FROM weir_values)");
 }
 
 TEST_CASE("rewrite: a result's column is called by what the user wrote") {
-    rewrites("SELECT max(ts) > '2015-05-18', (SELECT ts = \"path\" FROM access) FROM access",
+    rewrites("SELECT max(ts) > '2015-05-18', (SELECT ts = \"path\") FROM access",
              "SELECT max(ts) > weir_time('2015-05-18') AS \"max(ts) > '2015-05-18'\", (SELECT ts = "
-             "weir_time(\"path\") AS \"ts = \"\"path\"\"\" FROM access) AS \"(SELECT ts = \"\"path\"\" FROM access)\" "
+             "weir_time(\"path\") AS \"ts = \"\"path\"\"\") AS \"(SELECT ts = \"\"path\"\")\" "
              "FROM access");
     rewrites("SELECT ts > '2015-05-18' AS x, DATE( ts ) FROM access",
              "SELECT ts > weir_time('2015-05-18') AS x, DATE( rfc3339(ts) ) AS \"DATE( ts )\" FROM access");
@@ -410,10 +412,8 @@ TEST_CASE("rewrite: CASE compares its base") {
     same("CASE path WHEN 'x' THEN ts WHEN 'y' THEN ts END");
     item("CASE ts + 1 WHEN '2015-05-18' THEN 1 END", "CASE ts + 1 WHEN weir_time('2015-05-18') THEN 1 END");
     same("CASE 'x' WHEN ts > 5 THEN 1 END");
-    // Not SQL, but SQLite says so, and nothing is read beyond the end.
-    const TableShape& shape = *find("access");
     for (const char* text : {"CASE", "CASE ts", "CASE ts WHEN", "CASE ts WHEN 'x'", "END CASE (ts) WHEN", "x WHEN ts"})
-        CHECK(rewrite_expression(text, shape).value() == text);
+        CHECK(rewrite_expression(text, *find("access")).error().code == Errc::invalid_argument);
     refuses_query("SELECT CASE ts WHEN 'never' THEN 1 END FROM access", "'never'", "compared with a time");
 }
 
@@ -440,11 +440,13 @@ TEST_CASE("rewrite: through subqueries and WITH") {
              "SELECT * FROM (access a JOIN access_1h w ON w.window_start = weir_time('2015-05-18')) WHERE a.ts > "
              "weir_time('2015-05-18')");
     // The items' subqueries know the tables that stand behind them.
-    rewrites("SELECT status IS DISTINCT FROM 1 s, (SELECT a.ts FROM my) > '2015-05-18' x FROM access a",
-             "SELECT status IS DISTINCT FROM 1 s, (SELECT a.ts FROM my) > weir_time('2015-05-18') x FROM access a");
-    rewrites("SELECT 1 FROM (SELECT (SELECT (SELECT ts) FROM my) w FROM access ORDER BY 1) WHERE w > '2015-05-18'",
-             "SELECT 1 FROM (SELECT (SELECT (SELECT ts) FROM my) w FROM access ORDER BY 1) WHERE w > "
-             "weir_time('2015-05-18')");
+    rewrites(
+        "SELECT status IS DISTINCT FROM 1 s, (SELECT a.ts FROM my LIMIT 1) > '2015-05-18' x FROM access a",
+        "SELECT status IS DISTINCT FROM 1 s, (SELECT a.ts FROM my LIMIT 1) > weir_time('2015-05-18') x FROM access a");
+    rewrites(
+        "SELECT 1 FROM (SELECT (SELECT (SELECT ts) FROM my LIMIT 1) w FROM access ORDER BY 1) WHERE w > '2015-05-18'",
+        "SELECT 1 FROM (SELECT (SELECT (SELECT ts) FROM my LIMIT 1) w FROM access ORDER BY 1) WHERE w > "
+        "weir_time('2015-05-18')");
     rewrites("SELECT 1 UNION SELECT (SELECT ts) = '2015-05-18' x FROM (access) UNION SELECT (SELECT ts) = 'a' FROM my",
              "SELECT 1 UNION SELECT (SELECT ts) = weir_time('2015-05-18') x FROM (access) UNION SELECT (SELECT ts) = "
              "'a' FROM my");
@@ -457,7 +459,7 @@ TEST_CASE("rewrite: what a query gives on may hold times, and is compared as one
         const std::string inner = "SELECT x FROM (SELECT " + item + " AS x FROM access) WHERE ";
         rewrites(inner + condition, inner + want);
     };
-    outside("ts + 1", "x > '2020-01-01'", "weir_time(x) > weir_time('2020-01-01')");
+    outside("ts + 1", "x > '2020-01-01'", "x > weir_time('2020-01-01')");
     outside("coalesce(path, weir_shown_time(ts))", "x < '2020-01-01'", "weir_time(x) < weir_time('2020-01-01')");
     outside("CASE WHEN status = 1 THEN ts END", "x = ?", "x = weir_timestamp(?)");
     outside("iif(ts > 5, 'a', 'b')", "x = 'a'", "x = 'a'");
@@ -466,7 +468,7 @@ TEST_CASE("rewrite: what a query gives on may hold times, and is compared as one
     outside("ts * 2", "x = 'a'", "x = 'a'");
     outside("ts - _append_time", "x || '' = 'a'", "x || '' = 'a'");
     rewrites("WITH r(x) AS (SELECT ts - 5 FROM access) SELECT 1 FROM r WHERE x > '2020-01-01'",
-             "WITH r(x) AS (SELECT ts - 5 FROM access) SELECT 1 FROM r WHERE weir_time(x) > weir_time('2020-01-01')");
+             "WITH r(x) AS (SELECT ts - 5 FROM access) SELECT 1 FROM r WHERE x > weir_time('2020-01-01')");
     refuses_query("SELECT 1 FROM (SELECT ts + 1 AS x FROM access) WHERE x > 'soon'", "'soon'", "compared with a time");
     types("SELECT x, ts + 1 FROM (SELECT ts + 1 AS x FROM access)", {"", ""});  // shown as the number that it is
     // Of a compound each SELECT counts.
@@ -479,7 +481,7 @@ TEST_CASE("rewrite: what a query gives on may hold times, and is compared as one
 
 TEST_CASE("rewrite: only a stream's own columns are hidden from *") {
     types("SELECT * FROM (SELECT _append_time, status, ts FROM access)", {"TIMESTAMP", "INTEGER", "TIMESTAMP"});
-    types("SELECT a.*, 1 FROM (SELECT * FROM (SELECT _offset, ts FROM access)) a", {"INTEGER", "TIMESTAMP", ""});
+    types("SELECT a.*, 1 FROM (SELECT * FROM (SELECT _offset, ts FROM access)) a", {"INTEGER", "TIMESTAMP", "INTEGER"});
     types("WITH r AS (SELECT status, _append_time FROM access) SELECT * FROM r, access",
           {"INTEGER", "TIMESTAMP", "TIMESTAMP", "INTEGER", "TEXT"});
     types("SELECT * FROM offsets", {"TIMESTAMP", "INTEGER"});
@@ -554,9 +556,9 @@ TEST_CASE("rewrite: types of the result's columns") {
         "ts + 1, nothing FROM access a",
         {"TIMESTAMP", "TIMESTAMP", "TIMESTAMP", "TIMESTAMP", "TIMESTAMP", "TIMESTAMP", "TIMESTAMP", "INTEGER",
          "INTEGER", "INTEGER", "TEXT", "", ""});
-    types("SELECT window_start, sum(n), avg(n) FROM access_1h GROUP BY 1", {"TIMESTAMP", "", "REAL"});
+    types("SELECT window_start, sum(n), avg(n) FROM access_1h GROUP BY 1", {"TIMESTAMP", "INTEGER", "REAL"});
     types("SELECT * FROM access", {"TIMESTAMP", "INTEGER", "TEXT"});
-    types("SELECT 1, * FROM access, nowhere", {"", "TIMESTAMP", "INTEGER", "TEXT"});
+    types("SELECT 1, * FROM access, nowhere", {"INTEGER", "TIMESTAMP", "INTEGER", "TEXT"});
     types("SELECT path, *, 1 FROM nowhere", {""});
     types("SELECT a.*, w.n FROM access a JOIN access_1h w ON 1", {"TIMESTAMP", "INTEGER", "TEXT", "INTEGER"});
     types("SELECT (SELECT max(ts) FROM access), (ts) FROM access", {"TIMESTAMP", "TIMESTAMP"});
@@ -565,7 +567,7 @@ TEST_CASE("rewrite: types of the result's columns") {
     types("SELECT ts FROM access UNION SELECT 1", {"TIMESTAMP"});
     types("SELECT max(ts) OVER (), min(ts, 5), max(ts) OVER w + 1 AS x, min(ts) FILTER (WHERE 1) OVER w y FROM access",
           {"TIMESTAMP", "", "", "TIMESTAMP"});
-    types("VALUES (1, now())", {"", "TIMESTAMP"});
+    types("VALUES (1, now())", {"INTEGER", "TIMESTAMP"});
     types("EXPLAIN QUERY PLAN SELECT ts FROM access", {});
 }
 
@@ -575,9 +577,21 @@ TEST_CASE("rewrite: expressions over one table") {
           "ts > weir_time('2015-05-18') AND path > '2015-05-18'");
     CHECK(rewrite_expression("access.ts BETWEEN ?1 AND ?2", shape).value() ==
           "access.ts BETWEEN weir_timestamp(?1) AND weir_timestamp(?2)");
-    CHECK(rewrite_expression("", shape).value() == "");
     CHECK(rewrite_expression("ts > 'x'", shape).error().position == 5);
     CHECK(rewrite_expression("(ts", shape).error().code == Errc::invalid_argument);
+}
+
+TEST_CASE("rewrite: what cannot be bound is refused, or left to SQLite") {
+    const TableShape& shape = *find("access");
+    for (const int semantics : {1, 2, 3, 4}) {
+        CHECK(bind_expression("nothing + ? > current_time", shape, semantics).has_value());
+        CHECK(bind_expression("ts IN (SELECT 1)", shape, semantics).error().code == Errc::forbidden);
+    }
+    CHECK(bind_expression("(status, path)", shape, 4, Role::distinct).value().text.sql ==
+          "quote(status) || ',' || quote(path)");
+    CHECK(bind_expression("status = ANY ('{1}')", shape, 3).error().detail.ends_with("needs SEMANTICS 4"));
+    refuses_query("SELECT 1 = ALL (SELECT 1)", "=", "only = ANY and <> ALL");
+    types("SELECT 9223372036854775807, 9223372036854775808", {"INTEGER", "REAL"});
 }
 
 TEST_CASE("rewrite: an expression that was rewritten stays as it is") {

@@ -167,10 +167,16 @@ class Binder {
 
     void finish(Node& node, Scope& scope) {
         const Expr& written = *node.written;
-        if (written.query != nullptr && find_ != nullptr) subquery(node, scope);
+        if (written.query != nullptr && find_ == nullptr) {
+            typed_.fail(written.query->span.first, "a subquery is not allowed here: only columns of the event",
+                        Errc::forbidden);
+            return TypedTree::replace(node, *typed_.leaf(Kind::null, node, "NULL"));
+        }
+        if (written.query != nullptr) subquery(node, scope);
         if (written.filter != nullptr || written.over != nullptr) tail(node, scope);
         const bool reads_document = is_member(node) || node.is(Op::has_member) || node.is(Op::contains);
-        if (Node* left = reads_document ? node.args[0] : nullptr; left != nullptr && left->written == nullptr)
+        if (Node* left = reads_document ? node.args[0] : nullptr;
+            left != nullptr && left->written == nullptr && is_member(*left))
             TypedTree::replace(*left, *typed_.formed("$1 -> $2", *left, left->args));  // a member, by its bare name
         if (node.kind != Kind::column) return;
         const std::optional<Member> member = resolve(typed_, scope, node, reads_members_);
@@ -551,7 +557,7 @@ class Binder {
 
     const syntax::Tree& tree_;
     TypedTree typed_;
-    const FindShape* const find_;  // null: it binds an expression, in which SQLite will refuse queries
+    const FindShape* const find_;  // null: it binds an expression
     bool reads_members_ = find_ != nullptr;
     bool converts_ = true;
     std::vector<CommonSource> commons_;  // of the WITHs around the present query, the innermost last

@@ -130,7 +130,7 @@ class Comparisons {
     void comparison(Node& node) {
         Nodes operands = node.args;
         if (typed_.is_early()) operands[0] = early::left_operand(node);
-        if (operands[0] == nullptr || node.kind == Kind::is_null) return;
+        if (operands[0] == nullptr || node.kind == Kind::is_null || node.kind == Kind::quantified) return;
         if (is_comparison(node) && is_comparison(*operands[0]) && operands[0]->parentheses == 0 &&
             !operands[1]->type.is(of::boolean))
             typed_.warn("a < b < c compares the answer of a < b, which is 1 or 0, with c; write a < b AND b < c");

@@ -128,8 +128,9 @@ TypeSet sum_type(const TypedTree& typed, const Node& node) {
 
 // Whether all operators outside of parentheses are -> and ->>.
 bool reads_member(const Node& node) {
+    if (!is_member(node)) return false;
     const Node& left = *node.args[0];
-    return is_member(node) && (left.parentheses > 0 || binding_of(left) != Binding::concat || reads_member(left));
+    return left.parentheses > 0 || binding_of(left) != Binding::concat || reads_member(left);
 }
 
 Node& first_operand(Node& node) {
@@ -158,6 +159,9 @@ TypeSet type_of(const TypedTree& typed, Node& node) {
         std::erase_if(results, [](const Node* result) { return is_open_condition(*result); });
         return chosen_type(results);
     }
+    // x IN (1, 2) + 3 was no operand.
+    for (const Node* at = &node; at->kind == Kind::binary && at->args[0]->parentheses == 0; at = at->args[0])
+        if (is_condition(*at->args[0])) return of::other;
     if (is_sum(node)) return sum_type(typed, node);
     if (node.is(Op::concat)) return of::text | of::computed;
     if (reads_member(node)) return of::any;

@@ -1,5 +1,6 @@
 #include "sql/binder/inference.h"
 
+#include "base/number_text.h"
 #include "record/json_look_up.h"
 #include "record/json_syntax.h"
 #include "record/time.h"
@@ -25,8 +26,7 @@ TypeSet numeric(const Nodes& operands) {
 
 TypeSet number_type(const Node& literal) {
     const bool is_hex = literal.text.find_first_of("xX") != std::string::npos;
-    const bool is_whole = literal.text.find_first_of(".eE") == std::string::npos && constant_of(literal) < 0x1p63;
-    return is_hex || is_whole ? of::integer : of::real;
+    return is_hex || number_from<std::int64_t>(literal.text) ? of::integer : of::real;
 }
 
 TypeSet sum_type(const TypedTree& typed, const Node& node) {

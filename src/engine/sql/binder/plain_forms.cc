@@ -308,7 +308,7 @@ class PlainForms {
         }
         for (Node* key : node.keys)
             finish(*key);
-        make_call_plain(typed_, node);
+        if (node.written != nullptr) make_call_plain(typed_, node);
         return {};
     }
 
