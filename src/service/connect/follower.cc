@@ -37,7 +37,10 @@ struct Mark {
     std::string head = "-", tail = "-";  // hashes of those, and of the print_bytes before the offset
     std::int64_t packed_bytes = 0;       // the size of a compressed file that was read to its end
     bool is_rotated = false;
-    int misses = 0;  // looks in a row that did not list it
+    bool is_table = false;    // by the name under which it was found
+    bool is_ignored = false;  // it is known only so that it is not taken for a new file
+    bool was_behind = false;  // it had unread bytes when the position was stored
+    int misses = 0;           // looks in a row that did not list it
 };
 
 struct Known : Mark {
@@ -52,7 +55,7 @@ struct Known : Mark {
     bool is_broken = false;
     std::string table_head;
 
-    bool has_unread() const { return is_packed ? bytes != packed_bytes : bytes > offset; }
+    bool has_unread() const { return !is_ignored && (is_packed ? bytes != packed_bytes : bytes > offset); }
 };
 
 // A file that cannot be read or placed yet.
@@ -222,7 +225,7 @@ struct Follower::State {
 
     // Whether `content` is a copy of a file that is still there, so that a rotation may be under way.
     Result<bool> is_copy_of(Known& original, FileContent& content, std::int64_t size) {
-        const bool may_be = content.is_packed() ? original.bytes == size : earlier_names(original.path).size() == 1;
+        const bool may_be = content.is_packed() ? original.bytes == size : !original.is_rotated;
         if (!may_be || original.is_packed || !TRY(reopen(original))) return false;
         // If it was truncated during this look, the next one knows.
         return TRY(begins_with(*original.content, content, size)) || !TRY(holds(*original.content, original));
@@ -274,6 +277,8 @@ struct Follower::State {
         }
         Known& added = known.emplace_back();
         added.is_rotated = !is_wanted;
+        added.is_table = std::ranges::any_of(earlier_names(file.path), files.is_table);
+        added.is_ignored = !is_read;
         if (!is_read && content->is_packed()) added.packed_bytes = file.bytes;
         if (!is_read && !content->is_packed()) TRY(move_to(added, *content, size.value()));
         bind(added, file, std::move(content));
@@ -282,7 +287,8 @@ struct Follower::State {
 
     Status report_if_lost(Known& file) {
         if (file.misses != misses_until_gone) return {};
-        const bool is_unseen = file.version.empty() && !file.is_rotated && file.packed_bytes == 0;
+        const bool is_unseen =
+            file.version.empty() && (file.was_behind || (!file.is_rotated && file.packed_bytes == 0));
         file.is_rotated = true;
         file.is_waiting = false;
         if (file.content || !(is_unseen || file.has_unread())) return {};
@@ -360,7 +366,7 @@ struct Follower::State {
 
     Status read(Known& file, std::int64_t lines_max, const std::function<Status(const Appended&)>& take) {
         FileContent& content = *file.content;
-        Appended piece{file.path, {}, file.lines, std::ranges::any_of(earlier_names(file.path), files.is_table), {}};
+        Appended piece{file.path, {}, file.lines, file.is_table, {}};
         if (piece.is_table && std::ssize(file.table_head) < std::min(file.offset, table_head_bytes))
             file.table_head = TRY(content.bytes(0, std::min(file.offset, table_head_bytes)));
         piece.table_head = file.table_head.substr(0, whole_lines_bytes(file.table_head, true, table_head_bytes));
@@ -405,7 +411,8 @@ Result<Follower> Follower::open(FollowedFiles files, std::string_view position) 
         Known& file = state->known.emplace_back();
         std::istringstream words(line);
         words >> file.inode >> file.born_ns >> file.offset >> file.lines >> file.head_bytes >> file.head >> file.tail >>
-            file.packed_bytes >> file.is_rotated >> file.misses >> file.path;
+            file.packed_bytes >> file.is_rotated >> file.is_table >> file.is_ignored >> file.was_behind >>
+            file.misses >> file.path;
         if (!words || file.offset < 0 || file.head_bytes < 0 || file.head_bytes > print_bytes) return unreadable;
         file.path = percent_decoded(file.path);
         file.is_packed = file.packed_bytes > 0;
@@ -420,7 +427,9 @@ std::string Follower::position() const {
     for (const Known& file : state_->known)
         text << file.inode << ' ' << file.born_ns << ' ' << file.offset << ' ' << file.lines << ' ' << file.head_bytes
              << ' ' << file.head << ' ' << file.tail << ' ' << file.packed_bytes << ' ' << file.is_rotated << ' '
-             << file.misses << ' ' << percent_encoded(file.path, "/") << '\n';
+             << file.is_table << ' ' << file.is_ignored << ' '
+             << (file.version.empty() ? file.was_behind : file.has_unread()) << ' ' << file.misses << ' '
+             << percent_encoded(file.path, "/") << '\n';
     return text.str();
 }
 

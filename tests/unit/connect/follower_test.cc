@@ -214,6 +214,32 @@ TEST_CASE("follow: a removed file is read while it is open, and is reported othe
           "app.log: the file was removed while nobody followed it; any lines after line 1 were not read\n");
 }
 
+TEST_CASE("follow: a rotated file that is removed with unread lines is reported after a restart") {
+    FollowedLog log;
+    log.append("app.log", "a\n");
+    test::ok(log.look());
+    log.rename("app.log", "app.log.1");
+    test::ok(log.look());
+    log.remove("app.log.1");
+    log.restart();
+    CHECK(log.news().empty());
+    CHECK(log.problems.starts_with("app.log.1: the file was removed"));
+}
+
+TEST_CASE("follow: a log with a number in its name is not taken for a rotated one") {
+    FollowedLog log("php7.4.log");
+    log.append("php7.4.log", "a\n");
+    CHECK(log.news() == "a\n");
+    log.copy("php7.4.log", "php7.4.log.1");
+    CHECK(log.news().empty());
+
+    FollowedLog other;
+    other.append("app.8080.log", "a\n");
+    CHECK(other.news().empty());
+    other.append("app.8080.log", "b\n");
+    CHECK(other.news().empty());
+}
+
 TEST_CASE("follow: a line that is too long is reported, and the next one is read") {
     FollowedLog log;
     log.append("app.log", "a\n" + std::string(Follower::line_bytes_max, 'x'));

@@ -299,6 +299,17 @@ class Shipper {
     std::set<std::string> said_;
 };
 
+Result<Exit> ship(const Console& console, const ServerChoice& server, const FollowOptions& options) {
+    ::umask(0077);  // the state file holds lines of the log
+    TRY(os::make_real_disk()->make_dirs(options.state_dir));
+    const Result<os::DirLock> lock = os::DirLock::take(options.state_dir);
+    if (!lock && lock.error().code == Errc::conflict)
+        return Error{Errc::conflict, "another weir produce --follow uses " + options.state_dir +
+                                         "; stop it, or name another folder with --state"};
+    if (!lock) return lock.error();
+    return Shipper(console, server, options).run();
+}
+
 }  // namespace
 
 Result<Exit> run_follow(const Console& console, const ServerChoice& server, FollowOptions options) {
@@ -317,14 +328,8 @@ Result<Exit> run_follow(const Console& console, const ServerChoice& server, Foll
         options.state_dir = options.state_home + "/weir/follow/" + options.stream + '-' +
                             os::hex_of(os::Sha256().of(all)).substr(0, 12);
     }
-    ::umask(0077);  // the state file holds lines of the log
-    TRY(os::make_real_disk()->make_dirs(options.state_dir));
-    const Result<os::DirLock> lock = os::DirLock::take(options.state_dir);
-    if (!lock && lock.error().code == Errc::conflict)
-        return Error{Errc::conflict, "another weir produce --follow uses " + options.state_dir +
-                                         "; stop it, or name another folder with --state"};
-    if (!lock) return lock.error();
-    return Shipper(console, server, options).run();
+    const Result<Exit> exit = ship(console, server, options);
+    return exit ? exit.value() : tell_problem(console, problem_of(exit.error()));
 }
 
 }  // namespace weir::cli

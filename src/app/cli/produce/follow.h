@@ -26,6 +26,7 @@ struct FollowOptions {
 };
 
 // ok: it was stopped. Anything else has been told, and waiting would not have helped.
+// Errors: invalid_argument (the options).
 Result<Exit> run_follow(const Console& console, const ServerChoice& server, FollowOptions options);
 
 }  // namespace weir::cli
