@@ -7,6 +7,7 @@
 #include "os/digest.h"
 
 #include <algorithm>
+#include <functional>
 #include <iterator>
 #include <list>
 #include <map>
@@ -36,6 +37,7 @@ struct Mark {
     std::int64_t head_bytes = 0;         // of the first line, at most print_bytes
     std::string head = "-", tail = "-";  // hashes of those, and of the print_bytes before the offset
     std::int64_t packed_bytes = 0;       // the size of a compressed file that was read to its end
+    std::int64_t written_ms = 0;         // its time of modification when it was last read
     bool is_rotated = false;
     bool is_table = false;    // by the name under which it was found
     bool is_ignored = false;  // it is known only so that it is not taken for a new file
@@ -67,6 +69,15 @@ struct Undecided {
 
 bool is_same_file(const Mark& mark, const StoredFile& file) {
     return mark.inode == file.inode && (mark.born_ns == file.born_ns || mark.born_ns == 0 || file.born_ns == 0);
+}
+
+bool awaits_successor(const Known& file) {
+    return file.misses > 0 && file.misses <= misses_until_gone && !file.is_packed;
+}
+
+bool repeats_one_line(std::string_view text) {
+    const std::size_t second = text.find('\n') + 1;
+    return second > 0 && second < text.size() && text.starts_with(text.substr(second));
 }
 
 std::string log_of(const std::string& path) {
@@ -208,13 +219,12 @@ struct Follower::State {
     }
 
     // Whether `content` is what became of a file that is gone. A copy can be shorter than what was read of its
-    // original.
+    // original, if that was written to after the copy was made.
     Result<bool> succeeds(const Known& gone, const StoredFile& file, FileContent& content, std::int64_t size) {
-        const bool was_copied = gone.inode == 0 && file.path != gone.path && earlier_names(file.path).size() > 1;
-        if (gone.misses == 0 || gone.misses > misses_until_gone || gone.is_packed) return false;
-        if (!was_copied && !(content.is_packed() && file.path != gone.path)) return false;
-        if (gone.offset == 0 && gone.content) return begins_with(*gone.content, content, size);
-        return size < gone.offset ? has_head(content, gone) : holds(content, gone);
+        const bool was_copied = gone.inode == 0 && earlier_names(file.path).size() > 1;
+        if (!awaits_successor(gone) || file.path == gone.path || !(was_copied || content.is_packed())) return false;
+        if (size >= gone.offset) return gone.content ? begins_with(*gone.content, content, size) : holds(content, gone);
+        return file.changed_ms <= gone.written_ms && TRY(has_head(content, gone));
     }
 
     Result<bool> begins_with(FileContent& original, FileContent& copy, std::int64_t size) {
@@ -244,43 +254,73 @@ struct Follower::State {
         close_spare(to);
     }
 
-    // `relatives`: the files of the same log that were known before this look.
-    Status place(const StoredFile& file, const std::vector<Known*>& relatives, const std::vector<StoredFile>& listing) {
+    // Null: it cannot be placed yet. `size` is unpacked, unless nothing of the file will be read.
+    Result<std::unique_ptr<FileContent>> examine(const StoredFile& file, bool has_relatives,
+                                                 const std::vector<StoredFile>& listing, std::int64_t& size) {
         Undecided& waiting = undecided[file.path];
         if (waiting.version != file.version) waiting = {file.version, now_ms, waiting.is_reported};
         std::unique_ptr<FileContent> content = TRY(open(file));
-        if (!content) return {};
+        if (!content) return content;
         if (content->is_packed() && !is_quiet(waiting.changed_ms) &&  // its original is about to be removed
             std::ranges::count(listing, file.path.substr(0, file.path.rfind('.')), &StoredFile::path) > 0)
-            return {};
-        const bool is_wanted = files.is_wanted(file.path);
-        bool is_read = is_wanted || !relatives.empty();
-        const Result<std::int64_t> size = is_read ? content->size() : file.bytes;
-        if (!size) {  // it may still be being compressed
-            if (size.error().code != Errc::corrupt) return size.error();
-            return is_quiet(waiting.changed_ms) ? report_once(file.path, size.error().detail) : Status();
+            return std::unique_ptr<FileContent>();
+        const Result<std::int64_t> measured =
+            has_relatives || files.is_wanted(file.path) ? content->size() : file.bytes;
+        if (!measured) {  // it may still be being compressed
+            if (measured.error().code != Errc::corrupt) return measured.error();
+            if (is_quiet(waiting.changed_ms)) TRY(report_once(file.path, measured.error().detail));
+            return std::unique_ptr<FileContent>();
         }
-        const bool has_rotated_name = earlier_names(file.path).size() > 1;
-        if (size.value() == 0 && has_rotated_name && !relatives.empty()) return {};  // it may become a copy
+        size = measured.value();
+        if (size == 0 && has_relatives && earlier_names(file.path).size() > 1) content.reset();  // it may become a copy
+        return content;
+    }
+
+    // Gives the position of a file that is gone to `file`, if that has all that was read. True: it has.
+    Result<bool> place_whole_successor(const StoredFile& file, const std::vector<Known*>& relatives,
+                                       const std::vector<StoredFile>& listing) {
+        if (std::ranges::none_of(relatives, [](const Known* one) { return awaits_successor(*one); })) return false;
+        std::int64_t size = 0;
+        std::unique_ptr<FileContent> content = TRY(examine(file, true, listing, size));
         for (Known* gone : relatives) {
-            if (!TRY(succeeds(*gone, file, *content, size.value()))) continue;
-            if (size.value() < gone->offset) TRY(move_to(*gone, *content, size.value()));
+            if (!content || size < gone->offset || !TRY(succeeds(*gone, file, *content, size))) continue;
+            gone->is_rotated = true;
+            bind(*gone, file, std::move(content));
+            return true;
+        }
+        return false;
+    }
+
+    // `relatives`: the files of the same log that were known before this look.
+    Status place(const StoredFile& file, const std::vector<Known*>& relatives, const std::vector<StoredFile>& listing) {
+        std::int64_t size = 0;
+        std::unique_ptr<FileContent> content = TRY(examine(file, !relatives.empty(), listing, size));
+        if (!content) return {};
+        for (Known* gone : relatives) {
+            if (!TRY(succeeds(*gone, file, *content, size))) continue;
+            if (size < gone->offset) TRY(move_to(*gone, *content, size));
             gone->is_rotated = true;
             bind(*gone, file, std::move(content));
             return {};
         }
+        const bool is_wanted = files.is_wanted(file.path);
+        bool is_read = is_wanted || !relatives.empty();
         for (Known* original : relatives) {
-            if (!has_rotated_name || original->misses > 0 || original->path == file.path) continue;
-            if (!TRY(is_copy_of(*original, *content, size.value()))) continue;
-            if (!is_quiet(waiting.changed_ms)) return {};
-            is_read = is_wanted;
+            if (earlier_names(file.path).size() == 1 || original->misses > 0 || original->path == file.path) continue;
+            if (!TRY(is_copy_of(*original, *content, size))) continue;
+            if (!is_quiet(undecided[file.path].changed_ms)) return {};
+            // If all lines are equal, a file that was truncated and has grown again looks like one that was not.
+            is_read = is_wanted || (!content->is_packed() && repeats_one_line(TRY(content->bytes(0, piece_bytes))));
+            if (is_read && !is_wanted)
+                TRY(files.on_problem(file.path, "all lines are equal, so it may be a mere copy of " + original->path +
+                                                    "; it is read as a rotated file"));
         }
         Known& added = known.emplace_back();
         added.is_rotated = !is_wanted;
         added.is_table = std::ranges::any_of(earlier_names(file.path), files.is_table);
         added.is_ignored = !is_read;
         if (!is_read && content->is_packed()) added.packed_bytes = file.bytes;
-        if (!is_read && !content->is_packed()) TRY(move_to(added, *content, size.value()));
+        if (!is_read && !content->is_packed()) TRY(move_to(added, *content, size));
         bind(added, file, std::move(content));
         return {};
     }
@@ -302,7 +342,13 @@ struct Follower::State {
         std::map<std::string, std::vector<Known*>> logs;
         for (Known& file : known)
             if (!fresh.empty()) logs[log_of(file.path)].push_back(&file);
-        for (const StoredFile& file : fresh) {
+        // A file of which little was read fits any successor, so it chooses last.
+        for (auto& [name, relatives] : logs)
+            std::ranges::stable_sort(relatives, std::greater(), &Known::offset);
+        std::vector<StoredFile> others;  // a short copy is weaker evidence, so it comes second
+        for (const StoredFile& file : fresh)
+            if (!TRY(place_whole_successor(file, logs[log_of(file.path)], listing))) others.push_back(file);
+        for (const StoredFile& file : others) {
             TRY(place(file, logs[log_of(file.path)], listing));
             if (known.size() > 2 * files_max) break;
         }
@@ -373,6 +419,7 @@ struct Follower::State {
         std::string before = TRY(bytes_before(content, file.offset));
         piece.text = TRY(next_lines(file, piece.is_table, lines_max));
         if (piece.text.empty()) return {};
+        const std::int64_t written_ms = TRY(content.facts()).changed_ms;
         if (!file.is_packed && !TRY(holds(content, file))) {  // truncated since the last look
             file.has_turn = false;
             file.is_waiting = true;
@@ -381,6 +428,7 @@ struct Follower::State {
         }
         if (piece.text[0] != '\0') TRY(take(piece));
         if (file.head_bytes == 0) set_head(file, piece.text);
+        file.written_ms = written_ms;
         file.offset += std::ssize(piece.text);
         file.lines += std::ranges::count(piece.text, '\n');
         before += piece.text;
@@ -411,8 +459,8 @@ Result<Follower> Follower::open(FollowedFiles files, std::string_view position) 
         Known& file = state->known.emplace_back();
         std::istringstream words(line);
         words >> file.inode >> file.born_ns >> file.offset >> file.lines >> file.head_bytes >> file.head >> file.tail >>
-            file.packed_bytes >> file.is_rotated >> file.is_table >> file.is_ignored >> file.was_behind >>
-            file.misses >> file.path;
+            file.packed_bytes >> file.written_ms >> file.is_rotated >> file.is_table >> file.is_ignored >>
+            file.was_behind >> file.misses >> file.path;
         if (!words || file.offset < 0 || file.head_bytes < 0 || file.head_bytes > print_bytes) return unreadable;
         file.path = percent_decoded(file.path);
         file.is_packed = file.packed_bytes > 0;
@@ -426,8 +474,8 @@ std::string Follower::position() const {
     text << position_version << '\n';
     for (const Known& file : state_->known)
         text << file.inode << ' ' << file.born_ns << ' ' << file.offset << ' ' << file.lines << ' ' << file.head_bytes
-             << ' ' << file.head << ' ' << file.tail << ' ' << file.packed_bytes << ' ' << file.is_rotated << ' '
-             << file.is_table << ' ' << file.is_ignored << ' '
+             << ' ' << file.head << ' ' << file.tail << ' ' << file.packed_bytes << ' ' << file.written_ms << ' '
+             << file.is_rotated << ' ' << file.is_table << ' ' << file.is_ignored << ' '
              << (file.version.empty() ? file.was_behind : file.has_unread()) << ' ' << file.misses << ' '
              << percent_encoded(file.path, "/") << '\n';
     return text.str();

@@ -145,6 +145,47 @@ TEST_CASE("follow: a truncated file that has grown past its position with equal 
     log.append("app.log", "x\nx\n");
     log.restart();
     CHECK(log.news() == "x\nx\nx\nx\n");
+
+    log.copy("app.log", "app.log-20260131");
+    log.truncate();
+    log.append("app.log", "x\nx\nx\n");
+    log.restart();
+    CHECK(log.news(Follower::quiet_ms) == "x\nx\nx\n");
+    CHECK(log.problems.starts_with("app.log-20260131: all lines are equal"));
+}
+
+TEST_CASE("follow: a short file with the same first line does not take the position of another") {
+    FollowedLog log;
+    log.append("app.log", "x\na\n");
+    CHECK(log.news() == "x\na\n");
+    log.append("app.log.2", "x\n");
+    log.append("app.log.1", "x\na\nb\n");
+    log.truncate();
+    CHECK(log.news() == "b\nx\n");
+}
+
+TEST_CASE("follow: an empty file that is gone does not take the successor of another") {
+    FollowedLog log;
+    log.append("app.log", "");
+    CHECK(log.news().empty());
+    log.rename("app.log", "app.log.1");
+    log.append("app.log", "a\n");
+    CHECK(log.news() == "a\n");
+    log.remove("app.log.1");
+    log.pack("app.log", "app.log.1.gz");
+    log.remove("app.log");
+    log.restart();
+    CHECK(log.news().empty());
+}
+
+TEST_CASE("follow: a copy of a file that is not truncated is never read") {
+    FollowedLog log;
+    log.append("app.log", "a\nb\n");
+    CHECK(log.news() == "a\nb\n");
+    log.copy("app.log", "app.log.1");
+    CHECK(log.news(Follower::quiet_ms).empty());
+    log.remove("app.log");
+    CHECK(log.news(Follower::quiet_ms).empty());
 }
 
 TEST_CASE("follow: a rotation that is seen step by step") {
