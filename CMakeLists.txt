@@ -65,9 +65,11 @@ if(WEIR_LIBRARY_SOURCES)
   include(packaging/archives.cmake)
 endif()
 
+# Warnings are errors only with the compilers of CI. A newer one's new warning must not stop a user's build.
+string(REGEX MATCH "^(GNU 12|Clang 14)\\." is_compiler_of_ci "${CMAKE_CXX_COMPILER_ID} ${CMAKE_CXX_COMPILER_VERSION}")
 add_library(weir_flags INTERFACE)
 target_compile_options(weir_flags INTERFACE
-  -Wall -Wextra -Wpedantic -Wshadow -Wconversion -Werror
+  -Wall -Wextra -Wpedantic -Wshadow -Wconversion $<$<BOOL:${is_compiler_of_ci}>:-Werror>
   $<$<CXX_COMPILER_ID:Clang>:-Wno-gnu-statement-expression>
   # g++ 12 sees overlapping copies in std::string where there are none (GCC bug 105329).
   # And where files are compiled together it takes them for headers, whose types should not hold what is private to a file.

@@ -43,6 +43,9 @@ SHARED_STATEMENTS = [
 # Only the new program knows these. They must wait for format 4.
 NEW_STATEMENTS = [
     "CREATE STREAM {}prices (price REAL FORMAT 'money')",
+    "CREATE STREAM {}exact (amount DECIMAL(30, 2), at TIMESTAMP(6))",
+    "CREATE STREAM {}hashed AS SELECT md5(id) AS hash, ln(price) AS scale FROM {}typed",
+    "CREATE VIEW {}dear AS SELECT * FROM {}typed WHERE price > 2",
 ]
 
 JSON_EVENTS = """\
