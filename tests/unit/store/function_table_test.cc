@@ -47,6 +47,7 @@ TEST_CASE("a flow can call a scalar function from the SEMANTICS that its row nam
         std::string call = std::string(row.name) + "(";
         for (std::size_t i = 0; i < std::max<std::size_t>(row.parameters.required, row.parameters.count > 0); ++i)
             call += i == 0 ? "'a'" : ", x";
+        if (row.name == "strftime") call += ", x";  // without a time it reads the clock
         for (const int semantics : {1, 2, 3, 4}) {
             INFO(call << ") with SEMANTICS " << semantics);
             const auto compiled =
