@@ -23,9 +23,10 @@ LITERALS = {"I": ["0", "2", "12", "42"], "R": ["0.5", "2.0"], "T": ["'a'", "'12'
             "V": ["INTERVAL '90 minutes'", "INTERVAL '2' DAY"], "J": ["j"], "M": ["(j->>'none')"]}
 # These mean the same in PostgreSQL. They leave out what the manual lists as different.
 FORMS = {
-    "I": """$I + $I | $I - $I | $I * $I | $I / 2 | $I % 5 | -$I | abs($I) | length($T) | strpos($T, '2') | $R::int
-            $B::int | $D - $D | extract(hour FROM $S)::int | extract(dow FROM $D)::int | extract(day FROM $V)::int
-            (j->>'user')::int | code::int | position('b' IN $T) | extract(minute FROM $C)::int""",
+    "I": """$I + $I | $I - $I | $I * $I | $I / 2 | $I % 5 | -$I | abs($I) | length($T) | strpos($T, '2')
+            ($R + 0.01)::int | $B::int | $D - $D | extract(hour FROM $S)::int | extract(dow FROM $D)::int
+            extract(day FROM $V)::int | (j->>'user')::int | code::int | position('b' IN $T)
+            extract(minute FROM $C)::int""",
     "R": """$R + $R | $R * $I | $I - $R | $R / 2 | $I / 4.0 | -$R | abs($R) | floor($R) | $I::float8 | $M::float8
             least($R, $I) | greatest($I, $R) | coalesce($I, $R) | CASE WHEN $B THEN $I ELSE $R END | $I ^ 2
             extract(epoch FROM $V) | extract(epoch FROM $S) | round($R::numeric, 3)""",

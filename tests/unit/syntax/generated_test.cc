@@ -17,6 +17,7 @@ using namespace weir::syntax;
 
 namespace {
 
+// Left out: position, both, any and some as names, because their calls have forms of our own.
 // A capital letter after '#' stands for one of its rule's texts. The first three of a rule end soon.
 const std::map<char, std::vector<std::string>>& grammar_rules() {
     static const std::map<char, std::vector<std::string>> rules = {
@@ -89,9 +90,9 @@ const std::map<char, std::vector<std::string>>& grammar_rules() {
                "filter",       "over",    "window",    "rows",      "range",     "current", "partition", "left",
                "natural",      "indexed", "like",      "match",     "by",        "with",    "recursive", "no",
                "materialized", "exclude", "preceding", "following", "unbounded", "if",      "replace",   "true",
-               "for",          "row",     "qualify",   "ilike",     "any",       "some",    "array",     "rollup",
-               "at",           "time",    "zone",      "within",    "both",      "trim",    "position",  "extract",
-               "day",          "fetch",   "similar",   "grouping",  "sets",      "quantile"}},
+               "for",          "row",     "qualify",   "ilike",     "array",     "rollup",  "at",        "time",
+               "zone",         "within",  "trim",      "substring", "extract",   "day",     "fetch",     "similar",
+               "grouping",     "sets",    "quantile"}},
         {'L', {"0", "1", "2", "3", "7", "NULL", "2.5", "'1'", "'[4,[5]]'", "'%'", "0x10", "1e1"}},
         {'B',
          {"OR",

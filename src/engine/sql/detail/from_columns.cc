@@ -79,7 +79,7 @@ class ColumnLister {
     }
 
     static std::vector<std::string> of_function(const syntax::Table& table) {
-        if (same_word(table.name, "generate_series")) return {"generate_series"};
+        if (same_word(table.name, "generate_series")) return {qualifier_of(table)};
         return {"key", "value", "type", "atom", "id", "parent", "fullkey", "path"};  // json_each and json_tree
     }
 
