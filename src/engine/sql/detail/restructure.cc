@@ -89,7 +89,10 @@ class Step {
             out_.places.emplace_back(out_.sql.size() + at, origin);
         out_.sql += piece.sql;
     }
-    void write(std::string words) { append({std::move(words), {{0, tree_.tokens[origin_].position}}}); }
+    void write(const std::string& words) {
+        const std::size_t position = tree_.tokens[origin_].position;
+        append({words, {{0, position}, {words.size(), position}}});  // the second keeps all of it at that place
+    }
     void copy_bytes(std::size_t from, std::size_t to, std::vector<Edit>& edits) {
         Placed piece;
         piece.sql = apply_edits(text_, from, to, edits, &piece.places);
