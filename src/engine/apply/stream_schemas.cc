@@ -6,6 +6,7 @@
 #include "apply/registry.h"
 #include "base/limits.h"
 #include "base/utf8.h"
+#include "schemas/exact_types.h"
 #include "schemas/json_tree.h"
 #include "sql/statement.h"
 #include "sql/tokens.h"
@@ -20,12 +21,16 @@ namespace weir::apply {
 namespace {
 
 // The column for a field, as ALTER writes it; "": it has one already, or its name is taken.
-std::string column_for(const record::Schema& present, const schemas::Field& field, std::int32_t version) {
+std::string column_for(const record::Schema& present, const schemas::Field& field, const std::string& exact_type,
+                       std::int32_t version) {
+    const std::string type =
+        !exact_type.empty() ? exact_type : std::string(field.is_untyped ? "ANY" : record::type_name(field.type));
     const auto reads_field = [&field](const record::Column& column) {
         return column.source == record::ColumnSource::value &&
                column.path == std::vector<record::PathStep>{{field.name, -1}};
     };
     const auto is_its_column = [&](const record::Column& column) {
+        if (column.subtype == record::Subtype::decimal && column.declared_type() != type) return false;  // it may round
         return reads_field(column) && column.type == field.type && column.is_untyped == field.is_untyped;
     };
     // Existing views may use these words in their SQL meaning.
@@ -38,15 +43,16 @@ std::string column_for(const record::Schema& present, const schemas::Field& fiel
         if (!reads_field(present.columns[static_cast<std::size_t>(same)])) return "";
         name += "_v" + std::to_string(version);
     }
-    return sql::quoted_if_needed(name) + " " + std::string(field.is_untyped ? "ANY" : record::type_name(field.type)) +
-           " FROM " + sql::quote_string("$" + schemas::member_step(field.name));
+    return sql::quoted_if_needed(name) + " " + type + " FROM " +
+           sql::quote_string("$" + schemas::member_step(field.name));
 }
 
 // Gives `topic` a column for each new field, and appends the clauses that did it to `clauses`.
-void add_columns(sql::CreateStream& topic, const schemas::Schema& schema, std::int32_t version, std::string& clauses) {
+void add_columns(sql::CreateStream& topic, const schemas::Schema& schema,
+                 std::map<std::string, std::string> exact_types, std::int32_t version, std::string& clauses) {
     for (const schemas::Field& field : schema.fields()) {
         if (topic.schema.columns.size() >= limits::columns_max) return;
-        const std::string column = column_for(topic.schema, field, version);
+        const std::string column = column_for(topic.schema, field, exact_types[field.name], version);
         if (column.empty()) continue;
         const auto alter = sql::parse("ALTER STREAM s ADD COLUMN " + column);
         if (!alter) continue;  // no column can have this name
@@ -129,8 +135,11 @@ Status Applier::bind_schemas(Stream& stream, std::int64_t append_ms) {
         const StoredSchema stored = TRY(StoredSchema::load(find, version.id));
         schemas::Source source = TRY(stored.source(find));
         source.mapping = is_new ? newest : known[version.id];
-        if (const auto schema = schemas::Schema::compile(source))
-            add_columns(next, *schema.value(), version.version, clauses);
+        const auto schema = schemas::Schema::compile(source);
+        if (!schema) continue;
+        std::map<std::string, std::string> exact_types;
+        if (present_.format >= Format::v4) exact_types = schemas::exact_types_of(source);
+        add_columns(next, *schema.value(), std::move(exact_types), version.version, clauses);
     }
     for (StreamBinding::Version& version : binding.versions)
         version.is_retired = !listed.contains(version.id);
