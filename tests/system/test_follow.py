@@ -150,6 +150,27 @@ def test_follow_a_source_reads_what_is_appended():
         assert source_errors(server) == {}
 
 
+def test_follow_a_source_reports_a_rotation_into_another_folder():
+    with Folder() as files, Server(env=settings(None, drop=files.url)) as server:
+        os.mkdir(files.path + "/old")
+        for name in "a", "b":
+            append(f"{files.path}/{name}.log", b"first\n")
+        server.sql("CREATE STREAM s (message TEXT)")
+        server.sql("CREATE SOURCE logs FROM drop('*.log') INTO s FORMAT RAW FOLLOW")
+        becomes(lambda: server.sql("SELECT count(*) FROM s"), [[2]], "the first lines")
+        server.sql("PAUSE SOURCE logs")
+        wait_for(lambda: not workers_of(server.pid()), "the pause")
+        os.rename(files.path + "/a.log", files.path + "/old/a.log.2")
+        append(files.path + "/old/a.log.1", b"unseen\n")
+        append(files.path + "/a.log", b"new\n")
+        os.rename(files.path + "/b.log", files.folder + "/b.log.1")
+        server.sql("RESUME SOURCE logs")
+        becomes(lambda: sorted(source_errors(server)), ["a.log", "b.log"], "the reports")
+        errors = source_errors(server)
+        assert "old/a.log.2" in errors["a.log"] and "lines may be missing" in errors["a.log"], errors
+        assert "another folder" in errors["b.log"] and "gzip or zstd" in errors["b.log"], errors
+
+
 def test_follow_a_source_names_what_it_does_not_read():
     binaries = {"a.parquet": (b"PAR1\x15\x04\n\0", "Parquet"), "a.avro": (b"Obj\x01\x04\n", "Avro"),
                 "a.xlsx": (b"PK\x03\x04\x14\0\nxl/workbook.xml", ".xlsx"),

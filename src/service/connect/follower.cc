@@ -84,6 +84,10 @@ std::string log_of(const std::string& path) {
     return earlier_names(path).back();
 }
 
+std::string folder_part(const std::string& path) {
+    return path.substr(0, path.rfind('/') + 1);
+}
+
 }  // namespace
 
 struct Follower::State {
@@ -159,6 +163,14 @@ struct Follower::State {
 
     // Brings a known file up to date. False: the listed file has other content now.
     Result<bool> update(Known& file, const StoredFile& listed) {
+        // The files that took its name meanwhile may have gone the same way, and nothing shows that they are this
+        // log's.
+        if (file.version.empty() && !file.is_rotated && folder_part(listed.path) != folder_part(file.path) &&
+            std::ranges::none_of(earlier_names(listed.path), files.is_wanted))
+            TRY(files.on_problem(
+                file.path, "the file was moved to another folder while nobody followed it, and is now " + listed.path +
+                               "; if the log was rotated again meanwhile, lines may be missing. Keep rotated files in "
+                               "the log's folder"));
         if (listed.path != file.path)
             file.is_rotated = !files.is_wanted(listed.path) || log_of(listed.path) == log_of(file.path);
         else if (file.misses >= misses_until_gone)
@@ -333,8 +345,12 @@ struct Follower::State {
         file.is_waiting = false;
         if (file.content || !(is_unseen || file.has_unread())) return {};
         const std::string what = file.inode == 0 ? "the file was truncated" : "the file was removed";
+        const std::string causes =
+            is_unseen
+                ? ". It may have been moved to another folder, or compressed with something other than gzip or zstd"
+                : "";
         return files.on_problem(file.path, what + (is_unseen ? " while nobody followed it; any lines" : "; its lines") +
-                                               " after line " + std::to_string(file.lines) + " were not read");
+                                               " after line " + std::to_string(file.lines) + " were not read" + causes);
     }
 
     Status look(const std::vector<StoredFile>& listing) {

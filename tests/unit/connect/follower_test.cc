@@ -252,7 +252,8 @@ TEST_CASE("follow: a removed file is read while it is open, and is reported othe
     log.restart();
     CHECK(log.news().empty());
     CHECK(log.problems ==
-          "app.log: the file was removed while nobody followed it; any lines after line 1 were not read\n");
+          "app.log: the file was removed while nobody followed it; any lines after line 1 were not read. It may have "
+          "been moved to another folder, or compressed with something other than gzip or zstd\n");
 }
 
 TEST_CASE("follow: a rotated file that is removed with unread lines is reported after a restart") {
