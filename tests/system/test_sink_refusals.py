@@ -5,8 +5,10 @@ import tempfile
 import time
 
 from harness import Server, problem, wait_for
+from kafka_port import KafkaServer, kcat
 from targets import STREAM, Folder, PostgresTarget, Receiver, Redis, becomes, events, settings
 from test_connectors import state_of, stops
+from test_kafka_produce import TOPIC, batch, produce
 from test_released import WITH_FLOWS, unpack
 from three_nodes import PATIENCE, Cluster
 
@@ -142,6 +144,24 @@ def test_sink_refusals_values_fit_the_table_and_policies_apply():
         assert letters(server, "plain") == letters(server, "own") == [5.5]
         assert "no column for userId" in state_of(server, "own", "warning")[0]
         assert "63 bytes" in server.sql_answer(f"CREATE SINK long FROM s INTO pg('{'x' * 64}')")[2].decode()
+
+
+def test_sink_refusals_of_kafka_repeat_no_record_and_the_target_limits_the_size():
+    with KafkaServer() as other, KafkaServer(env=settings(None, kafka="kafka://" + other.kafka)) as server:
+        other.sql("CREATE STREAM strict (n INTEGER NOT NULL CHECK (n % 10 <> 5)) PARTITIONS 4 ON ERROR REJECT")
+        other.sql("CREATE STREAM roomy " + TOPIC.format(1))
+        other.sql("CREATE STREAM tight " + TOPIC.format(1) + " WITH ('max.message.bytes' = '1000')")
+        server.sql("CREATE STREAM t " + TOPIC.format(1))
+        assert produce(server.kafka, "t", batch([(b"%d" % n, b'{"n":%d}' % n) for n in range(20)]))[0] == 0
+        server.sql("CREATE STREAM big (n INTEGER) PARTITIONS 1")
+        large = json.dumps({"n": 1, "text": "x" * 1_200_000})
+        server.post("big", '{"n":0}\n' + large)
+        for name, stream in ("strict", "t"), ("roomy", "big"), ("tight", "big"):
+            server.sql(f"CREATE SINK {name} FROM {stream} INTO kafka('{name}')")
+        for name, counts in ("strict", [18, 2]), ("roomy", [2, 0]), ("tight", [1, 1]):
+            becomes(lambda: state_of(server, name, "written, refused"), counts, name)
+        assert other.sql("SELECT n FROM strict ORDER BY n") == [[n] for n in range(20) if n % 10 != 5]
+        assert kcat(other.kafka, "-C", "-e", "-q", "-t", "roomy", "-f", "%S ").split() == [b"7", b"%d" % len(large)]
 
 
 def test_sink_refusals_rows_of_others_need_overwrite():

@@ -6,9 +6,9 @@ import random
 
 from harness import Server
 from kafka_port import KafkaServer, kcat
-from targets import Folder, Redis, becomes, events, settings
-from test_kafka_produce import TOPIC, batch, produce
-from test_registry import registry
+from targets import Folder, PostgresTarget, Redis, becomes, events, settings
+from test_kafka_produce import TOPIC, batch, produce, varint
+from test_registry import avro, register, registry
 
 
 def state_of(server, name, columns="state", table="sinks"):
@@ -45,6 +45,30 @@ def test_kafka_source_stores_whole_records_once():
         assert server.sql("SELECT n, count(*) FROM strict GROUP BY n ORDER BY n") == [[5, 4], [7, 4]]
         assert server.sql("SELECT partition, offset FROM sys.source_errors WHERE error LIKE '%needs a key' "
                           "ORDER BY 1, 2") == [[0, 2], [0, 7], [1, 2], [1, 7]]
+
+
+def test_avro_values_and_other_bytes_reach_postgres_unchanged():
+    def schema(scale):
+        return avro(("amount", {"type": "bytes", "logicalType": "decimal", "precision": 22, "scale": scale}),
+                    ("seen", ["null", {"type": "long", "logicalType": "timestamp-micros"}]))
+
+    with PostgresTarget() as postgres, KafkaServer(env=settings(None, pg=postgres.url)) as server:
+        server.sql("CREATE STREAM t " + TOPIC.format(1))
+        assert register(server, "t-value", schema(2)) == 1
+        value = b"\0\0\0\0\1" + varint(8) + (1234567890123456789).to_bytes(8, "big") + b"\2" + varint(1772698500123456)
+        sent = [value, b"plain", b"\xfe\0", b"", b"null", None]
+        assert produce(server.kafka, "t", batch([(b"k", one) for one in sent]))[0] == 0
+        server.sql("CREATE SINK k FROM t INTO pg('t')")
+        becomes(lambda: state_of(server, "k", "written, refused"), [6, 0], "the sink")
+        assert postgres.rows("SELECT amount, seen AT TIME ZONE 'UTC' FROM t WHERE _offset = 0") == [
+            "12345678901234567.89|2026-03-05 08:15:00.123456"]
+        assert postgres.rows("SELECT coalesce(payload::text, 'NULL') FROM t WHERE _offset > 0 ORDER BY _offset") == [
+            '"plain"', '{"base64": "/gA="}', '""', "null", "NULL"]
+        assert server.sql("SELECT amount, seen FROM t WHERE amount > 0") == [
+            [12345678901234568.0, "2026-03-05T08:15:00.123Z"]]
+        registry(server, "PUT", "config/t-value", {"compatibility": "NONE"})
+        assert register(server, "t-value", schema(4)) == 2
+        assert server.sql("SELECT count(amount_v2) FROM t") == [[1]]  # the first column would round
 
 
 def test_redis_sink_stops_when_redis_has_evicted_its_keys():

@@ -107,6 +107,7 @@ class StreamReader final : public RowReader {
         cursors_.clear();
         columns_.reset(stream_->schema);
         exact_->clear();
+        unread_payloads_.clear();
         while (!out.is_last && out.rows.size() < rows_max && out.bytes < bytes_max) {
             next_.limit = static_cast<std::uint32_t>(rows_max - out.rows.size());
             const auto plan = events_->plan(next_);
@@ -210,11 +211,25 @@ class StreamReader final : public RowReader {
             exact_->add(record::stored_event(event, partition));
             // Avro and Protobuf can be much larger as JSON.
             if (stream_->schema.registered) out.bytes += columns_.bytes.size() - before;
+            if (event.has_value && stream_->schema.keeps_all()) keep_unread_payload(event.value, out);
         }
         if (!reads_events_) return;
         if (event.has_value) row.value = out.keep(event.value);
         row.headers = out.keep(event.headers);
         row.json = row.value ? as_json(row, *row.value, out) : "null";
+    }
+
+    // A column for the whole value is null if that is no JSON. In the target, it would look like a tombstone.
+    void keep_unread_payload(std::string_view value, Rows& out) {
+        const std::vector<record::Column>& columns = stream_->schema.columns;
+        const std::size_t row = out.rows.size() - 1;
+        for (std::size_t c = 0; c < columns.size(); c++) {
+            const record::Column& column = columns[c];
+            const bool is_payload = column.source == record::ColumnSource::value && column.path.empty() &&
+                                    column.type == record::ColumnType::json && !column.is_untyped;
+            if (is_payload && columns_.columns[c].present[row] == 0)
+                unread_payloads_[row * columns.size() + c] = as_json(out.rows[row], out.keep(value), out);
+        }
     }
 
     // A Kafka client may have sent any bytes.
@@ -253,6 +268,8 @@ class StreamReader final : public RowReader {
                                                        : store::Value::of(column.number[row]);
             }
         }
+        for (const auto& [cell, json] : unread_payloads_)
+            out.cells[cell] = store::Value::of(json);
         out.point_rows_at_cells();
     }
 
@@ -267,6 +284,7 @@ class StreamReader final : public RowReader {
     std::optional<ExactValues> exact_;
     // Of the last read.
     record::ColumnBatch columns_;
+    std::map<std::size_t, std::string_view> unread_payloads_;  // by cell
     std::vector<Cursor> cursors_;
     std::string text_;
 };

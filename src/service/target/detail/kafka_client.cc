@@ -31,6 +31,7 @@ std::map<std::string, std::string> kafka_settings(const connection::Connection& 
         settings.insert({{"enable.idempotence", "true"},
                          {"partitioner", "murmur2_random"},
                          {"compression.codec", "lz4"},
+                         {"message.max.bytes", "100000000"},  // the brokers decide; batch.size still limits a batch
                          {"message.timeout.ms", "20000"}});
     } else {
         settings.insert({{"auto.offset.reset", "error"},
@@ -64,6 +65,7 @@ Status KafkaClient::open(const connection::Connection& to, rd_kafka_type_t type,
     const auto on_delivery = [](rd_kafka_t* /*handle*/, const rd_kafka_message_t* message, void* self) {
         rd_kafka_resp_err_t& first = static_cast<KafkaClient*>(self)->undelivered_;
         if (first == RD_KAFKA_RESP_ERR_NO_ERROR) first = message->err;
+        if (message->_private != nullptr) *static_cast<rd_kafka_resp_err_t*>(message->_private) = message->err;
     };
     CLIENT(rd_kafka_conf_set_opaque)(conf, this);
     CLIENT(rd_kafka_conf_set_error_cb)(conf, on_error);

@@ -13,13 +13,15 @@
 #include <array>
 #include <charconv>
 #include <functional>
+#include <iterator>
 #include <set>
+#include <span>
+#include <utility>
 #include <vector>
 
 namespace weir::target {
 namespace {
 
-constexpr std::size_t kafka_record_bytes_max = 990'000;  // brokers take 1 MB unless they are told otherwise
 constexpr const char* kafka_pass_header = "weir-pass";
 
 class KafkaTarget final : public Target {
@@ -33,24 +35,14 @@ class KafkaTarget final : public Target {
     }
 
     Status write(const Batch& batch) override {
-        const bool is_keyed = sink_.relation.kind == Relation::Kind::keyed;
-        const auto value_of = [is_keyed](const Row& row) {
-            return !is_keyed ? row.value : row.is_deleted ? std::nullopt : std::optional(row.json);
-        };
-        for (const Row& row : batch.rows) {  // before any is sent, or splitting the batch would repeat the others
-            if (row.key.value_or("").size() + value_of(row).value_or("").size() + row.headers.size() >
-                kafka_record_bytes_max)
-                return Error{Errc::too_large, "Kafka takes at most 1 MB in a record"};
-        }
-        for (const Row& row : batch.rows) {
-            if (is_keyed) {
-                const std::string note = sink_.id + ' ' + batch.pass + ' ' + std::to_string(row.time_ms);
-                TRY(produce(row.key, value_of(row), 0, {{kafka_pass_header, note}}));
-            } else {
-                TRY(produce(row.key, row.value, row.time_ms, TRY(record::read_headers(row.headers))));
-            }
-        }
-        return flush();
+        // After a wait, a run begins with the refused row. Each attempt would repeat the rows that are sent with it.
+        if (!batch.rows.empty() && !std::exchange(has_sent_, true)) TRY(send(batch.rows.first(1), batch.pass));
+        const auto is_confirmed = [this](const Row& row) { return confirmed_.contains({row.key, &row}); };
+        while (!std::ranges::all_of(batch.rows, is_confirmed))
+            TRY(send(batch.rows, batch.pass));
+        for (const Row& row : batch.rows)
+            confirmed_.erase({row.key, &row});
+        return {};
     }
 
     Status sweep(const std::string& pass, std::int64_t kept_before_ms) override {
@@ -86,14 +78,40 @@ class KafkaTarget final : public Target {
   private:
     using Bytes = std::optional<std::string_view>;
 
-    // `time_ms` 0: now.
-    Status produce(Bytes key, Bytes value, std::int64_t time_ms, const std::vector<record::Header>& headers) {
+    // Sends the rows that are not confirmed yet.
+    Status send(std::span<const Row> rows, const std::string& pass) {
+        outcomes_.assign(rows.size(), RD_KAFKA_RESP_ERR__IN_PROGRESS);
+        Status queued;
+        for (std::size_t r = 0; r < rows.size() && queued; r++)
+            if (!confirmed_.contains({rows[r].key, &rows[r]})) queued = produce_row(rows[r], pass, &outcomes_[r]);
+        const Status flushed = flush();
+        for (std::size_t r = 0; r < rows.size(); r++) {
+            if (outcomes_[r] != RD_KAFKA_RESP_ERR_NO_ERROR) continue;
+            // Later records of its key that have overtaken it are sent again, so that the key's last one is right.
+            auto later = std::next(confirmed_.emplace(rows[r].key, &rows[r]).first);
+            while (rows[r].key && later != confirmed_.end() && later->first == rows[r].key)
+                later = confirmed_.erase(later);
+        }
+        return queued ? flushed : queued;
+    }
+
+    Status produce_row(const Row& row, const std::string& pass, rd_kafka_resp_err_t* outcome) {
+        if (sink_.relation.kind != Relation::Kind::keyed)
+            return produce(row.key, row.value, row.time_ms, TRY(record::read_headers(row.headers)), outcome);
+        const std::string note = sink_.id + ' ' + pass + ' ' + std::to_string(row.time_ms);
+        return produce(row.key, row.is_deleted ? Bytes() : Bytes(row.json), 0, {{kafka_pass_header, note}}, outcome);
+    }
+
+    // `time_ms` 0: now. `outcome` is set by the end of the next flush().
+    Status produce(Bytes key, Bytes value, std::int64_t time_ms, const std::vector<record::Header>& headers,
+                   rd_kafka_resp_err_t* outcome = nullptr) {
         fields_.clear();
         const auto add = [this](rd_kafka_vtype_t type) -> rd_kafka_vu_t& {
             fields_.emplace_back().vtype = type;
             return fields_.back();
         };
         add(RD_KAFKA_VTYPE_RKT).u.rkt = producer_.topic();
+        add(RD_KAFKA_VTYPE_OPAQUE).u.ptr = outcome;
         add(RD_KAFKA_VTYPE_MSGFLAGS).u.i = RD_KAFKA_MSG_F_COPY;
         add(RD_KAFKA_VTYPE_TIMESTAMP).u.i64 = std::max<std::int64_t>(time_ms, 0);
         if (key) add(RD_KAFKA_VTYPE_KEY).u.mem = {const_cast<char*>(key->data()), key->size()};
@@ -108,13 +126,16 @@ class KafkaTarget final : public Target {
         if (error == nullptr) return {};
         const rd_kafka_resp_err_t code = CLIENT(rd_kafka_error_code)(error);
         CLIENT(rd_kafka_error_destroy)(error);
-        return producer_.failure(code);
+        return failure(code);
     }
 
     Status flush() {
         CLIENT(rd_kafka_flush)(producer_.handle(), -1);  // each record is delivered, or times out
         const rd_kafka_resp_err_t code = producer_.take_undelivered();
-        if (code == RD_KAFKA_RESP_ERR_NO_ERROR) return {};
+        return code == RD_KAFKA_RESP_ERR_NO_ERROR ? Status() : failure(code);
+    }
+
+    Error failure(rd_kafka_resp_err_t code) {
         constexpr std::array of_rows{RD_KAFKA_RESP_ERR_MSG_SIZE_TOO_LARGE, RD_KAFKA_RESP_ERR_RECORD_LIST_TOO_LARGE,
                                      RD_KAFKA_RESP_ERR_INVALID_RECORD, RD_KAFKA_RESP_ERR_INVALID_TIMESTAMP};
         return Error{std::ranges::count(of_rows, code) > 0 ? Errc::invalid_argument : Errc::io,
@@ -122,6 +143,10 @@ class KafkaTarget final : public Target {
     }
 
     const Sink& sink_;
+    std::vector<rd_kafka_resp_err_t> outcomes_;  // of the rows in send()
+    // Rows that the brokers have, until a write() of them succeeds. The parts of a refused batch have the same rows.
+    std::set<std::pair<Bytes, const Row*>> confirmed_;
+    bool has_sent_ = false;
     KafkaClient producer_;
     std::vector<rd_kafka_vu_t> fields_;
     std::vector<std::string> names_;  // of headers, with the NUL that librdkafka wants
