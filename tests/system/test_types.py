@@ -122,7 +122,7 @@ def test_types_of_flows_are_stored_and_early_flows_keep_their_values() -> None:
         server.stop()
         server.start()
         send(server, "s", EVENT)
-        send(server, "c", {"x": 9}, {"y": 9})
+        send(server, "c", {"x": 9, "y": 2.5}, {"x": 9, "y": 9})
         new = {"large": True, "o": {"paid": True, "j": True}, "ok": True}
         old = {"large": 1, "o": {"paid": 1, "j": True}, "ok": 1}
         wait_for(lambda: len(events_of(server, "early")) == 2, "the event is derived")
@@ -131,7 +131,7 @@ def test_types_of_flows_are_stored_and_early_flows_keep_their_values() -> None:
             [old, {**old, "larger": True, "m": "d41d8cd98f00b204e9800998ecf8427e"}])
         assert server.sql("SELECT * FROM v") == [["2026-03-01T23:30:00.000Z", 345600000, 1]]
         assert server.sql("SELECT y FROM forged") == [[11], [11]]
-        assert server.sql("SELECT x, y FROM c") == [[9, None]]
+        assert server.sql("SELECT x, y FROM c") == [[9, 2.5]]
         assert server.sql("SELECT count(*) FROM big_dead_letters WHERE message LIKE '%64 bits%'") == [[2]]
 
 

@@ -40,6 +40,7 @@ std::string shown_type(std::string_view type) {
 }
 
 Result<RewrittenQuery> rewrite_query(std::string_view text, const FindShape& find) {
+    text = text.substr(0, text.find_last_not_of(" \t\r\n") + 1);  // what is missing is missing behind the last word
     const auto parsed = TRY(read_query(text, syntax::Grammar::weir));
     const std::optional<Placed> plain = TRY(restructure(text, parsed.tree, find));
     if (!plain) return binder::bind_query(parsed.tree, *parsed.root, find);

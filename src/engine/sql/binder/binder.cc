@@ -340,7 +340,10 @@ class Binder {
                 if (first.is_null() || (first.is(of::literal) && own.is(of::stamp))) first = own;  // 'total', then ts
                 type = type | own;
             }
-            all.columns[c].type = common_type(type);
+            const bool stays_stored =
+                !first.has(of::computed) && ((first.is(of::boolean) && type.is(of::boolean)) ||
+                                             (first.is(of::json) && type.is(of::json | of::literal)));
+            all.columns[c].type = stays_stored ? first : common_type(type);
             // A stored column of the first SELECT says how the others are shown.
             const bool first_counts = first.is(of::stamp) || !first.has(of::computed);
             shown_.push_back(shown_type(name_of(first_counts && !first.is_null() ? first : all.columns[c].type)));

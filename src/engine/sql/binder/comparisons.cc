@@ -56,7 +56,7 @@ class Comparisons {
     void step(Node& node) {
         if (node.kind == Kind::call) call(node);
         if (node.kind == Kind::choice && node.has_subject) subject(node);
-        if (is_sum(node)) sum(node);
+        if (is_sum(node) && !node.has_given_type) sum(node);
         if (node.is(Op::concat)) show(node.args);
         if (binding_of(node) == Binding::equality || binding_of(node) == Binding::order) comparison(node);
     }

@@ -59,6 +59,7 @@ class Conversions {
     }
     void to_time(Node& node) {
         check_time(node);
+        uncount_days(node);
         if (node.type.measure() <= Measure::number) typed_.convert(node, "weir_try_timestamp($1)", of::timestamp);
     }
     void to_json(Node& node) {
@@ -246,6 +247,7 @@ class Conversions {
             const Node& modifier = *next->args[0];
             if (!modifier.is(Op::concat) || !literal_of(*modifier.args[1]).value_or("").starts_with(' ')) return;
         }
+        uncount_days(time);
         if (time.type.is_json() || time.type.measure() == Measure::number)
             typed_.convert(time, "weir_time_text($1)", of::unknown);
     }
@@ -283,6 +285,11 @@ class Conversions {
         for (const Term& term : terms)
             values.push_back(term.value);
         arithmetic(node, values);
+        if (node.has_given_type) {
+            for (Node* term : values)
+                to_number(*term);
+            return;
+        }
         for (Node* term : values) {
             const Measure measure = measure_in_sum(typed_, *term);
             const bool is_time =
@@ -302,7 +309,14 @@ class Conversions {
         if (all.measure == Measure::date)
             typed_.apply(node, "weir_date($1)", of::date | of::computed);
         else
-            typed_.apply(node, "weir_duration_part('day', $1)", of::integer | of::computed);
+            typed_.apply(*counts_of_days_.emplace_back(&node), "weir_duration_part('day', $1)",
+                         of::integer | of::computed);
+    }
+
+    // In the early rules, a count of days that was read as a time stayed milliseconds.
+    void uncount_days(Node& node) const {
+        if (typed_.is_early() && node.parentheses == 0 && std::ranges::count(counts_of_days_, &node) > 0)
+            TypedTree::replace(node, *typed_.detach(*node.args[1]));
     }
 
     void days_to_milliseconds(Node& term) {
@@ -320,6 +334,7 @@ class Conversions {
 
     TypedTree& typed_;
     const std::string_view event_order_;
+    Nodes counts_of_days_;
 };
 
 }  // namespace

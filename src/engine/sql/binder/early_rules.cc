@@ -146,8 +146,10 @@ Node& last_operand(Node& node) {
 }  // namespace
 
 TypeSet type_of(const TypedTree& typed, Node& node) {
-    if (node.kind == Kind::null) return {};
-    if (node.kind == Kind::collate || node.is(Op::unary_plus)) return unnamed(node.args[0]->type);
+    if (node.kind == Kind::collate || node.is(Op::unary_plus)) {
+        const TypeSet inner = node.args[0]->type;
+        return inner.is_null() ? of::other : inner.is(of::literal) ? of::unknown : unnamed(inner);
+    }
     if (node.kind == Kind::string) return of::literal;
     if (node.kind == Kind::number) return of::number;
     if (node.is(Op::logical_not)) return of::unknown;
@@ -197,6 +199,12 @@ types::Takes takes(const Node& call, types::Takes today) {
 
 bool shows_times(const Node& call) {
     return call.calls({"substr", "substring", "instr", "replace", "trim", "ltrim", "rtrim", "lower", "upper"});
+}
+
+void overlook_sums(const Node& node) {
+    if (node.kind != Kind::binary || binding_of(node) != Binding::bits) return;
+    for (Node* operand : node.args)
+        if (is_sum(*operand) && operand->parentheses == 0) operand->give_type(of::number);
 }
 
 void overlook_operands(const TypedTree& typed, Node& node) {

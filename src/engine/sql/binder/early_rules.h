@@ -21,6 +21,8 @@ types::Takes takes(const Node& call, types::Takes today);
 // Whether it sees times as text. This is done with the comparisons, because it is as old as they are.
 bool shows_times(const Node& call);
 
+// Beside & | << and >>, a sum added only numbers. It gets that type, and the rules of times pass it over.
+void overlook_sums(const Node& node);
 // Keeps those operands of `node` from being converted that were not recognised as operands.
 void overlook_operands(const TypedTree& typed, Node& node);
 // The operand that the comparison `node` took for its left one: the b of a = b IS NULL. Null: it converted nothing.

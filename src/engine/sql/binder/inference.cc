@@ -129,7 +129,6 @@ bool keeps_stored_form(const Node& node) {
 }
 
 TypeSet present_type(const TypedTree& typed, const Node& node) {
-    if (node.kind == Kind::null) return {};
     if (node.kind == Kind::string) return of::literal;
     if (node.kind == Kind::number) return number_type(node);
     if (node.kind == Kind::blob) return of::blob;
@@ -141,6 +140,12 @@ TypeSet present_type(const TypedTree& typed, const Node& node) {
     return node.op == Op::none ? of::unknown : operation_type(typed, node);
 }
 
+// The operand that its text began with, before it was converted for a comparison.
+const Node& first_written(Node& node) {
+    Node& first = leftmost(node);
+    return first.calls({"weir_time"}) && first.written == nullptr ? leftmost(*first.args[0]) : first;
+}
+
 bool is_date_text(const std::string& text) {
     return text.size() == 10 && text[4] == '-' && record::parse_time(text);
 }
@@ -149,6 +154,7 @@ bool is_date_text(const std::string& text) {
 
 TypeSet infer(const TypedTree& typed, Node& node) {
     if (node.has_given_type) return node.type;
+    if (node.kind == Kind::null) return {};
     TypeSet below;
     for (const Node* operand : node.args)
         below = below | operand->type;
@@ -165,6 +171,7 @@ TypeSet infer(const TypedTree& typed, Node& node) {
 
 void walk_typed(TypedTree& typed, Node& node, const std::function<void(Node&)>& step,
                 const std::function<void(Node&)>& before) {
+    if (typed.is_early()) early::overlook_sums(node);
     if (before) before(node);
     const std::vector<Term> terms = terms_of(node);
     for (const Term& term : terms)
@@ -220,7 +227,7 @@ Sum sum_of(const TypedTree& typed, const std::vector<Term>& terms) {
     bool has_time = false, has_date = false, has_duration = false;
     for (const Term& term : terms) {
         const Measure measure = measure_in_sum(typed, *term.value);
-        const Node& first = leftmost(bare(*term.value));
+        const Node& first = first_written(bare(*term.value));
         has_time = has_time || measure == Measure::time;
         has_date = has_date || measure == Measure::date;
         has_duration = has_duration || measure == Measure::duration;

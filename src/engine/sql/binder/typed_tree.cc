@@ -1,7 +1,6 @@
 #include "sql/binder/typed_tree.h"
 
 #include "base/limits.h"
-#include "sql/detail/cursor.h"
 #include "sql/rewrite.h"
 #include "sql/tokens.h"
 
