@@ -9,6 +9,7 @@
 #include <algorithm>
 #include <cmath>
 #include <cstdint>
+#include <set>
 #include <string>
 
 namespace weir::sql::binder {
@@ -22,7 +23,12 @@ class Conversions {
     Conversions(TypedTree& typed, std::string_view event_order) : typed_(typed), event_order_(event_order) {}
 
     void before(Node& node) {
-        if (typed_.is_early()) early::overlook_operands(typed_, node);
+        if (typed_.is_early()) {
+            early::overlook_operands(typed_, node);
+            for (const Term& term : terms_of(node))
+                for (Node* at = term.value; at->parentheses == 0 && is_product(*at); at = at->args[0])
+                    summed_products_.insert(at);
+        }
         if (node.calls({"weir_timestamp"}) && !node.args.empty() && node.args[0]->calls({"avg"}))
             typed_.keep_unconverted(*node.args[0]);  // and so without a warning
     }
@@ -274,7 +280,7 @@ class Conversions {
             if (operand->type.is(of::date) && !is_sum(node))
                 typed_.warn(
                     "a date is text, so only its year is computed with; for its milliseconds write epoch_ms(x)");
-            if (!is_sum(node)) to_number(*operand);
+            if (!is_sum(node)) to_number(*operand, summed_products_.contains(&node));
         }
     }
 
@@ -305,6 +311,13 @@ class Conversions {
             }
             to_number(*term, true);
         }
+        // The early rules read +x as a number, even after they had read x as a time.
+        for (Node* at = &node; typed_.is_early() && is_sum(*at) && (at == &node || at->parentheses == 0);
+             at = at->args[0])
+            for (Node* sign : at->args)
+                if (sign->is(Op::unary_plus) && sign->parentheses == 0 && sign->args[0]->calls({"weir_timestamp"}) &&
+                    (sign->args[0]->type.is_json() || sign->args[0]->type.is_text()))
+                    typed_.apply(*sign, "weir_number($1)", read_number);
         if (!all.counts_days) return;
         if (all.measure == Measure::date)
             typed_.apply(node, "weir_date($1)", of::date | of::computed);
@@ -335,6 +348,7 @@ class Conversions {
     TypedTree& typed_;
     const std::string_view event_order_;
     Nodes counts_of_days_;
+    std::set<const Node*> summed_products_;  // the early rules took their factors for terms
 };
 
 }  // namespace

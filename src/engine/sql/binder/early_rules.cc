@@ -23,8 +23,14 @@ TypeSet unnamed(TypeSet type) {
 }
 
 TypeSet chosen_type(const Nodes& values) {
+    const bool has_time = std::ranges::any_of(values, [](const Node* value) { return value->type.is_time(); });
     TypeSet all;
     for (const Node* value : values) {
+        const Node* sum = value->calls({"weir_date"}) && value->written == nullptr ? value->args[0] : nullptr;
+        if (has_time && sum != nullptr && is_sum(*sum) && sum->type.has(of::date)) {
+            all = all | of::instant;  // a date plus days was not taken for text
+            continue;
+        }
         const bool is_plain = value->parentheses == 0 || (value->kind != Kind::string && value->kind != Kind::null);
         all = all | (is_plain ? value->type : value->kind == Kind::null ? of::other : of::unknown);
     }
@@ -161,7 +167,8 @@ TypeSet type_of(const TypedTree& typed, Node& node) {
         std::erase_if(results, [](const Node* result) { return is_open_condition(*result); });
         return chosen_type(results);
     }
-    // x IN (1, 2) + 3 was no operand.
+    // x IN (1, 2) + 3 and 2 * NOT x were no operands.
+    if (node.kind == Kind::binary && is_open_condition(*node.args[1])) return of::other;
     for (const Node* at = &node; at->kind == Kind::binary && at->args[0]->parentheses == 0; at = at->args[0])
         if (is_condition(*at->args[0])) return of::other;
     if (is_sum(node)) return sum_type(typed, node);
