@@ -3,7 +3,6 @@
 #include "base/ascii.h"
 #include "base/check.h"
 #include "record/time.h"
-#include "sql/detail/translate.h"
 #include "syntax/parser.h"
 
 #include <algorithm>
@@ -13,19 +12,6 @@
 
 namespace weir::sql {
 namespace {
-
-// Words that join an operand to what follows.
-constexpr std::array<std::string_view, 15> infix_words = {"and",    "or",    "is",     "in",      "like",
-                                                          "glob",   "match", "regexp", "between", "collate",
-                                                          "escape", "not",   "when",   "then",    "else"};
-// Words that complete an operand.
-constexpr std::array<std::string_view, 2> postfix_words = {"isnull", "notnull"};
-// Words after which an operand is still to come.
-constexpr std::array<std::string_view, 4> prefix_words = {"not", "case", "distinct", "exists"};
-// Words that never are an operand: whoever meets one here forgot the operand.
-constexpr std::array<std::string_view, 14> clause_words = {"from",  "where",    "group", "having", "order",
-                                                           "limit", "lateness", "emit",  "select", "as",
-                                                           "by",    "on",       "join",  "union"};
 
 // Edits (insert, delete, replace, swap of neighbours) between two short words, at most `most` + 1.
 std::size_t edits(std::string_view a, std::string_view b, std::size_t most) {
@@ -193,81 +179,6 @@ Result<TokenSpan> Cursor::parenthesised(std::string_view what) {
     }
     span.last = at_;
     advance();
-    return span;
-}
-
-Result<TokenSpan> Cursor::expression(std::string_view what, bool with_filter) {
-    TokenSpan span{at_, at_};
-    bool operand = false;         // the last token ended an operand
-    bool after_distinct = false;  // of IS [NOT] DISTINCT FROM
-    std::size_t cases = 0;        // CASE without its END
-    while (true) {
-        const Token& token = peek();
-        if (token.kind == TokenKind::end || token.is(",") || token.is(")") || token.is(";")) break;
-        if (token.is("(")) {
-            // A call, or parentheses where an operand is due; "5 (" is the end of the expression.
-            const bool call = operand && peek().position > 0 && at_ > span.first && tokens_[at_ - 1].is_name();
-            if (operand && !call) break;
-            TRY(parenthesised(what));
-            operand = true;
-            continue;
-        }
-        if (with_filter && operand && token.is_word("filter") && peek(1).is("(") && tokens_[at_ - 1].is(")")) {
-            advance();
-            TRY(parenthesised("FILTER"));
-            continue;
-        }
-        if (with_filter && operand && is_within_group(at_)) {
-            at_ += 2;
-            TRY(parenthesised("WITHIN GROUP"));
-            continue;
-        }
-        if (const std::size_t behind = behind_syntax(*this, at_); behind > at_) {
-            operand = !token.is_word("ilike");
-            at_ = behind;
-            continue;
-        }
-        if (token.kind == TokenKind::op) {
-            operand = token.is("*") && !operand;  // count(*) stands in parentheses; a lone * is an operand of SELECT
-            advance();
-            continue;
-        }
-        if (token.kind == TokenKind::duration || token.kind == TokenKind::size) break;
-        const bool bare = token.kind == TokenKind::word;
-        if (operand) {
-            if (bare && token.is_word("end") && cases > 0) {
-                --cases;
-            } else if (bare && token.is_one_of(postfix_words)) {
-                // completes the operand
-            } else if (bare && token.is_one_of(infix_words)) {
-                operand = false;
-            } else {
-                break;
-            }
-        } else if (bare && token.is_word("from") && after_distinct) {
-            // IS DISTINCT FROM: still waits for its right side
-        } else if (bare && token.is_one_of(clause_words)) {
-            break;
-        } else if (bare && token.is_one_of(prefix_words)) {
-            cases += token.is_word("case") ? 1 : 0;
-        } else if (bare && token.is_word("when") && cases > 0) {
-            // CASE WHEN: the condition is still to come
-        } else if (bare &&
-                   (token.is_word("in") || token.is_word("like") || token.is_word("between") || token.is_word("glob") ||
-                    token.is_word("regexp") || token.is_word("match")) &&
-                   at_ > span.first && tokens_[at_ - 1].is_word("not")) {
-            // a NOT IN (...): still waits for its right side
-        } else {
-            operand = true;
-        }
-        after_distinct = bare && token.is_word("distinct");
-        advance();
-    }
-    span.last = at_;
-    if (span.empty() || !operand || cases > 0) {
-        return error(peek(), place_of(peek()) + ": expected " + std::string(span.empty() ? "" : "the rest of ") +
-                                 std::string(what));
-    }
     return span;
 }
 

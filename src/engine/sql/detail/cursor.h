@@ -32,9 +32,6 @@ class Cursor {
     bool accept(std::initializer_list<std::string_view> words);
     bool accept_op(std::string_view op);
     bool sees(std::initializer_list<std::string_view> words) const;
-    bool is_within_group(std::size_t i) const {
-        return token(i).is_word("within") && token(i + 1).is_word("group") && token(i + 2).is("(");
-    }
     Status expect(std::initializer_list<std::string_view> words);
     Status expect_op(std::string_view op, std::string_view after);
 
@@ -43,12 +40,6 @@ class Cursor {
     Result<std::int64_t> integer(std::string_view what, std::int64_t least, std::int64_t greatest);
     // A balanced `( ... )`; the span leaves the parentheses out.
     Result<TokenSpan> parenthesised(std::string_view what);
-    // The longest run of tokens that one SQL expression can be: it ends at an operand that nothing joins to the next
-    // token
-    // ("status AS s", "bytes > 0 GROUP"), at a comma or a closing parenthesis. Not empty. `with_filter`: it goes on
-    // over the FILTER (...) of a call.
-    Result<TokenSpan> expression(std::string_view what, bool with_filter = false);
-
     // The longest expression that begins here. It lives as long as the cursor.
     Result<const syntax::Expr*> tree(std::string_view what);
 

@@ -9,20 +9,6 @@
 
 namespace weir::sql {
 
-void keep_names(std::string_view text, const Cursor& cursor, const Scopes& scopes, std::vector<Edit>& edits) {
-    std::vector<std::size_t> changed;
-    changed.reserve(edits.size());
-    for (const Edit& edit : edits)
-        changed.push_back(edit.from);
-    std::ranges::sort(changed);
-    for (const TokenSpan item : scopes.unnamed_items()) {
-        const std::size_t from = cursor.token(item.first).position, to = cursor.token(item.last - 1).end();
-        const auto first = std::ranges::lower_bound(changed, from);
-        if (first == changed.end() || *first >= to) continue;
-        edits.push_back({Edit::Order::names, to, to, " AS " + quoted_name(text.substr(from, to - from))});
-    }
-}
-
 void keep_names(const syntax::Tree& tree, std::vector<Edit>& edits) {
     std::set<std::size_t> changed;
     for (const Edit& edit : edits)

@@ -2,7 +2,6 @@
 #pragma once
 
 #include "sql/detail/cursor.h"
-#include "sql/detail/scopes.h"
 #include "sql/places.h"
 #include "syntax/tree.h"
 
@@ -25,7 +24,6 @@ struct Edit {
 
 // A column without a name is called by its text, which is the user's and not what became of it: where an edit changes
 // one, its text as it was becomes its name.
-void keep_names(std::string_view text, const Cursor& cursor, const Scopes& scopes, std::vector<Edit>& edits);
 void keep_names(const syntax::Tree& tree, std::vector<Edit>& edits);
 
 Edit replacing(const syntax::Tree& tree, TokenSpan span, std::string text);
