@@ -220,3 +220,31 @@ def test_follow_an_archived_object_holds_up_no_other():
         restored.set()
         server.sql("RESUME SOURCE drops")
         becomes(lambda: server.sql("SELECT n FROM s ORDER BY n"), [[1], [2], [3]], "the restored object")
+
+
+def test_follow_a_malformed_row_costs_only_its_line_on_every_way_in():
+    first = b'id,v\n0,a,b\n1,"open\n2,x\n3,"two\nlines"\n4,"open\n5,x\n6",y\n'
+    rest = b'7,"open\n8,"a, b"\n9,y\n'
+    rows = [["2", "x"], ["3", "two\nlines"], ["5", "x"], ['6"', "y"], ["8", "a, b"], ["9", "y"]]
+    letters = [['["0","a","b"]']] + [[f'["{n}","\\"open"]'] for n in (1, 4, 7)]
+    with Folder() as files, Server(env=settings(None, drop=files.url)) as server:
+        put_file(files.path + "/whole.csv", first + rest)
+        append(files.path + "/grows.csv", first)
+        for name in "http", "plain", "once", "grown", "s":
+            server.sql(f"CREATE STREAM {name} (id TEXT, v TEXT) PARTITIONS 1")
+        server.sql("CREATE SOURCE a FROM drop('whole.csv') INTO once")
+        server.sql("CREATE SOURCE b FROM drop('grows.csv') INTO grown FOLLOW")
+        assert server.post("http", (first + rest).decode(), "text/csv")[1]["rejected"] == 4
+        done = server.cli("produce", "plain", files.path + "/whole.csv")
+        assert done.returncode == 7 and b"4 bad_csv" in done.stderr, done
+
+        def stored(name):
+            return server.sql(f"SELECT id, v FROM {name} ORDER BY _offset")
+        with following(f"http://127.0.0.1:{server.port}", files.folder, files.path + "/grows.csv", "--format", "csv"):
+            becomes(lambda: [stored("grown"), stored("s")], [rows[:4]] * 2, "the first rows")
+            append(files.path + "/grows.csv", rest)
+            for name in "http", "plain", "once", "grown", "s":
+                becomes(lambda: stored(name), rows, name)
+                becomes(lambda: server.sql(f"SELECT raw FROM {name}_dead_letters ORDER BY raw"),
+                        [] if name == "plain" else letters, name + "'s dead letters")
+        becomes(lambda: server.sql("SELECT refused FROM sys.sources"), [[4], [4]], "the counts")

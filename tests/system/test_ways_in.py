@@ -73,3 +73,15 @@ def test_ways_in_protobuf_has_its_json_form():
             assert server.sql("SELECT id, code, more->>'$.k' FROM t ORDER BY _offset") == [
                 [7, "NOT_FOUND", "v"], [str(2**64 - 1), "NOT_FOUND", "v"]]
             assert json.loads(server.sql("SELECT '' || more FROM t")[0][0]) == {"k": "v"}
+
+
+def test_ways_in_an_ambiguous_amount_without_a_currency_is_rejected():
+    with Server() as server:
+        server.sql(PRICES)
+        for body, kind in ('{"price":"1.500"}', "application/json"), ("price;stock\n1.500;1\n12.000;2\n", "text/csv"):
+            answer = server.post("p", body, kind)[1]
+            assert answer["accepted"] == 0 and "decimals or thousands" in answer["errors"][0]["message"], answer
+        server.post("p", '{"price":1.500}')
+        server.post("p", "price;stock\n1.500;1\n2,25;2\n", "text/csv")
+        server.post("p", "price,stock\n1.500,1\n2.25,2\n", "text/csv")
+        assert server.sql("SELECT price FROM p ORDER BY _offset") == [[1.5], [1500], [2.25], [1.5], [2.25]]

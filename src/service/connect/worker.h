@@ -10,6 +10,7 @@
 #include <functional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 namespace weir::connect {
 
@@ -19,8 +20,9 @@ struct FileInput {
     std::string name;
     std::string format;  // "": by its name
     record::CsvColumns columns;
-    // Gets the next `count` events as NDJSON. The same file must give the same events in the same order.
-    std::function<Status(std::string_view lines, std::int64_t count)> on_events;
+    // Gets the next events as NDJSON. The same file must give the same events in the same order. Salvaged ones are
+    // those that version 0.2 did not give: malformed rows, and the rows that an open quote had joined to one.
+    std::function<Status(std::string_view lines, const std::vector<bool>& are_salvaged)> on_events;
     std::function<void(std::int64_t count, const std::string& why)> on_left_out;
     std::function<void(const std::string& note)> on_note;  // what may not have been read as it was meant
 };

@@ -1,6 +1,7 @@
 #include "record/csv.h"
 
 #include "base/utf8.h"
+#include "record/csv_fault.h"
 #include "record/detail/csv_layout.h"
 #include "record/detail/csv_number.h"
 #include "record/detail/csv_profile.h"
@@ -200,7 +201,8 @@ struct CsvReader::State {
 
     Status begin(bool is_whole);
     Status take(std::string_view text, bool is_whole);
-    Status end_row(std::string_view ahead, bool is_whole, bool has_line_end);
+    Status end_row(std::string_view ahead, bool is_whole);
+    bool has_joined_rows() const;
     Status take_names(std::string_view ahead, bool is_whole);
     void make_up_names(std::size_t fields);
     Status check_header(const std::vector<FieldProfile>& profiles);
@@ -209,7 +211,7 @@ struct CsvReader::State {
                      std::unordered_set<std::string>& objects);
     void note_unmatched();
     void settle_values();
-    std::string take_row(bool has_line_end);
+    std::string take_row();
     void skip(Skip why) { skipped[static_cast<std::size_t>(why)].add(splitter->line()); }
     bool is_total();
     void note_kept_total(std::int64_t line);
@@ -273,9 +275,12 @@ Status CsvReader::settle() {
 Status CsvReader::finish() {
     State& s = *state_;
     if (!s.splitter) TRY(s.begin(true));
-    Result<bool> has_row = s.splitter->finish();
-    if (!has_row) TRY(s.release_held());
-    if (TRY(std::move(has_row))) TRY(s.end_row({}, true, false));
+    for (;;) {
+        Result<bool> has_row = s.splitter->finish();
+        if (!has_row) TRY(s.release_held());
+        if (!TRY(std::move(has_row))) break;
+        TRY(s.end_row({}, true));
+    }
     if (s.held) s.skipped[static_cast<std::size_t>(Skip::total)].add(s.held->line);
     s.held.reset();
     return {};
@@ -305,7 +310,7 @@ Status CsvReader::State::take(std::string_view text, bool is_whole) {
         Result<bool> has_row = splitter->next(text);
         if (!has_row) TRY(release_held());
         if (!TRY(std::move(has_row))) return {};
-        TRY(end_row(text, is_whole, true));
+        TRY(end_row(text, is_whole));
     }
 }
 
@@ -323,7 +328,7 @@ Status CsvReader::State::release_held() {
 }
 
 // `ahead`: what has arrived after the row; `is_whole`: the table ends with that.
-Status CsvReader::State::end_row(std::string_view ahead, bool is_whole, bool has_line_end) {
+Status CsvReader::State::end_row(std::string_view ahead, bool is_whole) {
     const std::int64_t row = rows++;
     if (!splitter->is_blank()) TRY(release_held());
     if (held) ++held->blank_rows;
@@ -339,19 +344,36 @@ Status CsvReader::State::end_row(std::string_view ahead, bool is_whole, bool has
     } else if (!has_names) {
         skip(Skip::title);
     } else if (!is_first || !layout->has_header) {
-        fault = take_row(has_line_end);
+        if (has_joined_rows()) TRY(splitter->cut());
+        fault = take_row();
     }
     if (!has_names || held) return {};
     return sink.take({.number = row - layout->header_row, .line = splitter->line(), .json = json, .fault = fault});
 }
 
+// A quote that is not closed can pair up with a later one, as in 5". Then the row has too many fields, and one of them
+// holds the separators of a row behind a line end.
+bool CsvReader::State::has_joined_rows() const {
+    bool is_wide = false, holds_row = false;
+    for (std::size_t i = names.size(); i < splitter->size(); ++i)
+        is_wide = is_wide || !splitter->field(i).text.empty();
+    for (std::size_t i = 0; is_wide && i < splitter->size(); ++i) {
+        const std::string_view text = splitter->field(i).text;
+        const std::size_t end = text.find_first_of("\r\n");
+        if (end != text.npos && std::ranges::count(text.substr(end), layout->separator) + 1 >= std::ssize(names))
+            holds_row = true;
+    }
+    return holds_row;
+}
+
 // Makes `json`, unless the row is skipped. Returns CsvRow::fault.
-std::string CsvReader::State::take_row(bool has_line_end) {
+std::string CsvReader::State::take_row() {
     if (is_too_long()) return "the event is longer than a request may be";
     const auto bad = [this](std::string why) {
         make_array();
         return why;
     };
+    if (splitter->uncut_line() > 0) return bad(open_quote_fault(splitter->uncut_line()));
     if (splitter->has_stray_text())
         return bad("text after a closing quote; a quote within a field is written twice (\"\")");
     std::size_t fields = splitter->size();
@@ -375,7 +397,8 @@ std::string CsvReader::State::take_row(bool has_line_end) {
     if (fields < named_fields) {
         short_rows.add(splitter->line());
         // Its last value may be a part of one, and a DEDUP KEY would then keep the whole row out for good.
-        if (!has_line_end && events > 0 && short_rows.rows == 1) return bad("the last row is cut off: " + widths());
+        if (!splitter->has_line_end() && events > 0 && short_rows.rows == 1)
+            return bad("the last row is cut off: " + widths());
     }
     make_event();
     if (json.empty()) skip(Skip::empty);
@@ -416,6 +439,8 @@ Status CsvReader::State::take_names(std::string_view ahead, bool is_whole) {
     if (splitter->size() > CsvSplitter::fields_max)
         return Error{Errc::corrupt, "line " + std::to_string(splitter->line()) + ": the header has more than " +
                                         std::to_string(CsvSplitter::fields_max) + " columns"};
+    if (layout->has_header && splitter->uncut_line() > 0)
+        return Error{Errc::corrupt, "line " + std::to_string(splitter->line()) + ": a quote that is never closed"};
     has_quoted_header = layout->has_header;
     for (std::size_t i = 0; layout->has_header && i < splitter->size(); ++i) {
         names.emplace_back(splitter->field(i).text);

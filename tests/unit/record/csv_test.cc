@@ -104,7 +104,19 @@ TEST_CASE("a row whose fields cannot be told is no event, and keeps its text") {
     CHECK(rows_of("a,b\n1,2,3\n4,5,\n\"x\"y,1\n") ==
           "2: [\"1\",\"2\",\"3\"] [3 fields, and the header has 2]\n3: {\"a\":4,\"b\":5}\n"
           "4: [\"xy\",\"1\"] [text after a closing quote; a quote within a field is written twice (\"\")]\n");
-    CHECK(rows_of("a\n1\n\"open\n2\n") == "2: {\"a\":1}\n!line 3: a quote that is never closed\n");
+    CHECK(rows_of("a\n1\n\"open") == "2: {\"a\":1}\n!line 3: a quote that is never closed\n");
+}
+
+TEST_CASE("a quote that is not closed costs only its line") {
+    const std::string bad = "2: [\"1\",\"\\\"open\"] [a quote is not closed, and would join the rows up to line ";
+    for (const std::string end : {"\n", "\r\n", "\r"}) {
+        const std::string begin = "a,b" + end + "1,\"open" + end + "2,x" + end;
+        CHECK(rows_of(begin) == bad + "3]\n3: {\"a\":2,\"b\":\"x\"}\n");
+        CHECK(rows_of(begin + "3,\"y, z\"") == bad + "4]\n3: {\"a\":2,\"b\":\"x\"}\n4: {\"a\":3,\"b\":\"y, z\"}\n");
+    }
+    CHECK(rows_of("a,b\n1,\"x\ny\",2\n", {.has_header = true}) ==
+          "2: [\"1\",\"x\\u000ay\",\"2\"] [3 fields, and the header has 2]\n");
+    CHECK(rows_of("a,\"b\n1,x\n", {.has_header = true}) == "!line 1: a quote that is never closed\n");
 }
 
 TEST_CASE("the rows tell what separates fields") {

@@ -20,16 +20,21 @@ Status read_source_file(const connect::FileInput& file) {
     options.format = file.format.empty() ? event_format_of({file.name}) : TRY(parse_event_format(file.format));
     options.columns = file.columns;
     options.tells_layout = false;
+    options.sends_bad_rows = true;
     EventInput input = EventInput::of_descriptor(file.descriptor, file.name, options);
     Status read;
     do {
         read = input.read_some();
         // A file that is damaged gives the events before the damage.
         while (const auto batch = TRY(input.take(events_max, limits::mib, false)))
-            TRY(file.on_events(batch->body, std::ssize(batch->lines)));
+            TRY(file.on_events(batch->body, batch->are_salvaged));
     } while (read && !input.is_at_end());
-    for (const auto& [reason, left_out] : input.left_out())
-        file.on_left_out(left_out.count, left_out.why);
+    for (const auto& [reason, left_out] : input.left_out()) {
+        if (reason == bad_row_sent)
+            file.on_note(bad_rows_note(left_out));
+        else
+            file.on_left_out(left_out.count, left_out.why);
+    }
     for (const std::string& note : input.take_notes())
         file.on_note(note);
     return read;

@@ -39,6 +39,7 @@ Result<connect::AppendedEvents> appended_events(const connect::Appended& piece, 
     if (piece.is_table) options.format = EventFormat::csv;
     if (!piece.is_table && !options.encoding) options.encoding = TextEncoding::utf8;
     options.tells_layout = false;
+    options.sends_bad_rows = true;
 
     connect::AppendedEvents read;
     const std::int64_t head_lines = std::ranges::count(piece.table_head, '\n');
@@ -56,10 +57,14 @@ Result<connect::AppendedEvents> appended_events(const connect::Appended& piece, 
     for (const std::int64_t line : batch.lines)
         read.lines.push_back(line - head_lines + piece.lines_before);
     for (const auto& [reason, left] : lines.take_left_out()) {
+        const std::int64_t first_line = left.first_line - head_lines + piece.lines_before;
+        if (reason == bad_row_sent) {
+            read.notes.push_back(bad_rows_note({left.count, first_line, left.why}));
+            continue;
+        }
         read.left_out += left.count;
         read.why_left_out += (read.why_left_out.empty() ? "" : "; ") + std::to_string(left.count) +
-                             " left out, first line " +
-                             std::to_string(left.first_line - head_lines + piece.lines_before) + ": " + left.why;
+                             " left out, first line " + std::to_string(first_line) + ": " + left.why;
     }
     return read;
 }

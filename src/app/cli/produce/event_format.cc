@@ -3,6 +3,7 @@
 #include "base/ascii.h"
 #include "cli/console.h"
 #include "cli/produce/access_log.h"
+#include "record/csv_fault.h"
 #include "record/json_string.h"
 
 #include <algorithm>
@@ -53,8 +54,15 @@ EventFormat event_format_of(const std::vector<std::string>& paths) {
     return !paths.empty() && are_tables ? EventFormat::csv : EventFormat::ndjson;
 }
 
+std::string bad_rows_note(const LeftOut& rows) {
+    return std::to_string(rows.count) +
+           (rows.count == 1 ? " malformed row, in line " : " malformed rows, the first in line ") +
+           std::to_string(rows.first_line) + ": " + rows.why;
+}
+
 FormatReader::FormatReader(const InputOptions& options, EventLines& out)
     : format_(options.format),
+      sends_bad_rows_(options.sends_bad_rows),
       out_(out),
       decoder_(options.encoding, options.format == EventFormat::csv ? record::TextDecoder::StrayBytes::stop
                                                                     : record::TextDecoder::StrayBytes::pass),
@@ -111,10 +119,17 @@ Status FormatReader::take_text(std::string_view text) {
 }
 
 Status FormatReader::take(const record::CsvRow& row) {
-    if (!row.fault.empty())
+    if (row.line > joined_until_) joined_until_ = record::last_line_of_open_quote(row.fault);
+    if (row.fault.empty()) {
+        if (!row.json.empty()) out_.add(row.json, row.line, row.line <= joined_until_);
+    } else if (sends_bad_rows_ && !row.json.empty()) {
+        out_.add(row.json, row.line, true);
+        // A reader of appended rows does not count lines as the file does, so the line at the end is left off.
+        out_.leave_out(bad_row_sent, row.line,
+                       row.fault.starts_with(record::open_quote_words) ? "a quote is not closed" : row.fault);
+    } else {
         out_.leave_out(row.json.empty() ? "too_large" : "bad_csv", row.line, std::string(row.fault) + "; not sent");
-    else if (!row.json.empty())
-        out_.add(row.json, row.line);
+    }
     return {};
 }
 

@@ -35,7 +35,13 @@ struct InputOptions {
     record::CsvOptions table{};
     record::CsvColumns columns{};  // of the stream, for tables
     bool tells_layout = true;      // notes also name the encoding and the layout that were detected
+    // A malformed row of a table is also given as an array of its fields, which the server keeps as a dead letter.
+    bool sends_bad_rows = false;
 };
+
+// The reason under which such rows are counted, although they are not left out, and the note about them.
+inline constexpr const char* bad_row_sent = "bad_row_sent";
+std::string bad_rows_note(const LeftOut& rows);
 
 class FormatReader : private record::CsvSink {
   public:
@@ -66,6 +72,7 @@ class FormatReader : private record::CsvSink {
     std::string layout_text(const record::CsvLayout& layout) const;
 
     const EventFormat format_;
+    const bool sends_bad_rows_;
     EventLines& out_;
     record::TextDecoder decoder_;
     JsonEvents json_;
@@ -73,6 +80,7 @@ class FormatReader : private record::CsvSink {
     std::string line_;  // raw, combined: begun and not ended
     bool is_too_long_ = false, is_behind_cr_ = false;
     std::int64_t line_number_ = 1;
+    std::int64_t joined_until_ = 0;  // the last line that an open quote reached
     bool has_told_layout_ = false, has_told_encoding_ = false, has_counts_to_tell_ = false;
     std::size_t table_notes_told_ = 0;
 };

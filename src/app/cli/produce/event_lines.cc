@@ -5,12 +5,12 @@
 
 namespace weir::cli {
 
-void EventLines::add(std::string_view event, std::int64_t line) {
+void EventLines::add(std::string_view event, std::int64_t line, bool is_salvaged) {
     if (line < first_line_) return;
     text_ += event;
     text_ += '\n';
     bytes_added_ += event.size() + 1;
-    events_.push_back({text_.size(), line});
+    events_.push_back({text_.size(), line, is_salvaged});
 }
 
 void EventLines::leave_out(const std::string& reason, std::int64_t line, std::string_view why) {
@@ -36,8 +36,10 @@ LineBatch EventLines::take(std::size_t events_max, std::size_t bytes_max, bool t
     const std::size_t end = events_[last - 1].end;
     batch.body.assign(text_, start, end - start);
     batch.lines.reserve(last - first_);
-    for (; first_ < last; ++first_)
+    for (; first_ < last; ++first_) {
         batch.lines.push_back(events_[first_].line);
+        batch.are_salvaged.push_back(events_[first_].is_salvaged);
+    }
     // What is gone is given back once it is the larger part.
     if (end >= text_.size() / 2) {
         text_.erase(0, end);

@@ -13,9 +13,10 @@
 namespace weir::cli {
 
 struct LineBatch {
-    std::string body;                 // an event a line, each with its LF
-    std::vector<std::int64_t> lines;  // of the file, from 1: where each event begins
-    std::string file{};               // "" where the input is one file
+    std::string body;                  // an event a line, each with its LF
+    std::vector<std::int64_t> lines;   // of the file, from 1: where each event begins
+    std::string file{};                // "" where the input is one file
+    std::vector<bool> are_salvaged{};  // for each event: it is a malformed row, or an open quote had joined it to one
 };
 
 // Records that were not sent.
@@ -35,7 +36,7 @@ class EventLines {
     explicit EventLines(std::int64_t first_line) : first_line_(first_line) {}
 
     // `event` has no LF.
-    void add(std::string_view event, std::int64_t line);
+    void add(std::string_view event, std::int64_t line, bool is_salvaged = false);
     void leave_out(const std::string& reason, std::int64_t line, std::string_view why);
 
     bool empty() const { return first_ == events_.size(); }
@@ -50,6 +51,7 @@ class EventLines {
     struct Event {
         std::size_t end = 0;  // in text_, behind its LF
         std::int64_t line = 1;
+        bool is_salvaged = false;
     };
     std::int64_t first_line_ = 0;
     std::string text_;

@@ -77,18 +77,26 @@ Result<std::int64_t> FileContent::size() {
 
 std::size_t whole_lines_bytes(std::string_view text, bool is_table, std::int64_t lines_max) {
     constexpr std::string_view before_field = ",;|\t\n";
-    std::size_t end = 0, closed_at = std::string_view::npos;
+    std::size_t end = 0, row_begin = 0, line_begin = 0, closed_at = std::string_view::npos;
     bool is_quoted = false;
     for (std::size_t at = 0; lines_max > 0; at++) {
         at = is_table ? text.find_first_of("\"\n", at) : text.find('\n', at);
         if (at == std::string_view::npos) break;
         if (text[at] == '\n') {
+            line_begin = at + 1;
             if (is_quoted) continue;
-            end = at + 1;
+            end = row_begin = at + 1;
             lines_max--;
         } else if (is_quoted) {
             is_quoted = false;
             closed_at = at;
+            // With text behind it, it closes no quote of an earlier line: the reader begins a row with this line.
+            const std::size_t behind = text.find_first_not_of(" \r", at + 1);
+            if (line_begin > row_begin && behind != std::string_view::npos && text[behind] != '"' &&
+                before_field.find(text[behind]) == std::string_view::npos) {
+                row_begin = line_begin;
+                at = line_begin - 1;
+            }
         } else {  // a quote within a field, as in 5" pipe, opens nothing
             is_quoted = at == 0 || closed_at == at - 1 || before_field.find(text[at - 1]) != std::string_view::npos;
         }

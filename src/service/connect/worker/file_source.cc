@@ -12,6 +12,7 @@
 #include <optional>
 #include <set>
 #include <utility>
+#include <vector>
 
 namespace weir::connect {
 namespace {
@@ -197,18 +198,27 @@ class FileSource {
             return is_only_this && progress_.file.empty() ? put_off(file, opened.error()) : opened.error();
         }
         unread_.erase(file.path);
-        if (progress_.file != file.path) progress_.position.passed = 0;
+        // Salvaged events have their own count, so that `passed` means the same to version 0.2.
+        std::int64_t& salvaged = progress_.until;
+        if (progress_.file != file.path) progress_.position.passed = salvaged = 0;
         progress_.file = file.path;
         progress_.version = file.version;
-        std::int64_t skipped = progress_.position.passed, left_out = 0;
+        std::int64_t skipped = progress_.position.passed, skipped_salvaged = salvaged, left_out = 0;
         std::string problems;
         FileInput input{opened.value(), file.path, job_.definition.said.format, {}, {}, {}, {}};
         if (!stream->schema.lenient) input.columns = record::csv_columns(stream->schema);
-        input.on_events = [&](std::string_view lines, std::int64_t count) {
-            for (; skipped > 0 && count > 0; skipped--, count--)
-                lines.remove_prefix(lines.find('\n') + 1);
-            progress_.position.passed += count;
-            return count == 0 ? Status() : job_.store(std::string(lines), count);
+        input.on_events = [&](std::string_view lines, const std::vector<bool>& are_salvaged) {
+            std::string events;
+            std::int64_t count = 0;
+            for (const bool is_salvaged : are_salvaged) {
+                const std::string_view line = lines.substr(0, lines.find('\n') + 1);
+                lines.remove_prefix(line.size());
+                if ((is_salvaged ? skipped_salvaged : skipped)-- > 0) continue;
+                (is_salvaged ? salvaged : progress_.position.passed)++;
+                events += line;
+                count++;
+            }
+            return count == 0 ? Status() : job_.store(std::move(events), count);
         };
         input.on_left_out = [&](std::int64_t count, const std::string& why) {
             left_out += count;
@@ -226,6 +236,7 @@ class FileSource {
         if (!notes.empty()) TRY(job_.save_progress());
         TRY(remember(file));
         progress_.position.refused += left_out;
+        salvaged = 0;
         progress_.file.clear();
         return {};
     }

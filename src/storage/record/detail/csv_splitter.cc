@@ -26,7 +26,7 @@ void CsvSplitter::begin_row() {
     is_new_ = has_quotes_ = has_stray_text_ = false;
     at_ = At::begin;
     row_line_ = line_;
-    backslash_line_ = 0;
+    backslash_line_ = uncut_line_ = 0;
     row_bytes_ = field_start_ = 0;
     text_.clear();
     ends_.clear();
@@ -63,13 +63,13 @@ Status CsvSplitter::take_plain(std::string_view& text) {
 Status CsvSplitter::take_quoted(std::string_view& text) {
     const std::size_t end = std::min(text.find('"'), text.size());
     const std::string_view part = text.substr(0, end);
-    line_ += std::count(part.begin(), part.end(), dialect_.has_cr_ends ? '\r' : '\n');
+    line_ += std::count(part.begin(), part.end(), line_end());
     text_ += part;
     row_bytes_ += end;
+    text.remove_prefix(end);
     if (row_bytes_ > row_bytes_max)
         return Error{Errc::corrupt, "line " + std::to_string(row_line_) +
                                         ": the row is longer than a request may be; is a quote not closed?"};
-    text.remove_prefix(end);
     if (text.empty()) return {};
     text.remove_prefix(1);
     at_ = At::quote_in_quoted;
@@ -77,6 +77,57 @@ Status CsvSplitter::take_quoted(std::string_view& text) {
 }
 
 Result<bool> CsvSplitter::next(std::string_view& text) {
+    while (again_at_ < again_.size() || !text.empty()) {
+        const bool is_again = again_at_ < again_.size();
+        const std::string_view all = is_again ? std::string_view(again_).substr(again_at_) : text;
+        if (is_new_) raw_.clear();
+        std::string_view rest = all;
+        Result<bool> has_row = scan(rest);
+        const std::size_t used = all.size() - rest.size();
+        raw_ += all.substr(0, used);
+        (is_again ? again_at_ : taken_bytes_) += used;
+        if (!is_again) text = rest;
+        const bool is_unpaired = has_row ? has_row.value() && has_stray_text_ : backslash_line_ == 0;
+        if (is_unpaired && TRY(cut())) return true;
+        if (!has_row || has_row.value()) return has_row;
+    }
+    return false;
+}
+
+Result<bool> CsvSplitter::cut() {
+    const std::size_t end = raw_.find(line_end());
+    if (end == std::string::npos || (is_new_ && end + 1 == raw_.size())) return false;
+    // Each line could open a quote that reaches to the end of the text.
+    constexpr std::size_t readings_max = 8;
+    const std::size_t rest = raw_.size() - end - 1;
+    again_bytes_ += rest;
+    if (again_bytes_ > readings_max * taken_bytes_)
+        return Error{Errc::corrupt, "line " + std::to_string(row_line_) + ": too many quotes that are never closed"};
+    if (again_at_ < again_.size()) {
+        again_at_ -= rest;
+    } else {
+        again_ = raw_.substr(end + 1);
+        again_at_ = 0;
+    }
+    const std::int64_t last_line = line_ - (has_line_end() ? 1 : 0);
+    raw_.resize(end + 1);
+    std::string_view first = std::string_view(raw_).substr(0, end);
+    if (first.ends_with('\r')) first.remove_suffix(1);
+    line_ = row_line_;
+    has_return_ = false;
+    is_behind_cr_ = dialect_.has_cr_ends;
+    begin_row();
+    TRY(scan(first));
+    text_.insert(field_start_, 1, '"');
+    end_field();
+    ++line_;
+    uncut_line_ = last_line;
+    is_new_ = has_stray_text_ = true;
+    is_behind_cr_ = dialect_.has_cr_ends;
+    return true;
+}
+
+Result<bool> CsvSplitter::scan(std::string_view& text) {
     while (!text.empty()) {
         if (std::exchange(is_behind_cr_, false) && text[0] == '\n') {
             text.remove_prefix(1);
@@ -143,13 +194,17 @@ Result<bool> CsvSplitter::next(std::string_view& text) {
 }
 
 Result<bool> CsvSplitter::finish() {
+    std::string_view nothing;
+    if (TRY(next(nothing))) return true;
     if (is_new_) return false;
     if (at_ == At::quoted) {
         if (backslash_line_ > 0) return backslash();
+        if (TRY(cut())) return true;
         return Error{Errc::corrupt, "line " + std::to_string(row_line_) + ": a quote that is never closed"};
     }
     end_field();
     is_new_ = true;
+    if (has_stray_text_) TRY(cut());
     return true;
 }
 

@@ -3,7 +3,8 @@
 //   "a ""b"""   a field in quotes; spaces around the quotes do not count
 //   a           spaces around a field without quotes do not count either
 //
-// Rows end in LF or CR LF, those of old Macs in CR alone. Owner: one thread.
+// Rows end in LF or CR LF, those of old Macs in CR alone. If a row spans lines and its quotes do not pair up, its first
+// line is taken to lack a closing quote: the row is cut there, and the other lines are read again. Owner: one thread.
 #pragma once
 
 #include "base/result.h"
@@ -32,15 +33,19 @@ class CsvSplitter {
     // Takes bytes off the front of `text`, at most to the end of a row. True: a row is whole, and good until the next
     // call. Errors: corrupt, with the line (quotes that are escaped with a backslash; a row that is too long).
     Result<bool> next(std::string_view& text);
-    // The last row, which may lack its line end. Errors: also a quote that is never closed.
+    // The last rows, one with each call. Errors: also a text that ends in the line of an open quote.
     Result<bool> finish();
+    // Ends the row with its first line. False: it has no other. Errors: corrupt (too much was read again).
+    Result<bool> cut();
 
     std::size_t size() const { return ends_.size(); }
     Field field(std::size_t i) const;
     bool is_blank() const { return text_.empty() && !has_quotes_; }  // no field has anything in it
     // Text stands behind a closing quote: nobody knows where the field ends.
     bool has_stray_text() const { return has_stray_text_; }
-    std::int64_t line() const { return row_line_; }  // in which the row begins
+    std::int64_t line() const { return row_line_; }          // in which the row begins
+    std::int64_t uncut_line() const { return uncut_line_; }  // the last one of the row before it was cut; 0: it was not
+    bool has_line_end() const { return raw_.ends_with('\n') || raw_.ends_with(line_end()); }
     std::size_t text_bytes() const { return text_.size(); }
 
     static constexpr std::size_t row_bytes_max = std::size_t{60} << 20;
@@ -52,6 +57,8 @@ class CsvSplitter {
         std::size_t at = 0;
         bool is_quoted = false;
     };
+    Result<bool> scan(std::string_view& text);
+    char line_end() const { return dialect_.has_cr_ends ? '\r' : '\n'; }
     void begin_row();
     void end_field();
     Status take_plain(std::string_view& text);
@@ -69,6 +76,11 @@ class CsvSplitter {
     std::int64_t line_;  // of the next byte
     std::int64_t row_line_ = 1;
     std::int64_t backslash_line_ = 0;  // of the row's first quote behind a backslash; 0: none
+    std::int64_t uncut_line_ = 0;
+    std::string raw_;    // the row as it was written
+    std::string again_;  // what was cut off a row; from again_at_ on, it comes before any new text
+    std::size_t again_at_ = 0;
+    std::size_t taken_bytes_ = 0, again_bytes_ = 0;  // in all
     std::size_t row_bytes_ = 0;
     std::size_t field_start_ = 0;
     std::string text_;       // of the row's fields, one behind the other

@@ -69,7 +69,7 @@ void CsvValues::settle(CsvConventions& table) {
         table.note("column " + name_ + " is stored as text, because its values may be lists or phone numbers; " +
                    "declare the stream to give the column a type");
     }
-    if (!is_number() || profile_.unclear.empty()) return;
+    if (!is_number() || profile_.unclear.empty() || format_ == NumberFormat::money) return;
     choose_mark(profile_.unclear, profile_.unclear_line, table);
     if (mark_ == 0 && !type_) kind_ = Kind::text;
 }
@@ -109,6 +109,7 @@ std::optional<std::string> CsvValues::amount_in(std::string_view text, const Csv
 }
 
 std::optional<std::string> CsvValues::number_in(std::string_view text, std::int64_t line, CsvConventions& table) {
+    if (format_ == NumberFormat::money && has_unclear_mark(text)) return amount_in(text, table);
     if (format_ != NumberFormat::plain && !digits_of_formatted(text).empty()) return amount_in(text, table);
     char mark = table.given_mark;
     if (mark == 0 && has_unclear_mark(text)) {

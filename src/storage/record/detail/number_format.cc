@@ -88,10 +88,10 @@ std::optional<Formatted> split_formatted(std::string_view text) {
 }
 
 // For one mark with three digits after it. $1,115 and 1.400 € follow the custom of their notation; $3.499 and 1,799 €
-// may be prices of fuel, or thousands in another country. 0: ambiguous.
-char customary_mark(const Formatted& parts) {
+// may be prices of fuel, or thousands in another country, and so may an amount of 1.500. 0: ambiguous.
+char customary_mark(NumberFormat format, const Formatted& parts) {
     const bool has_point = parts.digits.find('.') != std::string_view::npos;
-    if (!parts.has_currency()) return has_point ? '.' : '\0';
+    if (!parts.has_currency()) return has_point && format != NumberFormat::money ? '.' : '\0';
     if (has_point) return parts.after == "€" ? ',' : '\0';
     constexpr std::array<std::string_view, 7> leading{"$", "US$", "USD", "£", "¥", "₹", "₩"};
     return std::ranges::find(leading, parts.before) != leading.end() ? '.' : '\0';
@@ -107,7 +107,7 @@ std::optional<std::string> formatted_number(NumberFormat format, std::string_vie
     if (!is_bare && !is_percent && !(format == NumberFormat::money && parts->has_currency())) return std::nullopt;
     char mark = 0;
     if (has_unclear_mark(parts->digits)) {
-        mark = decimal_mark != 0 ? decimal_mark : customary_mark(*parts);
+        mark = decimal_mark != 0 ? decimal_mark : customary_mark(format, *parts);
         if (mark == 0) return std::nullopt;
     }
     std::optional<std::string> number = column_number_of(parts->digits, mark);
