@@ -73,6 +73,8 @@ def test_a_plain_view_runs_with_the_key_of_its_reader() -> None:
                           "CREATE OR REPLACE VIEW shop_far AS SELECT 1", "CREATE OR REPLACE VIEW ids AS SELECT 1"):
             status, answer = shop.attempt(statement)
             assert status in (400, 403, 404, 409) and "secret" not in answer, (statement, status, answer)
+        hiding = [shop.attempt(f"WITH {own} AS (SELECT 1) SELECT * FROM shop_far") for own in ("secret", "public")]
+        assert hiding[0] == hiding[1] and hiding[0][0] == 404, hiding
         shop.sql("CREATE VIEW shop_own AS SELECT * FROM ids")
         shop.sql("DROP VIEW shop_own")
 

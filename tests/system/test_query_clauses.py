@@ -1,5 +1,6 @@
 """DISTINCT ON, QUALIFY, GROUP BY ALL, ROLLUP and ASOF JOIN give the rows that PostgreSQL gives."""
 import json
+from urllib.parse import quote
 
 from harness import Server, wait_live
 from test_everyday_sql import COLUMNS, load, orders, same
@@ -40,6 +41,10 @@ TRANSLATED = [
      "QUALIFY r > 1 AND lag(n) OVER (ORDER BY n, name) > 0 AND max(ts) > '2026-01-01' ORDER BY -n, 1",
      "SELECT * FROM (SELECT name, sum(qty) n, rank() OVER (ORDER BY sum(qty)) r FROM o GROUP BY 1) x WHERE r > 1 "
      "ORDER BY -n, 1"),
+    ("SELECT id, row_number() OVER (ORDER BY qty, id) AS qty FROM o QUALIFY qty = 2",
+     "SELECT id, 2 FROM o ORDER BY qty, id LIMIT 1 OFFSET 1"),
+    ("SELECT name, sum(qty) AS qty FROM o GROUP BY 1 QUALIFY rank() OVER (ORDER BY qty) = 1 AND max(qty) > 0",
+     "SELECT name, sum(qty) FROM o GROUP BY 1 ORDER BY 2 LIMIT 1"),
     ("SELECT DISTINCT paid FROM o QUALIFY count(*) OVER (PARTITION BY name) > 1 ORDER BY 1",
      "SELECT DISTINCT paid FROM o ORDER BY 1"),
     ("SELECT 'x', upper(name), countIf(paid), paid, median(qty) + 1 FROM o GROUP BY ALL ORDER BY 2, 4",
@@ -105,6 +110,8 @@ def test_query_clauses_keep_names_types_parameters_and_places():
             ("SELECT cents FROM p QUALIFY rank() OVER (ORDER BY nope) = 1", "nope", "no such column"),
             ("SELECT name, cents FROM p GROUP BY ROLLUP (name)", "cents", "neither in an aggregate nor in GROUP BY"),
             ("SELECT grouping(cents) FROM p GROUP BY ROLLUP (name)", "grouping", "terms of GROUP BY"),
+            ("SELECT name, cents + count(*) FROM p GROUP BY ALL", "cents", "does not group by it"),
+            ("CREATE MATERIALIZED VIEW v AS SELECT name, count(*) FROM p GROUP BY ALL", "ALL", "only for queries"),
             ("SELECT * FROM p GROUP BY ROLLUP (name)", "*", "name the columns"),
             ("SELECT 1 FROM o ASOF JOIN p ON p.name = o.name", "ASOF", "a comparison of times"),
             ("SELECT 1 FROM o ASOF FULL JOIN p ON since < ts", "ASOF", "LEFT JOIN"),
@@ -125,3 +132,17 @@ def test_query_clauses_asof_joins_as_a_flow_does():
         rows = server.sql(f"{query} ORDER BY 1")
         assert len(rows) == 40 and len({cents for _, cents in rows}) > 4
         assert rows == server.sql("SELECT * FROM d ORDER BY 1")
+
+
+def test_query_clauses_of_other_systems_in_views_tails_and_formats():
+    with Server() as server:
+        load(server)
+        server.sql("CREATE MATERIALIZED VIEW v AS SELECT paid, count(*) AS n FROM o WINDOW TUMBLING (SIZE 30 DAYS) "
+                   "GROUP BY paid")
+        wait_live(server, "v")
+        want = server.sql("SELECT paid, count(*), bucket(ts, '30d') FROM o GROUP BY ALL ORDER BY 3, 1")
+        assert len(want) > 4 and server.sql("SELECT * FROM v ORDER BY 3, 1") == want
+        for where, status in (("payload ? 'user' AND id = 3", 200), ("payload ? ?", 400), ("id = ?", 400)):
+            answer = server.request("GET", "/v1/streams/o/events?where=" + quote(where))
+            assert answer[0] == status and (status == 400 or len(json.loads(answer[2])["events"]) == 1), answer
+        assert b"strftime" in server.sql_answer("SELECT to_char(ts, '%Y-%m-%d') FROM o")[2]

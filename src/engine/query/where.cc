@@ -3,6 +3,7 @@
 #include "apply/tables.h"
 #include "base/limits.h"
 #include "sql/tokens.h"
+#include "syntax/parser.h"
 
 #include <algorithm>
 #include <array>
@@ -28,10 +29,19 @@ Status check_shape(std::string_view where) {
         return Error{Errc::too_large, "where has more than " + std::to_string(where_bytes_max) + " bytes"};
     const auto tokens = TRY(sql::tokenize(where));
     if (tokens.front().kind == sql::TokenKind::end) return wrong(tokens.front(), "where is empty");
+    // A ? may be the operator of JSON.
+    const auto parsed = syntax::read_expression(where, syntax::Grammar::weir);
+    const auto is_operator = [&parsed](const sql::Token& token) {
+        return parsed && std::ranges::any_of(parsed.value().tree.exprs, [&](const syntax::Expr& expr) {
+                   return expr.is(syntax::Op::has_member) &&
+                          parsed.value().tokens[expr.token].position == token.position;
+               });
+    };
     int open = 0;
     for (const sql::Token& token : tokens) {
         if (token.kind == sql::TokenKind::bad) return wrong(token, sql::bad_token_reason(token));
-        if (token.kind == sql::TokenKind::parameter) return wrong(token, "where takes no parameters");
+        if (token.kind == sql::TokenKind::parameter && !is_operator(token))
+            return wrong(token, "where takes no parameters");
         if (token.is(";")) return wrong(token, "where is one expression: no ';'");
         if (token.is("(")) ++open;
         if (token.is(")") && --open < 0) return wrong(token, "')' without '('");

@@ -214,6 +214,10 @@ std::string places_of(std::string digits, const NumberLayout& layout) {
 }  // namespace
 
 Result<std::string> time_to_char(std::int64_t ms, std::string_view format) {
+    for (const std::string_view letters : {"%Y", "%y", "%m", "%d", "%H", "%M", "%S", "%F", "%T"})
+        if (format.find(letters) != std::string_view::npos)
+            return Error{Errc::invalid_argument, "to_char() takes a format such as 'YYYY-MM-DD'; for " +
+                                                     std::string(letters) + ", write strftime(format, time)"};
     std::string out;
     bool is_padded = true;
     std::optional<TimeNumber> number;  // of the piece before

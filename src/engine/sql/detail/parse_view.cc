@@ -37,7 +37,11 @@ class ViewParser {
         } while (cursor_.accept_op(","));
         if (!cursor_.sees({"FROM"})) return cursor_.unexpected({"FROM", "','"});
         cursor_.advance();
+        const std::size_t source = cursor_.at();
         TRY(parse_source(cursor_, view_));
+        // With ksqlDB's WINDOW clause, GROUP BY leaves the window out.
+        for (std::size_t i = source + 1; i < cursor_.at(); ++i)
+            implies_window_ = implies_window_ || (cursor_.token(i).is_word("WINDOW") && cursor_.token(i + 2).is("("));
         if (cursor_.accept({"WHERE"})) {
             const TokenSpan where = TRY(cursor_.tree("the condition after WHERE"))->span;
             view_.where_sql = cursor_.text(where);
@@ -47,6 +51,7 @@ class ViewParser {
         TRY(trailing());
         TRY(check_sessions());
         TRY(resolve_items());
+        TRY(show_implied_window());
         TRY(resolve_expressions());
         TRY(cursor_.settle_semantics(view_.semantics));
         if (const std::string_view feature = third_feature(view_);
@@ -118,16 +123,51 @@ class ViewParser {
         }
         const Token& where = cursor_.peek();
         TRY(cursor_.expect({"GROUP", "BY"}));
+        if (means_all_items())
+            return cursor_.unsupported(
+                cursor_.peek(),
+                "GROUP BY ALL is only for queries: in a materialized view, list the terms or their numbers");
         do {
             TRY(group_term());
         } while (cursor_.accept_op(","));
         const bool windowed =
             std::ranges::any_of(view_.keys, [](const ViewKey& key) { return key.kind != ViewKey::Kind::expression; });
-        if (has_window() && !windowed) {
+        implies_window_ = implies_window_ && has_window() && !windowed;
+        if (implies_window_) {
+            ViewKey key;
+            key.kind = ViewKey::Kind::window_start;
+            key.name = key.sql = "window_start";
+            view_.keys.insert(view_.keys.begin(), std::move(key));
+            key_texts_.insert(key_texts_.begin(), Cursor(TRY(tokenize("window_start"))).key({0, 1}));
+        } else if (has_window() && !windowed) {
             return cursor_.error(
                 where, "GROUP BY must contain window_start or window_end; for totals over all time, read FROM " +
                            quoted_if_needed(view_.stream) + " without a window");
         }
+        return {};
+    }
+
+    // A stored view may have a column of that name.
+    bool means_all_items() const {
+        const auto is_all = [this](const Item& item) { return cursor_.token(item.span.first).is_word("ALL"); };
+        const auto is_stored = [](const Token& token) { return token.is_word("SEMANTICS"); };
+        return cursor_.sees({"ALL"}) && !cursor_.peek(1).is(",") && std::ranges::none_of(items_, is_all) &&
+               std::ranges::none_of(cursor_.tokens(), is_stored);
+    }
+
+    // Without a bound among the columns, nothing would tell the rows of a group apart.
+    Status show_implied_window() {
+        const auto is_bound = [this](const ViewItem& item) {
+            return same_word(item.name, "window_start") ||
+                   (!item.is_aggregate && item.computed_sql.empty() &&
+                    view_.keys[static_cast<std::size_t>(item.key)].kind != ViewKey::Kind::expression);
+        };
+        if (!implies_window_ || std::ranges::any_of(view_.items, is_bound)) return {};
+        if (view_.items.size() == limits::columns_max)
+            return cursor_.error(cursor_.peek(), "a view has at most 200 columns");
+        ViewItem& start = view_.items.emplace_back();
+        start.name = "window_start";
+        start.key = 0;
         return {};
     }
 
@@ -381,6 +421,7 @@ class ViewParser {
     std::vector<std::string> key_texts_;                            // Cursor::key of each of view_.keys
     std::vector<std::pair<std::string, std::string>> joined_keys_;  // of those like p.kind: that, and the key of kind
     const syntax::Expr* having_ = nullptr;
+    bool implies_window_ = false;
     const Token* semantics_ = nullptr;  // the word, where it is said
     const Token* emit_ = nullptr;       // the same
 };

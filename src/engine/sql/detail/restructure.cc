@@ -60,7 +60,7 @@ class Step {
         if (asof != from_.tables.end())
             TRY(asof_join(**asof));
         else if (select_.groups_by_all)
-            group_by_all();
+            TRY(group_by_all());
         else if (select_.has_rollup || std::ranges::any_of(select_.group_by, is_rollup_call))
             TRY(rollup());
         else
@@ -112,6 +112,20 @@ class Step {
             return true;
         });
         copy(expr.span, std::move(edits));
+    }
+    // QUALIFY reads results, so there the alias of an aggregate or a window function hides a column, wherever such a
+    // call can stand.
+    void expand_results(const Expr& expr, bool is_in_window, bool is_in_aggregate, std::vector<Edit>& edits) const {
+        if (const syntax::Item* item = aliased(expr)) {
+            const bool has_window = contains(*item->value, [](const Expr& part) { return part.over != nullptr; });
+            const bool hides =
+                !is_in_aggregate && (has_window ? !is_in_window : contains(*item->value, is_aggregate_call));
+            if (hides || from_.find(*item->alias) == nullptr)
+                edits.push_back(replacing(tree_, expr.span, "(" + std::string(tree_.text(item->span)) + ")"));
+        }
+        for (const Expr* part : parts_of(expr))
+            expand_results(*part, is_in_window || expr.over != nullptr, is_in_aggregate || is_aggregate_call(expr),
+                           edits);
     }
     // WITH names the columns of a subquery by their places, so its items can stay as they are.
     void open_rows(std::size_t columns) {
@@ -253,7 +267,24 @@ class Step {
 
     // GROUP BY ALL: the numbers of the items that read a row and no group.
 
-    void group_by_all() {
+    // nullptr: all columns outside of aggregates are in `keys`.
+    const Expr* ungrouped_column(const Expr& expr, const std::vector<const Expr*>& keys) const {
+        const Expr* found = nullptr;
+        walk(expr, [&](const Expr& part) {
+            if (is_aggregate_call(part) || part.is_call("grouping") ||
+                std::ranges::any_of(keys, [&](const Expr* key) { return is_same(*key, part); }))
+                return false;
+            const Token& first = tree_.tokens[part.token];
+            if (found == nullptr && part.kind == syntax::Kind::column && !first.is_word("true") &&
+                !first.is_word("false"))
+                found = &part;
+            return true;
+        });
+        return found;
+    }
+
+    Status group_by_all() {
+        std::vector<const Expr*> keys, others;
         origin_ = select_.where_end;
         std::string numbers;
         std::size_t place = 0;
@@ -266,14 +297,23 @@ class Step {
             };
             const bool is_key =
                 item.value == nullptr || (contains(*item.value, reads_row) && !contains(*item.value, reads_group));
+            if (item.value != nullptr) (is_key ? keys : others).push_back(&item.value->bare());
             for (std::size_t left = from_.names_of(tree_, item).size(); left > 0; --left) {
                 ++place;
                 if (is_key) numbers += (numbers.empty() ? " GROUP BY " : ", ") + std::to_string(place);
             }
         }
+        const bool has_star = keys.size() + others.size() < select_.items.size();
+        for (const Expr* other : others)
+            if (const Expr* column = has_star ? nullptr : ungrouped_column(*other, keys))
+                return tree_.error(
+                    column->token,
+                    "'" + std::string(tree_.text(column->span)) +
+                        "' is in no aggregate, and GROUP BY ALL does not group by it: select it by itself too");
         copy({span_.first, select_.where_end});
         write(numbers);
         copy({numbers.empty() ? select_.group_end : select_.where_end + 3, span_.last});
+        return {};
     }
 
     // ROLLUP: one SELECT for each set of keys gives the keys, the aggregates and grouping(). The rest reads their
@@ -461,7 +501,9 @@ class Step {
         }
         write(select_.qualify == nullptr ? ", 1" : ", CASE WHEN");
         if (select_.qualify != nullptr) {
-            copy_without_aliases(*select_.qualify);
+            std::vector<Edit> edits;
+            expand_results(*select_.qualify, false, false, edits);
+            copy(select_.qualify->span, std::move(edits));
             write(" THEN 1 END");
         }
         copy({select_.items_end, select_.qualify == nullptr ? select_.span.last : select_.qualify->span.first - 1});

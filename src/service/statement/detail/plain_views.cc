@@ -115,10 +115,14 @@ Status ExpandedQuery::write(const std::string& text) {
     if (has_with) at += tokens[at + 1].is_word("recursive") ? 2 : 1;
     // In SQLite the parts of one WITH all see each other.
     for (const std::string& own : has_with ? names_of_with(tokens, at) : std::vector<std::string>()) {
-        for (const Part& part : parts_)
-            if (has_same_name(part.reads, own))
-                return Error{Errc::invalid_argument, "WITH " + own + " hides a table that view " + part.reached_by +
-                                                         " reads; give it another name"};
+        for (const Part& part : parts_) {
+            if (!has_same_name(part.reads, own)) continue;
+            // A key that does not see the view must learn neither that it exists nor what it reads.
+            if (!TRY(sees_view(*run_, part.reached_by)))
+                return Error{Errc::not_found, "no such table: " + part.reached_by};
+            return Error{Errc::invalid_argument, "WITH " + own + " hides a table that view " + part.reached_by +
+                                                     " reads; give it another name"};
+        }
     }
     added_at_ = tokens[at].position;
     text_ = text.substr(0, added_at_) + (has_with ? " " : " WITH ");
