@@ -47,7 +47,8 @@ def test_types_decide_conversions_and_doubts_warn() -> None:
             ("x = ANY (ARRAY[1, 10])", 1), ("x <> ALL (SELECT 10)", 0), ("j->>'user' = ANY ('{41, \"42\"}')", 1),
             ("'b' = ANY (j->'tags')", 1), ("j ? 'ok' AND j->'tags' ? 'b' AND NOT j ? 'b'", 1),
             ("j @> '{\"tags\": [\"b\"], \"user\": 42.0}'", 1), ("j @> '{\"tags\": \"b\"}'", 0),
-            ("'[\"a\"]' <@ (j->'tags')", 1), ("j.user + 1", 43),
+            ("'[\"a\"]' <@ (j->'tags')", 1), ("j.user + 1", 43), ("'n=' || coalesce(9, 0.0)", "n=9"),
+            ("(sum(least(x, 3)) + 2) / 2", 2.5),
             ("(SELECT array_agg(column1 ORDER BY column2 DESC) FROM (VALUES ('a', 1), (NULL, 3), ('c', 2)))",
              '[null,"c","a"]'),
             ("(SELECT count(DISTINCT (column1, column2)) FROM (VALUES (1, '2'), (1, 2), (1, 2), (1, NULL)))", 3),
@@ -65,6 +66,10 @@ def test_types_decide_conversions_and_doubts_warn() -> None:
         assert [column["type"] for column in answer["columns"]] == [
             "BOOLEAN", "INTEGER", "INTERVAL", "TEXT", "TIME", "REAL", "TEXT", "JSON", "TEXT", ""]
         assert json.dumps(answer["rows"][0][:3]) == "[true, 1, 345600000]"
+        answer = answer_of(server, "SELECT count(*), date(a), coalesce(date(a), 'none') FROM s "
+                                   "UNION ALL SELECT avg(x), 'total', '' FROM s")
+        assert [column["type"] for column in answer["columns"]] == ["INTEGER", "TEXT", "TEXT"]
+        assert json.dumps([row[0] for row in answer["rows"]]) == "[1, 10.0]"
 
 
 def test_types_pass_through_subqueries_views_and_streams() -> None:
@@ -147,6 +152,11 @@ def test_types_bare_names_read_members() -> None:
             ("SELECT w.user->>'id' FROM web w ORDER BY duration_ms", [[8], [7]]),
             ("SELECT user.id FROM (SELECT * FROM web) WHERE ok", [[7]]),
             ("SELECT a.user.id, b.user.id FROM web a JOIN web b ON a.duration_ms > b.duration_ms", [[7, 8]]),
+            ("SELECT duration_ms / 1000 AS duration_ms FROM web WHERE duration_ms > 1000", [[1]]),
+            ("SELECT duration_ms / 9000 AS duration_ms, count(*) FROM web GROUP BY duration_ms", [[0, 2]]),
+            ("SELECT user.id AS user, count(*) FROM web WHERE user.id > 0 GROUP BY user.id", [[7, 1], [8, 1]]),
+            ("SELECT json_object('ok', ok, 'u', user) FROM web WHERE NOT ok", [['{"ok":false,"u":{"id":8}}']]),
+            ("SELECT array_agg(user) FROM web WHERE duration_ms = ANY ('[900]')", [['[{"id":8}]']]),
             ("SELECT 5 AS duration_ms FROM web WHERE duration_ms > 6", []),
         ]:
             answer = answer_of(server, text)
@@ -171,3 +181,25 @@ def test_types_bare_names_read_members() -> None:
         assert json.dumps(events_of(server, "slow")[1]) == json.dumps(
             {"id": 7, "user": events[0]["user"], "ok": True, "big": str(2**70)})
         assert server.sql("SELECT * FROM v ORDER BY 1") == [[0, 900, 9], [1, 3000, 8]]
+
+
+def test_types_early_views_compute_over_aggregates_as_version_0_2_did() -> None:
+    forms = ["{} / 2", "100.0 * {} / count(*)", "{} > '5'", "{} = 9", "coalesce({}, 0)", "{} || ''", "{} + 1",
+             "least({}, 3.5) / 2"]
+    released = {"sum(n)": [4, 300.0, 1, 1, 9, "9", 10, 1.75], "count(*)": [1, 100.0, 0, 0, 3, "3", 4, 1],
+                "max(coalesce(n, 0))": [3, 200.0, 0, 0, 6, "6", 7, 1.75]}
+    items = ", ".join(f"{form.format(value)} AS c{i}_{j}" for i, value in enumerate(released)
+                      for j, form in enumerate(forms))
+    with Server() as server:
+        server.sql("CREATE STREAM t (k TEXT, n INTEGER, j JSON) PARTITIONS 1")
+        server.sql(f"CREATE MATERIALIZED VIEW v AS SELECT {items} FROM t SEMANTICS 3")
+        for semantics in 1, 2, 3:
+            server.sql(f"CREATE MATERIALIZED VIEW h{semantics} AS SELECT k FROM TUMBLE(t, 36500d) GROUP BY "
+                       f"window_start, k HAVING sum(coalesce(n, 0)) > 0 AND max(j->>'v') > 8 SEMANTICS {semantics}")
+        for name in "v", "h1", "h2", "h3":
+            wait_live(server, name)
+        rows = [("9", 1, "10"), ("a", 2, 9), ("B", 6, "7")]
+        send(server, "t", *({"k": k, "n": n, "j": {"v": v}} for k, n, v in rows))
+        assert json.dumps(server.sql("SELECT * FROM v")) == json.dumps([sum(released.values(), [])])
+        assert ["".join(k for k, in server.sql(f"SELECT k FROM h{i} ORDER BY k")) for i in (1, 2, 3)] == [
+            "9Ba", "9a", "9a"]

@@ -246,8 +246,8 @@ Result<std::vector<sql::FlowItem>> without_stars(const std::vector<sql::FlowItem
 }
 
 // The column for an item of the SELECT. `plain`: the column of the row that it is, or -1.
-record::Column column_for(const std::string& name, const sql::Placed& bound, int plain, const sql::JoinedRow& row,
-                          const sql::FlowQuery& query) {
+record::Column item_column(const std::string& name, const sql::Placed& bound, int plain, const sql::JoinedRow& row,
+                           const sql::FlowQuery& query) {
     record::Column column = sql::member_column(name, std::nullopt);
     if (plain >= 0) {
         types::set_type(column, types::type_of(row.schema().columns[static_cast<std::size_t>(plain)]));
@@ -293,7 +293,7 @@ Status settle_columns(sql::CreateStream& statement, const record::Schema& source
         // An undeclared stream's event may have another time than its column says.
         if (plain >= 0 && plain == source.event_time && !source.lenient && schema.event_time < 0)
             schema.event_time = static_cast<int>(schema.columns.size());
-        schema.columns.push_back(column_for(item.name, bound, plain, row, query));
+        schema.columns.push_back(item_column(item.name, bound, plain, row, query));
     }
     if (!statement.is_table) return {};
     for (const sql::Placed& key : std::exchange(query.primary_key, {})) {

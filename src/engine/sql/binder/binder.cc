@@ -28,12 +28,24 @@ using syntax::Table;
 constexpr std::size_t tables_max = 500;    // mentions; SQLite joins 64 in one SELECT
 constexpr std::size_t outputs_max = 4096;  // SQLite allows 2000 columns of a result
 
+// Also by another database's name.
+const types::Function* function_called(std::string_view name, std::size_t arguments) {
+    const types::Alias* alias = types::find_alias(name, arguments);
+    return types::find_function(alias == nullptr ? name : alias->form.substr(0, alias->form.find('(')), arguments);
+}
+
 bool is_aggregate(const Expr& call) {
     if (call.kind != Kind::call || call.over != nullptr) return false;
-    const types::Alias* alias = types::find_alias(call.text, call.args.size());
-    const std::string_view name = alias == nullptr ? call.text : alias->form.substr(0, alias->form.find('('));
-    const types::Function* function = types::find_function(name, call.args.size());
+    const types::Function* function = function_called(call.text, call.args.size());
     return call.is_within_group || (function != nullptr && function->kind == types::Kind::aggregate);
+}
+
+// Whether an operand is wanted as JSON, and not as the number or text that it holds.
+bool takes_json(const Node& node, std::size_t index) {
+    if (node.kind != Kind::call)
+        return index == 0 && (is_member(node) || node.is(Op::has_member) || node.is(Op::contains));
+    const types::Function* function = function_called(node.text, node.args.size());
+    return function != nullptr && function->parameters.at(index) == types::Takes::json_value;
 }
 
 bool has_aggregate(const Expr& expr) {
@@ -83,6 +95,7 @@ class Binder {
         Placed printed = TRY(typed_.print(*all));
         out_.sql = std::move(printed.sql);
         out_.positions = std::move(printed.places);
+        out_.positions.emplace_back(out_.sql.size(), tree_.end(whole.span));
         out_.warnings = typed_.warnings();
         if (whole.span.first == 0) out_.column_types = std::move(shown_);
         return std::move(out_);
@@ -94,6 +107,7 @@ class Binder {
         if (role == Role::distinct && value->kind == Kind::row) make_one_value(typed_, *value);
         convert(*value, scope);
         if (role == Role::condition && !typed_.is_early()) convert_condition(typed_, *value);
+        promote(typed_, *value);
         if (role == Role::member && value->is(Op::member_value)) {
             TypedTree::replace(*value, *typed_.formed("$1 -> $2", *value, value->args));
             value->type = of::json | of::computed;
@@ -174,12 +188,14 @@ class Binder {
         }
         if (written.query != nullptr) subquery(node, scope);
         if (written.filter != nullptr || written.over != nullptr) tail(node, scope);
-        const bool reads_document = is_member(node) || node.is(Op::has_member) || node.is(Op::contains);
-        if (Node* left = reads_document ? node.args[0] : nullptr;
-            left != nullptr && left->written == nullptr && is_member(*left))
-            TypedTree::replace(*left, *typed_.formed("$1 -> $2", *left, left->args));  // a member, by its bare name
+        for (std::size_t i = 0; i < node.args.size(); ++i) {
+            Node& operand = *node.args[i];  // a member, by its bare name
+            if (operand.written == nullptr && is_member(operand) && takes_json(node, i))
+                TypedTree::replace(operand, *typed_.formed("$1 -> $2", operand, operand.args));
+        }
         if (node.kind != Kind::column) return;
         const std::optional<Member> member = resolve(typed_, scope, node, reads_members_);
+        if (member) member_names_.push_back(member->name.substr(0, member->name.find('.')));
         if (member && !member->stream.empty() && std::ranges::count(out_.members, *member) == 0)
             out_.members.push_back(*member);
     }
@@ -335,7 +351,7 @@ class Binder {
             for (Outputs& branch : branches) {
                 if (c >= branch.values.size()) continue;
                 Node* value = branch.values[c];
-                if (value != nullptr && branches.size() > 1) convert_branch(typed_, *value, common, has_real);
+                if (value != nullptr && branches.size() > 1) convert_branch(typed_, *value, common);
                 const TypeSet own = value != nullptr ? value->type : branch.columns[c].type;
                 if (first.is_null() || (first.is(of::literal) && own.is(of::stamp))) first = own;  // 'total', then ts
                 type = type | own;
@@ -343,9 +359,15 @@ class Binder {
             const bool stays_stored =
                 !first.has(of::computed) && ((first.is(of::boolean) && type.is(of::boolean)) ||
                                              (first.is(of::json) && type.is(of::json | of::literal)));
+            if (has_real && type.has(of::integer | of::boolean)) type = type | of::promoted | of::wide;
             all.columns[c].type = stays_stored ? first : common_type(type);
             // A stored column of the first SELECT says how the others are shown.
-            const bool first_counts = first.is(of::stamp) || !first.has(of::computed);
+            const Node* top = all.values[c];
+            const bool is_named =
+                top != nullptr && (top->kind == Kind::column ||
+                                   top->calls({"count", "length", "epoch_ms", "avg", "rfc3339", "min", "max"}));
+            const bool first_counts =
+                first.is(of::stamp | of::date) || !first.has(of::computed) || (is_named && !top->type.is_null());
             shown_.push_back(shown_type(name_of(first_counts && !first.is_null() ? first : all.columns[c].type)));
         }
         return all;
@@ -364,18 +386,28 @@ class Binder {
         for (const Table* table : tables)
             join(*table, source(*table, scope, owner), scope);
         Outputs outputs;
-        std::vector<Scope::Alias> aliases;
+        // In `ms / 1000 AS ms`, the alias hides the member only where an aggregate's alias would, and in GROUP BY.
+        std::vector<Scope::Alias> aliases, for_groups;
         for (const syntax::Item& each : one.items) {
+            const std::size_t known = member_names_.size();
             if (each.value == nullptr) star(each, scope, owner, outputs);
             if (each.value != nullptr) item(each, scope, owner, outputs);
-            if (each.alias) aliases.push_back({*each.alias, outputs.columns.back().type, has_aggregate(*each.value)});
+            if (!each.alias) continue;
+            const auto is_alias = [&each](const std::string& name) { return same_word(name, *each.alias); };
+            for_groups.push_back({*each.alias, outputs.columns.back().type, has_aggregate(*each.value)});
+            aliases.push_back(for_groups.back());
+            if (std::ranges::any_of(std::span(member_names_).subspan(known), is_alias))
+                aliases.back().is_aggregate = true;
         }
-        scope.aliases = std::move(aliases);
+        scope.aliases = aliases;
         scope.sees_aggregates = false;
         conditions(one.from, scope, owner);
         condition(one.where, scope, owner);
-        for (const Expr* term : one.group_by)
+        for (const Expr* term : one.group_by) {
+            scope.aliases = term->bare().kind == Kind::column ? for_groups : aliases;
             group_term(*term, one, scope, owner);
+        }
+        scope.aliases = std::move(aliases);
         scope.sees_aggregates = true;
         condition(one.having, scope, owner);
         for (const syntax::Window* named : one.windows)
@@ -563,8 +595,9 @@ class Binder {
     const FindShape* const find_;  // null: it binds an expression
     bool reads_members_ = find_ != nullptr;
     bool converts_ = true;
-    std::vector<CommonSource> commons_;  // of the WITHs around the present query, the innermost last
-    std::deque<Expr> calls_;             // for functions in FROM
+    std::vector<CommonSource> commons_;      // of the WITHs around the present query, the innermost last
+    std::deque<Expr> calls_;                 // for functions in FROM
+    std::vector<std::string> member_names_;  // the first part of each bare name that was read as a member
     std::size_t mentions_ = 0;
     std::vector<std::string> shown_;
     RewrittenQuery out_;

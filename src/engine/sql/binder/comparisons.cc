@@ -154,6 +154,10 @@ class Comparisons {
             const bool is_text = type.is_text() || type.is(of::literal);
             if (type.is_json() && column.is_number()) convert(value, "weir_json_number($1)");
             if (type.is_json() && column.is_text() && column.has(of::computed)) convert(value, "CAST($1 AS TEXT)");
+            if (type.is_json() && column.is_json() && node.written == nullptr) {  // = ANY of a JSON array
+                convert(value, "weir_json_order($1)");
+                forms[c] = "weir_json_order($1)";
+            }
             if (has_affinity(value)) continue;
             if (is_text && column.is_number()) convert(value, "weir_json_order($1)");
             if (is_text && column.is_json()) forms[c] = "CAST($1 AS TEXT)";

@@ -199,9 +199,8 @@ class Conversions {
     void branches(const Nodes& values, bool is_chosen) {
         if (!typed_.is_early() && is_chosen) {
             const TypeSet all = common_type(values);
-            const bool has_real = std::ranges::any_of(values, [](const Node* one) { return one->type.is(of::real); });
             for (Node* value : values)
-                convert_branch(typed_, *value, all, has_real);
+                convert_branch(typed_, *value, all);
         }
         if (std::ranges::none_of(values, [](const Node* value) { return value->type.is_pure_time(); })) return;
         bool has_text = false;
@@ -271,6 +270,7 @@ class Conversions {
 
     void arithmetic(const Node& node, const Nodes& operands) {
         for (Node* operand : operands) {
+            if (node.is(Op::divide)) promote(typed_, *operand);
             if (operand->is(Op::concat) && operand->parentheses == 0 && !node.is(Op::negate))
                 typed_.warn("|| is computed before + - * and /; write (a * 100) || '%'");
             if (operand->type.is(of::clock))
@@ -368,15 +368,17 @@ void convert_sort_key(TypedTree& typed, Node& key) {
     if (key.type.is_json()) typed.apply(key, "weir_json_order($1)", of::any);
 }
 
-void convert_branch(TypedTree& typed, Node& branch, TypeSet all, bool has_real) {
+void promote(TypedTree& typed, Node& number) {
+    if (number.type.has(of::promoted) && number.type.is(of::number | of::boolean))
+        typed.apply(number, "weir_decimal($1)", of::real | of::computed | (number.type & of::wide));
+}
+
+void convert_branch(TypedTree& typed, Node& branch, TypeSet all) {
     const TypeSet type = branch.type;
     if (all.is_time() && (type.is(of::date) || (branch.kind == Kind::string && record::parse_time(branch.text))))
         typed.apply(branch, "weir_timestamp($1)", of::timestamp);
     if (const auto clock = all.is(of::clock) && branch.kind == Kind::string ? padded_clock(branch.text) : std::nullopt)
         TypedTree::replace(branch, *typed.leaf(Kind::string, branch, *clock));
-    if (all.is(of::number | of::boolean) && has_real && type.has(of::integer | of::boolean))
-        typed.apply(branch, "weir_decimal($1)",
-                    of::real | of::computed | (constant_of(branch).value_or(0x1p53) < 0x1p53 ? TypeSet{} : of::wide));
 }
 
 // now() - 3600 is 3.6 seconds ago. Multiples of five seconds are taken to be meant, except 100 * 86400.

@@ -9,8 +9,8 @@
 //   a part of JSON  a BOOLEAN, JSON, a time      true or false; the document itself; a string
 //   a sort key    JSON                           text that says a number is that number
 //   a term        a date beside a number         days
-//   a branch      an INTEGER beside a REAL       a REAL
-//                 a date beside a time           a time; beside other text, the time becomes text
+//   a quotient      INTEGER and REAL branches      a REAL
+//   a branch        a date beside a time           a time; beside other text, the time becomes text
 #pragma once
 
 #include "sql/binder/typed_tree.h"
@@ -25,8 +25,10 @@ void convert_operands(TypedTree& typed, Node& root, std::string_view event_order
 // For expressions that have their types:
 void convert_condition(TypedTree& typed, Node& condition);
 void convert_sort_key(TypedTree& typed, Node& key);
-// `all`: the common type of all branches. `has_real`: one of them is always a REAL.
-void convert_branch(TypedTree& typed, Node& branch, TypeSet all, bool has_real);
+// `all`: the common type of all branches.
+void convert_branch(TypedTree& typed, Node& branch, TypeSet all);
+// Makes a REAL of what chose among INTEGERs and REALs.
+void promote(TypedTree& typed, Node& number);
 // Warns if a constant number of milliseconds looks as if seconds or days were meant.
 void check_milliseconds(TypedTree& typed, Node& number, std::string_view what);
 

@@ -165,7 +165,8 @@ TypeSet infer(const TypedTree& typed, Node& node) {
         marks = marks | of::spelled;
     if (typed.is_early()) return early::type_of(typed, node) | marks;
     if (node.kind == Kind::collate || node.is(Op::unary_plus)) return node.args[0]->type;
-    const TypeSet type = present_type(typed, node);
+    TypeSet type = present_type(typed, node);
+    if (type.has(of::integer) && type.has(of::real)) type = type | (below & (of::promoted | of::wide));
     return type | marks | (keeps_stored_form(node) && !type.has(of::text) ? TypeSet{} : of::computed);
 }
 
@@ -192,6 +193,10 @@ TypeSet common_type(const Nodes& values) {
     TypeSet all;
     for (const Node* value : values)
         if (value->kind != Kind::string) all = all | value->type;
+    const bool has_real = std::ranges::any_of(values, [](const Node* value) { return value->type.is(of::real); });
+    for (const Node* value : values)
+        if (has_real && value->type.has(of::integer | of::boolean))
+            all = all | of::promoted | (constant_of(*value).value_or(0x1p53) < 0x1p53 ? TypeSet{} : of::wide);
     const TypeSet others = all;
     for (const Node* value : values) {
         if (value->kind != Kind::string) continue;

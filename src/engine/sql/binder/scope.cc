@@ -90,7 +90,8 @@ class Resolver {
             for (const Source& source : scope->sources)
                 if (const Column* column = source.find(name)) return column->type;
             for (const Scope::Alias& alias : scope->aliases)
-                if (same_word(alias.name, name) && (scope->sees_aggregates || !alias.is_aggregate)) return alias.type;
+                if (path_.size() == 1 && same_word(alias.name, name) && (scope->sees_aggregates || !alias.is_aggregate))
+                    return alias.type;
         }
         return std::nullopt;
     }

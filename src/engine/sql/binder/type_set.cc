@@ -68,6 +68,7 @@ std::string_view name_of(TypeSet set) {
     if (set.is_number() || set.is(of::instant)) return some_number;
     if (set.is_text()) return either("TEXT", some_text);
     if (set.is(of::clock)) return "TIME";
+    if (set.is(of::date | of::clock | of::text | of::moment | of::literal) && !set.is(of::literal)) return some_text;
     return set.is(of::blob) ? "BLOB" : "";
 }
 

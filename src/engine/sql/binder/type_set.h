@@ -61,6 +61,8 @@ inline constexpr TypeSet scaled{1U << 20};    // an interval in another unit: (b
 inline constexpr TypeSet spelled{1U << 21};   // made from a value in which true had become 1
 inline constexpr TypeSet local{1U << 22};     // made from what a local clock shows
 inline constexpr TypeSet wide{1U << 23};      // a REAL that may be an integer which no REAL holds
+// INTEGER and REAL branches. Each value stays as it is, until it is divided or stored.
+inline constexpr TypeSet promoted{1U << 24};
 
 inline constexpr TypeSet number = integer | real;
 inline constexpr TypeSet timestamp = stamp | timely;
