@@ -1,1 +1,1 @@
-var e=t=>t.replace(/(\s+(SEMANTICS \d+|LENIENT))+\s*$/,"");export{e as a};
+var e=t=>t.replace(/(\s+(SEMANTICS \d+( PRINTED \(('[^']*'|[ ,]|AS)*\))?|LENIENT))+\s*$/,"");export{e as a};

@@ -239,7 +239,7 @@ struct ChangeConnector {
     std::int64_t every_ms = 0;  // 0: not said
     enum class From : std::uint8_t { unsaid, beginning, now, time } from = From::unsaid;
     std::int64_t from_ms = 0;
-    bool follows = false;  // a source reads what is appended to its files
+    bool follows = false;                                            // a source reads what is appended to its files
     bool overwrites = false, stops_on_error = false, skips = false;  // OVERWRITE, ON ERROR STOP, SKIP
 };
 

@@ -80,7 +80,7 @@ struct Parameters {
     // From 0. `value` for an argument too many.
     constexpr Takes at(std::size_t index) const {
         if (index < count) return takes[index];
-        return repeated == 0 ? Takes::value : takes[count - repeated + (index - count) % repeated];
+        return repeated == 0 ? Takes::value : takes[(count - repeated + (index - count) % repeated) % takes.size()];
     }
 };
 

@@ -116,7 +116,8 @@ class Comparisons {
     // ts - '2015-05-18' is the time between them, and not ts less 2015.
     void sum(const Node& node) {
         const std::vector<Term> terms = terms_of(node);
-        for (const Term& term : has_time(terms) ? terms : std::vector<Term>())
+        if (!has_time(terms)) return;
+        for (const Term& term : terms)
             if (Node& value = bare(*term.value); is_string(&value) || value.type.is_mixed_time()) to_time(value);
     }
 
