@@ -80,8 +80,9 @@ def test_connectors_computed_numbers_stay_numbers() -> None:
     with PostgresTarget() as postgres, Folder() as files, \
             Server(env=settings(None, pg=postgres.url, out=files.url)) as server:
         server.sql("CREATE STREAM s (price INTEGER, quantity INTEGER, ts TIMESTAMP, EVENT TIME ts) PARTITIONS 1")
-        server.sql("CREATE MATERIALIZED VIEW v AS SELECT window_start, sum(price * quantity) AS revenue "
-                   "FROM TUMBLE(s, 1d) GROUP BY window_start EMIT FINAL")
+        for view, semantics in ("v", " SEMANTICS 3"), ("typed", ""):  # the first does not know its column's type
+            server.sql(f"CREATE MATERIALIZED VIEW {view} AS SELECT window_start, sum(price * quantity) AS revenue "
+                       "FROM TUMBLE(s, 1d) GROUP BY window_start EMIT FINAL" + semantics)
 
         def send(day: int, price: int | None) -> None:
             server.post("s", json.dumps({"ts": f"2020-01-0{day}", "price": price, "quantity": 1}))
@@ -99,6 +100,10 @@ def test_connectors_computed_numbers_stay_numbers() -> None:
         becomes(lambda: state_of(server, "c", "written, refused"), [2, 1], "a double would round it")
         with open(files.path + "/lake/metadata/v1.metadata.json") as metadata:
             assert json.load(metadata)["schemas"][0]["fields"][1]["type"] == "double"
+        server.sql("CREATE SINK d FROM typed INTO out('typed') FORMAT ICEBERG EVERY 10ms")
+        becomes(lambda: state_of(server, "d", "written, refused"), [3, 0], "an INTEGER")
+        with open(files.path + "/typed/metadata/v1.metadata.json") as metadata:
+            assert json.load(metadata)["schemas"][0]["fields"][1]["type"] == "long"
 
 
 def test_connectors_write_tables_and_derived_streams():

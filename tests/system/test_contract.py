@@ -270,7 +270,7 @@ def test_contract_checks_run_in_their_order_and_the_first_failure_is_the_reason(
         server.sql("CREATE STREAM s (id TEXT, n INTEGER CHECK (n >= 0), m INTEGER NOT NULL, ts TIMESTAMP, EVENT TIME ts, DEDUP KEY (id) WITHIN 1h)")
         status, answer = server.post("s", ndjson(line for _, line in cases))
         assert status == 400 and reasons_of(answer) == [(i, reason) for i, (reason, _) in enumerate(cases)], reasons_of(answer)
-        assert next(e for e in answer["errors"] if e["index"] == 14)["message"].endswith("it could be a date or a number of seconds; declare the column with FORMAT")
+        assert next(e for e in answer["errors"] if e["index"] == 14)["message"].endswith("it could be a date or a number of seconds; declare the column with FORMAT '%Y%m%d'")
         for round in (1, 2):
             rows = server.sql("SELECT id, partition, offset, reason, column_name, length(message) > 0, raw, content_type FROM s_dead_letters ORDER BY id")
             assert len(rows) == round * len(cases), len(rows)
