@@ -241,7 +241,7 @@ def test_sink_refusals_of_files_come_after_the_rows_before_them():
     with Folder() as files, Server(env=settings(None, out=files.url)) as server:
         server.sql("CREATE STREAM s (n INTEGER, ts TIMESTAMP, EVENT TIME ts) PARTITIONS 1")
         server.sql("CREATE MATERIALIZED VIEW v AS SELECT window_start, sum(n * 1) AS n FROM TUMBLE(s, 1d) "
-                   "GROUP BY window_start EMIT FINAL")
+                   "GROUP BY window_start EMIT FINAL SEMANTICS 3")  # its sum has no type, and becomes a double
         server.post("s", "\n".join(json.dumps({"ts": f"2020-01-0{day + 1}", "n": n})
                                    for day, n in enumerate([1, 2**53 + 1, 3, 4])))
         server.sql("CREATE SINK k FROM v INTO out('lake') FORMAT ICEBERG EVERY 10ms ON ERROR STOP")

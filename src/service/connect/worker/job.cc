@@ -137,7 +137,7 @@ Status Job::refuse(Refusal refusal) {
     }
     has_new_refusals_ = true;
     // Before the position moves past it, unless there are so many that the log would suffer.
-    if (clock.monotonic_us() < next_refusals_us_) return {};
+    if (refusals_.size() == refusals_kept && clock.monotonic_us() < next_refusals_us_) return {};
     next_refusals_us_ = clock.monotonic_us() + report_every_us / 10;
     has_new_refusals_ = false;
     return save(errors_part, encode_refusals(refusals_));
