@@ -544,7 +544,7 @@ TEST_CASE("A dry run makes no stream, keeps no answer, and stores nothing of any
     for (const char* query : {"dry_run=yes", "dry_run", "dry_run=", "dryrun=true", "dry-run=1", "DRY_RUN=true",
                               "dry_run=true&dry_run=false", "dry%5Frun=maybe"})
         f(std::string("clicks?") + query, json, "{}", 400, "dry_run=true exactly once");
-    CHECK(dry.size() == 4);
+    CHECK(dry.size() == 5);
     f("clicks?dry_run=false&utm=x", json, R"({"event_id":"a"})", 200, "");
     CHECK(dry.back() == false);
     door.catalog.shard.is_ready = false;
