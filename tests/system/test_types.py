@@ -169,7 +169,10 @@ def test_types_bare_names_read_members() -> None:
 
         view = ("MATERIALIZED VIEW v AS SELECT ok, sum(duration_ms) AS total, max(user.id) + 1 AS next FROM web "
                 "WHERE user.id > 0 GROUP BY ok HAVING total > 1 AND min(duration_ms) > 1")
-        server.sql(f"CREATE {view}")
+        assert "warnings" not in answer_of(server, f"CREATE {view}")
+        for flow in ("STREAM misspelt AS SELECT * FROM web w WHERE duraton_ms > 1",
+                     "MATERIALIZED VIEW misspelt_sum AS SELECT count(*) AS n, sum(duraton_ms) AS total FROM web"):
+            assert "did you mean duration_ms?" in answer_of(server, f"CREATE {flow}")["warnings"][0], flow
         server.sql("CREATE STREAM slow AS SELECT user.id, user, ok, big FROM web WHERE duration_ms > 1000")
         server.sql(f"CREATE OR REPLACE {view}")
         assert server.sql("SELECT count(*) FROM sys.changes WHERE object = 'v'") == [[1]]

@@ -1,6 +1,8 @@
 // Statements that make, change and drop definitions. To a limited key, what lies outside of its scope does not exist.
 #include "apply/registry.h"
 #include "base/limits.h"
+#include "sql/flow.h"
+#include "sql/rewrite.h"
 #include "sql/settle_stream.h"
 #include "statement/detail/plain_views.h"
 #include "statement/detail/run.h"
@@ -17,6 +19,47 @@
 
 namespace weir::statement {
 namespace {
+
+// A misspelt name in a flow reads a member that no event has. A query of the same expressions warns of that.
+void warn_of_members(const Run& run, const std::vector<std::string>& expressions, const std::string& from,
+                     Outcome& outcome) {
+    if (!outcome.summary) return;
+    std::string text = "SELECT 1";
+    for (const std::string& expression : expressions)
+        if (!expression.empty()) text += ", (" + expression + "\n)";
+    text += " FROM " + from + "\nLIMIT 0";
+    const auto present = run.context.catalog.snapshot();
+    sql::TableShape shape;
+    const auto query = sql::rewrite_query(text, [&](std::string_view name) -> const sql::TableShape* {
+        const record::StreamPtr stream = present->stream(name);
+        if (stream == nullptr) return nullptr;
+        shape = sql::stream_shape(stream->name, stream->schema);
+        return &shape;
+    });
+    if (!query || query.value().members.empty()) return;
+    IgnoredRows none;
+    if (const auto ran = read_rows(run, run.context.own_queries, std::move(text), none))
+        for (const std::string& warning : ran.value().warnings)
+            outcome.summary.value().warnings.push_back(warning);
+}
+
+void warn_of_members(const Run& run, const sql::FlowQuery& query, Outcome& outcome) {
+    std::vector<std::string> expressions = {query.where.sql, query.delete_when.sql};
+    for (const sql::FlowItem& item : query.items)
+        if (!item.is_star) expressions.push_back(item.value.sql);
+    warn_of_members(run, expressions, sql::quoted_name(query.stream) + sql::joins_text(query.alias, query.joins),
+                    outcome);
+}
+
+void warn_of_members(const Run& run, const sql::CreateView& view, Outcome& outcome) {
+    std::vector<std::string> expressions = {view.where_sql};
+    for (const sql::ViewKey& key : view.keys)
+        if (key.kind == sql::ViewKey::Kind::expression) expressions.push_back(key.sql);
+    for (const auto* items : {&view.items, &view.inner_aggregates})
+        for (const sql::ViewItem& item : *items)
+            expressions.insert(expressions.end(), {item.argument_sql, item.second_sql, item.filter_sql});
+    warn_of_members(run, expressions, sql::quoted_name(view.stream) + sql::joins_text(view.alias, view.joins), outcome);
+}
 
 using Snapshot = std::shared_ptr<const catalog::CatalogSnapshot>;
 
@@ -145,7 +188,9 @@ Outcome perform(const Run& run, const sql::CreateStream& as_written) {
     const Status allowed = sql::settle_stream(create, stream ? &stream->schema : nullptr, present->format);
     if (!allowed) return {allowed.error()};
     if (const Status known = check_subject(run, create.schema.subject); writes && !known) return {known.error()};
-    return changed(run, catalog.create(create));
+    Outcome outcome = changed(run, catalog.create(create));
+    if (as_written.query) warn_of_members(run, *as_written.query, outcome);
+    return outcome;
 }
 
 Outcome perform(const Run& run, const sql::CreateView& as_written) {
@@ -156,6 +201,7 @@ Outcome perform(const Run& run, const sql::CreateView& as_written) {
     const bool writes = !create.if_not_exists || catalog.snapshot()->views.find(create.name) == nullptr;
     if (const Status space = check_disk_space(run.context); writes && !space) return {space.error()};
     Outcome outcome = changed(run, catalog.create(create));
+    warn_of_members(run, as_written, outcome);
     if (outcome.summary && !create.window.warning.empty())
         outcome.summary.value().warnings.push_back(create.window.warning);
     const auto is_percentile = [](const sql::ViewItem& item) {

@@ -46,12 +46,6 @@ std::vector<std::string> names_of_with(const std::vector<sql::Token>& tokens, st
     return names;
 }
 
-class IgnoredRows final : public query::ResultSink {
-  public:
-    bool columns(const std::vector<query::QueryColumn>&) override { return true; }
-    bool row(const std::vector<store::Value>&) override { return true; }
-};
-
 // A limited key sees a view only if it sees all that the view reads.
 Result<bool> sees_view(const Run& run, const std::string& name) {
     if (!run.caller.streams.is_limited()) return true;

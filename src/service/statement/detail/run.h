@@ -9,6 +9,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 namespace weir::statement {
 
@@ -17,6 +18,12 @@ struct Run {
     const auth::Caller& caller;
     const Request& request;
     query::ResultSink& sink;
+};
+
+class IgnoredRows final : public query::ResultSink {
+  public:
+    bool columns(const std::vector<query::QueryColumn>&) override { return true; }
+    bool row(const std::vector<store::Value>&) override { return true; }
 };
 
 // gather.cc, with several shards. Adds the tables of other shards to `query`. If it has to run in another shard, runs
