@@ -64,7 +64,9 @@ TEST_CASE("raw lines are messages, and lines of an access log events") {
     CHECK(
         read_as(raw, "\xef\xbb\xbfone \"two\"\r\n\n  \n{\"a\":1}\t\nlast") ==
         "1: {\"message\":\"one \\\"two\\\"\"}\n4: {\"message\":\"{\\\"a\\\":1}\\u0009\"}\n5: {\"message\":\"last\"}\n");
-    CHECK(read_as(raw, "\xff\n") == "1: {\"message\":\"\xff\"}\n");
+    CHECK(read_as(raw, "\xff\n") ==
+          "1: {\"message\":\"\xff\"}\n# lines that are not UTF-8 are rejected; if the whole file has another encoding, "
+          "name it with --encoding\n");
     CHECK(read_as(combined, "nope\n\n::1 - - [05/Mar/2026:08:15:00 +0100] \"-\" 408 0\r\n") ==
           "3: {\"timestamp\":\"05/Mar/2026:08:15:00 +0100\",\"ip\":\"::1\",\"status\":408,\"bytes\":0}\n"
           "- 1 bad_line, line 1: not a line of an access log (combined); not sent\n");
