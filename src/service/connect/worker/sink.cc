@@ -276,7 +276,7 @@ class SinkRun {
         for (std::int64_t waited_ms = 0; !ranges.empty();) {
             const auto [first, end] = ranges.back();
             const target::Batch batch = batch_of(first, end);
-            const Status written = target_->write(batch);
+            Status written = target_->write(batch);
             if (written) {
                 letters_.settle(batch.rows);
                 progress_.refused_in_a_row = 0;

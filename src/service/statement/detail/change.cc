@@ -4,6 +4,7 @@
 #include "sql/flow.h"
 #include "sql/rewrite.h"
 #include "sql/settle_stream.h"
+#include "sql/tokens.h"
 #include "statement/detail/plain_views.h"
 #include "statement/detail/run.h"
 #include "statement/freshness.h"

@@ -160,7 +160,7 @@ class PostgresTarget final : public Target {
     }
 
     Status sweep(const std::string& /*pass*/, std::int64_t kept_before_ms) override {
-        const Status swept = transaction(position_, [&]() -> Status {
+        Status swept = transaction(position_, [&]() -> Status {
             TRY(database_.run("CREATE TEMP TABLE weir_seen ON COMMIT DROP AS SELECT " +
                               for_each_name(names_of(key_), "%") + " FROM " + table_ + " LIMIT 0"));
             TRY(database_.run("COPY pg_temp.weir_seen FROM STDIN"));
