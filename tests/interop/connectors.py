@@ -191,6 +191,17 @@ def test_mongodb_gets_dates_and_a_time_series_has_each_event_once():
             server.start()
 
 
+def test_mongodb_gets_all_digits_of_a_decimal():
+    with Mongo() as mongo, Server(env=settings(None, mongo=mongo.url)) as server:
+        server.sql("CREATE STREAM s (n INTEGER, amount DECIMAL(38, 2))")
+        amounts = ["12345678901234567.89", "-0.05", "0", "9" * 32 + ".99", "9" * 35, "null"]
+        server.post("s", "".join(f'{{"n":{n},"amount":{amount}}}\n' for n, amount in enumerate(amounts)))
+        server.sql("CREATE SINK m FROM s INTO mongo('t')")
+        becomes(lambda: mongo.database.t.count_documents({}), len(amounts), "all rows")
+        assert [repr(row["amount"]) for row in mongo.database.t.find().sort("n")] == [
+            *(f"Decimal128('{amount}')" for amount in amounts[:4]), repr(amounts[4]), "None"]
+
+
 def test_a_column_named_day_keeps_its_values_in_parquet_files():
     duckdb, parquet = module("duckdb"), module("pyarrow.parquet")
     with Folder() as files, Server(env=settings(None, out=files.url)) as server:

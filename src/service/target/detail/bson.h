@@ -36,6 +36,25 @@ class Bson {
     Bson& real(std::string_view name, double value) {
         return element(0x01, name).raw(bytes_of(le64(std::bit_cast<std::uint64_t>(value))));
     }
+    // `digits`: such as -12.50, without an exponent. What a Decimal128 cannot hold becomes text, which keeps them too.
+    Bson& decimal(std::string_view name, std::string_view digits) {
+        constexpr std::size_t digits_max = 34, exponent_bias = 6176;
+        const std::size_t point = digits.find('.');
+        const std::size_t places = point == std::string_view::npos ? 0 : digits.size() - point - 1;
+        __extension__ unsigned __int128 coefficient = 0;
+        std::size_t count = 0;
+        for (const char digit : digits) {
+            if (digit < '0' || digit > '9' || (digit == '0' && count == 0)) continue;
+            if (++count > digits_max) return text(name, digits);
+            coefficient = coefficient * 10 + static_cast<unsigned>(digit - '0');
+        }
+        if (places > exponent_bias) return text(name, digits);
+        const std::uint64_t sign = digits.starts_with('-') ? std::uint64_t{1} << 63 : 0;
+        const std::uint64_t high =
+            sign | (exponent_bias - places) << 49 | static_cast<std::uint64_t>(coefficient >> 64);
+        element(0x13, name).raw(bytes_of(le64(static_cast<std::uint64_t>(coefficient))));
+        return raw(bytes_of(le64(high)));
+    }
     Bson& text(std::string_view name, std::string_view value) {
         return element(0x02, name).length(value.size() + 1).raw(value).raw(bytes_of('\0'));
     }

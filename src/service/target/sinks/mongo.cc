@@ -88,10 +88,11 @@ std::string mongo_field(const std::string& name) {
     return name == "_id" || name == "_time" || name == "_weir" ? "_own" + name : name;
 }
 
-// A member of an event that a TIMESTAMP column has read. It becomes a BSON date.
-struct DateMember {
+// A member of an event that a TIMESTAMP or DECIMAL column has read. It becomes a BSON date or a Decimal128.
+struct TypedMember {
     const std::vector<record::PathStep>* path = nullptr;
     std::int64_t ms = 0;
+    std::string_view digits = {};  // empty: it is a time
 };
 
 // Adds JSON to a document, for nlohmann::json::sax_parse().
@@ -99,20 +100,22 @@ class JsonToBson {
   public:
     // As the member `name`; or, if it is an object and `merges`, as the members that it has.
     static Status add(Bson& out, std::string name, std::string_view json, bool merges,
-                      std::span<const DateMember> dates = {}) {
-        JsonToBson reader(out, std::move(name), merges, dates);
+                      std::span<const TypedMember> typed = {}) {
+        JsonToBson reader(out, std::move(name), merges, typed);
         if (nlohmann::json::sax_parse(json, &reader)) return {};
         return Error{Errc::invalid_argument, "BSON cannot hold this JSON: a name has a NUL, or a number is too large"};
     }
 
-    bool null() { return is_date() || added(out_.null(name_)); }
-    bool boolean(bool value) { return is_date() || added(out_.boolean(name_, value)); }
-    bool number_integer(std::int64_t value) { return is_date() || added(out_.integer(name_, value)); }
+    bool null() { return is_typed() || added(out_.null(name_)); }
+    bool boolean(bool value) { return is_typed() || added(out_.boolean(name_, value)); }
+    bool number_integer(std::int64_t value) { return is_typed() || added(out_.integer(name_, value)); }
     bool number_unsigned(std::uint64_t value) {  // beyond 63 bits, text keeps the digits
         return value > INT64_MAX ? string(std::to_string(value)) : number_integer(static_cast<std::int64_t>(value));
     }
-    bool number_float(double value, const std::string& /*text*/) { return is_date() || added(out_.real(name_, value)); }
-    bool string(const std::string& value) { return is_date() || added(out_.text(name_, value)); }
+    bool number_float(double value, const std::string& /*text*/) {
+        return is_typed() || added(out_.real(name_, value));
+    }
+    bool string(const std::string& value) { return is_typed() || added(out_.text(name_, value)); }
     static bool binary(const nlohmann::json::binary_t& /*value*/) { return false; }
     bool start_object(std::size_t /*size*/) { return (enter(false) == 0 && merges_) || added(out_.object(name_)); }
     bool end_object() { return (leave() == 0 && merges_) || added(out_.end()); }
@@ -135,8 +138,8 @@ class JsonToBson {
         std::string name = {};
     };
 
-    JsonToBson(Bson& out, std::string name, bool merges, std::span<const DateMember> dates)
-        : out_(out), name_(std::move(name)), merges_(merges), dates_(dates) {}
+    JsonToBson(Bson& out, std::string name, bool merges, std::span<const TypedMember> typed)
+        : out_(out), name_(std::move(name)), merges_(merges), typed_(typed) {}
     static bool added(const Bson& /*out*/) { return true; }
 
     // Both return the depth of the object or array itself.
@@ -150,21 +153,22 @@ class JsonToBson {
         return std::ssize(path_);
     }
 
-    // Called once for each scalar. True: it was added, as a date.
-    bool is_date() {
+    // Called once for each scalar. True: it was added, with its column's type.
+    bool is_typed() {
         if (!path_.empty()) path_.back().index++;
-        const auto date = std::ranges::find_if(dates_, [this](const DateMember& one) {
+        const auto found = std::ranges::find_if(typed_, [this](const TypedMember& one) {
             return std::ranges::equal(*one.path, path_, [](const record::PathStep& step, const Place& place) {
                 return place.is_array ? step.index == place.index : step.index < 0 && step.name == place.name;
             });
         });
-        return date != dates_.end() && added(out_.date(name_, date->ms));
+        if (found == typed_.end()) return false;
+        return added(found->digits.empty() ? out_.date(name_, found->ms) : out_.decimal(name_, found->digits));
     }
 
     Bson& out_;
     std::string name_;
     const bool merges_;
-    const std::span<const DateMember> dates_;
+    const std::span<const TypedMember> typed_;
     std::vector<Place> path_;
 };
 
@@ -358,21 +362,24 @@ class MongoTarget final : public Target {
         const std::vector<Column>& columns = sink_.relation.columns;
         Bson change = command("insert", sink_.target);
         change.boolean("ordered", false).array("documents");
-        std::vector<DateMember> dates;
+        std::vector<TypedMember> typed;
         for (const Row& row : rows) {
             const std::string id = id_of(row);
             if (written.contains(id)) continue;
-            dates.clear();
-            for (std::size_t c = 0; sink_.created_in >= Format::v4 && c < columns.size(); c++) {
+            typed.clear();
+            for (std::size_t c = 0; c < columns.size(); c++) {
                 const store::Value& value = row.values[c];
-                if (columns[c].type != Type::timestamp || !columns[c].path) continue;
+                if (!columns[c].path) continue;
+                if (columns[c].subtype == record::Subtype::decimal && value.type == store::ValueType::text)
+                    typed.push_back({&*columns[c].path, 0, value.text});
+                if (columns[c].type != Type::timestamp || sink_.created_in < Format::v4) continue;
                 // A time with microseconds comes as text.
                 const auto ms =
                     value.type == store::ValueType::integer ? value.integer : record::parse_rfc3339(value.text);
-                if (ms) dates.push_back({&*columns[c].path, *ms});
+                if (ms) typed.push_back({&*columns[c].path, *ms});
             }
             change.object("").text("_id", id).date("_time", row.time_ms);
-            TRY(JsonToBson::add(change, "value", row.json, true, dates));
+            TRY(JsonToBson::add(change, "value", row.json, true, typed));
             change.end();
         }
         return send(change);
