@@ -30,7 +30,7 @@ enum class Subtype : std::uint8_t {
     time,          // TEXT: '23:30:00', or '23:30:00.250'
     interval,      // INTEGER: milliseconds
     decimal,       // REAL, whose sinks write the event's digits
-    microseconds,  // TIMESTAMP, likewise
+    microseconds,  // TIMESTAMP; sinks write its microseconds
 };
 
 // One step of a JSON path: `.name` or `[n]`.

@@ -37,7 +37,7 @@ struct Token {
     std::size_t end() const { return position + text.size(); }
     bool is(std::string_view op_text) const { return kind == TokenKind::op && text == op_text; }
     bool is_word(std::string_view word) const;                      // a bare word, ASCII case-insensitive
-    bool is_one_of(std::span<const std::string_view> words) const;  // likewise, any of them
+    bool is_one_of(std::span<const std::string_view> words) const;  // whether it is any of these keywords
     bool is_name() const { return kind == TokenKind::word || kind == TokenKind::quoted; }
 };
 
