@@ -107,6 +107,7 @@ class UvConnection final : public Connection {
         if (tls_) tls_->close();
         begin_closing();
     }
+    bool start_tls(std::string_view consent) override;
     bool has_unread_input() const override {
         int bytes = 0;
         return ::ioctl(socket(), FIONREAD, &bytes) == 0 && bytes > 0;
@@ -146,7 +147,7 @@ class UvConnection final : public Connection {
     Shared& shared_;
     Port& port_;
     const std::uint64_t id_;
-    std::int64_t since_us_;  // of the connection, or of its closing
+    std::int64_t since_us_;  // of the connection, of start_tls(), or of its closing
     State state_ = State::accepted;
     uv_tcp_t tcp_{};
     os::SocketAddress peer_;
@@ -292,6 +293,17 @@ void UvConnection::begin_stream(std::string_view first_bytes) {
     if (is_open()) shared_.protocol.on_bytes(*this, first_bytes);
 }
 
+bool UvConnection::start_tls(std::string_view consent) {
+    CHECK(tls_ == nullptr);
+    CHECK(shared_.certificate.get() != nullptr);
+    if (!is_open() || has_ended_ || has_unread_input()) return false;
+    write(consent);
+    state_ = State::handshake;
+    since_us_ = shared_.clock.monotonic_us();
+    read_socket(true);
+    return true;
+}
+
 void UvConnection::on_handshake_bytes(std::string_view bytes) {
     if (tls_ == nullptr) {
         if (!port_.options.has_proxy_header && begins_proxy_header(bytes))
@@ -317,7 +329,7 @@ void UvConnection::on_handshake_step(const Result<bool>& is_complete) {
         return flush();
     }
     state_ = State::open;
-    shared_.protocol.on_open(*this);
+    if (port_.options.uses_tls) shared_.protocol.on_open(*this);
     decrypt();  // data may have come with the end of the handshake
     tell_progress();
 }

@@ -47,6 +47,11 @@ class Connection {
     // Sends what is queued and closes, within 2 s. Input is discarded until then, so that no reset overtakes the
     // output.
     virtual void finish() = 0;
+    // For a protocol that begins TLS itself, on a plain connection of a loop with a certificate. Sends `consent` in
+    // plain text. The connection is then not open until the handshake is complete, which on_progress() tells; on_open()
+    // does not come again. False: the client has sent more without waiting for `consent`, and nothing was done. Anybody
+    // on the way could have added such bytes, so the protocol must also refuse those that it has got already.
+    [[nodiscard]] virtual bool start_tls(std::string_view consent) = 0;
 
     virtual std::size_t unsent_bytes() const = 0;
     virtual bool has_unread_input() const = 0;
@@ -89,7 +94,7 @@ class Protocol {
 
 struct Options {
     std::size_t connections_max = 0;        // above: accepted and closed
-    tls::ContextPtr certificate = nullptr;  // needed if a port uses TLS
+    tls::ContextPtr certificate = nullptr;  // needed if a port uses TLS, and for start_tls()
 };
 
 struct PortOptions {

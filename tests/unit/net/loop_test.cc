@@ -30,7 +30,7 @@ struct HandClock final : Clock {
     std::atomic<std::int64_t> us{0};
 };
 
-// Greets a client with its address, and sends back what it sends.
+// Greets a client with its address, and sends back what it sends. "TLS?" asks for TLS.
 class Echo final : public Protocol {
   public:
     explicit Echo(PortOptions port = {}, tls::ContextPtr certificate = nullptr) {
@@ -53,13 +53,18 @@ class Echo final : public Protocol {
     }
 
     HandClock clock;
+    std::atomic<std::size_t> read_bytes{read_bytes_max};
     os::HostPort address;
     std::unique_ptr<Loop> loop;
     std::jthread thread;
 
   private:
     void on_open(Connection& connection) override { connection.write(connection.peer().host_port().host + ' '); }
-    void on_bytes(Connection& connection, std::string_view bytes) override { connection.write(bytes); }
+    void on_bytes(Connection& connection, std::string_view bytes) override {
+        if (bytes != "TLS?") return connection.write(bytes);
+        if (!connection.start_tls("S")) connection.write("too early ");
+    }
+    std::size_t next_read_bytes() const override { return read_bytes; }
     void on_end(Connection& connection, bool /*is_cut*/) override { connection.finish(); }
     void on_progress(Connection& connection) override { connection.set_reading(connection.unsent_bytes() == 0); }
     void on_refused(Connection&, Refusal, const std::string& why) override { notes_.post(std::string(why)); }
@@ -98,6 +103,28 @@ class Peer {
   private:
     Socket socket_;
 };
+
+// Sends `out` before the handshake, and "hello" after it. Returns all that comes back inside TLS.
+std::string hello_over_tls(const Peer& peer, const std::string& trusted, std::string out) {
+    const auto session = tls::Session::connect(test::ok(tls::Context::client(trusted)), "localhost");
+    std::string in, heard;
+    while (!test::ok(session->handshake())) {
+        peer.send(std::exchange(out, {}) + session->take_output());
+        in = peer.some();
+        REQUIRE_FALSE(in.empty());
+        session->feed(in);
+    }
+    REQUIRE(session->write("hello"));
+    session->close();
+    peer.send(session->take_output());
+    in = peer.rest();
+    session->feed(in);
+    std::array<char, 64> plain{};
+    while (const std::size_t size = test::ok(session->read(plain)))
+        heard.append(plain.data(), size);
+    CHECK(session->has_ended());
+    return heard;
+}
 
 TEST_CASE("All that was written arrives before the end, and a stop closes what is still open") {
     Echo echo;
@@ -149,28 +176,27 @@ TEST_CASE("A PROXY header comes before TLS") {
     const tls::ContextPtr certificate = test::ok(tls::Context::server(files.cert, files.key));
     Echo echo({.uses_tls = true, .has_proxy_header = true}, certificate);
     const Peer peer(echo.address);
-    const auto session = tls::Session::connect(test::ok(tls::Context::client(files.cert)), "localhost");
-    std::string out(proxy_line), in, heard;
-    while (!test::ok(session->handshake())) {
-        peer.send(std::exchange(out, {}) + session->take_output());
-        in = peer.some();
-        REQUIRE_FALSE(in.empty());
-        session->feed(in);
-    }
-    REQUIRE(session->write("hello"));
-    session->close();
-    peer.send(session->take_output());
-    in = peer.rest();
-    session->feed(in);
-    std::array<char, 64> plain{};
-    while (const std::size_t size = test::ok(session->read(plain)))
-        heard.append(plain.data(), size);
-    CHECK(heard == "192.0.2.7 hello");
-    CHECK(session->has_ended());
+    CHECK(hello_over_tls(peer, files.cert, std::string(proxy_line)) == "192.0.2.7 hello");
 
     Echo direct({.uses_tls = true}, certificate);
     Peer(direct.address).send(proxy_line);
     CHECK(direct.heard() == unexpected_proxy_header);
+}
+
+TEST_CASE("A protocol can begin TLS on a plain connection, unless the client has sent more") {
+    const test::TempDir dir;
+    const test::CertificateFiles files = test::make_certificate(dir.path() + "/a", "localhost");
+    Echo echo({}, test::ok(tls::Context::server(files.cert, files.key)));
+    const Peer peer(echo.address), hasty(echo.address);
+    CHECK(peer.some() == "127.0.0.1 ");
+    peer.send("TLS?");
+    CHECK(peer.some() == "S");
+    CHECK(hello_over_tls(peer, files.cert, {}) == "hello");
+
+    echo.read_bytes = 4;
+    hasty.send("TLS?more");
+    hasty.end();
+    CHECK(hasty.rest() == "127.0.0.1 too early more");
 }
 
 }  // namespace
