@@ -263,6 +263,7 @@ Result<std::unique_ptr<Node>> Node::start(const LoadedSettings& loaded, ReadSett
     http.change_alert = [n = node.get()](const sql::ChangeAlert& change, const auth::Caller& caller) {
         return n->alerts_->change(change, caller);
     };
+    http.load_table = std::bind_front(&connect::Connectors::load_table, node->connectors_.get());
     http.test_connection = [&all = *node->connectors_](const std::string& name) { return all.test(name); };
     auth::Activity& activity = *node->activity_;
     activity.set_audits_reads(node->settings_.now()->settings.audits_reads);

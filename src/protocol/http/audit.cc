@@ -14,6 +14,7 @@ bool changes_nothing(const Call& call, const Parameters& parameters, const Answe
     switch (call.route->id) {
         case RouteId::sql:
         case RouteId::test_connection:
+        case RouteId::iceberg:
             return true;
         case RouteId::registry:  // look-ups and compatibility checks are POSTs too
             return call.method == "POST" &&

@@ -10,6 +10,7 @@
 #include "http/detail/loop.h"
 #include "http/detail/media_type.h"
 #include "http/live/ws_handshake.h"
+#include "http/routes/iceberg_route.h"
 #include "http/routes/page_route.h"
 #include "sql/statement.h"
 
@@ -41,6 +42,7 @@ constexpr std::string_view home_text =
     "  GET  /v1/streams/{stream}/histogram   events over time\n"
     "  GET  /v1/views                        materialized views\n"
     "  GET  /v1/queries                      saved queries; GET, PUT and DELETE of /v1/queries/{name}\n"
+    "  GET  /iceberg/v1/namespaces           the tables of sinks, as an Iceberg REST catalog\n"
     "  GET  /v1/cluster                      nodes and shards\n"
     "  POST /v1/config/reload                reload the settings\n"
     "  GET  /v1/metrics/history              metrics of the last hour and day\n"
@@ -91,6 +93,7 @@ Problem too_large(std::size_t bytes_max) {
 }
 
 Answer refusal_for(const Connection& c, const Problem& problem) {
+    if (c.route != nullptr && c.route->id == RouteId::iceberg) return iceberg_refusal(problem);
     return c.foreign ? c.foreign->refusal(problem) : answer_of(problem);
 }
 
@@ -429,7 +432,7 @@ void Loop::start_call(Connection& c) {
 void Loop::turn_call_away(Connection& c) {
     c.flow.reset();
     metrics_.refused(Refusal::pool_queue);
-    answer(c, refused({Errc::overloaded, "too many requests are queued; try again later"}));
+    answer(c, refusal_for(c, problem_of({Errc::overloaded, "too many requests are queued; try again later"})));
 }
 
 void Loop::drop_reply(Connection& c, bool is_whole) {

@@ -66,6 +66,9 @@ struct ServerOptions {
     std::function<Result<catalog::Changed>(const sql::ChangeConnector&)> change_connector = {};
     std::function<Result<std::string>(const std::string& name)> test_connection = {};
     std::function<Result<catalog::Changed>(const sql::ChangeAlert&, const auth::Caller&)> change_alert = {};
+    // The same; it returns the sink's Iceberg table for the catalog (connect::Connectors::load_table()).
+    std::function<Result<std::string>(const sql::ChangeConnector& sink, std::int64_t written, std::int64_t deadline_us)>
+        load_table = {};
     // Gets the sampled requests with events, on the loop; empty: none is sampled.
     std::function<void(IngestTrace&&)> on_trace = {};
     std::uint32_t trace_one_in = 0;  // of the requests without a `traceparent`; 0: none

@@ -1,6 +1,7 @@
 #include "connect/connectors.h"
 
 #include "connect/detail/dead_letter.h"
+#include "connect/detail/recent_tables.h"
 #include "connect/detail/runner.h"
 #include "connect/detail/statements.h"
 #include "connect/detail/status.h"
@@ -33,7 +34,16 @@ class Connectors::Supervisor {
         if (thread_.joinable()) thread_.join();
     }
 
+    // Has a process carry out one order, and returns its `end`. Errors: cancelled (at `until_us`), io.
+    Result<Message> ask_worker(const Message& order, std::int64_t until_us) const {
+        const os::Child child = TRY(start_worker());
+        const Channel channel(child.socket(), [&] { return is_closing || parts.clock.monotonic_us() > until_us; });
+        TRY(channel.send(order));
+        return channel.receive();
+    }
+
     const Parts parts;
+    RecentTables recent_tables;
     std::atomic<bool> is_closing{false};
     os::Bell bell;
 
@@ -126,19 +136,35 @@ Result<std::string> Connectors::test(const std::string& connection) {
     const auto connections = parts.connections();
     const connection::Connection* const found = connections->find(connection);
     if (found == nullptr) return connection::no_connection(connection);
-    const os::Child child = TRY(start_worker());
-    const std::int64_t until_us = parts.clock.monotonic_us() + test_us_max;
-    const Channel channel(child.socket(),
-                          [&] { return supervisor_->is_closing || parts.clock.monotonic_us() > until_us; });
-    const auto attempt = [&]() -> Result<std::string> {
-        TRY(channel.send({Message::Kind::test, {found->url, found->secret, found->ca_file}}));
-        return outcome_of(TRY(channel.receive()), *found);
-    };
-    Result<std::string> outcome = attempt();
+    const Result<Message> end = supervisor_->ask_worker(
+        {Message::Kind::test, {found->url, found->secret, found->ca_file}}, parts.clock.monotonic_us() + test_us_max);
+    Result<std::string> outcome = end ? outcome_of(end.value(), *found) : end.error();
     if (outcome) return outcome;
     return Error{Errc::conflict,
                  "connection " + connection + " does not work: " +
                      (outcome.error().code == Errc::cancelled ? "no answer within 45 s" : outcome.error().detail)};
+}
+
+Result<std::string> Connectors::load_table(const sql::ChangeConnector& sink, std::int64_t written,
+                                           std::int64_t deadline_us) {
+    const auto connections = supervisor_->parts.connections();
+    const connection::Connection* const found = connections->find(sink.connection);
+    if (found == nullptr) return connection::no_connection(sink.connection);
+    RecentTables::Key key{*found, sink.target, written};
+    const std::int64_t now_us = supervisor_->parts.clock.monotonic_us();
+    if (const auto recent = supervisor_->recent_tables.find(key, now_us)) return recent->text;
+    const Result<Message> end = supervisor_->ask_worker(
+        {Message::Kind::table,
+         {found->url, found->secret, found->ca_file, sink.target, found->reader_key_id, found->reader_secret}},
+        deadline_us);
+    if (end && end.value().text(0).empty()) {
+        supervisor_->recent_tables.add({std::move(key), now_us, end.value().text(1)});
+        return end.value().text(1);
+    }
+    Error failure = end ? outcome_of(end.value(), *found).error() : end.error();
+    if (failure.code == Errc::cancelled)
+        failure = {Errc::deadline, "connection " + sink.connection + " did not answer in time"};
+    return Error{failure.code, "the table of sink " + sink.name + " cannot be read: " + failure.detail};
 }
 
 }  // namespace weir::connect

@@ -17,6 +17,11 @@ Result<std::string> work(const Channel& channel, const FileReaders& readers) {
     connection.secret = order.text(1);
     connection.ca_file = order.text(2);
     if (order.kind == Message::Kind::test) return target::test_connection(connection);
+    if (order.kind == Message::Kind::table) {
+        connection.reader_key_id = order.text(4);
+        connection.reader_secret = order.text(5);
+        return target::load_iceberg_table(connection, order.text(3));
+    }
     Job job(channel, std::move(connection), order);
     TRY(job.begin());
     if (!job.definition.said.is_source) return run_sink(job);

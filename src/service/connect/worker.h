@@ -1,4 +1,4 @@
-// The process of one run of a sink or source, or of one test of a connection.
+// The process of one run of a sink or source, of one test of a connection, or of one load of an Iceberg table.
 #pragma once
 
 #include "base/result.h"

@@ -38,6 +38,8 @@ struct Connection {
     std::string secret_file;
     std::string secret;   // the content of that file; "": none
     std::string ca_file;  // certificates to trust; "": the system's
+    // Of S3: a key that can only read, which the Iceberg catalog gives to its clients. "": none.
+    std::string reader_key_id, reader_secret_file, reader_secret;
 
     // What may be shown. It has no query, and of a webhook no path, because tokens stand there.
     std::string address() const;

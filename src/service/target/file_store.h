@@ -8,6 +8,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -53,6 +54,8 @@ class FileStore {
 
 std::unique_ptr<FileStore> folder_store(const connection::Connection& connection);
 std::unique_ptr<FileStore> s3_store(const connection::Connection& connection);
+// What Iceberg's clients need to read the bucket. It has the connection's key for readers, and never its own.
+std::map<std::string, std::string> s3_reader_settings(const connection::Connection& connection);
 
 inline std::unique_ptr<FileStore> file_store(const connection::Connection& connection) {
     return connection.kind == connection::Kind::s3 ? s3_store(connection) : folder_store(connection);

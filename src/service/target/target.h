@@ -147,4 +147,8 @@ std::unique_ptr<Target> make_target(const Sink& sink);
 // Connects and checks the rights that a sink needs, as far as that leaves nothing behind. Returns what answered.
 Result<std::string> test_connection(const connection::Connection& connection);
 
+// The newest version of the Iceberg table in the folder `target`, as the JSON of the REST catalog's LoadTableResult.
+// Errors: not_found, corrupt, io.
+Result<std::string> load_iceberg_table(const connection::Connection& connection, const std::string& target);
+
 }  // namespace weir::target

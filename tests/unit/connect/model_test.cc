@@ -1,6 +1,7 @@
 #include "connect/detail/model.h"
 
 #include "connect/detail/channel.h"
+#include "connect/detail/recent_tables.h"
 #include "connect/memory_budget.h"
 #include "support/ok.h"
 
@@ -13,6 +14,23 @@
 
 namespace weir::connect {
 namespace {
+
+TEST_CASE("a loaded table is kept for a second, until its sink writes, and within a limit") {
+    RecentTables tables;
+    const RecentTables::Key first{{}, "a", 5}, second{{}, "b", 5};
+    tables.add({first, 100, "text"});
+    const auto found = tables.find(first, 1'000'099);
+    REQUIRE(found != nullptr);
+    CHECK(found->text == "text");
+    CHECK(tables.find(first, 1'000'100) == nullptr);
+    CHECK(tables.find({{}, "a", 6}, 100) == nullptr);
+    tables.add({second, 200, std::string(RecentTables::bytes_max + 1, ' ')});
+    CHECK(tables.find(second, 200) == nullptr);
+    CHECK(tables.find(first, 200) != nullptr);
+    tables.add({second, 200, std::string(RecentTables::bytes_max, ' ')});
+    CHECK(tables.find(second, 200) != nullptr);
+    CHECK(tables.find(first, 200) == nullptr);
+}
 
 TEST_CASE("a definition is read back, and shown as a statement that says the same") {
     for (const std::string text :

@@ -144,6 +144,7 @@ TEST_CASE("every route x every role: 401, 403 or an answer") {
                                               {RouteId::save_query, "w"},
                                               {RouteId::drop_query, "w"},
                                               {RouteId::registry, "r"},
+                                              {RouteId::iceberg, "r"},
                                               {RouteId::cluster, "r"},
                                               {RouteId::metrics, "r"},
                                               {RouteId::tail, "r"},
@@ -203,7 +204,7 @@ TEST_CASE("every route x every role: 401, 403 or an answer") {
             CHECK(r.field("WWW-Authenticate").empty() == (want == 200));
             CHECK((secret.empty() || (r.head + r.body).find(secret) == std::string::npos));
             const bool is_foreign = route.place == Place::ingest && route.id != RouteId::ingest;
-            if (want == 200 || is_foreign) continue;
+            if (want == 200 || is_foreign || route.id == RouteId::iceberg) continue;
             CHECK(r.field("Content-Type") == "application/problem+json");
             if (route.place == Place::live) continue;  // its body was not read
             CHECK(has(r.body, want == 401 ? "\"code\":\"unauthorised\"" : "\"code\":\"forbidden\""));

@@ -37,6 +37,24 @@ TEST_CASE("connections come from the file or a variable, and a new secret counts
     CHECK(show_connections(::weir::test::ok(from_variable).settings) == "out=file:///out");
 }
 
+TEST_CASE("the key for readers of a bucket is complete, and is no key that sinks write with") {
+    const ::weir::test::TempDir dir;
+    const std::string path = dir.path() + "/secret", file = "reader_secret_file = '" + path + "'\n";
+    std::ofstream(path) << "hunter2\n";
+    REQUIRE(::chmod(path.c_str(), 0600) == 0);
+    const std::string bucket = "[connections.a]\nurl = 's3://w@b'\n", id = "reader_key_id = 'r'\n";
+    CHECK(::weir::test::ok(with_connections(bucket + id + file)).settings.connections->find("a")->reader_secret ==
+          "hunter2");
+    const auto refuses = [](const std::string& text, const std::string& why) {
+        const auto loaded = with_connections(text);
+        return !loaded && loaded.error().detail.find(why) != std::string::npos;
+    };
+    CHECK(refuses(bucket + id, "set both"));
+    CHECK(refuses(bucket + file, "set both"));
+    CHECK(refuses("[connections.a]\nurl = 'file:///a'\n" + id + file, "only a connection to S3"));
+    CHECK(refuses(bucket + id + file + "secret_file = '" + path + "'", "a secret that sinks write with"));
+}
+
 TEST_CASE("a wrong connection is reported with its line, and without its URL") {
     const auto says = [](const Result<LoadedSettings>& loaded, const std::string& where, const std::string& why) {
         REQUIRE_FALSE(loaded);

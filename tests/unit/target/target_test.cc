@@ -63,6 +63,31 @@ struct FolderSink {
     std::unique_ptr<FileStore> files;
 };
 
+TEST_CASE("the catalog finds a table's version by its hint, and by a listing if the hint is of no use") {
+    FolderSink lake(FileFormat::iceberg);
+    const auto load = [&lake] { return load_iceberg_table(lake.sink.connection, "t"); };
+    const auto location = [&load] {
+        return nlohmann::json::parse(test::ok(load())).at("metadata-location").get<std::string>();
+    };
+    CHECK(load().error().code == Errc::not_found);
+    for (const std::string version : {"9", "10"})
+        REQUIRE(lake.files->put("t/metadata/v" + version + ".metadata.json", "{}"));
+    CHECK(location() == lake.files->uri("t/metadata/v10.metadata.json"));
+    for (const std::string hint : {"", "3", "9\n"}) {
+        REQUIRE(lake.files->put("t/metadata/version-hint.text", hint));
+        CHECK(location().ends_with(hint == "9\n" ? "/v9.metadata.json" : "/v10.metadata.json"));
+    }
+    REQUIRE(lake.files->put("t/metadata/v9.metadata.json", "{"));
+    CHECK(load().error().code == Errc::corrupt);
+}
+
+TEST_CASE("readers of a bucket at Amazon get its region, and neither an endpoint nor the sink's key") {
+    connection::Connection bucket = test::ok(connection::make_connection("c", "s3://id@bucket?region=eu-west-1"));
+    bucket.secret = "secret";
+    CHECK(nlohmann::json(s3_reader_settings(bucket)).dump() ==
+          R"({"client.region":"eu-west-1","s3.path-style-access":"false","s3.region":"eu-west-1"})");
+}
+
 TEST_CASE("a position is read back as it was, and damage is noticed") {
     for (const Position& position : {Position(), Position{"0.7:12:3", 5, 4, 1}, Position{"", 5, 4, 1, 9}})
         CHECK(Position::parse(position.text()) == position);

@@ -47,6 +47,7 @@ enum class RouteId : std::uint8_t {
     reset_group,
     drop_group,
     registry,
+    iceberg,
     cluster,
     replace_node,
     add_node,
@@ -115,7 +116,7 @@ Handler handle_cluster, handle_add_node, handle_remove_node, handle_replace_node
 Handler handle_add_shard, handle_remove_shard;
 Handler handle_groups, handle_group, handle_reset_group, handle_drop_group;
 Handler handle_reload, handle_test_connection;
-Handler handle_registry;
+Handler handle_registry, handle_iceberg;
 Handler handle_metrics, handle_history;
 
 struct Route {
@@ -153,6 +154,12 @@ constexpr Route foreign_route(RouteId id, std::string_view name, std::string_vie
 constexpr Route registry_route(std::string_view method) {
     return {RouteId::registry, "registry",  method,          "/registry/*",   Permission::any_key,
             Scope::filtered,   Place::pool, handle_registry, 1 * limits::mib, true};
+}
+
+// A table's settings can have keys for its whole bucket, so keys that are limited to some streams are refused.
+constexpr Route iceberg_route(std::string_view method) {
+    return {RouteId::iceberg, "iceberg",   method,         "/iceberg/*",   Permission::read,
+            Scope::refused,   Place::pool, handle_iceberg, 1 * limits::mib};
 }
 
 inline constexpr auto routes = std::to_array<Route>({
@@ -198,6 +205,10 @@ inline constexpr auto routes = std::to_array<Route>({
     registry_route("POST"),
     registry_route("PUT"),
     registry_route("DELETE"),
+    iceberg_route("GET"),
+    iceberg_route("POST"),
+    iceberg_route("PUT"),
+    iceberg_route("DELETE"),
     {RouteId::cluster, "cluster", "GET", "/v1/cluster", Permission::read, Scope::filtered, Place::pool, handle_cluster},
     {RouteId::replace_node, "replace_node", "POST", "/v1/cluster/nodes/{node}/replace", Permission::admin,
      Scope::refused, Place::pool, handle_replace_node},

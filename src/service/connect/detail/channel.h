@@ -4,6 +4,7 @@
 //
 //   kind    from      texts                                           answer
 //   test    server    url, secret, ca_file                            -
+//   table   server    the same, target, reader's key id and secret    -
 //   run     server    the same, definition, shard's folder, run       -
 //   load    process   part                                            its text
 //   save    process   part, text                                      (once it is in the log)
@@ -42,7 +43,8 @@ struct Message {
         wait,
         end,
         answer,
-        gap
+        gap,
+        table
     } kind = Kind::answer;
     std::vector<std::string> texts = {};
 

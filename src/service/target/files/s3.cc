@@ -73,12 +73,20 @@ std::string listed_key(std::string_view item, bool is_encoded) {
     return percent_decoded(key);
 }
 
+std::string s3_region(const connection::Url& url) {
+    return first_of(url.option("region"), "AWS_REGION", "us-east-1");
+}
+
+bool has_bucket_in_host(const connection::Url& url) {
+    return url.option("endpoint").empty() &&
+           url.hosts.find('.') == std::string::npos;  // a dot would not fit the certificate
+}
+
 std::string s3_origin(const connection::Url& url, const std::string& region) {
     std::string endpoint = url.option("endpoint");
     if (endpoint.ends_with('/')) endpoint.pop_back();
     if (!endpoint.empty()) return endpoint;
-    const bool fits_certificate = url.hosts.find('.') == std::string::npos;
-    return "https://" + (fits_certificate ? url.hosts + '.' : "") + "s3." + region + ".amazonaws.com";
+    return "https://" + (has_bucket_in_host(url) ? url.hosts + '.' : "") + "s3." + region + ".amazonaws.com";
 }
 
 class S3Store final : public FileStore {
@@ -89,13 +97,12 @@ class S3Store final : public FileStore {
           key_id_(first_of(connection.parts.user, "AWS_ACCESS_KEY_ID")),
           secret_(first_of(connection.secret, "AWS_SECRET_ACCESS_KEY")),
           token_(connection.secret.empty() ? first_of("", "AWS_SESSION_TOKEN") : ""),
-          region_(first_of(connection.parts.option("region"), "AWS_REGION", "us-east-1")),
+          region_(s3_region(connection.parts)),
           origin_(s3_origin(connection.parts, region_)),
           client_(origin_, connection.ca_file) {
         if (!prefix_.ends_with('/')) prefix_ += '/';
         prefix_.erase(0, 1);
-        const bool is_in_host = connection.parts.option("endpoint").empty() && bucket_.find('.') == std::string::npos;
-        bucket_path_ = is_in_host ? "" : '/' + percent_encoded(bucket_);
+        bucket_path_ = has_bucket_in_host(connection.parts) ? "" : '/' + percent_encoded(bucket_);
     }
 
     Status put(const std::string& path, std::string bytes, Put mode) override {
@@ -233,6 +240,19 @@ class S3Store final : public FileStore {
 
 std::unique_ptr<FileStore> s3_store(const connection::Connection& connection) {
     return std::make_unique<S3Store>(connection);
+}
+
+std::map<std::string, std::string> s3_reader_settings(const connection::Connection& connection) {
+    const connection::Url& url = connection.parts;
+    const std::string region = s3_region(url);
+    std::map<std::string, std::string> settings{{"s3.region", region},
+                                                {"client.region", region},
+                                                {"s3.path-style-access", has_bucket_in_host(url) ? "false" : "true"}};
+    if (!url.option("endpoint").empty()) settings["s3.endpoint"] = s3_origin(url, region);
+    if (!connection.reader_key_id.empty())
+        settings.insert(
+            {{"s3.access-key-id", connection.reader_key_id}, {"s3.secret-access-key", connection.reader_secret}});
+    return settings;
 }
 
 }  // namespace weir::target

@@ -1,4 +1,4 @@
-// An Iceberg table (format version 2) without a catalog: we only append, partitioned by day.
+// An Iceberg table (format version 2) that needs no catalog: we only append, partitioned by day.
 //
 //   TARGET/data/day=2026-01-31/*.parquet
 //   TARGET/metadata/vN.metadata.json     a commit is the creation of the next one, if it is absent
@@ -38,12 +38,66 @@ constexpr int commit_attempts_max = 10;
 constexpr const char* expired_files_property = "weir.expired-files";  // no longer needed from this version on
 constexpr const char* position_member = "weir.position";              // of a snapshot's summary
 
+// The files vN.metadata.json of a table. Other programs may compress theirs.
+class VersionFiles {
+  public:
+    struct File {
+        std::string path, text;
+    };
+    struct Range {
+        std::int64_t oldest = INT64_MAX, newest = 0;  // 0: there is none
+    };
+
+    VersionFiles(FileStore& store, std::string folder) : store_(store), folder_(std::move(folder)) {}
+
+    std::string hint_path() const { return folder_ + "version-hint.text"; }
+    std::string path(std::int64_t version, bool is_gzip = false) const {
+        return folder_ + 'v' + std::to_string(version) + (is_gzip ? ".gz" : "") + ".metadata.json";
+    }
+
+    // Errors: not_found, corrupt, io.
+    Result<File> read(std::int64_t version) const {
+        Result<std::string> text = store_.get(path(version));
+        if (text) return File{path(version), std::move(text).value()};
+        if (text.error().code != Errc::not_found) return text.error();
+        text = record::gunzip(TRY(store_.get(path(version, true))), metadata_bytes_max);
+        if (!text) return Error{Errc::corrupt, "damaged file " + path(version, true)};
+        return File{path(version, true), std::move(text).value()};
+    }
+
+    Result<Range> list() const {
+        Range range;
+        TRY(store_.list(folder_ + 'v', [&](const StoredFile& file) {
+            const auto version = leading_number<std::int64_t>(std::string_view(file.path).substr(folder_.size() + 1));
+            if (file.path == path(version) || file.path == path(version, true))
+                range = {std::min(range.oldest, version), std::max(range.newest, version)};
+            return Status();
+        }));
+        return range;
+    }
+
+    // A listing can be long, so it is used only if the hint is of no use. Hadoop removes the hint while it commits.
+    Result<File> read_current() const {
+        const Result<std::string> hint = store_.get(hint_path());
+        Result<File> hinted = hint ? read(leading_number<std::int64_t>(hint.value())) : hint.error();
+        if (hinted || hinted.error().code != Errc::not_found) return hinted;
+        const std::int64_t newest = TRY(list()).newest;
+        if (newest > 0) return read(newest);
+        return Error{Errc::not_found, store_.uri(folder_) + " has no table yet; sys.sinks shows whether the sink runs"};
+    }
+
+  private:
+    FileStore& store_;
+    const std::string folder_;
+};
+
 class IcebergTarget final : public Target {
   public:
     explicit IcebergTarget(const Sink& sink)
         : sink_(sink),
           store_(file_store(sink.connection)),
           folder_(sink.target + "/metadata/"),
+          versions_(*store_, folder_),
           table_(TableMetadata::of_new_table(store_->uri(sink.target))) {}
 
     Result<std::optional<Position>> begin() override {
@@ -93,26 +147,15 @@ class IcebergTarget final : public Target {
     Error table_is_busy() const {
         return {Errc::conflict, unusable("is changed by others so often that the sink cannot commit").detail};
     }
-    std::string version_path(std::int64_t version, bool is_gzip = false) const {
-        return folder_ + 'v' + std::to_string(version) + (is_gzip ? ".gz" : "") + ".metadata.json";
-    }
     std::string path_of(const std::string& uri) const { return folder_ + uri.substr(uri.rfind('/') + 1); }
     std::string position_property() const { return std::string(position_member) + '.' + sink_.epoch; }
     std::string run_property() const { return "weir.run." + sink_.id + '.' + std::to_string(sink_.log); }
 
-    Result<std::optional<std::string>> get_if_there(const std::string& path) {
-        Result<std::string> bytes = store_->get(path);
-        if (!bytes && bytes.error().code == Errc::not_found) return std::optional<std::string>();
-        return std::optional(TRY(std::move(bytes)));
-    }
-
     Result<std::optional<std::string>> read_version(std::int64_t version) {
-        if (std::optional<std::string> text = TRY(get_if_there(version_path(version)))) return text;
-        const std::optional<std::string> packed = TRY(get_if_there(version_path(version, true)));
-        if (!packed) return packed;
-        Result<std::string> text = record::gunzip(*packed, metadata_bytes_max);
-        if (!text) return unusable("has a damaged file " + version_path(version, true));
-        return std::optional(std::move(text).value());
+        Result<VersionFiles::File> file = versions_.read(version);
+        if (file) return std::optional(std::move(file.value().text));
+        if (file.error().code == Errc::not_found) return std::optional<std::string>();
+        return file.error().code == Errc::corrupt ? unusable("has a " + file.error().detail) : file.error();
     }
 
     Result<std::vector<Manifest>> read_list(const std::string& uri) {
@@ -123,16 +166,9 @@ class IcebergTarget final : public Target {
 
     Status read_newest_version() {
         checked_us_ = clock_.elapsed_us();
-        version_ = 0;
-        oldest_ = INT64_MAX;
-        TRY(store_->list(folder_ + 'v', [this](const StoredFile& file) {
-            const std::int64_t version =
-                leading_number<std::int64_t>(std::string_view(file.path).substr(folder_.size() + 1));
-            if (file.path != version_path(version) && file.path != version_path(version, true)) return Status();
-            version_ = std::max(version_, version);
-            oldest_ = std::min(oldest_, version);
-            return Status();
-        }));
+        const VersionFiles::Range listed = TRY(versions_.list());
+        version_ = listed.newest;
+        oldest_ = listed.oldest;
         manifests_.clear();
         if (version_ == 0) {
             table_ = TableMetadata::of_new_table(store_->uri(sink_.target));
@@ -269,7 +305,7 @@ class IcebergTarget final : public Target {
         std::string text = table_.text(clock_.wall_ms());
         if (clock_.elapsed_us() - checked_us_ > commit_us_max)
             return Error{Errc::io, "an Iceberg commit took over a minute"};
-        const Status created = store_->put(version_path(version_ + 1), text, FileStore::Put::if_absent);
+        const Status created = store_->put(versions_.path(version_ + 1), text, FileStore::Put::if_absent);
         if (!created && created.error().code == Errc::already_exists) return false;
         TRY(Status(created));
         text_ = std::move(text);
@@ -278,7 +314,7 @@ class IcebergTarget final : public Target {
         return true;
     }
 
-    Status write_hint() { return store_->put(folder_ + "version-hint.text", std::to_string(version_)); }
+    Status write_hint() { return store_->put(versions_.hint_path(), std::to_string(version_)); }
 
     // A version goes a day after the next one took its place. Several at a time, to catch up.
     Status remove_old_versions() {
@@ -292,7 +328,7 @@ class IcebergTarget final : public Target {
                     TRY(store_->remove(path_of(uri)));
             }
             for (const bool is_gzip : {false, true})
-                TRY(store_->remove(version_path(oldest_, is_gzip)));
+                TRY(store_->remove(versions_.path(oldest_, is_gzip)));
             oldest_++;
         }
         return {};
@@ -301,6 +337,7 @@ class IcebergTarget final : public Target {
     const Sink& sink_;
     const std::unique_ptr<FileStore> store_;
     const std::string folder_;  // of the metadata
+    const VersionFiles versions_;
     std::vector<parquet::Field> fields_;
     os::RealClock clock_;
     std::unique_ptr<DataFiles> files_;
@@ -317,6 +354,17 @@ class IcebergTarget final : public Target {
 
 std::unique_ptr<Target> iceberg_target(const Sink& sink) {
     return std::make_unique<IcebergTarget>(sink);
+}
+
+Result<std::string> load_iceberg_table(const connection::Connection& connection, const std::string& target) {
+    using Json = nlohmann::json;
+    const auto store = file_store(connection);
+    const VersionFiles::File file = TRY(VersionFiles(*store, target + "/metadata/").read_current());
+    Json table{{"metadata-location", store->uri(file.path)}, {"config", Json::object()}};
+    table["metadata"] = Json::parse(file.text, nullptr, false);
+    if (!table["metadata"].is_object()) return Error{Errc::corrupt, "damaged file " + file.path};
+    if (connection.kind == connection::Kind::s3) table["config"] = s3_reader_settings(connection);
+    return table.dump(-1, ' ', false, Json::error_handler_t::replace);
 }
 
 }  // namespace weir::target
