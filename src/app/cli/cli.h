@@ -1,5 +1,4 @@
-// The command line, from its words to an exit code. Which commands there are is told by cli/help.h, what each does is
-// elsewhere.
+// The command line, from its words to an exit code. commands.cc lists the commands.
 #pragma once
 
 #include "cli/console.h"

@@ -1,5 +1,6 @@
 #include "cli/completion.h"
 
+#include "cli/command.h"
 #include "cli/help.h"
 
 #include <algorithm>
@@ -293,6 +294,21 @@ Result<std::string> completion_script(std::string_view shell) {
     if (shell == "zsh") return zsh_script(commands);
     if (shell == "fish") return fish_script(commands);
     return Error{Errc::invalid_argument, "expected bash, zsh or fish, not \"" + std::string(shell) + "\""};
+}
+
+void declare_completion(Command& weir) {
+    Command& completion = weir.add("completion", "print a shell's completion script");
+    completion.help = {
+        "bash | zsh | fish",
+        "  source <(weir completion bash)              for the current shell\n"
+        "  weir completion fish > ~/.config/fish/completions/weir.fish\n",
+        "Completes commands, options, files, and the names of the server's streams, saved queries and nodes.\n"};
+    completion.is_minor = true;
+    auto& shell = completion.keep<std::string>();
+    completion.required("SHELL", &shell, "bash, zsh, fish");
+    completion.action = [&](const Call& call) -> Result<Exit> {
+        return print_text(call.console, TRY(completion_script(shell)));
+    };
 }
 
 }  // namespace weir::cli

@@ -1,10 +1,12 @@
 #include "cli/config_command.h"
 
+#include "cli/command.h"
 #include "cli/detail/json.h"
 
 #include <algorithm>
 #include <array>
 #include <cstdio>
+#include <filesystem>
 #include <utility>
 
 namespace weir::cli {
@@ -261,6 +263,106 @@ Exit run_config_reload(const Console& console, Client& client, OutputFormat form
         console.write(format_rows(rows, format, console.line_width_max()));
     console.flush();
     return Exit::ok;
+}
+
+namespace {
+
+struct SettingSources {
+    server::TextMap flags, environment;
+    std::string path;  // "": no file
+
+    Result<server::LoadedSettings> read() const {
+        return server::load_settings(flags, environment,
+                                     path.empty() ? server::ConfigFile() : TRY(server::read_config(path)));
+    }
+
+    // A pipe gives its bytes once, and may block its reader for ever.
+    Result<server::LoadedSettings> read_again() const {
+        for (const std::string& file : {path, server::variable_of(environment, "WEIR_AUTH_KEYS_FILE")}) {
+            std::error_code ignored;
+            const auto facts = std::filesystem::status(file, ignored);
+            if (file == "-" || (std::filesystem::exists(facts) && !std::filesystem::is_regular_file(facts)))
+                return Error{Errc::invalid_argument,
+                             file + " is not a regular file and cannot be read again; restart the server"};
+        }
+        return read();
+    }
+};
+
+using SettingsAction = std::function<Result<Exit>(const Call&, const server::LoadedSettings&, const SettingSources&)>;
+
+// Gives `command` the options of the settings. `act` is called if the settings are valid.
+void reads_settings(Command& command, SettingsAction act) {
+    auto& sources = command.keep<SettingSources>();
+    command.option("--config", &sources.path, "FILE", "configuration file in TOML (WEIR_CONFIG)");
+    for (const server::SettingRecord& record : server::setting_records()) {
+        if (record.flag[0] == '\0') continue;
+        std::string text = record.help;
+        if (record.default_text[0] != '\0' && record.type != server::SettingType::boolean)
+            text += "; default " + std::string(record.default_text);
+        const auto note = [&sources, flag = record.flag](const std::string& said) { sources.flags[flag] = said; };
+        command.option(record.flag, note, record.argument, text + " (" + server::setting_name(record) + ")");
+    }
+    command.action = [&sources, act = std::move(act)](const Call& call) -> Result<Exit> {
+        sources.environment = call.environment;
+        if (sources.path.empty()) sources.path = call.variable("WEIR_CONFIG");
+        const Result<server::LoadedSettings> loaded = sources.read();
+        if (loaded) return act(call, loaded.value(), sources);
+        if (call.console.wants_json) call.console.write(error_document(problem_of(loaded.error())) + '\n');
+        call.console.errors(loaded.error().detail, "weir " + call.path + " --help");
+        return Exit::usage;
+    };
+}
+
+void say_warnings(const Console& console, const server::LoadedSettings& loaded) {
+    for (const std::string& warning : loaded.warnings)
+        console.say("warning: " + warning);
+}
+
+}  // namespace
+
+void declare_serve(Command& weir) {
+    Command& serve =
+        weir.add("serve", "run a server in the foreground; SIGTERM or Ctrl-C stops it cleanly", Effect::write);
+    serve.help = {"",
+                  "  weir serve --config /etc/weir.toml --http 127.0.0.1:9000\n"
+                  "  WEIR_LIMITS_MEMORY=2GiB weir serve\n"};
+    reads_settings(serve, [](const Call& call, const server::LoadedSettings& loaded, const SettingSources& sources) {
+        if (!loaded.settings.logs_json) say_warnings(call.console, loaded);
+        return static_cast<Exit>(call.serve(loaded, [sources] { return sources.read_again(); }));
+    });
+}
+
+void declare_config(Command& weir) {
+    Command& config = weir.add("config", "check, print or reload the settings");
+    config.help = {
+        "check | print | schema | reload",
+        "  weir config check --config /etc/weir.toml\n"
+        "  weir config reload                          apply new API keys without a restart\n",
+        "check and print read the same settings as `weir serve`. Errors are listed with their line; exit code 2.\n"
+        "reload, like SIGHUP, applies new settings to a running server, and names those that need a restart.\n"};
+    reads_settings(config.add("check", "report all errors in the settings"),
+                   [](const Call& call, const server::LoadedSettings& loaded, const SettingSources& sources) {
+                       say_warnings(call.console, loaded);
+                       return run_config_check(call.console, loaded, sources.path);
+                   });
+
+    Command& print = config.add("print", "print the effective settings");
+    auto& options = print.keep<ConfigPrintOptions>();
+    reads_settings(print,
+                   [&](const Call& call, const server::LoadedSettings& loaded, const SettingSources&) -> Result<Exit> {
+                       options.format = TRY(parse_print_format(call.output("toml")));
+                       say_warnings(call.console, loaded);
+                       return run_config_print(call.console, loaded, options);
+                   });
+    print.flag("--origin", &options.origin, "show where each value comes from");
+    print.with_output("toml (default), table, json, ndjson, csv");
+
+    Command& schema = config.add("schema", "print a JSON Schema of the configuration file, for editors");
+    schema.action = [](const Call& call) { return print_text(call.console, config_schema()); };
+
+    Command& reload = config.add("reload", "make a running server read its settings again", Effect::write);
+    reload.with_output().asks([](const Asking& ask) { return run_config_reload(ask.console, ask.client, ask.format); });
 }
 
 }  // namespace weir::cli

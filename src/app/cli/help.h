@@ -2,6 +2,8 @@
 // and the man page are made from this one description.
 #pragma once
 
+#include "cli/console.h"
+
 #include <cstddef>
 #include <string>
 #include <string_view>
@@ -25,6 +27,7 @@ struct CommandInfo {
     std::vector<OptionInfo> options;
     std::string notes;  // lines behind the options
     bool has_children = false;
+    bool is_minor = false;
     std::string effect;  // "read", "write", "destroy": the most that it can do; "" of one that has parts
 };
 
@@ -42,5 +45,7 @@ std::string help_as_json();
 std::string folded(std::string_view help, std::size_t width);
 // "serve", "sql", ..., and "stream ls", "bench ingest" ...: what a user may type.
 std::vector<std::string> command_names();
+// `form` is "all" of --help=all, or "json"; with "" it prints the help of `topic`.
+Exit print_help(const Console& console, const std::string& topic, const std::string& form);
 
 }  // namespace weir::cli

@@ -1,6 +1,7 @@
 #include "cli/key_command.h"
 
 #include "auth/api_key.h"
+#include "cli/command.h"
 #include "os/clock.h"
 #include "os/digest.h"
 #include "server/root_key.h"
@@ -64,6 +65,27 @@ Result<Exit> run_key_create(const Console& console, const std::string& name, con
         "The first line is the key: keep it now, it is stored nowhere.\n"
         "The second line belongs in `keys` under [auth] in the configuration file. Then: weir config reload");
     return Exit::ok;
+}
+
+void declare_key(Command& weir) {
+    Command& key = weir.add("key", "create API keys");
+    key.help = {
+        "create NAME --role ROLE",
+        "  weir key create ops --role admin\n"
+        "  weir key create shop --role writer -o json | jq -r .[0].key\n",
+        "Prints the key, which is not stored anywhere, and a line for `keys` under [auth] in the configuration\n"
+        "file. Add the line, then run `weir config reload` or restart the server.\n"};
+    Command& create = key.add("create", "create a key and print its line for the configuration file");
+    auto &name = key.keep<std::string>(), &role = key.keep<std::string>();
+    auto& streams = key.keep<std::optional<std::string>>();
+    create.required("NAME", &name, "who or what uses it; appears in logs");
+    create.option("--role", &role, "ROLE", "sender, reader, writer or admin").is_required = true;
+    const auto limit = [&](const std::string& said) { streams = said; };
+    create.option("--streams", limit, "LIST", "limit the key to these streams: 'shop_*,orders'");
+    create.with_output("table (default); json, ndjson, csv: name, role, key and sha256");
+    create.action = [&](const Call& call) -> Result<Exit> {
+        return run_key_create(call.console, name, role, TRY(call.format()), streams);
+    };
 }
 
 }  // namespace weir::cli

@@ -1,3 +1,4 @@
+#include "cli/command.h"
 #include "cli/completion.h"
 #include "cli/exit_code.h"
 #include "cli/help.h"
@@ -62,6 +63,13 @@ std::string man_page() {
         if (!command.notes.empty()) page += ".PP\n" + escaped(command.notes);
     }
     return page + ".SH EXIT STATUS\n" + literal(exit_codes_text());
+}
+
+void declare_man(Command& weir) {
+    Command& man = weir.add("man", "print the man page");
+    man.help = {"", "  weir man | man -l -\n"};
+    man.is_minor = true;
+    man.action = [](const Call& call) { return print_text(call.console, man_page()); };
 }
 
 }  // namespace weir::cli

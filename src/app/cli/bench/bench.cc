@@ -4,6 +4,7 @@
 #include "cli/bench/bench_parts.h"
 #include "cli/bench/load_run.h"
 #include "cli/client/rows.h"
+#include "cli/command.h"
 #include "cli/demo/own_nodes.h"
 #include "cli/detail/json.h"
 #include "cli/shell/sql_command.h"
@@ -505,6 +506,75 @@ Exit run_bench(const Console& console, const BenchOptions& chosen) {
             return run_nexmark_bench(console, options);
     }
     return Exit::failed;
+}
+
+void declare_bench(Command& weir) {
+    Command& bench = weir.add("bench", "benchmark a server, check counts");
+    bench.help = {"ingest | e2e | sql | dedup | wal | cluster | nexmark | kafka",
+                  "  weir bench ingest --runs 5 --json       throughput of a new server on this disk, median of five\n"
+                  "  weir bench kafka --broker host:9092     the same Kafka client against another broker\n",
+                  "The exit code is 1 if a count differs from what was sent.\n"};
+    bench.is_minor = true;
+    auto& options = bench.keep<BenchOptions>();
+    const auto add = [&](BenchKind kind, const char* name, const char* summary, const char* events) {
+        Command& part = bench.add(name, summary, Effect::write);
+        part.option("--events", &options.load.events, "N", events).between(1, load_events_max);
+        part.option("--dir", &options.dir, "DIR", "folder on the disk to measure; default .");
+        part.flag("--json", &options.json, "print the result as one JSON object");
+        part.action = [&options, kind](const Call& call) -> Result<Exit> {
+            options.kind = kind;
+            // Only the flag: a WEIR_SERVER left in the environment must not turn a bench loose on a server in use.
+            if (!call.command.shared.server.empty()) options.server = TRY(call.server());
+            os::StopSignals stop = TRY(take_stop_signals());
+            options.stop_fd = stop.fd();
+            return unless_stopped(stop, run_bench(call.console, options));
+        };
+        return &part;
+    };
+    const char* const million = "events to send (about 264 bytes each, held in memory); default 1000000";
+    Command* ingest = add(BenchKind::ingest, "ingest", "measure ingest throughput and latency", million);
+    Command* e2e = add(BenchKind::e2e, "e2e", "measure the time until an event is visible in a view", million);
+    Command* sql = add(BenchKind::sql, "sql", "measure stream scans, and view queries during ingest",
+                       "events to send (about 264 bytes each, held in memory); default 4000000");
+    Command* dedup = add(BenchKind::dedup, "dedup", "measure deduplication against many ids, after a restart",
+                         "ids to store first (a fifth as many events follow); default 10000000");
+    Command* nexmark = add(BenchKind::nexmark, "nexmark", "run the supported queries of the Nexmark benchmark",
+                           "bids to send (about 260 bytes each, held in memory); default 1000000");
+    add(BenchKind::wal, "wal", "compare the write-ahead log with plain disk writes", "appends per size; default 2000");
+    Command* cluster = add(BenchKind::cluster, "cluster", "compare ingest on three nodes with ingest on one", million);
+    Command* kafka = add(BenchKind::kafka, "kafka", "measure Kafka producers and consumers",
+                         "records to produce and consume; default 4000000");
+    kafka->option("--bytes", &options.record_bytes, "N", "size of a record's value; default 250").between(40, 100'000);
+    kafka->option("--batch", &options.load.batch, "N", "records per batch; default 1000").between(1, 10'000);
+    kafka
+        ->option("--connections", &options.connections, "N",
+                 "partitions, each with its producer and consumer; default 8")
+        .between(1, 256);
+    kafka->option("--broker", &options.broker, "HOST:PORT",
+                  "use this Kafka broker; a bench_ topic is created and deleted");
+    kafka->option("--topic-config", &options.topic_configs, "K=V", "a config of that topic; can be repeated");
+    for (Command* part : {ingest, e2e, cluster, sql, dedup, nexmark}) {
+        part->option("--batch", &options.load.batch, "N", "events per request; default 1000").between(1, 100'000);
+        part->option("--connections", &options.connections, "N", "parallel connections; default 8").between(1, 10'000);
+        part->option("--seed", &options.load.seed, "N", "seed for the events; default 42");
+    }
+    for (Command* part : {ingest, e2e, cluster, dedup}) {
+        const std::string text = std::string("percentage of duplicate events; default ") + (part == dedup ? "5" : "2");
+        part->option("--duplicates", &options.load.duplicates_percent, "P", text).between(0, 99);
+    }
+    for (Command* part : {ingest, e2e, cluster}) {
+        part->option("--rate", &options.events_per_s, "N", "events per second; default unlimited").between(0, 1e9);
+        part->option("--runs", &options.runs, "N", "report the median of N runs; default 1").between(1, 100);
+    }
+    for (Command* part : {ingest, e2e}) {
+        part->option("--server", &part->shared.server, "URL", "use this server; a bench_ stream remains on it");
+        part->option("--ca", &part->shared.ca_file, "FILE", "https: certificates to trust for --server (WEIR_CA)");
+        part->option("--api-key", &part->shared.api_key, "KEY", "API key for --server (WEIR_API_KEY)");
+        part->option("--api-key-file", &part->shared.api_key_file, "FILE",
+                     "read that key from FILE (WEIR_API_KEY_FILE)");
+    }
+    sql->option("--rate", &options.events_per_s, "N", "events per second during the view queries; default 200000")
+        .between(1, 1e9);
 }
 
 }  // namespace weir::cli

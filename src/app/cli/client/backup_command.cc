@@ -1,11 +1,14 @@
-#include "cli/client/backup_command.h"
-
+// `weir backup create|verify|restore`. A backup is a copy of the shard (shard/copy.h) in a folder of its own.
+// With several shards, the folder has one such backup for each: shard-0, shard-1, and last the file `shards` that
+// lists them.
 #include "cli/client/node_command.h"
+#include "cli/command.h"
 #include "os/clock.h"
 #include "os/progress.h"
 #include "os/real_disk.h"
 #include "record/time.h"
 #include "server/identity.h"
+#include "server/setting_values.h"
 #include "shard/copy.h"
 #include "shard/new_log.h"
 
@@ -266,8 +269,7 @@ Exit back_up_shards(const Console& console, Client& client, const std::string& d
     return listed ? Exit::ok : report(console, problem_of(listed.error()));
 }
 
-}  // namespace
-
+// `dir` is new, empty, or holds an interrupted backup, which is continued.
 Exit run_backup_create(const Console& console, Client& client, const std::string& dir) {
     const Client::Outcome asked = client.get("/v1/cluster");
     if (!asked.ok()) return report(console, asked.problem);
@@ -296,10 +298,35 @@ Exit run_backup_verify(const Console& console, const std::string& dir) {
     return Exit::ok;
 }
 
-Exit run_backup_restore(const Console& console, const std::string& dir, const std::string& data_dir, bool holds_format,
-                        bool rejoins) {
-    return tell_backup(console, restore_backup(console, dir, data_dir, holds_format, rejoins),
-                       "restored to " + data_dir);
+}  // namespace
+
+void declare_backup(Command& weir) {
+    Command& backup = weir.add("backup", "back up a running server, and restore it");
+    backup.help = {
+        "create DIR | verify DIR | restore DIR",
+        "  weir backup create /backup/monday\n"
+        "  weir backup verify /backup/monday\n"
+        "  weir backup restore /backup/monday --data /var/lib/weir\n",
+        "create works from any machine, and needs an admin key if the server has keys. The backup contains every\n"
+        "event that was acknowledged before it began. restore makes the data directory of a single node, and never\n"
+        "overwrites one.\n"};
+    auto& dir = backup.keep<std::string>();
+    auto& rejoins = backup.keep<bool>();
+    Command& create = backup.add("create", "write a backup of a running server to a new folder", Effect::write);
+    Command& verify = backup.add("verify", "check that a backup is complete and intact");
+    Command& restore = backup.add("restore", "make a new data directory from a backup", Effect::write);
+    for (Command* part : {&create, &verify, &restore})
+        part->required("DIR", &dir, "folder of the backup");
+    create.asks([&](const Asking& ask) { return run_backup_create(ask.console, ask.client, dir); });
+    verify.action = [&](const Call& call) { return run_backup_verify(call.console, dir); };
+    restore.with_data_dir().flag("--rejoin", &rejoins, "it replaces shard 0 of a cluster whose other shards still run");
+    restore.action = [&](const Call& call) {
+        // If the format is held, a backup of format 2 stays one, and so its log keeps its number.
+        const Result<bool> holds = server::parse_bool(call.variable("WEIR_STORAGE_HOLD_FORMAT"));
+        return tell_backup(call.console,
+                           restore_backup(call.console, dir, call.data_dir(), holds && holds.value(), rejoins),
+                           "restored to " + call.data_dir());
+    };
 }
 
 }  // namespace weir::cli

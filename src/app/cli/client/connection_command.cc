@@ -1,7 +1,7 @@
-#include "cli/client/connection_command.h"
-
+// `weir connection ls | test NAME`, and the hidden command that a server starts for each sink and source.
 #include "base/encodings.h"
 #include "base/limits.h"
+#include "cli/command.h"
 #include "cli/detail/json.h"
 #include "cli/produce/appended_events.h"
 #include "cli/produce/event_input.h"
@@ -52,27 +52,44 @@ Result<connect::AppendedEvents> read_source_lines(const connect::Appended& piece
     return appended_events(piece, std::move(options));
 }
 
-}  // namespace
-
-Exit run_connection_list(const Console& console, Client& client, OutputFormat format) {
+Exit run_connection_list(const Asking& ask) {
     SqlOptions options;
-    options.format = format;
+    options.format = ask.format;
     options.statement = "SELECT name, kind, address FROM sys.connections ORDER BY name";
-    return run_sql(console, client, options);
+    return run_sql(ask.console, ask.client, options);
 }
 
-Exit run_connection_test(const Console& console, Client& client, const std::string& name) {
+Exit run_connection_test(const Asking& ask, const std::string& name) {
     const Client::Outcome answer =
-        client.post("/v1/connections/" + percent_encoded(name) + "/test", "application/json", "");
-    if (!answer.ok()) return report(console, answer.problem);
+        ask.client.post("/v1/connections/" + percent_encoded(name) + "/test", "application/json", "");
+    if (!answer.ok()) return report(ask.console, answer.problem);
     const Result<Json> parsed = parse_json(answer.answer.body);
-    console.write(printable(name + " works: " + (parsed ? string_of(member(parsed.value(), "found")) : "")) + '\n');
+    ask.console.write(printable(name + " works: " + (parsed ? string_of(member(parsed.value(), "found")) : "")) + '\n');
     return Exit::ok;
 }
 
-int run_connector_worker() {
-    return connect::worker_main(os::SpawnOptions().socket_number,
-                                {read_source_file, is_source_table, read_source_lines, unpack_file});
+}  // namespace
+
+void declare_connection(Command& weir) {
+    Command& connection = weir.add("connection", "list and test connections to other systems");
+    connection.help = {
+        "ls | test NAME",
+        "  weir connection ls\n"
+        "  weir connection test shop_db\n",
+        "Connections are [connections.NAME] in the server's settings; sinks and sources name them. test needs an\n"
+        "admin key, and says what is wrong: name, network, TLS, password or rights. Exit code 6: it does not work.\n"};
+    connection.add("ls", "list the connections in the server's settings").with_output().asks(run_connection_list);
+    Command& test = connection.add("test", "have the server try a connection", Effect::write);
+    auto& name = test.keep<std::string>();
+    test.required("NAME", &name, "name of the connection");
+    test.asks([&](const Asking& ask) { return run_connection_test(ask, name); });
+}
+
+void declare_connector_worker(Command& weir) {
+    weir.add("connector-worker", "").action = [](const Call&) {
+        return static_cast<Exit>(connect::worker_main(
+            os::SpawnOptions().socket_number, {read_source_file, is_source_table, read_source_lines, unpack_file}));
+    };
 }
 
 }  // namespace weir::cli

@@ -1,7 +1,7 @@
-#include "cli/client/group_command.h"
-
+// `weir group ls|info|reset|rm`: the consumer groups of the Kafka port.
 #include "base/encodings.h"
 #include "base/text.h"
+#include "cli/command.h"
 #include "cli/detail/json.h"
 
 #include <initializer_list>
@@ -10,6 +10,12 @@
 
 namespace weir::cli {
 namespace {
+
+// As it was typed; "": not said. The server checks it.
+struct GroupReset {
+    std::string name, to, offset, stream, partition;
+    bool dry_run = false;
+};
 
 std::string group_path(const std::string& name) {
     return "/v1/groups/" + percent_encoded(name);
@@ -40,21 +46,19 @@ Exit print_group_rows(const Console& console, const Client& client, const Client
     return Exit::ok;
 }
 
-}  // namespace
-
-Exit run_group_list(const Console& console, Client& client, OutputFormat format) {
-    return print_group_rows(console, client, client.get("/v1/groups"), "groups",
-                            {"name", "state", "members", "streams", "lag", "lag_ms"}, format);
+Exit run_group_list(const Asking& ask) {
+    return print_group_rows(ask.console, ask.client, ask.client.get("/v1/groups"), "groups",
+                            {"name", "state", "members", "streams", "lag", "lag_ms"}, ask.format);
 }
 
-Exit run_group_info(const Console& console, Client& client, const std::string& name, OutputFormat format) {
-    return print_group_rows(console, client, client.get(group_path(name)), "offsets",
-                            {"stream", "partition", "committed", "end_offset", "lag", "lag_ms", "member"}, format);
+Exit run_group_info(const Asking& ask, const std::string& name) {
+    return print_group_rows(ask.console, ask.client, ask.client.get(group_path(name)), "offsets",
+                            {"stream", "partition", "committed", "end_offset", "lag", "lag_ms", "member"}, ask.format);
 }
 
-Exit run_group_reset(const Console& console, Client& client, const GroupReset& reset, OutputFormat format) {
+Exit run_group_reset(const Asking& ask, const GroupReset& reset) {
     if (reset.to.empty() == reset.offset.empty()) {
-        console.error("give either --to or --offset", "weir group --help");
+        ask.console.error("give either --to or --offset", "weir group --help");
         return Exit::usage;
     }
     std::string path = group_path(reset.name) + "/reset?dry_run=" + (reset.dry_run ? "true" : "false");
@@ -63,15 +67,41 @@ Exit run_group_reset(const Console& console, Client& client, const GroupReset& r
                                       {"stream", &reset.stream},
                                       {"partition", &reset.partition}})
         if (!value->empty()) path += std::string("&") + name + '=' + percent_encoded(*value);
-    const Exit exit = print_group_rows(console, client, client.post(path, "application/json", ""), "offsets",
-                                       {"stream", "partition", "before", "committed", "lag"}, format);
-    if (exit == Exit::ok && reset.dry_run) console.say("dry run: nothing was changed");
+    const Exit exit = print_group_rows(ask.console, ask.client, ask.client.post(path, "application/json", ""),
+                                       "offsets", {"stream", "partition", "before", "committed", "lag"}, ask.format);
+    if (exit == Exit::ok && reset.dry_run) ask.console.say("dry run: nothing was changed");
     return exit;
 }
 
-Exit run_group_remove(const Console& console, Client& client, const std::string& name) {
-    const Client::Outcome answer = client.remove(group_path(name));
-    return answer.ok() ? Exit::ok : report(console, answer.problem);
+Exit run_group_remove(const Asking& ask, const std::string& name) {
+    const Client::Outcome answer = ask.client.remove(group_path(name));
+    return answer.ok() ? Exit::ok : report(ask.console, answer.problem);
+}
+
+}  // namespace
+
+void declare_group(Command& weir) {
+    Command& group = weir.add("group", "list and reset Kafka consumer groups");
+    group.help = {"ls | info GROUP | reset GROUP | rm GROUP",
+                  "  weir group ls\n"
+                  "  weir group info billing\n"
+                  "  weir group reset billing --to 2h            read the last two hours again\n",
+                  "Groups belong to consumers on the Kafka port. Exit code 6: the group still has members.\n"};
+    auto& words = group.keep<GroupReset>();
+    group.add("ls", "list the groups with their lag").with_output().asks(run_group_list);
+    Command& info = group.add("info", "show a group's offset, lag and member for each partition");
+    Command& reset = group.add("reset", "move the offsets of a group whose consumers are stopped", Effect::write);
+    Command& remove = group.add("rm", "delete a group whose consumers are stopped, with its offsets", Effect::destroy);
+    for (Command* part : {&info, &reset, &remove})
+        part->required("GROUP", &words.name, "name of the group");
+    reset.option("--to", &words.to, "WHERE", "beginning, end, an event time, or an age such as 15m");
+    reset.option("--offset", &words.offset, "N", "this offset, instead of --to");
+    reset.option("--stream", &words.stream, "NAME", "only this stream; default: all that the group has read");
+    reset.option("--partition", &words.partition, "N", "only this partition");
+    reset.flag("--dry-run", &words.dry_run, "show the new offsets without storing them");
+    info.with_output().asks([&](const Asking& ask) { return run_group_info(ask, words.name); });
+    reset.with_output().asks([&](const Asking& ask) { return run_group_reset(ask, words); });
+    remove.asks([&](const Asking& ask) { return run_group_remove(ask, words.name); });
 }
 
 }  // namespace weir::cli

@@ -1,7 +1,9 @@
 #include "cli/client/node_command.h"
 
 #include "base/encodings.h"
+#include "cli/command.h"
 #include "cli/detail/json.h"
+#include "cli/offline/force_reconfigure.h"
 
 #include <algorithm>
 #include <cstdio>
@@ -173,19 +175,6 @@ Exit run_node_list(const Console& console, Client& client, OutputFormat format) 
     return cluster->accepts_writes() ? Exit::ok : Exit::conflict;
 }
 
-Exit run_node_add(const Console& console, Client& client, const std::vector<std::string>& names, bool votes,
-                  const std::string& shard) {
-    std::string action = votes ? "add?vote=true" : "add";
-    if (!shard.empty()) action += (votes ? "&shard=" : "?shard=") + percent_encoded(shard);
-    for (const std::string& name : names)
-        if (const Exit exit = act_on_node(console, client, name, action); exit != Exit::ok) return exit;
-    return Exit::ok;
-}
-
-Exit run_node_remove(const Console& console, Client& client, const std::string& name) {
-    return act_on_node(console, client, name, "remove");
-}
-
 Exit run_node_replace(const Console& console, Client& client, const std::string& name) {
     return act_on_node(console, client, name, "replace");
 }
@@ -208,6 +197,8 @@ Exit run_node_transfer_leader(const Console& console, Client& client, const std:
                   "weir node ls");
     return Exit::conflict;
 }
+
+namespace {
 
 Exit run_shard_list(const Console& console, Client& client, OutputFormat format) {
     Problem problem;
@@ -234,16 +225,92 @@ Exit run_shard_list(const Console& console, Client& client, OutputFormat format)
     return cluster->accepts_writes() ? Exit::ok : Exit::conflict;
 }
 
-Exit run_shard_add(const Console& console, Client& client, const std::vector<std::string>& names) {
-    std::string list;
-    for (const std::string& name : names)
-        list += (list.empty() ? "" : ",") + percent_encoded(name);
-    return change_cluster(console, client, "shards?nodes=" + list);
+}  // namespace
+
+void declare_node(Command& weir) {
+    Command& node = weir.add("node", "list and manage a cluster's nodes");
+    node.help = {
+        "ls | add | rm | replace | transfer-leader | force-reconfigure",
+        "  weir node ls                    roles, lag, and what another failure would do\n"
+        "  weir node add n4 n5 --vote      from three voters to five; without --vote: replicas\n"
+        "  weir node rm n1\n"
+        "  weir node replace n3            after n3 lost its disk or was reinstalled\n"
+        "  weir node transfer-leader       before maintenance on the leader's machine\n"
+        "  weir node force-reconfigure --data /var/lib/weir\n",
+        "Run these against any node that is up; all but ls need an admin key if the server has keys. A node that is\n"
+        "added or replaced copies all data from the others. force-reconfigure is for a cluster that has lost its\n"
+        "majority for good, and works on the directory of a stopped node. Exit code 5: no node has that name;\n"
+        "6: the cluster has no majority, or the change is not possible now.\n"};
+    auto &name = node.keep<std::string>(), &shard = node.keep<std::string>();
+    auto& names = node.keep<std::vector<std::string>>();
+    auto &votes = node.keep<bool>(), &is_confirmed = node.keep<bool>();
+
+    Command& list = node.add("ls", "list the nodes with their roles and lag");
+    list.with_output().asks([](const Asking& ask) { return run_node_list(ask.console, ask.client, ask.format); });
+
+    Command& add = node.add("add", "add nodes that are running and waiting to join", Effect::write);
+    add.required("NAME", &names, "names of the nodes");
+    add.flag("--vote", &votes, "make them voters; default: replicas, which do not vote");
+    add.option("--shard", &shard, "N", "the shard that they join; default 0");
+    add.asks([&](const Asking& ask) {
+        std::string action = votes ? "add?vote=true" : "add";
+        if (!shard.empty()) action += (votes ? "&shard=" : "?shard=") + percent_encoded(shard);
+        for (const std::string& one : names)
+            if (const Exit exit = act_on_node(ask.console, ask.client, one, action); exit != Exit::ok) return exit;
+        return Exit::ok;
+    });
+
+    Command& remove = node.add("rm", "remove a node from the cluster", Effect::destroy);
+    remove.required("NAME", &name, "name of the node");
+    remove.asks([&](const Asking& ask) { return act_on_node(ask.console, ask.client, name, "remove"); });
+
+    Command& replace = node.add("replace", "readmit a node whose data was lost", Effect::write);
+    replace.required("NAME", &name, "name of the node");
+    replace.asks([&](const Asking& ask) { return run_node_replace(ask.console, ask.client, name); });
+
+    Command& transfer = node.add("transfer-leader", "make another node the leader", Effect::write);
+    transfer.optional("NAME", &name, "new leader; default: the most up-to-date follower");
+    transfer.asks([&](const Asking& ask) { return run_node_transfer_leader(ask.console, ask.client, name); });
+
+    Command& force =
+        node.add("force-reconfigure", "make a stopped node the only voter, after a majority was lost", Effect::destroy);
+    force.with_data_dir().flag("--yes", &is_confirmed, "do it; default: only print what would happen");
+    force.action = [&](const Call& call) { return run_force_reconfigure(call.console, call.data_dir(), is_confirmed); };
 }
 
-Exit run_shard_remove(const Console& console, Client& client, const std::string& number, bool is_lost) {
-    return change_cluster(console, client,
-                          "shards/" + percent_encoded(number) + (is_lost ? "/remove?force=true" : "/remove"));
+void declare_shard(Command& weir) {
+    Command& shard = weir.add("shard", "list, add and remove a cluster's shards");
+    shard.help = {
+        "ls | add NAME... | rm N",
+        "  weir shard ls\n"
+        "  weir shard add n4 n5 n6         three more nodes take more writes and more data\n"
+        "  weir shard rm 1\n",
+        "A stream lives in one shard, and never moves. New streams go to shard 0, unless CREATE says SHARD 1 or\n"
+        "streams.spread is set. Run these against any node that is up; add and rm need an admin key if the server\n"
+        "has keys. Exit code 6: a shard accepts no writes, or the change is not possible now.\n"};
+    auto& names = shard.keep<std::vector<std::string>>();
+    auto& number = shard.keep<std::string>();
+    auto& is_lost = shard.keep<bool>();
+
+    Command& list = shard.add("ls", "list the shards with their nodes and streams");
+    list.with_output().asks([](const Asking& ask) { return run_shard_list(ask.console, ask.client, ask.format); });
+
+    Command& add = shard.add("add", "make a shard of nodes that are running and waiting to join", Effect::write);
+    add.required("NAME", &names, "names of its 3 or 5 nodes");
+    add.asks([&](const Asking& ask) {
+        std::string nodes;
+        for (const std::string& name : names)
+            nodes += (nodes.empty() ? "" : ",") + percent_encoded(name);
+        return change_cluster(ask.console, ask.client, "shards?nodes=" + nodes);
+    });
+
+    Command& remove = shard.add("rm", "remove an empty shard; its nodes stop", Effect::destroy);
+    remove.required("N", &number, "number of the shard");
+    remove.flag("--force", &is_lost, "its nodes are lost for good: give up its streams");
+    remove.asks([&](const Asking& ask) {
+        return change_cluster(ask.console, ask.client,
+                              "shards/" + percent_encoded(number) + (is_lost ? "/remove?force=true" : "/remove"));
+    });
 }
 
 }  // namespace weir::cli

@@ -54,18 +54,9 @@ std::string format_cluster(const ClusterReport& cluster, int line_width_max);
 
 // Exit code 6 if the cluster accepts no writes; the nodes are listed all the same.
 Exit run_node_list(const Console& console, Client& client, OutputFormat format);
-// One after the other; it stops at the first that fails.
-Exit run_node_add(const Console& console, Client& client, const std::vector<std::string>& names, bool votes,
-                  const std::string& shard = {});
-Exit run_node_remove(const Console& console, Client& client, const std::string& name);
 // Readmits a node whose data was lost.
 Exit run_node_replace(const Console& console, Client& client, const std::string& name);
 // `name` "": the voting follower that has applied the most. Exit code 6 if there is none.
 Exit run_node_transfer_leader(const Console& console, Client& client, const std::string& name);
-
-// Exit code 6 if a shard accepts no writes.
-Exit run_shard_list(const Console& console, Client& client, OutputFormat format);
-Exit run_shard_add(const Console& console, Client& client, const std::vector<std::string>& names);
-Exit run_shard_remove(const Console& console, Client& client, const std::string& number, bool is_lost);
 
 }  // namespace weir::cli

@@ -2,6 +2,7 @@
 
 #include "base/encodings.h"
 #include "base/utf8.h"
+#include "cli/command.h"
 #include "cli/detail/json.h"
 #include "sql/statement.h"
 
@@ -142,6 +143,58 @@ Exit run_query(const Console& console, Client& client, const std::string& name, 
                                                     reads.error().detail + "; weir query show " + name + " shows it"}));
     }
     return run_sql(console, client, options);
+}
+
+void declare_query(Command& weir) {
+    Command& query = weir.add("query", "save queries and run them by name");
+    query.help = {
+        "ls | show NAME | save NAME 'STATEMENT' | rm NAME | run NAME",
+        "  weir query save by_status 'SELECT status, count(*) FROM access GROUP BY 1'\n"
+        "  weir query run by_status -o csv\n"
+        "  weir query save top -f top.sql --description 'the busiest paths'\n"
+        "  weir query show top > top.sql\n",
+        "Saved queries are read-only. They are stored on the server, so the web UI and all users see the same ones.\n"};
+    auto &name = query.keep<std::string>(), &description = query.keep<std::string>(),
+         &timeout = query.keep<std::string>();
+    auto& options = query.keep<SqlOptions>();
+    const auto add_named = [&](const char* part, const char* summary, Effect effect) -> Command& {
+        Command& command = query.add(part, summary, effect);
+        command.required("NAME", &name, "name of the query");
+        return command;
+    };
+    Command& list = query.add("ls", "list the saved queries");
+    list.with_output().asks([](const Asking& ask) { return run_query_list(ask.console, ask.client, ask.format); });
+
+    Command& show = add_named("show", "print the SQL of a saved query", Effect::read);
+    show.with_output().asks([&](const Asking& ask) -> Result<Exit> {
+        TRY(sql::check_name(name));
+        return run_query_show(ask.console, ask.client, name, ask.format);
+    });
+
+    Command& save = add_named("save", "save a query, replacing any with the same name", Effect::write);
+    save.optional("STATEMENT", &options.statement, "the SQL; - reads it from stdin");
+    save.option("-f,--file", &options.file, "FILE", "read the SQL from FILE");
+    save.option("--description", &description, "TEXT", "what the query is for");
+    save.asks([&](const Asking& ask) -> Result<Exit> {
+        TRY(sql::check_name(name));
+        if (options.statement.empty() == options.file.empty())
+            return Error{Errc::invalid_argument, "expected either 'STATEMENT', -f FILE or -"};
+        return run_query_save(ask.console, ask.client, name, description, options);
+    });
+
+    add_named("rm", "delete a saved query", Effect::destroy).asks([&](const Asking& ask) -> Result<Exit> {
+        TRY(sql::check_name(name));
+        return run_query_remove(ask.console, ask.client, name);
+    });
+
+    Command& run = add_named("run", "run a saved query", Effect::read);
+    add_query_limits(run, options, timeout);
+    run.with_output().asks([&](const Asking& ask) -> Result<Exit> {
+        TRY(sql::check_name(name));
+        options.format = ask.format;
+        if (!timeout.empty()) options.timeout_ms = TRY(duration_of(timeout, "--timeout"));
+        return run_query(ask.console, ask.client, name, options);
+    });
 }
 
 }  // namespace weir::cli

@@ -1,7 +1,7 @@
-#include "cli/client/resend_command.h"
-
+// `weir dead-letters resend`: corrects dead letters and sends them again, one page after the other.
 #include "base/encodings.h"
 #include "base/text.h"
+#include "cli/command.h"
 #include "cli/detail/json.h"
 
 #include <cstddef>
@@ -9,6 +9,13 @@
 
 namespace weir::cli {
 namespace {
+
+struct ResendOptions {
+    std::string stream;
+    std::string where;
+    std::vector<std::string> edits;  // PATH=VALUE
+    bool is_dry_run = false;
+};
 
 constexpr std::int64_t invalid_letters_shown = 5;
 
@@ -28,41 +35,63 @@ Result<std::string> resend_members(const ResendOptions& options) {
            (options.where.empty() ? "" : ",\"where\":" + to_text(options.where));
 }
 
-}  // namespace
-
-Exit run_resend(const Console& console, Client& client, const ResendOptions& options, OutputFormat format) {
+Exit run_resend(const Asking& ask, const ResendOptions& options) {
     const Result<std::string> members = resend_members(options);
     if (!members) {
-        console.error(members.error().detail);
+        ask.console.error(members.error().detail);
         return Exit::usage;
     }
     Json totals = {{"stored", 0}, {"duplicate", 0}, {"already_resent", 0}, {"invalid", 0}};
     const std::string path = "/v1/streams/" + percent_encoded(options.stream) + "/dead-letters/resend";
     for (std::string after; true;) {  // each page begins at a later id
-        const Client::Outcome answer = client.post(path, "application/json", "{" + members.value() + after + "}");
+        const Client::Outcome answer = ask.client.post(path, "application/json", "{" + members.value() + after + "}");
         if (!answer.ok()) {
             if (!after.empty() && !options.is_dry_run)
-                console.say("some dead letters were resent; running this again stores nothing twice");
-            return report(console, answer.problem);
+                ask.console.say("some dead letters were resent; running this again stores nothing twice");
+            return report(ask.console, answer.problem);
         }
         const Result<Json> page = parse_json(answer.answer.body);
-        if (!page) return report(console, not_weir(client.choice().address, answer.answer));
+        if (!page) return report(ask.console, not_weir(ask.client.choice().address, answer.answer));
         for (const Json& letter : member(page.value(), "letters")) {
             const std::string outcome = string_of(member(letter, "outcome"));
             const std::int64_t count = integer_of(totals[outcome]) + 1;
             totals[outcome] = count;
             if (outcome == "invalid" && count <= invalid_letters_shown)
-                console.say("dead letter " + to_text(member(letter, "id")) +
-                            " is still invalid: " + printable(string_of(member(letter, "message"))));
+                ask.console.say("dead letter " + to_text(member(letter, "id")) +
+                                " is still invalid: " + printable(string_of(member(letter, "message"))));
         }
         if (!member(page.value(), "next").is_number()) break;
         after = ",\"after\":" + to_text(member(page.value(), "next"));
     }
     const std::string text = to_text(totals);
-    console.write(format == OutputFormat::json ? text + "\n" : format_rows(parse_object(text).value(), format));
-    console.flush();
-    if (options.is_dry_run) console.say("dry run: nothing was stored");
+    ask.console.write(ask.format == OutputFormat::json ? text + "\n"
+                                                       : format_rows(parse_object(text).value(), ask.format));
+    ask.console.flush();
+    if (options.is_dry_run) ask.console.say("dry run: nothing was stored");
     return integer_of(totals["invalid"]) > 0 ? Exit::partial : Exit::ok;
+}
+
+}  // namespace
+
+void declare_dead_letters(Command& weir) {
+    Command& letters = weir.add("dead-letters", "correct rejected events and send them again");
+    letters.help = {
+        "resend STREAM",
+        "  weir dead-letters resend access --set status=200 --dry-run\n"
+        "  weir dead-letters resend access --where \"reason = 'check_failed'\"\n",
+        "Running it twice stores nothing twice. Exit code 7: some are still invalid, and stay as they are.\n"};
+    letters.is_minor = true;
+    Command& resend = letters.add("resend", "send dead letters again, each at most once", Effect::write);
+    auto& options = resend.keep<ResendOptions>();
+    resend.required("STREAM", &options.stream, "name of the stream");
+    Option& where = resend.option("--where", &options.where, "SQL", "only the dead letters that match this condition");
+    where.check = [](const std::string& said) {
+        return std::string(said.empty() ? "the condition is empty; leave --where out to resend all" : "");
+    };
+    resend.option("--set", &options.edits, "PATH=VALUE", "set a member of each event; can be repeated").takes_one_word =
+        true;
+    resend.flag("--dry-run", &options.is_dry_run, "report the outcome without storing anything");
+    resend.with_output().asks([&](const Asking& ask) { return run_resend(ask, options); });
 }
 
 }  // namespace weir::cli

@@ -1,8 +1,8 @@
-#include "cli/client/schema_command.h"
-
+// `weir schema ls|get|register|check`: the schema registry from the command line.
 #include "base/ascii.h"
 #include "base/encodings.h"
 #include "base/text.h"
+#include "cli/command.h"
 #include "cli/detail/json.h"
 #include "cli/shell/sql_command.h"
 #include "sql/tokens.h"
@@ -11,6 +11,14 @@
 
 namespace weir::cli {
 namespace {
+
+struct SchemaWords {
+    std::string subject;
+    std::string version = "latest";
+    std::string file;                     // "-": stdin
+    std::string type;                     // "": by the file's name
+    std::vector<std::string> references;  // NAME=SUBJECT:VERSION
+};
 
 std::string versions_path(const std::string& subject) {
     return "subjects/" + percent_encoded(subject) + "/versions";
@@ -50,69 +58,101 @@ Result<std::string> schema_request(const SchemaWords& words) {
     return to_text(body);
 }
 
-}  // namespace
-
-Exit run_schema_list(const Console& console, Client& client, const std::string& subject, OutputFormat format) {
+Exit run_schema_list(const Asking& ask, const std::string& subject) {
     SqlOptions options;
-    options.format = format;
+    options.format = ask.format;
     options.statement =
         "SELECT subject, max(version) AS version, id, type, created_at FROM sys.schemas WHERE NOT deleted "
         "GROUP BY subject ORDER BY subject";
     if (!subject.empty()) {
-        const Client::Outcome known = client.get("/registry/" + versions_path(subject) + "?deleted=true");
-        if (!known.ok()) return report(console, known.problem);
+        const Client::Outcome known = ask.client.get("/registry/" + versions_path(subject) + "?deleted=true");
+        if (!known.ok()) return report(ask.console, known.problem);
         options.statement = "SELECT version, id, type, deleted, created_at FROM sys.schemas WHERE subject = " +
                             sql::quote_string(subject) + " ORDER BY version";
     }
-    return run_sql(console, client, options);
+    return run_sql(ask.console, ask.client, options);
 }
 
-Exit run_schema_get(const Console& console, Client& client, const SchemaWords& words) {
+Exit run_schema_get(const Asking& ask, const SchemaWords& words) {
     const Client::Outcome answer =
-        client.get("/registry/" + versions_path(words.subject) + "/" + percent_encoded(words.version));
-    if (!answer.ok()) return report(console, answer.problem);
+        ask.client.get("/registry/" + versions_path(words.subject) + "/" + percent_encoded(words.version));
+    if (!answer.ok()) return report(ask.console, answer.problem);
     const Result<Json> parsed = parse_json(answer.answer.body);
     std::string text = parsed ? string_of(member(parsed.value(), "schema")) : "";
     if (!text.ends_with('\n')) text += '\n';
     // A pipe gets the text as it is. A terminal gets it indented, and without what could move the cursor.
-    if (const Result<Json> json = parse_json(text); json && console.out_is_terminal)
+    if (const Result<Json> json = parse_json(text); json && ask.console.out_is_terminal)
         text = to_text(json.value(), 2) + '\n';
     for (std::size_t at = 0; at < text.size();) {
         const std::string line = text.substr(at, text.find('\n', at) - at);
-        console.write((console.out_is_terminal ? printable(line) : line) + '\n');
+        ask.console.write((ask.console.out_is_terminal ? printable(line) : line) + '\n');
         at += line.size() + 1;
     }
-    console.flush();
+    ask.console.flush();
     return Exit::ok;
 }
 
-Result<Exit> run_schema_register(const Console& console, Client& client, const SchemaWords& words) {
+Result<Exit> run_schema_register(const Asking& ask, const SchemaWords& words) {
     const std::string request = TRY(schema_request(words));
-    Client::Outcome answer = client.post("/registry/" + versions_path(words.subject), "application/json", request);
+    Client::Outcome answer = ask.client.post("/registry/" + versions_path(words.subject), "application/json", request);
     if (answer.ok())
-        answer = client.post("/registry/subjects/" + percent_encoded(words.subject), "application/json", request);
-    if (!answer.ok()) return report(console, answer.problem);
+        answer = ask.client.post("/registry/subjects/" + percent_encoded(words.subject), "application/json", request);
+    if (!answer.ok()) return report(ask.console, answer.problem);
     const Json found = TRY(parse_json(answer.answer.body));
-    console.write(printable(words.subject) + ": version " + std::to_string(integer_of(member(found, "version"))) +
-                  ", id " + std::to_string(integer_of(member(found, "id"))) + '\n');
-    console.flush();
+    ask.console.write(printable(words.subject) + ": version " + std::to_string(integer_of(member(found, "version"))) +
+                      ", id " + std::to_string(integer_of(member(found, "id"))) + '\n');
+    ask.console.flush();
     return Exit::ok;
 }
 
-Result<Exit> run_schema_check(const Console& console, Client& client, const SchemaWords& words) {
+Result<Exit> run_schema_check(const Asking& ask, const SchemaWords& words) {
     const Client::Outcome answer =
-        client.post("/registry/compatibility/" + versions_path(words.subject) + "?verbose=true", "application/json",
-                    TRY(schema_request(words)));
-    if (!answer.ok()) return report(console, answer.problem);
+        ask.client.post("/registry/compatibility/" + versions_path(words.subject) + "?verbose=true", "application/json",
+                        TRY(schema_request(words)));
+    if (!answer.ok()) return report(ask.console, answer.problem);
     const Json verdict = TRY(parse_json(answer.answer.body));
     const bool is_compatible = member(verdict, "is_compatible") == true;
-    console.write((is_compatible ? "compatible with " : "incompatible with ") + printable(words.subject) + '\n');
+    ask.console.write((is_compatible ? "compatible with " : "incompatible with ") + printable(words.subject) + '\n');
     for (const Json& message : member(verdict, "messages"))
-        console.write("  " + printable(string_of(message)) + '\n');
-    console.flush();
-    if (is_compatible && client.get("/registry/" + versions_path(words.subject)).answer.status == 404)
-        console.say("the subject has no versions yet, so only the schema itself was checked");
+        ask.console.write("  " + printable(string_of(message)) + '\n');
+    ask.console.flush();
+    if (is_compatible && ask.client.get("/registry/" + versions_path(words.subject)).answer.status == 404)
+        ask.console.say("the subject has no versions yet, so only the schema itself was checked");
     return is_compatible ? Exit::ok : Exit::conflict;
+}
+
+}  // namespace
+
+void declare_schema(Command& weir) {
+    Command& schema = weir.add("schema", "list, register and check Avro, JSON and Protobuf schemas");
+    schema.help = {
+        "ls | get | register | check",
+        "  weir schema register orders-value order.avsc\n"
+        "  weir schema check orders-value order.avsc   in CI: exit code 6 if it is incompatible\n"
+        "  weir schema get orders-value 1 > order.avsc\n",
+        "A stream reads its values by the subject NAME-value, or by the one that its SCHEMA clause names.\n"};
+    auto& words = schema.keep<SchemaWords>();
+
+    Command& list = schema.add("ls", "list the subjects, or the versions of one");
+    list.optional("SUBJECT", &words.subject, "such as orders-value");
+    list.with_output().asks([&](const Asking& ask) { return run_schema_list(ask, words.subject); });
+
+    Command& get = schema.add("get", "print a version of a subject");
+    get.required("SUBJECT", &words.subject, "such as orders-value");
+    get.optional("VERSION", &words.version, "a number; default: the latest");
+    get.asks([&](const Asking& ask) { return run_schema_get(ask, words); });
+
+    Command& enter = schema.add("register", "add a version to a subject", Effect::write);
+    Command& check = schema.add("check", "test whether a schema could be registered");
+    for (Command* part : {&enter, &check}) {
+        part->required("SUBJECT", &words.subject, "such as orders-value");
+        part->required("FILE", &words.file, "the schema; - reads it from stdin");
+        part->option("--type", &words.type, "TYPE", "avro, json or protobuf; default: by the file's name");
+        part->option("--reference", &words.references, "NAME=SUBJECT:N", "a schema that it refers to; can be repeated")
+            .takes_one_word = true;
+    }
+    enter.asks([&](const Asking& ask) { return run_schema_register(ask, words); });
+    check.asks([&](const Asking& ask) { return run_schema_check(ask, words); });
 }
 
 }  // namespace weir::cli

@@ -1,8 +1,8 @@
-#include "cli/client/sink_command.h"
-
+// `weir sink resend | discard NAME`: ALTER SINK, and what became of the dead letters.
 #include "base/encodings.h"
 #include "base/number_text.h"
 #include "base/text.h"
+#include "cli/command.h"
 #include "cli/detail/json.h"
 
 #include <algorithm>
@@ -69,39 +69,59 @@ class SinkCommand {
     const std::string& name_;
 };
 
-}  // namespace
-
-Exit run_sink_resend(const Console& console, Client& client, const std::string& name, OutputFormat format) {
-    SinkCommand sink(console, client, name);
+// Waits while the sink makes progress. Exit::partial: some were refused again, or still wait.
+Exit run_sink_resend(const Asking& ask, const std::string& name) {
+    SinkCommand sink(ask.console, ask.client, name);
     const std::optional<SinkLetters> before = sink.letters();
     if (!before || !sink.alter("RESEND")) return sink.failure;
     SinkLetters now = *before;
-    for (std::int64_t moved_us = console.clock->monotonic_us(); true; ::poll(nullptr, 0, letters_poll_ms)) {
+    for (std::int64_t moved_us = ask.console.clock->monotonic_us(); true; ::poll(nullptr, 0, letters_poll_ms)) {
         const std::optional<SinkLetters> next = sink.letters();
         if (!next) return sink.failure;
-        if (next->waiting != now.waiting) moved_us = console.clock->monotonic_us();
+        if (next->waiting != now.waiting) moved_us = ask.console.clock->monotonic_us();
         now = *next;
         if (now.waiting == 0 || now.state == "paused" || now.state == "stopped" ||
-            console.clock->monotonic_us() - moved_us > letters_patience_us)
+            ask.console.clock->monotonic_us() - moved_us > letters_patience_us)
             break;
     }
     sink.print({{"written", std::max<std::int64_t>(before->kept - now.kept, 0)},
                 {"refused", now.kept - now.waiting},
                 {"waiting", now.waiting}},
-               format);
-    if (now.kept > now.waiting) console.say("refused again: " + printable(now.refusal));
+               ask.format);
+    if (now.kept > now.waiting) ask.console.say("refused again: " + printable(now.refusal));
     if (now.waiting > 0)
-        console.say("the sink writes the rest when it can; its state is " +
-                    printable(now.state + (now.error.empty() ? "" : ": " + now.error)));
+        ask.console.say("the sink writes the rest when it can; its state is " +
+                        printable(now.state + (now.error.empty() ? "" : ": " + now.error)));
     return now.kept > 0 ? Exit::partial : Exit::ok;
 }
 
-Exit run_sink_discard(const Console& console, Client& client, const std::string& name, OutputFormat format) {
-    SinkCommand sink(console, client, name);
+Exit run_sink_discard(const Asking& ask, const std::string& name) {
+    SinkCommand sink(ask.console, ask.client, name);
     const std::optional<SinkLetters> before = sink.letters();
     if (!before || !sink.alter("DISCARD")) return sink.failure;
-    sink.print({{"discarded", before->kept}}, format);
+    sink.print({{"discarded", before->kept}}, ask.format);
     return Exit::ok;
+}
+
+}  // namespace
+
+void declare_sink(Command& weir) {
+    Command& sink = weir.add("sink", "resend or discard the rows that a sink's target has refused");
+    sink.help = {"resend NAME | discard NAME",
+                 "  weir sql 'SELECT sink, data, error FROM sys.sink_dead_letters'\n"
+                 "  weir sink resend orders_pg\n",
+                 "Sinks are created and listed in SQL: weir sql 'SHOW SINKS'. For a view or table, resend writes the\n"
+                 "current row of each key. Exit code 7: some rows were refused again, or still wait; they are kept.\n"};
+    sink.is_minor = true;
+    auto& name = sink.keep<std::string>();
+
+    Command& resend = sink.add("resend", "write a sink's dead letters to its target again", Effect::write);
+    resend.required("NAME", &name, "name of the sink");
+    resend.with_output().asks([&](const Asking& ask) { return run_sink_resend(ask, name); });
+
+    Command& discard = sink.add("discard", "delete a sink's dead letters", Effect::destroy);
+    discard.required("NAME", &name, "name of the sink");
+    discard.with_output().asks([&](const Asking& ask) { return run_sink_discard(ask, name); });
 }
 
 }  // namespace weir::cli

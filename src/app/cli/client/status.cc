@@ -1,9 +1,13 @@
 #include "cli/client/status.h"
 
 #include "base/encodings.h"
+#include "base/number_text.h"
 #include "base/utf8.h"
+#include "cli/client/histogram.h"
 #include "cli/client/node_command.h"
+#include "cli/command.h"
 #include "cli/detail/json.h"
+#include "sql/statement.h"
 
 #include <algorithm>
 #include <optional>
@@ -370,6 +374,70 @@ Exit run_status(const Console& console, Client& client, OutputFormat format, int
     console.flush();
     say_there_are_more(console, streams);
     return exit;
+}
+
+void declare_status(Command& weir) {
+    Command& status = weir.add("status", "show a server's health, cluster, streams, views and ingest rate");
+    status.help = {
+        "",
+        "  weir status\n"
+        "  weir status -o json | jq .ready\n"
+        "  weir status -o json | jq .cluster.highly_available\n",
+        "Rates are measured over one second. Exit code 0: healthy; 1: not ready; 3: the server cannot be\n"
+        "reached; 6: its cluster has no leader or no majority, so writes fail. Failing sinks and sources and\n"
+        "firing alerts are listed, and do not change the exit code.\n"};
+    status.with_output().asks([](const Asking& ask) -> Result<Exit> {
+        os::StopSignals stop = TRY(os::StopSignals::take());
+        return unless_stopped(stop, run_status(ask.console, ask.client, ask.format, stop.fd()));
+    });
+}
+
+void declare_stream(Command& weir) {
+    Command& stream = weir.add("stream", "list and inspect streams");
+    stream.help = {"ls | info STREAM | histogram STREAM | event STREAM PLACE",
+                   "  weir stream ls\n"
+                   "  weir stream info access\n"
+                   "  weir stream histogram access --from 1h\n"
+                   "  weir stream event access 0:41 > event.json  partition 0, offset 41\n"
+                   "  weir stream ls --prefix shop. -o json\n"};
+    auto &name = stream.keep<std::string>(), &place = stream.keep<std::string>();
+    auto& bars = stream.keep<HistogramOptions>();
+
+    Command& list = stream.add("ls", "list the streams with their counters");
+    list.option("--prefix", &name, "TEXT", "only names that start with TEXT");
+    list.with_output().asks(
+        [&](const Asking& ask) { return run_stream_list(ask.console, ask.client, name, ask.format); });
+
+    Command& info = stream.add("info", "show a stream's columns, settings, partitions and counters");
+    info.required("STREAM", &name, "name of the stream");
+    info.with_output().asks([&](const Asking& ask) -> Result<Exit> {
+        TRY(sql::check_name(name));
+        return run_stream_info(ask.console, ask.client, name, ask.format);
+    });
+
+    Command& histogram = stream.add("histogram", "chart a stream's events by arrival time");
+    histogram.required("STREAM", &bars.stream, "name of the stream");
+    histogram.option("--from", &bars.from, "TIME", "start, as a time or an age such as 15m; default: first event");
+    histogram.option("--to", &bars.to, "TIME", "end, as a time or an age; default: last event");
+    histogram.option("--buckets", &bars.buckets, "N", "maximum number of bars; default 20").between(1, 1000);
+    histogram.with_output().asks([&](const Asking& ask) -> Result<Exit> {
+        TRY(sql::check_name(bars.stream));
+        bars.format = ask.format;
+        return run_histogram(ask.console, ask.client, bars);
+    });
+
+    Command& event = stream.add("event", "print one event exactly as it was sent");
+    event.required("STREAM", &name, "name of the stream");
+    event.required("PLACE", &place, "partition and offset, such as 0:41");
+    event.asks([&](const Asking& ask) -> Result<Exit> {
+        TRY(sql::check_name(name));
+        const std::size_t colon = place.find(':');
+        if (colon == place.npos || place.find('-') != place.npos ||
+            !number_from<std::int32_t>(place.substr(0, colon)) || !number_from<std::int64_t>(place.substr(colon + 1)))
+            return Error{Errc::invalid_argument,
+                         "expected partition:offset, such as 0:41, not \"" + printable(place) + "\""};
+        return run_stream_event(ask.console, ask.client, name, place);
+    });
 }
 
 }  // namespace weir::cli

@@ -3,6 +3,7 @@
 #include "base/encodings.h"
 #include "cli/client/event_stream.h"
 #include "cli/client/rows.h"
+#include "cli/command.h"
 #include "cli/detail/json.h"
 #include "record/time.h"
 #include "sql/statement.h"
@@ -419,6 +420,67 @@ class TailRun {
 
 Exit run_tail(const Console& console, Client& client, const TailOptions& options) {
     return TailRun(console, client, options).run();
+}
+
+namespace {
+
+Result<Exit> do_tail(const Call& call, TailOptions options) {
+    Client client(TRY(call.server()));
+    for (const std::string& stream : options.streams)
+        TRY(sql::check_name(stream));
+    if (options.streams.size() > tail_streams_max)
+        return Error{Errc::invalid_argument, "tail takes at most " + std::to_string(tail_streams_max) + " streams"};
+    const bool is_number = !options.from.empty() && options.from.find_first_not_of("0123456789") == std::string::npos;
+    constexpr std::size_t epoch_digits_min = 10;  // seconds since 2001; a shorter number is more likely an offset
+    if (is_number && options.from.size() < epoch_digits_min) {
+        return Error{Errc::invalid_argument,
+                     "--from " + options.from +
+                         ": an offset belongs to one partition, but tail reads all; use a cursor "
+                         "from -o json, a time, or an age such as 5m"};
+    }
+    if (!options.from.empty() && !is_from(options.from)) {
+        return Error{Errc::invalid_argument,
+                     "--from takes beginning, end, a cursor (shard:index:ordinal), a time such as "
+                     "2025-01-31T12:00:00Z, or an age such as 5m, not \"" +
+                         printable(options.from) + "\""};
+    }
+    if (options.from.empty() && options.count > tail_last_max) {
+        return Error{Errc::invalid_argument, "-n above 10000 needs --from: the server looks back at most 10000 events"};
+    }
+    options.format = TRY(parse_tail_format(call.output("raw")));
+    if (options.follow && options.format == TailFormat::json) {
+        return Error{Errc::invalid_argument,
+                     "-o json cannot be combined with --follow; use -o ndjson for one object per line"};
+    }
+    os::StopSignals stop = TRY(os::StopSignals::take());
+    options.stop_fd = stop.fd();
+    return unless_stopped(stop, run_tail(call.console, client, options));
+}
+
+}  // namespace
+
+void declare_tail(Command& weir) {
+    Command& tail = weir.add("tail", "print the events of one or more streams");
+    tail.help = {
+        "STREAM...",
+        "  weir tail access                            the last 10 events\n"
+        "  weir tail access --follow                   then wait for new ones\n"
+        "  weir tail access --from 5m -o pretty        the last five minutes\n"
+        "  weir tail access --where 'status >= 500' -n 3\n"
+        "  weir tail access orders --follow -o pretty  two streams; each line names its stream\n"
+        "  weir tail access --from beginning -n 100 | jq .user_id\n",
+        "Several streams are merged in the order in which the events were stored; with --follow, as they arrive.\n"
+        "ndjson: one object per line, with stream, cursor, partition, offset, append_time and value; json: an "
+        "array.\n"};
+    auto& options = tail.keep<TailOptions>();
+    tail.required("STREAM", &options.streams, "one or more streams");
+    tail.option("--from", &options.from, "WHERE",
+                "beginning, end, a cursor (shard:index:ordinal), a time, or an age such as 5m");
+    tail.option("-n", &options.count, "N", "number of events per stream").between(0, 0x1p60);
+    tail.option("--where", &options.where, "SQL", "only events that match this SQL condition on the stream's columns");
+    tail.flag("-f,-F,--follow", &options.follow, "keep printing new events until Ctrl-C");
+    tail.with_output("raw (default), pretty, table, json, ndjson, csv");
+    tail.with_server().action = [&](const Call& call) { return do_tail(call, options); };
 }
 
 }  // namespace weir::cli

@@ -1,6 +1,7 @@
 #include "cli/demo/demo.h"
 
 #include "cli/client/rows.h"
+#include "cli/command.h"
 #include "cli/demo/demo_dashboard.h"
 #include "cli/demo/demo_failover.h"
 #include "cli/demo/demo_traffic.h"
@@ -430,6 +431,38 @@ Exit run_demo(const Console& console, const DemoOptions& options) {
     }
     Demo demo(console, options, lake, std::move(nodes).value());
     return demo.run();
+}
+
+void declare_demo(Command& weir) {
+    Command& demo = weir.add("demo", "run a server with generated live traffic", Effect::write);
+    demo.help = {"",
+                 "  weir demo\n"
+                 "  weir demo --nodes 3                         a cluster: kill the leader and watch the failover\n"
+                 "  weir demo --rate 5000 --seed 7\n"
+                 "  weir demo --data ./weir-demo                keep the data for the next run\n",
+                 "Sends the requests and orders of a web shop, including duplicates, late events and invalid events.\n"
+                 "The same seed generates the same events. Ctrl-C stops the demo and its servers.\n"};
+    auto& options = demo.keep<DemoOptions>();
+    auto& stays_closed = demo.keep<bool>();
+    demo.option("--nodes", &options.nodes, "N", "1 (default), or 3 for a cluster").check = [](const std::string& said) {
+        return said == "1" || said == "3" ? std::string() : "expected 1 or 3, not \"" + said + "\"";
+    };
+    demo.option("--rate", &options.events_per_s, "N", "events per second; default 200").between(1, demo_rate_max);
+    demo.option("--seed", &options.seed, "N", "seed for the generated events; default 42");
+    demo.option("--data", &options.data_dir, "DIR",
+                "keep the data in DIR and reuse it next time; default: a temporary folder");
+    demo.option("--http", &options.http_listen, "HOST:PORT",
+                "HTTP address; default 127.0.0.1:8080, or a free port if that is in use");
+    demo.flag("--no-open", &stays_closed, "do not open the web UI in a browser");
+    demo.action = [&](const Call& call) -> Result<Exit> {
+        options.open = !stays_closed;
+        if (const std::string folder = call.variable("TMPDIR"); !folder.empty()) options.parent_dir = folder;
+        os::StopSignals stop = TRY(take_stop_signals());
+        options.stop_fd = stop.fd();
+        const Exit exit = run_demo(call.console, options);
+        (void)TRY(unless_stopped(stop, exit));  // Ctrl-C is how a demo ends well
+        return exit;
+    };
 }
 
 }  // namespace weir::cli

@@ -10,6 +10,7 @@
 #include "apply/tables_check.h"
 #include "base/crc32c.h"
 #include "base/wire.h"
+#include "cli/command.h"
 #include "cli/detail/json.h"
 #include "cli/offline/offline.h"
 #include "dedup/run.h"
@@ -656,6 +657,21 @@ Exit run_doctor(const Console& console, const std::string& data_dir, OutputForma
     }
     console.say(failed == 0 ? "all is well" : people_count_of(failed, "check") + " failed");
     return failed == 0 ? Exit::ok : Exit::failed;
+}
+
+void declare_doctor(Command& weir) {
+    Command& doctor = weir.add("doctor", "check a stopped server's data for corruption");
+    doctor.help = {
+        "",
+        "  weir doctor\n"
+        "  weir doctor --data /var/lib/weir -o json | jq .healthy\n",
+        "Stop the server first. Checks the write-ahead log, the checkpoint, segments and their indexes, journals,\n"
+        "dedup runs and the database. It also recomputes each view from its events and compares the rows. It repairs\n"
+        "nothing, but says what to do about each problem. Exit code 0: no problems; 1: problems found; 5: no data\n"
+        "directory; 6: a server is using the directory.\n"};
+    doctor.with_data_dir().with_output().action = [](const Call& call) -> Result<Exit> {
+        return run_doctor(call.console, call.data_dir(), TRY(call.format()));
+    };
 }
 
 }  // namespace weir::cli

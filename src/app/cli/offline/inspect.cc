@@ -5,6 +5,7 @@
 #include "base/limits.h"
 #include "base/wire.h"
 #include "cli/client/client.h"
+#include "cli/command.h"
 #include "cli/offline/doctor.h"
 #include "cli/offline/offline.h"
 #include "consensus/group.h"
@@ -365,6 +366,33 @@ Exit run_dump_segment(const Console& console, const std::string& path, OutputFor
     const std::unique_ptr<os::Disk> disk = os::make_real_disk();
     Output out(console, format, {"position", "offset", "count", "bytes", "first_time", "last_time", "checksum"});
     return finish(console, out, dump_segment(*disk, path, out));
+}
+
+void declare_inspect(Command& weir) {
+    Command& inspect = weir.add("inspect", "show the contents of a stopped server's files");
+    inspect.help = {
+        "wal | segment FILE | checkpoint | state",
+        "  weir inspect wal --data ./weir-data\n"
+        "  weir inspect segment weir-data/shards/0/streams/0_2/p0/00000000000000000000.log\n"
+        "  weir inspect checkpoint -o ndjson | jq .holds\n",
+        "Stop the server first, except for `inspect segment`. If part of a file cannot be read, the part before it\n"
+        "is printed and the exit code is 1. To check all data for corruption, use `weir doctor`.\n"};
+    inspect.is_minor = true;
+    const auto add_dump = [&](DumpWhat what, const char* name, const char* summary) {
+        inspect.add(name, summary).with_data_dir().with_output().action = [what](const Call& call) -> Result<Exit> {
+            return run_dump(call.console, call.data_dir(), what, TRY(call.format()));
+        };
+    };
+    add_dump(DumpWhat::wal, "wal", "list the write-ahead log entries after the last checkpoint");
+    Command& segment = inspect.add("segment", "list the batches in a segment file");
+    auto& file = segment.keep<std::string>();
+    segment.required("FILE", &file, "DIR/shards/0/streams/ID/pN/OFFSET.log");
+    segment.with_output().action = [&](const Call& call) -> Result<Exit> {
+        return run_dump_segment(call.console, file, TRY(call.format()));
+    };
+    add_dump(DumpWhat::checkpoint, "checkpoint",
+             "show the checkpoint's streams, views, partitions, journals and dedup runs");
+    add_dump(DumpWhat::state, "state", "count the values in the state store by kind");
 }
 
 }  // namespace weir::cli

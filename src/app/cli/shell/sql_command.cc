@@ -1,13 +1,17 @@
 #include "cli/shell/sql_command.h"
 
 #include "base/limits.h"
+#include "cli/command.h"
 #include "cli/detail/json.h"
+#include "cli/shell/sql_shell.h"
+#include "cli/shell/statement_history.h"
 #include "record/json.h"
 #include "server/text_file.h"
 #include "sql/statement.h"
 
 #include <algorithm>
 #include <cstdio>
+#include <unistd.h>
 #include <utility>
 
 namespace weir::cli {
@@ -245,6 +249,45 @@ Exit run_sql(const Console& console, Client& client, const SqlOptions& options) 
     }
     console.flush();
     return exit;
+}
+
+void add_query_limits(Command& command, SqlOptions& options, std::string& timeout) {
+    command.option("--timeout", &timeout, "TIME", "time limit, such as 30s; default 10s");
+    command.option("--max-rows", &options.rows_max, "N", "maximum number of rows; default 10000").between(1, 0x1p40);
+}
+
+void declare_sql(Command& weir) {
+    Command& command = weir.add("sql", "run SQL statements and queries", Effect::destroy);
+    command.help = {"['STATEMENT' | -f FILE | -]",
+                    "  weir sql                                    open a prompt; Tab completes, \\? shows help\n"
+                    "  weir sql 'SHOW STREAMS'\n"
+                    "  weir sql \"SELECT status, count(*) FROM access GROUP BY 1\" -o csv > status.csv\n"
+                    "  weir sql -f examples/access.sql\n"
+                    "  echo 'SELECT 1' | weir sql -\n"};
+    auto& options = command.keep<SqlOptions>();
+    auto& timeout = command.keep<std::string>();
+    command.optional("STATEMENT", &options.statement, "SQL, with ';' between statements; - reads from stdin");
+    command.option("-f,--file", &options.file, "FILE", "read the statements from FILE");
+    command.with_output("table (default), json, ndjson, csv, excel, parquet");
+    command.option("--min-index", &options.min_index, "INDEX",
+                   "wait until the node has applied shard:index (read your writes)");
+    add_query_limits(command, options, timeout);
+    command.with_server().action = [&](const Call& call) -> Result<Exit> {
+        const ServerChoice server = TRY(call.server());
+        options.format = TRY(parse_result_format(call.output()));
+        if (!timeout.empty()) options.timeout_ms = TRY(duration_of(timeout, "--timeout"));
+        const bool at_terminal = isatty(STDIN_FILENO) != 0 && call.console.out_is_terminal;
+        if (options.statement.empty() && options.file.empty() && at_terminal) {
+            os::StopSignals stop = TRY(os::StopSignals::take());
+            return run_sql_shell(call.console, server, options,
+                                 history_path(call.variable("XDG_STATE_HOME"), call.variable("HOME")), stop);
+        }
+        if (options.statement.empty() == options.file.empty())
+            return Error{Errc::invalid_argument,
+                         "expected either 'STATEMENT', -f FILE or -; the prompt needs a terminal"};
+        Client client(server);
+        return run_sql(call.console, client, options);
+    };
 }
 
 }  // namespace weir::cli

@@ -19,6 +19,10 @@ struct SqlOptions {
     std::int64_t rows_max = 0;    // 0: the server's default
 };
 
+struct Command;
+// --timeout and --max-rows.
+void add_query_limits(Command& command, SqlOptions& options, std::string& timeout);
+
 // Stops at the first statement that fails; its code is the result. Exit::partial: a result had more rows than were
 // returned. `-o json` prints one document: the answer, or an
 // array of answers where the script has several statements; an error is {"error": {...}} in the place of an answer.

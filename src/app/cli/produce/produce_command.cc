@@ -1,0 +1,138 @@
+// `weir produce`: its options, and the choice between sending files once and following them.
+#include "cli/command.h"
+#include "cli/produce/follow.h"
+#include "cli/produce/produce.h"
+#include "cli/produce/stream_columns.h"
+#include "sql/statement.h"
+
+#include <algorithm>
+#include <unistd.h>
+#include <utility>
+
+namespace weir::cli {
+namespace {
+
+struct ProduceWords {
+    std::string stream, input_format, encoding, separator, decimal_mark, state_dir, retry_for = "30s";
+    std::vector<std::string> files;
+    std::int64_t title_rows = -1, batch = 1000, in_flight = 8;
+    double rate = 0;
+    bool has_header = false, has_no_header = false, follow = false, dry_run = false;
+};
+
+// How the input is to be read.
+Result<InputOptions> produce_input(const ProduceWords& words) {
+    InputOptions input;
+    input.format =
+        words.input_format.empty() ? event_format_of(words.files) : TRY(parse_event_format(words.input_format));
+    if (!words.encoding.empty()) {
+        input.encoding = record::parse_text_encoding(words.encoding);
+        if (!input.encoding)
+            return Error{Errc::invalid_argument, "--encoding takes " + std::string(record::text_encodings_read) +
+                                                     ", not \"" + printable(words.encoding) + "\""};
+    }
+    if (words.has_header && words.has_no_header)
+        return Error{Errc::invalid_argument, "--header and --no-header exclude each other"};
+    using Told = std::pair<const char*, std::string>;
+    for (const auto& [name, text] : {Told{"separator", words.separator}, Told{"decimal", words.decimal_mark},
+                                     Told{"title-rows", words.title_rows < 0 ? "" : std::to_string(words.title_rows)},
+                                     Told{"header", words.has_header      ? "present"
+                                                    : words.has_no_header ? "absent"
+                                                                          : ""}}) {
+        if (text.empty()) continue;
+        if (input.format != EventFormat::csv)
+            return Error{Errc::invalid_argument,
+                         "--no-header, --separator, --decimal and --title-rows need --format csv"};
+        if (const Status set = input.table.set(name, text); !set)
+            return Error{Errc::invalid_argument, "--" + set.error().detail};
+    }
+    return input;
+}
+
+Result<Exit> do_follow(const Call& call, const ProduceWords& words, const ServerChoice& server) {
+    TRY(sql::check_name(words.stream));
+    if (words.files.empty()) return Error{Errc::invalid_argument, "--follow needs a file; a pipe has no position"};
+    if (words.dry_run || words.rate > 0 || !call.output("").empty())
+        return Error{Errc::invalid_argument, "--follow cannot be combined with --dry-run, --rate or --output"};
+    std::string state_home = call.variable("XDG_STATE_HOME");
+    if (const std::string home = call.variable("HOME"); state_home.empty() && !home.empty())
+        state_home = home + "/.local/state";
+    InputOptions input = TRY(produce_input(words));
+    os::StopSignals stop = TRY(os::StopSignals::take());
+    const Exit exit = TRY(
+        run_follow(call.console, server,
+                   {words.stream, words.files, words.state_dir, state_home, std::move(input), words.batch, stop.fd()}));
+    TRY(unless_stopped(stop, exit));  // a stop is its normal end
+    return exit;
+}
+
+Result<Exit> do_produce(const Call& call, const ProduceWords& words, const ServerChoice& server) {
+    if (!words.state_dir.empty()) return Error{Errc::invalid_argument, "--state needs --follow"};
+    ProduceOptions options;
+    TRY(sql::check_name(words.stream));
+    options.stream = words.stream;
+    options.batch_lines = words.batch;
+    options.in_flight = static_cast<std::size_t>(words.in_flight);
+    options.dry_run = words.dry_run;
+    options.retry_for_ms = TRY(duration_of(words.retry_for, "--retry-for"));
+    options.format = TRY(call.format());
+    options.events_per_s = words.rate;
+    InputOptions reading = TRY(produce_input(words));
+    const std::vector<std::string> files = words.files.empty() ? std::vector<std::string>{"-"} : words.files;
+    if (reading.format == EventFormat::csv) {
+        Client client(server);
+        Problem problem;
+        auto columns = stream_columns(call.console, client, options.stream, options.retry_for_ms, problem);
+        if (!columns) return tell_problem(call.console, problem);
+        reading.columns = std::move(*columns);
+    }
+    EventInput input = TRY(EventInput::open(files, reading));
+    if (std::ranges::count(files, "-") > 0 && isatty(STDIN_FILENO) != 0) {
+        call.console.say("reading from the terminal; press Ctrl-D to finish");
+    }
+    os::StopSignals stop = TRY(os::StopSignals::take());
+    options.stop_fd = stop.fd();
+    return unless_stopped(stop, run_produce(call.console, server, std::move(input), options));
+}
+
+}  // namespace
+
+void declare_produce(Command& weir) {
+    Command& produce = weir.add("produce", "send JSON, CSV, access logs or text to a stream, in order", Effect::write);
+    produce.help = {
+        "STREAM [FILE...|-]",
+        "  weir produce orders monday.ndjson.gz tuesday.ndjson.gz\n"
+        "  weir produce access --follow /var/log/nginx/access.log --format combined\n",
+        "Exit code 7: some lines were rejected. Retries can store an event twice if the stream has no DEDUP KEY,\n"
+        "except with --follow.\n"};
+    auto& words = produce.keep<ProduceWords>();
+    produce.required("STREAM", &words.stream, "target stream; the first event creates it if it does not exist");
+    produce.optional("FILE", &words.files, "one or more files, also compressed; default - (stdin)");
+    produce.option("--format", &words.input_format, "FORMAT",
+                   "ndjson (default; any JSON), csv (or by name), combined (access log) or raw (lines)");
+    produce.option("--encoding", &words.encoding, "NAME",
+                   "such as utf-16, windows-1251, gbk or shift_jis; default: detected");
+    produce.option("--separator", &words.separator, "CHAR",
+                   "csv: field separator, a character or tab; default: detected");
+    produce.option("--decimal", &words.decimal_mark, "MARK", "csv: decimal mark, ',' or '.'; default: detected");
+    produce.option("--title-rows", &words.title_rows, "N", "csv: rows above the header; default: detected")
+        .between(0, 1'000'000);
+    produce.flag("--no-header", &words.has_no_header, "csv: the fields are the stream's columns in their order");
+    produce.flag("--header", &words.has_header, "csv: the first row is the header, even if it looks like data");
+    produce.option("--rate", &words.rate, "N", "maximum events per second; default unlimited").between(0.001, 1e9);
+    produce.option("--batch", &words.batch, "N", "lines per request, up to 1 MiB; default 1000").between(1, 100'000);
+    produce.option("--in-flight", &words.in_flight, "N", "maximum unanswered requests; default 8").between(1, 256);
+    produce.option("--retry-for", &words.retry_for, "TIME",
+                   "once connected, how long to retry without progress; default 30s");
+    produce.flag("--follow", &words.follow, "keep sending what is appended, each line once, through rotation");
+    produce.option("--state", &words.state_dir, "DIR",
+                   "where --follow keeps its position; default in ~/.local/state/weir");
+    produce.flag("--dry-run", &words.dry_run, "check the events and report the outcome without storing them");
+    produce.with_output("table (default); json, ndjson, csv: one row with the counts");
+    produce.with_server().action = [&](const Call& call) -> Result<Exit> {
+        const ServerChoice server = TRY(call.server());
+        return words.follow ? do_follow(call, words, server) : do_produce(call, words, server);
+    };
+}
+
+}  // namespace weir::cli
