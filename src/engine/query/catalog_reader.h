@@ -7,6 +7,7 @@
 #include "base/limits.h"
 #include "base/result.h"
 #include "os/disk.h"
+#include "os/task_pool.h"
 #include "query/pool.h"
 #include "query/stream_table.h"
 #include "record/fingerprint.h"
@@ -27,8 +28,6 @@
 #include <vector>
 
 namespace weir::query {
-
-class ScanThreads;
 
 class CatalogReader {
   public:
@@ -80,7 +79,7 @@ class CatalogReader {
     void set_cached_bytes_max(std::uint64_t bytes) { cached_bytes_max_ = bytes; }
 
     struct ScanOptions {
-        ScanThreads* threads = nullptr;                   // may be null; outlives this object
+        os::TaskPool* threads = nullptr;                  // may be null; outlives this object
         std::int64_t rows_min = 2'000;                    // SQLite reads a smaller stream in the time that a plan takes
         std::size_t group_bytes_max = 128 * limits::mib;  // of a query
     };

@@ -3,7 +3,7 @@
 #pragma once
 
 #include "base/result.h"
-#include "query/scan_threads.h"
+#include "os/task_pool.h"
 #include "query/stream_table.h"
 #include "sql/pushdown.h"
 #include "store/reader.h"
@@ -19,7 +19,7 @@ namespace weir::query {
 struct PushedContext {
     store::Reader* reader = nullptr;
     std::vector<store::Value> parameters;
-    ScanThreads* threads = nullptr;   // may be null
+    os::TaskPool* threads = nullptr;  // may be null
     std::size_t group_bytes_max = 0;  // above it, groups come in parts, or the stream is read several times
     bool* met_damage = nullptr;       // set if a column file is damaged
 };

@@ -10,13 +10,13 @@
 #include "os/priority.h"
 #include "os/process.h"
 #include "os/real_disk.h"
+#include "os/task_pool.h"
 #include "os/thread.h"
 #include "os/usage.h"
 #include "query/catalog_reader.h"
 #include "query/explain.h"
 #include "query/pool.h"
 #include "query/row_source.h"
-#include "query/scan_threads.h"
 #include "query/wire.h"
 #include "record/json_syntax.h"
 #include "sql/rewrite.h"
@@ -287,7 +287,8 @@ class QueryWorker {
             locked = TRY(os::restrict_files_to(shard_dir_));
         }
         watch_parent();
-        scan_threads_.emplace(std::min(os::usable_cores() - 1, scan_threads_max));
+        // Now, because a confined worker cannot start threads. Each scan has only a few tasks waiting.
+        scan_threads_.emplace("weir-scan", os::TaskPool::Options{std::min(os::usable_cores() - 1, scan_threads_max)});
         CatalogReader::ScanOptions scans{&*scan_threads_};
         if (memory_bytes > 0) scans.group_bytes_max = memory_bytes / 4;
         catalog_->set_scan_options(scans);
@@ -442,7 +443,7 @@ class QueryWorker {
     std::string shard_dir_;
     os::RealClock clock_;
     std::unique_ptr<os::Disk> disk_;
-    std::optional<ScanThreads> scan_threads_;
+    std::optional<os::TaskPool> scan_threads_;
     std::unique_ptr<store::Reader> reader_;
     std::unique_ptr<CatalogReader> catalog_;  // refers to reader_
 };

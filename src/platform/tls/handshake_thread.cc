@@ -2,36 +2,18 @@
 
 #include "os/thread.h"
 
-#include <chrono>
 #include <utility>
-#include <vector>
 
 namespace weir::tls {
 
-HandshakeThread::HandshakeThread() : thread_(os::start_thread("weir-tls", [this] { run(); })) {}
-
-HandshakeThread::~HandshakeThread() {
-    steps_.close();
-}
-
 void HandshakeThread::submit(const std::shared_ptr<Session>& session, std::string ciphertext, Done done) {
-    steps_.post({session, std::move(ciphertext), std::move(done)});
-}
-
-void HandshakeThread::run() {
-    std::vector<Step> steps;
-    while (!steps_.closed()) {
-        steps_.wait_for(std::chrono::hours(1));
-        steps_.drain(steps);
-        for (Step& step : steps) {
-            const std::shared_ptr<Session> session = step.session.lock();
-            if (session == nullptr || steps_.closed()) continue;
-            session->feed(step.ciphertext);
-            step.done(session->handshake());
-            os::let_others_run();
-        }
-        steps.clear();
-    }
+    thread_.post([weak = std::weak_ptr(session), bytes = std::move(ciphertext), tell = std::move(done)] {
+        const std::shared_ptr<Session> held = weak.lock();
+        if (held == nullptr) return;
+        held->feed(bytes);
+        tell(held->handshake());
+        os::let_others_run();
+    });
 }
 
 }  // namespace weir::tls

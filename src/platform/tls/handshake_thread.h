@@ -5,13 +5,12 @@
 #pragma once
 
 #include "base/result.h"
-#include "os/inbox.h"
+#include "os/task_pool.h"
 #include "tls/session.h"
 
 #include <functional>
 #include <memory>
 #include <string>
-#include <thread>
 
 namespace weir::tls {
 
@@ -19,23 +18,12 @@ class HandshakeThread {
   public:
     using Done = std::function<void(Result<bool>)>;
 
-    HandshakeThread();
-    ~HandshakeThread();  // drops the steps that wait
-
     // Feeds `ciphertext` to the session, and calls `done` on this thread with the result of handshake(). Until then the
     // caller must not use the session. It may let go of it: the step is then skipped, and `done` may not be called.
     void submit(const std::shared_ptr<Session>& session, std::string ciphertext, Done done);
 
   private:
-    struct Step {
-        std::weak_ptr<Session> session;
-        std::string ciphertext;
-        Done done;
-    };
-    void run();
-
-    os::Inbox<Step> steps_{SIZE_MAX};
-    std::jthread thread_;
+    os::TaskPool thread_{"weir-tls", {}};  // at its end, it drops the steps that wait
 };
 
 }  // namespace weir::tls

@@ -8,6 +8,6 @@ set(kafka_requests
 room(kafka LEVEL 9
   SOURCES server.cc requests.cc wire.cc ${kafka_requests}
     detail/batches.cc detail/broker.cc detail/call.cc detail/connections.cc detail/coordinator.cc detail/fetches.cc detail/groups.cc detail/look_up.cc
-    detail/pipelines.cc detail/shown_groups.cc detail/survey.cc detail/tables.cc detail/topics.cc detail/workers.cc
+    detail/pipelines.cc detail/shown_groups.cc detail/survey.cc detail/tables.cc detail/topics.cc
   DECODERS requests.cc wire.cc detail/groups.cc ${kafka_requests}
   USES base record obs os tls net log consensus store sql replica apply query shard catalog cluster intake auth feed statement)

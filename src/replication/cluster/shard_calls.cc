@@ -1,16 +1,14 @@
 #include "cluster/shard_calls.h"
 
 #include "base/limits.h"
-#include "os/thread.h"
 
-#include <algorithm>
 #include <future>
 #include <memory>
 
 namespace weir::cluster {
 namespace {
 
-// A thread's line: 64 small calls, or one of the largest.
+// For each thread: 64 small calls, or one of the largest.
 constexpr std::size_t call_line_bytes_max = 64 * limits::mib;
 constexpr std::size_t call_cost_bytes = limits::mib;
 
@@ -66,46 +64,27 @@ Result<std::vector<std::string>> ask_others(Shards& shards, ShardCall kind, cons
     return answers;
 }
 
-CallThreads::Thread::Thread() : tasks(call_line_bytes_max) {
-    thread = os::start_thread("weir-calls", [this] {
-        for (bool is_last = false; !is_last;) {
-            tasks.wait_for(std::chrono::seconds(60));
-            is_last = tasks.closed();
-            std::vector<Task> due;
-            const std::size_t held = tasks.drain_held(due);
-            for (const Task& task : due)
-                task.reply(tasks.closed() ? Error{Errc::shutting_down, "the node is stopping"}
-                                          : task.answerer(task.request));
-            tasks.release(held);
-        }
-    });
-}
+CallThreads::CallThreads(Shards* shards, std::size_t threads_max)
+    : shards_(shards),
+      threads_("weir-calls",
+               {.threads = threads_max, .cost_max = threads_max * call_line_bytes_max, .starts_on_demand = true}) {}
 
 void CallThreads::serve(ShardCall kind, Answerer answerer) {
     if (shards_ == nullptr) return;
     kinds_.push_back(kind);
-    shards_->handle(kind,
-                    [this, own = std::move(answerer)](const std::string&, std::string request, Shards::Done reply) {
-                        take({own, std::move(request), std::move(reply)});
-                    });
-}
-
-void CallThreads::take(Task task) {
-    const auto load = [](const Thread& one) { return one.tasks.bytes(); };
-    const auto least = std::ranges::min_element(threads_, {}, load);
-    const bool grows = least == threads_.end() || (load(*least) > 0 && threads_.size() < threads_max_);
-    const Shards::Done reply = task.reply;
-    const std::size_t bytes = task.request.size() + call_cost_bytes;
-    if (!(grows ? threads_.emplace_back() : *least).tasks.post(std::move(task), bytes))
-        reply(Error{Errc::overloaded, "too many requests of other shards are queued; try again later"});
+    shards_->handle(
+        kind, [this, own = std::move(answerer)](const std::string&, std::string request, const Shards::Done& reply) {
+            const std::size_t cost = request.size() + call_cost_bytes;
+            const auto refuse = [reply] { reply(Error{Errc::shutting_down, "the node is stopping"}); };
+            if (!threads_.post([own, reply, bytes = std::move(request)] { reply(own(bytes)); }, cost, refuse))
+                reply(Error{Errc::overloaded, "too many requests of other shards are queued; try again later"});
+        });
 }
 
 void CallThreads::stop() {
     for (const ShardCall kind : std::exchange(kinds_, {}))
         shards_->handle(kind, nullptr);
-    for (Thread& one : threads_)
-        one.tasks.close();
-    threads_.clear();
+    threads_.stop();
 }
 
 }  // namespace weir::cluster

@@ -4,15 +4,13 @@
 #include "base/ids.h"
 #include "base/result.h"
 #include "cluster/shards.h"
-#include "os/inbox.h"
+#include "os/task_pool.h"
 
 #include <chrono>
 #include <cstddef>
-#include <deque>
 #include <functional>
 #include <string>
 #include <string_view>
-#include <thread>
 #include <utility>
 #include <vector>
 
@@ -46,29 +44,16 @@ class CallThreads {
     using Answerer = std::function<Result<std::string>(std::string_view request)>;
 
     // `shards` outlives stop(). Null: nothing is served.
-    CallThreads(Shards* shards, std::size_t threads_max) : shards_(shards), threads_max_(threads_max) {}
+    CallThreads(Shards* shards, std::size_t threads_max);
     ~CallThreads() { stop(); }
 
     void serve(ShardCall kind, Answerer answerer);
     void stop();  // waits for the answers that have begun, and refuses the others
 
   private:
-    struct Task {
-        Answerer answerer;
-        std::string request;
-        Shards::Done reply;
-    };
-    struct Thread {
-        Thread();
-        os::Inbox<Task> tasks;
-        std::jthread thread;
-    };
-    void take(Task task);
-
     Shards* shards_;
-    const std::size_t threads_max_;
     std::vector<ShardCall> kinds_;
-    std::deque<Thread> threads_;  // of the thread weir-links, until stop()
+    os::TaskPool threads_;  // of the thread weir-links, until stop()
 };
 
 }  // namespace weir::cluster

@@ -4,10 +4,10 @@
 #include "cluster/shard_calls.h"
 #include "intake/detail/decoder.h"
 #include "intake/detail/passed_events.h"
-#include "intake/detail/task_thread.h"
 #include "os/heap.h"
 #include "os/inbox.h"
 #include "os/poll_bell.h"
+#include "os/task_pool.h"
 #include "os/thread.h"
 
 #include <algorithm>
@@ -100,7 +100,7 @@ class Intake::State {
           batch_decoder_(options, parts, batch_bytes_max, os::let_others_run),
           large_decoder_(options, parts, SIZE_MAX, os::let_others_run) {
         for (std::size_t i = 0; i < stream_threads; ++i)
-            stream_threads_.emplace_back("weir-streams", streams_waiting_max);
+            stream_threads_.emplace_back("weir-streams", os::TaskPool::Options{.cost_max = streams_waiting_max});
         if (!serves_shards_) return;
         parts.shards->handle(cluster::ShardCall::events,
                              [reports = reports_](const std::string&, std::string call, cluster::Shards::Done reply) {
@@ -123,7 +123,7 @@ class Intake::State {
 
     void take(Report&& report);
     void follow(Ticket ticket, Job& job, Step step);
-    void decode_on(TaskThread& thread, Decoder& decoder, Ticket ticket, Job& job);
+    void decode_on(os::TaskPool& thread, Decoder& decoder, Ticket ticket, Job& job);
     void make_stream(Ticket ticket, Job& job);
     void find_shard(Ticket ticket, Job& job);
     void on_refreshed(Ticket ticket, Job& job, const Status& status);
@@ -163,8 +163,8 @@ class Intake::State {
     std::size_t asleep_bytes_ = 0;
     Decoder loop_decoder_, batch_decoder_, large_decoder_;
     // Last, because their tasks use what is above.
-    TaskThread batch_thread_{"weir-decode"}, large_thread_{"weir-large"};
-    std::deque<TaskThread> stream_threads_;
+    os::TaskPool batch_thread_{"weir-decode", {}}, large_thread_{"weir-large", {}};
+    std::deque<os::TaskPool> stream_threads_;
 };
 
 Ticket Intake::State::submit(std::uint64_t owner, Plan plan, std::string body, Lease memory) {
@@ -234,7 +234,7 @@ void Intake::State::follow(Ticket ticket, Job& job, Step step) {
     }
 }
 
-void Intake::State::decode_on(TaskThread& thread, Decoder& decoder, Ticket ticket, Job& job) {
+void Intake::State::decode_on(os::TaskPool& thread, Decoder& decoder, Ticket ticket, Job& job) {
     job.place = Place::thread;
     const bool is_batch = job.work->plan.partition.has_value();
     thread.post([this, &decoder, ticket, weak = std::weak_ptr(job.work), is_large = job.work->is_large, is_batch] {
@@ -252,7 +252,7 @@ void Intake::State::decode_on(TaskThread& thread, Decoder& decoder, Ticket ticke
 
 void Intake::State::make_stream(Ticket ticket, Job& job) {
     const std::string& name = job.work->plan.stream;
-    TaskThread& thread = stream_threads_[std::hash<std::string>()(name) % stream_threads];
+    os::TaskPool& thread = stream_threads_[std::hash<std::string>()(name) % stream_threads];
     const bool is_taken = thread.post([this, ticket, name, first = job.work->first] {
         Result<record::StreamPtr> stream = ensure_stream(parts_.catalog, name, first);
         // If another shard has claimed the name first, the directory must know it for the events to go there.

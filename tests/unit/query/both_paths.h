@@ -2,8 +2,8 @@
 #pragma once
 
 #include "os/clock.h"
+#include "os/task_pool.h"
 #include "query/compactor.h"
-#include "query/scan_threads.h"
 #include "small_shard.h"
 
 #include <array>

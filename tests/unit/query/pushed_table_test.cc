@@ -223,7 +223,7 @@ TEST_CASE("pushed scans: generated queries over column files, older files, reten
     world.send(shard, *stream, 2);
     shard.retain(*stream, 1, 7);
     shard.commit();
-    ScanThreads threads(2);
+    os::TaskPool threads("weir-scan", {.threads = 2});
     BothPaths alone(shard), threaded(shard, {.threads = &threads, .rows_min = 0});
     int pushed = 0;
     for (int i = 0; i < queries; ++i) {

@@ -1,5 +1,6 @@
 #include "tls/handshake_thread.h"
 
+#include "os/inbox.h"
 #include "support/ok.h"
 
 #include <catch2/catch_test_macros.hpp>

@@ -203,7 +203,7 @@ Status BlockReader::load_from_log(Block& block, const std::function<Status()>& g
     return {};
 }
 
-BlockQueue::BlockQueue(std::shared_ptr<const BlockReader> reader, ScanThreads* threads, std::function<Status()> go_on,
+BlockQueue::BlockQueue(std::shared_ptr<const BlockReader> reader, os::TaskPool* threads, std::function<Status()> go_on,
                        bool is_streamed, bool is_reversed)
     : reader_(std::move(reader)),
       threads_(reader_->needed().empty() ? nullptr : threads),

@@ -4,11 +4,11 @@
 
 #include "base/limits.h"
 #include "base/result.h"
+#include "os/task_pool.h"
 #include "query/append_times.h"
 #include "query/scan/column_file.h"
 #include "query/scan/vector.h"
 #include "query/scan_range.h"
-#include "query/scan_threads.h"
 #include "query/stream_table.h"
 #include "sql/pushdown.h"
 
@@ -101,7 +101,7 @@ class BlockReader {
 class BlockQueue {
   public:
     // `threads` may be null. `is_streamed`: the first blocks are small, because they may be all that is asked for.
-    BlockQueue(std::shared_ptr<const BlockReader> reader, ScanThreads* threads, std::function<Status()> go_on,
+    BlockQueue(std::shared_ptr<const BlockReader> reader, os::TaskPool* threads, std::function<Status()> go_on,
                bool is_streamed, bool is_reversed);
     ~BlockQueue();
 
@@ -125,7 +125,7 @@ class BlockQueue {
     Status load_append_times(Block& block);
 
     std::shared_ptr<const BlockReader> reader_;
-    ScanThreads* threads_;
+    os::TaskPool* threads_;
     std::function<Status()> go_on_;
     std::deque<Stretch> stretches_;
     std::deque<std::shared_ptr<Ahead>> ahead_;

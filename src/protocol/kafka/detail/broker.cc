@@ -40,9 +40,10 @@ Broker::Broker(Options given, const Parts& node_parts, net::Loop& loop)
       batches({parts.catalog, parts.metrics, parts.clock}, budget),
       fetches(*this),
       groups(*this, parts.metrics),
-      readers_("weir-fetch", fetch_threads),
-      changers_("weir-topics", 2),
-      waiter_("weir-catch-up", 1),
+      readers_("weir-fetch", {.threads = fetch_threads}),
+      changers_("weir-topics", {.threads = 2}),
+      waiter_("weir-catch-up", {}),
+      surveyor_("weir-survey", {.starts_on_demand = true}),
       surveyed_(options.shards, 2) {
     for (std::size_t i = 0; i < fetch_threads; ++i)
         tables_.emplace_back(parts.disk, parts.clock, home().data_dir());
@@ -123,7 +124,7 @@ void Broker::catch_up(std::function<void(Freshness)> then) {
 void Broker::begin_catch_up() {
     if (is_catching_up_ || next_catch_up_.empty()) return;
     is_catching_up_ = true;
-    waiter_.post([this, waiting = std::exchange(next_catch_up_, {})](std::size_t) mutable {
+    waiter_.post([this, waiting = std::exchange(next_catch_up_, {})]() mutable {
         const Result<bool> has_all = home().catch_up(catch_up_max);
         const Freshness freshness = !has_all          ? Freshness::unknown
                                     : has_all.value() ? Freshness::current
@@ -145,8 +146,7 @@ void Broker::survey(std::function<void(SurveyPtr)> then) {
 void Broker::begin_survey() {
     if (is_surveying_ || next_survey_.empty()) return;
     is_surveying_ = true;
-    if (!surveyor_) surveyor_ = std::make_unique<Workers>("weir-survey", 1);
-    surveyor_->post([this, previous = last_survey_, waiting = std::exchange(next_survey_, {})](std::size_t) mutable {
+    surveyor_.post([this, previous = last_survey_, waiting = std::exchange(next_survey_, {})]() mutable {
         post([this, taken = take_survey(*this, previous), served = std::move(waiting)] {
             is_surveying_ = false;
             last_survey_ = taken;
@@ -170,14 +170,15 @@ void Broker::soon(std::function<void()> task) {
 }
 
 void Broker::read(std::function<void(Tables&)> task) {
-    readers_.post([this, work = std::move(task)](std::size_t worker) {
-        work(tables_[worker]);
-        tables_[worker].end_snapshot();
+    readers_.post([this, work = std::move(task)] {
+        Tables& tables = tables_[os::TaskPool::thread_index()];
+        work(tables);
+        tables.end_snapshot();
     });
 }
 
 void Broker::change(std::function<void()> task) {
-    changers_.post([work = std::move(task)](std::size_t) { work(); });
+    changers_.post(std::move(task));
 }
 
 bool Broker::may_warn() {
@@ -216,9 +217,8 @@ void Broker::on_drain() {
 void Broker::join_threads() {
     fetches.stop();
     surveyed_.stop();
-    surveyor_.reset();
-    for (Workers* workers : {&readers_, &changers_, &waiter_})
-        workers->stop();
+    for (os::TaskPool* pool : {&surveyor_, &readers_, &changers_, &waiter_})
+        pool->stop();
     tables_.clear();
 }
 

@@ -17,10 +17,10 @@
 #include "kafka/detail/pipelines.h"
 #include "kafka/detail/survey.h"
 #include "kafka/detail/tables.h"
-#include "kafka/detail/workers.h"
 #include "kafka/server.h"
 #include "log/entry.h"
 #include "net/loop.h"
+#include "os/task_pool.h"
 #include "shard/handle.h"
 
 #include <atomic>
@@ -117,8 +117,8 @@ class Broker {
     std::vector<std::function<void(SurveyPtr)>> next_survey_;  // as next_catch_up_
     bool is_surveying_ = false;
     SurveyPtr last_survey_;
-    Workers readers_, changers_, waiter_;
-    std::unique_ptr<Workers> surveyor_;  // from the first survey on
+    // A connection has one such request at a time, which bounds the tasks.
+    os::TaskPool readers_, changers_, waiter_, surveyor_;
     cluster::CallThreads surveyed_;
 };
 
