@@ -189,6 +189,7 @@ Result<std::unique_ptr<Node>> Node::start(const LoadedSettings& loaded, ReadSett
     for (query::ServerTable& table : connect::connector_tables(connector_parts))
         pool.server_tables.push_back(std::move(table));
     pool.server_tables.push_back(alert::Alerts::table([n = node.get()]() -> const auto& { return *n->alerts_; }));
+    pool.server_tables.push_back(list_table(pool.server_tables));
     pool.on_damaged_column_file = [n = node.get()] { n->compactor_->check_column_files(); };
     node->queries_ = query::Pool::make(pool);
     pool.workers_max = 1;

@@ -1,5 +1,7 @@
 #include "server/server_tables.h"
 
+#include "query/stored_tables.h"
+
 #include <nlohmann/json.hpp>
 
 #include <algorithm>
@@ -10,10 +12,15 @@
 namespace weir::server {
 namespace {
 
-using Rows = std::vector<std::vector<query::OwnedValue>>;
+using query::text_or_null;
+using Rows = query::OwnedRows;
 
 query::OwnedValue text_value(std::string value) {
     return {store::ValueType::text, 0, 0, std::move(value)};
+}
+
+query::OwnedValue number_value(std::int64_t value, bool is_known = true) {
+    return is_known ? query::number_or_null(value) : query::OwnedValue();
 }
 
 // SQL has no NaN: a value that is not known is NULL.
@@ -24,13 +31,8 @@ query::OwnedValue real_value(double value) {
 }  // namespace
 
 query::ServerTable config_table(std::function<std::vector<EffectiveSetting>()> effective) {
-    return {"sys.config",
-            {{"key", "TEXT"},
-             {"value", "TEXT"},
-             {"origin", "TEXT"},
-             {"source", "TEXT"},
-             {"default_value", "TEXT"},
-             {"about", "TEXT"}},
+    return {"sys.config", query::RowsFrom::this_node,
+            query::typed_columns("key TEXT, value TEXT, origin TEXT, source TEXT, default_value TEXT, about TEXT"),
             [effective = std::move(effective)] {
                 Rows rows;
                 for (const EffectiveSetting& setting : effective()) {
@@ -38,8 +40,7 @@ query::ServerTable config_table(std::function<std::vector<EffectiveSetting>()> e
                     const auto record = std::ranges::find(known, setting.name, setting_name);
                     const bool is_known = record != known.end();
                     rows.push_back({text_value(setting.name), text_value(setting.value),
-                                    text_value(origin_name(setting.origin)),
-                                    setting.source.empty() ? query::OwnedValue() : text_value(setting.source),
+                                    text_value(origin_name(setting.origin)), text_or_null(setting.source),
                                     is_known ? text_value(record->default_text) : query::OwnedValue(),
                                     is_known ? text_value(record->help) : query::OwnedValue()});
                 }
@@ -48,81 +49,53 @@ query::ServerTable config_table(std::function<std::vector<EffectiveSetting>()> e
 }
 
 query::ServerTable nodes_table(cluster::ReadShards shards) {
-    return {"sys.nodes",
-            {{"name", "TEXT"},
-             {"address", "TEXT"},
-             {"role", "TEXT"},
-             {"version", "TEXT"},
-             {"started_at", "TIMESTAMP"},
-             {"applied", "INTEGER"},
-             {"problem", "TEXT"},
-             {"lag_entries", "INTEGER"},
-             {"lag_ms", "INTEGER"},
-             {"voter", "BOOLEAN"},
-             {"format", "INTEGER"},
-             {"format_max", "INTEGER"},
-             {"shard", "INTEGER"},
-             {"sqlite", "TEXT"}},
+    return {"sys.nodes", query::RowsFrom::this_node,
+            query::typed_columns("name TEXT, address TEXT, role TEXT, version TEXT, started_at TIMESTAMP, applied "
+                                 "INTEGER, problem TEXT, lag_entries INTEGER, lag_ms INTEGER, voter BOOLEAN, format "
+                                 "INTEGER, format_max INTEGER, shard INTEGER, sqlite TEXT"),
             [shards = std::move(shards)] {
                 std::vector<cluster::NodeState> nodes;
                 for (const cluster::ShardState& shard : shards())
                     nodes.insert(nodes.end(), shard.cluster.nodes.begin(), shard.cluster.nodes.end());
                 Rows rows;
                 for (const cluster::NodeState& node : nodes) {
-                    const auto number = [](std::int64_t value) {
-                        return query::OwnedValue{store::ValueType::integer, value, 0, {}};
-                    };
                     const bool is_known = node.started_at_ms > 0;
-                    const auto format = [&](Format value) {
-                        return is_known ? number(static_cast<std::int64_t>(value)) : query::OwnedValue();
-                    };
-                    rows.push_back(
-                        {text_value(node.name), text_value(node.address), text_value(node.role),
-                         text_value(node.version), is_known ? number(node.started_at_ms) : query::OwnedValue(),
-                         number(static_cast<std::int64_t>(node.applied)),
-                         node.problem.empty() ? query::OwnedValue() : text_value(node.problem),
-                         number(static_cast<std::int64_t>(node.lag_entries)),
-                         node.lag_ms < 0 ? query::OwnedValue() : number(node.lag_ms), number(node.is_voter ? 1 : 0),
-                         format(node.format), format(node.format_max), number(node.shard.value),
-                         node.sqlite.empty() ? query::OwnedValue() : text_value(node.sqlite)});
+                    rows.push_back({text_value(node.name), text_value(node.address), text_value(node.role),
+                                    text_value(node.version), number_value(node.started_at_ms, is_known),
+                                    number_value(static_cast<std::int64_t>(node.applied)), text_or_null(node.problem),
+                                    number_value(static_cast<std::int64_t>(node.lag_entries)),
+                                    number_value(node.lag_ms, node.lag_ms >= 0), number_value(node.is_voter ? 1 : 0),
+                                    number_value(static_cast<std::int64_t>(node.format), is_known),
+                                    number_value(static_cast<std::int64_t>(node.format_max), is_known),
+                                    number_value(node.shard.value), text_or_null(node.sqlite)});
                 }
                 return rows;
             }};
 }
 
 query::ServerTable shards_table(cluster::ReadShards shards) {
-    return {"sys.shards",
-            {{"shard", "INTEGER"},
-             {"state", "TEXT"},
-             {"leader", "TEXT"},
-             {"nodes", "INTEGER"},
-             {"nodes_up", "INTEGER"},
-             {"spare_voters", "INTEGER"},
-             {"streams", "INTEGER"},
-             {"views", "INTEGER"},
-             {"problem", "TEXT"}},
-            [shards = std::move(shards)] {
-                const auto number = [](std::int64_t value, bool is_known = true) {
-                    return is_known ? query::OwnedValue{store::ValueType::integer, value, 0, {}} : query::OwnedValue();
-                };
-                const auto text = [](const std::string& said) {
-                    return said.empty() ? query::OwnedValue() : text_value(said);
-                };
-                Rows rows;
-                for (const cluster::ShardState& shard : shards()) {
-                    const auto& nodes = shard.cluster.nodes;
-                    const std::int64_t up =
-                        std::ssize(nodes) - std::ranges::count(nodes, "away", &cluster::NodeState::role);
-                    rows.push_back({number(shard.id.value), text(shard.state), text(shard.cluster.leader),
-                                    number(std::ssize(nodes)), number(up), number(shard.cluster.spare_voters),
-                                    number(shard.streams, up > 0), number(shard.views, up > 0), text(shard.problem)});
-                }
-                return rows;
-            }};
+    return {
+        "sys.shards", query::RowsFrom::this_node,
+        query::typed_columns("shard INTEGER, state TEXT, leader TEXT, nodes INTEGER, nodes_up INTEGER, spare_voters "
+                             "INTEGER, streams INTEGER, views INTEGER, problem TEXT"),
+        [shards = std::move(shards)] {
+            Rows rows;
+            for (const cluster::ShardState& shard : shards()) {
+                const auto& nodes = shard.cluster.nodes;
+                const std::int64_t up =
+                    std::ssize(nodes) - std::ranges::count(nodes, "away", &cluster::NodeState::role);
+                rows.push_back({number_value(shard.id.value), text_or_null(shard.state),
+                                text_or_null(shard.cluster.leader), number_value(std::ssize(nodes)), number_value(up),
+                                number_value(shard.cluster.spare_voters), number_value(shard.streams, up > 0),
+                                number_value(shard.views, up > 0), text_or_null(shard.problem)});
+            }
+            return rows;
+        }};
 }
 
 query::ServerTable metrics_table(const obs::Metrics& metrics) {
-    return {"sys.metrics", {{"name", "TEXT"}, {"labels", "JSON"}, {"value", "REAL"}}, [&metrics] {
+    return {"sys.metrics", query::RowsFrom::this_node, query::typed_columns("name TEXT, labels JSON, value REAL"),
+            [&metrics] {
                 Rows rows;
                 for (const obs::Metrics::Line& line : metrics.lines())
                     rows.push_back({text_value(line.name), text_value(nlohmann::json(line.labels).dump()),
@@ -132,7 +105,7 @@ query::ServerTable metrics_table(const obs::Metrics& metrics) {
 }
 
 query::ServerTable history_table(const obs::History& history, Clock& clock, const HistorySpan& span) {
-    query::ServerTable table{span.table, {{"time", "TIMESTAMP"}}, {}};
+    query::ServerTable table{span.table, query::RowsFrom::this_node, {{"time", "TIMESTAMP"}}, {}};
     obs::History::Query all;
     for (const obs::SeriesSpec& series : history.series()) {
         all.series.push_back(table.columns.size() - 1);
@@ -159,6 +132,20 @@ query::ServerTable history_table(const obs::History& history, Clock& clock, cons
         return rows;
     };
     return table;
+}
+
+query::ServerTable list_table(const std::vector<query::ServerTable>& others) {
+    Rows rows{{text_value("sys.tables")}, {text_value(std::string(query::QueryLog::table_name))}};
+    for (const query::StoredTable& table : query::stored_tables())
+        rows.push_back({text_value(table.name)});
+    for (const query::ServerTable& table : others)
+        rows.push_back({text_value(table.name)});
+    std::ranges::sort(rows, {}, [](const auto& row) { return row[0].text; });
+    return {"sys.tables",
+            query::RowsFrom::this_node,
+            {{"name", "TEXT"}},
+            [rows] { return rows; },
+            [rows](const sql::StreamScope&) { return rows; }};
 }
 
 }  // namespace weir::server

@@ -38,4 +38,7 @@ inline constexpr HistorySpan last_hour{"sys.history", 3'600'000, 10'000};
 inline constexpr HistorySpan last_day{"sys.history_day", 86'400'000, 300'000};
 query::ServerTable history_table(const obs::History& history, Clock& clock, const HistorySpan& span);
 
+// sys.tables(name): itself, `others`, and the `sys` tables that query/ has. Every key sees all of the names.
+query::ServerTable list_table(const std::vector<query::ServerTable>& others);
+
 }  // namespace weir::server

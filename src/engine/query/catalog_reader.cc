@@ -1,15 +1,14 @@
 #include "query/catalog_reader.h"
 
-#include "apply/catalog_kind.h"
 #include "apply/tables.h"
 #include "base/ascii.h"
 #include "query/compactor.h"
 #include "query/dead_letter_table.h"
 #include "query/explain.h"
-#include "query/groups.h"
 #include "query/pushed_table.h"
 #include "query/row_source.h"
 #include "query/schema_tables.h"
+#include "query/stored_tables.h"
 #include "record/time.h"
 #include "sql/joined_row.h"
 #include "sql/tokens.h"
@@ -17,7 +16,6 @@
 #include "types/functions.h"
 
 #include <algorithm>
-#include <array>
 #include <set>
 #include <utility>
 
@@ -30,236 +28,6 @@ using Row = std::vector<Value>;
 constexpr std::size_t kept_definitions_max = 1'000;
 using sql::dead_letters_suffix;
 using sql::late_suffix;
-
-// Columns and, where the table is SQL over internal tables, its text. A stream's or view's name comes by join: rows of
-// what was dropped a moment ago are not shown.
-struct SystemTable {
-    std::string name;
-    std::vector<std::pair<std::string, std::string>> columns;
-    std::string select;  // with ?leader where the leader's name stands
-    // Its first column names the stream or view that a row is about. Other tables are empty for a limited key.
-    bool is_by_object = false;
-    std::size_t object_column = 0;  // if it is not the first
-};
-
-static_assert(apply::right_partitions_from == 1'000'000, "sys.watermarks has this number");
-
-const std::array<SystemTable, 7>& system_tables() {
-    static const std::array<SystemTable, 7> tables = {{
-        {"sys.streams",
-         {{"name", "TEXT"},
-          {"id", "TEXT"},
-          {"shard", "INTEGER"},
-          {"leader", "TEXT"},
-          {"partitions", "INTEGER"},
-          {"events", "INTEGER"},
-          {"bytes", "INTEGER"},
-          {"created_at", "TIMESTAMP"},
-          {"stored_bytes", "INTEGER"}},
-         // add_system_table() turns the last column into the stored bytes. A stream has a row in _ends for each
-         // partition from its definition on.
-         "SELECT o.name AS name, (o.id >> 48) || ':' || (o.id & 281474976710655) AS id, o.id >> 48 AS shard, ?leader "
-         "AS "
-         "leader, coalesce(e.partitions, 0) AS partitions, coalesce(e.events, 0) AS events, coalesce(e.bytes, 0) AS "
-         "bytes, o.created_at AS created_at, o.id AS stored_bytes "
-         "FROM main._objects o LEFT JOIN (SELECT stream, sum(partition >= 0) AS "
-         "partitions, sum(CASE WHEN partition >= 0 THEN end_offset - start_offset ELSE 0 END) AS events, sum(bytes) AS "
-         "bytes FROM main._ends GROUP BY stream) e ON e.stream = o.id WHERE o.kind = 'stream'",
-         true},
-        {"sys.counters",
-         {{"stream", "TEXT"},
-          {"received", "INTEGER"},
-          {"stored", "INTEGER"},
-          {"duplicate", "INTEGER"},
-          {"dead_lettered", "INTEGER"},
-          {"refused", "INTEGER"}},
-         "SELECT o.name AS stream, coalesce(c.stored + c.duplicate + c.dead_lettered + c.refused, 0) AS received, "
-         "coalesce(c.stored, 0) AS stored, coalesce(c.duplicate, 0) AS duplicate, coalesce(c.dead_lettered, 0) AS "
-         "dead_lettered, "
-         "coalesce(c.refused, 0) AS refused FROM main._objects o LEFT JOIN main._counters c ON c.stream = o.id WHERE "
-         "o.kind = 'stream'",
-         true},
-        {"sys.views",
-         {{"name", "TEXT"},
-          {"stream", "TEXT"},
-          {"state", "TEXT"},
-          {"progress", "REAL"},
-          {"rows", "INTEGER"},
-          {"seen", "INTEGER"},
-          {"filtered", "INTEGER"},
-          {"windowed", "INTEGER"},
-          {"late", "INTEGER"},
-          {"kind", "TEXT"},
-          {"windows", "TEXT"},
-          {"replacement_progress", "REAL"},
-          {"unmatched", "INTEGER"}},
-         "SELECT o.name AS name, s.name AS stream, o.state AS state, o.progress AS progress, coalesce(v.row_count, 0) "
-         "AS rows, "
-         "coalesce(v.seen, 0) AS seen, coalesce(v.filtered, 0) AS filtered, coalesce(v.windowed, 0) AS windowed, "
-         "coalesce(v.late, 0) AS late, coalesce(f.kind, o.kind) AS kind, "
-         "iif(w.view IS NULL AND o.kind = 'view', 'tumble', w.kind) AS windows, r.progress AS replacement_progress, "
-         "coalesce(f.unmatched, 0) AS unmatched FROM main._objects o LEFT JOIN main._flows f ON f.id = o.id "
-         "LEFT JOIN main._objects s ON s.id = coalesce(o.stream, f.stream) "
-         "LEFT JOIN main._objects r ON r.name = lower(o.name) || ' (replacement)' "
-         "LEFT JOIN main._view_windows w ON w.view = o.id "
-         "LEFT JOIN main._views v ON v.view = o.id WHERE o.kind = 'view' OR f.kind <> 'view'",
-         true},
-        {"sys.watermarks",
-         {{"view", "TEXT"},
-          {"partition", "INTEGER"},
-          {"watermark", "TIMESTAMP"},
-          {"max_event_time", "TIMESTAMP"},
-          {"idle", "BOOLEAN"},
-          {"stream", "TEXT"}},
-         // A join's right stream is the source that is not its first, unless it joins a stream with itself.
-         "SELECT o.name AS view, w.partition % 1000000 AS partition, w.watermark AS watermark, w.max_event_time AS "
-         "max_event_time, w.idle > 0 AND w.idle <= weir_append_time() AS idle, s.name AS stream "
-         "FROM main._watermarks w JOIN main._objects o ON o.id = w.view LEFT JOIN main._flows f ON f.id = o.id "
-         "LEFT JOIN main._sources r ON w.partition >= 1000000 AND r.flow = o.id AND r.source <> f.stream "
-         "LEFT JOIN main._objects s ON s.id = coalesce(r.source, o.stream, f.stream) WHERE o.kind <> 'replacement'",
-         true},
-        // Final: the least watermark has passed its end; what LATENESS still lets in corrects it.
-        {"sys.open_windows",
-         {{"view", "TEXT"},
-          {"window_start", "TIMESTAMP"},
-          {"window_end", "TIMESTAMP"},
-          {"groups", "INTEGER"},
-          {"state", "TEXT"}},
-         "SELECT o.name AS view, n.window_start AS window_start, n.window_end AS window_end, n.groups AS groups, "
-         "CASE WHEN n.window_end <= l.least THEN 'final' ELSE 'open' END AS state FROM main._windows n JOIN "
-         "main._objects o ON o.id = n.view LEFT JOIN (SELECT view, CASE WHEN count(*) = count(watermark) THEN "
-         "min(watermark) END AS least FROM main._watermarks GROUP BY view) l ON l.view = n.view WHERE o.state NOT LIKE "
-         "'stopped%' AND o.kind = 'view'",
-         true},
-        {"sys.resent",
-         {{"stream", "TEXT"}, {"id", "INTEGER"}, {"resent_at", "TIMESTAMP"}},
-         "SELECT o.name AS stream, r.id AS id, r.time AS resent_at FROM main._objects o JOIN main._resent r ON "
-         "r.stream = o.id",
-         true},
-        {"sys.changes",
-         {{"stream", "TEXT"}, {"time", "TIMESTAMP"}, {"key", "TEXT"}, {"object", "TEXT"}, {"statement", "TEXT"}},
-         "SELECT o.name AS stream, c.time AS time, c.key AS key, c.object AS object, c.statement AS statement FROM "
-         "main._changes c JOIN main._objects o ON o.id = c.stream ORDER BY c.stream, c.number",
-         true},
-    }};
-    return tables;
-}
-
-const std::vector<SystemTable>& catalog_object_tables() {
-    static const std::vector<SystemTable> tables = [] {
-        std::vector<SystemTable> all;
-        for (const apply::CatalogKind& kind : apply::catalog_kinds()) {
-            if (kind.plural.empty()) continue;
-            if (kind.plural.empty()) continue;
-            SystemTable table{"sys." + kind.plural, {{"name", "TEXT"}}, apply::select_objects(kind)};
-            for (const apply::CatalogKind::Member& member : kind.members)
-                table.columns.emplace_back(member.name, member.is_json ? "JSON" : "TEXT");
-            table.columns.emplace_back("created_at", "TIMESTAMP");
-            table.columns.emplace_back("updated_at", "TIMESTAMP");
-            all.push_back(std::move(table));
-        }
-        return all;
-    }();
-    return tables;
-}
-
-// They show the last completed generation: only the coordinator knows of a rebalance that is under way.
-const std::array<SystemTable, 3>& consumer_group_tables() {
-    static const std::array<SystemTable, 3> tables = {{
-        {"sys.groups",
-         {{"group_name", "TEXT"}, {"state", "TEXT"}, {"generation", "INTEGER"}, {"members", "INTEGER"}},
-         "SELECT name AS group_name, iif(members > 0, 'Stable', 'Empty') AS state, generation AS generation, members "
-         "AS members FROM main._groups"},
-        {"sys.group_members",
-         {{"group_name", "TEXT"}, {"member", "TEXT"}, {"instance_id", "TEXT"}, {"client_id", "TEXT"}, {"host", "TEXT"}},
-         "SELECT name AS group_name, member AS member, nullif(instance_id, '') AS instance_id, client_id AS client_id, "
-         "host AS host FROM main._group_members"},
-        {"sys.group_offsets", group_offset_columns(), ""},  // group_offset_rows()
-    }};
-    return tables;
-}
-
-const std::array<SystemTable, 2>& activity_tables() {
-    static const std::array<SystemTable, 2> tables = {{
-        {"sys.audit",
-         {{"time", "TIMESTAMP"},
-          {"node", "TEXT"},
-          {"action", "TEXT"},
-          {"key", "TEXT"},
-          {"address", "TEXT"},
-          {"object", "TEXT"},
-          {"detail", "TEXT"},
-          {"count", "INTEGER"}},
-         "SELECT time, node, action, key, address, object, detail, count FROM main._audit"},
-        {"sys.usage",
-         {{"day", "TIMESTAMP"},
-          {"key", "TEXT"},
-          {"events", "INTEGER"},
-          {"bytes", "INTEGER"},
-          {"queries", "INTEGER"},
-          {"query_ms", "REAL"},
-          {"throttled", "INTEGER"}},
-         "SELECT day, key, events, bytes, queries, query_us / 1000.0 AS query_ms, throttled FROM main._usage"},
-    }};
-    return tables;
-}
-
-const SystemTable* system_table(std::string_view name) {
-    for (const SystemTable& table : activity_tables())
-        if (sql::same_word(table.name, name)) return &table;
-    for (const SystemTable& table : consumer_group_tables())
-        if (sql::same_word(table.name, name)) return &table;
-    for (const SystemTable& table : catalog_object_tables())
-        if (sql::same_word(table.name, name)) return &table;
-    for (const SystemTable& table : system_tables()) {
-        if (sql::same_word(table.name, name)) return &table;
-    }
-    static const SystemTable schemas{"sys.schemas",
-                                     {{"subject", "TEXT"},
-                                      {"version", "INTEGER"},
-                                      {"id", "INTEGER"},
-                                      {"type", "TEXT"},
-                                      {"deleted", "BOOLEAN"},
-                                      {"created_at", "TIMESTAMP"},
-                                      {"schema", "TEXT"}},
-                                     ""};  // read_schema_rows()
-    if (sql::same_word(schemas.name, name)) return &schemas;
-    static const SystemTable functions{"sys.functions",
-                                       {{"name", "TEXT"},
-                                        {"call", "TEXT"},
-                                        {"kind", "TEXT"},
-                                        {"returns", "TEXT"},
-                                        {"in_flows", "BOOLEAN"},
-                                        {"help", "TEXT"}},
-                                       ""};  // function_list_rows()
-    if (sql::same_word(functions.name, name)) return &functions;
-    static const SystemTable fields{
-        "sys.fields",
-        {{"stream", "TEXT"},
-         {"field", "TEXT"},
-         {"type", "TEXT"},
-         {"share", "REAL"},
-         {"first_seen", "TIMESTAMP"},
-         {"last_seen", "TIMESTAMP"},
-         {"previous_type", "TEXT"}},
-        "SELECT o.name AS stream, f.field AS field, f.type AS type, min(f.weight / a.weight, 1.0) AS share, "
-        "f.first_seen AS first_seen, f.last_seen AS last_seen, (SELECT p.type FROM main._fields p WHERE p.stream = "
-        "f.stream AND p.field = f.field AND p.first_seen < f.first_seen AND 'null' NOT IN (p.type, f.type) ORDER BY "
-        "p.first_seen DESC LIMIT 1) AS previous_type FROM main._objects o JOIN main._fields a ON a.stream = o.id AND "
-        "a.field = '$' JOIN main._fields f ON f.stream = o.id AND f.field <> '$'",
-        true};
-    if (sql::same_word(fields.name, name)) return &fields;
-    // A stream that producers send to has no source.
-    static const SystemTable lineage{
-        "sys.lineage",
-        {{"source", "TEXT"}, {"target", "TEXT"}, {"kind", "TEXT"}},
-        "SELECT s.name AS source, o.name AS target, iif(f.kind = 'table', f.kind, o.kind) AS kind FROM main._objects o "
-        "LEFT JOIN main._flows f ON f.id = o.id LEFT JOIN main._sources i ON i.flow = o.id "
-        "LEFT JOIN main._objects s ON s.id = coalesce(i.source, o.stream)",
-        true,
-        1};
-    return sql::same_word(lineage.name, name) ? &lineage : nullptr;
-}
 
 Value id_value(ObjectId id) {
     return Value::of(static_cast<std::int64_t>(id.packed()));
@@ -288,21 +56,6 @@ bool is_stable_scalar(std::string_view name) {
     const types::Function* function = types::find_function(name, 2);
     return function != nullptr && function->kind == types::Kind::scalar && function->flows != types::Flows::never &&
            function->flows != types::Flows::chance;
-}
-
-std::vector<std::vector<OwnedValue>> function_list_rows() {
-    const auto text = [](std::string_view value) {
-        return OwnedValue{value.empty() ? store::ValueType::null : store::ValueType::text, 0, 0, std::string(value)};
-    };
-    std::vector<std::vector<OwnedValue>> rows;
-    for (const types::Listed& one : types::list_functions())
-        rows.push_back({text(one.name),
-                        text(one.call),
-                        text(one.kind),
-                        text(one.returns),
-                        {store::ValueType::integer, one.in_flows ? 1 : 0, 0, {}},
-                        text(one.help)});
-    return rows;
 }
 
 // Stops a statement once it is compiled.
@@ -359,7 +112,7 @@ Result<std::optional<CatalogReader::Table>> CatalogReader::look_up(std::string_v
         table.shape = {server.name, server.columns};
         return std::optional<Table>(std::move(table));
     }
-    if (const SystemTable* system = system_table(name)) {
+    if (const StoredTable* system = find_stored_table(name)) {
         Table table;
         table.kind = Kind::system;
         table.shape = {system->name, system->columns};
@@ -581,13 +334,11 @@ Status CatalogReader::add(const Table& table) {
 }
 
 Status CatalogReader::add_system_table(const std::string& name) {
-    const SystemTable* system = system_table(name);
-    if (name == "sys.group_offsets")
-        return add_rows(name, system->columns, TRY(group_offset_rows(reader_, disk_, shard_dir_, scope_, now_ms_)));
-    if (name == "sys.audit" && !is_admin_)
-        return Error{Errc::forbidden, "sys.audit needs an admin's key that is not limited to some streams"};
-    if (name == "sys.functions") return add_rows(name, system->columns, function_list_rows());
-    if (name == "sys.schemas") return add_rows(name, system->columns, TRY(read_schema_rows(reader_, scope_)));
+    const StoredTable* system = find_stored_table(name);
+    if (system->access == StoredTable::Access::admin && !is_admin_)
+        return Error{Errc::forbidden, name + " needs an admin's key that is not limited to some streams"};
+    if (system->read != nullptr)
+        return add_rows(name, system->columns, TRY(system->read({reader_, disk_, shard_dir_, scope_, now_ms_})));
     std::string select = system->select;
     constexpr std::string_view leader = "?leader";
     if (const std::size_t at = select.find(leader); at != std::string::npos)
@@ -598,7 +349,7 @@ Status CatalogReader::add_system_table(const std::string& name) {
     // A limited key gets a copy of its rows. With a view, the reader would let it count the rows of the tables below.
     std::vector<std::vector<OwnedValue>> rows;
     if (name == "sys.plain_views") rows = TRY(plain_views_in_scope(select));
-    if (!system->is_by_object) return add_rows(name, system->columns, std::move(rows));
+    if (system->access != StoredTable::Access::by_object) return add_rows(name, system->columns, std::move(rows));
     std::set<std::string, std::less<>> visible;
     std::vector<std::pair<ObjectId, std::string>> flows;
     TRY(reader_.query_internal(

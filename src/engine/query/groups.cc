@@ -148,24 +148,17 @@ Result<std::vector<std::vector<OwnedValue>>> group_offset_rows(store::Reader& re
 }
 
 TableRows group_offset_table(std::vector<GroupPosition> positions) {
-    const auto text = [](std::string& value) {
-        return value.empty() ? OwnedValue() : OwnedValue{store::ValueType::text, 0, 0, std::move(value)};
-    };
-    const auto number = [](std::optional<std::int64_t> value) {
-        return value ? OwnedValue{store::ValueType::integer, *value, 0, {}} : OwnedValue();
-    };
-    std::vector<std::vector<OwnedValue>> rows;
+    OwnedRows rows;
     rows.reserve(positions.size());
     for (GroupPosition& one : positions) {
-        rows.push_back({text(one.group), text(one.stream), number(one.at.partition), number(one.committed),
-                        number(one.end_offset), number(one.lag), number(one.lag_ms), text(one.member)});
+        rows.push_back({text_or_null(std::move(one.group)), text_or_null(std::move(one.stream)),
+                        number_or_null(one.at.partition), number_or_null(one.committed), number_or_null(one.end_offset),
+                        number_or_null(one.lag), number_or_null(one.lag_ms), text_or_null(std::move(one.member))});
     }
-    return {"sys.group_offsets", group_offset_columns(), std::move(rows)};
-}
-
-TableColumns group_offset_columns() {
-    return {{"group_name", "TEXT"},    {"stream", "TEXT"}, {"partition", "INTEGER"}, {"committed", "INTEGER"},
-            {"end_offset", "INTEGER"}, {"lag", "INTEGER"}, {"lag_ms", "INTEGER"},    {"member", "TEXT"}};
+    return {"sys.group_offsets",
+            typed_columns("group_name TEXT, stream TEXT, partition INTEGER, committed INTEGER, end_offset INTEGER, lag "
+                          "INTEGER, lag_ms INTEGER, member TEXT"),
+            std::move(rows)};
 }
 
 }  // namespace weir::query

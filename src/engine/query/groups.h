@@ -58,6 +58,5 @@ Result<std::vector<std::vector<OwnedValue>>> group_offset_rows(store::Reader& re
                                                                const std::string& shard_dir,
                                                                const sql::StreamScope& scope, std::int64_t now_ms);
 TableRows group_offset_table(std::vector<GroupPosition> positions);
-TableColumns group_offset_columns();
 
 }  // namespace weir::query

@@ -77,6 +77,8 @@ class WorkerPool final : public Pool {
         return std::move(exchange.result);
     }
 
+    std::span<const ServerTable> server_tables() const override { return options_.server_tables; }
+
     void stop() override {
         std::vector<std::unique_ptr<Worker>> unused;  // reaped outside of the lock
         const std::lock_guard lock(mutex_);

@@ -16,6 +16,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -99,6 +100,7 @@ class Pool {
     // Queries that have a worker or are getting one; those that wait do not count. At 0 under hold(true) no worker has
     // a snapshot open.
     virtual std::uint32_t running() const { return 0; }
+    virtual std::span<const ServerTable> server_tables() const { return {}; }
     // Filled by the caller of run(), which knows whose query it is and which queries are its own.
     QueryLog& log() { return log_; }
 

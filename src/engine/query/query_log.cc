@@ -23,10 +23,6 @@ const char* state_of(const Status& outcome) {
     return outcome.error().code == Errc::cancelled ? "cancelled" : "failed";
 }
 
-OwnedValue text_or_null(std::string text) {
-    return text.empty() ? OwnedValue() : OwnedValue{store::ValueType::text, 0, 0, std::move(text)};
-}
-
 }  // namespace
 
 QueryLog::Running::Running(QueryLog& log, Clock& clock, Asker asker, std::string_view sql, std::int64_t arrived_us)
@@ -76,15 +72,8 @@ Status QueryLog::Running::end(Status outcome) {
 
 TableRows QueryLog::table(const Asker& asker, Clock& clock) const {
     TableRows table{std::string(table_name),
-                    {{"id", "INTEGER"},
-                     {"state", "TEXT"},
-                     {"key", "TEXT"},
-                     {"client", "TEXT"},
-                     {"started_at", "TIMESTAMP"},
-                     {"elapsed_ms", "INTEGER"},
-                     {"rows", "INTEGER"},
-                     {"sql", "TEXT"},
-                     {"error", "TEXT"}},
+                    typed_columns("id INTEGER, state TEXT, key TEXT, client TEXT, started_at TIMESTAMP, elapsed_ms "
+                                  "INTEGER, rows INTEGER, sql TEXT, error TEXT"),
                     {}};
     const auto add = [&](const Record& record, std::int64_t until_us, std::int64_t rows) {
         if (!may_see(asker, record.asker)) return;

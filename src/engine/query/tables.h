@@ -6,7 +6,9 @@
 
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -20,18 +22,33 @@ struct OwnedValue {
     std::string text;
 };
 
+using OwnedRows = std::vector<std::vector<OwnedValue>>;
+
+OwnedValue text_or_null(std::string text);  // NULL if it is empty
+OwnedValue number_or_null(std::optional<std::int64_t> number);
+
 using TableColumns = std::vector<std::pair<std::string, std::string>>;  // name, type as in QueryColumn
+TableColumns typed_columns(std::string_view list);                      // "name TEXT, started_at TIMESTAMP"
+
+// Whose rows a `sys` table shows in a cluster of several shards.
+enum class RowsFrom : std::uint8_t {
+    this_node,    // the one that runs the query
+    every_shard,  // one after the other
+    first_shard,
+    group_positions,  // statement/groups.h puts each row together from two shards
+};
 
 // A system table that the server's process fills. It concerns the whole server, so it is empty for a key that is
 // limited to some streams.
 struct ServerTable {
     std::string name;  // "sys.config"
+    RowsFrom rows_from;
     TableColumns columns;
     // A value a column. Called on the thread of each query that names the table: thread-safe, does not wait for
     // queries.
-    std::function<std::vector<std::vector<OwnedValue>>()> rows;
+    std::function<OwnedRows()> rows;
     // The rows for a limited key, if it is to see some.
-    std::function<std::vector<std::vector<OwnedValue>>(const sql::StreamScope&)> rows_within = {};
+    std::function<OwnedRows(const sql::StreamScope&)> rows_within = {};
 };
 
 // The same on its way to a worker.

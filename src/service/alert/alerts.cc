@@ -26,9 +26,12 @@ query::ServerTable Alerts::table(const std::function<const Alerts&()>& alerts) {
     const auto within = [alerts](const sql::StreamScope& scope) {
         return alert_rows(alerts().parts_, *alerts().watcher_, scope);
     };
-    query::ServerTable table{"sys.alerts", alert_columns(), [within] { return within({}); }};
-    table.rows_within = within;
-    return table;
+    return {
+        "sys.alerts", query::RowsFrom::every_shard,
+        query::typed_columns(
+            "name TEXT, object TEXT, state TEXT, since TIMESTAMP, message TEXT, connection TEXT, silenced_until "
+            "TIMESTAMP, undelivered INTEGER, delivery_error TEXT, about TEXT, key TEXT, statement TEXT, reads JSON"),
+        [within] { return within({}); }, within};
 }
 
 Result<catalog::Changed> Alerts::change(const sql::ChangeAlert& statement, const auth::Caller& caller) {

@@ -1,6 +1,7 @@
 #include "statement/execute.h"
 
 #include "query/server_tables.h"
+#include "query/stored_tables.h"
 #include "statement/detail/placement.h"
 #include "statement/detail/run.h"
 #include "statement/other_shards.h"
@@ -39,9 +40,11 @@ std::optional<Outcome> check_role(const Run& run, const sql::Statement& statemen
         if (auto refused = refusal(keys.check_changes(run.caller, what), Cause::access)) return refused;
         return as_admin(what);
     }
-    if (const std::string_view audit = "sys.audit"; query::mentions_table(run.request.text, audit)) {
-        if (auto refused = as_admin(audit)) return refused;
-        if (auto refused = refusal(keys.check_unlimited(run.caller, audit), Cause::access)) return refused;
+    for (const query::StoredTable& table : query::stored_tables()) {
+        if (table.access != query::StoredTable::Access::admin || !query::mentions_table(run.request.text, table.name))
+            continue;
+        if (auto refused = as_admin(table.name)) return refused;
+        if (auto refused = refusal(keys.check_unlimited(run.caller, table.name), Cause::access)) return refused;
     }
     if (run.request.rows_max > limits::sql_rows_default)
         return as_admin("max_rows above " + std::to_string(limits::sql_rows_default));

@@ -522,7 +522,7 @@ TEST_CASE("rule: user SQL runs in worker processes: a server table's rows travel
     SmallShard shard;
     PoolOptions options = options_for(shard.dir());
     std::atomic<int> asked{0};
-    options.server_tables = {{"sys.config", {{"key", "TEXT"}, {"value", "TEXT"}}, [&asked] {
+    options.server_tables = {{"sys.config", RowsFrom::this_node, {{"key", "TEXT"}, {"value", "TEXT"}}, [&asked] {
                                   const OwnedValue key{store::ValueType::text, 0, 0, "asked"};
                                   const OwnedValue value{store::ValueType::text, 0, 0, std::to_string(++asked)};
                                   return std::vector<std::vector<OwnedValue>>{{key, value}};
@@ -536,7 +536,7 @@ TEST_CASE("rule: user SQL runs in worker processes: a server table's rows travel
 TEST_CASE("pool: server tables that are too large for the way are refused") {
     SmallShard shard;
     PoolOptions options = options_for(shard.dir());
-    options.server_tables = {{"sys.huge", {{"x", "TEXT"}}, [] {
+    options.server_tables = {{"sys.huge", RowsFrom::this_node, {{"x", "TEXT"}}, [] {
                                   const OwnedValue large{store::ValueType::text, 0, 0, std::string(1 << 20, 'x')};
                                   return std::vector<std::vector<OwnedValue>>(17, {large});
                               }}};

@@ -19,12 +19,13 @@ TEST_CASE("server tables: the ones that a statement names travel, whatever way i
     int asked = 0;
     const std::vector<ServerTable> tables{
         {"sys.config",
+         RowsFrom::this_node,
          {{"key", "TEXT"}, {"value", "TEXT"}},
          [&asked] {
              ++asked;
              return std::vector<std::vector<OwnedValue>>{{text("http.listen"), text("127.0.0.1:8080")}};
          }},
-        {"sys.other", {{"n", "INTEGER"}}, [] { return std::vector<std::vector<OwnedValue>>{}; }}};
+        {"sys.other", RowsFrom::this_node, {{"n", "INTEGER"}}, [] { return std::vector<std::vector<OwnedValue>>{}; }}};
     const auto names = [&](std::string_view sql) {
         std::string out;
         for (const TableRows& table : mentioned_tables(tables, sql))

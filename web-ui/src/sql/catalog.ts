@@ -20,11 +20,7 @@ export interface Catalog {
 }
 
 const mostTables = 2000;
-const system = [
-  "alerts", "audit", "changes", "config", "connections", "counters", "dashboard_links", "dashboards", "fields", "functions", "group_members", "group_offsets",
-  "groups", "history", "history_day", "lineage", "metrics", "nodes", "open_windows", "plain_views", "queries", "query_log", "resent", "schemas", "shards",
-  "sink_dead_letters", "sink_errors", "sinks", "source_errors", "sources", "streams", "usage", "views", "watermarks",
-];
+const names = (statement: string) => sql(statement, { timeoutMs: 2000 }).then((a) => a.rows.map((row) => String(row[0])), () => []);
 
 export const catalog = signal<Catalog>({ tables: [], columns: new Map() });
 const asked = new Map<string, Promise<void>>();
@@ -41,11 +37,12 @@ const loadFunctions = () =>
   );
 
 export async function loadCatalog(abort?: AbortSignal): Promise<Catalog> {
-  const [streams, views, functions, plain] = await Promise.all([
+  const [streams, views, functions, plain, system] = await Promise.all([
     get<{ streams: { name: string }[] }>(`/v1/streams?limit=${mostTables}`, { signal: abort }),
     get<{ views: { name: string; stream: string; kind: string }[] }>("/v1/views", { signal: abort }),
     catalog.peek().functions ?? loadFunctions(),
-    sql("SELECT name FROM sys.plain_views ORDER BY name", { timeoutMs: 2000 }).then((a) => a.rows, () => []),
+    names("SELECT name FROM sys.plain_views ORDER BY name"),
+    names("SELECT name FROM sys.tables"),
   ]);
   const tables: Table[] = [];
   // A table is in both lists. SQL reads its rows, which have no _append_time.
@@ -59,8 +56,8 @@ export async function loadCatalog(abort?: AbortSignal): Promise<Catalog> {
     tables.push({ name: v.name, about: `view of ${v.stream}`, group: "Views" });
     tables.push({ name: `${v.name}_late`, about: "late rows", group: "Views", under: [v.stream, v.name] });
   }
-  for (const [name] of plain) tables.push({ name: String(name), about: "plain view", group: "Views" });
-  for (const name of system) tables.push({ name: `sys.${name}`, about: "of the server", group: "Server" });
+  for (const name of plain) tables.push({ name, about: "plain view", group: "Views" });
+  for (const name of system) tables.push({ name, about: "of the server", group: "Server" });
   asked.clear();
   return (catalog.value = { tables, columns: new Map(), functions });
 }

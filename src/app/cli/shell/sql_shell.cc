@@ -30,42 +30,6 @@ constexpr const char* shell_help =
     "  \\q               quit (also Ctrl-D)\n"
     "  Tab completes, the arrow keys recall earlier statements, Ctrl-R searches them, Ctrl-C cancels a query.\n";
 
-// No table of the server lists these; a test compares them with the manual's.
-constexpr auto system_tables = std::to_array<std::string_view>({"sys.streams",
-                                                                "sys.counters",
-                                                                "sys.views",
-                                                                "sys.watermarks",
-                                                                "sys.open_windows",
-                                                                "sys.queries",
-                                                                "sys.nodes",
-                                                                "sys.shards",
-                                                                "sys.config",
-                                                                "sys.connections",
-                                                                "sys.sinks",
-                                                                "sys.sink_errors",
-                                                                "sys.sink_dead_letters",
-                                                                "sys.sources",
-                                                                "sys.source_errors",
-                                                                "sys.metrics",
-                                                                "sys.history",
-                                                                "sys.history_day",
-                                                                "sys.changes",
-                                                                "sys.resent",
-                                                                "sys.query_log",
-                                                                "sys.groups",
-                                                                "sys.group_members",
-                                                                "sys.group_offsets",
-                                                                "sys.lineage",
-                                                                "sys.functions",
-                                                                "sys.plain_views",
-                                                                "sys.schemas",
-                                                                "sys.fields",
-                                                                "sys.dashboards",
-                                                                "sys.dashboard_links",
-                                                                "sys.audit",
-                                                                "sys.usage",
-                                                                "sys.alerts"});
-
 class Shell {
   public:
     Shell(const Console& console, const ServerChoice& server, const SqlOptions& options,
@@ -159,7 +123,8 @@ Problem Shell::read_catalog() {
     }
     for (const std::string& view : first_column("SELECT name FROM sys.plain_views"))
         fresh.tables.push_back(view);
-    fresh.tables.insert(fresh.tables.end(), system_tables.begin(), system_tables.end());
+    for (const std::string& table : first_column("SELECT name FROM sys.tables"))
+        fresh.tables.push_back(table);
     catalog_ = std::move(fresh);
     return none;
 }
@@ -224,9 +189,9 @@ bool Shell::obey(const std::string& words) {
             "sys.views) "
             "UNION ALL SELECT name, kind || coalesce(' of ' || stream, ''), rows FROM sys.views ORDER BY 1");
         std::string tables;
-        for (const std::string_view table : system_tables)
-            tables += (tables.empty() ? "" : ", ") + std::string(table);
-        console_.say("system tables: " + tables);
+        for (const std::string& table : first_column("SELECT name FROM sys.tables"))
+            tables += (tables.empty() ? "" : ", ") + table;
+        if (!tables.empty()) console_.say("system tables: " + tables);
     } else if (word == "\\d") {
         const Client::Outcome answered =
             ask("SELECT * FROM " + sql::quoted_if_needed(rest) + " LIMIT 0", silence_max_ms(options_));

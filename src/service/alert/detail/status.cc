@@ -49,9 +49,7 @@ std::vector<AlertStatus> alert_statuses(const Parts& parts, const Watcher& watch
     return statuses;
 }
 
-query::OwnedValue text_or_null(const std::string& text) {
-    return {text.empty() ? store::ValueType::null : store::ValueType::text, 0, 0, text};
-}
+using query::text_or_null;
 
 query::OwnedValue time_or_null(std::int64_t ms) {
     return {ms == 0 ? store::ValueType::null : store::ValueType::integer, ms, 0, {}};
@@ -92,22 +90,6 @@ void limit_built_in(AlertStatus& status, const catalog::CatalogSnapshot& visible
 }
 
 }  // namespace
-
-query::TableColumns alert_columns() {
-    return {{"name", "TEXT"},
-            {"object", "TEXT"},
-            {"state", "TEXT"},
-            {"since", "TIMESTAMP"},
-            {"message", "TEXT"},
-            {"connection", "TEXT"},
-            {"silenced_until", "TIMESTAMP"},
-            {"undelivered", "INTEGER"},
-            {"delivery_error", "TEXT"},
-            {"about", "TEXT"},
-            {"key", "TEXT"},
-            {"statement", "TEXT"},
-            {"reads", "JSON"}};
-}
 
 std::vector<std::vector<query::OwnedValue>> alert_rows(const Parts& parts, const Watcher& watcher,
                                                        const sql::StreamScope& scope) {

@@ -8,7 +8,6 @@
 
 namespace weir::alert {
 
-query::TableColumns alert_columns();
 // A row for each object that is pending, firing or silenced, and one for each alert that has no such object.
 std::vector<std::vector<query::OwnedValue>> alert_rows(const Parts& parts, const Watcher& watcher,
                                                        const sql::StreamScope& scope);

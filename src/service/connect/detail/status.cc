@@ -14,7 +14,8 @@
 namespace weir::connect {
 namespace {
 
-using TableRows = std::vector<std::vector<query::OwnedValue>>;
+using query::number_or_null;
+using query::text_or_null;
 
 struct ConnectorStatus {
     Definition definition;
@@ -88,14 +89,6 @@ std::vector<ConnectorStatus> statuses(const Parts& parts, bool of_sources, bool 
     return all;
 }
 
-query::OwnedValue text_or_null(const std::string& text) {
-    return {text.empty() ? store::ValueType::null : store::ValueType::text, 0, 0, text};
-}
-
-query::OwnedValue number_or_null(std::optional<std::int64_t> number) {
-    return {number ? store::ValueType::integer : store::ValueType::null, number.value_or(0), 0, {}};
-}
-
 query::ServerTable status_table(const Parts& parts, bool of_sources) {
     query::TableColumns columns{
         {"name", "TEXT"}, {"relation", "TEXT"},   {"connection", "TEXT"}, {"target", "TEXT"}, {"state", "TEXT"},
@@ -104,7 +97,7 @@ query::ServerTable status_table(const Parts& parts, bool of_sources) {
     columns.insert(columns.end(), {{"error", "TEXT"}, {"statement", "TEXT"}});
     if (!of_sources) columns.insert(columns.end(), {{"dead_letters", "INTEGER"}, {"warning", "TEXT"}});
     const auto rows_now = [parts, of_sources] {
-        TableRows rows;
+        query::OwnedRows rows;
         for (const ConnectorStatus& one : statuses(parts, of_sources, true)) {
             const sql::ChangeConnector& said = one.definition.said;
             const Progress& progress = one.progress;
@@ -124,13 +117,13 @@ query::ServerTable status_table(const Parts& parts, bool of_sources) {
         }
         return rows;
     };
-    return {of_sources ? "sys.sources" : "sys.sinks", std::move(columns), rows_now};
+    return {of_sources ? "sys.sources" : "sys.sinks", query::RowsFrom::every_shard, std::move(columns), rows_now};
 }
 
 query::ServerTable refusals_table(const Parts& parts, bool of_sources) {
     const auto rows_now = [parts, of_sources] {
         const auto objects = parts.catalog.snapshot()->objects;
-        TableRows rows;
+        query::OwnedRows rows;
         for (const Definition& definition : definitions_in(*objects)) {
             if (definition.said.is_source != of_sources) continue;
             for (const Refusal& one :
@@ -145,18 +138,14 @@ query::ServerTable refusals_table(const Parts& parts, bool of_sources) {
         }
         return rows;
     };
-    return {of_sources ? "sys.source_errors" : "sys.sink_errors",
-            {{of_sources ? "source" : "sink", "TEXT"},
-             {"time", "TIMESTAMP"},
-             {"partition", "INTEGER"},
-             {"offset", "INTEGER"},
-             {"key", "TEXT"},
-             {"error", "TEXT"}},
+    return {of_sources ? "sys.source_errors" : "sys.sink_errors", query::RowsFrom::every_shard,
+            query::typed_columns(std::string(of_sources ? "source" : "sink") +
+                                 " TEXT, time TIMESTAMP, partition INTEGER, offset INTEGER, key TEXT, error TEXT"),
             rows_now};
 }
 
 // A query gets at most 16 MiB of system tables, so the longest texts are cut until these have half of that.
-void cut_longest_texts(TableRows& rows) {
+void cut_longest_texts(query::OwnedRows& rows) {
     constexpr std::size_t bytes_max = 8 << 20;
     const auto bytes_within = [&rows](std::size_t limit) {
         std::size_t bytes = 0;
@@ -174,9 +163,9 @@ void cut_longest_texts(TableRows& rows) {
 }
 
 // A limited key sees a letter only while it can read the very relation that the row came from.
-TableRows dead_letter_rows(const Parts& parts, const sql::StreamScope& scope) {
+query::OwnedRows dead_letter_rows(const Parts& parts, const sql::StreamScope& scope) {
     const auto all = parts.catalog.snapshot(), visible = catalog::within(all, scope);
-    TableRows rows;
+    query::OwnedRows rows;
     for (const Definition& sink : definitions_in(*all->objects)) {
         const record::StreamPtr stream = visible->stream(sink.said.relation);
         const apply::ViewPtr view = visible->view(sink.said.relation);
@@ -202,17 +191,9 @@ TableRows dead_letter_rows(const Parts& parts, const sql::StreamScope& scope) {
 }
 
 query::ServerTable dead_letters_table(const Parts& parts) {
-    return {"sys.sink_dead_letters",
-            {{"sink", "TEXT"},
-             {"relation", "TEXT"},
-             {"time", "TIMESTAMP"},
-             {"partition", "INTEGER"},
-             {"offset", "INTEGER"},
-             {"key", "TEXT"},
-             {"data", "TEXT"},
-             {"bytes", "INTEGER"},
-             {"error", "TEXT"},
-             {"resending", "BOOLEAN"}},
+    return {"sys.sink_dead_letters", query::RowsFrom::every_shard,
+            query::typed_columns("sink TEXT, relation TEXT, time TIMESTAMP, partition INTEGER, offset INTEGER, key "
+                                 "TEXT, data TEXT, bytes INTEGER, error TEXT, resending BOOLEAN"),
             [parts] { return dead_letter_rows(parts, {}); },
             [parts](const sql::StreamScope& scope) { return dead_letter_rows(parts, scope); }};
 }
@@ -222,7 +203,7 @@ query::ServerTable dead_letters_table(const Parts& parts) {
 std::vector<query::ServerTable> connector_tables(const Parts& parts) {
     const auto connections_now = [read = parts.connections] {
         const auto connections = read();
-        TableRows rows;
+        query::OwnedRows rows;
         for (const connection::Connection& one : connections->all)
             rows.push_back(
                 {text_or_null(one.name), text_or_null(connection::kind_name(one.kind)), text_or_null(one.address())});
@@ -233,7 +214,8 @@ std::vector<query::ServerTable> connector_tables(const Parts& parts) {
             dead_letters_table(parts),
             refusals_table(parts, false),
             refusals_table(parts, true),
-            {"sys.connections", {{"name", "TEXT"}, {"kind", "TEXT"}, {"address", "TEXT"}}, connections_now}};
+            {"sys.connections", query::RowsFrom::this_node, query::typed_columns("name TEXT, kind TEXT, address TEXT"),
+             connections_now}};
 }
 
 void register_connector_metrics(const Parts& parts) {

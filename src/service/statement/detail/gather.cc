@@ -3,9 +3,9 @@
 //
 //   call:    is system u8 | count u32, {shard u16 | index u64} of min_index | the query (query/sent_rows.h)
 //   answer:  is behind u8 | stale ms i64, -1: not stale | the result
-#include "apply/catalog_kind.h"
 #include "query/groups.h"
 #include "query/sent_rows.h"
+#include "query/stored_tables.h"
 #include "sql/tokens.h"
 #include "statement/detail/placement.h"
 #include "statement/detail/run.h"
@@ -13,7 +13,6 @@
 #include "statement/other_shards.h"
 
 #include <algorithm>
-#include <array>
 #include <chrono>
 #include <cstdint>
 #include <optional>
@@ -24,20 +23,13 @@
 namespace weir::statement {
 namespace {
 
-// Each shard has its own rows of these. Tables that are in neither list describe the node that runs the query.
-constexpr auto tables_of_every_shard = std::to_array<std::string_view>(
-    {"sys.streams", "sys.counters", "sys.views", "sys.watermarks", "sys.open_windows", "sys.resent", "sys.changes",
-     "sys.fields", "sys.lineage", "sys.sinks", "sys.sources", "sys.sink_errors", "sys.source_errors", "sys.alerts",
-     "sys.audit", "sys.usage", "sys.sink_dead_letters"});
-// These, and the tables of catalog objects.
-constexpr auto tables_of_first_shard =
-    std::to_array<std::string_view>({"sys.groups", "sys.group_members", "sys.schemas"});
-
 constexpr std::int64_t answer_grace_ms = 2'000;  // for the other node to report its own deadline
 
-bool is_of_first_shard(const std::string& table) {
-    const auto has_it = [&](const apply::CatalogKind& kind) { return "sys." + kind.plural == table; };
-    return std::ranges::count(tables_of_first_shard, table) > 0 || std::ranges::any_of(apply::catalog_kinds(), has_it);
+query::RowsFrom rows_from(const Context& context, const std::string& name) {
+    if (const query::StoredTable* stored = query::find_stored_table(name)) return stored->rows_from;
+    for (const query::ServerTable& table : context.queries.server_tables())
+        if (table.name == name) return table.rows_from;
+    return query::RowsFrom::this_node;
 }
 
 class Gatherer {
@@ -55,11 +47,12 @@ class Gatherer {
         std::vector<ShardId> all = cluster::other_shards(shards_);
         all.insert(std::ranges::lower_bound(all, shards_.own()), shards_.own());
         for (const std::string& name : placed.system_tables) {
-            if (name == "sys.group_offsets")
+            const query::RowsFrom from = rows_from(run_.context, name);
+            if (from == query::RowsFrom::group_positions)
                 query_.tables.push_back(
                     query::group_offset_table(TRY(group_positions(run_.context, {}, query_.scope))));
-            if (std::ranges::count(tables_of_every_shard, name) > 0) TRY(add(name, all, true));
-            if (is_of_first_shard(name) && placed.shard != cluster::first_shard)
+            if (from == query::RowsFrom::every_shard) TRY(add(name, all, true));
+            if (from == query::RowsFrom::first_shard && placed.shard != cluster::first_shard)
                 TRY(add(name, {cluster::first_shard}, true));
         }
         return {};

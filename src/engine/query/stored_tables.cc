@@ -1,0 +1,161 @@
+#include "query/stored_tables.h"
+
+#include "apply/catalog_kind.h"
+#include "apply/tables.h"
+#include "query/groups.h"
+#include "query/schema_tables.h"
+#include "sql/tokens.h"
+#include "types/functions.h"
+
+#include <utility>
+
+namespace weir::query {
+namespace {
+
+static_assert(apply::right_partitions_from == 1'000'000, "sys.watermarks has this number");
+
+Result<OwnedRows> function_list_rows(const StoredTable::Source&) {
+    const auto text = [](std::string_view value) { return text_or_null(std::string(value)); };
+    OwnedRows rows;
+    for (const types::Listed& one : types::list_functions())
+        rows.push_back({text(one.name), text(one.call), text(one.kind), text(one.returns),
+                        number_or_null(one.in_flows ? 1 : 0), text(one.help)});
+    return rows;
+}
+
+// A stream's or view's name comes by join: rows of what was dropped a moment ago are not shown.
+std::vector<StoredTable> make_stored_tables() {
+    using Access = StoredTable::Access;
+    using Source = StoredTable::Source;
+    std::vector<StoredTable> all{
+        {"sys.streams", RowsFrom::every_shard, Access::by_object,
+         typed_columns("name TEXT, id TEXT, shard INTEGER, leader TEXT, partitions INTEGER, events INTEGER, bytes "
+                       "INTEGER, created_at TIMESTAMP, stored_bytes INTEGER"),
+         // CatalogReader turns the last column into the stored bytes. A stream has a row in _ends for each
+         // partition from its definition on.
+         "SELECT o.name AS name, (o.id >> 48) || ':' || (o.id & 281474976710655) AS id, o.id >> 48 AS shard, ?leader "
+         "AS leader, coalesce(e.partitions, 0) AS partitions, coalesce(e.events, 0) AS events, coalesce(e.bytes, 0) AS "
+         "bytes, o.created_at AS created_at, o.id AS stored_bytes "
+         "FROM main._objects o LEFT JOIN (SELECT stream, sum(partition >= 0) AS "
+         "partitions, sum(CASE WHEN partition >= 0 THEN end_offset - start_offset ELSE 0 END) AS events, sum(bytes) AS "
+         "bytes FROM main._ends GROUP BY stream) e ON e.stream = o.id WHERE o.kind = 'stream'"},
+        {"sys.counters", RowsFrom::every_shard, Access::by_object,
+         typed_columns("stream TEXT, received INTEGER, stored INTEGER, duplicate INTEGER, dead_lettered INTEGER, "
+                       "refused INTEGER"),
+         "SELECT o.name AS stream, coalesce(c.stored + c.duplicate + c.dead_lettered + c.refused, 0) AS received, "
+         "coalesce(c.stored, 0) AS stored, coalesce(c.duplicate, 0) AS duplicate, coalesce(c.dead_lettered, 0) AS "
+         "dead_lettered, "
+         "coalesce(c.refused, 0) AS refused FROM main._objects o LEFT JOIN main._counters c ON c.stream = o.id WHERE "
+         "o.kind = 'stream'"},
+        {"sys.views", RowsFrom::every_shard, Access::by_object,
+         typed_columns(
+             "name TEXT, stream TEXT, state TEXT, progress REAL, rows INTEGER, seen INTEGER, filtered INTEGER, "
+             "windowed INTEGER, late INTEGER, kind TEXT, windows TEXT, replacement_progress REAL, unmatched INTEGER"),
+         "SELECT o.name AS name, s.name AS stream, o.state AS state, o.progress AS progress, coalesce(v.row_count, 0) "
+         "AS rows, "
+         "coalesce(v.seen, 0) AS seen, coalesce(v.filtered, 0) AS filtered, coalesce(v.windowed, 0) AS windowed, "
+         "coalesce(v.late, 0) AS late, coalesce(f.kind, o.kind) AS kind, "
+         "iif(w.view IS NULL AND o.kind = 'view', 'tumble', w.kind) AS windows, r.progress AS replacement_progress, "
+         "coalesce(f.unmatched, 0) AS unmatched FROM main._objects o LEFT JOIN main._flows f ON f.id = o.id "
+         "LEFT JOIN main._objects s ON s.id = coalesce(o.stream, f.stream) "
+         "LEFT JOIN main._objects r ON r.name = lower(o.name) || ' (replacement)' "
+         "LEFT JOIN main._view_windows w ON w.view = o.id "
+         "LEFT JOIN main._views v ON v.view = o.id WHERE o.kind = 'view' OR f.kind <> 'view'"},
+        {"sys.watermarks", RowsFrom::every_shard, Access::by_object,
+         typed_columns(
+             "view TEXT, partition INTEGER, watermark TIMESTAMP, max_event_time TIMESTAMP, idle BOOLEAN, stream TEXT"),
+         // A join's right stream is the source that is not its first, unless it joins a stream with itself.
+         "SELECT o.name AS view, w.partition % 1000000 AS partition, w.watermark AS watermark, w.max_event_time AS "
+         "max_event_time, w.idle > 0 AND w.idle <= weir_append_time() AS idle, s.name AS stream "
+         "FROM main._watermarks w JOIN main._objects o ON o.id = w.view LEFT JOIN main._flows f ON f.id = o.id "
+         "LEFT JOIN main._sources r ON w.partition >= 1000000 AND r.flow = o.id AND r.source <> f.stream "
+         "LEFT JOIN main._objects s ON s.id = coalesce(r.source, o.stream, f.stream) WHERE o.kind <> 'replacement'"},
+        // Final: the least watermark has passed its end; what LATENESS still lets in corrects it.
+        {"sys.open_windows", RowsFrom::every_shard, Access::by_object,
+         typed_columns("view TEXT, window_start TIMESTAMP, window_end TIMESTAMP, groups INTEGER, state TEXT"),
+         "SELECT o.name AS view, n.window_start AS window_start, n.window_end AS window_end, n.groups AS groups, "
+         "CASE WHEN n.window_end <= l.least THEN 'final' ELSE 'open' END AS state FROM main._windows n JOIN "
+         "main._objects o ON o.id = n.view LEFT JOIN (SELECT view, CASE WHEN count(*) = count(watermark) THEN "
+         "min(watermark) END AS least FROM main._watermarks GROUP BY view) l ON l.view = n.view WHERE o.state NOT LIKE "
+         "'stopped%' AND o.kind = 'view'"},
+        {"sys.resent", RowsFrom::every_shard, Access::by_object,
+         typed_columns("stream TEXT, id INTEGER, resent_at TIMESTAMP"),
+         "SELECT o.name AS stream, r.id AS id, r.time AS resent_at FROM main._objects o JOIN main._resent r ON "
+         "r.stream = o.id"},
+        {"sys.changes", RowsFrom::every_shard, Access::by_object,
+         typed_columns("stream TEXT, time TIMESTAMP, key TEXT, object TEXT, statement TEXT"),
+         "SELECT o.name AS stream, c.time AS time, c.key AS key, c.object AS object, c.statement AS statement FROM "
+         "main._changes c JOIN main._objects o ON o.id = c.stream ORDER BY c.stream, c.number"},
+        {"sys.fields", RowsFrom::every_shard, Access::by_object,
+         typed_columns("stream TEXT, field TEXT, type TEXT, share REAL, first_seen TIMESTAMP, last_seen TIMESTAMP, "
+                       "previous_type TEXT"),
+         "SELECT o.name AS stream, f.field AS field, f.type AS type, min(f.weight / a.weight, 1.0) AS share, "
+         "f.first_seen AS first_seen, f.last_seen AS last_seen, (SELECT p.type FROM main._fields p WHERE p.stream = "
+         "f.stream AND p.field = f.field AND p.first_seen < f.first_seen AND 'null' NOT IN (p.type, f.type) ORDER BY "
+         "p.first_seen DESC LIMIT 1) AS previous_type FROM main._objects o JOIN main._fields a ON a.stream = o.id AND "
+         "a.field = '$' JOIN main._fields f ON f.stream = o.id AND f.field <> '$'"},
+        // A stream that producers send to has no source.
+        {"sys.lineage", RowsFrom::every_shard, Access::by_object, typed_columns("source TEXT, target TEXT, kind TEXT"),
+         "SELECT s.name AS source, o.name AS target, iif(f.kind = 'table', f.kind, o.kind) AS kind FROM main._objects "
+         "o "
+         "LEFT JOIN main._flows f ON f.id = o.id LEFT JOIN main._sources i ON i.flow = o.id "
+         "LEFT JOIN main._objects s ON s.id = coalesce(i.source, o.stream)",
+         nullptr, 1},
+        // These show the last completed generation: only the coordinator knows of a rebalance that is under way.
+        {"sys.groups", RowsFrom::first_shard, Access::unlimited,
+         typed_columns("group_name TEXT, state TEXT, generation INTEGER, members INTEGER"),
+         "SELECT name AS group_name, iif(members > 0, 'Stable', 'Empty') AS state, generation AS generation, members "
+         "AS members FROM main._groups"},
+        {"sys.group_members", RowsFrom::first_shard, Access::unlimited,
+         typed_columns("group_name TEXT, member TEXT, instance_id TEXT, client_id TEXT, host TEXT"),
+         "SELECT name AS group_name, member AS member, nullif(instance_id, '') AS instance_id, client_id AS client_id, "
+         "host AS host FROM main._group_members"},
+        {"sys.group_offsets", RowsFrom::group_positions, Access::by_reader, group_offset_table({}).columns, "",
+         [](const Source& from) {
+             return group_offset_rows(from.reader, from.disk, from.shard_dir, from.scope, from.now_ms);
+         }},
+        {"sys.audit", RowsFrom::every_shard, Access::admin,
+         typed_columns(
+             "time TIMESTAMP, node TEXT, action TEXT, key TEXT, address TEXT, object TEXT, detail TEXT, count INTEGER"),
+         "SELECT time, node, action, key, address, object, detail, count FROM main._audit"},
+        {"sys.usage", RowsFrom::every_shard, Access::unlimited,
+         typed_columns("day TIMESTAMP, key TEXT, events INTEGER, bytes INTEGER, queries INTEGER, query_ms REAL, "
+                       "throttled INTEGER"),
+         "SELECT day, key, events, bytes, queries, query_us / 1000.0 AS query_ms, throttled FROM main._usage"},
+        {"sys.schemas", RowsFrom::first_shard, Access::by_reader,
+         typed_columns("subject TEXT, version INTEGER, id INTEGER, type TEXT, deleted BOOLEAN, created_at TIMESTAMP, "
+                       "schema TEXT"),
+         "", [](const Source& from) { return read_schema_rows(from.reader, from.scope); }},
+        {"sys.functions", RowsFrom::this_node, Access::by_reader,
+         typed_columns("name TEXT, call TEXT, kind TEXT, returns TEXT, in_flows BOOLEAN, help TEXT"), "",
+         function_list_rows},
+    };
+    for (const apply::CatalogKind& kind : apply::catalog_kinds()) {
+        if (kind.plural.empty()) continue;
+        StoredTable table{"sys." + kind.plural,
+                          RowsFrom::first_shard,
+                          Access::unlimited,
+                          {{"name", "TEXT"}},
+                          apply::select_objects(kind)};
+        for (const apply::CatalogKind::Member& member : kind.members)
+            table.columns.emplace_back(member.name, member.is_json ? "JSON" : "TEXT");
+        table.columns.insert(table.columns.end(), {{"created_at", "TIMESTAMP"}, {"updated_at", "TIMESTAMP"}});
+        all.push_back(std::move(table));
+    }
+    return all;
+}
+
+}  // namespace
+
+const std::vector<StoredTable>& stored_tables() {
+    static const std::vector<StoredTable> tables = make_stored_tables();
+    return tables;
+}
+
+const StoredTable* find_stored_table(std::string_view name) {
+    for (const StoredTable& table : stored_tables())
+        if (sql::same_word(table.name, name)) return &table;
+    return nullptr;
+}
+
+}  // namespace weir::query
