@@ -2,7 +2,6 @@
 
 #include "store/reader.h"
 
-#include <algorithm>
 #include <utility>
 #include <vector>
 
@@ -30,21 +29,20 @@ Result<std::vector<obs::Metrics::Sample>> read_group_lags(const shard::Handle& s
 
 }  // namespace
 
-Result<std::unique_ptr<kafka::Server>> open_kafka_server(const Settings& settings, http::ServerOptions& http,
+Result<std::unique_ptr<kafka::Server>> open_kafka_server(const Settings& settings, Doors& doors,
                                                          const kafka::Parts& parts, const shard::LocalShard& shard,
                                                          ClusterMember* member) {
     if (!settings.kafka.address) return std::unique_ptr<kafka::Server>();
     kafka::Options options;
     options.listener = settings.kafka;
-    options.certificate = http.rules.tls;
-    options.keys = http.rules.keys;
+    options.certificate = doors.certificate;
+    options.keys = doors.keys;
     options.undeclared_streams = settings.undeclared_streams;
-    options.memory = http.memory;
-    options.connections_max = std::min(kafka::connections_max, http.connections_max / 2);
-    http.connections_max -= options.connections_max;
+    options.memory = doors.memory;
+    options.connections_max = doors.take_connections(kafka::connections_max);
     options.node_id = settings.node_id;
-    options.cluster_state = http.cluster_state;
-    options.shards = http.shards;
+    options.cluster_state = doors.cluster_state;
+    options.shards = member == nullptr ? nullptr : &member->shards();
     options.leadership = [&raft = shard.raft(), member, self = settings.node_id] {
         std::string leader = member == nullptr ? self : member->controller().leader_name();
         return kafka::Leadership{raft.term(), leader == self, std::move(leader)};

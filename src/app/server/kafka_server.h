@@ -1,9 +1,9 @@
 // The Kafka port of a node, and the metrics of consumer groups.
 #pragma once
 
-#include "http/server.h"
 #include "kafka/server.h"
 #include "server/cluster_member.h"
+#include "server/doors.h"
 #include "server/settings.h"
 #include "shard/local_shard.h"
 
@@ -12,8 +12,8 @@
 
 namespace weir::server {
 
-// Null if the port is off. Its connections come out of those of `http`. `member`: null if the node is alone.
-Result<std::unique_ptr<kafka::Server>> open_kafka_server(const Settings& settings, http::ServerOptions& http,
+// Null if the port is off. `member`: null if the node is alone.
+Result<std::unique_ptr<kafka::Server>> open_kafka_server(const Settings& settings, Doors& doors,
                                                          const kafka::Parts& parts, const shard::LocalShard& shard,
                                                          ClusterMember* member);
 std::string kafka_banner(const kafka::Server* port);  // a line, or ""

@@ -16,6 +16,8 @@
 #include "server/server_tables.h"
 #include "server/stream_metrics.h"
 #include "shard/copy.h"
+#include "statement/other_shards.h"
+#include "statement/schemas.h"
 #include "store/database.h"
 #include "tls/context.h"
 
@@ -32,6 +34,7 @@ namespace weir::server {
 namespace {
 
 constexpr std::int64_t drain_ms = 5'000;
+constexpr std::size_t shard_call_threads = 5;
 constexpr std::uint64_t tail_worker_bytes = 256ull << 20;
 constexpr std::uint64_t open_files_wanted = 16'384;  // connections_max and some thousand of the log
 constexpr std::uint64_t open_files_min = 64;         // fewer are gone with the first clients, and the log with them
@@ -86,9 +89,19 @@ http::AccessRules allowing_host(http::AccessRules rules, const std::string& host
 
 }  // namespace
 
+// What the steps of start() hand on to each other.
+struct Node::Opening {
+    const Settings& settings;
+    const Starting& starting;
+    std::uint64_t files = 0, log_files = 0;  // that may be open
+    Identity identity = {};
+    std::unique_ptr<http::StartingServer> waiting = {};  // has the HTTP port of a cluster's node until the door opens
+};
+
+Node::Node(const LoadedSettings& loaded) : settings_(loaded) {}
+
 Result<std::unique_ptr<Node>> Node::start(const LoadedSettings& loaded, ReadSettings read_again,
                                           const Starting& starting, const std::function<bool()>& is_reload_due) {
-    const Settings& settings = loaded.settings;
     os::begin_heap();
     const std::uint64_t files = os::raise_open_files();
     if (files > 0 && files < open_files_min)
@@ -100,213 +113,248 @@ Result<std::unique_ptr<Node>> Node::start(const LoadedSettings& loaded, ReadSett
                   {"wanted", std::to_string(open_files_wanted)},
                   {"try", "ulimit -n 65536"}});
     }
-    const std::uint64_t log_files = std::clamp<std::uint64_t>(files / 8, 32, 8'192);
     auto node = std::unique_ptr<Node>(new Node(loaded));
-    node->disk_ = os::make_real_disk();
-    TRY(node->disk_->make_dirs(settings.data_dir));
-    node->lock_ = std::make_unique<os::DirLock>(TRY(os::DirLock::take(settings.data_dir)));
-    if (TRY(has_only_identity(*node->disk_, settings.data_dir))) {
+    Opening opening{loaded.settings, starting, files, std::clamp<std::uint64_t>(files / 8, 32, 8'192)};
+    TRY(node->open_directory(opening));
+    node->make_metrics(opening);
+    node->make_pools(opening);
+    TRY(node->open_shard(opening));
+    if (is_reload_due()) (void)reload_settings(node->settings_, read_again);  // after a mistake, the old ones stay
+    node->make_services(opening);
+    TRY(node->open_doors(opening));
+    node->reloader_ = std::make_unique<Reloader>(node->settings_, *node->activity_, std::move(read_again),
+                                                 [n = node.get()](const Settings& now) { n->change_access(now); });
+    TRY(node->serve());
+    return node;
+}
+
+Status Node::open_directory(Opening& opening) {
+    const Settings& settings = opening.settings;
+    disk_ = os::make_real_disk();
+    TRY(disk_->make_dirs(settings.data_dir));
+    lock_ = std::make_unique<os::DirLock>(TRY(os::DirLock::take(settings.data_dir)));
+    if (TRY(has_only_identity(*disk_, settings.data_dir))) {
         obs::log(obs::Level::warning, "data_missing",
                  {{"data", settings.data_dir},
                   {"what", "weir.identity is there, wal and shards are not: this node begins without events"},
                   {"try", "if it had any, stop it and restore the folder from a backup"}});
     }
-    if (TRY(is_half_restored(*node->disk_, settings.data_dir)))
+    if (TRY(is_half_restored(*disk_, settings.data_dir)))
         return Error{Errc::conflict,
                      "a restore to " + settings.data_dir + " was interrupted: run `weir backup restore` again"};
-    Identity identity = TRY(load_identity(*node->disk_, settings.data_dir));
-    node->catalog_ = catalog::LocalCatalog::make(settings.undeclared_streams);
-    std::unique_ptr<http::StartingServer> waiting;
+    opening.identity = TRY(load_identity(*disk_, settings.data_dir));
+    catalog_ = catalog::LocalCatalog::make(settings.undeclared_streams);
     if (settings.is_clustered()) {
+        std::unique_ptr<http::StartingServer>& waiting = opening.waiting;
         // If the port is taken, the HTTP server reports that below.
-        if (auto opened = http::StartingServer::open(settings.http_listen, settings.door, node->clock_))
+        if (auto opened = http::StartingServer::open(settings.http_listen, settings.door, clock_))
             waiting = std::move(opened).value();
-        Starting told = starting;
+        Starting told = opening.starting;
         told.waits_for = [&](const std::string& what) {
             if (waiting) waiting->set_reason("waiting: " + what);
-            starting.waits_for(what);
+            opening.starting.waits_for(what);
         };
-        node->member_ = TRY(ClusterMember::take(settings, identity, *node->disk_, node->clock_, *node->catalog_, told));
+        member_ = TRY(ClusterMember::take(settings, opening.identity, *disk_, clock_, *catalog_, told));
         if (waiting) waiting->set_reason("this node is opening its data");
-        identity = node->member_->identity();
-    } else if (!identity.cluster_id.empty()) {
+        opening.identity = member_->identity();
+    } else if (!opening.identity.cluster_id.empty()) {
         return Error{Errc::conflict, settings.data_dir +
                                          " belongs to a cluster: start this node with its --node-id and --cluster. To "
                                          "make a single node of it, run `weir backup create` and restore that backup"};
     }
-    Clock& clock = node->member_ ? node->member_->agreed_clock() : node->clock_;
-    const std::uint64_t hash_seed = identity.hash_seed;
-    node->metrics_ = std::make_unique<obs::Metrics>();
-    node->activity_ = std::make_unique<auth::Activity>(clock);
-    register_key_metrics(*node->metrics_, *node->activity_);
-    register_machine(*node->metrics_, *node->disk_, settings.data_dir);
-    node->history_ = std::make_unique<obs::History>(*node->metrics_, obs::node_series());
-
-    query::PoolOptions pool;
-    pool.shard_dir = shard::shard_dir(settings.data_dir, identity.shard);
-    pool.fingerprint_key = {hash_seed};
-    // Told where its door listens once that is open.
-    const auto self = std::make_shared<cluster::NodeState>();
-    *self = {.name = settings.node_id,
+    self_ = {.name = settings.node_id,
              .address = {},
              .role = "leader",
              .version = WEIR_VERSION,
-             .started_at_ms = clock.wall_ms(),
+             .started_at_ms = clock().wall_ms(),
              .sqlite = store::Database::engine_version()};
-    const cluster::ReadState state = [n = node.get(), self, holds = settings.hold_format] {
-        if (n->member_) return *n->member_->controller().state();
-        cluster::ClusterState alone{self->name, {*self}};
-        alone.nodes[0].shard = n->shard_->id();
-        alone.nodes[0].applied = n->shard_->visible().value;
-        alone.format = alone.nodes[0].format = n->shard_->format();
-        if (holds && alone.format < format_newest) alone.format_waits_for = "storage.hold_format is set";
-        return alone;
-    };
-    cluster::ShardSet* const shards = node->member_ ? &node->member_->shards() : nullptr;
-    const cluster::ReadShards shard_states = [shards, state, &names = *node->catalog_] {
-        if (shards != nullptr) return *shards->states();
-        cluster::ShardState alone{names.home().id(), "ready"};
-        alone.cluster = state();
-        alone.count(*names.snapshot());
-        return std::vector{alone};
-    };
+    holds_format_ = settings.hold_format;
+    return {};
+}
+
+cluster::ClusterState Node::cluster_state() const {
+    if (member_) return *member_->controller().state();
+    cluster::ClusterState alone{self_.name, {self_}};
+    alone.nodes[0].shard = shard_->id();
+    alone.nodes[0].applied = shard_->visible().value;
+    alone.format = alone.nodes[0].format = shard_->format();
+    if (holds_format_ && alone.format < format_newest) alone.format_waits_for = "storage.hold_format is set";
+    return alone;
+}
+
+std::vector<cluster::ShardState> Node::shard_states() const {
+    if (member_) return *member_->shards().states();
+    cluster::ShardState alone{catalog_->home().id(), "ready"};
+    alone.cluster = cluster_state();
+    alone.count(*catalog_->snapshot());
+    return {alone};
+}
+
+connect::Parts Node::connector_parts() {
+    const auto connections = [this] { return settings_.now()->settings.connections; };
+    return {*catalog_, feed_, *metrics_, *disk_, clock(), connections, self_.name, sink_memory_};
+}
+
+void Node::make_metrics(const Opening& opening) {
+    metrics_ = std::make_unique<obs::Metrics>();
+    activity_ = std::make_unique<auth::Activity>(clock());
+    register_key_metrics(*metrics_, *activity_);
+    register_machine(*metrics_, *disk_, opening.settings.data_dir);
+    history_ = std::make_unique<obs::History>(*metrics_, obs::node_series());
+}
+
+void Node::make_pools(const Opening& opening) {
+    sink_memory_ = std::make_shared<connect::MemoryBudget>(opening.settings.memory_bytes / 4);
+    query::PoolOptions pool;
+    pool.shard_dir = shard::shard_dir(opening.settings.data_dir, opening.identity.shard);
+    pool.fingerprint_key = {opening.identity.hash_seed};
     pool.workers_max = http::ServerOptions().pool_threads;  // who may run is decided at the door
-    pool.server_tables = {config_table([&now = node->settings_] { return now.now()->effective; }),
-                          nodes_table(shard_states),
-                          shards_table(shard_states),
-                          metrics_table(*node->metrics_),
-                          history_table(*node->history_, clock, last_hour),
-                          history_table(*node->history_, clock, last_day)};
-    const auto connections = [&now = node->settings_] { return now.now()->settings.connections; };
-    const connect::Parts connector_parts{*node->catalog_,
-                                         node->feed_,
-                                         *node->metrics_,
-                                         *node->disk_,
-                                         clock,
-                                         connections,
-                                         settings.node_id,
-                                         std::make_shared<connect::MemoryBudget>(settings.memory_bytes / 4)};
-    for (query::ServerTable& table : connect::connector_tables(connector_parts))
+    pool.server_tables = {config_table([this] { return settings_.now()->effective; }),
+                          nodes_table([this] { return shard_states(); }),
+                          shards_table([this] { return shard_states(); }),
+                          metrics_table(*metrics_),
+                          history_table(*history_, clock(), last_hour),
+                          history_table(*history_, clock(), last_day)};
+    for (query::ServerTable& table : connect::connector_tables(connector_parts()))
         pool.server_tables.push_back(std::move(table));
-    pool.server_tables.push_back(alert::Alerts::table([n = node.get()]() -> const auto& { return *n->alerts_; }));
+    pool.server_tables.push_back(alert::Alerts::table([this]() -> const auto& { return *alerts_; }));
     pool.server_tables.push_back(list_table(pool.server_tables));
-    pool.on_damaged_column_file = [n = node.get()] { n->compactor_->check_column_files(); };
-    node->queries_ = query::Pool::make(pool);
+    pool.on_damaged_column_file = [this] { compactor_->check_column_files(); };
+    queries_ = query::Pool::make(pool);
     pool.workers_max = 1;
-    node->own_queries_ = query::Pool::make(pool);
-    node->alert_queries_ = query::Pool::make(pool);
+    own_queries_ = query::Pool::make(pool);
+    alert_queries_ = query::Pool::make(pool);
     pool.server_tables.clear();
     pool.worker_memory_bytes = tail_worker_bytes;
-    node->tail_queries_ = query::Pool::make(pool);
+    tail_queries_ = query::Pool::make(pool);
+}
 
-    const std::size_t memory_bytes = settings.watched_memory_bytes();
+Status Node::open_shard(const Opening& opening) {
+    const Settings& settings = opening.settings;
+    const Identity& identity = opening.identity;
     shard::LocalShardOptions shard;
-    shard.hold_readers = [pools = std::array{node->queries_.get(), node->own_queries_.get(), node->tail_queries_.get(),
-                                             node->alert_queries_.get()}](bool on) {
-        for (query::Pool* each : pools)
-            each->hold(on);
-    };
+    shard.hold_readers =
+        [pools = std::array{queries_.get(), own_queries_.get(), tail_queries_.get(), alert_queries_.get()}](bool on) {
+            for (query::Pool* each : pools)
+                each->hold(on);
+        };
     shard.shard = identity.shard;
     shard.data_dir = settings.data_dir;
     shard.dedup_memory = settings.dedup_memory_bytes;
     shard.views_cache_bytes = settings.memory_bytes / 16 * 3;
-    shard.memory_bytes = memory_bytes;
+    shard.memory_bytes = settings.watched_memory_bytes();
     shard.apply_lag_bytes = settings.apply_lag_bytes;
     shard.wal.wal_bytes = settings.wal_bytes;
-    shard.log_files_max = log_files;
+    shard.log_files_max = opening.log_files;
     shard.incarnation = incarnation_of(identity);
     shard.seed = os::random_u64();
-    shard.fingerprint_key = {hash_seed};
-    shard.raises_format = !node->member_ && !settings.hold_format;
+    shard.fingerprint_key = {identity.hash_seed};
+    shard.raises_format = !member_ && !settings.hold_format;
     if (identity.format < format_newest) {
-        shard.before_format = [&disk = *node->disk_, dir = settings.data_dir](Format format) -> Status {
+        shard.before_format = [&disk = *disk_, dir = settings.data_dir](Format format) -> Status {
             Identity stored = TRY(load_identity(disk, dir));  // it may have entered a cluster since
             return allow_format(disk, dir, format, stored);
         };
     }
-    if (node->member_) node->member_->set_up(shard, starting.may_repair);
-    auto* catalog = node->catalog_.get();
-    node->shard_ =
-        TRY(shard::LocalShard::open(std::move(shard), *node->disk_, clock, *node->metrics_,
-                                    [catalog, shards](std::shared_ptr<const apply::Definitions> definitions) {
-                                        if (shards != nullptr) shards->on_definitions(definitions);
-                                        catalog->on_definitions(std::move(definitions));
-                                    }));
-    if (node->member_) node->member_->attach(*node->shard_);
-    catalog->attach(node->member_ ? node->member_->port() : *node->shard_);
-    node->compactor_ = start_compactor(*node->shard_, *node->disk_, node->clock_, *node->metrics_);
-    node->shard_->start();
-    register_stream_metrics(*node->metrics_, catalog->home(), node->clock_);
-    register_group_metrics(*node->metrics_, *node->shard_, node->clock_);
+    if (member_) member_->set_up(shard, opening.starting.may_repair);
+    shard_ = TRY(shard::LocalShard::open(std::move(shard), *disk_, clock(), *metrics_,
+                                         [this, all = shards()](std::shared_ptr<const apply::Definitions> definitions) {
+                                             if (all != nullptr) all->on_definitions(definitions);
+                                             catalog_->on_definitions(std::move(definitions));
+                                         }));
+    if (member_) member_->attach(*shard_);
+    catalog_->attach(member_ ? member_->port() : *shard_);
+    compactor_ = start_compactor(*shard_, *disk_, clock_, *metrics_);
+    shard_->start();
+    register_stream_metrics(*metrics_, catalog_->home(), clock_);
+    register_group_metrics(*metrics_, *shard_, clock_);
+    short_reads_ = query::ShortReads::make(shard::shard_dir(settings.data_dir, identity.shard), *disk_, clock());
+    return {};
+}
 
-    node->short_reads_ = query::ShortReads::make(pool.shard_dir, *node->disk_, clock);
+void Node::make_services(const Opening& opening) {
+    const auto now = settings_.now();
+    connectors_ = std::make_shared<connect::Connectors>(connector_parts(), *shard_);
+    activity_->set_audits_reads(now->settings.audits_reads);
+    activity_writer_ = std::make_unique<ActivityWriter>(*activity_, *catalog_, clock(), self_.name);
+    if (!opening.settings.traces_to.empty()) tracer_ = std::make_unique<Tracer>(settings_, *metrics_, clock());
+    auth_ = std::make_unique<auth::Authenticator>(now->settings.door.keys, *metrics_, clock(), activity_.get());
+    statements_ = std::make_unique<statement::Context>(statement::Context{
+        *catalog_, *queries_, *own_queries_, clock(), *auth_, stopping_, [this] { return cluster_state().leader; },
+        [this](const sql::ChangeConnector& change) { return connectors_->change(change); },
+        [this](const sql::ChangeAlert& change, const auth::Caller& caller) { return alerts_->change(change, caller); },
+        shards(), disk_.get()});
+}
+
+Status Node::open_doors(Opening& opening) {
+    const Settings& settings = opening.settings;
+    const auto now = settings_.now();
+    Doors doors{now->settings.door.keys, now->settings.door.tls, {}, [this] { return cluster_state(); }};
+    doors.memory.memory_bytes = settings.watched_memory_bytes();
+    // Clients can take what is left, and no file that the log needs.
+    doors.connections_left = std::clamp<std::uint64_t>(
+        opening.files - std::min(opening.files, opening.log_files + other_files), 16, limits::connections_max);
+    tcp_ = TRY(open_tcp_server(settings, doors, {*catalog_, *metrics_, clock(), shards()}, ledger_, *activity_));
+    kafka_ =
+        TRY(open_kafka_server(settings, doors, {*catalog_, *metrics_, *disk_, clock(), feed_, ledger_, activity_.get()},
+                              *shard_, member_.get()));
+
     http::ServerOptions http;
     http.listen = settings.http_listen;
-    if (waiting) http.socket = waiting->hand_over();
-    if (is_reload_due()) (void)reload_settings(node->settings_, read_again);  // after a mistake, the old ones stay
-    const std::string host = shown_host(settings);
-    http.rules = allowing_host(node->settings_.now()->settings.door, host);
-    http.memory.memory_bytes = memory_bytes;
+    if (opening.waiting) http.socket = opening.waiting->hand_over();
+    shown_host_ = shown_host(settings);
+    http.rules = allowing_host(now->settings.door, shown_host_);
+    http.memory = doors.memory;
+    http.connections_max = doors.connections_left;
     http.undeclared_streams = settings.undeclared_streams;
     http.node_id = settings.node_id;
     http.version = WEIR_VERSION;
-    http.cluster_state = state;
-    http.shards = shards;
-    if (shards != nullptr) http.cluster_command = [shards](const auto& command) { return shards->run(command); };
-    // Clients can take what is left, and no file that the log needs.
-    http.connections_max =
-        std::clamp<std::uint64_t>(files - std::min(files, log_files + other_files), 16, limits::connections_max);
-    http.reload = [n = node.get()] { return n->reloader_->reload(); };
-    node->connectors_ = std::make_shared<connect::Connectors>(connector_parts, *node->shard_);
-    http.change_connector = [&all = *node->connectors_](const sql::ChangeConnector& change) {
-        return all.change(change);
-    };
-    http.change_alert = [n = node.get()](const sql::ChangeAlert& change, const auth::Caller& caller) {
-        return n->alerts_->change(change, caller);
-    };
-    http.load_table = std::bind_front(&connect::Connectors::load_table, node->connectors_.get());
-    http.test_connection = [&all = *node->connectors_](const std::string& name) { return all.test(name); };
-    auth::Activity& activity = *node->activity_;
-    activity.set_audits_reads(node->settings_.now()->settings.audits_reads);
-    node->activity_writer_ = std::make_unique<ActivityWriter>(activity, *node->catalog_, clock, settings.node_id);
-    if (!settings.traces_to.empty()) {
-        node->tracer_ = std::make_unique<Tracer>(node->settings_, *node->metrics_, clock);
-        http.on_trace = [&tracer = *node->tracer_](http::IngestTrace&& trace) { tracer.add(std::move(trace)); };
+    http.cluster_state = doors.cluster_state;
+    http.shards = shards();
+    if (member_) http.cluster_command = [this](const auto& command) { return shards()->run(command); };
+    http.reload = [this] { return reloader_->reload(); };
+    http.load_table = std::bind_front(&connect::Connectors::load_table, connectors_.get());
+    http.test_connection = [this](const std::string& name) { return connectors_->test(name); };
+    if (tracer_) {
+        http.on_trace = [this](http::IngestTrace&& trace) { tracer_->add(std::move(trace)); };
         http.trace_one_in = settings.traces_one_in;
     }
-    node->tcp_ = TRY(
-        open_tcp_server(settings, http, {*node->catalog_, *node->metrics_, clock, shards}, node->ledger_, activity));
-    node->kafka_ = TRY(open_kafka_server(
-        settings, http, {*node->catalog_, *node->metrics_, *node->disk_, clock, node->feed_, node->ledger_, &activity},
-        *node->shard_, node->member_.get()));
-    node->http_ =
-        TRY(http::Server::open(http, {*node->catalog_, *node->queries_, *node->metrics_, *node->disk_, clock,
-                                      node->tail_queries_.get(), node->history_.get(), node->own_queries_.get(),
-                                      node->short_reads_.get(), &node->ledger_, &node->feed_, &activity}));
-    node->reloader_ = std::make_unique<Reloader>(node->settings_, activity, std::move(read_again),
-                                                 [n = node.get(), host](http::AccessRules rules) {
-                                                     if (n->tcp_) n->tcp_->set_certificate(rules.tls);
-                                                     if (n->kafka_) n->kafka_->change(rules.keys, rules.tls);
-                                                     n->http_->change(allowing_host(std::move(rules), host));
-                                                 });
-    self->address = with_host(node->http_->address(), host);
-    node->alerts_ = std::make_shared<alert::Alerts>(alert::Parts{
-        node->http_->statements(), *node->alert_queries_, *node->shard_, node->feed_, *node->metrics_, *node->disk_,
-        settings.node_id, state, [&now = node->settings_] { return alert_settings(now.now()->settings); },
-        connect::connector_tables(connector_parts)});
-    register_cluster_metrics(*node->metrics_, settings.node_id, state);
-    register_cluster_events(*node->metrics_, *node->shard_, shards);
-    register_shard_states(*node->metrics_, shard_states);
-    if (node->member_) {
-        node->member_->controller().set_http(node->http_->address());
-        TRY(node->member_->announce());
+    http_ =
+        TRY(http::Server::open(std::move(http),
+                               {*catalog_, *queries_, *metrics_, *disk_, clock(), tail_queries_.get(), history_.get(),
+                                own_queries_.get(), short_reads_.get(), &ledger_, &feed_, activity_.get()},
+                               *statements_));
+    self_.address = with_host(http_->address(), shown_host_);
+    return {};
+}
+
+void Node::change_access(const Settings& now) {
+    if (tcp_) tcp_->set_certificate(now.door.tls);
+    if (kafka_) kafka_->change(now.door.keys, now.door.tls);
+    http_->change(allowing_host(now.door, shown_host_));
+}
+
+Status Node::serve() {
+    const cluster::ReadState state = [this] { return cluster_state(); };
+    alerts_ = std::make_shared<alert::Alerts>(alert::Parts{
+        *statements_, *alert_queries_, *shard_, feed_, *metrics_, *disk_, self_.name, state,
+        [this] { return alert_settings(settings_.now()->settings); }, connect::connector_tables(connector_parts())});
+    register_cluster_metrics(*metrics_, self_.name, state);
+    register_cluster_events(*metrics_, *shard_, shards());
+    register_shard_states(*metrics_, [this] { return shard_states(); });
+    if (member_) {
+        member_->controller().set_http(http_->address());
+        TRY(member_->announce());
     }
-    node->http_->start();
-    if (node->tcp_) node->tcp_->start();
-    if (node->kafka_) node->kafka_->start();
-    node->alerts_->start();
-    node->sampler_ = std::make_unique<Sampler>(*node->history_, clock);
-    return node;
+    shard_calls_ = std::make_unique<cluster::CallThreads>(shards(), shard_call_threads);
+    statement::serve_other_shards(*statements_, *shard_calls_);
+    schema_copier_ = std::make_unique<statement::SchemaCopier>(*statements_, self_.name);
+    http_->start();
+    if (tcp_) tcp_->start();
+    if (kafka_) kafka_->start();
+    alerts_->start();
+    sampler_ = std::make_unique<Sampler>(*history_, clock());
+    return {};
 }
 
 Node::~Node() {
@@ -318,6 +366,8 @@ Node::~Node() {
     if (tcp_) tcp_->stop(drain_ms);
     if (kafka_) kafka_->stop(drain_ms);
     if (http_) http_->stop(drain_ms);
+    schema_copier_.reset();
+    shard_calls_.reset();
     tracer_.reset();
     if (activity_writer_) activity_writer_->stop();
     for (query::Pool* pool : {queries_.get(), own_queries_.get(), tail_queries_.get(), alert_queries_.get()})

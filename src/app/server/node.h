@@ -3,6 +3,7 @@
 
 #include "base/result.h"
 #include "catalog/local_catalog.h"
+#include "cluster/shard_calls.h"
 #include "feed/feed.h"
 #include "http/server.h"
 #include "obs/metrics.h"
@@ -22,10 +23,12 @@
 #include "server/tracer.h"
 #include "shard/local_shard.h"
 
+#include <atomic>
 #include <cstdint>
 #include <functional>
 #include <memory>
 #include <string>
+#include <vector>
 
 namespace weir::alert {
 class Alerts;
@@ -33,6 +36,12 @@ class Alerts;
 
 namespace weir::connect {
 class Connectors;
+class MemoryBudget;
+struct Parts;
+}  // namespace weir::connect
+
+namespace weir::statement {
+class SchemaCopier;
 }
 
 namespace weir::server {
@@ -56,9 +65,29 @@ class Node {
     void reload() { reloader_->ask(); }  // has the settings read again; the log tells what came of it
 
   private:
-    explicit Node(const LoadedSettings& loaded) : settings_(loaded) {}
+    struct Opening;
+    explicit Node(const LoadedSettings& loaded);
+
+    // The steps of start(), in their order.
+    Status open_directory(Opening& opening);  // and waits for its place in a cluster
+    void make_metrics(const Opening& opening);
+    void make_pools(const Opening& opening);
+    Status open_shard(const Opening& opening);
+    void make_services(const Opening& opening);
+    Status open_doors(Opening& opening);
+    Status serve();
+
+    void change_access(const Settings& now);  // keys and certificate, in every door
+    Clock& clock() { return member_ ? member_->agreed_clock() : clock_; }
+    cluster::ShardSet* shards() const { return member_ ? &member_->shards() : nullptr; }
+    cluster::ClusterState cluster_state() const;
+    std::vector<cluster::ShardState> shard_states() const;
+    connect::Parts connector_parts();
 
     CurrentSettings settings_;
+    std::string shown_host_;
+    cluster::NodeState self_;  // gets its address when the door is open
+    bool holds_format_ = false;
     std::unique_ptr<os::Disk> disk_;
     os::RealClock clock_;
     std::unique_ptr<os::DirLock> lock_;         // nobody else touches the directory
@@ -76,15 +105,21 @@ class Node {
     std::unique_ptr<query::Compactor> compactor_;     // column files and compressed segments
     feed::Feed feed_;                                 // its commits, for everything that follows them
     std::unique_ptr<ActivityWriter> activity_writer_;
-    std::unique_ptr<Tracer> tracer_;                   // null: traces are off
-    intake::Ledger ledger_;                            // memory that both doors hold
+    std::unique_ptr<Tracer> tracer_;  // null: traces are off
+    intake::Ledger ledger_;           // memory that both doors hold
+    std::shared_ptr<connect::MemoryBudget> sink_memory_;
     std::shared_ptr<connect::Connectors> connectors_;  // sinks and sources, while this node leads
-    std::unique_ptr<tcp::Server> tcp_;                 // null: there are no listeners
-    std::unique_ptr<kafka::Server> kafka_;             // null: the port is off
-    std::unique_ptr<http::Server> http_;               // the door opens last
-    std::shared_ptr<alert::Alerts> alerts_;            // they run statements as that door does
-    std::unique_ptr<Reloader> reloader_;               // changes its rules
-    std::unique_ptr<Sampler> sampler_;                 // reads metrics of all of them
+    std::unique_ptr<auth::Authenticator> auth_;
+    std::atomic<bool> stopping_{false};
+    std::unique_ptr<statement::Context> statements_;  // for the doors, alerts and other shards
+    std::unique_ptr<tcp::Server> tcp_;                // null: there are no listeners
+    std::unique_ptr<kafka::Server> kafka_;            // null: the port is off
+    std::unique_ptr<http::Server> http_;              // the door opens last
+    std::shared_ptr<alert::Alerts> alerts_;
+    std::unique_ptr<Reloader> reloader_;  // changes the doors' rules
+    std::unique_ptr<cluster::CallThreads> shard_calls_;
+    std::unique_ptr<statement::SchemaCopier> schema_copier_;
+    std::unique_ptr<Sampler> sampler_;  // reads metrics of all of them
 };
 
 }  // namespace weir::server

@@ -22,7 +22,7 @@ constexpr std::chrono::seconds certificate_look{1};
 }  // namespace
 
 Reloader::Reloader(CurrentSettings& settings, auth::Activity& activity, ReadSettings read_again,
-                   std::function<void(http::AccessRules)> change)
+                   std::function<void(const Settings&)> change)
     : settings_(settings),
       activity_(activity),
       read_again_(std::move(read_again)),
@@ -53,12 +53,12 @@ void Reloader::run() {
         asked_.drain(asked);
         if (asked.empty() && asked_.closed()) return;
         if (asked.empty()) {
-            if (certificate.look(settings_, os::RealClock().wall_ms())) change_(settings_.now()->settings.door);
+            if (certificate.look(settings_, os::RealClock().wall_ms())) change_(settings_.now()->settings);
             continue;
         }
         // A later request gets a later reading, because the files may have changed in between.
         const Result<http::Reloaded> done = reload_settings(settings_, read_again_);
-        if (done) change_(settings_.now()->settings.door);
+        if (done) change_(settings_.now()->settings);
         activity_.set_audits_reads(settings_.now()->settings.audits_reads);
         if (done && std::ranges::count(asked, nullptr) > 0) {  // the door audits those who wait for an answer
             activity_.note_change({.peer = {}, .name = {}, .role = auth::Role::admin}, "reload", {},

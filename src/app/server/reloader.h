@@ -18,9 +18,9 @@ Result<http::Reloaded> reload_settings(CurrentSettings& settings, const ReadSett
 
 class Reloader {
   public:
-    // `change` is told the door's new rules, on that thread. `settings` and `activity` outlive this object.
+    // `change` is told the new settings, on that thread. `settings` and `activity` outlive this object.
     Reloader(CurrentSettings& settings, auth::Activity& activity, ReadSettings read_again,
-             std::function<void(http::AccessRules)> change);
+             std::function<void(const Settings&)> change);
     ~Reloader();  // whoever waits is answered first
 
     void ask() { asked_.post(nullptr); }  // the log tells what came of it. Any thread
@@ -34,7 +34,7 @@ class Reloader {
     CurrentSettings& settings_;
     auth::Activity& activity_;
     const ReadSettings read_again_;
-    const std::function<void(http::AccessRules)> change_;
+    const std::function<void(const Settings&)> change_;
     os::Inbox<std::shared_ptr<Answer>> asked_{0};  // null: nobody waits. As many as there are threads of the door
     std::jthread thread_;
 };

@@ -1,22 +1,19 @@
 #include "server/tcp_server.h"
 
-#include <algorithm>
 #include <utility>
 
 namespace weir::server {
 
-Result<std::unique_ptr<tcp::Server>> open_tcp_server(const Settings& settings, http::ServerOptions& http,
-                                                     const intake::Parts& parts, intake::Ledger& ledger,
-                                                     auth::Activity& activity) {
+Result<std::unique_ptr<tcp::Server>> open_tcp_server(const Settings& settings, Doors& doors, const intake::Parts& parts,
+                                                     intake::Ledger& ledger, auth::Activity& activity) {
     if (settings.tcp_listeners.empty()) return std::unique_ptr<tcp::Server>();
     tcp::Options options;
     options.listeners = settings.tcp_listeners;
-    options.certificate = http.rules.tls;
+    options.certificate = doors.certificate;
     options.undeclared_streams = settings.undeclared_streams;
-    options.memory = http.memory;
+    options.memory = doors.memory;
     options.activity = &activity;
-    options.connections_max = std::min(tcp::connections_max, http.connections_max / 2);
-    http.connections_max -= options.connections_max;
+    options.connections_max = doors.take_connections(tcp::connections_max);
     return tcp::Server::open(std::move(options), parts, ledger);
 }
 

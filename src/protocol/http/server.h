@@ -29,8 +29,7 @@
 
 namespace weir::auth {
 class Activity;
-struct Caller;
-}  // namespace weir::auth
+}
 namespace weir::cluster {
 class Shards;
 }
@@ -62,10 +61,8 @@ struct ServerOptions {
     // Reads the settings again, on a thread of the pool; empty: there are none. Errors: invalid_argument, with a line a
     // mistake: nothing has changed then; deadline, shutting_down.
     std::function<Result<Reloaded>()> reload = {};
-    // Both run on a thread of the pool; empty: this server has no connectors. The second returns what it found out.
-    std::function<Result<catalog::Changed>(const sql::ChangeConnector&)> change_connector = {};
+    // Returns what it found out, on a thread of the pool; empty: this server has no connectors.
     std::function<Result<std::string>(const std::string& name)> test_connection = {};
-    std::function<Result<catalog::Changed>(const sql::ChangeAlert&, const auth::Caller&)> change_alert = {};
     // The same; it returns the sink's Iceberg table for the catalog (connect::Connectors::load_table()).
     std::function<Result<std::string>(const sql::ChangeConnector& sink, std::int64_t written, std::int64_t deadline_us)>
         load_table = {};
@@ -94,19 +91,19 @@ struct ServerParts {
 class Server {
   public:
     // Binds and listens; does not serve before start(). Errors: io (address in use: says so and what to do),
-    // invalid_argument.
-    static Result<std::unique_ptr<Server>> open(ServerOptions options, ServerParts parts);
+    // invalid_argument. `statements` outlives the server, and its authenticator has the keys of `options.rules`.
+    static Result<std::unique_ptr<Server>> open(ServerOptions options, ServerParts parts,
+                                                const statement::Context& statements);
     virtual ~Server() = default;
     virtual void start() = 0;
     // For every request that comes later. Bodies, queries and tails are cut off whose key is gone or another now, or
     // whose origin is. Any thread.
     virtual void change(AccessRules rules) = 0;
-    // Stops accepting and lets requests in flight finish up to `drain_ms`. Then stops the query pool: what still runs
+    // Stops accepting and lets requests in flight finish up to `drain_ms`. Then stops all statements: what still runs
     // is answered `shutting_down` (or, if its rows have begun, cut off), within a second more. Closes everything, joins
     // its threads. The pool is stopped in any case.
     virtual void stop(std::int64_t drain_ms) = 0;
-    virtual std::string address() const = 0;                   // "127.0.0.1:8080", the real port
-    virtual const statement::Context& statements() const = 0;  // for others that run statements as this server does
+    virtual std::string address() const = 0;  // "127.0.0.1:8080", the real port
 };
 
 // What the log keeps as the answer to a request with an Idempotency-Key. `body`: the fingerprint of its bytes.

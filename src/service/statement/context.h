@@ -1,4 +1,5 @@
-// What statements run against. A server makes one, and everything in it outlives the threads that run statements.
+// What statements run against. The node makes one for all its doors, and everything in it outlives the threads that run
+// statements.
 #pragma once
 
 #include "auth/authenticator.h"
@@ -22,8 +23,8 @@ struct Context {
     query::Pool& queries;
     query::Pool& own_queries;  // for SHOW, which users' queries must not hold up
     Clock& clock;
-    auth::Authenticator& auth;
-    const std::atomic<bool>& stopping;    // ends every wait
+    auth::Authenticator& auth;            // for its checks only: identify() belongs to the HTTP loop
+    std::atomic<bool>& stopping;          // ends every wait
     std::function<std::string()> leader;  // its name; "": there is none now
     // Runs a statement about a sink or source; empty: this server has none.
     std::function<Result<catalog::Changed>(const sql::ChangeConnector&)> change_connector = {};

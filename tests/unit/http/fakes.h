@@ -6,6 +6,7 @@
 #include "obs/metrics.h"
 #include "os/real_disk.h"
 #include "query/pool.h"
+#include "statement/context.h"
 #include "support/fake_catalog.h"
 #include "support/gate.h"
 #include "support/packed.h"
@@ -250,13 +251,19 @@ struct Door {
     obs::Metrics metrics;
     std::unique_ptr<os::Disk> disk = os::make_real_disk();
     std::unique_ptr<obs::History> history;
+    auth::Authenticator authenticator{{}, metrics, clock};
+    std::atomic<bool> stopping{false};
+    statement::Context statements{
+        catalog, pool, pool, clock, authenticator, stopping, [] { return std::string("n1"); }};
     std::unique_ptr<Server> server;
 
     explicit Door(ServerOptions options = {}) {
         history = std::make_unique<obs::History>(metrics, obs::node_series());
         options.listen = "127.0.0.1:0";
         options.version = "test";
-        auto opened = Server::open(options, {catalog, pool, metrics, *disk, clock, nullptr, history.get()});
+        authenticator.change(options.rules.keys);
+        statements.disk = disk.get();
+        auto opened = Server::open(options, {catalog, pool, metrics, *disk, clock, nullptr, history.get()}, statements);
         must(opened.has_value());
         server = std::move(opened).value();
         server->start();

@@ -683,7 +683,10 @@ TEST_CASE("Addresses") {
     auto f = [&](const std::string& listen, bool want) {
         ServerOptions options;
         options.listen = listen;
-        const auto opened = Server::open(options, {catalog, pool, metrics, *disk, clock});
+        auth::Authenticator authenticator({}, metrics, clock);
+        std::atomic<bool> stopping{false};
+        const statement::Context statements{catalog, pool, pool, clock, authenticator, stopping, {}};
+        const auto opened = Server::open(options, {catalog, pool, metrics, *disk, clock}, statements);
         INFO(listen);
         CHECK(opened.has_value() == want);
         return opened ? opened.value()->address() : opened.error().detail;

@@ -53,7 +53,7 @@ struct RouteContext {
     const ServerOptions& options;
     ServerParts parts;
     const std::atomic<bool>& stopping;
-    statement::Context statements;
+    const statement::Context& statements;
     std::string address;
     query::Pool& own_queries() const { return statements.own_queries; }
 };
@@ -104,8 +104,6 @@ std::optional<std::int64_t> sql_deadline_us(const Call& call, const Parameters& 
 std::optional<std::int64_t> events_deadline_us(const Call& call, const Parameters& parameters);  // with a `where`
 
 Result<std::string> answer_streams(const RouteContext& context, std::string_view bytes);  // for another shard's list
-
-std::string leader_name(const RouteContext& context);  // "": there is none now
 
 // Runs the handler of the call's route, and sends its answer.
 void handle_call(const RouteContext& context, const Call& call, Reply& reply);

@@ -106,10 +106,6 @@ Answer run_cluster_command(const RouteContext& context, const cluster::Command& 
 
 }  // namespace
 
-std::string leader_name(const RouteContext& context) {
-    return cluster_state(context).leader;
-}
-
 Answer handle_cluster(const RouteContext& context, const Call& call, const Parameters&, Reply&) {
     const shard::Handle& shard = context.parts.catalog.home();
     const std::vector<cluster::ShardState> shards = shard_states(context);

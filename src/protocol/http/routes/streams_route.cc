@@ -354,7 +354,7 @@ Result<std::string> answer_streams(const RouteContext& context, std::string_view
     (void)catch_up_with_leader(context);
     std::string answer;
     WireWriter out(answer);
-    out.bytes(leader_name(context));
+    out.bytes(context.statements.leader());
     for (const Listed& listed : TRY(read_streams(context, scope))) {
         const record::Stream& stream = *listed.stream;
         out.bytes(stream.name);
@@ -405,7 +405,7 @@ Answer handle_streams(const RouteContext& context, const Call& call, const Param
     });
     const auto before = [&sort](const Position& a, const Position& b) { return sort->before(a, b); };
     std::ranges::sort(all, before, &Listed::position);
-    const std::string leader = leader_name(context);
+    const std::string leader = context.statements.leader();
     const ShardId own = context.parts.catalog.home().id();
     Answer answer;
     answer.body = "{\"streams\":[";
@@ -460,7 +460,7 @@ Answer handle_stream(const RouteContext& context, const Call& call, const Parame
     const auto read = read_stream_state(context, *stream, call.caller.streams, *snapshot);
     if (!read) return refused(read.error());
     const StreamState& state = read.value();
-    const std::string node = leader_name(context);
+    const std::string node = context.statements.leader();
     Answer answer;
     std::string& out = answer.body;
     out += '{';
