@@ -3,8 +3,8 @@
 // URL's '?', up to the first line end, then the body.
 #include "http/detail/sql_request.h"
 
+#include "base/json_text.h"
 #include "base/number_text.h"
-#include "http/detail/json_text.h"
 #include "http/detail/routes.h"
 #include "record/json_syntax.h"
 #include "require.h"

@@ -27,7 +27,7 @@ THIRD_PARTY = {
     r"httplib\.h": {"connection", "cli"},
     r"boost/.*": {"http"},
     r"libpq-fe\.h|mongoc/.*|hiredis/.*|librdkafka/.*": {"target"},
-    r"nlohmann/.*": {"target", "connect", "alert", "apply", "intake", "http", "server", "cli"},
+    r"nlohmann/.*": {"base", "target", "connect", "alert", "apply", "intake", "http", "server", "cli"},
     r"prometheus/.*": {"obs"},
     r"spdlog/.*": {"obs"},
     r"CLI/.*": {"cli"},
@@ -185,7 +185,7 @@ def check_files(cmake):
                     if line.startswith("#include <") and re.fullmatch(pattern, target):
                         if room not in owners:
                             fail(f"{shown}:{number}", f"<{target}> belongs to {sorted(owners)}")
-                        elif public_header:
+                        elif public_header and not str(shown).endswith("base/json.h"):  # the wrapper that rooms share
                             fail(f"{shown}:{number}", f"<{target}> in a room's header: its types must not leave the room")
                 used = target.split("/")[0]
                 if line.startswith('#include "') and used in cmake and used != room and used not in cmake[room][1]:

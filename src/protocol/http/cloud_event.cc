@@ -2,9 +2,9 @@
 
 #include "base/ascii.h"
 #include "base/encodings.h"
+#include "base/json_text.h"
 #include "base/limits.h"
 #include "base/utf8.h"
-#include "http/detail/json_text.h"
 #include "http/detail/media_type.h"
 #include "http/detail/routes.h"
 

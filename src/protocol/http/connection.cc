@@ -1,12 +1,12 @@
 // What the bytes of a connection mean: heads, bodies, answers, and what goes on where.
 #include "base/ascii.h"
 #include "base/check.h"
+#include "base/json_text.h"
 #include "base/limits.h"
 #include "cluster/shard_calls.h"
 #include "http/detail/body_pace.h"
 #include "http/detail/ingest_answer.h"
 #include "http/detail/ingest_plan.h"
-#include "http/detail/json_text.h"
 #include "http/detail/loop.h"
 #include "http/detail/media_type.h"
 #include "http/live/ws_handshake.h"

@@ -1,10 +1,10 @@
 #include "http/detail/ingest_answer.h"
 
+#include "base/json_text.h"
 #include "base/limits.h"
 #include "base/number_text.h"
 #include "base/wire.h"
 #include "http/detail/ingest_plan.h"
-#include "http/detail/json_text.h"
 #include "http/server.h"
 
 #include <algorithm>

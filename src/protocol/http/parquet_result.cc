@@ -2,8 +2,8 @@
 
 #include "base/ascii.h"
 #include "base/encodings.h"
+#include "base/json_text.h"
 #include "base/limits.h"
-#include "http/detail/json_text.h"
 #include "http/detail/result_writer.h"
 #include "query/row_source.h"
 #include "record/json_syntax.h"

@@ -1,8 +1,8 @@
 #include "http/detail/problem.h"
 
 #include "base/check.h"
+#include "base/json_text.h"
 #include "base/number_text.h"
-#include "http/detail/json_text.h"
 
 #include <algorithm>
 #include <array>

@@ -2,9 +2,9 @@
 
 #include "base/check.h"
 #include "base/encodings.h"
+#include "base/json_text.h"
 #include "base/limits.h"
 #include "base/number_text.h"
-#include "http/detail/json_text.h"
 #include "record/json.h"
 #include "record/json_syntax.h"
 #include "record/time.h"

@@ -1,5 +1,5 @@
 set(dialect_sources bulk.cc envelope.cc influx.cc otlp.cc
-    detail/json_cursor.cc detail/line_writer.cc detail/otlp_json.cc detail/otlp_schema.cc)
+    detail/line_writer.cc detail/otlp_json.cc detail/otlp_schema.cc)
 room(dialect LEVEL 2
   SOURCES ${dialect_sources}
   DECODERS ${dialect_sources}

@@ -1,7 +1,7 @@
 #include "dialect/bulk.h"
 
+#include "base/json_cursor.h"
 #include "base/limits.h"
-#include "dialect/detail/json_cursor.h"
 #include "dialect/detail/line_writer.h"
 #include "record/json_syntax.h"
 

@@ -1,6 +1,6 @@
 #include "dialect/envelope.h"
 
-#include "dialect/detail/json_cursor.h"
+#include "base/json_cursor.h"
 #include "dialect/detail/line_writer.h"
 #include "record/json_syntax.h"
 

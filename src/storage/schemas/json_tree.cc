@@ -1,5 +1,6 @@
 #include "schemas/json_tree.h"
 
+#include "base/json_cursor.h"
 #include "record/json.h"
 #include "record/json_look_up.h"
 #include "record/json_string.h"
@@ -82,54 +83,44 @@ Result<const JsonNode*> JsonTree::parse(std::string_view text) {
     return &read_valid(text);
 }
 
-// `at` is on the opening quote, and ends after the closing one.
-std::string_view JsonTree::read_string(std::string_view text, std::size_t& at) {
-    const std::size_t first = at++;
-    bool has_escapes = false;
-    for (; text[at] != '"'; ++at) {
-        if (text[at] != '\\') continue;
-        has_escapes = true;
-        ++at;
-    }
-    const std::string_view quoted = text.substr(first, ++at - first);
-    if (!has_escapes) return quoted.substr(1, quoted.size() - 2);
+std::string_view JsonTree::unquoted(std::string_view quoted) {
+    if (quoted.find('\\') == quoted.npos) return quoted.substr(1, quoted.size() - 2);
     return unescaped_.emplace_back(record::json_text_of({record::JsonPiece::Kind::text, quoted}));
 }
 
 const JsonNode& JsonTree::read_valid(std::string_view text) {
     using Kind = JsonNode::Kind;
-    constexpr std::string_view between = " \t\r\n,:";
     nodes_.clear();
     open_.clear();
     unescaped_.clear();
-    std::size_t at = 0;
+    JsonCursor json(text);
     do {
-        at = text.find_first_not_of(between, at);
-        if (text[at] == '}' || text[at] == ']') {
+        if (json.take('}') || json.take(']')) {
             JsonNode& closed = nodes_[open_.back()];
             closed.span = static_cast<std::uint32_t>(nodes_.size() - open_.back());
-            closed.text = {closed.text.data(), text.data() + ++at};
+            closed.text = {closed.text.data(), text.data() + json.position()};
             open_.pop_back();
             continue;
         }
+        json.take(',');
         JsonNode node;
         if (!open_.empty()) ++nodes_[open_.back()].size;
         if (!open_.empty() && nodes_[open_.back()].is(Kind::object)) {
-            node.name = read_string(text, at);
-            at = text.find_first_not_of(between, at);
+            node.name = unquoted(json.skip());
+            json.take(':');
         }
-        const char c = text[at];
+        const char c = json.peek();
         if (c == '"') {
             node.kind = Kind::string;
-            node.text = read_string(text, at);
+            node.text = unquoted(json.skip());
         } else if (c == '{' || c == '[') {
             node.kind = c == '{' ? Kind::object : Kind::array;
-            node.text = text.substr(at++, 1);
+            node.text = text.substr(json.position(), 1);
+            json.take(c);
             open_.push_back(nodes_.size());
         } else {
             node.kind = c == 'n' ? Kind::null : c == 't' || c == 'f' ? Kind::boolean : Kind::number;
-            node.text = text.substr(at, text.find_first_of(" \t\r\n,]}", at) - at);
-            at += node.text.size();
+            node.text = json.skip();
         }
         nodes_.push_back(node);
     } while (!open_.empty());

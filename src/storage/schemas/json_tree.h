@@ -53,7 +53,7 @@ class JsonTree {
     const JsonNode& read_valid(std::string_view text);
 
   private:
-    std::string_view read_string(std::string_view text, std::size_t& at);
+    std::string_view unquoted(std::string_view quoted);
 
     std::vector<JsonNode> nodes_;
     std::vector<std::size_t> open_;

@@ -1,5 +1,7 @@
 #include "cli/client/raw_json.h"
 
+#include "base/json_cursor.h"
+
 namespace weir::cli {
 namespace {
 
@@ -7,91 +9,32 @@ Error broken() {
     return Error{Errc::invalid_argument, "broken JSON"};
 }
 
-struct Scanner {
-    std::string_view text;
-    std::size_t at = 0;
-
-    void skip_space() {
-        while (at < text.size() && (text[at] == ' ' || text[at] == '\n' || text[at] == '\r' || text[at] == '\t'))
-            ++at;
-    }
-    bool take(char c) {
-        skip_space();
-        if (at >= text.size() || text[at] != c) return false;
-        ++at;
-        return true;
-    }
-    // From the opening quote to behind the closing one.
-    bool skip_string() {
-        for (++at; at < text.size(); ++at) {
-            if (text[at] == '\\') {
-                ++at;
-            } else if (text[at] == '"') {
-                ++at;
-                return true;
-            }
-        }
-        return false;
-    }
-    bool skip_value(std::string_view& value) {
-        skip_space();
-        const std::size_t start = at;
-        std::size_t depth = 0;
-        while (at < text.size()) {
-            const char c = text[at];
-            if (c == '"') {
-                if (!skip_string()) return false;
-                if (depth == 0) break;
-                continue;
-            }
-            if (c == '{' || c == '[') {
-                ++depth;
-            } else if (c == '}' || c == ']') {
-                if (depth == 0) break;
-                if (--depth == 0) {
-                    ++at;
-                    break;
-                }
-            } else if (depth == 0 && (c == ',' || c == ' ' || c == '\n' || c == '\r' || c == '\t')) {
-                break;
-            }
-            ++at;
-        }
-        value = text.substr(start, at - start);
-        return depth == 0 && !value.empty();
-    }
-};
-
 }  // namespace
 
 Result<std::vector<RawMember>> raw_members(std::string_view text) {
-    Scanner scan{text};
+    JsonCursor json(text);
     std::vector<RawMember> members;
-    if (!scan.take('{')) return broken();
-    if (scan.take('}')) return members;
+    if (!json.take('{')) return broken();
+    if (json.take('}')) return members;
     do {
-        scan.skip_space();
-        const std::size_t start = scan.at;
-        if (start >= text.size() || text[start] != '"' || !scan.skip_string()) return broken();
-        RawMember member{text.substr(start + 1, scan.at - start - 2), {}};
-        if (!scan.take(':') || !scan.skip_value(member.value)) return broken();
-        members.push_back(member);
-    } while (scan.take(','));
-    if (!scan.take('}')) return broken();
+        const std::string_view key = json.skip();
+        if (!key.starts_with('"') || !json.take(':')) return broken();
+        members.push_back({key.substr(1, key.size() - 2), json.skip()});
+        if (members.back().value.empty()) return broken();
+    } while (json.take(','));
+    if (!json.take('}')) return broken();
     return members;
 }
 
 Result<std::vector<std::string_view>> raw_items(std::string_view text) {
-    Scanner scan{text};
+    JsonCursor json(text);
     std::vector<std::string_view> items;
-    if (!scan.take('[')) return broken();
-    if (scan.take(']')) return items;
+    if (!json.take('[')) return broken();
+    if (json.take(']')) return items;
     do {
-        std::string_view item;
-        if (!scan.skip_value(item)) return broken();
-        items.push_back(item);
-    } while (scan.take(','));
-    if (!scan.take(']')) return broken();
+        if (items.emplace_back(json.skip()).empty()) return broken();
+    } while (json.take(','));
+    if (!json.take(']')) return broken();
     return items;
 }
 

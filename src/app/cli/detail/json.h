@@ -2,11 +2,10 @@
 // process. Private to the room: keeps the library out of the headers that others include.
 #pragma once
 
+#include "base/json.h"
 #include "base/result.h"
 #include "cli/client/rows.h"
 #include "record/json.h"
-
-#include <nlohmann/json.hpp>
 
 #include <cstdint>
 #include <string>
@@ -14,7 +13,7 @@
 
 namespace weir::cli {
 
-using Json = nlohmann::ordered_json;
+using Json = OrderedJson;
 
 // Errors: invalid_argument (not JSON, or deeper than limits::json_depth_max).
 inline Result<Json> parse_json(std::string_view text) {
@@ -27,7 +26,7 @@ inline Result<Json> parse_json(std::string_view text) {
 Cell cell_of(const Json& value);  // in rows.cc
 
 inline std::string to_text(const Json& value, int indent = -1) {
-    return value.dump(indent, ' ', false, Json::error_handler_t::replace);
+    return json_text(value, indent);
 }
 
 // A member, or null where the value is no object or has none.

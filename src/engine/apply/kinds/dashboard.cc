@@ -1,12 +1,11 @@
 // Dashboards, and the links that open one without a key. A link is an object of its own with its dashboard's name, so
 // saving a dashboard cannot bring back a revoked link.
 #include "apply/kinds/kinds.h"
+#include "base/json.h"
 #include "base/limits.h"
 #include "base/utf8.h"
 #include "record/time.h"
 #include "sql/statement.h"
-
-#include <nlohmann/json.hpp>
 
 #include <algorithm>
 #include <array>
@@ -18,8 +17,6 @@
 
 namespace weir::apply {
 namespace {
-
-using Json = nlohmann::json;
 
 constexpr std::size_t tiles_max = 24;
 constexpr std::size_t label_bytes_max = 1024;

@@ -1,15 +1,12 @@
 // The JSON object that a request or a message of the control plane is, as nlohmann/json has it.
 #pragma once
 
+#include "base/json.h"
 #include "base/result.h"
-
-#include <nlohmann/json.hpp>
 
 #include <string_view>
 
 namespace weir::http {
-
-using Json = nlohmann::json;
 
 // Errors, all invalid_argument: `wanted` where the text is no object at all, else what is wrong and where: not JSON,
 // nested deeper than limits::json_depth_max, a number that no double holds, a member that is there twice (which of the

@@ -2,8 +2,8 @@
 //
 // One body can name several streams. They go through the intake one after the other. If one of them fails for now, the
 // whole request gets a 503, because some senders do not retry single items.
+#include "base/json_text.h"
 #include "dialect/bulk.h"
-#include "http/detail/json_text.h"
 #include "http/foreign/request.h"
 
 #include <algorithm>

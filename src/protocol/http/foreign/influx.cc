@@ -2,7 +2,7 @@
 #include "dialect/influx.h"
 
 #include "base/ascii.h"
-#include "http/detail/json_text.h"
+#include "base/json_text.h"
 #include "http/detail/media_type.h"
 #include "http/foreign/request.h"
 

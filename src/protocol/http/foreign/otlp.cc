@@ -2,8 +2,8 @@
 #include "dialect/otlp.h"
 
 #include "base/ascii.h"
+#include "base/json_text.h"
 #include "base/protobuf.h"
-#include "http/detail/json_text.h"
 #include "http/detail/media_type.h"
 #include "http/foreign/request.h"
 

@@ -1,7 +1,7 @@
 #include "http/live/live_text.h"
 
 #include "base/encodings.h"
-#include "http/detail/json_text.h"
+#include "base/json_text.h"
 #include "http/detail/result_writer.h"
 #include "record/json.h"
 #include "record/json_syntax.h"

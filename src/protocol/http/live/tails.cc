@@ -3,7 +3,7 @@
 
 #include "auth/activity.h"
 #include "base/check.h"
-#include "http/detail/json_text.h"
+#include "base/json_text.h"
 #include "http/detail/read_wait.h"
 #include "http/detail/result_writer.h"
 #include "http/live/live_text.h"

@@ -2,7 +2,7 @@
 
 #include "base/ascii.h"
 #include "base/encodings.h"
-#include "http/detail/json_text.h"
+#include "base/json_text.h"
 #include "http/detail/media_type.h"
 #include "os/digest.h"
 

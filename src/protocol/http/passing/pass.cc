@@ -1,7 +1,7 @@
 // The node that has the client (passing.h).
+#include "base/json_text.h"
 #include "base/wire.h"
 #include "cluster/shard_calls.h"
-#include "http/detail/json_text.h"
 #include "http/detail/loop.h"
 #include "http/detail/media_type.h"
 #include "http/live/live_request.h"

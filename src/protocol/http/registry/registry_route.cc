@@ -1,11 +1,11 @@
 // Confluent's Schema Registry API under /registry: addresses, roles and JSON. Every key may read, because serializers
 // and deserializers both do.
 #include "base/ascii.h"
+#include "base/json_text.h"
 #include "base/number_text.h"
 #include "base/utf8.h"
 #include "http/detail/call.h"
 #include "http/detail/json_object.h"
-#include "http/detail/json_text.h"
 #include "http/detail/read_wait.h"
 #include "http/registry/registry.h"
 #include "statement/freshness.h"

@@ -1,7 +1,7 @@
 // /v1/cluster: the nodes and their roles, and what an operator can ask of them. /v1/backup: a copy of a node's data.
+#include "base/json_text.h"
 #include "cluster/shards.h"
 #include "http/detail/call.h"
-#include "http/detail/json_text.h"
 #include "http/detail/read_wait.h"
 #include "record/time.h"
 #include "shard/copy.h"

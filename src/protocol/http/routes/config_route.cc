@@ -1,6 +1,6 @@
 // POST /v1/config/reload: the settings are read again, and what may change while a node runs counts from then on.
+#include "base/json_text.h"
 #include "http/detail/call.h"
-#include "http/detail/json_text.h"
 
 namespace weir::http {
 namespace {

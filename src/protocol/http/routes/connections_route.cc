@@ -1,6 +1,6 @@
 // POST /v1/connections/{name}/test: this node tries a connection of its settings.
+#include "base/json_text.h"
 #include "http/detail/call.h"
-#include "http/detail/json_text.h"
 
 namespace weir::http {
 

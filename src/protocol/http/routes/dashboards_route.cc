@@ -1,10 +1,10 @@
 // What /v1/dashboards has beyond other catalog objects (objects_route.cc): the views that tiles read, and the links
 // that open a dashboard without a key.
 #include "apply/catalog_kind.h"
+#include "base/json_text.h"
 #include "cluster/shard_calls.h"
 #include "http/detail/call.h"
 #include "http/detail/json_object.h"
-#include "http/detail/json_text.h"
 #include "http/detail/read_wait.h"
 #include "os/clock.h"
 #include "os/digest.h"
@@ -75,7 +75,7 @@ std::set<std::string> views_named_in(const std::string& text, const catalog::Cat
 Answer dashboard_answer(const Json& json) {
     Answer answer;
     answer.headers = "Cache-Control: no-store\r\n";
-    answer.body = json.dump(-1, ' ', false, Json::error_handler_t::replace) + '\n';
+    answer.body = json_text(json) + '\n';
     return answer;
 }
 

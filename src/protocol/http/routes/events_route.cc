@@ -1,9 +1,9 @@
 // GET /v1/streams/{s}/events: a page of events by cursor, all of them or those that satisfy an expression.
 // GET /v1/streams/{s}/event: the bytes of one, by its place.
+#include "base/json_text.h"
 #include "base/limits.h"
 #include "base/number_text.h"
 #include "http/detail/call.h"
-#include "http/detail/json_text.h"
 #include "http/detail/read_wait.h"
 #include "http/live/live_request.h"
 #include "http/live/live_text.h"

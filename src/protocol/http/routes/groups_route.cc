@@ -1,8 +1,8 @@
 // /v1/groups: the consumer groups of the Kafka port with their lag; resetting and dropping one. Any node answers from
 // its own tables, so a rebalance shows once it is complete.
+#include "base/json_text.h"
 #include "cluster/shard_calls.h"
 #include "http/detail/call.h"
-#include "http/detail/json_text.h"
 #include "http/detail/read_wait.h"
 #include "query/groups.h"
 #include "statement/groups.h"

@@ -1,6 +1,6 @@
 // GET /v1/streams/{s}/histogram: how many events came when, without reading one.
+#include "base/json_text.h"
 #include "http/detail/call.h"
-#include "http/detail/json_text.h"
 #include "http/detail/read_wait.h"
 #include "query/histogram.h"
 

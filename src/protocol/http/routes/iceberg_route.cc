@@ -4,9 +4,9 @@
 #include "http/routes/iceberg_route.h"
 
 #include "auth/activity.h"
+#include "base/json_text.h"
 #include "base/text.h"
 #include "http/detail/call.h"
-#include "http/detail/json_text.h"
 #include "sql/statement.h"
 #include "statement/execute.h"
 

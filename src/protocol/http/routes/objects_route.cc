@@ -1,9 +1,9 @@
 // List, get, put and drop for every kind of catalog object (apply/catalog_kind.h): /v1/PLURAL and /v1/PLURAL/{name}.
 #include "apply/catalog_kind.h"
 #include "base/check.h"
+#include "base/json_text.h"
 #include "http/detail/call.h"
 #include "http/detail/json_object.h"
-#include "http/detail/json_text.h"
 #include "http/detail/read_wait.h"
 #include "record/time.h"
 

@@ -1,9 +1,9 @@
 // POST /v1/streams/{stream}/dead-letters/resend: corrects one page of dead letters in a query, and sends them again.
 #include "base/format.h"
+#include "base/json_text.h"
 #include "base/limits.h"
 #include "http/detail/call.h"
 #include "http/detail/json_object.h"
-#include "http/detail/json_text.h"
 #include "http/detail/read_wait.h"
 #include "intake/resend.h"
 #include "record/path.h"

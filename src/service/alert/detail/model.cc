@@ -1,7 +1,7 @@
 #include "alert/detail/model.h"
 
-#include "alert/detail/json.h"
 #include "base/encodings.h"
+#include "base/json.h"
 #include "base/number_text.h"
 #include "base/wire.h"
 #include "os/clock.h"
@@ -15,28 +15,28 @@ namespace weir::alert {
 namespace {
 
 // Members that are absent or of another type are empty: a later version may have written the text.
-const Json& member_of(const Json& object, const char* name) {
-    static const Json absent;
+const OrderedJson& member_of(const OrderedJson& object, const char* name) {
+    static const OrderedJson absent;
     const auto at = object.find(name);
     return at == object.end() ? absent : *at;
 }
 
-std::string text_of(const Json& value) {
+std::string text_of(const OrderedJson& value) {
     return value.is_string() ? value.get<std::string>() : std::string();
 }
 
-std::string text_in(const Json& object, const char* name) {
+std::string text_in(const OrderedJson& object, const char* name) {
     return text_of(member_of(object, name));
 }
 
-std::int64_t integer_in(const Json& object, const char* name) {
-    const Json& value = member_of(object, name);
+std::int64_t integer_in(const OrderedJson& object, const char* name) {
+    const OrderedJson& value = member_of(object, name);
     return value.is_number_integer() ? value.get<std::int64_t>() : 0;
 }
 
-std::vector<std::string> texts_in(const Json& object, const char* name) {
+std::vector<std::string> texts_in(const OrderedJson& object, const char* name) {
     std::vector<std::string> texts;
-    for (const Json& item : member_of(object, name))
+    for (const OrderedJson& item : member_of(object, name))
         texts.push_back(text_of(item));
     return texts;
 }
@@ -91,7 +91,7 @@ std::string encode_definition(const Definition& definition) {
 }
 
 Definition decode_definition(const Stored& stored) {
-    const Json json = parse_json(stored.text);
+    const OrderedJson json = json_or_null(stored.text);
     Definition definition;
     definition.said.name = text_in(json, "name");
     definition.said.query = text_in(json, "query");
@@ -119,7 +119,7 @@ std::vector<Definition> definitions_in(const apply::ObjectMap& objects) {
 }
 
 std::string encode_silences(const Silences& silences) {
-    Json json = Json::array();
+    OrderedJson json = OrderedJson::array();
     for (const auto& [object, until_ms] : silences)
         json.push_back({{"object", object}, {"until_ms", until_ms}});
     return json_text(json);
@@ -127,7 +127,7 @@ std::string encode_silences(const Silences& silences) {
 
 Silences decode_silences(std::string_view text) {
     Silences silences;
-    for (const Json& one : parse_json(text))
+    for (const OrderedJson& one : json_or_null(text))
         silences[text_in(one, "object")] = integer_in(one, "until_ms");
     return silences;
 }
@@ -140,7 +140,7 @@ std::int64_t silenced_until_ms(const Silences& silences, const std::string& obje
 }
 
 std::string encode_state(const State& state, bool with_pending) {
-    Json instances = Json::array(), outbox = Json::array();
+    OrderedJson instances = OrderedJson::array(), outbox = OrderedJson::array();
     for (const auto& [object, one] : state.instances) {
         if (!one.is_firing && !with_pending) continue;
         instances.push_back({{"object", object},
@@ -164,19 +164,19 @@ std::string encode_state(const State& state, bool with_pending) {
 }
 
 State decode_state(std::string_view text) {
-    const Json json = parse_json(text);
+    const OrderedJson json = json_or_null(text);
     State state;
     state.alert = text_in(json, "alert");
     state.connection = text_in(json, "connection");
     state.delivery_error = text_in(json, "delivery_error");
     state.resolved_ms = integer_in(json, "resolved_ms");
-    for (const Json& one : member_of(json, "instances")) {
+    for (const OrderedJson& one : member_of(json, "instances")) {
         const auto is = [&one](const char* name) { return member_of(one, name) == true; };
         const Finding finding{text_in(one, "object"), text_in(one, "text"), text_in(one, "relation"),
                               text_in(one, "rows"), is("failure")};
         state.instances[finding.object] = {finding, integer_in(one, "since_ms"), is("firing"), is("announced")};
     }
-    for (const Json& one : member_of(json, "outbox"))
+    for (const OrderedJson& one : member_of(json, "outbox"))
         state.outbox.push_back({text_in(one, "id"), text_in(one, "body"), integer_in(one, "at_ms")});
     return state;
 }

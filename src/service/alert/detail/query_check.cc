@@ -1,7 +1,7 @@
 #include "alert/detail/query_check.h"
 
-#include "alert/detail/json.h"
 #include "base/encodings.h"
+#include "base/json.h"
 #include "base/text.h"
 #include "base/utf8.h"
 #include "record/time.h"
@@ -23,11 +23,11 @@ std::string shortened(std::string_view text, std::size_t bytes_max) {
     return std::string(cut_utf8(text, bytes_max)) + (text.size() > bytes_max ? "..." : "");
 }
 
-Json json_value(const store::Value& value, const std::string& column_type) {
+OrderedJson json_value(const store::Value& value, const std::string& column_type) {
     switch (value.type) {
         case store::ValueType::integer:
             if (column_type == "TIMESTAMP") return record::format_rfc3339(value.integer);
-            return column_type == "BOOLEAN" ? Json(value.integer != 0) : Json(value.integer);
+            return column_type == "BOOLEAN" ? OrderedJson(value.integer != 0) : OrderedJson(value.integer);
         case store::ValueType::real:
             return value.real;
         case store::ValueType::text:
@@ -50,10 +50,10 @@ class FirstRows final : public query::ResultSink {
         return true;
     }
     bool row(const std::vector<store::Value>& values) override {
-        Json object = Json::object();
+        OrderedJson object = OrderedJson::object();
         text_ += text_.empty() ? "" : "\n";
         for (std::size_t i = 0; i < values.size(); ++i) {
-            const Json& value = object[columns_[i].name] = json_value(values[i], columns_[i].type);
+            const OrderedJson& value = object[columns_[i].name] = json_value(values[i], columns_[i].type);
             text_ += printable((i == 0 ? "" : ", ") + columns_[i].name + '=' +
                                (value.is_string() ? value.get<std::string>() : json_text(value)));
         }
@@ -75,7 +75,7 @@ class FirstRows final : public query::ResultSink {
     const std::atomic<bool>& is_stopping_;
     std::vector<query::QueryColumn> columns_;
     std::string text_;
-    Json rows_ = Json::array();
+    OrderedJson rows_ = OrderedJson::array();
     std::size_t bytes_ = 0;
 };
 

@@ -1,6 +1,6 @@
 #include "alert/detail/status.h"
 
-#include "alert/detail/json.h"
+#include "base/json.h"
 
 #include <algorithm>
 #include <cstdint>
@@ -76,7 +76,7 @@ std::vector<query::OwnedValue> alert_row(const AlertStatus& status, const std::s
             text_or_null(status.built_in != nullptr ? status.built_in->about : ""),
             text_or_null(status.definition ? status.definition->key : ""),
             text_or_null(status.definition ? status.definition->statement() : ""),
-            text_or_null(status.definition ? json_text(status.definition->reads) : "")};
+            text_or_null(status.definition ? json_text(OrderedJson(status.definition->reads)) : "")};
 }
 
 // Leaves only what is about the streams and views that a limited key sees.

@@ -1,6 +1,6 @@
 #include "alert/detail/transitions.h"
 
-#include "alert/detail/json.h"
+#include "base/json.h"
 #include "base/text.h"
 #include "record/time.h"
 
@@ -31,13 +31,13 @@ Message make_message(const std::string& alert, const char* state, const char* he
             json_text({{"text", for_chat(text)},
                        {"id", id},
                        {"alert", alert},
-                       {"object", finding.object.empty() ? Json() : Json(finding.object)},
+                       {"object", finding.object.empty() ? OrderedJson() : OrderedJson(finding.object)},
                        {"state", state},
                        {"since", record::format_rfc3339(instance.since_ms)},
                        {"at", record::format_rfc3339(moment.now_ms)},
                        {"node", moment.node},
                        {"message", finding.text},
-                       {"rows", parse_json(finding.rows)}}),
+                       {"rows", json_or_null(finding.rows)}}),
             moment.now_ms};
 }
 

@@ -2,16 +2,13 @@
 
 #include "base/encodings.h"
 #include "base/ids.h"
+#include "base/json.h"
 #include "base/number_text.h"
 #include "record/time.h"
 #include "sql/tokens.h"
 
-#include <nlohmann/json.hpp>
-
 namespace weir::connect {
 namespace {
-
-using Json = nlohmann::json;
 
 // Each struct lists its members once, for both directions.
 template <class D, class Visit>
@@ -63,10 +60,6 @@ struct GetMember {
         }
     }
 };
-
-std::string json_text(const Json& json) {
-    return json.dump(-1, ' ', false, Json::error_handler_t::replace);
-}
 
 }  // namespace
 

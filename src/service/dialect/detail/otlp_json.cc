@@ -2,10 +2,10 @@
 
 #include "base/ascii.h"
 #include "base/encodings.h"
+#include "base/json_cursor.h"
 #include "base/limits.h"
 #include "base/number_text.h"
 #include "base/varint.h"
-#include "dialect/detail/json_cursor.h"
 #include "dialect/detail/line_writer.h"
 
 #include <algorithm>

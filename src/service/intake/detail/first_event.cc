@@ -1,9 +1,8 @@
 #include "intake/detail/first_event.h"
 
+#include "base/json.h"
 #include "base/limits.h"
 #include "record/time.h"
-
-#include <nlohmann/json.hpp>
 
 #include <algorithm>
 #include <array>
@@ -15,7 +14,6 @@ namespace weir::intake {
 namespace {
 
 using catalog::Undeclared;
-using Json = nlohmann::json;
 
 // The first object of the text, up to its last brace; as far as it goes where there is none.
 std::string_view first_object(std::string_view text) {

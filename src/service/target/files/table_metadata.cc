@@ -1,6 +1,7 @@
 #include "target/files/table_metadata.h"
 
 #include "base/encodings.h"
+#include "base/json.h"
 #include "base/number_text.h"
 #include "base/wire.h"
 #include "os/clock.h"
@@ -97,7 +98,6 @@ bool TableMetadata::has_column(const std::string& name) const {
 }
 
 Result<bool> TableMetadata::match_schema(std::vector<parquet::Field>& fields, std::size_t time_field) {
-    using Json = nlohmann::json;
     Json next = schema();
     Json& columns = next.at("fields");
     const std::size_t known = columns.size();
@@ -163,7 +163,6 @@ void TableMetadata::add_snapshot(std::int64_t id, const std::string& list, nlohm
 }
 
 TableMetadata::Expired TableMetadata::expire_snapshots() {
-    using Json = nlohmann::json;
     const std::size_t kept_min =
         std::max(snapshots_kept_min, leading_number<std::size_t>(property("history.expire.min-snapshots-to-keep")));
     Json &snapshots = json_.at("snapshots"), &history = json_.at("snapshot-log");

@@ -9,6 +9,7 @@
 //
 // The position is part of the commit, so each row is in the table once. Old metadata files are removed oldest first,
 // and only after a day: a run that wakes up late finds either the next name taken, or its own version gone.
+#include "base/json.h"
 #include "base/limits.h"
 #include "base/number_text.h"
 #include "os/clock.h"
@@ -18,8 +19,6 @@
 #include "target/files/manifests.h"
 #include "target/files/table_metadata.h"
 #include "target/sinks/sinks.h"
-
-#include <nlohmann/json.hpp>
 
 #include <algorithm>
 #include <set>
@@ -129,8 +128,6 @@ class IcebergTarget final : public Target {
     }
 
   private:
-    using Json = nlohmann::json;
-
     // The metadata is a file that anybody may have changed, and the library throws where a member has another type.
     template <class Work>
     Status guarded(const Work& work) {
@@ -357,7 +354,6 @@ std::unique_ptr<Target> iceberg_target(const Sink& sink) {
 }
 
 Result<std::string> load_iceberg_table(const connection::Connection& connection, const std::string& target) {
-    using Json = nlohmann::json;
     const auto store = file_store(connection);
     const VersionFiles::File file = TRY(VersionFiles(*store, target + "/metadata/").read_current());
     Json table{{"metadata-location", store->uri(file.path)}, {"config", Json::object()}};

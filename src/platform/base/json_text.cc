@@ -1,17 +1,16 @@
-#include "http/detail/json_text.h"
+#include "base/json_text.h"
 
+#include "base/encodings.h"
 #include "base/number_text.h"
 
 #include <algorithm>
-#include <array>
 #include <cmath>
 #include <cstddef>
 
-namespace weir::http {
+namespace weir {
 namespace {
 
-constexpr const char* hex_digits = "0123456789abcdef";
-constexpr std::string_view replacement = "\xEF\xBF\xBD";  // U+FFFD
+constexpr std::string_view replacement_character = "\xEF\xBF\xBD";  // U+FFFD
 
 // Bytes of the UTF-8 sequence at `p` (RFC 3629: no overlong forms, no surrogates, nothing above U+10FFFF); 0: not one.
 std::size_t utf8_length(const char* p, std::size_t left) {
@@ -38,62 +37,45 @@ std::size_t utf8_length(const char* p, std::size_t left) {
 void append_utf8(std::string& out, std::string_view text) {
     while (!text.empty()) {
         const std::size_t length = utf8_length(text.data(), text.size());
-        out += length > 0 ? text.substr(0, length) : replacement;
+        out += length > 0 ? text.substr(0, length) : replacement_character;
         text.remove_prefix(std::max<std::size_t>(length, 1));
     }
 }
 
-void append_json_string(std::string& out, std::string_view text) {
+void append_json_string(std::string& out, std::string_view text, JsonStyle style) {
     out += '"';
-    append_json_text(out, text);
+    append_json_text(out, text, style);
     out += '"';
 }
 
-void append_json_text(std::string& out, std::string_view text) {
-    std::size_t from = 0, at = 0;
-    auto flush = [&] { out.append(text, from, at - from); };
-    while (at < text.size()) {
+void append_json_text(std::string& out, std::string_view text, JsonStyle style) {
+    const bool is_stored = style == JsonStyle::stored;
+    std::size_t from = 0;
+    for (std::size_t at = 0; at < text.size();) {
         const auto c = static_cast<unsigned char>(text[at]);
-        if (c >= 0x20 && c < 0x80 && c != '"' && c != '\\') [[likely]] {
+        if (c >= 0x20 && (c < 0x80 || is_stored) && c != '"' && c != '\\') [[likely]] {
             ++at;
             continue;
         }
-        if (c >= 0x80) {
-            const std::size_t length = utf8_length(text.data() + at, text.size() - at);
-            if (length > 0) {
-                at += length;
-                continue;
-            }
+        if (const std::size_t length = c < 0x80 ? 0 : utf8_length(text.data() + at, text.size() - at); length > 0) {
+            at += length;
+            continue;
         }
-        flush();
-        switch (c) {
-            case '"':
-                out += "\\\"";
-                break;
-            case '\\':
-                out += "\\\\";
-                break;
-            case '\n':
-                out += "\\n";
-                break;
-            case '\r':
-                out += "\\r";
-                break;
-            case '\t':
-                out += "\\t";
-                break;
-            default:
-                if (c >= 0x80) {
-                    out += replacement;
-                } else {
-                    out += "\\u00";
-                    out += hex_digits[c >> 4];
-                    out += hex_digits[c & 15];
-                }
+        out += text.substr(from, at - from);
+        if (c >= 0x80) {
+            out += replacement_character;
+        } else if (c >= 0x20) {
+            out += '\\';
+            out += text[at];
+        } else if (!is_stored && (c == '\n' || c == '\r' || c == '\t')) {
+            out += c == '\n' ? "\\n" : c == '\r' ? "\\r" : "\\t";
+        } else {
+            out += "\\u00";
+            append_hex(out, text.substr(at, 1));
         }
         from = ++at;
     }
-    flush();
+    out += text.substr(from);
 }
 
 void append_json_real(std::string& out, double value) {
@@ -131,4 +113,4 @@ void append_flag(std::string& out, std::string_view name, bool flag) {
     out += flag ? "true" : "false";
 }
 
-}  // namespace weir::http
+}  // namespace weir

@@ -1,18 +1,22 @@
-// The pieces of JSON and CSV that answers are written with: append-only, no DOM, always valid UTF-8 on the way out.
-// Pure functions; any thread.
+// Writes JSON by appending to a string, without a DOM. Pure functions; any thread.
 #pragma once
 
 #include <cstdint>
 #include <string>
 #include <string_view>
 
-namespace weir::http {
+namespace weir {
 
 // `text` as it is, but for what is not UTF-8: that becomes U+FFFD, one a bad byte.
 void append_utf8(std::string& out, std::string_view text);
-// A quoted JSON string of that. Control bytes are escaped.
-void append_json_string(std::string& out, std::string_view text);
-void append_json_text(std::string& out, std::string_view text);  // what stands between the quotes
+enum class JsonStyle : std::uint8_t {
+    answer,  // always valid UTF-8, as by append_utf8(); a line feed is \n
+    stored,  // bytes that are not UTF-8 stay; a line feed is \u000a. Logs and checksums depend on these bytes
+};
+// `text` in quotes, with control bytes escaped.
+void append_json_string(std::string& out, std::string_view text, JsonStyle style = JsonStyle::answer);
+// What stands between those quotes.
+void append_json_text(std::string& out, std::string_view text, JsonStyle style = JsonStyle::answer);
 // Shortest text that reads back as the same double, with a '.' or an exponent so that it stays a REAL; infinities are
 // 9.0e+999, which reads back as such, and NaN is null.
 void append_json_real(std::string& out, double value);
@@ -24,4 +28,4 @@ void append_member(std::string& out, std::string_view name, std::string_view tex
 void append_member(std::string& out, std::string_view name, std::int64_t number);
 void append_flag(std::string& out, std::string_view name, bool flag);
 
-}  // namespace weir::http
+}  // namespace weir

@@ -1,4 +1,4 @@
-#include "http/detail/json_text.h"
+#include "base/json_text.h"
 
 #include "base/encodings.h"
 
@@ -6,8 +6,7 @@
 
 #include <limits>
 
-using namespace weir::http;
-using weir::append_base64;
+using namespace weir;
 
 TEST_CASE("append_json_string escapes and repairs") {
     auto f = [](std::string_view text, std::string_view want) {

@@ -7,7 +7,7 @@
 #include <string>
 #include <string_view>
 
-namespace weir::dialect {
+namespace weir {
 
 class JsonCursor {
   public:
@@ -43,4 +43,4 @@ class JsonCursor {
     std::string unescaped_;
 };
 
-}  // namespace weir::dialect
+}  // namespace weir

@@ -1,4 +1,4 @@
-#include "dialect/detail/json_cursor.h"
+#include "base/json_cursor.h"
 
 #include "base/utf8.h"
 
@@ -6,7 +6,7 @@
 #include <cstdint>
 #include <cstring>
 
-namespace weir::dialect {
+namespace weir {
 namespace {
 
 // Takes "\uXXXX" from the front of `rest`.
@@ -112,4 +112,4 @@ std::string_view JsonCursor::skip() {
     return {};
 }
 
-}  // namespace weir::dialect
+}  // namespace weir
