@@ -57,7 +57,7 @@ target_include_directories(ext_clients SYSTEM INTERFACE ${CLIENTS_INCLUDE_DIRS})
 find_package(CLI11 REQUIRED)
 add_library(ext_cli11 INTERFACE)
 target_link_libraries(ext_cli11 INTERFACE CLI11::CLI11)
-find_package(Boost 1.74 REQUIRED)
+find_package(Boost 1.74 REQUIRED CONFIG)
 add_library(ext_beast INTERFACE)
 target_link_libraries(ext_beast INTERFACE Boost::headers)
 target_compile_definitions(ext_beast INTERFACE BOOST_ERROR_CODE_HEADER_ONLY BOOST_ASIO_NO_DEPRECATED)
@@ -74,6 +74,8 @@ target_compile_options(weir_flags INTERFACE
   # g++ 12 sees overlapping copies in std::string where there are none (GCC bug 105329).
   # And where files are compiled together it takes them for headers, whose types should not hold what is private to a file.
   $<$<CXX_COMPILER_ID:GNU>:-Wno-restrict -Wno-subobject-linkage>
+  # g++ collects its own garbage less often, which saves a tenth of its time.
+  $<$<CXX_COMPILER_ID:GNU>:--param=ggc-min-heapsize=524288>
   -fno-omit-frame-pointer -ffp-contract=off
   # Messages and debug information name files from here on: another checkout finds in ccache what this one compiled.
   -ffile-prefix-map=${CMAKE_SOURCE_DIR}/=)
@@ -82,6 +84,13 @@ if(WEIR_ARCH)
 endif()
 # TRY() is a statement expression, an extension that -Wpedantic reports in g++ unless marked; it is marked.
 target_compile_definitions(weir_flags INTERFACE WEIR_VERSION="${PROJECT_VERSION}")
+
+# What makes the release build shorter. Events and rows do not pass through the cold rooms, but for their hot folders, so -O1
+# does for them. Few rooms catch a library's exceptions; the others compile in a sixth less without.
+string(COMPARE EQUAL "${CMAKE_BUILD_TYPE}" RelWithDebInfo is_release)
+set(cold_rooms server alert catalog statement cli pgsql)
+set(hot_folders "^(produce|bench)/")
+set(catching_rooms obs target connect cli)
 
 # room(NAME LEVEL n SOURCES a.cc ... [DECODERS a.cc ...] USES room ... LIBS library ...)
 #   One folder src/GROUP/NAME = one static library weir_NAME. A room uses only rooms of a LOWER level, and only those it
@@ -111,6 +120,14 @@ function(room name)
     list(APPEND R_SOURCES $<TARGET_OBJECTS:weir_${name}_decoders>)
     list(APPEND parts weir_${name}_decoders)
   endif()
+  set(hot ${R_SOURCES})
+  list(FILTER hot INCLUDE REGEX ${hot_folders})
+  if(is_release AND hot)
+    list(REMOVE_ITEM R_SOURCES ${hot})
+    add_library(weir_${name}_hot OBJECT ${hot})
+    list(APPEND R_SOURCES $<TARGET_OBJECTS:weir_${name}_hot>)
+    list(APPEND parts weir_${name}_hot)
+  endif()
   add_library(weir_${name} STATIC ${R_SOURCES})
   set_target_properties(weir_${name} PROPERTIES ROOM_LEVEL ${R_LEVEL} ROOM_ROOT ${root} LINKER_LANGUAGE CXX)
   list(TRANSFORM R_LIBS PREPEND ext_)
@@ -125,7 +142,17 @@ function(room name)
     if(name IN_LIST WEIR_QUICK_ROOMS)
       target_compile_options(${part} PRIVATE -O0)
     endif()
+    if(is_release AND NOT name IN_LIST catching_rooms)
+      target_compile_options(${part} PRIVATE -fno-exceptions)
+    endif()
+    # Without exceptions the JSON library aborts. Under another name, the linker keeps that code from those who catch.
+    if(name MATCHES "^(target|connect)$")
+      target_compile_definitions(${part} PRIVATE NLOHMANN_JSON_NAMESPACE_NO_VERSION=1)
+    endif()
   endforeach()
+  if(is_release AND name IN_LIST cold_rooms)
+    target_compile_options(weir_${name} PRIVATE -O1)
+  endif()
   list(TRANSFORM R_USES PREPEND weir_)
   target_link_libraries(weir_${name} PRIVATE ${R_USES})
   set_property(GLOBAL APPEND PROPERTY WEIR_ROOMS ${name})

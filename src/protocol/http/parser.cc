@@ -6,6 +6,7 @@
 
 #include <algorithm>
 #include <boost/beast/http.hpp>
+#include <cstdlib>
 #include <cstring>
 
 namespace weir::http {
@@ -468,3 +469,15 @@ std::string RequestParser::take_body() {
 }
 
 }  // namespace weir::http
+
+#ifdef BOOST_NO_EXCEPTIONS
+// The parser reports what is wrong with a request by error codes. What Boost would throw is a fault of ours.
+namespace boost {
+void throw_exception(const std::exception& /*fault*/) {
+    std::abort();
+}
+void throw_exception(const std::exception& /*fault*/, const source_location& /*where*/) {
+    std::abort();
+}
+}  // namespace boost
+#endif
