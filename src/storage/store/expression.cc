@@ -176,12 +176,21 @@ int batch_rowid(sqlite3_vtab_cursor*, sqlite3_int64* out) {
 }
 
 // Eponymous only (no xCreate): the table `batch` is there without a CREATE.
-constexpr sqlite3_module batch_module = {
-    1,           nullptr,     batch_connect, batch_best_index, batch_disconnect, nullptr,
-    batch_open,  batch_close, batch_filter,  batch_next,       batch_eof,        batch_column,
-    batch_rowid, nullptr,     nullptr,       nullptr,          nullptr,          nullptr,
-    nullptr,     nullptr,     nullptr,       nullptr,          nullptr,          nullptr,
-};
+constexpr sqlite3_module batch_module = [] {
+    sqlite3_module module{};  // a later SQLite has more members
+    module.iVersion = 1;
+    module.xConnect = batch_connect;
+    module.xBestIndex = batch_best_index;
+    module.xDisconnect = batch_disconnect;
+    module.xOpen = batch_open;
+    module.xClose = batch_close;
+    module.xFilter = batch_filter;
+    module.xNext = batch_next;
+    module.xEof = batch_eof;
+    module.xColumn = batch_column;
+    module.xRowid = batch_rowid;
+    return module;
+}();
 
 // Why a text is not one expression, with the position; SQLite finds everything else. Parentheses that close more than
 // they open would end the ones that this room puts around the text.

@@ -435,32 +435,23 @@ int source_rowid(sqlite3_vtab_cursor* raw, sqlite3_int64* out) {
     return SQLITE_OK;
 }
 
-constexpr sqlite3_module source_module = {
-    1,
-    source_connect,
-    source_connect,
-    source_best_index,
-    source_disconnect,
-    source_disconnect,
-    source_open,
-    source_close,
-    source_filter,
-    source_next,
-    source_eof,
-    source_column,
-    source_rowid,
-    nullptr,
-    nullptr,
-    nullptr,
-    nullptr,
-    nullptr,
-    nullptr,
-    nullptr,
-    nullptr,
-    nullptr,
-    nullptr,
-    nullptr,
-};
+constexpr sqlite3_module source_module = [] {
+    sqlite3_module module{};  // a later SQLite has more members
+    module.iVersion = 1;
+    module.xCreate = source_connect;
+    module.xConnect = source_connect;
+    module.xBestIndex = source_best_index;
+    module.xDisconnect = source_disconnect;
+    module.xDestroy = source_disconnect;
+    module.xOpen = source_open;
+    module.xClose = source_close;
+    module.xFilter = source_filter;
+    module.xNext = source_next;
+    module.xEof = source_eof;
+    module.xColumn = source_column;
+    module.xRowid = source_rowid;
+    return module;
+}();
 
 }  // namespace
 
