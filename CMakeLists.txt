@@ -90,7 +90,7 @@ target_compile_definitions(weir_flags INTERFACE WEIR_VERSION="${PROJECT_VERSION}
 string(COMPARE EQUAL "${CMAKE_BUILD_TYPE}" RelWithDebInfo is_release)
 set(cold_rooms server alert catalog statement cli pgsql)
 set(hot_folders "^(produce|bench)/")
-set(catching_rooms obs target connect cli)
+set(catching_rooms obs target connect)
 
 # room(NAME LEVEL n SOURCES a.cc ... [DECODERS a.cc ...] USES room ... LIBS library ...)
 #   One folder src/GROUP/NAME = one static library weir_NAME. A room uses only rooms of a LOWER level, and only those it
