@@ -208,7 +208,10 @@ class FakeCatalog : public catalog::Catalog {
         if (name == "absent") return apply::no_object(kind, name);
         return catalog::Changed{true, {}, LogIndex(26)};
     }
-    void set_objects(apply::ObjectMap objects) {
+    void set_objects(const std::vector<apply::NamedObject>& all) {
+        apply::ObjectMap objects;
+        for (const apply::NamedObject& object : all)
+            objects.put(object);
         std::lock_guard lock(mutex_);
         auto next = std::make_shared<catalog::CatalogSnapshot>(*snapshot_);
         next->objects = std::make_shared<const apply::ObjectMap>(std::move(objects));

@@ -77,7 +77,8 @@ def test_format_of_a_cluster_waits_for_a_node_that_holds_it_or_is_away() -> None
 
         waits_for("n3 has storage.hold_format set")
         n3.stop()
-        waits_for("n3 is away")
+        waits_for("n3 is away. If its data is lost, start it with an empty data directory and run "
+                  "`weir node replace n3`")
         del n3.env[HOLD]
         cluster.start()
         wait_for(lambda: n1.sql("SELECT min(format) FROM sys.nodes") == [[4]], "format 4 on all nodes", PATIENCE)

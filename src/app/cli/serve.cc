@@ -31,7 +31,7 @@ namespace weir::cli {
 namespace {
 
 constexpr int stop_look_every_ms = 2;
-constexpr int interruption_look_every_ms = 50;
+constexpr int interruption_look_every_ms = 250;
 
 // A line for people; with log.format = "json" it is a line of the log like any other.
 void say_or_log(obs::Level level, std::string_view event, const std::string& text) {

@@ -82,13 +82,17 @@ Result<Identity> make_identity(os::Disk& disk, const std::string& data_dir, std:
     return identity;
 }
 
-Result<Identity> load_identity(os::Disk& disk, const std::string& data_dir) {
+Result<Identity> load_identity(os::Disk& disk, const std::string& data_dir, const std::string& cluster_node) {
     const std::string path = identity_file(data_dir);
+    const std::string advice =
+        cluster_node.empty()
+            ? "restore it from a backup"
+            : "move the data directory away, start this node with an empty one, and run `weir node replace " +
+                  cluster_node + "`";
     if (!TRY(disk.exists(path))) {
         if (TRY(disk.exists(data_dir + "/wal"))) {
-            return Error{Errc::corrupt,
-                         path + " is missing, but " + data_dir +
-                             "/wal is there: restore it from a backup; without it the dedup index cannot be read"};
+            return Error{Errc::corrupt, path + " is missing, but " + data_dir + "/wal is there: " + advice +
+                                            "; without it the dedup index cannot be read"};
         }
         return make_identity(disk, data_dir, os::random_u64());
     }
@@ -112,11 +116,9 @@ Result<Identity> load_identity(os::Disk& disk, const std::string& data_dir) {
                               (identity.directory_id.empty() || cluster::is_random_id(identity.directory_id)) &&
                               (identity.cluster_id.empty() || cluster::is_random_id(identity.cluster_id));
     if (has_good_ids && text == with_checksum(identity_text(identity))) return identity;
-    return Error{
-        Errc::corrupt,
-        path +
-            " is not what was written there (its checksum differs), or not readable by this version: restore it "
-            "from a backup; with another hash_seed the dedup index would know no event"};
+    return Error{Errc::corrupt,
+                 path + " is not what was written there (its checksum differs), or not readable by this version: " +
+                     advice + "; with another hash_seed the dedup index would know no event"};
 }
 
 Status allow_format(os::Disk& disk, const std::string& data_dir, Format format, Identity& identity) {

@@ -34,7 +34,8 @@ struct Identity {
 
 // Reads the identity, or makes it in a directory that has no data yet. Errors: corrupt (unreadable, or data without an
 // identity), unsupported (a newer format), io, disk_full.
-Result<Identity> load_identity(os::Disk& disk, const std::string& data_dir);
+// `cluster_node`: the name of this node if it is in a cluster, for the advice in errors.
+Result<Identity> load_identity(os::Disk& disk, const std::string& data_dir, const std::string& cluster_node = "");
 
 // Gives a directory that is in no cluster a directory_id that fits its log (`incarnation`; 0: it has none yet). Call it
 // before the node answers any other node. The change is durable when the call returns, also that of enter_cluster().

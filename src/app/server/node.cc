@@ -142,7 +142,7 @@ Status Node::open_directory(Opening& opening) {
     if (TRY(is_half_restored(*disk_, settings.data_dir)))
         return Error{Errc::conflict,
                      "a restore to " + settings.data_dir + " was interrupted: run `weir backup restore` again"};
-    opening.identity = TRY(load_identity(*disk_, settings.data_dir));
+    opening.identity = TRY(load_identity(*disk_, settings.data_dir, settings.is_clustered() ? settings.node_id : ""));
     catalog_ = catalog::LocalCatalog::make(settings.undeclared_streams);
     if (settings.is_clustered()) {
         std::unique_ptr<http::StartingServer>& waiting = opening.waiting;
@@ -246,6 +246,7 @@ Status Node::open_shard(const Opening& opening) {
     shard.apply_lag_bytes = settings.apply_lag_bytes;
     shard.wal.wal_bytes = settings.wal_bytes;
     shard.log_files_max = opening.log_files;
+    shard.defers_rows = true;
     shard.incarnation = incarnation_of(identity);
     shard.seed = os::random_u64();
     shard.fingerprint_key = {identity.hash_seed};

@@ -23,6 +23,8 @@ namespace weir::apply {
 namespace {
 
 constexpr std::int64_t rows_pause_us_max = 2'000'000;
+constexpr std::int64_t deferred_rows_us = 2'000'000;
+constexpr std::uint64_t deferred_bytes_max = 64 * limits::kib;
 constexpr std::size_t part_bytes_max = 4 * limits::mib;  // events that are columns at once, where none came with them
 constexpr std::uint64_t replay_entries_max = 200;
 constexpr std::int64_t tick_every_ms = 100;  // a stream's ticks are this far apart, at least
@@ -73,6 +75,7 @@ Status Applier::apply(log::Committed&& committed) {
     counters_.entries.fetch_add(1, std::memory_order_relaxed);
     const LogIndex index = committed.index;
     busy_ = true;
+    unwritten_bytes_ += committed.buffer ? committed.buffer->bytes : committed.place.length;
     const bool is_new_term = committed.term != applied_term_;
     if (committed.is_command) {
         if (committed.buffer) {
@@ -476,7 +479,11 @@ Status Applier::sync_logs() {
 
 Result<std::int64_t> Applier::settle(bool force) {
     const std::int64_t now_us = clock_.monotonic_us();
-    const bool room = has_disk_space();
+    const bool has_room = has_disk_space();
+    unlink_due(now_us);
+    const bool makes_room = !has_room && checkpointed_ < frees_at_ && frees_at_ <= applied_;
+    const bool room = has_room || makes_room;
+    checkpoint_wanted_ = checkpoint_wanted_ || makes_room;
     // After a clean stop the tables hold everything, and reads begin on a full disk too.
     const bool writes_nothing = !recovered_ && !unsettled_ && row_changes_.empty();
     if (!room) {
@@ -493,9 +500,10 @@ Result<std::int64_t> Applier::settle(bool force) {
     }
     if (recovered_ && leader_waits_ && applied_ >= *leader_waits_) answer_leader();
     if (!room) return 100'000;
-    const std::int64_t build_due_us = recovered_ && builds_ > 0 ? TRY(flows_->run_builds()) : INT64_MAX;
-    if (unsettled_ && (force || !answers_.empty() || late_bytes_ >= late_bytes_max ||
-                       now_us - last_rows_us_ >= options_.rows_every_us)) {
+    const std::int64_t build_due_us = recovered_ && builds_ > 0 && has_room ? TRY(flows_->run_builds()) : INT64_MAX;
+    const std::int64_t rows_every_us = defers_rows() ? deferred_rows_us : options_.rows_every_us;
+    if (unsettled_ &&
+        (force || !answers_.empty() || late_bytes_ >= late_bytes_max || now_us - last_rows_us_ >= rows_every_us)) {
         const std::int64_t before_us = clock_.monotonic_us();
         TRY(commit_rows(false));
         // A slow disk gets fewer, larger commits: at most a third of the time goes to them. A machine that stood still
@@ -513,8 +521,19 @@ Result<std::int64_t> Applier::settle(bool force) {
         }
     }
     TRY(let_readers_in());
-    while (!unlinks_.empty() && unlinks_.front().due_us <= now_us && unlinks_.front().after <= checkpointed_ &&
-           unlinks_.front().use.expired()) {
+    if (readers_held_) return 5'000;
+    if (!has_room) return 100'000;
+    if (build_due_us != INT64_MAX) return std::max<std::int64_t>(0, build_due_us - clock_.monotonic_us());
+    if (unsettled_) return std::max<std::int64_t>(1000, last_rows_us_ + rows_every_us - now_us);
+    if (!checkpoint_is_current())
+        return std::max<std::int64_t>(1000, last_checkpoint_us_ + options_.checkpoint_every_us - now_us);
+    return 1'000'000;
+}
+
+// Without room, nobody waits for readers that may still want the files.
+void Applier::unlink_due(std::int64_t now_us) {
+    while (!unlinks_.empty() && (unlinks_.front().due_us <= now_us || !had_disk_space_) &&
+           unlinks_.front().after <= checkpointed_ && unlinks_.front().use.expired()) {
         // A file that is left over is removed at the next start: it is in no checkpoint.
         const auto gone = unlinks_.front().tree ? disk_.remove_tree(unlinks_.front().path)
                                                 : log::remove_log_file(disk_, unlinks_.front().path);
@@ -524,12 +543,10 @@ Result<std::int64_t> Applier::settle(bool force) {
         }
         unlinks_.pop_front();
     }
-    if (readers_held_) return 5'000;
-    if (build_due_us != INT64_MAX) return std::max<std::int64_t>(0, build_due_us - clock_.monotonic_us());
-    if (unsettled_) return std::max<std::int64_t>(1000, last_rows_us_ + options_.rows_every_us - now_us);
-    if (!checkpoint_is_current())
-        return std::max<std::int64_t>(1000, last_checkpoint_us_ + options_.checkpoint_every_us - now_us);
-    return 1'000'000;
+}
+
+bool Applier::defers_rows() const {
+    return may_defer_rows_ && rows_wait() && unwritten_bytes_ < deferred_bytes_max && !changes_.is_watched();
 }
 
 // Nobody sees the past: only now may readers and doors begin.

@@ -171,8 +171,14 @@ class Applier {
     // room on the disk; or a view's build is behind what comes in, or waits for room as its entry "view live" would.
     // For neither while the log is read at a start: nobody could read before.
     bool must_wait() {
+        if (!had_disk_space_ && applied_ < frees_at_) return false;
         return is_full() || (builds_ > 0 && recovered_ && (build_is_behind_ || (!had_disk_space_ && !paused_)));
     }
+    // The entry at `index` frees disk space, once a checkpoint has it. Up to there, a lack of room stops only builds.
+    void make_room(LogIndex index) { frees_at_ = index; }
+    // While nobody reads or watches, a few rows may wait for more: each row commit writes several pages.
+    void defer_rows(bool may_defer) { may_defer_rows_ = may_defer; }
+    bool defers_rows() const;
     // What must be free before anything more is written; 0: it is. Nobody should send more events until then.
     std::uint64_t disk_space_wanted() const { return had_disk_space_ ? 0 : disk_space_needed_; }
     // The last act of a node that stops, once no entry and no checkpoint comes: what readers have not been told yet.
@@ -312,6 +318,7 @@ class Applier {
     void drop_late_rows(const Stream& stream, PartitionNo partition, std::int64_t start_offset);
     log::PartitionOptions partition_options(const record::Stream& stream) const;
     log::JournalOptions journal_options(const record::Stream& stream) const;
+    void unlink_due(std::int64_t now_us);
     void unlink_later(std::vector<std::string> paths, bool tree);
     void unlink_later(const std::vector<std::shared_ptr<const dedup::Run>>& runs);
     // Replay below SQLite's index is silent. A view that is being built may have rows where nothing was replayed.
@@ -361,7 +368,10 @@ class Applier {
     bool log_waits_ = false;  // SQLite's, for room in view.db
     bool had_disk_space_ = true;
     std::uint64_t disk_space_needed_ = 0;
-    bool in_transaction_ = false;  // late rows were spilled: the next row commit closes it
+    LogIndex frees_at_;
+    bool may_defer_rows_ = false;
+    std::uint64_t unwritten_bytes_ = 0;  // of the entries since the last row commit
+    bool in_transaction_ = false;        // late rows were spilled: the next row commit closes it
     std::vector<std::pair<LogIndex, std::vector<std::pair<log::ControlDone, Status>>>>
         answers_;                                                // told after the next row commit
     std::vector<std::shared_ptr<const log::EntryBuffer>> held_;  // bytes that queued appends point into

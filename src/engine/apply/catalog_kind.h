@@ -4,6 +4,7 @@
 #pragma once
 
 #include "base/format.h"
+#include "base/name_map.h"
 #include "base/result.h"
 
 #include <cstddef>
@@ -64,7 +65,23 @@ struct CatalogObject {
     std::int64_t created_at_ms = 0, updated_at_ms = 0;  // append times
 };
 using ObjectName = std::pair<std::string, std::string>;  // its kind, and its own; case-sensitive
-using ObjectMap = std::map<ObjectName, std::shared_ptr<const CatalogObject>>;
+using NamedObject = std::pair<ObjectName, std::shared_ptr<const CatalogObject>>;
+struct ObjectOrder {
+    using Name = const ObjectName&;
+    static Name name_of(const NamedObject& object) { return object.first; }
+    static int compare(Name a, Name b) {
+        return a.first != b.first ? a.first.compare(b.first) : a.second.compare(b.second);
+    }
+};
+// A change invalidates iterators and names, but not those of a copy.
+class ObjectMap : public SharedMap<NamedObject, ObjectOrder> {
+  public:
+    Iterator find(const ObjectName& name) const {
+        const Iterator at = lower_bound(name);
+        return at != end() && at->first == name ? at : end();
+    }
+    bool contains(const ObjectName& name) const { return find(name) != end(); }
+};
 
 // The objects of one kind, ordered by name.
 std::vector<std::pair<std::string_view, const CatalogObject*>> objects_of(const ObjectMap& all,

@@ -17,6 +17,7 @@ class ChangeNotes {
     static constexpr std::size_t key_bytes_max = 2u << 20;
 
     void watch(log::Watch&& watch, LogIndex visible);
+    bool is_watched() const { return watch_.told != nullptr; }
     bool wants(ObjectId view) const { return watch_.views.contains(view); }
     void stream(ObjectId id);
     void row(ObjectId view, std::string_view key);

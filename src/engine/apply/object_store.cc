@@ -67,7 +67,7 @@ Status write_object_row(store::Database& database, const ObjectName& name, const
 
 }  // namespace
 
-Result<ObjectMap::value_type> decode_object(std::string_view key, std::string_view value) {
+Result<NamedObject> decode_object(std::string_view key, std::string_view value) {
     const bool in_format2 = key.starts_with(format2_prefix);
     const std::size_t kind_end = in_format2 ? 0 : key.find('\0');
     CatalogObject object;
@@ -83,8 +83,8 @@ Result<ObjectMap::value_type> decode_object(std::string_view key, std::string_vi
     const CatalogKind* kind =
         TRY(known_kind(in_format2 ? log::saved_query_kind_name : key.substr(1, kind_end - 1), object.body.size()));
     object.body.resize(kind->members.size());
-    return ObjectMap::value_type(ObjectName(kind->name, key.substr(kind_end + 1)),
-                                 std::make_shared<const CatalogObject>(std::move(object)));
+    return NamedObject(ObjectName(kind->name, key.substr(kind_end + 1)),
+                       std::make_shared<const CatalogObject>(std::move(object)));
 }
 
 Result<ObjectMap> read_objects(stream::StateReader& state) {
@@ -94,7 +94,7 @@ Result<ObjectMap> read_objects(stream::StateReader& state) {
         TRY(state.scan(std::string(1, prefix), [&](std::string_view key, std::string_view value) {
             auto item = decode_object(key, value);
             if (item)
-                objects.insert(std::move(item).value());
+                objects.put(std::move(item).value());
             else
                 status = std::move(item).error();
             return status.has_value();
@@ -107,6 +107,11 @@ Result<ObjectMap> read_objects(stream::StateReader& state) {
 Status ObjectStore::recover(stream::StateReader& state, Format in_force) {
     format_ = in_force;
     objects_ = TRY(read_objects(state));
+    totals_.clear();
+    for (const auto& [name, object] : objects_) {
+        totals_[name.first].count++;
+        totals_[name.first].bytes += object_bytes(name.second, object->body);
+    }
     return {};
 }
 
@@ -114,19 +119,18 @@ Result<ObjectStore::RowChange> ObjectStore::put(const log::ObjectPut& section, s
     const CatalogKind* kind = TRY(known_kind(section.kind, section.body.size()));
     CatalogObject object{section.body, append_ms, append_ms};
     object.body.resize(kind->members.size());
-    std::size_t others = 0, bytes = object_bytes(section.name, object.body);
+    const ObjectName name{section.kind, section.name};
+    const auto at = objects_.find(name);
+    Total& total = totals_[section.kind];
+    std::size_t others = total.count, bytes = total.bytes + object_bytes(section.name, object.body);
     if (kind->may_follow != nullptr) {
-        const auto at = objects_.find({section.kind, section.name});
         if (!kind->may_follow(at == objects_.end() ? nullptr : &at->second->body, object.body))
             return Error{Errc::conflict, "the " + kind->noun + " was changed at the same time; send it again"};
     }
-    for (const auto& [name, present] : objects_of(objects_, *kind)) {
-        if (name == section.name) {
-            object.created_at_ms = present->created_at_ms;
-            continue;
-        }
-        others++;
-        bytes += object_bytes(name, present->body);
+    if (at != objects_.end()) {
+        object.created_at_ms = at->second->created_at_ms;
+        others--;
+        bytes -= object_bytes(section.name, at->second->body);
     }
     if (others >= kind->count_max) {
         return Error{Errc::too_large, "there are " + std::to_string(others) + " " + kind->nouns +
@@ -136,15 +140,19 @@ Result<ObjectStore::RowChange> ObjectStore::put(const log::ObjectPut& section, s
         return Error{Errc::too_large, "all " + kind->nouns + " together are limited to " +
                                           std::to_string(kind->bytes_max / limits::mib) + " MiB: drop some first"};
     }
-    const ObjectName name{section.kind, section.name};
-    objects_[name] = std::make_shared<const CatalogObject>(std::move(object));
+    total = {others + 1, bytes};
+    objects_.put({name, std::make_shared<const CatalogObject>(std::move(object))});
     return changed(name);
 }
 
 Result<ObjectStore::RowChange> ObjectStore::drop(const log::ObjectDrop& section) {
     const CatalogKind* kind = TRY(known_kind(section.kind, 0));
     const ObjectName name{section.kind, section.name};
-    if (objects_.erase(name) == 0) return no_object(*kind, section.name);
+    const auto at = objects_.find(name);
+    if (at == objects_.end()) return no_object(*kind, section.name);
+    totals_[section.kind].count--;
+    totals_[section.kind].bytes -= object_bytes(section.name, at->second->body);
+    objects_.erase(name);
     return changed(name);
 }
 

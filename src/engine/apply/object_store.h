@@ -17,6 +17,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <set>
 #include <string>
@@ -28,7 +29,7 @@ namespace weir::apply {
 // The objects of a checkpoint. Errors: corrupt, io.
 Result<ObjectMap> read_objects(stream::StateReader& state);
 // One item of the state store, whose key begins with "k" or "q". Errors: corrupt.
-Result<ObjectMap::value_type> decode_object(std::string_view key, std::string_view value);
+Result<NamedObject> decode_object(std::string_view key, std::string_view value);
 
 class ObjectStore {
   public:
@@ -42,15 +43,19 @@ class ObjectStore {
     // For a checkpoint: what changed since the last one.
     Status collect(stream::StateChanges& changes);
     const ObjectMap& all() const { return objects_; }
-    // Linear in the number of objects after a change.
     std::shared_ptr<const ObjectMap> snapshot();
 
   private:
     bool is_in_format2(const ObjectName& name) const;
     RowChange changed(const ObjectName& name);
 
+    struct Total {
+        std::size_t count = 0, bytes = 0;
+    };
+
     Format format_ = Format::v2;
     ObjectMap objects_;
+    std::map<std::string, Total> totals_;        // by kind
     std::shared_ptr<const ObjectMap> snapshot_;  // null: outdated
     std::set<ObjectName> changed_;               // since the last checkpoint
     std::vector<std::string> moved_keys_;        // of format 2, for the next checkpoint to delete

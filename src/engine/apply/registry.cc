@@ -151,6 +151,14 @@ ObjectBody Subject::body() const {
     return {revision, list, compatibility, mode};
 }
 
+// Each row begins with a bracket, and so does the list. Only an owner, which is in quotes, could have another.
+std::size_t Subject::count_versions(const CatalogObject& object) {
+    const std::string& list = object.body[1];
+    const auto brackets = static_cast<std::size_t>(std::ranges::count(list, '['));
+    if (brackets <= 2) return brackets / 2;
+    return list.find('"') == std::string::npos ? brackets - 1 : of(&object).versions.size();
+}
+
 const SubjectVersion* Subject::latest() const {
     const auto at = std::find_if(versions.rbegin(), versions.rend(), [](const auto& one) { return !one.is_deleted; });
     return at == versions.rend() ? nullptr : &*at;
@@ -235,7 +243,7 @@ Result<std::shared_ptr<const record::RegisteredSchemas>> schemas_of_stream(const
     StreamBinding binding = StreamBinding::of(TRY(find(StreamBinding::name_of(stream))).get());
     if (binding.subject.empty()) return std::shared_ptr<const record::RegisteredSchemas>();
     // Versions share their imports, and a FindObject may copy each text that it finds.
-    ObjectMap found;
+    std::map<ObjectName, std::shared_ptr<const CatalogObject>> found;
     const FindObject find_once = [&](const ObjectName& name) -> Result<std::shared_ptr<const CatalogObject>> {
         std::shared_ptr<const CatalogObject>& object = found[name];
         if (object == nullptr) object = TRY(find(name));

@@ -61,7 +61,8 @@ struct Subject {
     std::vector<SubjectVersion> versions;  // ascending
     std::string compatibility, mode;       // "": not set
 
-    static Subject of(const CatalogObject* object);  // null: an empty one
+    static std::size_t count_versions(const CatalogObject& object);  // cheaper than of()
+    static Subject of(const CatalogObject* object);                  // null: an empty one
     ObjectBody body() const;
     const SubjectVersion* latest() const;  // that is not deleted; null: there is none
 };

@@ -62,6 +62,7 @@ Status Applier::commit_rows(bool durable) {
         visible_ = applied_.value;
     }
     unsettled_ = false;
+    unwritten_bytes_ = 0;
     if (definitions_changed_ && recovered_) publish_definitions();
     auto answers = std::move(answers_);
     answers_.clear();

@@ -12,6 +12,8 @@ class Clock {
     virtual std::int64_t monotonic_us() = 0;  // microseconds since some start; never goes back
     // The same, and the time counts that the machine was suspended: for ages, not for deadlines.
     virtual std::int64_t elapsed_us() { return monotonic_us(); }
+    // Other machines will check the wall clock, and have not done so yet.
+    virtual bool is_wall_unchecked() { return false; }
 };
 
 }  // namespace weir

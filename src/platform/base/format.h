@@ -40,10 +40,11 @@ constexpr std::optional<Format> format_of_file_version(std::uint32_t version) {
 // Errors: recovering, because the same request succeeds once the format is raised.
 inline Status require_format(Format in_force, Format needed, std::string_view feature) {
     if (in_force >= needed) return {};
-    return Error{Errc::recovering, std::string(feature) + " needs data " + format_text(needed) + ", and " +
-                                       format_text(in_force) +
-                                       " is still in force; nothing was changed. Upgrade all nodes and switch "
-                                       "storage.hold_format off, then send it again"};
+    return Error{Errc::recovering,
+                 std::string(feature) + " needs data " + format_text(needed) + ", and " + format_text(in_force) +
+                     " is still in force; nothing was changed. Upgrade all nodes and switch "
+                     "storage.hold_format off, then send it again. A node that is gone for good needs "
+                     "`weir node replace`; `weir status` says what the format waits for"};
 }
 
 }  // namespace weir

@@ -28,17 +28,16 @@ struct NameLess {
     bool operator()(std::string_view a, std::string_view b) const { return compare_names(a, b) < 0; }
 };
 
-template <class Value>
-class NameMap {
+// `Order` has the type Name, name_of(entry), and compare(), which is like compare_names().
+template <class EntryType, class Order>
+class SharedMap {
   public:
-    struct Entry {
-        std::string name;
-        Value value;
-    };
+    using Entry = EntryType;
+    using Name = typename Order::Name;
 
-    NameMap() = default;
+    SharedMap() = default;
     // No two with one name. Cheaper than as many put().
-    explicit NameMap(std::vector<Entry> entries) : size_(entries.size()) {
+    explicit SharedMap(std::vector<Entry> entries) : size_(entries.size()) {
         std::ranges::sort(entries, before);
         for (auto at = entries.begin(); at != entries.end();) {
             const auto end = at + std::min<std::ptrdiff_t>(entries.end() - at, chunk_max / 2);
@@ -51,26 +50,27 @@ class NameMap {
     bool empty() const { return size_ == 0; }
 
     // Null: nothing has this name, however it is written. Valid as long as a map shares the entry.
-    const Entry* find(std::string_view name) const {
+    const Entry* find(Name name) const {
         if (chunks_.empty()) return nullptr;
         const Chunk& chunk = **chunk_of(name);
         const auto at = place_of(chunk, name);
-        return at != chunk.end() && compare_names(at->name, name) == 0 ? &*at : nullptr;
+        return at != chunk.end() && Order::compare(Order::name_of(*at), name) == 0 ? &*at : nullptr;
     }
     // In the place of what has the name.
-    void put(std::string name, Value value) {
+    void put(Entry entry) {
         if (chunks_.empty()) {
-            chunks_.push_back(std::make_shared<Chunk>(1, Entry{std::move(name), std::move(value)}));
+            chunks_.push_back(std::make_shared<Chunk>(1, std::move(entry)));
             size_ = 1;
             return;
         }
+        Name name = Order::name_of(entry);
         const auto of = chunks_.begin() + (chunk_of(name) - chunks_.cbegin());
         auto chunk = std::make_shared<Chunk>(**of);
         const auto at = chunk->begin() + (place_of(*chunk, name) - chunk->cbegin());
-        if (at != chunk->end() && compare_names(at->name, name) == 0) {
-            *at = {std::move(name), std::move(value)};
+        if (at != chunk->end() && Order::compare(Order::name_of(*at), name) == 0) {
+            *at = std::move(entry);
         } else {
-            chunk->insert(at, {std::move(name), std::move(value)});
+            chunk->insert(at, std::move(entry));
             ++size_;
         }
         if (chunk->size() <= chunk_max) {
@@ -83,7 +83,7 @@ class NameMap {
         *of = std::move(chunk);
         chunks_.insert(of + 1, std::move(upper));
     }
-    void erase(std::string_view name) {
+    void erase(Name name) {
         const Entry* entry = find(name);
         if (entry == nullptr) return;
         const auto of = chunks_.begin() + (chunk_of(name) - chunks_.cbegin());
@@ -104,7 +104,7 @@ class NameMap {
         using pointer = const Entry*;
         using reference = const Entry&;
         Iterator() = default;
-        Iterator(const NameMap* map, std::size_t chunk) : map_(map), chunk_(chunk) {}
+        Iterator(const SharedMap* map, std::size_t chunk, std::size_t at = 0) : map_(map), chunk_(chunk), at_(at) {}
         const Entry& operator*() const { return (*map_->chunks_[chunk_])[at_]; }
         const Entry* operator->() const { return &**this; }
         Iterator& operator++() {
@@ -122,31 +122,65 @@ class NameMap {
         bool operator==(const Iterator&) const = default;
 
       private:
-        const NameMap* map_ = nullptr;
+        const SharedMap* map_ = nullptr;
         std::size_t chunk_ = 0, at_ = 0;
     };
     Iterator begin() const { return {this, 0}; }
     Iterator end() const { return {this, chunks_.size()}; }
+    Iterator lower_bound(Name name) const {
+        if (chunks_.empty()) return end();
+        const auto of = chunk_of(name);
+        const auto chunk = static_cast<std::size_t>(of - chunks_.begin());
+        const auto at = static_cast<std::size_t>(place_of(**of, name) - (*of)->begin());
+        return at < (*of)->size() ? Iterator(this, chunk, at) : Iterator(this, chunk + 1);
+    }
 
   private:
     using Chunk = std::vector<Entry>;  // ascending; never empty
     static constexpr std::ptrdiff_t chunk_max = 128;
 
-    static bool before(const Entry& a, const Entry& b) { return compare_names(a.name, b.name) < 0; }
-    static auto place_of(const Chunk& chunk, std::string_view name) {
-        return std::partition_point(chunk.begin(), chunk.end(),
-                                    [&](const Entry& entry) { return compare_names(entry.name, name) < 0; });
+    static bool before(const Entry& a, const Entry& b) {
+        return Order::compare(Order::name_of(a), Order::name_of(b)) < 0;
+    }
+    static auto place_of(const Chunk& chunk, Name name) {
+        return std::partition_point(chunk.begin(), chunk.end(), [&](const Entry& entry) {
+            return Order::compare(Order::name_of(entry), name) < 0;
+        });
     }
     // The one that has the name, or would. There is one.
-    auto chunk_of(std::string_view name) const {
+    auto chunk_of(Name name) const {
         const auto behind = std::partition_point(chunks_.begin(), chunks_.end(), [&](const auto& chunk) {
-            return compare_names(chunk->front().name, name) <= 0;
+            return Order::compare(Order::name_of(chunk->front()), name) <= 0;
         });
         return behind == chunks_.begin() ? behind : behind - 1;
     }
 
     std::vector<std::shared_ptr<const Chunk>> chunks_;  // ascending
     std::size_t size_ = 0;
+};
+
+template <class Value>
+struct Named {
+    std::string name;
+    Value value;
+};
+
+struct NameOrder {
+    using Name = std::string_view;
+    template <class Value>
+    static Name name_of(const Named<Value>& entry) {
+        return entry.name;
+    }
+    static int compare(Name a, Name b) { return compare_names(a, b); }
+};
+
+template <class Value>
+class NameMap : public SharedMap<Named<Value>, NameOrder> {
+    using Base = SharedMap<Named<Value>, NameOrder>;
+
+  public:
+    using Base::Base;
+    void put(std::string name, Value value) { Base::put({std::move(name), std::move(value)}); }
 };
 
 }  // namespace weir

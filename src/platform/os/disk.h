@@ -52,6 +52,9 @@ enum class OpenMode : std::uint8_t {
     create_new,  // read and write, error already_exists when present
 };
 
+// When few inodes are left, Disk::free_bytes() counts each as this much, so that a lack of them is a full disk too.
+constexpr std::uint64_t bytes_per_inode = 256u << 10;
+
 class Disk {
   public:
     virtual ~Disk() = default;

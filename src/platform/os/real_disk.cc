@@ -286,7 +286,10 @@ class RealDisk final : public Disk {
     Result<std::uint64_t> free_bytes(const std::string& dir) override {
         struct statvfs info {};
         if (::statvfs(dir.c_str(), &info) != 0) return error_of(errno, "statvfs", dir);
-        return static_cast<std::uint64_t>(info.f_bavail) * info.f_frsize;
+        const std::uint64_t bytes = static_cast<std::uint64_t>(info.f_bavail) * info.f_frsize;
+        constexpr std::uint64_t few_inodes = 4'096;
+        if (info.f_files == 0 || info.f_favail >= few_inodes) return bytes;  // 0: the file system has no such limit
+        return std::min<std::uint64_t>(bytes, info.f_favail * bytes_per_inode);
     }
 };
 

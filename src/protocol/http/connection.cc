@@ -552,6 +552,7 @@ void Loop::replay_applied() {
         if (one.kept.shard->visible() >= one.kept.index) {
             replay(*c, one.kept);
         } else if (now_us < one.until_us) {
+            one.kept.shard->expect_reads();
             unapplied_.push_back(one);
         } else {
             const Error late{Errc::overloaded, "the first request is stored but not applied yet"};

@@ -66,6 +66,11 @@ std::string client_address_of(const SeenNode& node, const std::string& reported)
     return os::HostPort{node.address->host, bound.value().port}.text();
 }
 
+std::string away_text(const std::string& node) {
+    return node + " is away. If its data is lost, start it with an empty data directory and run `weir node replace " +
+           node + "`";
+}
+
 // "two of the three nodes"
 std::string majority_text(const ClusterView& view) {
     constexpr std::array words = {"none", "one", "two", "three", "four", "five", "six", "seven", "eight"};
@@ -277,7 +282,7 @@ std::string ClusterView::format_waits_for() const {
         }
     }
     for (const SeenNode& one : nodes) {
-        if (!one.is_reachable || has_other_directory(one)) return one.name + " is away";
+        if (!one.is_reachable || has_other_directory(one)) return away_text(one.name);
         if (one.report.format_max < format_newest) return one.name + " runs an older version";
         if (one.report.holds_format) return one.name + " has storage.hold_format set";
     }
@@ -285,7 +290,7 @@ std::string ClusterView::format_waits_for() const {
         if (other.id == shard) continue;
         if (other.cluster.nodes.empty()) return "shard " + std::to_string(other.id.value) + " is away";
         for (const NodeState& one : other.cluster.nodes) {
-            if (one.version.empty() || one.role == "away") return one.name + " is away";
+            if (one.version.empty() || one.role == "away") return away_text(one.name);
             if (one.format_max < format_newest) return one.name + " runs an older version";
             if (one.holds_format) return one.name + " has storage.hold_format set";
         }

@@ -12,6 +12,8 @@ namespace {
 using std::chrono::milliseconds;
 
 constexpr milliseconds report_every{100};
+// While no report changes. Below the time after which a silent node is missed; the leader's heartbeats go on.
+constexpr milliseconds quiet_report_every{400};
 constexpr std::int64_t second_us = 1'000'000;
 constexpr std::int64_t keep_for_copy_us = 3'600 * second_us;
 constexpr std::int64_t cut_off_after_us = 2 * second_us;  // two nodes do not miss a third at the same moment
@@ -61,7 +63,7 @@ Controller::Controller(ControllerOptions options, Peers& peers)
     thread_ = os::start_thread("weir-controller", [this] {
         std::vector<std::function<void()>> work;
         while (!stopping_) {
-            inbox_.wait_for(report_every);
+            inbox_.wait_for(clock_.monotonic_us() < busy_until_us_ ? report_every : quiet_report_every);
             work.clear();
             inbox_.drain(work);
             for (const auto& one : work)
@@ -137,6 +139,14 @@ void Controller::tick() {
     peers_.send_report(report_);
     publish(cluster_view);
     if (shard != nullptr && options_.ticked) options_.ticked(cluster_view.roster);
+    std::vector<Report> reports;
+    reports.reserve(cluster_view.nodes.size());
+    for (const SeenNode& node : cluster_view.nodes)
+        reports.push_back(node.report);
+    const bool is_quiet = reports == last_reports_ && !cluster_view.leader.empty() &&
+                          std::ranges::all_of(cluster_view.nodes, &SeenNode::is_reachable);
+    if (!is_quiet) busy_until_us_ = clock_.monotonic_us() + 2 * second_us;
+    last_reports_ = std::move(reports);
     ticks_.advance(ticks_.value() + 1);
 }
 

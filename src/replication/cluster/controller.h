@@ -125,6 +125,8 @@ class Controller {
     std::atomic<bool> stopping_{false};
 
     Report report_;
+    std::vector<Report> last_reports_;  // of all nodes, at the last tick
+    std::int64_t busy_until_us_ = 0;    // until then it ticks often
     std::set<ObjectId> built_views_;
     std::vector<ObjectId> proposed_live_;  // within this second
     std::int64_t keep_until_us_ = 0, next_second_us_ = 0, next_hand_over_us_ = 0, next_raise_us_ = 0;

@@ -19,7 +19,7 @@ namespace weir::cluster {
 namespace {
 
 constexpr std::chrono::milliseconds try_again{10};
-constexpr std::chrono::milliseconds look_every{100};
+constexpr std::chrono::milliseconds look_every{250};
 constexpr std::chrono::milliseconds confirm_max{500};
 constexpr std::int64_t patience_us = 25'000'000;      // below what doors wait for
 constexpr std::int64_t refuse_after_us = 500'000;     // without a majority: a link that breaks is usually back by then
@@ -119,6 +119,7 @@ class Relaying final : public LeaderProxy {
     Error not_ready() const override;
     Status serves_writes() const override;
     LogIndex committed() const override { return shard_->committed(); }
+    void expect_reads() override { shard_->expect_reads(); }
     Logs logs() const override { return shard_->logs(); }
     LogIndex known_end() const override { return std::max(controller_.write_health()->known_end, committed()); }
     Result<LogIndex> read_index(std::chrono::milliseconds timeout) override;

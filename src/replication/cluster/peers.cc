@@ -12,7 +12,7 @@
 namespace weir::cluster {
 namespace {
 
-constexpr std::int64_t reachable_within_ms = 1'000;  // ten reports
+constexpr std::int64_t reachable_within_ms = 1'000;
 constexpr std::size_t envelope_bytes = 2 * sizeof(le64);
 constexpr std::int64_t same_time_within_ms = 1'000;  // a reading of another clock is late by the network's delay
 constexpr std::size_t compress_bytes_min = 4 * limits::kib;
@@ -30,8 +30,9 @@ void AgreedClock::agree(std::vector<std::int64_t> ahead_ms) {
     const std::int64_t low = ahead_ms[(ahead_ms.size() - 1) / 2], high = ahead_ms[ahead_ms.size() / 2];
     const auto distance = [&](std::int64_t ms) { return epoch_ms_ ? std::abs(own_epoch_ms + ms - *epoch_ms_) : 0; };
     const std::int64_t agreed = distance(high) < distance(low) ? high : low;
-    if (ahead_ms.size() > 2) epoch_ms_ = own_epoch_ms + agreed;
+    if (ahead_ms.size() > 2 || high - low < same_time_within_ms) epoch_ms_ = own_epoch_ms + agreed;
     ahead_ms_ = std::abs(agreed) < same_time_within_ms ? 0 : agreed;
+    has_agreed_ = true;
 }
 
 Peers::Peers(Events events, Clock& clock)
@@ -103,8 +104,11 @@ void Peers::agree_on_time() {
     const auto voters = voters_.get();
     std::vector<std::int64_t> ahead_ms;
     if (std::ranges::count(*voters, self_) > 0) ahead_ms.push_back(0);
-    for (const PeerStatus& peer : links_->status())
-        if (peer.is_connected && std::ranges::count(*voters, peer.name) > 0) ahead_ms.push_back(peer.clock_ahead_ms);
+    for (const PeerStatus& peer : links_->status()) {
+        const bool helps = voters->size() == 1 && peer.hello != nullptr && peer.hello->is_member_of_other(shard());
+        if (peer.is_connected && (helps || std::ranges::count(*voters, peer.name) > 0))
+            ahead_ms.push_back(peer.clock_ahead_ms);
+    }
     agreed_clock_.agree(std::move(ahead_ms));
 }
 
@@ -112,7 +116,10 @@ void Peers::on_message(const Link& link, Message message) {
     const auto kind = static_cast<LinkKind>(message.kind);
     if (kind == LinkKind::behind) return events_.behind(LogIndex(WireReader(message.bytes).u64()));
     if (kind == LinkKind::raft || kind == LinkKind::raft_lz4) return on_raft(link, std::move(message));
-    if (kind == LinkKind::shard_status && events_.shard_status) return events_.shard_status(link, message.bytes);
+    if (kind == LinkKind::shard_status && events_.shard_status) {
+        agree_on_time();
+        return events_.shard_status(link, message.bytes);
+    }
     if (kind != LinkKind::report) return;
     if (auto report = Report::decode(message.bytes)) on_report(link, std::move(report).value());
 }

@@ -48,13 +48,16 @@ inline Message link_message(LinkKind kind, std::string bytes) {
 
 // The wall clock that a majority agrees on: the median of the voters that this node reaches. Otherwise a leader whose
 // clock is days ahead would close everybody's windows. Of two clocks in the middle, the one counts that is closer to
-// what a majority last agreed on, or else the one that is behind.
+// what a majority last agreed on, or else the one that is behind. A shard with one voter also counts the nodes of the
+// other shards.
 class AgreedClock final : public Clock {
   public:
     explicit AgreedClock(Clock& own) : own_(own) {}
     std::int64_t wall_ms() override { return own_.wall_ms() + ahead_ms_.load(std::memory_order_relaxed); }
     std::int64_t monotonic_us() override { return own_.monotonic_us(); }
     std::int64_t elapsed_us() override { return own_.elapsed_us(); }
+    bool is_wall_unchecked() override { return expects_others_ && !has_agreed_; }
+    void expect_others() { expects_others_ = true; }  // the cluster has other shards
     // `ahead_ms`: each voter's clock minus this node's. One thread at a time.
     void agree(std::vector<std::int64_t> ahead_ms);
     std::int64_t own_offset_ms() const { return -ahead_ms_.load(std::memory_order_relaxed); }
@@ -62,6 +65,7 @@ class AgreedClock final : public Clock {
   private:
     Clock& own_;
     std::atomic<std::int64_t> ahead_ms_{0};
+    std::atomic<bool> expects_others_{false}, has_agreed_{false};
     std::optional<std::int64_t> epoch_ms_;  // the wall time at which elapsed_us() was 0, as a majority last saw it
 };
 

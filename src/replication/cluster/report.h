@@ -1,5 +1,6 @@
-// What each node tells the others about itself, ten times a second. Reports are advice: they decide who leads, how much
-// log is kept, when the format is raised and what status pages show, never what apply makes of an entry.
+// What each node tells the others about itself, ten times a second while anything changes. Reports are advice: they
+// decide who leads, how much log is kept, when the format is raised and what status pages show, never what apply makes
+// of an entry.
 //
 // Bytes: the members of Report in their order (base/wire.h). Later versions may add fields at the end.
 #pragma once

@@ -49,21 +49,6 @@ std::vector<Result<std::string>> ask_each(Shards& shards, ShardCall kind,
     return answers;
 }
 
-Result<std::vector<std::string>> ask_others(Shards& shards, ShardCall kind, const std::string& request,
-                                            std::chrono::milliseconds timeout) {
-    const std::vector<ShardId> others = other_shards(shards);
-    std::vector<std::pair<ShardId, std::string>> asked;
-    asked.reserve(others.size());
-    for (const ShardId shard : others)
-        asked.emplace_back(shard, request);
-    std::vector<std::string> answers;
-    for (Result<std::string>& answer : ask_each(shards, kind, std::move(asked), timeout)) {
-        if (!answer) return failed_in(others[answers.size()], std::move(answer).error());
-        answers.push_back(std::move(answer).value());
-    }
-    return answers;
-}
-
 CallThreads::CallThreads(Shards* shards, std::size_t threads_max)
     : shards_(shards),
       threads_("weir-calls",

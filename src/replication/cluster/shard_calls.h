@@ -32,9 +32,6 @@ Error failed_in(ShardId shard, Error error);
 std::vector<Result<std::string>> ask_each(Shards& shards, ShardCall kind,
                                           std::vector<std::pair<ShardId, std::string>> asked,
                                           std::chrono::milliseconds timeout);
-// The answers of all other shards to one read. Errors: failed_in() of the first shard that has none.
-Result<std::vector<std::string>> ask_others(Shards& shards, ShardCall kind, const std::string& request,
-                                            std::chrono::milliseconds timeout);
 
 // Answers calls on threads that start with the first one. An answer may wait for shard 0 and for no other shard, and
 // in shard 0 for none, so two nodes never wait for each other's threads.

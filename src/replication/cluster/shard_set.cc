@@ -72,6 +72,7 @@ ShardSet::ShardSet(ShardSetOptions options, Peers& peers, os::Disk& disk, bool i
     links_->lend(&peers.links());
     if (!is_member || peers.shard() == ShardId()) return;
     is_sharded_ = was_sharded_ = true;
+    peers_.agreed_clock().expect_others();
     // Without a copy that can be read, shard 0 sends another.
     if (auto bytes = os::read_file(disk_, options_.cache_path, directory_bytes_max))
         if (auto cached = Directory::decode(bytes.value())) set_directory(std::move(cached).value(), bytes.value());
@@ -356,6 +357,7 @@ void ShardSet::on_definitions(std::shared_ptr<const apply::Definitions> definiti
     if (others.empty()) return;
     was_sharded_ = true;
     is_sharded_ = std::ranges::any_of(others, is_other_shard);
+    if (is_sharded_) peers_.agreed_clock().expect_others();
     refreshes_.interrupt();
 }
 

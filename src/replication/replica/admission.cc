@@ -22,6 +22,7 @@ constexpr std::int64_t counts_wait_us = 1'000'000;
 constexpr std::int64_t expiry_every_us = 10'000'000;
 constexpr std::int64_t clock_look_every_us = 1'000'000;
 constexpr std::int64_t share_every_us = 500'000;
+constexpr std::int64_t disk_look_every_us = 100'000;
 constexpr const char* another_term = "the request was sent to the leader of another term; nothing was stored";
 // What an id costs from its admission until a run holds it: its slots in the tables, half empty at worst. Twice as many
 // as the checkpoint waits for (apply), so that one can be written while the next collects.
@@ -50,6 +51,14 @@ std::size_t entry_bytes_of(const IngestRequest& request) {
     for (std::size_t row = 0; row < events.raw.size(); row++)
         bytes += std::size_t{events.raw[row].size} + events.key[row].size;
     return bytes;
+}
+
+// What it will take on the disk: the write-ahead log, its stream and each derived stream get a copy. A view's rows go
+// to three files, with pages around them.
+std::uint64_t writes_of(const IngestRequest& request, Readers readers) {
+    if (request.dry_run) return 0;
+    const std::size_t bytes = request.batch ? request.batch->reader.bytes().size() : request.body.size();
+    return bytes * (2 + readers.streams + 6 * readers.views);
 }
 
 // Those that it leaves in the index.
@@ -209,7 +218,11 @@ void Admission::on_message(AdmissionMessage&& any) {
             self.producers_.forget(m.id);
         }
         void operator()(message::CommittedUpTo&& m) const { self.committed_ = std::max(self.committed_, m.index); }
-        void operator()(message::AppliedUpTo&& m) const { self.unapplied_.reach(m.index); }
+        void operator()(message::AppliedUpTo&& m) const {
+            self.unapplied_.reach(m.index);
+            self.unwritten_.reach(m.index);
+            self.next_disk_look_us_ = 0;
+        }
         void operator()(message::RunsAdopted&& m) const {
             self.unsealed_ids_.reach(m.covered);
             auto* state = self.find(m.stream);
@@ -317,6 +330,7 @@ std::int64_t Admission::step() {
             const IngestRequest& next = requests_.front();
             const StreamState* const state = find(next.stream->id);
             if (state != nullptr && state->touched && next.events && next.events->reader != state->reader) break;
+            if (waits_for_disk(next, now_us)) break;
             auto request = std::move(requests_.front());
             requests_.pop_front();
             admit(std::move(request));
@@ -414,6 +428,21 @@ std::size_t Admission::request_ids_max() const {
     return ids_max() / 2;
 }
 
+Readers Admission::readers_of(const IngestRequest& request) const {
+    return options_.readers_of ? options_.readers_of(request.stream->id) : Readers();
+}
+
+// Apply must have room for every entry, because the DROP that would make room comes after them. The estimate is high,
+// so a request waits until the real size of those before it is known.
+bool Admission::waits_for_disk(const IngestRequest& request, std::int64_t now_us) {
+    if (options_.disk_room && now_us >= next_disk_look_us_) {
+        next_disk_look_us_ = now_us + disk_look_every_us;
+        disk_room_ = options_.disk_room();
+    }
+    const std::uint64_t before = unwritten_.sum() + pending_writes_;
+    return before > 0 && before + writes_of(request, readers_of(request)) > disk_room_;
+}
+
 void Admission::admit(IngestRequest&& request) {
     if (is_of_another_term(request.relay)) return refuse(std::move(request), Errc::not_leader, another_term);
     // Another leader may have moved the source's position since.
@@ -446,6 +475,15 @@ void Admission::admit(IngestRequest&& request) {
         return refuse(std::move(request), Errc::recovering, "the partition is still being created; nothing was stored");
     if (request.dry_run) return try_out(*state, std::move(request));
     if (request.key && was_answered(request)) return;
+    const Readers readers = readers_of(request);
+    // Views mostly write far less than they might.
+    if (const std::uint64_t copies = writes_of(request, {.streams = readers.streams}); copies > disk_room_) {
+        return refuse(
+            std::move(request), Errc::disk_full,
+            "the disk is nearly full, and these events may take " + std::to_string(copies / limits::mib + 1) +
+                " MiB in the log and in derived streams; nothing was stored: free space, or send fewer at once");
+    }
+    const std::uint64_t writes = writes_of(request, readers);
     Waiter waiter;
     waiter.leadership_id = leadership_id_;
     waiter.outcome.shard = options_.shard;
@@ -468,7 +506,10 @@ void Admission::admit(IngestRequest&& request) {
         keep_answer(*request.key, waiter.outcome);
     }
 
-    if (pending_) pending_->bytes_max += entry_bytes;
+    if (pending_) {
+        pending_->bytes_max += entry_bytes;
+        pending_writes_ += writes;
+    }
     const bool has_dead_letters = waiter.outcome.rejected > 0 && waiter.outcome.fault == BatchFault::none &&
                                   state->stream->schema.on_error != record::OnError::reject;
     const bool stored = waiter.outcome.accepted > 0 || has_dead_letters;
@@ -572,6 +613,7 @@ void Admission::seal_and_propose() {
     counters_.entry_bytes.fetch_add(buffer->bytes, std::memory_order_relaxed);
     unapplied_.add(next_index_, buffer->bytes);
     unfollowed_.add(next_index_, buffer->bytes);
+    if (pending_writes_ > 0) unwritten_.add(next_index_, std::exchange(pending_writes_, 0));
     if (pending_ids_ > 0) unsealed_ids_.add(next_index_, std::exchange(pending_ids_, 0));
 
     Proposal proposal;

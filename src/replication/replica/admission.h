@@ -149,12 +149,20 @@ struct AdmissionBoard {
     std::atomic<std::uint64_t> others_applied{UINT64_MAX};
 };
 
+// The flows that the events of a stream reach, directly or through others.
+struct Readers {
+    std::size_t streams = 0, views = 0;  // tables count as views
+};
+
 struct AdmissionOptions {
     ShardId shard;
     std::size_t dedup_memory = 128u << 20;
     record::FingerprintKey fingerprint_key = {};
     std::uint64_t apply_lag_bytes = 1ull << 30;
     std::shared_ptr<AdmissionBoard> board = nullptr;  // null: it has its own
+    // The bytes that new events may still take on the disk. Both are null, or neither.
+    std::function<std::uint64_t()> disk_room = nullptr;
+    std::function<Readers(ObjectId stream)> readers_of = nullptr;
 };
 
 class Admission {
@@ -202,6 +210,7 @@ class Admission {
         std::uint64_t sum_ = 0;
     };
 
+    bool waits_for_disk(const IngestRequest& request, std::int64_t now_us);
     void admit(IngestRequest&& request);
     void try_out(StreamState& state, IngestRequest&& request);
     struct Room {
@@ -237,6 +246,7 @@ class Admission {
     void tick();
     void refuse(IngestRequest&& request, Errc code, std::string detail);
     Error without_ids(StreamState& state, const Error& why, bool was_begun);
+    Readers readers_of(const IngestRequest& request) const;
     std::size_t ids_max() const;          // in tables, whatever the streams: what dedup_memory has room for
     std::size_t request_ids_max() const;  // above: too_large
     void share_dedup_memory();
@@ -269,7 +279,10 @@ class Admission {
     Backlog unapplied_;     // bytes that this node has not applied
     Backlog unfollowed_;    // bytes that no other voter has applied
     Backlog unsealed_ids_;  // dedup ids that no run holds yet
-    std::uint64_t pending_ids_ = 0;
+    Backlog unwritten_;     // bytes that this node may still write for its entries
+    std::uint64_t pending_ids_ = 0, pending_writes_ = 0;
+    std::uint64_t disk_room_ = UINT64_MAX;
+    std::int64_t next_disk_look_us_ = 0;
     std::int64_t counts_since_us_ = -1;  // since when counts wait without an entry
     std::int64_t next_expiry_us_ = 0, next_clock_look_us_ = 0;
     bool expiry_paused_ = false;

@@ -11,7 +11,10 @@ AppendClock::AppendClock(Clock& clock) : clock_(clock) {
 
 void AppendClock::begin(std::int64_t last_append_ms, std::int64_t after_gap_ms, std::vector<log::Leap> leaps) {
     seen_us_ = clock_.elapsed_us();
-    const std::int64_t wall_ms = clock_.wall_ms();
+    const bool is_unchecked = clock_.is_wall_unchecked();  // first: a check may correct the reading
+    const std::int64_t read_ms = clock_.wall_ms();
+    awaits_check_ = is_unchecked && last_append_ms != INT64_MIN && read_ms - last_append_ms >= far_ms;
+    const std::int64_t wall_ms = awaits_check_ ? last_append_ms : read_ms;
     last_ms_ = std::max(last_append_ms, wall_ms);
     value_us_ = last_ms_ * 1000;
     ahead_since_us_ = -1;
@@ -35,6 +38,13 @@ void AppendClock::begin(std::int64_t last_append_ms, std::int64_t after_gap_ms, 
 }
 
 std::int64_t AppendClock::now_ms() {
+    if (awaits_check_ && !clock_.is_wall_unchecked()) {
+        const std::int64_t told_us = told_us_;  // the log must hear that this leap does not come
+        const std::optional<log::Leap> made = made_;
+        begin(last_ms_, paused_until_ms_ == INT64_MIN ? INT64_MIN : paused_until_ms_ - pause_ms, std::move(leaps_));
+        told_us_ = told_us;
+        made_ = made;
+    }
     const std::int64_t elapsed_us = clock_.elapsed_us();
     const std::int64_t passed_us = std::max<std::int64_t>(0, elapsed_us - seen_us_);
     seen_us_ = elapsed_us;
@@ -65,6 +75,7 @@ std::int64_t AppendClock::now_ms() {
 
 void AppendClock::leap(std::int64_t away_us) {
     value_us_ += away_us;
+    awaits_check_ = false;
     ahead_since_us_ = -1;
     told_us_ = 0;
     made_ = {value_us_ / 1000, away_us / 1000};

@@ -2,6 +2,7 @@
 // machine's time too, and is slewed towards the wall by at most a tenth of it. Never goes back, not over restarts
 // either: a wall clock behind it is waited for by running slower. One that is an hour ahead may be a wrong reading, and
 // following it could not be taken back: it is followed, in one leap, when it has said so for ten minutes.
+// A start follows such a clock at once, unless other machines have still to check it.
 // Owner: the admission thread, except for published_ms() and alert().
 #pragma once
 
@@ -66,6 +67,7 @@ class AppendClock {
     std::int64_t last_ms_ = 0;
     std::int64_t paused_until_ms_ = INT64_MIN;  // append time
     bool expiry_paused_ = false;
+    bool awaits_check_ = false;  // it began from the log, because the wall clock was far ahead and unchecked
     std::atomic<bool> alert_{false};
     std::atomic<std::int64_t> offset_us_{0};  // value - elapsed
 };

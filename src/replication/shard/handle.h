@@ -83,6 +83,8 @@ class Handle {
     virtual LogIndex visible() const = 0;  // applied and committed in SQLite
     // Blocks until visible() >= index or `timeout`; false: timeout.
     virtual bool wait_visible(LogIndex index, std::chrono::milliseconds timeout) = 0;
+    // A read comes, so what is applied should become visible without delay. wait_visible() implies it.
+    virtual void expect_reads() {}
     // Who looks on from here on, in the place of who did. A port that nobody can look on at ignores it.
     virtual void watch(log::Watch&& /*watch*/) {}
     virtual std::string data_dir() const = 0;  // <data>/shards/<n>: view.db, streams/

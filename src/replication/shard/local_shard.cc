@@ -8,18 +8,20 @@
 #include "os/bell.h"
 #include "os/inbox.h"
 #include "os/progress.h"
+#include "os/snapshot.h"
 #include "os/thread.h"
 #include "os/turn.h"
 #include "replica/flusher.h"
 #include "replica/leadership.h"
 #include "replica/raft_loop.h"
 #include "shard/copy_server.h"
+#include "shard/disk_reserve.h"
 #include "shard/patient_disk.h"
 #include "shard/query_lag.h"
 #include "shard/shard_metrics.h"
-#include "shard/start_disk_space.h"
 #include "shard/stream_facts.h"
 
+#include <algorithm>
 #include <atomic>
 #include <cstdlib>
 #include <deque>
@@ -27,6 +29,7 @@
 #include <thread>
 #include <utility>
 #include <variant>
+#include <vector>
 
 namespace weir::shard {
 namespace {
@@ -57,6 +60,7 @@ constexpr std::int64_t flush_patience_us = 1'000'000, busy_flush_patience_us = 1
 constexpr std::size_t busy_flush_bytes_min = 8 * limits::mib;
 constexpr std::int64_t disk_busy_for_us = 60'000'000;
 constexpr std::int64_t disk_space_log_every_us = 60'000'000;
+constexpr std::int64_t reads_expected_us = 3'000'000;  // after the last one
 constexpr std::chrono::milliseconds drain_max{5'000};
 constexpr std::size_t copy_requests_max = 16;
 constexpr std::chrono::milliseconds final_checkpoint_max{20'000};
@@ -85,7 +89,7 @@ class Shard final : public LocalShard {
           clock_(clock),
           dir_(shard_dir(options_.data_dir, options_.shard)),
           wal_dir_(options_.data_dir + "/wal"),
-          start_disk_space_(disk, options_.data_dir, options_.disk_reserve_bytes / 3, options_.disk_reserve_bytes),
+          disk_reserve_(disk, options_.data_dir, options_.disk_reserve_bytes / 3, options_.disk_reserve_bytes),
           apply_disk_(patient_disk(disk, [this](const Error& full) { return commit_waits(full.detail); })),
           checkpoint_disk_(patient_disk(disk, [this](const Error& full) { return checkpoint_waits(full); })),
           request_inbox_(options_.inbox_bytes_max),
@@ -129,7 +133,12 @@ class Shard final : public LocalShard {
     Logs logs() const override { return logs_; }
     LogIndex visible() const override { return LogIndex(visible_.value()); }
     bool wait_visible(LogIndex index, std::chrono::milliseconds timeout) override {
+        expect_reads();
         return visible_.wait_for(index.value, timeout);
+    }
+    void expect_reads() override {
+        const std::int64_t now_us = clock_.monotonic_us();
+        if (reads_until_us_.exchange(now_us + reads_expected_us) <= now_us) apply_inbox_.interrupt();
     }
     bool receive(consensus::NodeId from, std::string&& message) override;
     // The caller does not take a turn. If the links' thread did, it could be held there by a leader that sends large
@@ -175,6 +184,9 @@ class Shard final : public LocalShard {
     void apply_thread();
     Status run_apply();
     void checkpoint_thread();
+    void look_for_room(const replica::FlushJob::Item& item);
+    bool makes_room() const { return frees_at_ > checkpointed().value; }
+    replica::Readers readers_of(ObjectId stream);
     bool wait_for_disk_space(const char* who, const std::string& why);
     bool checkpoint_waits(const Error& full) { return wait_for_disk_space("checkpoint_waits_for_disk", full.detail); }
     bool commit_waits(const std::string& why);
@@ -185,7 +197,12 @@ class Shard final : public LocalShard {
     os::Disk& disk_;
     Clock& clock_;
     std::string dir_, wal_dir_;
-    StartDiskSpace start_disk_space_;  // the checkpoint thread's, once it runs
+    DiskReserve disk_reserve_;
+    std::atomic<std::uint64_t> frees_at_{0};  // the last entry that frees disk space
+    std::atomic<std::int64_t> reads_until_us_{0};
+    os::Snapshot<apply::Definitions> definitions_{nullptr};
+    std::shared_ptr<const apply::Definitions> readers_as_of_;  // the admission thread's, as is the next
+    std::map<ObjectId, replica::Readers> readers_;
     std::unique_ptr<os::Disk> apply_disk_, checkpoint_disk_;
     std::atomic<std::int64_t> next_disk_space_log_us_{0};
 
@@ -242,7 +259,7 @@ Status Shard::open(obs::Metrics& metrics,
     query_lag_seconds_ =
         metrics.histogram("weir_query_lag_seconds", "Time from the commit of a log entry until queries see it.",
                           {0.001, 0.005, 0.01, 0.05, 0.1, 0.5, 1, 5, 30, 300});
-    start_disk_space_.give();
+    disk_reserve_.give();
     copies_ = std::make_unique<CopyServer>(
         CopyServer::Options{options_.data_dir, options_.shard, options_.fingerprint_key.seed,
                             options_.disk_reserve_bytes},
@@ -266,6 +283,12 @@ Status Shard::open(obs::Metrics& metrics,
     admission.shard = options_.shard;
     admission.dedup_memory = options_.dedup_memory;
     admission.apply_lag_bytes = options_.apply_lag_bytes;
+    admission.disk_room = [this] {
+        const auto free_bytes = disk_.free_bytes(options_.data_dir);
+        if (!free_bytes || options_.disk_reserve_bytes == 0) return UINT64_MAX;
+        return free_bytes.value() - std::min(free_bytes.value(), options_.disk_reserve_bytes / 3);
+    };
+    admission.readers_of = [this](ObjectId stream) { return readers_of(stream); };
     admission_ = std::make_unique<replica::Leadership>(
         std::move(admission), clock_,
         replica::Leadership::Outputs{
@@ -360,8 +383,10 @@ replica::RaftLoop::Outputs Shard::raft_outputs() {
         .flush =
             [this](replica::FlushJob&& job) {
                 std::size_t bytes = 1;
-                for (const auto& item : job.items)
+                for (const auto& item : job.items) {
                     bytes += item.buffer ? item.buffer->bytes : item.own.size();
+                    look_for_room(item);
+                }
                 (void)flusher_inbox_.post(std::move(job), bytes);
             },
         .committed =
@@ -388,6 +413,7 @@ apply::Applier::Outputs Shard::applier_outputs(
     apply::Applier::Outputs out;
     out.definitions = [this, pass_on = std::move(on_definitions)](std::shared_ptr<const apply::Definitions> present) {
         const Format now = present->format;
+        definitions_.set(present);
         pass_on(std::move(present));
         if (format_.exchange(now) < now) obs::log(obs::Level::info, "format_raised", {{"to", format_text(now)}});
     };
@@ -457,6 +483,38 @@ apply::Applier::Outputs Shard::applier_outputs(
     return out;
 }
 
+// Before the entry is written, because that may need the reserve already. A large entry has events, so there was room.
+void Shard::look_for_room(const replica::FlushJob::Item& item) {
+    if (item.entry_type != static_cast<std::uint8_t>(consensus::EntryType::command)) return;
+    if ((item.buffer ? item.buffer->bytes : item.own.size()) > flush_here_bytes_max && !disk_full()) return;
+    const auto entry = item.buffer ? log::decode_entry(*item.buffer) : log::decode_entry(item.own);
+    if (entry && frees_disk_space(entry.value())) frees_at_ = item.index.value;
+}
+
+replica::Readers Shard::readers_of(ObjectId stream) {
+    if (auto present = definitions_.get(); present != readers_as_of_) {
+        std::vector<const apply::ViewDefinition*> flows;
+        flows.reserve(present->views.size());
+        for (const auto& flow : present->views)
+            flows.push_back(flow.value.get());
+        // A flow is younger than what it reads, so its own readers are counted before it is.
+        std::ranges::sort(flows, [](const auto* a, const auto* b) { return b->id < a->id; });
+        readers_.clear();
+        for (const apply::ViewDefinition* flow : flows) {
+            replica::Readers own = readers_[flow->id];
+            ++(flow->kind == apply::FlowKind::stream ? own.streams : own.views);
+            for (const ObjectId source : flow->sources) {
+                replica::Readers& sum = readers_[source];
+                sum = {std::min(sum.streams + own.streams, flows.size()),
+                       std::min(sum.views + own.views, flows.size())};
+            }
+        }
+        readers_as_of_ = std::move(present);
+    }
+    const auto at = readers_.find(stream);
+    return at == readers_.end() ? replica::Readers() : at->second;
+}
+
 void Shard::raise_format() {
     (void)propose({log::encode_section(log::RaiseFormat{format_newest}),
                    [this](LogIndex, const Status&) { is_raising_format_ = false; }, /*gives_id=*/true});
@@ -480,6 +538,7 @@ Status Shard::may_start(const std::map<ShardId, log::RecoveredShard>& shards) {
 
 void Shard::start() {
     started_ = true;
+    expect_reads();
     threads_[0] = os::start_thread("weir-apply", [this] { apply_thread(); });
     threads_[1] = os::start_thread("weir-checkpoint", [this] { checkpoint_thread(); });
     threads_[2] = os::start_thread("weir-flusher", [this] { flusher_thread(); });
@@ -556,7 +615,10 @@ void Shard::drive_flusher() {
         flush_overdue_us_ = now_us + (now_us < disk_busy_until_us_ ? busy_flush_patience_us : flush_patience_us);
         flusher_wait_us_ = flusher_->step();
         flush_overdue_us_ = 0;
-        if (!flusher_->has_jobs()) flushing_bytes_ = 0;
+        if (!flusher_->has_jobs())
+            flushing_bytes_ = 0;
+        else if (makes_room())
+            (void)disk_reserve_.give_part();
     });
 }
 
@@ -673,6 +735,8 @@ Status Shard::run_apply() {
             }
         }
         if (!entries.empty()) last_checkpoint_made_ = false;
+        applier_->make_room(LogIndex(frees_at_));
+        applier_->defer_rows(options_.defers_rows && clock_.monotonic_us() >= reads_until_us_);
         while (!finish_ && !entries.empty() && !applier_->must_wait()) {
             const std::size_t bytes = bytes_of(entries.front());
             read_back_bytes_ = entries.front().buffer ? 0 : entries.front().place.length;
@@ -686,6 +750,10 @@ Status Shard::run_apply() {
         }
         if (is_last && entries.empty()) applier_->want_checkpoint();  // the one that was may have come before the end
         wait_us = TRY(applier_->settle(false));
+        // A query would get deferred rows at once, so their wait is no lag.
+        if (const auto lag =
+                applier_->defers_rows() ? query_lag_.on_visible(applier_->applied(), clock_) : std::nullopt)
+            query_lag_seconds_.observe(*lag);
         last_append_ms_ = std::max<std::int64_t>(applier_->last_append_ms(), 0);
         recovered_ = recovered_ || applier_->recovered();
         flusher_->want_disk_space(applier_->disk_space_wanted());
@@ -706,9 +774,10 @@ bool Shard::wait_for_disk_space(const char* who, const std::string& why) {
     }
     os::Progress never;
     for (bool has_room = false; !has_room && !finish_;) {
+        if (makes_room() && disk_reserve_.give_part()) break;
         (void)never.wait_for(1, std::chrono::milliseconds(100));
         const auto free_bytes = disk_.free_bytes(dir_);
-        has_room = !free_bytes || free_bytes.value() >= disk_min_bytes();
+        has_room = makes_room() || !free_bytes || free_bytes.value() >= disk_min_bytes();
     }
     return !finish_;
 }
@@ -726,7 +795,7 @@ void Shard::checkpoint_thread() {
     std::vector<apply::CheckpointJob> jobs;
     while (!finish_) {
         checkpoint_inbox_.wait_for(std::chrono::seconds(1));
-        start_disk_space_.keep();
+        disk_reserve_.keep();
         jobs.clear();
         checkpoint_inbox_.drain(jobs);
         for (auto& job : jobs) {
@@ -742,6 +811,7 @@ void Shard::checkpoint_thread() {
 void Shard::stop() {
     if (!started_ || stopped_) return;
     stopped_ = true;
+    expect_reads();
     (void)apply_inbox_.post(PauseBuilds{});  // entries wait for one that is behind
     // In small steps: the condition is another thread's, and a stop is not a hot path.
     auto wait_until = [this](auto condition, std::chrono::milliseconds most) {

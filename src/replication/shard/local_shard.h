@@ -57,6 +57,7 @@ struct LocalShardOptions {
     std::size_t inbox_bytes_max = limits::inbox_bytes_max;              // queue 1
     std::size_t apply_queue_bytes_max = limits::apply_queue_bytes_max;  // queue 2
     std::int64_t checkpoint_every_us = 5'000'000;
+    bool defers_rows = false;                           // see apply::Applier::defer_rows()
     std::uint64_t sqlite_log_bytes_max = 256ull << 20;  // above: hold_readers until the log is reset
     std::uint64_t disk_reserve_bytes = 96ull << 20;
     log::WalOptions wal;

@@ -37,7 +37,7 @@ int worker_main(int socket, const FileReaders& readers) {
     for (const int number : {SIGINT, SIGHUP})
         std::signal(number, SIG_IGN);
     std::signal(SIGPIPE, SIG_IGN);  // a peer that closes its socket must give an error that says so
-    const Channel channel(socket, [] { return false; });
+    const Channel channel(socket, nullptr);
     const Result<std::string> outcome = work(channel, readers);
     Message end{Message::Kind::end, {"", outcome ? outcome.value() : outcome.error().detail}};
     if (!outcome) end.texts[0] = std::to_string(static_cast<int>(outcome.error().code));

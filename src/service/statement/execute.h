@@ -34,6 +34,7 @@ struct Request {
     // up to 64 MiB, and any other statement runs here.
     bool may_pass = false;    // the caller acts on Outcome::elsewhere
     bool was_passed = false;  // another node has chosen this shard
+    bool stays_here = false;  // a query reads only this shard, also its part of sys tables
     std::string owner = {};   // of a topic that a Kafka client creates through another shard: auth::Caller::owner()
 
     std::int64_t deadline_us() const { return arrived_us + timeout_ms * 1000; }

@@ -10,6 +10,7 @@ std::string index_text(ShardId shard, LogIndex index) {
 }
 
 Status check_ready(const Context& context) {
+    context.catalog.home().expect_reads();
     const shard::Handle& shard = context.catalog.home();
     if (shard.ready()) return {};
     return shard.not_ready();

@@ -10,6 +10,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <vector>
 
 namespace weir::statement {
 
@@ -31,6 +32,7 @@ struct Freshness {
     bool is_behind = false;  // the read may lack events that were acknowledged before it
     // Set if no majority could tell what is committed: for how long this node may have missed writes.
     std::optional<std::int64_t> stale_ms = std::nullopt;
+    std::vector<std::string> missing = {};  // why shards are left out, where a read may do without them
     bool is_current() const { return !is_behind && !stale_ms; }
 };
 

@@ -23,6 +23,7 @@ constexpr std::uint64_t reserve_bytes = page_bytes;
 // As many files as one checkpoint sets free while events come as fast as they can. One that is removed costs the
 // flusher 40 ms where freed blocks are discarded, and a new one in its stead half as much again for each flush.
 constexpr std::size_t spares_max = 4;
+constexpr std::uint64_t small_file_bytes = 4 * limits::mib;
 // A file system turns a block that was only reserved into a written one at the first write, and the fdatasync behind it
 // then costs half as much again (135 against 89 us measured). Zeros written ahead in one go spare most flushes that;
 // writes of this size and more pay it themselves, for them doubling the bytes would be dearer.
@@ -339,6 +340,13 @@ class WalFiles final : public Wal {
         return opened;
     }
 
+    // A nearly full disk gets small files, or the log would take the room that apply and a DROP need.
+    std::uint64_t next_file_bytes() {
+        if (options_.file_bytes <= small_file_bytes) return options_.file_bytes;
+        const auto free_bytes = disk_.free_bytes(dir_);
+        return free_bytes && free_bytes.value() < 3 * options_.file_bytes ? small_file_bytes : options_.file_bytes;
+    }
+
     // Goes on in another file with room for `bytes`. The order is the point: what the old file holds is durable before
     // the new header says where it was left; the new header and every shard's start are durable before anything stands
     // behind them, and before any older file is given up on their word.
@@ -350,7 +358,7 @@ class WalFiles final : public Wal {
             starts_bytes += sizeof(RecordHeader) + starts.back().second.size();
         }
         const std::uint64_t wanted = round_up(records_at + starts_bytes + mark_bytes + bytes + reserve_bytes);
-        auto opened = open_next(std::max(options_.file_bytes, wanted));
+        auto opened = open_next(std::max(next_file_bytes(), wanted));
         if (!opened) return fatal_unless_full(std::move(opened).error());
         Opened next = std::move(opened).value();
         if (file_ != nullptr) TRY(sync());

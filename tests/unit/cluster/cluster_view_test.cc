@@ -73,9 +73,11 @@ TEST_CASE("view: the format is raised only when every node can read it, absent o
         change(changed);
         return changed.format_waits_for();
     };
+    const std::string n3_is_away =
+        "n3 is away. If its data is lost, start it with an empty data directory and run `weir node replace n3`";
     CHECK(waits_for([](ClusterView&) {}).empty());
-    CHECK(waits_for([](ClusterView& v) { v.nodes[2].is_reachable = false; }) == "n3 is away");
-    CHECK(waits_for([](ClusterView& v) { v.nodes[2].directory_id = "new"; }) == "n3 is away");
+    CHECK(waits_for([](ClusterView& v) { v.nodes[2].is_reachable = false; }) == n3_is_away);
+    CHECK(waits_for([](ClusterView& v) { v.nodes[2].directory_id = "new"; }) == n3_is_away);
     CHECK(waits_for([](ClusterView& v) { v.nodes[1].report.holds_format = true; }) == "n2 has storage.hold_format set");
     CHECK(waits_for([](ClusterView& v) { v.members.learners = {{4, "n4 d4"}}; }) == "n4 is not in this node's list");
     CHECK(waits_for([](ClusterView& v) { v.members.voters = {{1, "self"}}; }).empty());  // a founder
@@ -94,7 +96,7 @@ TEST_CASE("view: the format waits for the nodes of other shards, and a new shard
     view.shards = {{ShardId(1), "ready"}};
     CHECK(view.format_waits_for() == "shard 1 is away");
     NodeState& other = view.shards[0].cluster.nodes.emplace_back(NodeState{"n4", "", "away", ""});
-    CHECK(view.format_waits_for() == "n4 is away");
+    CHECK(view.format_waits_for().starts_with("n4 is away. "));
     CHECK(view.format_wanted() == Format::v2);
 
     other.role = "leader";

@@ -29,7 +29,7 @@ TEST_CASE("dead letters are limited for each sink and for all") {
         const auto object = std::make_shared<apply::CatalogObject>(
             apply::CatalogObject{Revised{1, id, std::string(bytes, 'x')}.body()});
         for (std::size_t number = 1; number <= count; number++)
-            objects[{dead_letter_kind, state_name(id, std::to_string(number))}] = object;
+            objects.put({{dead_letter_kind, state_name(id, std::to_string(number))}, object});
         Definition sink;
         sink.id = id;
         return sink;

@@ -55,11 +55,20 @@ std::int64_t sum_of(const RowSet& rows, const char* name) {
     return sum;
 }
 
-RowSet streams_of(Client& client) {
-    const Client::Outcome answer = client.get(streams_path);
+struct StreamList {
+    RowSet rows;
+    bool is_known = false;
+    Json missing_shards = {};  // null: none
+};
+
+StreamList streams_of(Client& client) {
+    Client::Outcome answer = client.get(streams_path);
+    // Only now, because older servers do not know the parameter.
+    if (answer.answer.status == 503) answer = client.get(std::string(streams_path) + "&partial=true");
     if (!answer.ok()) return {};
     Result<RowSet> rows = parse_stream_list(answer.answer.body);
-    return rows ? std::move(rows).value() : RowSet();
+    if (!rows) return {};
+    return {std::move(rows).value(), true, member(parse_json(answer.answer.body).value(), "missing_shards")};
 }
 
 std::optional<RowSet> rows_of(Client& client, const char* statement) {
@@ -295,10 +304,11 @@ Exit run_status(const Console& console, Client& client, OutputFormat format, int
     if (list.answered && !list.ok() && (!list.is_weir || has_no_key || is_elsewhere))
         return report(console, list.problem);
     const std::int64_t start_us = console.clock->monotonic_us();
-    const RowSet before = streams_of(client);
+    const RowSet before = streams_of(client).rows;
     pollfd stop{stop_fd, POLLIN, 0};
     ::poll(&stop, 1, static_cast<int>(rate_over_ms));
-    const RowSet streams = streams_of(client);
+    const StreamList listed = streams_of(client);
+    const RowSet& streams = listed.rows;
     const std::optional<RowSet> shown_views = rows_of(client, "SHOW VIEWS");
     const RowSet views = shown_views.value_or(RowSet());
     const double seconds = std::max(0.001, static_cast<double>(console.clock->monotonic_us() - start_us) / 1e6);
@@ -311,7 +321,8 @@ Exit run_status(const Console& console, Client& client, OutputFormat format, int
     const double stored = rate_of("stored");
     const double duplicate = rate_of("duplicate");
     const double dead = rate_of("dead_lettered");
-    const std::int64_t stream_count = count_streams(client, streams);
+    const std::int64_t stream_count =
+        listed.is_known && listed.missing_shards.is_null() ? count_streams(client, streams) : -1;
     // A server that did not answer one SHOW would only make the caller wait again.
     const std::optional<std::vector<Fault>> faults = shown_views ? faults_of(client) : std::nullopt;
     const std::string address = client.choice().address.text();
@@ -342,19 +353,26 @@ Exit run_status(const Console& console, Client& client, OutputFormat format, int
         };
         add("streams", all_of(streams, stream_count));
         add("views", all_of(views, static_cast<std::int64_t>(views.rows.size())));
+        if (!listed.missing_shards.is_null() && format != OutputFormat::csv)
+            add("missing_shards", cell_of(listed.missing_shards));
         if (cluster && format != OutputFormat::csv) add("cluster", cell_of(parse_json(cluster_body).value()));
         console.write(format == OutputFormat::csv ? format_csv(node) : format_ndjson(node));
         console.flush();
         return exit;
     }
-    const std::string how_many = stream_count < 0
+    const std::string how_many = !listed.is_known ? "streams unknown"
+                                 : stream_count < 0
                                      ? people_count(static_cast<std::int64_t>(streams.rows.size())) + " or more streams"
                                      : people_count_of(stream_count, "stream");
     const std::string state = only_reads   ? "not accepting writes"
                               : ready.ok() ? "ready"
                                            : "not ready: " + printable(ready.problem.detail);
-    std::string head = address + "   " + state + "   " + how_many + "   " +
-                       people_count_of(static_cast<std::int64_t>(views.rows.size()), "view") + "\n";
+    std::string head =
+        address + "   " + state + "   " + how_many + "   " +
+        (shown_views ? people_count_of(static_cast<std::int64_t>(views.rows.size()), "view") : "views unknown") + "\n";
+    for (const Json& shard : listed.missing_shards)
+        head += "shard " + plain_text(shard) +
+                " does not answer: its streams, views, connectors and alerts are missing here\n";
     if (stored >= 0) {
         head += "ingest " + people_count(static_cast<std::int64_t>(stored)) + " ev/s";
         if (duplicate >= 0) head += "   duplicates " + people_count(static_cast<std::int64_t>(duplicate)) + " ev/s";

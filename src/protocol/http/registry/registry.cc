@@ -345,9 +345,8 @@ Result<SubjectVersion> Registry::add(const std::string& name, const SentSchema& 
         return refuse(RegistryCode::incompatible, std::move(message));
     }
     std::size_t versions = 0;
-    const Subjects all = all_subjects();
-    for (const auto& other : all)
-        versions += other.second.versions.size();
+    for (const auto& other : apply::objects_of(*objects_, *apply::find_catalog_kind(apply::subject_kind_name)))
+        versions += Subject::count_versions(*other.second);
     const std::int32_t last = own.versions.empty() ? 0 : own.versions.back().version;
     if (versions >= apply::registry_versions_max || own.versions.size() >= apply::subject_versions_max ||
         last == INT32_MAX)
@@ -360,7 +359,7 @@ Result<SubjectVersion> Registry::add(const std::string& name, const SentSchema& 
         return refuse(RegistryCode::not_permitted,
                       subject_text(name) + " has a version " + std::to_string(added.version));
     if (!owner.empty()) {
-        TRY(check_share(candidate, owner, all));
+        TRY(check_share(candidate, owner, all_subjects()));
         TRY(check_reserve(candidate));
         if (catalog_.snapshot()->format >= Format::v4) added.owner = owner;
     }

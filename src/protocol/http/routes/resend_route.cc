@@ -158,11 +158,16 @@ class LetterPage final : public query::ResultSink {
 Status read_letters(const RouteContext& context, const Call& call, const std::string& stream, const Resend& resend,
                     LetterPage& page) {
     statement::Request request;
+    request.stays_here = true;
+    // The letters are scanned in order of id. ORDER BY would read all that are left for each page, and the CASE keeps
+    // SQLite from choosing another order for the condition.
+    const std::string after = std::to_string(resend.after);
     request.text = "SELECT id, content_type LIKE 'application/cloudevents%', " + resend.corrected + " FROM " +
-                   store::quote_name(stream + "_dead_letters") + " WHERE id > " + std::to_string(resend.after) +
+                   store::quote_name(stream + "_dead_letters") + " WHERE id > " + after +
                    (resend.id ? " AND id = " + std::to_string(*resend.id) : "") +
-                   " AND id NOT IN (SELECT id FROM sys.resent WHERE stream = " + store::quote_text(stream) + ") AND (" +
-                   resend.where + "\n) ORDER BY id LIMIT " + std::to_string(page_letters_max + 1);
+                   " AND id NOT IN (SELECT id FROM sys.resent WHERE stream = " + store::quote_text(stream) +
+                   " AND id > " + after + ") AND CASE WHEN (" + resend.where + "\n) THEN 1 END LIMIT " +
+                   std::to_string(page_letters_max + 1);
     if (resend.corrected != "raw") request.parameters.push_back({.type = store::ValueType::text, .text = call.body});
     request.arrived_us = call.arrived_us;
     request.committed = call.committed;

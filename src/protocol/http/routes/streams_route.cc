@@ -227,13 +227,25 @@ Result<std::vector<Listed>> read_streams(const RouteContext& context, const sql:
 constexpr std::array listed_numbers{&Listed::events,    &Listed::bytes,         &Listed::stored_bytes, &Listed::stored,
                                     &Listed::duplicate, &Listed::dead_lettered, &Listed::refused};
 
-Status add_other_shards(cluster::Shards& shards, const sql::StreamScope& scope, std::vector<Listed>& all) {
+// Returns the shards that are down, which is an error unless the list `may_be_partial`.
+Result<std::vector<ShardId>> add_other_shards(cluster::Shards& shards, const sql::StreamScope& scope,
+                                              bool may_be_partial, std::vector<Listed>& all) {
     std::string call;
     WireWriter out(call);
     statement::write_scope(out, scope);
-    for (const std::string& answer :
-         TRY(cluster::ask_others(shards, cluster::ShardCall::streams, call, std::chrono::seconds(10)))) {
-        WireReader in(answer);
+    std::vector<std::pair<ShardId, std::string>> asked;
+    for (const ShardId shard : cluster::other_shards(shards))
+        asked.emplace_back(shard, call);
+    const auto answers = cluster::ask_each(shards, cluster::ShardCall::streams, asked, std::chrono::seconds(10));
+    std::vector<ShardId> missing;
+    for (std::size_t i = 0; i < answers.size(); ++i) {
+        if (!answers[i]) {
+            Error error = cluster::failed_in(asked[i].first, answers[i].error());
+            if (!may_be_partial || error.code != Errc::not_leader) return error;
+            missing.push_back(asked[i].first);
+            continue;
+        }
+        WireReader in(answers[i].value());
         const std::string_view leader = in.bytes();
         while (!in.at_end()) {
             const auto stream = std::make_shared<record::Stream>();
@@ -250,7 +262,7 @@ Status add_other_shards(cluster::Shards& shards, const sql::StreamScope& scope, 
         }
         if (!in.ok()) return statement::malformed_call();
     }
-    return {};
+    return missing;
 }
 
 // By a number or by name; names break ties.
@@ -370,8 +382,10 @@ Result<std::string> answer_streams(const RouteContext& context, std::string_view
 }
 
 Answer handle_streams(const RouteContext& context, const Call& call, const Parameters& parameters, Reply&) {
-    if (auto problem = check_known(parameters, {"prefix", "sort", "after", "limit", "fields"}))
+    if (auto problem = check_known(parameters, {"prefix", "sort", "after", "limit", "fields", "partial"}))
         return answer_of(*problem);
+    const auto partial = parameter(parameters, "partial").value_or("false");
+    if (partial != "true" && partial != "false") return answer_of(bad_parameter("partial is true or false"));
     const auto sort = parse_sort(parameter(parameters, "sort").value_or("name"));
     if (!sort)
         return answer_of(bad_parameter("sort is name, events, bytes or created_at, with - in front for descending"));
@@ -393,9 +407,12 @@ Answer handle_streams(const RouteContext& context, const Call& call, const Param
     auto read = read_streams(context, call.caller.streams);
     if (!read) return refused(read.error());
     std::vector<Listed>& all = read.value();
+    std::string missing;
     if (cluster::is_sharded(context.options.shards)) {
-        const Status added = add_other_shards(*context.options.shards, call.caller.streams, all);
-        if (!added) return refused(added.error());
+        const auto down = add_other_shards(*context.options.shards, call.caller.streams, partial == "true", all);
+        if (!down) return refused(down.error());
+        for (const ShardId shard : down.value())
+            missing += (missing.empty() ? "" : ",") + std::to_string(shard.value);
     }
     const std::string prefix(parameter(parameters, "prefix").value_or(""));
     for (Listed& listed : all)
@@ -419,6 +436,7 @@ Answer handle_streams(const RouteContext& context, const Call& call, const Param
         answer.body += '}';
     }
     answer.body += ']';
+    if (!missing.empty()) answer.body += ",\"missing_shards\":[" + missing + "]";
     append_name(answer.body, "next");
     if (all.size() > limit)
         append_json_string(answer.body, sort->text_of(all[limit - 1].position));

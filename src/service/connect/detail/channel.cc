@@ -26,8 +26,8 @@ std::int64_t Message::number(std::size_t at) const {
 Status Channel::wait_for(short event) const {
     pollfd watched{socket_, event, 0};
     do {
-        if (gives_up_()) return Error{Errc::cancelled, "the connector was stopped"};
-    } while (::poll(&watched, 1, 200) <= 0);
+        if (gives_up_ && gives_up_()) return Error{Errc::cancelled, "the connector was stopped"};
+    } while (::poll(&watched, 1, gives_up_ ? 200 : -1) <= 0);
     return {};
 }
 

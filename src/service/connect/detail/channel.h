@@ -52,7 +52,8 @@ struct Message {
     std::int64_t number(std::size_t at) const;  // 0 if it is none
 };
 
-// Calls block, and ask `gives_up` a few times a second. Errors: cancelled (it said so), io (the other end is gone).
+// Calls block, and ask `gives_up` a few times a second, unless it is null. Errors: cancelled (it said so), io (the
+// other end is gone).
 class Channel {
   public:
     Channel(int socket, std::function<bool()> gives_up) : socket_(socket), gives_up_(std::move(gives_up)) {}

@@ -22,7 +22,7 @@ namespace {
 
 using target::Position;
 
-constexpr std::int64_t idle_wait_ms = 250;
+constexpr std::int64_t idle_wait_ms_min = 250, idle_wait_ms_max = 4'000;
 constexpr std::size_t batch_copies = 4;  // as rows, as columns, and in the target's request
 constexpr std::size_t batch_bytes_min = 256 * limits::kib;
 constexpr std::int64_t refused_in_a_row_max = 100;  // then the target is more likely at fault than the rows
@@ -132,9 +132,17 @@ class SinkRun {
             } else if (!is_collecting) {
                 TRY(settle());
             }
-            if (rows_.is_last)
-                TRY(job_.wait(std::min(idle_wait_ms, is_collecting ? job_.definition.said.every_ms : idle_wait_ms)));
+            if (!rows_.rows.empty()) idle_ms_ = 0;
+            if (!rows_.is_last) continue;
+            TRY(is_collecting ? job_.wait(std::min(idle_wait_ms_min, job_.definition.said.every_ms)) : wait_for_news());
         }
+    }
+
+    // News end the wait. Its limit is for what comes without any, such as a DROP, and grows with the silence.
+    Result<Message> wait_for_news() {
+        const std::int64_t wait_ms = std::clamp(idle_ms_ / 2, idle_wait_ms_min, idle_wait_ms_max);
+        idle_ms_ += wait_ms;
+        return job_.wait(wait_ms);
     }
 
     Status commit() {
@@ -223,8 +231,9 @@ class SinkRun {
             TRY(target_->sweep(pass_, kept_before_ms));
             is_snapshot_ = false;
             use_up_skip();
-            for (Message changed; changed.kind != Message::Kind::gap; changed = TRY(job_.wait(idle_wait_ms))) {
+            for (Message changed; changed.kind != Message::Kind::gap; changed = TRY(wait_for_news())) {
                 std::vector<std::string>& keys = changed.texts;
+                if (!keys.empty()) idle_ms_ = 0;
                 std::ranges::sort(keys, std::greater());  // they are taken from the back
                 keys.erase(std::unique(keys.begin(), keys.end()), keys.end());
                 do {
@@ -388,6 +397,7 @@ class SinkRun {
     }
 
     Job& job_;
+    std::int64_t idle_ms_ = 0;  // asked to wait since the last row
     Progress& progress_;
     const target::Traits traits_;
     std::unique_ptr<RowReader> reader_;

@@ -164,9 +164,7 @@ Outcome changed(const Run& run, const Result<catalog::Changed>& change) {
     if (!change) {
         Error error = change.error();
         if (error.code == Errc::timed_out && shard.disk_full())
-            error.detail +=
-                "; the disk is full, and it may be waiting for room: free space, or start the node again, which "
-                "gives up 32 MiB of its own";
+            error.detail += "; the disk is full, and it may be waiting for room: free some space";
         return {std::move(error)};
     }
     query::QuerySummary summary;

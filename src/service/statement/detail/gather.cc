@@ -58,9 +58,10 @@ class Gatherer {
         return {};
     }
 
-    // The results of `asked` in each shard, for replay_rows().
+    // The results of `asked` in each shard, for replay_rows(). `may_lack`: the table that does without shards
+    // that are down; "": the read fails then.
     Result<std::vector<std::string>> run_in(const std::vector<ShardId>& where, query::QueryRequest asked,
-                                            bool is_system) {
+                                            bool is_system, const std::string& may_lack = "") {
         const Context& context = run_.context;
         asked.timeout_ms =
             std::max<std::int64_t>((run_.request.deadline_us() - context.clock.monotonic_us()) / 1000, 1);
@@ -82,8 +83,13 @@ class Gatherer {
         auto answer = answers.begin();
         for (const ShardId shard : where) {
             query::Pool& pool = is_system ? context.own_queries : context.queries;
-            results.push_back(TRY(shard == shards_.own() ? query::run_to_bytes(pool, asked)
-                                                         : result_of(shard, std::move(*answer++))));
+            auto result =
+                shard == shards_.own() ? query::run_to_bytes(pool, asked) : result_of(shard, std::move(*answer++));
+            if (!result && !may_lack.empty() && result.error().code == Errc::not_leader)
+                freshness_.missing.push_back(may_lack + " lacks the rows of shard " + std::to_string(shard.value) +
+                                             ": " + result.error().detail);
+            else
+                results.push_back(TRY(std::move(result)));
         }
         return results;
     }
@@ -112,7 +118,9 @@ class Gatherer {
                               "a query reads at most 64 MiB of rows from other shards, and " + name +
                                   " takes it beyond that; query it on its own, or create it in the shard of the other "
                                   "tables with SHARD OF"};
-        auto results = run_in(where, std::move(all), is_system);
+        // Who looks for what is wrong needs these most when a shard is down.
+        const bool may_lack = is_system && where.size() > 1 && (run_.shows || name == "sys.alerts");
+        auto results = run_in(where, std::move(all), is_system, may_lack ? name : "");
         if (!results) return results.error().code == Errc::too_large ? too_large : std::move(results).error();
         query_.tables.push_back({name, {}, {}});
         for (const std::string& result : results.value()) {
@@ -137,6 +145,7 @@ Result<std::optional<std::string>> gather(const Run& run, query::QueryRequest& q
     Status brought = gatherer.bring(placed, false);
     if (!brought && brought.error().code == Errc::not_found) {
         query.tables.resize(given);
+        freshness.missing.clear();
         placed = TRY(place_query(run, query.sql, true));
         brought = gatherer.bring(placed, true);  // the query itself then says what does not exist
     }

@@ -68,7 +68,7 @@ Result<query::QuerySummary> read_rows(const Run& run, query::Pool& pool, std::st
         query.tables.push_back(context.queries.log().table(asker_of(run.caller), clock));
     const std::int64_t deadline_us = clock.monotonic_us() + query.timeout_ms * 1000;
     std::optional<std::string> result;
-    if (cluster::is_sharded(context.shards)) {
+    if (cluster::is_sharded(context.shards) && !run.request.stays_here) {
         auto gathered = gather(run, query, freshness);
         if (!gathered && expanded) return expanded->in_own_text(std::move(gathered).error());
         result = TRY(std::move(gathered));
@@ -80,6 +80,9 @@ Result<query::QuerySummary> read_rows(const Run& run, query::Pool& pool, std::st
     if (!summary && summary.error().code == Errc::cancelled && clock.monotonic_us() >= deadline_us)
         return Error{Errc::deadline, "the query ran out of time while its client read the result"};
     if (!summary && expanded) return expanded->in_own_text(std::move(summary).error());
+    if (!summary) return summary;
+    for (std::string& why : freshness.missing)
+        summary.value().warnings.push_back(std::move(why));
     return summary;
 }
 
@@ -130,7 +133,9 @@ Outcome perform(const Run& run, const sql::Show& show) {
     // An older program in shard 0 would not know the table.
     if (show.what == sql::Show::What::tables && run.context.catalog.snapshot()->format >= Format::v4)
         text = "SELECT * FROM (" + text + ") UNION ALL SELECT name, 'plain view' FROM sys.plain_views ORDER BY name";
-    return {read_rows(run, run.context.own_queries, std::move(text), run.sink)};
+    Run showing = run;
+    showing.shows = true;
+    return {read_rows(showing, run.context.own_queries, std::move(text), run.sink)};
 }
 
 Outcome perform(const Run& run, const sql::CancelQuery& cancel) {

@@ -18,6 +18,7 @@ struct Run {
     const auth::Caller& caller;
     const Request& request;
     query::ResultSink& sink;
+    bool shows = false;  // it is SHOW, which lists what the shards that answer have
 };
 
 class IgnoredRows final : public query::ResultSink {

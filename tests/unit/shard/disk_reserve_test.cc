@@ -1,4 +1,4 @@
-#include "shard/start_disk_space.h"
+#include "shard/disk_reserve.h"
 
 #include "os/sim_disk.h"
 
@@ -13,7 +13,7 @@ TEST_CASE("room for a start is kept while there is more, and given up when there
     os::SimDisk disk(1, options);
     REQUIRE(disk.make_dirs("d"));
     const auto exists = [&disk] { return disk.exists("d/weir.reserve").value(); };
-    StartDiskSpace room(disk, "d", 100, 300);
+    DiskReserve room(disk, "d", 100, 300);
     room.give();  // there is none, and no need
     auto others = disk.open("d/others", os::OpenMode::create);
     REQUIRE(others);
@@ -26,7 +26,7 @@ TEST_CASE("room for a start is kept while there is more, and given up when there
     CHECK(disk.used_bytes() == 700);
 
     REQUIRE(others.value()->allocate(800));
-    StartDiskSpace next(disk, "d", 100, 300);
+    DiskReserve next(disk, "d", 100, 300);
     next.give();
     CHECK(exists());  // as much is free
     REQUIRE(others.value()->allocate(900));

@@ -1,0 +1,67 @@
+#include "shard/disk_reserve.h"
+
+#include "obs/log.h"
+
+#include <algorithm>
+#include <variant>
+#include <vector>
+
+namespace weir::shard {
+namespace {
+
+constexpr std::uint64_t reserve_parts = 16;
+
+}  // namespace
+
+bool frees_disk_space(const log::Entry& entry) {
+    return std::ranges::any_of(entry.sections, [](const log::Section& section) {
+        if (const auto* retain = std::get_if<log::Retain>(&section))
+            return retain->appended_before_ms != INT64_MIN || retain->bytes_kept >= 0;
+        if (const auto* define = std::get_if<log::DefineStream>(&section)) return define->version > 1;
+        return std::holds_alternative<log::DropStream>(section) || std::holds_alternative<log::DropView>(section) ||
+               std::holds_alternative<log::CatalogDrop>(section) || std::holds_alternative<log::Trim>(section);
+    });
+}
+
+void DiskReserve::give() {
+    const auto free_bytes = disk_.free_bytes(dir_);
+    if (!free_bytes || free_bytes.value() >= bytes_) return;
+    (void)disk_.remove_tree(inodes_dir());
+    if (!disk_.remove(path())) return;
+    obs::log(
+        obs::Level::warning, "start_on_a_full_disk",
+        {{"free_bytes", std::to_string(free_bytes.value())}, {"given_up", path()}, {"bytes", std::to_string(bytes_)}});
+}
+
+bool DiskReserve::give_part() {
+    is_kept_ = false;
+    const std::uint64_t part_bytes = bytes_ / reserve_parts;
+    bool has_given = false;
+    if (auto listed = disk_.list(inodes_dir())) {
+        std::vector<std::string>& names = listed.value();
+        names.resize(std::min<std::size_t>(names.size(), part_bytes / os::bytes_per_inode));
+        for (const std::string& name : names)
+            has_given |= disk_.remove(inodes_dir() + "/" + name).has_value();
+    }
+    const auto file = disk_.open(path(), os::OpenMode::write);
+    const auto size = file ? file.value()->size() : file.error();
+    if (!size || size.value() == 0) return has_given;
+    return file.value()->truncate(size.value() - std::min(size.value(), part_bytes)) || has_given;
+}
+
+void DiskReserve::keep() {
+    if (is_kept_ || bytes_ == 0) return;
+    const auto free_bytes = disk_.free_bytes(dir_);
+    if (!free_bytes || free_bytes.value() < free_bytes_min_ + bytes_) return;
+    is_kept_ = true;
+    if (!take()) is_kept_ = false;
+}
+
+Status DiskReserve::take() {
+    TRY(disk_.make_dirs(inodes_dir()));
+    for (std::uint64_t i = 0; i < bytes_ / os::bytes_per_inode; i++)
+        TRY(disk_.open(inodes_dir() + "/" + std::to_string(i), os::OpenMode::create));
+    return TRY(disk_.open(path(), os::OpenMode::create))->allocate(bytes_);
+}
+
+}  // namespace weir::shard
