@@ -52,9 +52,9 @@ Result<std::vector<log::GroupGeneration>> read_groups(store::Reader& reader, std
 Result<std::vector<GroupPosition>> read_commits(store::Reader& reader, std::optional<std::string_view> name) {
     std::vector<GroupPosition> positions;
     TRY(reader.query_internal(
-        "SELECT name, stream, partition, max(committed), max(member) FROM ("
-        "SELECT name, stream, partition, committed, NULL AS member FROM main._group_offsets" +
-            where_group(name) + " UNION ALL SELECT name, stream, partition, NULL, member FROM main._group_owners" +
+        "SELECT name, stream, partition, max(committed), max(member), max(committed_at) FROM ("
+        "SELECT name, stream, partition, committed, NULL AS member, committed_at FROM main._group_offsets" +
+            where_group(name) + " UNION ALL SELECT name, stream, partition, NULL, member, 0 FROM main._group_owners" +
             where_group(name) + ") GROUP BY 1, 2, 3",
         [&](const std::vector<store::Value>& row) {
             GroupPosition& position = positions.emplace_back();
@@ -62,6 +62,7 @@ Result<std::vector<GroupPosition>> read_commits(store::Reader& reader, std::opti
             position.at = {ObjectId::from_packed(static_cast<std::uint64_t>(row[1].integer)),
                            static_cast<PartitionNo>(row[2].integer)};
             position.member = row[4].text;
+            position.committed_at_ms = row[5].integer;
             // Clients commit -1 for none.
             if (row[3].type != store::ValueType::null && row[3].integer >= 0) position.committed = row[3].integer;
         },
@@ -115,6 +116,36 @@ Result<std::vector<GroupPosition>> read_positions(store::Reader& reader, std::op
     std::vector<GroupPosition> positions = TRY(read_commits(reader, name));
     TRY(add_streams(reader, scope, positions));
     return positions;
+}
+
+Result<std::int64_t> offset_after_restores(store::Reader& reader, os::Disk& disk, const std::string& shard_dir,
+                                           const Logs& logs, log::GroupPartition at, std::int64_t offset,
+                                           std::int64_t committed_at_ms) {
+    if (logs.empty() || offset <= 0) return offset;
+    const Result<LogSnapshot> stored = read_log_snapshot(reader, at.stream);
+    if (!stored) return stored.error().code == Errc::not_found ? Result<std::int64_t>(offset) : stored.error();
+    const auto bound = stored.value().bounds.find(at.partition);
+    if (bound == stored.value().bounds.end()) return offset;
+    const std::string dir = apply::stream_dir(shard_dir, at.stream) + "/journal";
+    const log::JournalState& journal = stored.value().journal;
+    if (offset <= bound->second.end_offset) {  // mostly, the last record that was read is older than the commit
+        AppendTimes times = TRY(AppendTimes::open(disk, dir, journal, at.partition, offset - 1));
+        if (TRY(times.at(offset - 1)).value_or(0) <= committed_at_ms) return offset;
+    }
+    for (const LogStart& start : logs) {
+        const auto records = TRY(log::JournalReader::open(disk, dir, journal, LogIndex(start.after.value + 1)));
+        for (;;) {  // to the partition's first record, or to the journal's end
+            const auto next = records->next();
+            if (!next) return next.error();
+            const std::optional<log::JournalRecord>& record = next.value();
+            if (!record) return std::min(offset, bound->second.end_offset);
+            const auto first = std::ranges::find(record->batches, at.partition, &log::JournalBatch::partition);
+            if (first == record->batches.end()) continue;
+            if (record->append_time_ms > committed_at_ms) return std::min(offset, first->base_offset);
+            break;
+        }
+    }
+    return offset;
 }
 
 Status add_lag_times(store::Reader& reader, os::Disk& disk, const std::string& shard_dir, const LagClock& clock,

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "base/ids.h"
+#include "base/logs.h"
 #include "base/result.h"
 #include "log/groups.h"
 #include "os/disk.h"
@@ -34,6 +35,7 @@ struct GroupPosition {
     std::string member;               // "": none
     // Since the first of them arrived. nullopt also if the journal no longer says.
     std::optional<std::int64_t> lag_ms = std::nullopt;
+    std::int64_t committed_at_ms = 0;  // append time in shard 0; set by read_commits()
 };
 
 // By group, stream and partition, without lag_ms.
@@ -44,6 +46,13 @@ Result<std::vector<GroupPosition>> read_positions(store::Reader& reader, std::op
 Result<std::vector<GroupPosition>> read_commits(store::Reader& reader, std::optional<std::string_view> name);
 Status add_streams(store::Reader& reader, const sql::StreamScope& scope, std::vector<GroupPosition>& positions);
 void sort_positions(std::vector<GroupPosition>& positions);
+
+// Offsets are kept in shard 0, so they outlive a restore of this shard. One that was committed before a log of `logs`
+// had any record of its partition cannot be about those records: the result is then where that log began, else
+// `offset`.
+Result<std::int64_t> offset_after_restores(store::Reader& reader, os::Disk& disk, const std::string& shard_dir,
+                                           const Logs& logs, log::GroupPartition at, std::int64_t offset,
+                                           std::int64_t committed_at_ms);
 
 struct LagClock {
     std::int64_t now_ms = 0;

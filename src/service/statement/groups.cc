@@ -19,9 +19,10 @@ namespace {
 using Positions = std::vector<query::GroupPosition>;
 
 enum class Question : std::uint8_t {
-    commits,  // group, "": all          -> positions without their streams
-    lags,     // scope, those of a shard -> the same, complete
-    offsets,  // as for find_offsets()   -> stream u64, {offset i64 | end offset i64}
+    commits,   // group, "": all          -> positions without their streams
+    lags,      // scope, those of a shard -> the same, complete
+    offsets,   // as for find_offsets()   -> stream u64, {offset i64 | end offset i64}
+    restores,  // {stream u64 | partition i32 | offset i64 | committed at i64} -> {offset i64}
 };
 
 constexpr std::chrono::seconds groups_patience{10};
@@ -110,7 +111,44 @@ Result<std::string> answer_offsets(const Context& context, WireReader& in) {
     return bytes;
 }
 
+Result<std::string> answer_restores(const Context& context, WireReader& in) {
+    const shard::Handle& home = context.catalog.home();
+    const auto reader = TRY(open_snapshot(context));
+    std::string bytes;
+    WireWriter out(bytes);
+    while (!in.at_end()) {
+        const log::GroupPartition at{ObjectId::from_packed(in.u64()), in.i32()};
+        const std::int64_t offset = in.i64(), at_ms = in.i64();
+        if (!in.ok()) return malformed_call();
+        out.i64(
+            TRY(query::offset_after_restores(*reader, *context.disk, home.data_dir(), home.logs(), at, offset, at_ms)));
+    }
+    return bytes;
+}
+
 }  // namespace
+
+Status follow_restores(cluster::Shards& shards, ShardId shard, Positions& commits) {
+    std::vector<query::GroupPosition*> asked;
+    std::string call = call_of(Question::restores);
+    WireWriter out(call);
+    for (query::GroupPosition& one : commits) {
+        if (one.at.stream.shard != shard || !one.committed) continue;
+        asked.push_back(&one);
+        out.u64(one.at.stream.packed());
+        out.i32(one.at.partition);
+        out.i64(*one.committed);
+        out.i64(one.committed_at_ms);
+    }
+    if (asked.empty()) return {};
+    const Result<std::string> answer = shards.ask(shard, cluster::ShardCall::groups, std::move(call), groups_patience);
+    if (!answer) return cluster::failed_in(shard, answer.error());
+    if (answer.value().size() != asked.size() * sizeof(std::int64_t)) return malformed_call();
+    WireReader in(answer.value());
+    for (query::GroupPosition* one : asked)
+        one->committed = in.i64();
+    return {};
+}
 
 Result<Positions> group_commits(const Context& context, std::optional<std::string_view> group) {
     const std::string call = call_of(Question::commits).append(group.value_or(""));
@@ -165,11 +203,18 @@ Result<std::string> answer_groups(const Context& context, std::string_view bytes
     WireReader in(bytes);
     const auto question = static_cast<Question>(in.u8());
     if (question == Question::offsets) return answer_offsets(context, in);
+    if (question == Question::restores) return answer_restores(context, in);
     const sql::StreamScope scope = question == Question::lags ? TRY(read_scope(in)) : sql::StreamScope();
     const std::string_view rest = in.take(in.left());
     const auto reader = TRY(open_snapshot(context));
-    if (question == Question::commits)
-        return with_positions({}, TRY(query::read_commits(*reader, rest.empty() ? std::nullopt : std::optional(rest))));
+    if (question == Question::commits) {
+        Positions commits = TRY(query::read_commits(*reader, rest.empty() ? std::nullopt : std::optional(rest)));
+        // Who needs a shard that is down finds that out with the next question.
+        if (context.catalog.snapshot()->format >= Format::v4)
+            for (const ShardId shard : cluster::other_shards(*context.shards))
+                (void)follow_restores(*context.shards, shard, commits);
+        return with_positions({}, commits);
+    }
     Positions positions = TRY(positions_in(rest));
     TRY(query::add_streams(*reader, scope, positions));
     const auto has_time = [&clock = context.clock, until_us = context.clock.monotonic_us() + lag_times_us_max] {

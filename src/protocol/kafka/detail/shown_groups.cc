@@ -31,7 +31,8 @@ Result<ShownOffsets> OffsetReader::read(std::string_view group) const {
     ShownOffsets shown;
     store::Reader* reader = TRY(tables_.snapshot());
     TRY(reader->query_internal(
-        "SELECT stream, partition, committed, leader_epoch, metadata FROM main._group_offsets WHERE name = ?1",
+        "SELECT stream, partition, committed, leader_epoch, metadata, committed_at FROM main._group_offsets WHERE name "
+        "= ?1",
         [&](const std::vector<store::Value>& row) {
             const ObjectId id = ObjectId::from_packed(static_cast<std::uint64_t>(row[0].integer));
             const auto name = names_.find(id);
@@ -45,7 +46,8 @@ Result<ShownOffsets> OffsetReader::read(std::string_view group) const {
                 shown.has_hidden = true;
             } else {
                 shown.by_topic[name->second][static_cast<PartitionNo>(row[1].integer)] = {
-                    row[2].integer, static_cast<std::int32_t>(row[3].integer), std::string(row[4].text)};
+                    row[2].integer, static_cast<std::int32_t>(row[3].integer), std::string(row[4].text), id,
+                    row[5].integer};
             }
         },
         {store::Value::of(group)}));

@@ -20,12 +20,14 @@ struct Committed {
     std::int64_t offset = -1;
     std::int32_t leader_epoch = -1;
     std::string metadata = {};
+    ObjectId stream = {};
+    std::int64_t at_ms = 0;
 };
 
 struct ShownOffsets {
     std::map<std::string, std::map<PartitionNo, Committed>, std::less<>> by_topic;
     bool has_hidden = false;
-    std::set<ShardId> unnamed;  // shards that do not answer, in which the group has offsets of streams without a name
+    std::set<ShardId> unnamed;  // shards that do not answer, in which the group has offsets that cannot be told
 };
 
 // Reads the offsets of one group after another. On a thread that reads; `call` and `tables` outlive it.

@@ -2,10 +2,12 @@
 #include "kafka/detail/broker.h"
 #include "kafka/detail/shown_groups.h"
 #include "kafka/requests/readers.h"
+#include "statement/groups.h"
 
 #include <algorithm>
 #include <memory>
 #include <utility>
+#include <vector>
 
 namespace weir::kafka {
 namespace {
@@ -15,6 +17,26 @@ struct OffsetsAsked {
     bool wants_all = false;
     std::vector<Topic<std::int32_t>> topics;
 };
+
+// A restored shard gives out some offsets a second time, and the group must not skip those records.
+void follow_restored_shards(const Call& call, ShownOffsets& shown) {
+    if (call.survey == nullptr || call.broker.parts.catalog.snapshot()->format < Format::v4) return;
+    for (const auto& [id, shard] : call.survey->shards) {
+        if (shard.log == 0) continue;
+        std::vector<query::GroupPosition> commits;
+        for (const auto& [topic, partitions] : shown.by_topic)
+            for (const auto& [partition, one] : partitions)
+                if (one.stream.shard == id)
+                    commits.push_back({{}, topic, {one.stream, partition}, one.offset, 0, {}, {}, {}, one.at_ms});
+        if (commits.empty()) continue;
+        if (!shard.has_answered || !statement::follow_restores(*call.broker.options.shards, id, commits))
+            shown.unnamed.insert(id);
+        for (const query::GroupPosition& moved : commits) {
+            Committed& one = shown.by_topic[moved.stream][moved.at.partition];
+            if (moved.committed != one.offset) one = {moved.committed.value_or(-1), -1, one.metadata};
+        }
+    }
+}
 
 // Whether an offset that has no name now may be one of those asked for. Without it, a consumer would start again.
 bool needs_silent_shard(const Call& call, const OffsetsAsked& asked, const ShownOffsets& shown) {
@@ -34,7 +56,10 @@ void write_group_offsets(Writer& out, const Call& call, Tables& tables, const Of
                          const OffsetsAsked& asked, Code code) {
     if (const Code refused = call.check_group(asked.group); refused != Code::none) code = refused;
     Result<ShownOffsets> shown = code == Code::none ? offsets.read(asked.group) : ShownOffsets();
-    if (!shown) tables.report(shown.error());
+    if (shown)
+        follow_restored_shards(call, shown.value());
+    else
+        tables.report(shown.error());
     if (!shown || needs_silent_shard(call, asked, shown.value())) {
         code = Code::coordinator_not_available;
         shown = ShownOffsets();
