@@ -224,7 +224,7 @@ foreach(dir IN ITEMS
     engine/sql engine/stream engine/apply engine/query
     replication/consensus replication/replica replication/shard replication/cluster
     service/dialect service/auth service/connection service/catalog service/feed service/intake service/statement service/target service/connect service/alert
-    protocol/page protocol/http protocol/tcp protocol/kafka
+    protocol/page protocol/http protocol/tcp protocol/kafka protocol/postgres
     app/server app/cli)
   add_subdirectory(src/${dir})
 endforeach()

@@ -88,13 +88,36 @@ Status apply_listeners(const SettingInput& input, Settings& settings) {
     return {};
 }
 
-Status apply_kafka_listen(const SettingInput& input, Settings& settings) {
-    settings.kafka.address.reset();
+Status apply_port(const SettingInput& input, std::optional<os::HostPort>& out) {
+    out.reset();
     if (input.text == "off") return {};
     Result<os::HostPort> address = os::parse_host_port(input.text);
     if (!address) return not_allowed();
-    settings.kafka.address = std::move(address).value();
+    out = std::move(address).value();
     return {};
+}
+
+Status apply_postgres_listen(const SettingInput& input, Settings& settings) {
+    return apply_port(input, settings.postgres.address);
+}
+
+Status apply_postgres_tls(const SettingInput& input, Settings& settings) {
+    return apply_switch(input, settings.postgres.uses_tls);
+}
+
+Status apply_postgres_timeout(const SettingInput& input, Settings& settings) {
+    const auto ms = record::parse_duration_ms(input.text);
+    if (!ms || *ms < 100 || *ms > 86'400'000) return not_allowed();
+    settings.postgres.timeout_ms = *ms;
+    return {};
+}
+
+Status apply_postgres_spool(const SettingInput& input, Settings& settings) {
+    return apply_size(input, limits::mib, settings.postgres.spool_bytes);
+}
+
+Status apply_kafka_listen(const SettingInput& input, Settings& settings) {
+    return apply_port(input, settings.kafka.address);
 }
 
 Status apply_kafka_advertise(const SettingInput& input, Settings& settings) {
@@ -397,6 +420,20 @@ constexpr std::array records{
     SettingRecord{"kafka", "partitions", SettingType::integer, "", "", "1",
                   "partitions of a topic whose creator does not say", "a number from 1 to 256", apply_kafka_partitions,
                   [](const Settings& s) { return std::to_string(s.kafka.partitions); }},
+    SettingRecord{"postgres", "listen", SettingType::address, "--postgres", "HOST:PORT", "off",
+                  "address for PostgreSQL clients", "an address such as 127.0.0.1:5432, or off", apply_postgres_listen,
+                  [](const Settings& s) { return s.postgres.address ? s.postgres.address->text() : "off"; }},
+    SettingRecord{"postgres", "tls", SettingType::boolean, "", "", "true",
+                  "require TLS on the PostgreSQL port if [tls] has a certificate", "true or false", apply_postgres_tls,
+                  [](const Settings& s) { return std::string(s.postgres.uses_tls ? "true" : "false"); }},
+    SettingRecord{"postgres", "timeout", SettingType::text, "", "", "1m",
+                  "time limit of a statement on the PostgreSQL port", "a duration from 100ms to 1d",
+                  apply_postgres_timeout,
+                  [](const Settings& s) { return record::format_duration(s.postgres.timeout_ms); }},
+    SettingRecord{"postgres", "spool_bytes", SettingType::size, "", "", "1GiB",
+                  "disk space for results that PostgreSQL clients have not read yet",
+                  "a size such as 1GiB, at least 1MiB", apply_postgres_spool,
+                  [](const Settings& s) { return size_text(s.postgres.spool_bytes); }},
     SettingRecord{"cluster", "nodes", SettingType::list, "--cluster", "NODES", "",
                   "nodes of the cluster, as NAME@HOST:PORT,...",
                   "three nodes such as n1@10.0.0.1:7400,n2@10.0.0.2:7400,n3@10.0.0.3:7400", apply_cluster_nodes,

@@ -248,6 +248,7 @@ class Loader {
         settle_tls();
         settle_listener();
         settle_kafka();
+        settle_postgres();
         settle_cluster();
         if (const Status known = check_http_connection(settings, settings.alerts.to); !known)
             add(place_of("alerts.to") + ": " + known.error().detail);
@@ -321,16 +322,31 @@ class Loader {
         if (!port.address) return;
         if (port.uses_tls && settings.tls_cert_file.empty())
             add(place_of("kafka.tls") + " needs tls.cert_file and tls.key_file");
-        if (os::is_loopback(port.address->host)) return;
-        const std::string where = place_of("kafka.listen") + " = " + port.address->text();
-        if (!settings.door.keys.empty() && !port.uses_tls) {
+        settle_port("kafka.listen", *port.address, port.uses_tls ? "" : "kafka.tls", "topic");
+    }
+
+    void settle_postgres() {
+        const postgres::Listener& port = loaded_.settings.postgres;
+        const bool has_certificate = !loaded_.settings.tls_cert_file.empty();
+        const char* missing = !has_certificate ? "tls.cert_file and tls.key_file" : port.uses_tls ? "" : "postgres.tls";
+        if (port.address) settle_port("postgres.listen", *port.address, missing, "stream");
+    }
+
+    // `missing`: the settings that would switch TLS on; empty: it is on.
+    void settle_port(const char* key, const os::HostPort& address, const std::string& missing, const char* noun) {
+        const Settings& settings = loaded_.settings;
+        if (os::is_loopback(address.host)) return;
+        const std::string where = place_of(key) + " = " + address.text();
+        if (!settings.door.keys.empty() && !missing.empty()) {
             loaded_.warnings.push_back(
-                where +
-                ": API keys are sent to this address unencrypted; unless the network is trusted, set kafka.tls");
+                where + ": API keys are sent to this address unencrypted; unless the network is trusted, set " +
+                missing);
         } else if (settings.door.keys.empty() && !settings.insecure && mistakes_.empty()) {
             add(where +
                 ": other machines can reach this address and there are no API keys, so anybody could read and delete "
-                "every topic. Set auth.keys, listen on 127.0.0.1, or set insecure = true (--insecure) if the network "
+                "every " +
+                noun +
+                ". Set auth.keys, listen on 127.0.0.1, or set insecure = true (--insecure) if the network "
                 "is trusted");
         }
     }

@@ -10,6 +10,7 @@
 #include "http/access_rules.h"
 #include "kafka/listener.h"
 #include "obs/log.h"
+#include "postgres/listener.h"
 #include "server/config_file.h"
 #include "server/setting_values.h"
 #include "tcp/listener.h"
@@ -54,6 +55,7 @@ struct Settings {
     std::vector<tcp::Listener> tcp_listeners;
     std::shared_ptr<const connection::Connections> connections;  // never null once the settings are loaded
     kafka::Listener kafka;
+    postgres::Listener postgres;
     struct Alerts {
         std::string to;  // a connection; "": none
         std::int64_t every_ms = 0, lag_ms = 0, silent_after_ms = 0;

@@ -32,10 +32,12 @@ struct Request {
     query::Pool* pool = nullptr;  // runs a SELECT in the place of the users' workers, and outside of the query log
     // With several shards (other_shards.h). Without `may_pass`, a query for another shard gets its result from there,
     // up to 64 MiB, and any other statement runs here.
-    bool may_pass = false;    // the caller acts on Outcome::elsewhere
-    bool was_passed = false;  // another node has chosen this shard
-    bool stays_here = false;  // a query reads only this shard, also its part of sys tables
-    std::string owner = {};   // of a topic that a Kafka client creates through another shard: auth::Caller::owner()
+    bool may_pass = false;        // the caller acts on Outcome::elsewhere
+    bool was_passed = false;      // another node has chosen this shard
+    bool stays_here = false;      // a query reads only this shard, also its part of sys tables
+    std::string owner = {};       // of a topic that a Kafka client creates through another shard: auth::Caller::owner()
+    bool has_own_limits = false;  // the protocol limits time and rows itself, so high limits need no admin
+    std::string logged_text = {};  // for the query log, if `text` is a translation of what the user wrote
 
     std::int64_t deadline_us() const { return arrived_us + timeout_ms * 1000; }
 };

@@ -66,6 +66,7 @@ Result<OwnNodes> OwnNodes::start(const OwnServer::Options& options, std::size_t 
             if (!own.data_dir.empty()) own.data_dir += "/" + name_of(i);
             if (i + 1 < count) own.http_listen = "127.0.0.1:0";
             if (i + 1 < count && !own.kafka_listen.empty()) own.kafka_listen = "127.0.0.1:0";
+            if (i + 1 < count && !own.postgres_listen.empty()) own.postgres_listen = "127.0.0.1:0";
         }
         nodes.servers_.push_back(TRY(OwnServer::begin(own)));
     }

@@ -96,8 +96,8 @@ std::vector<std::string> environment_of_own_server() {
     for (const auto& [name, value] : server::process_environment()) {
         const bool is_foreign = name == "WEIR_CONFIG" || name.starts_with("WEIR_AUTH_") ||
                                 name.starts_with("WEIR_TLS_") || name.starts_with("WEIR_KAFKA_") ||
-                                name.starts_with("WEIR_CLUSTER_") || name.starts_with("WEIR_ALERTS_") ||
-                                name == "WEIR_CONNECTIONS";
+                                name.starts_with("WEIR_POSTGRES_") || name.starts_with("WEIR_CLUSTER_") ||
+                                name.starts_with("WEIR_ALERTS_") || name == "WEIR_CONNECTIONS";
         if (!is_foreign) variables.push_back(name + "=" + value);
     }
     return variables;
@@ -164,6 +164,7 @@ OwnServer::OwnServer(OwnServer&& other) noexcept
       pid_(std::exchange(other.pid_, -1)),
       address_(std::move(other.address_)),
       kafka_address_(std::move(other.kafka_address_)),
+      postgres_address_(std::move(other.postgres_address_)),
       give_up_us_(other.give_up_us_),
       is_stopping_(other.is_stopping_) {}
 
@@ -201,6 +202,7 @@ Status OwnServer::begin_again() {
     stop();
     options_.http_listen = address_.authority();
     if (!kafka_address_.empty()) options_.kafka_listen = kafka_address_;
+    if (!postgres_address_.empty()) options_.postgres_listen = postgres_address_;
     return launch();
 }
 
@@ -238,6 +240,7 @@ Status OwnServer::launch() {
     const std::string data = options_.data_dir.empty() ? dir_ + "/data" : options_.data_dir;
     std::vector<std::string> words{"weir", "serve", "--data", data, "--http", options_.http_listen};
     if (!options_.kafka_listen.empty()) words.insert(words.end(), {"--kafka", options_.kafka_listen});
+    if (!options_.postgres_listen.empty()) words.insert(words.end(), {"--postgres", options_.postgres_listen});
     words.insert(words.end(), options_.arguments.begin(), options_.arguments.end());
     std::vector<std::string> variables = environment_of_own_server();
     const int parent = getpid();
@@ -257,10 +260,14 @@ Result<bool> OwnServer::is_ready() {
     const std::string log = read_whole(dir_ + "/server.log", 1 << 20);
     const std::string address = ready_address(log);
     if (!address.empty()) {
-        if (const std::size_t line = log.find("\n  Kafka "); line != std::string::npos) {
+        const auto in_banner = [&log](const std::string& port) {
+            const std::size_t line = log.find("\n  " + port + ' ');
+            if (line == std::string::npos) return std::string();
             const std::size_t end = log.find('\n', line + 1), begin = log.rfind(' ', end) + 1;
-            kafka_address_ = log.substr(begin, end - begin);
-        }
+            return log.substr(begin, end - begin);
+        };
+        kafka_address_ = in_banner("Kafka");
+        postgres_address_ = in_banner("PostgreSQL");
         address_ = TRY(parse_server(address));
         return true;
     }

@@ -32,6 +32,7 @@ class OwnServer {
         std::string data_dir;          // kept at the end; "" in the fresh folder
         std::string http_listen = "127.0.0.1:0";
         std::string kafka_listen;            // "": off
+        std::string postgres_listen;         // "": off
         std::vector<std::string> arguments;  // of `weir serve`, beside --data and --http
         std::int64_t ready_within_ms = 30'000;
         Clock* clock = nullptr;  // borrowed, not null
@@ -57,6 +58,7 @@ class OwnServer {
     const ServerAddress& address() const { return address_; }
     int pid() const { return pid_; }
     const std::string& kafka_address() const { return kafka_address_; }  // "": the port is off
+    const std::string& postgres_address() const { return postgres_address_; }
     std::string log_tail() const;
     const std::string& folder() const { return dir_; }  // the fresh one
     bool has_ended();                                   // by itself, or killed by somebody; reaps it
@@ -70,7 +72,7 @@ class OwnServer {
     std::string dir_;
     int pid_ = -1;
     ServerAddress address_;
-    std::string kafka_address_;
+    std::string kafka_address_, postgres_address_;
     std::int64_t give_up_us_ = 0;  // of the wait for "ready"
     bool is_stopping_ = false;
 };

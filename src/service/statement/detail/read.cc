@@ -115,7 +115,8 @@ Result<Freshness> wait_for_writes(const Context& context, const Request& request
 Outcome perform(const Run& run, const sql::Select&) {
     if (run.request.pool != nullptr) return {read_rows(run, *run.request.pool, run.request.text, run.sink)};
     query::Pool& pool = run.context.queries;
-    query::QueryLog::Running listed(pool.log(), run.context.clock, asker_of(run.caller), run.request.text,
+    const std::string& logged = run.request.logged_text.empty() ? run.request.text : run.request.logged_text;
+    query::QueryLog::Running listed(pool.log(), run.context.clock, asker_of(run.caller), logged,
                                     run.request.arrived_us);
     ListedSink sink(listed, run.sink);
     // The user's own text, so that positions in errors are positions in it.

@@ -1,0 +1,1 @@
+room(postgres LEVEL 9 SOURCES listener.h USES base os)
