@@ -1,5 +1,6 @@
 #include "cluster/directory.h"
 
+#include "base/encodings.h"
 #include "cluster/founding.h"
 #include "cluster/shard_status.h"
 #include "hellos.h"
@@ -121,6 +122,29 @@ TEST_CASE("a shard's status reads as it was written") {
     CHECK(read.state.cluster.nodes.at(0).applied == 17);
     CHECK(read.state.cluster.nodes.at(0).shard == ShardId(1));
     CHECK(!ShardStatus::decode(status.encode().substr(1)));
+}
+
+TEST_CASE("a directory and a shard's status: golden bytes") {
+    const Directory directory = Directory::of({record_of(2, ShardRecord::Phase::ready, "n2")},
+                                              {{"kind", "name", apply::NameType::object, ShardId(3), 4}});
+    CHECK(to_hex(directory.encode()) ==
+          "4700000001000000020001010000000000000020000000636363636363636363636363636363636363636363636363636363"
+          "6363636363100000006e324031302e302e302e313a3734303001000000040000006b696e64040000006e616d650303000400"
+          "0000000000001b0e1ca4");
+    ShardStatus status{test::random_id('a'), test::random_id('b'), 1, {}, {ShardId(2), "s", "p", 3, 4}, 5,
+                       {6, 7, 8, 9}};
+    const NodeState node{"n",        "a",        "r", "v", 10,  11,  12,  13,         14,   false, "p",
+                         Format::v2, Format::v3, 15,  "c", -16, "w", "k", ShardId(2), true, "q"};
+    status.state.cluster = {"l", {node}, {}, true, "o", Format::v3};
+    status.state.cluster.spare_voters = 17;
+    CHECK(to_hex(status.encode()) ==
+          "2000000061616161616161616161616161616161616161616161616161616161616161612000000062626262626262626262"
+          "6262626262626262626262626262626262626262626201000000000000000400000000000000020001000000730100000070"
+          "010000006c010000006f03000000040000001100000003000000010000006b000000010000006e0100000061010000007201"
+          "00000076010000007001000000630100000077010000006b0c000000000000000d000000000000000e00000000000000f0ff"
+          "ffffffffffff0a000000000000000b000000000000000002000000030000000f000000010100000071050000000000000006"
+          "00000000000000070000000000000008000000000000000900000000000000");
+    CHECK(ShardStatus::decode(status.encode()).value().encode() == status.encode());
 }
 
 }  // namespace weir::cluster

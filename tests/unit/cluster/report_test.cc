@@ -1,5 +1,6 @@
 #include "cluster/report.h"
 
+#include "base/encodings.h"
 #include "support/ok.h"
 
 #include <catch2/catch_test_macros.hpp>
@@ -57,6 +58,20 @@ TEST_CASE("report: one that is cut, or has an unknown phase, is corrupt") {
     }
     bytes[0] = 3;
     CHECK(!Report::decode(bytes));
+}
+
+TEST_CASE("report: golden bytes") {
+    Report report = full_report();
+    report.leads = false;
+    report.reaches = {"n2", "n3"};
+    report.format = Format::v2;
+    report.kafka = "h:9092";
+    CHECK(to_hex(report.encode()) ==
+          "0210000000697473206469736b2069732066756c6c01000e0000003132372e302e302e313a3830383003000000312e320100"
+          "0000000000000900000000000000080000000000000007000000000000000600000000000000050000000000000002000000"
+          "030000000000000004000000000000002d0000000201000100000000000000040000006e3120610100030000000000000004"
+          "0000006e322062020000000000000002000000000000000e00000069742069732073746f7070696e6702000000020000006e"
+          "32020000006e3302000000030000000106000000683a39303932020006000000332e34302e31");
 }
 
 }  // namespace weir::cluster

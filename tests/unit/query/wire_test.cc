@@ -1,5 +1,6 @@
 #include "query/wire.h"
 
+#include "base/encodings.h"
 #include "base/prng.h"
 
 #include <catch2/catch_test_macros.hpp>
@@ -192,4 +193,28 @@ TEST_CASE("any bytes: every reader answers") {
         PartsReader parts;
         (void)parts.next(bytes, 2);
     }
+}
+
+TEST_CASE("frames: golden bytes") {
+    const OwnedValue text{store::ValueType::text, 0, 0, "t"}, real{store::ValueType::real, 0, 0.5, ""};
+    const TableRows table{"a", {{"k", "TEXT"}, {"n", "REAL"}}, {{text, real}}};
+    const QueryRequest request{"q", {{}, text}, 1, 2, 3, 4, {table}, sql::StreamScope::of({"s*"}).value(), "l", true};
+    CHECK(to_hex(query_frame(request)) ==
+          "7b0000000201000000710100000000000000020000000000000003000000000000000400000000000000010000006c010100"
+          "000002000000732a020000000003010000007401000000010000006102000000010000006b0400000054455854010000006e"
+          "040000005245414c0100000003010000007402000000000000e03f");
+    CHECK(query_frame(read_query(query_frame(request).substr(5)).value()) == query_frame(request));
+    CHECK(to_hex(hello_frame({1, 2})) == "110000000101000000000000000200000000000000");
+    CHECK(to_hex(columns_frame({{"k", "TEXT"}})) == "120000000301000000010000006b0400000054455854");
+    CHECK(to_hex(done_frame(LogIndex(1), false, {"w"}, true)) == "0f000000050100000000000000020100000077");
+    Error error{Errc::conflict, "d"};
+    error.position = 1;
+    error.os_errno = 2;
+    CHECK(to_hex(error_frame(error)) == "1300000006030100000000000000020000000100000064");
+    RowPart part;
+    part.column = 1;
+    part.begins = part.is_json = true;
+    part.ends = false;
+    part.value = store::Value::of(std::string_view("v"));
+    CHECK(to_hex(part_frame(part)) == "0c000000070100000005030100000076");
 }

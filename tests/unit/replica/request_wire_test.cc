@@ -1,6 +1,7 @@
 #include "replica/request_wire.h"
 
 #include "admission_bench.h"
+#include "base/encodings.h"
 #include "replica/dry_run.h"
 #include "support/ok.h"
 
@@ -134,6 +135,20 @@ TEST_CASE("request wire: an outcome comes back whole") {
     REQUIRE(!status);
     CHECK(status.error().code == Errc::shutting_down);
     CHECK(status.error().detail == "later");
+}
+
+TEST_CASE("request wire: golden bytes of an outcome") {
+    IngestOutcome outcome = full_outcome();
+    CHECK(to_hex(encode_outcome(outcome)) ==
+          "00000000000100000002000000030000000a04000000050000000b000000000000000c000000000000000100000006000000"
+          "0b030000007768790100000007000000010000000800000000000000010000000100000009000000000000000a0000000100"
+          "0000010d000000000400000074657874010e000000010000000f0000000000000010000000");
+    outcome = {};
+    outcome.status = Error{Errc::conflict, "no"};
+    outcome.errors_truncated = outcome.in_progress = true;
+    CHECK(to_hex(encode_outcome(outcome)) ==
+          "04020000006e6f0000000000000000000000000500000000000000000000000000000000ffffffffffffffff000000000000"
+          "00000000000000000000");
 }
 
 }  // namespace weir::replica::test
