@@ -1,6 +1,7 @@
 #include "query/wire.h"
 
 #include "base/check.h"
+#include "base/message.h"
 
 #include <algorithm>
 #include <bit>
@@ -13,13 +14,60 @@ Error broken(std::string_view what) {
     return {Errc::corrupt, "the query's process sent a broken " + std::string(what)};
 }
 
-// Codes that a worker may report; anything else it says is broken.
-bool is_code(std::uint8_t code) {
-    return code <= static_cast<std::uint8_t>(Errc::shutting_down);
+std::string frame_of(FrameType type, const auto& write_body) {
+    std::string bytes;
+    const std::size_t start = begin_frame(bytes, type);
+    MessageWriter out(bytes);
+    write_body(out);
+    end_frame(bytes, start);
+    return bytes;
 }
 
-enum DoneFlag : std::uint8_t { done_is_truncated = 1, done_met_damage = 2 };
-enum PartFlag : std::uint8_t { part_begins = 1, part_ends = 2, part_is_json = 4 };
+void owned_field(MessageWriter& out, const OwnedValue& value) {
+    put_value(out, {value.type, value.integer, value.real, value.text});
+}
+
+void owned_field(MessageReader& in, OwnedValue& owned) {
+    bool is_known = true;
+    const store::Value value = get_value(in, is_known);
+    in.require(is_known);
+    owned = {value.type, value.integer, value.real, std::string(value.text)};
+}
+
+void row_fields(MessageWriter& out, const std::vector<OwnedValue>& row, std::size_t columns) {
+    CHECK(row.size() == columns);
+    for (const OwnedValue& value : row)
+        owned_field(out, value);
+}
+
+void row_fields(MessageReader& in, std::vector<OwnedValue>& row, std::size_t columns) {
+    in.require(columns > 0);  // rows of nothing would take no bytes
+    while (row.size() < columns && in.ok())
+        owned_field(in, row.emplace_back());
+}
+
+std::vector<std::string> patterns_of_scope(const sql::StreamScope& scope) {
+    return {scope.patterns().begin(), scope.patterns().end()};
+}
+
+Result<sql::StreamScope> scope_of_patterns(std::vector<std::string> patterns) {
+    return patterns.empty() ? sql::StreamScope() : sql::StreamScope::of(std::move(patterns));
+}
+
+void query_fields(auto& wire, auto& query) {
+    wire(query.sql, query.timeout_ms, query.rows_max, query.now_ms, query.append_ms, query.leader, query.is_admin);
+    wire.coded(query.scope, patterns_of_scope, scope_of_patterns);
+    wire.list(query.parameters, [&](auto& value) { owned_field(wire, value); });
+    wire.list(query.tables, [&](auto& table) {
+        wire(table.name);
+        wire.list(table.columns, [&](auto& column) { wire(column.first, column.second); });
+        wire.list(table.rows, [&](auto& row) { row_fields(wire, row, table.columns.size()); });
+    });
+}
+
+void result_columns_fields(auto& wire, auto& columns) {
+    wire.list(columns, [&](auto& column) { wire(column.name, column.type); });
+}
 
 }  // namespace
 
@@ -101,184 +149,79 @@ store::Value get_value(WireReader& reader, bool& ok) {
 }
 
 std::string hello_frame(const Hello& hello) {
-    std::string out;
-    const std::size_t start = begin_frame(out, FrameType::hello);
-    WireWriter writer(out);
-    writer.u64(hello.memory_bytes);
-    writer.u64(hello.fingerprint_seed);
-    end_frame(out, start);
-    return out;
+    return frame_of(FrameType::hello, [&](MessageWriter& out) { out(hello.memory_bytes, hello.fingerprint_seed); });
 }
 
 Result<Hello> read_hello(std::string_view body) {
-    WireReader reader(body);
+    MessageReader in(body);
     Hello hello;
-    hello.memory_bytes = reader.u64();
-    hello.fingerprint_seed = reader.u64();
-    if (!reader.ok() || !reader.at_end()) return broken("hello");
+    in(hello.memory_bytes, hello.fingerprint_seed);
+    if (!in.is_whole()) return broken("hello");
     return hello;
 }
 
 std::string query_frame(const QueryRequest& request) {
-    std::string out;
-    const std::size_t start = begin_frame(out, FrameType::query);
-    WireWriter writer(out);
-    writer.bytes(request.sql);
-    writer.i64(request.timeout_ms);
-    writer.i64(request.rows_max);
-    writer.i64(request.now_ms);
-    writer.i64(request.append_ms);
-    writer.bytes(request.leader);
-    writer.u8(request.is_admin ? 1 : 0);
-    writer.u32(static_cast<std::uint32_t>(request.scope.patterns().size()));
-    for (const std::string& pattern : request.scope.patterns())
-        writer.bytes(pattern);
-    writer.u32(static_cast<std::uint32_t>(request.parameters.size()));
-    const auto put_owned = [&](const OwnedValue& value) {
-        put_value(writer, {value.type, value.integer, value.real, value.text});
-    };
-    std::ranges::for_each(request.parameters, put_owned);
-    writer.u32(static_cast<std::uint32_t>(request.tables.size()));
-    for (const TableRows& table : request.tables) {
-        writer.bytes(table.name);
-        writer.u32(static_cast<std::uint32_t>(table.columns.size()));
-        for (const auto& [name, type] : table.columns) {
-            writer.bytes(name);
-            writer.bytes(type);
-        }
-        writer.u32(static_cast<std::uint32_t>(table.rows.size()));
-        for (const auto& row : table.rows) {
-            CHECK(row.size() == table.columns.size());
-            std::ranges::for_each(row, put_owned);
-        }
-    }
-    end_frame(out, start);
-    return out;
+    return frame_of(FrameType::query, [&](MessageWriter& out) { query_fields(out, request); });
 }
 
 Result<QueryRequest> read_query(std::string_view body) {
-    WireReader reader(body);
+    MessageReader in(body);
     QueryRequest request;
-    request.sql = reader.bytes();
-    request.timeout_ms = reader.i64();
-    request.rows_max = reader.i64();
-    request.now_ms = reader.i64();
-    request.append_ms = reader.i64();
-    request.leader = reader.bytes();
-    request.is_admin = reader.u8() != 0;
-    std::vector<std::string> patterns;
-    for (std::uint32_t left = reader.u32(); left > 0 && reader.ok(); --left)
-        patterns.emplace_back(reader.bytes());
-    if (!patterns.empty()) {
-        auto scope = sql::StreamScope::of(std::move(patterns));
-        if (!scope) return broken("query");
-        request.scope = std::move(scope).value();
-    }
-    const std::uint32_t count = reader.u32();
-    if (count > reader.left()) return broken("query");  // a value takes a byte at least
-    bool ok = true;
-    const auto get_owned = [&] {
-        const store::Value value = get_value(reader, ok);
-        return OwnedValue{value.type, value.integer, value.real, std::string(value.text)};
-    };
-    for (std::uint32_t i = 0; i < count && ok && reader.ok(); ++i)
-        request.parameters.push_back(get_owned());
-    for (std::uint32_t tables = reader.u32(); tables > 0 && ok && reader.ok(); --tables) {
-        TableRows& table = request.tables.emplace_back();
-        table.name = reader.bytes();
-        for (std::uint32_t columns = reader.u32(); columns > 0 && reader.ok(); --columns) {
-            std::string name(reader.bytes());
-            table.columns.emplace_back(std::move(name), reader.bytes());
-        }
-        if (table.columns.empty()) return broken("query");  // rows of nothing would take no bytes
-        for (std::uint32_t rows = reader.u32(); rows > 0 && ok && reader.ok(); --rows) {
-            auto& row = table.rows.emplace_back();
-            for (std::size_t i = 0; i < table.columns.size() && ok && reader.ok(); ++i)
-                row.push_back(get_owned());
-        }
-    }
-    if (!ok || !reader.ok() || !reader.at_end()) return broken("query");
+    query_fields(in, request);
+    for (const TableRows& table : request.tables)
+        in.require(!table.columns.empty());
+    if (!in.is_whole()) return broken("query");
     return request;
 }
 
 std::string columns_frame(const std::vector<QueryColumn>& columns) {
-    std::string out;
-    const std::size_t start = begin_frame(out, FrameType::columns);
-    WireWriter writer(out);
-    writer.u32(static_cast<std::uint32_t>(columns.size()));
-    for (const QueryColumn& column : columns) {
-        writer.bytes(column.name);
-        writer.bytes(column.type);
-    }
-    end_frame(out, start);
-    return out;
+    return frame_of(FrameType::columns, [&](MessageWriter& out) { result_columns_fields(out, columns); });
 }
 
 Result<std::vector<QueryColumn>> read_columns(std::string_view body) {
-    WireReader reader(body);
-    const std::uint32_t count = reader.u32();
-    if (count == 0 || count > result_columns_max) return broken("list of columns");
+    MessageReader in(body);
+    const std::uint32_t count = WireReader(body).u32();
+    in.require(count > 0 && count <= result_columns_max);
     std::vector<QueryColumn> columns;
-    for (std::uint32_t i = 0; i < count && reader.ok(); ++i) {
-        QueryColumn column;
-        column.name = reader.bytes();
-        column.type = reader.bytes();
-        columns.push_back(std::move(column));
-    }
-    if (!reader.ok() || !reader.at_end()) return broken("list of columns");
+    result_columns_fields(in, columns);
+    if (!in.is_whole()) return broken("list of columns");
     return columns;
 }
 
 std::string done_frame(LogIndex applied, bool truncated, const std::vector<std::string>& warnings,
                        bool met_damaged_column_file) {
-    std::string out;
-    const std::size_t start = begin_frame(out, FrameType::done);
-    WireWriter writer(out);
-    writer.u64(applied.value);
-    writer.u8(static_cast<std::uint8_t>((truncated ? done_is_truncated : 0) |
-                                        (met_damaged_column_file ? done_met_damage : 0)));
-    for (const std::string& warning : warnings)
-        writer.bytes(warning);
-    end_frame(out, start);
-    return out;
+    return frame_of(FrameType::done, [&](MessageWriter& out) {
+        out(applied);
+        out.flags(truncated, met_damaged_column_file);
+        for (const std::string& warning : warnings)
+            out(warning);
+    });
 }
 
 Result<Done> read_done(std::string_view body) {
-    WireReader reader(body);
+    MessageReader in(body);
     Done done;
-    done.applied = LogIndex(reader.u64());
-    const std::uint8_t flags = reader.u8();
-    done.truncated = (flags & done_is_truncated) != 0;
-    done.met_damaged_column_file = (flags & done_met_damage) != 0;
+    in(done.applied);
+    in.flags(done.truncated, done.met_damaged_column_file);
     constexpr std::size_t count_max = 32, bytes_max = 512;
-    while (reader.ok() && !reader.at_end() && done.warnings.size() < count_max)
-        done.warnings.emplace_back(reader.bytes().substr(0, bytes_max));
-    if (!reader.ok() || !reader.at_end()) return broken("end of a result");
+    while (in.goes_on() && done.warnings.size() < count_max)
+        done.warnings.emplace_back(in.bytes().substr(0, bytes_max));
+    if (!in.is_whole()) return broken("end of a result");
     return done;
 }
 
 std::string error_frame(const Error& error) {
     constexpr std::size_t detail_bytes_max = 4096;
-    std::string out;
-    const std::size_t start = begin_frame(out, FrameType::error);
-    WireWriter writer(out);
-    writer.u8(static_cast<std::uint8_t>(error.code));
-    writer.i64(error.position);
-    writer.i32(error.os_errno);
-    writer.bytes(std::string_view(error.detail).substr(0, detail_bytes_max));
-    end_frame(out, start);
-    return out;
+    return frame_of(FrameType::error, [&](MessageWriter& out) {
+        out(error.code, error.position, error.os_errno, error.detail.substr(0, detail_bytes_max));
+    });
 }
 
 Error decode_error(std::string_view body) {
-    WireReader reader(body);
+    MessageReader in(body);
     Error error;
-    const std::uint8_t code = reader.u8();
-    error.position = reader.i64();
-    error.os_errno = reader.i32();
-    error.detail = reader.bytes();
-    if (!reader.ok() || !reader.at_end() || !is_code(code)) return broken("error");
-    error.code = static_cast<Errc>(code);
+    in(error.code, error.position, error.os_errno, error.detail);
+    if (!in.is_whole() || error.code > Errc::shutting_down) return broken("error");
     if (error.position < -1) error.position = -1;
     return error;
 }
@@ -309,30 +252,21 @@ std::string_view part_of(const store::Value& value) {
 }
 
 std::string part_frame(const RowPart& part) {
-    std::string out;
-    const std::size_t start = begin_frame(out, FrameType::part);
-    WireWriter writer(out);
-    writer.u32(static_cast<std::uint32_t>(part.column));
-    const int flags = (part.begins ? part_begins : 0) | (part.ends ? part_ends : 0) | (part.is_json ? part_is_json : 0);
-    writer.u8(static_cast<std::uint8_t>(flags));
-    put_value(writer, part.value);
-    end_frame(out, start);
-    return out;
+    return frame_of(FrameType::part, [&](MessageWriter& out) {
+        out.u32(static_cast<std::uint32_t>(part.column));
+        out.flags(part.begins, part.ends, part.is_json);
+        put_value(out, part.value);
+    });
 }
 
 Result<RowPart> PartsReader::next(std::string_view body, std::size_t columns) {
-    WireReader reader(body);
+    MessageReader in(body);
     RowPart part;
-    part.column = reader.u32();
-    const std::uint8_t flags = reader.u8();
-    part.begins = (flags & part_begins) != 0;
-    part.ends = (flags & part_ends) != 0;
-    part.is_json = (flags & part_is_json) != 0;
-    bool ok = true;
-    part.value = get_value(reader, ok);
+    part.column = in.u32();
+    bool ok = in.flags(part.begins, part.ends, part.is_json) == 0;
+    part.value = get_value(in, ok);
     const bool is_long = part.value.type == store::ValueType::text || part.value.type == store::ValueType::blob;
-    ok = ok && reader.ok() && reader.at_end() && flags <= (part_begins | part_ends | part_is_json) &&
-         part.column == column_ && column_ < columns && part.begins != is_amid_value_ &&
+    ok = ok && in.is_whole() && part.column == column_ && column_ < columns && part.begins != is_amid_value_ &&
          (is_long || (part.begins && part.ends));
     if (ok && is_amid_value_) ok = part.value.type == last_.value.type && part.is_json == last_.is_json;
     if (!ok) return broken("part of a row");

@@ -1,8 +1,8 @@
 #include "cluster/directory.h"
 
 #include "base/crc32c.h"
+#include "base/message.h"
 #include "base/number_text.h"
-#include "base/wire.h"
 #include "cluster/hello.h"
 
 #include <algorithm>
@@ -41,6 +41,19 @@ ShardId emptiest_shard(const Directory& directory, std::string_view name, const 
     return best.empty() ? ShardId() : best[crc32c(0, name) % best.size()];
 }
 
+void shard_records_fields(auto& wire, auto& shards) {
+    wire.list(shards, [&](auto& shard) {
+        wire(shard.id, shard.phase, shard.revision, shard.cluster_id);
+        wire.coded(shard.nodes, &Members::text,
+                   [](std::string_view list) { return Result<Members>(nodes_or_none(list)); });
+    });
+}
+
+void directory_fields(auto& wire, auto& shards, auto& claims) {
+    wire.coded(shards, encode_shards, decode_shards);
+    wire.list(claims, [&](auto& claim) { wire(claim.kind, claim.name, claim.type, claim.shard, claim.epoch); });
+}
+
 }  // namespace
 
 log::ObjectPut ShardRecord::next_revision() const {
@@ -66,28 +79,17 @@ ShardRecords shards_in(const apply::ObjectMap& objects) {
 
 std::string encode_shards(const ShardRecords& shards) {
     std::string bytes;
-    WireWriter out(bytes);
-    out.u32(static_cast<std::uint32_t>(shards.size()));
-    for (const ShardRecord& shard : shards) {
-        out.u16(shard.id.value);
-        out.u8(static_cast<std::uint8_t>(shard.phase));
-        out.u64(shard.revision);
-        out.bytes(shard.cluster_id);
-        out.bytes(shard.nodes.text());
-    }
+    MessageWriter out(bytes);
+    shard_records_fields(out, shards);
     return bytes;
 }
 
 Result<ShardRecords> decode_shards(std::string_view bytes) {
-    WireReader in(bytes);
+    MessageReader in(bytes);
     ShardRecords shards;
-    for (std::uint32_t left = in.u32(); left > 0 && in.ok(); left--) {
-        shards.push_back({ShardId(in.u16()), static_cast<ShardPhase>(in.u8()), in.u64(), std::string(in.bytes()),
-                          nodes_or_none(in.bytes())});
-        const ShardRecord& last = shards.back();
-        if (last.phase > ShardPhase::removed || (last.id != ShardId() && !is_random_id(last.cluster_id)))
-            return damaged_directory();
-    }
+    shard_records_fields(in, shards);
+    for (const ShardRecord& shard : shards)
+        in.require(shard.phase <= ShardPhase::removed && (shard.id == ShardId() || is_random_id(shard.cluster_id)));
     if (!in.ok()) return damaged_directory();
     return shards;
 }
@@ -165,17 +167,9 @@ Result<ShardId> Directory::place(std::string_view name, const Wish& wish, bool s
 
 std::string Directory::encode() const {
     std::string bytes;
-    WireWriter out(bytes);
-    out.bytes(encode_shards(shards));
+    MessageWriter out(bytes);
     const std::vector<apply::Claim> all = claims();
-    out.u32(static_cast<std::uint32_t>(all.size()));
-    for (const apply::Claim& claim : all) {
-        out.bytes(claim.kind);
-        out.bytes(claim.name);
-        out.u8(static_cast<std::uint8_t>(claim.type));
-        out.u16(claim.shard.value);
-        out.u64(claim.epoch);
-    }
+    directory_fields(out, shards, all);
     out.u32(crc32c(0, bytes));
     return bytes;
 }
@@ -184,14 +178,12 @@ Result<Directory> Directory::decode(std::string_view bytes) {
     if (bytes.size() < sizeof(le32)) return damaged_directory();
     const std::string_view covered = bytes.substr(0, bytes.size() - sizeof(le32));
     if (WireReader(bytes.substr(covered.size())).u32() != crc32c(0, covered)) return damaged_directory();
-    WireReader in(covered);
-    ShardRecords records = TRY(decode_shards(in.bytes()));
+    MessageReader in(covered);
+    ShardRecords records;
     std::vector<apply::Claim> all;
-    for (std::uint32_t left = in.u32(); left > 0 && in.ok(); left--) {
-        all.push_back({std::string(in.bytes()), std::string(in.bytes()), static_cast<apply::NameType>(in.u8()),
-                       ShardId(in.u16()), in.u64()});
-        if (all.back().type > apply::NameType::object) return damaged_directory();
-    }
+    directory_fields(in, records, all);
+    for (const apply::Claim& claim : all)
+        in.require(claim.type <= apply::NameType::object);
     if (!in.ok()) return damaged_directory();
     return of(std::move(records), std::move(all));
 }

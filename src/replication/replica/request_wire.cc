@@ -1,6 +1,6 @@
 #include "replica/request_wire.h"
 
-#include "base/wire.h"
+#include "base/message.h"
 #include "record/json.h"
 
 #include <algorithm>
@@ -33,14 +33,20 @@ record::Slice read_slice(WireReader& in, std::size_t bytes, bool& is_sound) {
     return slice;
 }
 
-void write_duplicate(WireWriter& out, const DuplicateOf& duplicate) {
-    out.u32(duplicate.index);
-    out.i32(duplicate.partition);
-    out.i64(duplicate.offset);
-}
-
-DuplicateOf read_duplicate(WireReader& in) {
-    return {in.u32(), in.i32(), in.i64()};
+// What follows its status.
+void outcome_fields(auto& wire, auto& outcome) {
+    const auto duplicate_fields = [&](auto& of) { wire(of.index, of.partition, of.offset); };
+    wire(outcome.accepted, outcome.duplicates, outcome.rejected);
+    wire.flags(outcome.errors_truncated, outcome.duplicate_of_truncated, outcome.in_progress, outcome.dry_run);
+    wire(outcome.unreadable_times, outcome.future_times, outcome.applied_index, outcome.answered_at);
+    wire.list(outcome.errors, [&](auto& error) { wire(error.index, error.reason, error.message); });
+    wire.list(outcome.duplicate_of, duplicate_fields);
+    wire.list(outcome.partitions, [&](auto& range) { wire(range.partition, range.base_offset, range.count); });
+    wire.list(outcome.verdicts, [&](auto& verdict) {
+        wire(verdict.kind, verdict.index, verdict.reason, verdict.message, verdict.of_log);
+        duplicate_fields(verdict.of);
+        wire(verdict.of_index);
+    });
 }
 
 constexpr std::size_t event_bytes = 48;
@@ -167,87 +173,23 @@ Result<IngestRequest> decode_request(std::string_view bytes, const StreamNamed& 
 
 std::string encode_outcome(const IngestOutcome& outcome) {
     std::string bytes;
-    WireWriter out(bytes);
+    MessageWriter out(bytes);
     out.u8(outcome.status ? std::uint8_t{0}
                           : static_cast<std::uint8_t>(static_cast<int>(outcome.status.error().code) + 1));
     out.bytes(outcome.status ? std::string_view() : std::string_view(outcome.status.error().detail));
-    out.u32(outcome.accepted);
-    out.u32(outcome.duplicates);
-    out.u32(outcome.rejected);
-    out.u8(static_cast<std::uint8_t>((outcome.errors_truncated ? 1 : 0) | (outcome.duplicate_of_truncated ? 2 : 0) |
-                                     (outcome.in_progress ? 4 : 0) | (outcome.dry_run ? 8 : 0)));
-    out.u32(outcome.unreadable_times);
-    out.u32(outcome.future_times);
-    out.u64(outcome.applied_index.value);
-    out.i64(outcome.answered_at);
-    out.u32(static_cast<std::uint32_t>(outcome.errors.size()));
-    for (const IngestError& error : outcome.errors) {
-        out.u32(error.index);
-        out.u8(static_cast<std::uint8_t>(error.reason));
-        out.bytes(error.message);
-    }
-    out.u32(static_cast<std::uint32_t>(outcome.duplicate_of.size()));
-    for (const DuplicateOf& duplicate : outcome.duplicate_of)
-        write_duplicate(out, duplicate);
-    out.u32(static_cast<std::uint32_t>(outcome.partitions.size()));
-    for (const PartitionRange& range : outcome.partitions) {
-        out.i32(range.partition);
-        out.i64(range.base_offset);
-        out.u32(range.count);
-    }
-    out.u32(static_cast<std::uint32_t>(outcome.verdicts.size()));
-    for (const Verdict& verdict : outcome.verdicts) {
-        out.u8(static_cast<std::uint8_t>(verdict.kind));
-        out.u32(verdict.index);
-        out.u8(static_cast<std::uint8_t>(verdict.reason));
-        out.bytes(verdict.message);
-        out.u8(verdict.of_log ? 1 : 0);
-        write_duplicate(out, verdict.of);
-        out.u32(verdict.of_index);
-    }
+    outcome_fields(out, outcome);
     return bytes;
 }
 
 Result<IngestOutcome> decode_outcome(std::string_view bytes, ShardId shard) {
-    WireReader in(bytes);
+    MessageReader in(bytes);
     IngestOutcome outcome;
     outcome.shard = shard;
     const int code = in.u8();
     std::string detail(in.bytes());
     if (code > static_cast<int>(Errc::shutting_down) + 1) return Error{Errc::corrupt, "an outcome of unknown kind"};
     if (code > 0) outcome.status = Error{static_cast<Errc>(code - 1), std::move(detail)};
-    outcome.accepted = in.u32();
-    outcome.duplicates = in.u32();
-    outcome.rejected = in.u32();
-    const std::uint8_t flags = in.u8();
-    outcome.errors_truncated = (flags & 1) != 0;
-    outcome.duplicate_of_truncated = (flags & 2) != 0;
-    outcome.in_progress = (flags & 4) != 0;
-    outcome.dry_run = (flags & 8) != 0;
-    outcome.unreadable_times = in.u32();
-    outcome.future_times = in.u32();
-    outcome.applied_index = LogIndex(in.u64());
-    outcome.answered_at = in.i64();
-    for (std::uint32_t left = in.u32(); left > 0 && in.ok(); left--) {
-        IngestError error;
-        error.index = in.u32();
-        error.reason = static_cast<record::Reject>(in.u8());
-        error.message = in.bytes();
-        outcome.errors.push_back(std::move(error));
-    }
-    for (std::uint32_t left = in.u32(); left > 0 && in.ok(); left--)
-        outcome.duplicate_of.push_back(read_duplicate(in));
-    for (std::uint32_t left = in.u32(); left > 0 && in.ok(); left--) {
-        PartitionRange range;
-        range.partition = in.i32();
-        range.base_offset = in.i64();
-        range.count = in.u32();
-        outcome.partitions.push_back(range);
-    }
-    for (std::uint32_t left = in.u32(); left > 0 && in.ok(); left--) {
-        outcome.verdicts.push_back({static_cast<Verdict::Kind>(in.u8()), in.u32(), static_cast<record::Reject>(in.u8()),
-                                    std::string(in.bytes()), in.u8() != 0, read_duplicate(in), in.u32()});
-    }
+    outcome_fields(in, outcome);
     if (!in.ok() || !in.at_end()) return Error{Errc::corrupt, "an outcome from another node cannot be read"};
     return outcome;
 }

@@ -1,6 +1,6 @@
 #include "intake/detail/passed_events.h"
 
-#include "base/wire.h"
+#include "base/message.h"
 #include "replica/request_wire.h"
 
 #include <algorithm>
@@ -9,29 +9,26 @@
 #include <vector>
 
 namespace weir::intake {
+namespace {
 
 constexpr std::uint8_t translated_with_owner = 2;
 
+// What comes before the body.
+void passed_fields(auto& wire, auto& work, auto& translation, std::uint64_t& lines_bytes, auto& unreadable) {
+    wire(work.is_placed, work.plan.stream, work.plan.content_type, work.plan.has_documents, translation, lines_bytes);
+    wire.list(unreadable, [&](auto& one) { wire(one.index, one.reason, one.message, one.raw.offset, one.raw.size); });
+}
+
+}  // namespace
+
 std::string encode_events(const Work& work) {
     std::string bytes;
-    WireWriter out(bytes);
-    out.u8(work.is_placed ? 1 : 0);
-    out.bytes(work.plan.stream);
-    out.bytes(work.plan.content_type);
-    out.u8(work.plan.has_documents ? 1 : 0);
+    MessageWriter out(bytes);
     const bool has_owner = work.translated && !work.plan.owner.empty();
-    out.u8(has_owner ? translated_with_owner : work.translated ? 1 : 0);
-    out.u64(work.json().size());
+    const auto translation = static_cast<std::uint8_t>(has_owner ? translated_with_owner : work.translated ? 1 : 0);
+    std::uint64_t lines_bytes = work.json().size();
     const std::vector<record::Rejection> none;
-    const std::vector<record::Rejection>& unreadable = work.translated ? work.translated->unreadable : none;
-    out.u32(static_cast<std::uint32_t>(unreadable.size()));
-    for (const record::Rejection& one : unreadable) {
-        out.u32(one.index);
-        out.u8(static_cast<std::uint8_t>(one.reason));
-        out.bytes(one.message);
-        out.u32(one.raw.offset);
-        out.u32(one.raw.size);
-    }
+    passed_fields(out, work, translation, lines_bytes, work.translated ? work.translated->unreadable : none);
     out.raw(work.body);
     if (has_owner) {
         out.raw(work.plan.owner);
@@ -41,19 +38,12 @@ std::string encode_events(const Work& work) {
 }
 
 Status decode_events(std::string_view bytes, Work& work) {
-    WireReader in(bytes);
-    work.is_placed = in.u8() != 0;
+    MessageReader in(bytes);
     work.plan.may_pass = true;
     work.plan.shape = record::BodyShape::ndjson;
-    work.plan.stream = in.bytes();
-    work.plan.content_type = in.bytes();
-    work.plan.has_documents = in.u8() != 0;
-    const std::uint8_t translation = in.u8();
+    std::uint8_t translation = 0;
     record::Translated translated;
-    translated.lines_bytes = in.u64();
-    for (std::uint32_t left = in.u32(); left > 0 && in.ok(); --left)
-        translated.unreadable.push_back(
-            {in.u32(), static_cast<record::Reject>(in.u8()), -1, std::string(in.bytes()), {in.u32(), in.u32()}});
+    passed_fields(in, work, translation, translated.lines_bytes, translated.unreadable);
     std::string_view body = in.take(in.left());
     if (translation == translated_with_owner && !body.empty()) {
         const std::size_t size = std::min<std::size_t>(static_cast<unsigned char>(body.back()), body.size() - 1);
@@ -72,18 +62,15 @@ Status decode_events(std::string_view bytes, Work& work) {
 
 std::string encode_receipt(const Receipt& receipt) {
     std::string bytes;
-    WireWriter out(bytes);
-    out.u32(static_cast<std::uint32_t>(receipt.rejected.size()));
-    for (const std::uint32_t index : receipt.rejected)
-        out.u32(index);
+    MessageWriter out(bytes);
+    out(receipt.rejected);
     out.raw(replica::encode_outcome(receipt.outcome));
     return bytes;
 }
 
 Status decode_receipt(std::string_view bytes, ShardId shard, Work& work) {
-    WireReader in(bytes);
-    for (std::uint32_t left = in.u32(); left > 0 && in.ok(); --left)
-        work.rejected.push_back(in.u32());
+    MessageReader in(bytes);
+    in(work.rejected);
     work.outcome = TRY(replica::decode_outcome(in.take(in.left()), shard));
     return {};
 }
