@@ -221,7 +221,7 @@ enable_testing()
 foreach(dir IN ITEMS
     platform/base platform/obs platform/os platform/tls platform/net
     storage/record storage/syntax storage/types storage/schemas storage/parquet storage/log storage/dedup storage/store
-    engine/sql engine/stream engine/apply engine/query
+    engine/sql engine/pgsql engine/stream engine/apply engine/query
     replication/consensus replication/replica replication/shard replication/cluster
     service/dialect service/auth service/connection service/catalog service/feed service/intake service/statement service/target service/connect service/alert
     protocol/page protocol/http protocol/tcp protocol/kafka protocol/postgres

@@ -337,6 +337,7 @@ Status CatalogReader::add_system_table(const std::string& name) {
     const StoredTable* system = find_stored_table(name);
     if (system->access == StoredTable::Access::admin && !is_admin_)
         return Error{Errc::forbidden, name + " needs an admin's key that is not limited to some streams"};
+    if (name == "sys.columns") return add_rows(name, system->columns, TRY(column_rows()));
     if (system->read != nullptr)
         return add_rows(name, system->columns, TRY(system->read({reader_, disk_, shard_dir_, scope_, now_ms_})));
     std::string select = system->select;

@@ -129,6 +129,7 @@ class CatalogReader {
     Status add_view(const Table& table);
     Status add_system_table(const std::string& name);
     Result<std::vector<std::vector<OwnedValue>>> plain_views_in_scope(const std::string& select);
+    Result<OwnedRows> column_rows();  // of sys.columns, in column_list.cc
     Status add_view_source(const Table& view, const std::string& sorted_by);
     Result<std::vector<std::string>> index_of_view(const std::string& table);  // its columns; empty: there is none
     // `shown`: what EXPLAIN calls it.

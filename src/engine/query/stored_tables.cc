@@ -126,6 +126,10 @@ std::vector<StoredTable> make_stored_tables() {
          typed_columns("subject TEXT, version INTEGER, id INTEGER, type TEXT, deleted BOOLEAN, created_at TIMESTAMP, "
                        "schema TEXT"),
          "", [](const Source& from) { return read_schema_rows(from.reader, from.scope); }},
+        {"sys.columns", RowsFrom::every_shard, Access::by_reader,
+         typed_columns(
+             "table TEXT, column TEXT, position INTEGER, type TEXT, not_null BOOLEAN, kind TEXT, oid INTEGER"),
+         ""},  // CatalogReader::column_rows()
         {"sys.functions", RowsFrom::this_node, Access::by_reader,
          typed_columns("name TEXT, call TEXT, kind TEXT, returns TEXT, in_flows BOOLEAN, help TEXT"), "",
          function_list_rows},

@@ -103,6 +103,27 @@ constexpr Infix infixes[] = {
 };
 constexpr Infix not_null = {"null", Binding::equality, Op::none, Kind::is_null};
 
+// PostgreSQL has these levels between NOT and COLLATE. Only their order counts.
+constexpr Binding pg_test = Binding::equality, pg_comparison = Binding::order, pg_pattern = Binding::bits,
+                  pg_other = Binding::sum, pg_sum = Binding::product, pg_product = Binding::power,
+                  pg_power = Binding::concat;
+constexpr Infix postgres_infixes[] = {{"#>", pg_other, Op::path}, {"#>>", pg_other, Op::path_value}};
+
+Binding binding_in_postgres(const Infix& infix) {
+    if (infix.op == Op::is || infix.kind == Kind::is_null) return pg_test;
+    if (infix.op == Op::equal || infix.op == Op::not_equal || infix.binding == Binding::order) return pg_comparison;
+    if (infix.binding == Binding::equality)
+        return infix.text.find('~') == std::string_view::npos ? pg_pattern : pg_other;
+    if (infix.binding == Binding::bits || infix.binding == Binding::concat) return pg_other;
+    if (infix.op == Op::add || infix.op == Op::subtract) return pg_sum;
+    if (infix.binding == Binding::product) return pg_product;
+    return infix.op == Op::power ? pg_power : infix.binding;
+}
+
+// What may follow a query in parentheses, within a larger query.
+constexpr auto query_tail_words =
+    std::to_array<std::string_view>({"except", "fetch", "for", "intersect", "limit", "offset", "order", "union"});
+
 // Quoted tokens have their quotes in their text, so they equal no keyword or operator.
 bool reads(const Token& token, std::string_view text) {
     return token.text.size() == text.size() && same_word(token.text, text);
@@ -137,7 +158,10 @@ bool compares(Op op) {
 class Parser {
   public:
     Parser(Tree& tree, Grammar grammar, std::size_t first)
-        : tree_(tree), has_additions_(grammar == Grammar::weir), at_(first) {}
+        : tree_(tree),
+          has_additions_(grammar != Grammar::sqlite),
+          is_postgres_(grammar == Grammar::postgres),
+          at_(first) {}
 
     Result<const Query*> whole_query() {
         const Query* whole = query();
@@ -212,7 +236,7 @@ class Parser {
         return {};
     }
     std::string name() {
-        if (!can_be_name(peek())) expected("a name");
+        if (!can_be_name(peek()) && !(is_postgres_ && peek().kind == TokenKind::word)) expected("a name");
         return token_value(next());
     }
     std::vector<std::string> names() {
@@ -225,7 +249,22 @@ class Parser {
         return out;
     }
     bool touches() const { return peek().position == tree_.tokens[at_ - 1].end(); }
-    bool sees_query() const { return sees("(") && (sees("SELECT", 1) || sees("WITH", 1) || sees("VALUES", 1)); }
+    bool sees_query() const {
+        std::size_t open = 0;
+        while (sees("(", open) && (open == 0 || is_postgres_) && open <= nesting_max)
+            ++open;
+        if (open == 0 || !(sees("SELECT", open) || sees("WITH", open) || sees("VALUES", open) ||
+                           (is_postgres_ && sees("TABLE", open))))
+            return false;
+        // ((SELECT 1) UNION SELECT 2) is a query, and ((SELECT 1) + 2) is not.
+        for (std::size_t ahead = open, depth = open; open > 1 && peek(ahead).kind != TokenKind::end; ++ahead) {
+            if (peek(ahead).is("(")) ++depth;
+            if (!peek(ahead).is(")") || --depth >= open) continue;
+            if (!sees(")", ahead + 1) && !peek(ahead + 1).is_one_of(query_tail_words)) return false;
+            open = depth;
+        }
+        return true;
+    }
     bool begins_operand(std::size_t ahead) const {
         const Token& token = peek(ahead);
         if (token.kind == TokenKind::op) return token.is("(") || token.is("-") || token.is("+") || token.is("~");
@@ -238,7 +277,8 @@ class Parser {
     // Stored flows name columns such as `to`, `index` and `order` without quotes, and quote them before SQLite sees
     // them.
     bool sees_keyword_as_column() const {
-        if (peek().kind != TokenKind::word || peek().is_one_of(operator_words) || sees("(", 1)) return false;
+        if (is_postgres_ || peek().kind != TokenKind::word || peek().is_one_of(operator_words) || sees("(", 1))
+            return false;
         return !peek().is_one_of(clause_words) || peek(1).kind == TokenKind::op || peek(1).kind == TokenKind::end ||
                peek(1).is_one_of(operator_words) || sees("LIKE", 1) || sees("END", 1);
     }
@@ -279,7 +319,9 @@ class Parser {
         } while (compound != Compound::none);
         if (take_with_by("ORDER")) out.order_by = sorts();
         out.order_end = at_;
-        if (take("LIMIT")) {
+        if (is_postgres_) {
+            limits(out);
+        } else if (take("LIMIT")) {
             out.limit = expression();
             if (take("OFFSET"))
                 out.offset = expression();
@@ -290,6 +332,29 @@ class Parser {
         out.height = highest_ + 1;
         highest_ = std::max(outside, out.height);
         return &tree_.queries.emplace_back(std::move(out));
+    }
+
+    // PostgreSQL's LIMIT, OFFSET and FETCH, in any order.
+    void limits(Query& out) {
+        while (true) {
+            if (out.limit == nullptr && take("LIMIT")) {
+                out.limit = sees("ALL") ? leaf(Kind::null) : expression();
+            } else if (out.offset == nullptr && take("OFFSET")) {
+                out.offset = expression();
+                if (!take("ROW")) take("ROWS");
+            } else if (out.limit == nullptr && take("FETCH")) {
+                one_of({"FIRST", "NEXT"}, "FIRST or NEXT");
+                Expr one = begun(Kind::number);
+                one.text = "1";
+                out.limit = sees("ROW") || sees("ROWS") ? add(one) : expression();
+                one_of({"ROW", "ROWS"}, "ROWS");
+                if (sees("WITH")) fail(at_, "WITH TIES is not supported: filter by rank()");
+                expect("ONLY");
+            } else {
+                if (sees("FOR") || sees("INTO")) fail(at_, "this clause is not supported: a query only reads");
+                return;
+            }
+        }
     }
 
     const Query* query_in_parentheses() {
@@ -322,6 +387,9 @@ class Parser {
             do
                 out.rows.push_back(list_in_parentheses());
             while (take(","));
+        } else if (is_postgres_ && (sees_query() || take("TABLE"))) {  // both are SELECT * FROM it
+            out.items.push_back({.span = {at_, at_}});
+            source(out.from.emplace_back());
         } else {
             expect("SELECT");
             clauses(out);
@@ -335,9 +403,11 @@ class Parser {
             out.is_distinct = !(has_additions_ && take("ON"));
             if (!out.is_distinct) out.distinct_on = list_in_parentheses();
         }
-        do
-            out.items.push_back(item());
-        while (take(","));
+        if (!is_postgres_ || !sees("FROM")) {
+            do
+                out.items.push_back(item());
+            while (take(","));
+        }
         out.items_end = at_;
         if (take("FROM")) out.from = tables();
         out.from_end = at_;
@@ -388,6 +458,7 @@ class Parser {
 
     // Our own clauses begin with words that are names to SQLite. They stay names wherever no such clause can be meant.
     bool sees_our_clause() const {
+        if (is_postgres_ && (peek().is_one_of(query_tail_words) || peek().kind == TokenKind::string)) return true;
         if (sees("ASOF")) return sees_join(1);
         return sees("QUALIFY") && begins_operand(1) && !sees_join(1) && !sees_window_clause(1) &&
                !(sees("NOT", 1) && sees("INDEXED", 2)) && !(sees("INDEXED", 1) && sees("BY", 2));
@@ -445,6 +516,7 @@ class Parser {
     }
 
     void source(Table& out) {
+        if (is_postgres_ && !take("LATERAL")) take("ONLY");
         out.span.first = at_;
         if (sees_query()) {
             out.form = Table::Form::query;
@@ -459,6 +531,7 @@ class Parser {
                 out.form = Table::Form::function;
                 if (!sees(")")) list(out.args);
                 expect(")");
+                if (is_postgres_ && sees("WITH") && sees("ORDINALITY", 1)) at_ += 2;
             }
         }
         out.span.last = at_;
@@ -568,6 +641,8 @@ class Parser {
         const Token& token = peek(has_not ? 1 : 0);
         if (token.kind == TokenKind::end || token.is(",") || token.is(")")) return nullptr;
         if (has_not && reads(token, "NULL")) return &not_null;
+        for (const Infix& known : postgres_infixes)
+            if (is_postgres_ && !has_not && token.is(known.text)) return &known;
         for (const Infix& known : infixes) {
             if (!reads(token, known.text)) continue;
             if (known.is_ours && !(has_additions_ && begins_operand(has_not ? 2 : 1))) return nullptr;
@@ -584,8 +659,10 @@ class Parser {
         return continued(prefixed(), above);
     }
 
+    Binding level(const Infix& known) const { return is_postgres_ ? binding_in_postgres(known) : known.binding; }
+
     const Expr* continued(const Expr* left, Binding above) {
-        for (const Infix* found = infix(); found != nullptr && found->binding > above; found = infix())
+        for (const Infix* found = infix(); found != nullptr && level(*found) > above; found = infix())
             left = operation(left, *found);
         return left;
     }
@@ -604,17 +681,17 @@ class Parser {
         } else if (found.kind == Kind::between) {
             node.args.push_back(expression(Binding::all_of));
             expect("AND");
-            node.args.push_back(expression(found.binding));
+            node.args.push_back(expression(level(found)));
         } else if (found.kind == Kind::in_list) {
             candidates(node);
-        } else if (has_additions_ && is_arrow(tree_.tokens[node.token]) && sees_cast_member(0)) {
+        } else if (has_additions_ && !is_postgres_ && is_arrow(tree_.tokens[node.token]) && sees_cast_member(0)) {
             node.args.push_back(primary());
             return suffixed(add(node));
-        } else if (has_additions_ && compares(node.op) && (sees("ANY") || sees("SOME") || sees("ALL")) &&
-                   sees("(", 1)) {
+        } else if (has_additions_ && (compares(node.op) || (is_postgres_ && takes_pattern(node.op))) &&
+                   (sees("ANY") || sees("SOME") || sees("ALL")) && sees("(", 1)) {
             quantified(node);
         } else if (found.kind == Kind::binary) {
-            right_operand(node, found.binding);
+            right_operand(node, level(found));
         }
         return add(node);
     }
@@ -625,11 +702,13 @@ class Parser {
             if (take("DISTINCT")) {
                 expect("FROM");
                 node.is_negated = !node.is_negated;
+            } else if (is_postgres_) {
+                return node.args.push_back(sees("UNKNOWN") ? leaf(Kind::null) : primary());
             }
         }
         const bool begins_with_name = peek().is_name();
         const Expr* right = expression(binding);
-        if (has_additions_ && node.op == Op::concat && right->kind != Kind::collate) {
+        if (has_additions_ && !is_postgres_ && node.op == Op::concat && right->kind != Kind::collate) {
             const bool takes_members = begins_with_name || sees_cast_members();
             while (takes_members && is_arrow(peek()))
                 right = operation(right, *infix());
@@ -667,16 +746,37 @@ class Parser {
             return;
         }
         expect("(");
-        if (sees("ARRAY") && sees("[", 1)) {
-            Expr array = begun(Kind::array);
-            at_ += 2;
-            if (!sees("]")) list(array.args);
-            expect("]");
-            node.args.push_back(add(array));
-        } else {
-            node.args.push_back(expression());
-        }
+        node.args.push_back(!is_postgres_ && sees("ARRAY") && sees("[", 1) ? array() : expression());
         expect(")");
+    }
+
+    const Expr* array() {
+        Expr node = begun(Kind::array);
+        ++at_;
+        if (take("[")) {
+            if (!sees("]")) list(node.args);
+            expect("]");
+        } else {
+            node.query = query_in_parentheses();
+        }
+        return add(node);
+    }
+
+    // PostgreSQL's a[1] and (a).b
+    const Expr* selected(const Expr* operand) {
+        while (sees("[") || sees(".")) {
+            Expr node = begun(sees("[") ? Kind::subscript : Kind::attribute, operand);
+            ++at_;
+            if (node.kind == Kind::attribute) {
+                node.text = name();
+            } else {
+                node.args.push_back(expression());
+                if (sees(":")) fail(at_, "a slice of an array is not supported");
+                expect("]");
+            }
+            operand = add(node);
+        }
+        return operand;
     }
 
     const Expr* prefixed() {
@@ -710,6 +810,7 @@ class Parser {
 
     const Expr* suffixed(const Expr* operand) {
         if (!has_additions_) return operand;
+        if (is_postgres_) operand = selected(operand);
         while (sees("::") || sees_time_zone(0)) {
             Expr node = begun(sees("::") ? Kind::cast : Kind::at_time_zone, operand);
             at_ += node.kind == Kind::cast ? 1 : 3;
@@ -758,6 +859,7 @@ class Parser {
             expect(")");
         }
         if ((sees("WITH") || sees("WITHOUT")) && sees("TIME", 1) && sees("ZONE", 2)) at_ += 3;
+        if (is_postgres_ && sees("[") && sees("]", 1)) at_ += 2;
         return type_since(first);
     }
 
@@ -796,7 +898,7 @@ class Parser {
     const Expr* primary() {
         const Token& token = peek();
         if (token.kind == TokenKind::number) {
-            if (has_additions_ && sees_unquoted_date())
+            if (has_additions_ && !is_postgres_ && sees_unquoted_date())
                 fail(at_, "a date needs quotes, such as '2027-01-01'; without them it is arithmetic");
             return leaf(Kind::number);
         }
@@ -815,6 +917,10 @@ class Parser {
         if (token.is_one_of(clock_words)) return leaf(Kind::clock);
         if (has_additions_ && sees("INTERVAL") && sees_interval()) return interval();
         if (has_additions_ && peek(1).kind == TokenKind::string && token.is_one_of(literal_types))
+            return typed_literal();
+        if (is_postgres_ && sees("ARRAY")) return array();
+        if (is_postgres_ &&
+            (peek(1).kind == TokenKind::string || (sees("TIME", 2) && sees("ZONE", 3) && !sees("AT", 1))))
             return typed_literal();
         if (!sees("(", 1)) return column();
         return sees("CAST") || (has_additions_ && sees("TRY_CAST")) ? cast() : call();
@@ -879,7 +985,8 @@ class Parser {
     const Expr* typed_literal() {
         Expr node = begun(Kind::cast);
         node.cast_form = CastForm::literal;
-        node.type = type_since(at_++);
+        node.type = type_after_colons();
+        if (peek().kind != TokenKind::string) expected("a string");
         node.args.push_back(leaf(Kind::string));
         return add(node);
     }
@@ -958,7 +1065,7 @@ class Parser {
         if (node.text == "extract" && sees("FROM", 1)) {
             node.args.push_back(leaf(Kind::field));
         } else if (node.text == "position") {
-            const Expr* sought = expression(Binding::equality);
+            const Expr* sought = expression(is_postgres_ ? pg_pattern : Binding::equality);
             const bool has_in = take("IN");
             node.args.push_back(has_in ? sought : continued(sought, Binding::loosest));
             if (has_in) {
@@ -977,7 +1084,7 @@ class Parser {
     }
 
     Tree& tree_;
-    const bool has_additions_;
+    const bool has_additions_, is_postgres_;
     std::size_t at_;
     std::size_t depth_ = 0;
     std::uint32_t highest_ = 0;  // of the nodes of the present query

@@ -19,6 +19,9 @@ enum class Grammar : std::uint8_t {
     // With the additions. Two of them change how SQLite's own operators bind: in 'id-' || x->>'a' the member is that
     // of x, if x begins with a name, and x->>'a'::int casts the member.
     weir,
+    // The additions, with PostgreSQL's precedence and more of its syntax. Its tokens come from pgsql/, and only that
+    // room reads such a tree.
+    postgres,
 };
 
 // The query that all tokens from `first` on make, apart from ';' at the end.

@@ -56,7 +56,10 @@ enum class Kind : std::uint8_t {
     field,         // `text`: the year of extract(year FROM ts), with or without quotes
     at_time_zone,  // args[0] AT TIME ZONE args[1]
     quantified,    // args[0] `op` `text` (any or all) of `query`, or else of args[1]. SOME is any
-    array,         // ARRAY[args], only as args[1] of `quantified`
+    array,         // ARRAY[args], only as args[1] of `quantified`. In Grammar::postgres anywhere, also ARRAY(`query`)
+    // Only in Grammar::postgres:
+    subscript,  // args[0][args[1]]
+    attribute,  // (args[0]).`text`
 };
 
 enum class Op : std::uint8_t {
@@ -95,6 +98,9 @@ enum class Op : std::uint8_t {
     has_member,    // ?
     contains,      // @>
     contained_in,  // <@
+    // Only in Grammar::postgres:
+    path,        // #>
+    path_value,  // #>>
 };
 
 enum class CastForm : std::uint8_t { cast, try_cast, colons, literal };  // x::date; DATE '2026-03-01'

@@ -1,0 +1,475 @@
+// Functions. Those of our own table (types/functions.h) keep their names, and take their types from it. This file has
+// the ones whose name, type or meaning is another in PostgreSQL.
+#include "base/ascii.h"
+#include "base/number_text.h"
+#include "pgsql/detail/lexer.h"
+#include "pgsql/detail/translator.h"
+#include "record/time.h"
+#include "record/time_math.h"
+#include "types/functions.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace weir::pgsql::detail {
+namespace {
+
+// `takes` has a letter for each argument: t text, i integer, f float8, n any number, b boolean, j JSON, a an array, o
+// oid, and . anything. Those behind a | can be left out, and a * at the end repeats the last. In `form`, $1 is the
+// first argument, $0 are all with DISTINCT and ORDER BY, and $> is FILTER and OVER. Without a form, it is our function
+// of that name.
+struct Call {
+    std::string_view names;
+    std::string_view takes;
+    Type gives;
+    std::string_view form = {};
+};
+
+constexpr Call calls[] = {
+    {"length char_length character_length", "t", Type::int4, "length($1)"},
+    {"length", ".", Type::int4},
+    {"octet_length", ".", Type::int4, "length(CAST($1 AS BLOB))"},
+    {"strpos", "tt", Type::int4, "instr($1, $2)"},
+    {"position", "tt", Type::int4, "instr($2, $1)"},
+    {"ascii", "t", Type::int4, "unicode($1)"},
+    {"btrim", "t|t", Type::text, "trim($0)"},
+    {"left right", "ti", Type::text},
+    {"substring", "tt", Type::text, "weir_regexp_substring($1, $2)"},
+    {"substr substring", "ti", Type::text, "substr($1, max($2, 1))"},
+    {"substr substring", "tii", Type::text, "substr($1, max($2, 1), max($3 + min($2, 1) - 1, 0))"},
+    {"regexp_substr", "tt", Type::text},
+    {"quote_literal", "t", Type::text, "('''' || replace($1, '''', '''''') || '''')"},
+    {"random", "", Type::float8, "(abs(random() % 9007199254740992) / 9007199254740992.0)"},
+    {"log", "f", Type::float8, "log10($1)"},
+    {"round", "ni", Type::numeric},
+    {"trunc", "ni", Type::numeric, "(trunc($1 * pow(10, $2)) / pow(10, $2))"},
+    {"div", "nn", Type::numeric, "trunc(CAST($1 AS REAL) / $2)"},
+    {"width_bucket", "fffi", Type::int4,
+     "max(min(CAST(floor(($1 - $2) * 1.0 * $4 / ($3 - $2)) AS INTEGER) + 1, $4 + 1), 0)"},
+    {"ntile", "i", Type::int4},
+    {"grouping", ".*", Type::int4},
+    {"bool_and bool_or every", "b", Type::boolean},
+    {"stddev variance", "n", Type::float8},
+    {"string_agg", "tt", Type::text},
+    {"json_agg", ".", Type::json, "nullif(json_agg($0)$>, '[]')"},
+    {"jsonb_agg", ".", Type::jsonb, "nullif(json_agg($0)$>, '[]')"},
+    {"json_object_agg", "t.", Type::json, "nullif(json_group_object($0)$>, '{}')"},
+    {"jsonb_object_agg", "t.", Type::jsonb, "nullif(json_group_object($0)$>, '{}')"},
+    {"json_build_object", "|.*", Type::json, "json_object($0)"},
+    {"jsonb_build_object", "|.*", Type::jsonb, "json_object($0)"},
+    {"json_build_array", "|.*", Type::json, "json_array($0)"},
+    {"jsonb_build_array", "|.*", Type::jsonb, "json_array($0)"},
+    {"to_json", ".", Type::json, "(CASE WHEN $1 IS NOT NULL THEN json_quote($1) END)"},
+    {"to_jsonb", ".", Type::jsonb, "(CASE WHEN $1 IS NOT NULL THEN json_quote($1) END)"},
+    {"json_array_length jsonb_array_length", "j", Type::int4, "json_array_length($1)"},
+    {"json_typeof jsonb_typeof", "j", Type::text,
+     "(CASE json_type($1) WHEN 'text' THEN 'string' WHEN 'integer' THEN 'number' WHEN 'real' THEN 'number' WHEN 'true' "
+     "THEN 'boolean' WHEN 'false' THEN 'boolean' ELSE json_type($1) END)"},
+    {"cardinality", "a", Type::int4, "json_array_length($1)"},
+    {"array_length array_upper", "ai", Type::int4, "(CASE $2 WHEN 1 THEN nullif(json_array_length($1), 0) END)"},
+    {"array_lower", "ai", Type::int4, "(CASE WHEN $2 = 1 AND json_array_length($1) > 0 THEN 1 END)"},
+    {"array_to_string", "at", Type::text,
+     "(SELECT coalesce(group_concat(value, $2), substr($1, 1, 0)) FROM json_each($1))"},
+    {"array_position", "a.", Type::int4, "(SELECT min(CAST(key AS INTEGER)) + 1 FROM json_each($1) WHERE value IS $2)"},
+    {"current_timestamp statement_timestamp transaction_timestamp clock_timestamp", "", Type::timestamptz, "now()"},
+    {"current_schema", "", Type::name, "'public'"},
+    {"pg_encoding_to_char", "i", Type::name, "'UTF8'"},
+    {"pg_client_encoding getdatabaseencoding", "", Type::name, "'UTF8'"},
+    {"pg_table_is_visible pg_type_is_visible pg_function_is_visible pg_collation_is_visible", "o", Type::boolean,
+     "true"},
+    {"pg_is_in_recovery", "", Type::boolean, "false"},
+    {"pg_is_other_temp_schema", "o", Type::boolean, "false"},
+    {"pg_my_temp_schema", "", Type::oid, "0"},
+    {"pg_has_role", "..|.", Type::boolean, "true"},
+    {"pg_advisory_unlock_all", "", Type::nothing, "''"},
+    {"obj_description col_description shobj_description pg_get_viewdef pg_get_expr pg_get_serial_sequence "
+     "pg_get_partkeydef pg_tablespace_location",
+     ".*", Type::text, "NULL"},
+    {"pg_table_size pg_relation_size pg_total_relation_size pg_indexes_size pg_database_size", ".*", Type::int8,
+     "NULL"},
+    {"pg_size_pretty", "n", Type::text,
+     "(CASE WHEN abs($1) < 10240 THEN $1 || ' bytes' WHEN abs($1) < 10485248 THEN ($1 / 1024.0)::bigint || ' kB' WHEN "
+     "abs($1) < 10736893952 THEN ($1 / 1048576.0)::bigint || ' MB' ELSE ($1 / 1073741824.0)::bigint || ' GB' END)"},
+};
+
+// The type that an argument gets. Nothing: it does not fit the letter.
+std::optional<Type> argument_type(char letter, Type given) {
+    constexpr std::pair<char, Type> letters[] = {{'t', Type::text},    {'i', Type::int4},  {'f', Type::float8},
+                                                 {'n', Type::numeric}, {'j', Type::jsonb}, {'o', Type::oid},
+                                                 {'b', Type::boolean}};
+    if (letter == '.') return given == Type::unknown ? Type::text : given;
+    if (letter == 'a') return is_array(given) ? std::optional(given) : std::nullopt;
+    const Type wanted = std::ranges::find(letters, letter, &std::pair<char, Type>::first)->second;
+    if (given == Type::unknown) return wanted;
+    return category_of(given) == category_of(wanted) && (is_integer(given) || !is_integer(wanted))
+               ? std::optional(given)
+               : std::nullopt;
+}
+
+// Nothing: the arguments do not fit.
+std::optional<std::vector<Type>> argument_types(std::string_view takes, const Values& args) {
+    const bool repeats = takes.ends_with('*');
+    std::string letters(takes.substr(0, takes.find('*')));
+    const std::size_t required = std::min(letters.find('|'), letters.size());
+    std::erase(letters, '|');
+    if (args.size() < required || (args.size() > letters.size() && !repeats)) return std::nullopt;
+    std::vector<Type> out;
+    for (const Value& arg : args) {
+        const std::optional<Type> type =
+            arg.is_absent ? arg.type : argument_type(letters[std::min(out.size(), letters.size() - 1)], arg.type);
+        if (!type) return std::nullopt;
+        out.push_back(*type);
+    }
+    return out;
+}
+
+// The same for an argument of one of our functions. Unknown: it is unified with others.
+std::optional<Type> argument_type(types::Takes takes, Type given) {
+    using enum types::Takes;
+    if (takes == common || takes == ordered) return Type::unknown;
+    if (takes == condition) return argument_type('b', given);
+    if (takes == integer || takes == size) return argument_type('i', given);
+    if ((takes == number || takes == quantity) && given != Type::interval && !(takes == quantity && is_moment(given)))
+        return argument_type('f', given);
+    if (takes == timestamp)
+        return given == Type::unknown || is_moment(given) ? std::optional(Type::timestamptz) : std::nullopt;
+    if (takes == text && given != Type::bytea && given != Type::interval) return argument_type('t', given);
+    return argument_type('.', given);
+}
+
+Type result_type(const types::Function& function, const Values& args, Type common) {
+    const Type first = args.empty() ? Type::unknown : args[0].type;
+    if (function.gives.rule == types::Rule::common) return common;
+    if (function.gives.rule == types::Rule::first || function.name == "abs") return first;
+    if (function.name == "sum") return first == Type::int8 ? Type::numeric : is_integer(first) ? Type::int8 : first;
+    if (function.name == "avg" && is_integer(first)) return Type::numeric;
+    if (is_listed("round sign ceil ceiling floor trunc avg mod", function.name) && first == Type::numeric) return first;
+    if (function.gives.rule != types::Rule::fixed) return category_of(first) == 'N' ? Type::float8 : first;
+    return function.name == "sign" ? Type::float8 : type_of_column(types::name_of(function.gives.type));
+}
+
+// The names of 'public."My table"'.
+Values identifier_parts(std::string_view text) {
+    Values parts;
+    std::string part;
+    bool is_quoted = false;
+    for (std::size_t i = 0; i <= text.size(); ++i) {
+        if (i == text.size() || (text[i] == '.' && !is_quoted))
+            parts.push_back(text_value(std::exchange(part, {})));
+        else if (text[i] != '"' || (is_quoted && text.substr(i).starts_with("\"\"") && ++i > 0))
+            part += is_quoted ? text[i] : lower_letter(text[i]);
+        else
+            is_quoted = !is_quoted;
+    }
+    return parts;
+}
+
+// A time in a format of PostgreSQL that has only numbers, as '2026-03-01 23:30:00.000'.
+std::optional<std::string> formatted_time(std::string_view text, std::string_view format) {
+    constexpr std::pair<std::string_view, std::size_t> fields[] = {{"yyyy", 0}, {"mm", 5},  {"dd", 8},  {"hh24", 11},
+                                                                   {"mi", 14},  {"ss", 17}, {"ms", 20}, {"us", 20}};
+    std::string out = "0001-01-01 00:00:00.000000";
+    const std::string letters = lower_ascii(format);
+    for (std::string_view rest = letters; !rest.empty() && !text.empty();) {
+        const auto* field =
+            std::ranges::find_if(fields, [rest](const auto& one) { return rest.starts_with(one.first); });
+        if (field == std::end(fields)) {
+            if (rest[0] >= 'a' && rest[0] != 't') return std::nullopt;
+            if (rest[0] != '"' && !is_digit(text[0])) text.remove_prefix(1);
+            rest.remove_prefix(1);
+            continue;
+        }
+        const std::size_t width = field->second == 0 ? 4 : field->second < 20 ? 2 : field->first == "ms" ? 3 : 6;
+        const std::string_view digits = text.substr(0, std::min(width, text.find_first_not_of("0123456789")));
+        if (digits.empty()) return std::nullopt;
+        if (field->second < 20) out.replace(field->second, width, width, '0');
+        out.replace(field->second + (field->second < 20 ? width - digits.size() : 0), digits.size(), digits);
+        text.remove_prefix(digits.size());
+        rest.remove_prefix(field->first.size());
+    }
+    return out;
+}
+
+}  // namespace
+
+Value Translator::call(const Expr& expr, Values args, Scope& scope) {
+    const std::string& name = expr.text;
+    if (const std::string alias = new_alias();
+        std::optional<Source> rows = function_source(name, args, alias, expr.token)) {
+        if (!scope.takes_rows || !scope.returned.empty() || rows->fields.size() > 1)
+            return lack(expr.token, "0A000", name + "() is not supported here: call it in FROM");
+        scope.returned = rows->sql + " AS " + alias;
+        return rows->fields[0].value;
+    }
+    if (expr.is_within_group) args.insert(args.begin(), expression(*expr.order_by[0].value, scope));
+    std::optional<Value> value = time_call(expr, args);
+    if (!value) value = text_call(expr, args);
+    if (!value) value = session_call(expr, args);
+    if (!value) value = listed_call(expr, args, scope);
+    if (!value) value = own_call(expr, args, scope);
+    if (value) return std::move(*value);
+    if (std::ranges::any_of(args, &Value::is_absent)) return absent();
+    // date(ts), int8(x)
+    if (args.size() == 1 && type_named(name) != Type::unknown) return convert(args[0], type_named(name));
+    for (Value& arg : args)
+        arg.sql = name_of(arg.type);
+    return lack(expr.token, "42883", "function " + name + "(" + joined(args) + ") does not exist");
+}
+
+std::string Translator::printed_call(std::string_view form, const Expr& expr, const Values& args, Scope& scope) {
+    const std::string whole = form.empty() ? expr.text + "($0)$>" : std::string(form);
+    const types::Function* own = types::find_function(expr.text, args.size());
+    const bool is_aggregate = expr.text.ends_with("_agg") ||
+                              is_listed("bool_and bool_or every stddev variance", expr.text) ||
+                              (own != nullptr && own->kind == types::Kind::aggregate);
+    scope.has_aggregate = scope.has_aggregate || (is_aggregate && expr.over == nullptr);
+    std::string out;
+    for (std::size_t i = 0; i < whole.size(); ++i) {
+        if (whole[i] != '$') {
+            out += whole[i];
+        } else if (const char which = whole[++i]; which == '>') {
+            if (expr.filter != nullptr) out += " FILTER (WHERE " + condition(*expr.filter, scope) + ")";
+            if (expr.over != nullptr) out += " OVER " + window(*expr.over, scope);
+        } else if (which == '0') {
+            out += (expr.is_distinct ? "DISTINCT " : expr.has_star ? "*" : "") + joined(args);
+            out += !expr.is_within_group                                ? sorts(expr.order_by, scope)
+                   : expr.order_by[0].is_descending && args.size() == 2 ? ", 1"
+                                                                        : "";
+        } else {
+            out += args[static_cast<std::size_t>(which - '1')].sql;
+        }
+    }
+    return out;
+}
+
+std::optional<Value> Translator::listed_call(const Expr& expr, Values& args, Scope& scope) {
+    if (expr.text == "array_agg" && args.size() == 1) {
+        const Type type = unify(args);
+        if (array_of(type) == Type::unknown) return array({}, type, expr.token);
+        return made(printed_call("nullif(array_agg($0)$>, '[]')", expr, args, scope), array_of(type));
+    }
+    for (const Call& known : calls) {
+        const auto wanted = is_listed(known.names, expr.text) ? argument_types(known.takes, args) : std::nullopt;
+        if (!wanted) continue;
+        if (known.form == "NULL") return absent(known.gives);
+        for (std::size_t i = 0; i < args.size(); ++i)
+            args[i] = convert(args[i], (*wanted)[i]);
+        return made(printed_call(known.form, expr, args, scope), known.gives);
+    }
+    return std::nullopt;
+}
+
+std::optional<Value> Translator::own_call(const Expr& expr, Values& args, Scope& scope) {
+    if (expr.text == "coalesce" && args.size() == 1) return args[0];
+    const types::Function* function = types::find_function(expr.text, args.size());
+    if (function == nullptr || function->help.empty() || function->kind == types::Kind::table ||
+        !function->parameters.accepts(args.size()) || is_listed("date time json", expr.text))
+        return std::nullopt;
+    Values alike;
+    std::vector<Type> wanted;
+    for (const Value& arg : args) {
+        const std::optional<Type> type =
+            argument_type(function->parameters.at(wanted.size()), arg.is_absent ? Type::unknown : arg.type);
+        if (!type) return std::nullopt;
+        wanted.push_back(*type);
+        if (*type == Type::unknown) alike.push_back(arg);
+    }
+    const Type common = unify(alike);
+    for (std::size_t i = 0, next = 0; i < args.size(); ++i)
+        args[i] = wanted[i] == Type::unknown                           ? alike[next++]
+                  : args[i].is_absent && args[i].type != Type::unknown ? args[i]
+                                                                       : convert(args[i], wanted[i]);
+    if (expr.text == "mod" && is_integer(args[0].type) && is_integer(args[1].type))
+        return made("(" + joined(args, " % ") + ")", unify(args));
+    Value value = made(printed_call("", expr, args, scope), result_type(*function, args, common));
+    if (function->gives.type == types::Type::any && function->gives.rule == types::Rule::fixed)
+        value = from_json(value.sql, Type::text);
+    return value;
+}
+
+bool Translator::has_constant(const Value& value) {
+    if (!value.constant && value.sql != "NULL")
+        lack(value.token, "0A000", "only a constant or a parameter is supported here");
+    return value.constant.has_value();
+}
+
+Value Translator::at_time_zone(Value time, Value zone) {
+    zone = coerce(zone, Type::text);
+    if (time.type == Type::timestamp) return made(utc(time.sql, zone), Type::timestamptz);
+    return made(local(coerce(time, Type::timestamptz).sql, zone), Type::timestamp);
+}
+
+std::optional<Value> Translator::time_call(const Expr& expr, Values& args) {
+    const std::string& name = expr.text;
+    // What the clock shows. Our engine takes that for a time in UTC.
+    const auto wall = [this](const Value& time) {
+        return time.type == Type::interval ? time.sql : coerce(time, Type::timestamp).sql;
+    };
+    if (args.empty() && (name == "localtimestamp" || name == "localtime"))
+        return convert(made("now()", Type::timestamptz), name == "localtime" ? Type::time : Type::timestamp);
+    if (args.size() < 2) return std::nullopt;
+    if (name == "timezone") return at_time_zone(args[1], args[0]);
+    if (name == "extract" || name == "date_part") {
+        const Value field = coerce(args[0], Type::text);
+        const std::string unit = lower_ascii(field.constant.value_or("epoch"));
+        if (has_constant(field) && !record::time_field(unit))
+            return lack(field.token, "0A000", "the field \"" + unit + "\" is not supported");
+        const std::string time = unit == "epoch" && args[1].type == Type::timestamptz ? args[1].sql : wall(args[1]);
+        const std::string_view form =
+            args[1].type == Type::interval ? "weir_duration_part($1, $2)" : "date_part($1, $2)";
+        return made(fill(form, {syntax::quote_string(unit), time}), name == "extract" ? Type::numeric : Type::float8);
+    }
+    if (name == "date_trunc" && args.size() <= 3) {
+        const Value unit = coerce(args[0], Type::text);
+        if (has_constant(unit) && !record::interval_of_unit(*unit.constant))
+            return lack(unit.token, "22023", "unit \"" + *unit.constant + "\" is not supported");
+        if (args[1].type == Type::timestamp && args.size() == 2)
+            return made(fill("date_trunc($1, $2)", {unit.sql, args[1].sql}), Type::timestamp);
+        const std::optional<Value> zone = args.size() == 3 ? std::optional(coerce(args[2], Type::text)) : std::nullopt;
+        const std::string time = coerce(args[1], Type::timestamptz).sql, shown = local(time, zone);
+        // Only our own function tells the two hours apart that a clock repeats.
+        if (shown.starts_with("weir_local(") && shown != time)
+            return made(
+                fill("date_trunc($1, $2, $3)", {unit.sql, time, zone.value_or(text_value(session_.time_zone)).sql}),
+                Type::timestamptz);
+        return made(utc(fill("date_trunc($1, $2)", {unit.sql, shown}), zone), Type::timestamptz);
+    }
+    if ((name == "date_bin" && args.size() == 3) || (name == "time_bucket" && args.size() == 2)) {
+        const Type type = args[1].type == Type::timestamp ? Type::timestamp : Type::timestamptz;
+        const Value stride = coerce(args[0], Type::interval), time = coerce(args[1], type);
+        if (name == "time_bucket") return made(fill("bucket($1, $2)", {time.sql, stride.sql}), type);
+        const Value origin = coerce(args[2], type);
+        const std::int64_t stride_ms =
+            record::parse_interval(stride.constant.value_or("")).value_or(record::Interval()).ms;
+        const std::int64_t origin_ms =
+            origin.constant
+                ? record::parse_time(origin.sql.substr(std::min(origin.sql.find('\'') + 1, origin.sql.size()), 24))
+                      .value_or(1)
+                : 1;
+        if (stride_ms > 0 && 86'400'000 % stride_ms == 0 && origin_ms % stride_ms == 0)
+            return made(fill("bucket($1, $2)", {time.sql, stride.sql}), type);
+        return made(fill("($1 - ((epoch_ms($1) - epoch_ms($2)) % $3 + $3) % $3 * INTERVAL '1 ms')",
+                         {time.sql, origin.sql, "CAST(" + stride.sql + " AS INTEGER)"}),
+                    type);
+    }
+    if (name == "to_char" && args.size() == 2)
+        return made(fill("to_char($1, $2)", {category_of(args[0].type) == 'N' ? args[0].sql : wall(args[0]),
+                                             coerce(args[1], Type::text).sql}),
+                    Type::text);
+    if (name == "to_date" || name == "to_timestamp") {
+        const Type type = name == "to_date" ? Type::date : Type::timestamptz;
+        const Value text = coerce(args[0], Type::text), letters = coerce(args[1], Type::text);
+        if (!has_constant(letters)) return made("NULL", type);
+        if (!text.constant && same_text(*letters.constant, "YYYY-MM-DD"))
+            return convert(convert(text, Type::date), type);
+        if (!has_constant(text)) return made("NULL", type);
+        const std::optional<std::string> time = formatted_time(*text.constant, *letters.constant);
+        return time ? literal(*time, type, text.token)
+                    : lack(letters.token, "0A000",
+                           "only YYYY, MM, DD, HH24, MI, SS, MS and US are supported, and the text must fit them");
+    }
+    return std::nullopt;
+}
+
+std::optional<Value> Translator::text_call(const Expr& expr, Values& args) {
+    const std::string& name = expr.text;
+    if (args.empty()) return std::nullopt;
+    const auto all_as_text = [&] {
+        for (Value& arg : args)
+            arg = arg.type == Type::boolean ? made("substr(" + as_text(arg).sql + ", 1, 1)", Type::text)
+                                            : convert(arg, Type::text);
+    };
+    if (name == "concat" || name == "concat_ws" || name == "format") all_as_text();
+    if (name == "format") return format(expr, args);
+    if (name == "trim" && expr.call_form != syntax::CallForm::plain) {
+        all_as_text();
+        std::ranges::reverse(args);
+        return made((expr.call_form == syntax::CallForm::leading    ? "ltrim("
+                     : expr.call_form == syntax::CallForm::trailing ? "rtrim("
+                                                                    : "trim(") +
+                        joined(args) + ")",
+                    Type::text);
+    }
+    if (name == "substring" && expr.args.size() == 2 && tree_.tokens[expr.args[1]->span.first - 1].is_word("for"))
+        args.insert(args.begin() + 1, made("1", Type::int4));
+    if (name == "quote_ident") return made(quoted_identifier(coerce(args[0], Type::text).sql), Type::text);
+    if (name == "parse_ident") {
+        const Value text = coerce(args[0], Type::text);
+        return has_constant(text) ? array(identifier_parts(*text.constant), Type::text, expr.token)
+                                  : made("NULL", array_of(Type::text));
+    }
+    if (name == "string_to_array" && args.size() == 2) {
+        all_as_text();
+        // The text is cut as JSON, so the separator must be no part of an escape.
+        if (has_constant(args[1]) &&
+            (args[1].constant->empty() || args[1].constant->find_first_not_of(" ,;:.|/-_=&+#@") != std::string::npos))
+            return lack(expr.token, "0A000", "only punctuation is supported as the separator");
+        return made(
+            fill(
+                R"((CASE WHEN $1 = '' THEN '[]' WHEN $1 IS NOT NULL THEN '[' || replace(json_quote($1 || ''), $2, '","') || ']' END))",
+                {args[0].sql, args[1].sql}),
+            array_of(Type::text));
+    }
+    if (is_listed("json_extract_path jsonb_extract_path json_extract_path_text jsonb_extract_path_text", name))
+        return member(args[0], Values(args.begin() + 1, args.end()), name.ends_with("text"), true);
+    return std::nullopt;
+}
+
+Value Translator::format(const Expr& expr, const Values& args) {
+    if (!has_constant(args[0])) return made("NULL", Type::text);
+    Values parts;
+    std::string_view rest = *args[0].constant;
+    for (std::size_t next = 1, at = rest.find('%'); at != std::string_view::npos; at = rest.find('%')) {
+        const char letter = at + 1 < rest.size() ? rest[at + 1] : ' ';
+        parts.push_back(text_value(std::string(rest.substr(0, at + (letter == '%' ? 1 : 0)))));
+        if (letter != '%' && (next == args.size() || (letter != 's' && letter != 'I' && letter != 'L')))
+            return lack(expr.token, "0A000", "format() supports %s, %I and %L, each with an argument of its own");
+        if (letter != '%') {
+            const std::string& sql = args[next++].sql;
+            parts.push_back(made(letter == 's'   ? sql
+                                 : letter == 'I' ? quoted_identifier(sql)
+                                                 : "quote(" + sql + ")",
+                                 Type::text));
+        }
+        rest.remove_prefix(at + 2);
+    }
+    parts.push_back(text_value(std::string(rest)));
+    return made("concat(" + joined(parts) + ")", Type::text);
+}
+
+std::optional<Value> Translator::session_call(const Expr& expr, Values& args) {
+    const std::string& name = expr.text;
+    if (name == "version") {
+        const std::string* version = setting("server_version");
+        return text_value("PostgreSQL " + (version == nullptr ? "15.0" : version->substr(0, version->find(' '))) +
+                          " (Weirhouse), 64-bit");
+    }
+    if (name == "current_database" || name == "current_catalog") return text_value(session_.database, Type::name);
+    if (name == "pg_backend_pid") return made(std::to_string(session_.backend_pid), Type::int4);
+    if (args.empty()) return std::nullopt;
+    if (name == "pg_get_userbyid") return text_value(session_.user, Type::name);
+    if (name == "pg_typeof") return text_value(name_of(args[0].type));
+    if (name == "format_type") return made(type_name(coerce(args[0], Type::oid).sql), Type::text);
+    if (name == "to_regclass") return relation_oid(coerce(args[0], Type::text), false);
+    if (name == "to_regtype" && has_constant(args[0]))
+        return type_named(*args[0].constant) == Type::unknown ? made("NULL", Type::regtype)
+                                                              : convert(args[0], Type::regtype);
+    if (name == "current_schemas")
+        return literal(coerce(args[0], Type::boolean).sql == "true" ? "{pg_catalog,public}" : "{public}",
+                       array_of(Type::name), expr.token);
+    if (name.starts_with("has_") && name.ends_with("_privilege"))
+        return made("(" + coerce(args.back(), Type::text).sql + " ~* 'select|usage|connect|execute')", Type::boolean);
+    if (name != "current_setting" && (name != "set_config" || args.size() != 3)) return std::nullopt;
+    for (std::size_t i = 0; i < args.size(); ++i)
+        args[i] = coerce(args[i], i == 0 || (i == 1 && args.size() == 3) ? Type::text : Type::boolean);
+    if (!has_constant(args[0])) return made("NULL", Type::text);
+    if (name == "set_config") {
+        if (has_constant(args[1])) settings_.emplace_back(*args[0].constant, *args[1].constant);
+        return args[1];
+    }
+    if (const std::string* value = setting(*args[0].constant)) return text_value(*value);
+    if (args.size() > 1 && args[1].sql == "true") return made("NULL", Type::text);
+    return fail(args[0].token, "42704", "unrecognized configuration parameter \"" + *args[0].constant + "\"");
+}
+
+}  // namespace weir::pgsql::detail

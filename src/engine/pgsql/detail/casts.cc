@@ -1,0 +1,400 @@
+// Types: their names, their literals, and what converts one into another.
+#include "base/ascii.h"
+#include "base/encodings.h"
+#include "base/number_text.h"
+#include "pgsql/detail/lexer.h"
+#include "pgsql/detail/translator.h"
+#include "record/time.h"
+#include "record/time_math.h"
+
+#include <algorithm>
+#include <cmath>
+#include <utility>
+
+namespace weir::pgsql::detail {
+namespace {
+
+constexpr std::pair<std::string_view, Type> other_type_names[] = {
+    {"int", Type::int4},     {"decimal", Type::numeric},     {"dec", Type::numeric},
+    {"float", Type::float8}, {"timestamp", Type::timestamp}, {"char varying", Type::varchar}};
+
+// Of two types of one category, the later one is their common type.
+constexpr Type widening[] = {Type::int2,     Type::int4,      Type::int8,        Type::oid,    Type::regtype,
+                             Type::regclass, Type::numeric,   Type::float4,      Type::float8, Type::character,
+                             Type::regproc,  Type::bpchar,    Type::varchar,     Type::name,   Type::text,
+                             Type::date,     Type::timestamp, Type::timestamptz, Type::json,   Type::jsonb};
+
+// The elements of '{a,"b c",NULL}'. Nothing: it is no array of one dimension.
+std::optional<std::vector<std::optional<std::string>>> array_elements(std::string_view text) {
+    if (text.size() < 2 || text.front() != '{' || text.back() != '}') return std::nullopt;
+    std::vector<std::optional<std::string>> elements;
+    std::string element;
+    bool is_quoted = false, had_quotes = false;
+    for (std::size_t i = 1; i < text.size(); ++i) {
+        const char c = text[i];
+        if (c == '"') {
+            is_quoted = !is_quoted;
+            had_quotes = true;
+        } else if (c == '\\' && i + 2 < text.size()) {
+            element += text[++i];
+        } else if (!is_quoted && c == '{') {
+            return std::nullopt;
+        } else if (is_quoted || (c != ',' && c != '}')) {
+            if (is_quoted || c != ' ' || (!element.empty() && !had_quotes)) element += c;
+        } else if (std::exchange(had_quotes, false)) {
+            elements.emplace_back(std::exchange(element, {}));
+        } else if (!element.empty()) {
+            elements.push_back(same_text(trimmed(element), "null") ? std::nullopt
+                                                                   : std::optional<std::string>(trimmed(element)));
+            element.clear();
+        }
+    }
+    return is_quoted ? std::nullopt : std::optional(std::move(elements));
+}
+
+// "+05:30", "-08", "+0100": how far the clock is ahead of UTC.
+std::optional<std::int64_t> offset_ms_of(std::string_view zone) {
+    if (is_listed("utc gmt z etc/utc", lower_ascii(zone))) return 0;
+    if (zone.size() < 2 || (zone[0] != '+' && zone[0] != '-')) return std::nullopt;
+    std::string digits(zone.substr(1));
+    if (digits.size() == 1 || digits[1] == ':') digits.insert(0, "0");
+    std::erase(digits, ':');
+    if (!is_digits(digits) || digits.size() > 6) return std::nullopt;
+    digits.resize(6, '0');
+    const auto all = leading_number<std::int64_t>(digits);
+    return (zone[0] == '-' ? -1000 : 1000) * (all / 10'000 * 3600 + all / 100 % 100 * 60 + all % 100);
+}
+
+std::optional<std::string> number_literal(std::string_view text, Type type) {
+    if (text.starts_with('+')) text.remove_prefix(1);
+    std::string sql;
+    if (const std::optional<std::int64_t> whole = number_from<std::int64_t>(text)) {
+        if ((type == Type::int2 && *whole != static_cast<std::int16_t>(*whole)) ||
+            (type == Type::int4 && *whole != static_cast<std::int32_t>(*whole)))
+            return std::nullopt;
+        sql = std::to_string(*whole) + (type == Type::float4 || type == Type::float8 ? ".0" : "");
+    } else if (const std::optional<double> real = number_from<double>(text);
+               real && !is_integer(type) && !std::isnan(*real)) {
+        if (std::isinf(*real)) return *real < 0 ? "(-9e999)" : "9e999";
+        append_real(sql, *real);
+    }
+    return sql.empty() ? std::nullopt : std::optional(sql.starts_with('-') ? "(" + sql + ")" : sql);
+}
+
+std::optional<std::string> bytes_literal(std::string_view text) {
+    const std::optional<std::string> bytes = text.starts_with("\\x") ? from_hex(text.substr(2))
+                                             : text.find('\\') == std::string_view::npos
+                                                 ? std::optional<std::string>(text)
+                                                 : std::nullopt;
+    return bytes ? std::optional("x'" + to_hex(*bytes) + "'") : std::nullopt;
+}
+
+}  // namespace
+
+std::string fill(std::string_view form, std::initializer_list<std::string_view> args) {
+    std::string out;
+    for (std::size_t i = 0; i < form.size(); ++i) {
+        if (form[i] == '$' && i + 1 < form.size() && is_digit(form[i + 1]))
+            out += args.begin()[form[++i] - '1'];
+        else
+            out += form[i];
+    }
+    return out;
+}
+
+std::string joined(const Values& values, std::string_view separator) {
+    std::string out;
+    for (const Value& value : values)
+        out.append(out.empty() ? "" : separator).append(value.sql);
+    return out;
+}
+
+std::string name_of(Type type) {
+    const TypeRow* row = find_type(type);
+    return row == nullptr ? "unknown" : std::string(row->sql_name) + (is_array(type) ? "[]" : "");
+}
+
+char category_of(Type type) {
+    const TypeRow* row = find_type(type);
+    return row == nullptr       ? 'X'
+           : is_array(type)     ? 'A'
+           : is_json(type)      ? 'J'
+           : type == Type::uuid ? 'S'
+           : type == Type::time ? 'C'
+                                : row->category;
+}
+
+bool is_integer(Type type) {
+    return category_of(type) == 'N' && type != Type::numeric && type != Type::float4 && type != Type::float8;
+}
+
+bool is_moment(Type type) {
+    return category_of(type) == 'D';
+}
+
+bool is_json(Type type) {
+    return type == Type::json || type == Type::jsonb;
+}
+
+Value made(std::string sql, Type type) {
+    return {std::move(sql), type};
+}
+
+Value text_value(std::string text, Type type) {
+    return {syntax::quote_string(text), type, std::move(text)};
+}
+
+Value absent(Type type) {
+    return {.type = type, .is_absent = true};
+}
+
+Value from_json(const std::string& sql, Type type) {
+    const std::string_view form = type == Type::date                          ? "CAST($1 AS DATE)"
+                                  : is_moment(type)                           ? "CAST($1 AS TIMESTAMPTZ)"
+                                  : type == Type::interval                    ? "CAST($1 AS INTERVAL)"
+                                  : is_integer(type) || type == Type::boolean ? "CAST($1 AS INTEGER)"
+                                  : category_of(type) == 'N'                  ? "CAST($1 AS NUMERIC)"
+                                                                              : "CAST($1 AS TEXT)";
+    return made(fill(form, {sql}), type);
+}
+
+Type type_named(std::string_view name) {
+    if (name.ends_with("[]")) return array_of(type_named(name.substr(0, name.find('['))));
+    for (const TypeRow& row : all_types())
+        if (row.name == name || row.sql_name == name) return row.type;
+    for (const auto& [other, type] : other_type_names)
+        if (other == name) return type;
+    return name.starts_with('_') ? array_of(type_named(name.substr(std::min(name.find_first_not_of('_'), name.size()))))
+                                 : Type::unknown;
+}
+
+Type written_type(const syntax::Tree& tree, const syntax::TypeName& name) {
+    std::string words;
+    for (std::size_t i = name.span.first; i < name.span.last; ++i) {
+        const syntax::Token& token = tree.tokens[i];
+        if (token.is_name())
+            words += (words.empty() ? "" : " ") +
+                     (token.text == "char" && name.span.last - i != 2 ? "character" : syntax::token_value(token));
+        if (token.is("]")) words += "[]";
+    }
+    return type_named(words);
+}
+
+Value Translator::cast(const Expr& expr, Scope& scope) {
+    const Value given = expression(*expr.args[0], scope);
+    const Type type = written_type(tree_, *expr.type);
+    if (given.is_absent) return absent(type);
+    if (type == Type::unknown)
+        return lack(expr.type->span.first, "42704", "type \"" + expr.type->word + "\" does not exist here");
+    Value value = convert(given, type);
+    const std::vector<std::string>& numbers = expr.type->numbers;
+    if (numbers.empty()) return value;
+    if (type == Type::numeric)
+        return made(fill("round($1, $2)", {value.sql, numbers.size() > 1 ? numbers[1] : "0"}), type);
+    return category_of(type) == 'S' ? made(fill("substr($1, 1, $2)", {value.sql, numbers[0]}), type) : value;
+}
+
+Value Translator::coerce(Value value, Type to) {
+    if (value.type == Type::unknown || value.is_absent || category_of(value.type) == category_of(to)) {
+        // A wider number is the same to our engine, and a narrower one must not be rounded.
+        if (category_of(value.type) != 'N' || category_of(to) != 'N' || (is_integer(to) && !is_integer(value.type)))
+            return convert(std::move(value), to);
+        value.type = to;
+        return value;
+    }
+    return lack(value.token, "42804",
+                "this is of type " + name_of(value.type) + ", and " + name_of(to) + " is needed: cast it");
+}
+
+Type Translator::unify(Values& values) {
+    Type type = Type::unknown;
+    const auto rank = [](Type one) { return std::ranges::find(widening, is_array(one) ? element_of(one) : one); };
+    // The type of what is absent counts only if nothing else has one, because it may be a guess.
+    for (const bool takes_absent : {false, true})
+        for (const Value& value : values)
+            if (value.type != Type::unknown && value.is_absent == takes_absent &&
+                (type == Type::unknown ||
+                 (category_of(type) == category_of(value.type) && rank(value.type) > rank(type))))
+                type = value.type;
+    if (type == Type::unknown) type = Type::text;
+    for (Value& value : values)
+        value = coerce(std::move(value), type);
+    return type;
+}
+
+Value Translator::convert(Value value, Type to) {
+    const Type from = value.type;
+    const char source = category_of(from), target = category_of(to);
+    const auto as = [&](std::string_view form) {
+        return made(fill(form, {value.member.empty() ? value.sql : value.member}), to);
+    };
+    if (value.is_absent) return absent(to);
+    if (from == to) return value;
+    if (from == Type::unknown && value.parameter != 0 && parameters_[value.parameter - 1].type == Type::unknown)
+        parameters_[value.parameter - 1].type = to;
+    if (value.constant && (source == 'X' || source == 'S' || (is_integer(from) && target == 'N'))) {
+        Value out = literal(*value.constant, to, value.token);
+        out.parameter = value.parameter;
+        out.token = value.token;
+        return out;
+    }
+    if (value.elements && target == 'A') {
+        for (Value& element : *value.elements)
+            element = convert(element, element_of(to));
+        return array(std::move(*value.elements), element_of(to), value.token);
+    }
+    if (source == 'X' || (source == target && (source == 'S' || source == 'J')) ||
+        (is_integer(from) && (is_integer(to) || to == Type::numeric)) ||
+        (source == 'A' && target == 'A' && category_of(element_of(from)) == category_of(element_of(to)) &&
+         !is_moment(element_of(to)))) {
+        value.type = to;
+        return value;
+    }
+    if (target == 'S') {
+        Value text = as_text(value);
+        text.type = to;
+        return text;
+    }
+    if (to == Type::regclass && source == 'S') return relation_oid(value, false);
+    if (source == 'N' || source == 'S' || source == 'J' || source == 'B') {
+        if (target == 'N')
+            return as(is_integer(to) ? "($1::bigint)" : to == Type::numeric ? "($1::numeric)" : "CAST($1 AS REAL)");
+        if (target == 'B') return as("($1::boolean)");
+    }
+    if (source == 'S' && target == 'J') return made("json(" + value.sql + ")", to);
+    if (source == 'S' && target == 'T') return as("CAST($1 AS INTERVAL)");
+    if (source == 'S' && to == Type::bytea) return made("CAST(" + value.sql + " AS BLOB)", to);
+    if ((source == 'D' || source == 'S') && (target == 'D' || target == 'C')) {
+        if (from == Type::timestamptz) value.sql = local(value.sql);
+        if (to == Type::date) return as("CAST($1 AS DATE)");
+        if (to == Type::time) return as("rtrim(rtrim(strftime('%H:%M:%f', $1), '0'), '.')");
+        const std::string stamp = source == 'S' || from == Type::date ? as("CAST($1 AS TIMESTAMPTZ)").sql : value.sql;
+        return made(to == Type::timestamptz && source == 'D' ? utc(stamp) : stamp, to);
+    }
+    return lack(value.token, "42846", "cannot cast type " + name_of(from) + " to " + name_of(to));
+}
+
+Value Translator::as_text(const Value& value) {
+    constexpr std::string_view clock = "rtrim(rtrim(strftime('%Y-%m-%d %H:%M:%f', $1), '0'), '.')";
+    const auto as = [&value](std::string_view form) { return made(fill(form, {value.sql}), Type::text); };
+    if (value.is_absent) return absent(Type::text);
+    if (value.type == Type::regclass) return as_text(made(relation_name(value.sql), Type::name));
+    if (value.type == Type::regtype) return as_text(made(type_name(value.sql), Type::name));
+    if (value.constant && (category_of(value.type) == 'N' || category_of(value.type) == 'S'))
+        return text_value(*value.constant);
+    if (category_of(value.type) == 'S') return as("$1");
+    if (value.type == Type::boolean) return as("(CASE $1 WHEN 1 THEN 'true' WHEN 0 THEN 'false' END)");
+    if (value.type == Type::bytea) return as("('\\x' || CASE WHEN $1 IS NOT NULL THEN lower(hex($1)) END)");
+    if (value.type == Type::timestamp) return as(clock);
+    if (value.type == Type::timestamptz) {
+        const std::string shown = local(value.sql),
+                          minutes = fill("((epoch_ms($1) - epoch_ms($2)) / 60000)", {shown, value.sql});
+        const std::string offset =
+            shown == value.sql
+                ? "'+00'"
+                : fill("replace(printf('%s%02d:%02d', iif($1 < 0, '-', '+'), abs($1) / 60, abs($1) % 60), ':00', '')",
+                       {minutes});
+        return made("(" + fill(clock, {shown}) + " || " + offset + ")", Type::text);
+    }
+    if (category_of(value.type) == 'N' && !is_integer(value.type))
+        return as("regexp_replace(CAST($1 AS TEXT), '\\.0(e|$)', '\\1')");
+    if (value.type == Type::interval || is_array(value.type))
+        return lack(value.token, "0A000", "a cast of " + name_of(value.type) + " to text is not supported");
+    return as("CAST($1 AS TEXT)");
+}
+
+Value Translator::literal(const std::string& text, Type type, std::size_t token) {
+    const std::string word = lower_ascii(trimmed(text));
+    std::optional<std::string> sql;
+    if (is_array(type)) {
+        if (const auto texts = array_elements(trimmed(text))) {
+            Values elements;
+            for (const std::optional<std::string>& one : *texts)
+                elements.push_back(one ? literal(*one, element_of(type), token) : made("NULL", element_of(type)));
+            return array(std::move(elements), element_of(type), token);
+        }
+    } else if (type == Type::regclass && !is_digits(word)) {
+        return relation_oid({.constant = text, .token = token}, true);
+    } else if (type == Type::regtype && !is_digits(word)) {
+        const Type named = type_named(word.starts_with("pg_catalog.") ? word.substr(11) : word);
+        if (named == Type::unknown) return lack(token, "42704", "type \"" + text + "\" does not exist here");
+        return made(std::to_string(static_cast<std::uint32_t>(named)), type);
+    } else if (type == Type::regproc) {
+        return text_value(word.substr(word.find('.') + 1), type);
+    } else if (category_of(type) == 'N') {
+        sql = number_literal(word, type);
+        if (sql) return {*sql, type, word};
+    } else if (type == Type::boolean) {
+        if (is_listed("t true y yes on 1", word)) sql = "true";
+        if (is_listed("f false n no off 0", word)) sql = "false";
+    } else if (type == Type::bytea) {
+        sql = bytes_literal(text);
+    } else if (is_moment(type)) {
+        if (word == "now") return convert(made("now()", Type::timestamptz), type);
+        if (is_listed("yesterday today tomorrow", word))
+            return convert(made(fill("(CAST($1 AS DATE) $2)", {local("now()"), word == "today"      ? "+ 0"
+                                                                               : word == "tomorrow" ? "+ 1"
+                                                                                                    : "- 1"}),
+                                Type::date),
+                           type);
+        sql = time_literal(word == "epoch"       ? "1970-01-01Z"
+                           : word == "infinity"  ? "9999-12-31"
+                           : word == "-infinity" ? "0001-01-01"
+                                                 : trimmed(text),
+                           type);
+    } else if (type == Type::interval) {
+        const std::string length = number_from<double>(word) ? word + " seconds" : word;
+        if (record::parse_interval(length)) sql = "(INTERVAL " + syntax::quote_string(length) + ")";
+    } else if (is_json(type)) {
+        sql = "json(" + syntax::quote_string(text) + ")";
+    } else if (type == Type::time) {
+        if (const auto ms = record::parse_time_literal("1970-01-01 " + word.substr(0, word.find_first_of("+-")))) {
+            const std::string clock = record::format_rfc3339(*ms).substr(11, *ms % 1000 == 0 ? 8 : 12);
+            sql = syntax::quote_string(clock.size() == 8 ? clock : clock.substr(0, clock.find_last_not_of('0') + 1));
+        }
+    } else {
+        return text_value(text, type);
+    }
+    if (sql) return {*sql, type, text};
+    return lack(token, is_moment(type) || type == Type::interval ? "22007" : "22P02",
+                "invalid input syntax for type " + name_of(type) + ": \"" + text.substr(0, 200) + "\"");
+}
+
+// An offset or a zone counts only for timestamptz. Without one, the session's zone is meant.
+std::optional<std::string> Translator::time_literal(std::string_view text, Type type) const {
+    std::size_t zone_at = std::min(text.find_first_of("+-Zz", 10), text.size());
+    if (const std::size_t blank = text.rfind(' '); blank < zone_at && text[blank + 1] >= 'A') zone_at = blank + 1;
+    const std::string zone = zone_at < text.size() ? std::string(text.substr(zone_at)) : session_.time_zone;
+    const std::string_view wall = trimmed(text.substr(0, zone_at));
+    std::optional<std::int64_t> ms = record::parse_time_literal(wall);
+    if (!ms && !number_from<double>(wall)) ms = record::parse_time(wall);
+    if (!ms || !record::is_calendar_time(*ms)) return std::nullopt;
+    if (type == Type::date) return "(DATE '" + record::format_rfc3339(*ms).substr(0, 10) + "')";
+    if (const std::optional<std::int64_t> offset_ms = offset_ms_of(zone)) {
+        *ms -= type == Type::timestamptz ? *offset_ms : 0;
+    } else {
+        const Result<record::LocalClock> clock = record::LocalClock::of(zone, record::sql_zone_table);
+        if (!clock) return std::nullopt;
+        if (type == Type::timestamptz) ms = clock.value().to_utc(*ms);
+    }
+    return "(TIMESTAMPTZ '" + record::format_rfc3339(*ms) + "')";
+}
+
+std::string Translator::shifted(const std::string& sql, const std::optional<Value>& zone, bool is_to_local) const {
+    const Value name = zone.value_or(text_value(session_.time_zone));
+    std::optional<std::int64_t> offset_ms = name.constant ? offset_ms_of(*name.constant) : std::nullopt;
+    if (!offset_ms) return fill(is_to_local ? "weir_local($1, $2)" : "weir_utc($1, $2)", {sql, name.sql});
+    // In AT TIME ZONE '+02', PostgreSQL counts westwards, as POSIX does.
+    if (is_to_local == zone.has_value()) *offset_ms = -*offset_ms;
+    return *offset_ms == 0 ? sql : "(" + sql + " + INTERVAL '" + std::to_string(*offset_ms / 1000) + " seconds')";
+}
+
+std::string Translator::local(const std::string& sql, const std::optional<Value>& zone) const {
+    return shifted(sql, zone, true);
+}
+
+std::string Translator::utc(const std::string& sql, const std::optional<Value>& zone) const {
+    return shifted(sql, zone, false);
+}
+
+}  // namespace weir::pgsql::detail

@@ -1,0 +1,504 @@
+// Names, operators and subqueries.
+#include "base/ascii.h"
+#include "base/number_text.h"
+#include "pgsql/detail/lexer.h"
+#include "pgsql/detail/translator.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace weir::pgsql::detail {
+namespace {
+
+using syntax::Kind;
+using syntax::Op;
+
+constexpr std::uint32_t parameters_max = 65'535;  // the protocol counts them in 16 bits
+
+Value truth(const std::string& sql) {
+    return made("(" + sql + ")", Type::boolean);
+}
+
+Value number(const std::string& text) {
+    const std::optional<std::int64_t> whole = number_from<std::int64_t>(text);
+    const Type type = !whole ? Type::numeric : *whole == static_cast<std::int32_t>(*whole) ? Type::int4 : Type::int8;
+    return {text.starts_with('-') ? "(" + text + ")" : text, type, text};
+}
+
+// A pattern of LIKE as one of GLOB, which knows case.
+std::string glob_of(std::string_view pattern, std::string_view escape) {
+    std::string out;
+    for (std::size_t i = 0; i < pattern.size(); ++i) {
+        const bool is_escaped =
+            !escape.empty() && pattern.substr(i).starts_with(escape) && i + escape.size() < pattern.size();
+        i += is_escaped ? escape.size() : 0;
+        const char c = pattern[i];
+        if (c == '*' || c == '?' || c == '[')
+            out += {'[', c, ']'};
+        else
+            out += is_escaped ? c : c == '%' ? '*' : c == '_' ? '?' : c;
+    }
+    return out;
+}
+
+// The same for a pattern that is computed. Control characters stand for what is escaped.
+constexpr std::string_view computed_glob =
+    "replace(replace(replace(replace(replace(replace(replace(replace(replace(replace(replace(replace($1, $2 || $2, "
+    "char(1)), $2 || '%', char(2)), "
+    "$2 || '_', char(3)), $2, ''), char(1), $2), '[', '[[]'), '*', '[*]'), '?', '[?]'), '%', '*'), '_', '?'), char(2), "
+    "'%'), char(3), '_')";
+
+// Whether an interval has days or months, which follow the local clock.
+bool counts_days(const Value& interval) {
+    const std::string sql = lower_ascii(interval.sql);
+    return std::ranges::any_of(std::initializer_list<std::string_view>{"day", "week", "mon", "year", "d'"},
+                               [&sql](std::string_view unit) {
+                                   const std::size_t at = sql.find(unit);
+                                   return at != std::string::npos && (unit != "d'" || is_digit(sql[at - 1]));
+                               });
+}
+
+}  // namespace
+
+Value Translator::expression(const Expr& expr, Scope& scope) {
+    ++depth_;
+    Value value = is_within_limits(expr.token, 0) ? of_kind(expr, scope) : Value();
+    --depth_;
+    value.token = expr.bare().span.first;
+    return is_within_limits(expr.token, value.sql.size()) ? value : Value();
+}
+
+Values Translator::expressions(const std::vector<const Expr*>& exprs, Scope& scope) {
+    Values values;
+    values.reserve(exprs.size());
+    for (const Expr* expr : exprs)
+        values.push_back(expression(*expr, scope));
+    return values;
+}
+
+std::string Translator::condition(const Expr& expr, Scope& scope) {
+    return coerce(expression(expr, scope), Type::boolean).sql;
+}
+
+Value Translator::of_kind(const Expr& expr, Scope& scope) {
+    switch (expr.kind) {
+        case Kind::null:
+            return {};
+        case Kind::number:
+            return number(expr.text);
+        case Kind::string:
+        case Kind::field:
+            return text_value(expr.text, Type::unknown);
+        case Kind::duration:
+            return literal(expr.text, Type::interval, expr.token);
+        case Kind::parameter:
+            return parameter(expr);
+        case Kind::clock:
+            return convert(made("now()", Type::timestamptz), expr.text == "current_date"   ? Type::date
+                                                             : expr.text == "current_time" ? Type::time
+                                                                                           : Type::timestamptz);
+        case Kind::column:
+            return column(expr, scope);
+        case Kind::parentheses:
+        case Kind::collate:
+            return expression(*expr.args[0], scope);
+        case Kind::choice:
+            return choice(expr, scope);
+        case Kind::cast:
+            return cast(expr, scope);
+        case Kind::subquery:
+        case Kind::exists:
+            return subquery(expr, scope);
+        case Kind::in_list:
+        case Kind::in_query:
+        case Kind::quantified:
+            return among(expr, scope);
+        default:
+            return expr.query != nullptr ? subquery(expr, scope)
+                                         : operation(expr, expressions(expr.args, scope), scope);
+    }
+}
+
+Value Translator::operation(const Expr& expr, Values args, Scope& scope) {
+    switch (expr.kind) {
+        case Kind::call:
+            return call(expr, std::move(args), scope);
+        case Kind::binary:
+            return binary(expr, std::move(args));
+        case Kind::all_of:
+        case Kind::any_of:
+            for (Value& arg : args)
+                arg = coerce(arg, Type::boolean);
+            return truth(joined(args, expr.kind == Kind::all_of ? " AND " : " OR "));
+        case Kind::is_null:
+            return truth(args[0].sql + (expr.is_negated ? " IS NOT NULL" : " IS NULL"));
+        case Kind::between:
+            unify(args);
+            return truth(fill(expr.is_negated ? "$1 NOT BETWEEN $2 AND $3" : "$1 BETWEEN $2 AND $3",
+                              {args[0].sql, args[1].sql, args[2].sql}));
+        case Kind::unary:
+            if (expr.op == Op::logical_not) return truth("NOT " + coerce(args[0], Type::boolean).sql);
+            if (expr.op == Op::negate && expr.args[0]->kind == Kind::number) return number("-" + expr.args[0]->text);
+            if (args[0].type != Type::interval)
+                args[0] = coerce(args[0], category_of(args[0].type) == 'N' ? args[0].type : Type::numeric);
+            return expr.op == Op::unary_plus
+                       ? args[0]
+                       : made((expr.op == Op::negate ? "(-" : "(~") + args[0].sql + ")", args[0].type);
+        case Kind::interval:
+            if (expr.text.empty()) return convert(args[0], Type::interval);
+            if (args[0].constant) return literal(*args[0].constant + " " + expr.text, Type::interval, expr.token);
+            return made("(INTERVAL (" + coerce(args[0], Type::float8).sql + ") " + expr.text + ")", Type::interval);
+        case Kind::at_time_zone:
+            return at_time_zone(args[0], args[1]);
+        case Kind::array: {
+            // ARRAY['1']::int[] gives its elements their type later.
+            const bool is_open = std::ranges::all_of(args, [](const Value& arg) { return arg.type == Type::unknown; });
+            Values typed = args;
+            const Type type = is_open ? Type::text : unify(typed);
+            return array(std::move(typed), type, expr.token);
+        }
+        case Kind::subscript:
+            if (args[0].is_absent) return absent(element_of(args[0].type));
+            if (!is_array(args[0].type))
+                return lack(expr.token, "42804", "only arrays have subscripts: for JSON, write ->");
+            return from_json(fill("json_extract($1, '$[' || (CASE WHEN $2 > 0 THEN $2 - 1 END) || ']')",
+                                  {args[0].sql, coerce(args[1], Type::int4).sql}),
+                             element_of(args[0].type));
+        default:
+            return !args.empty() && args[0].is_absent ? absent()
+                                                      : lack(expr.token, "0A000", "rows as values are not supported");
+    }
+}
+
+// In this scope only. The exact name comes before one in another letter case.
+const Field* Translator::find_field(const Expr& column, const Scope& scope) {
+    const std::string& name = column.path.back().text;
+    const Field* found = nullptr;
+    for (const bool is_exact : {true, false}) {
+        for (const Field& field : scope.fields) {
+            if (is_exact ? field.name != name : !same_text(field.name, name)) continue;
+            if (column.path.size() == 1 ? field.needs_table
+                                        : !same_text(field.table, column.path[column.path.size() - 2].text))
+                continue;
+            if (found != nullptr) fail(column.token, "42702", "column reference \"" + name + "\" is ambiguous");
+            found = &field;
+        }
+        if (found != nullptr) break;
+    }
+    return found;
+}
+
+Value Translator::column(const Expr& expr, Scope& scope) {
+    const std::string& name = expr.path.back().text;
+    const bool is_bare = expr.path.size() == 1 && expr.path[0].quote == 0;
+    if (is_bare && (name == "true" || name == "false")) return literal(name, Type::boolean, expr.token);
+    if (is_bare && is_listed("user current_user session_user current_role", name))
+        return text_value(session_.user, Type::name);
+    if (is_bare && is_listed("current_catalog current_schema localtimestamp localtime", name))
+        return call({.kind = Kind::call, .token = expr.token, .text = name}, {}, scope);
+    for (const Scope* at = &scope; at != nullptr; at = at->outer) {
+        const Field* field = find_field(expr, *at);
+        // A function in FROM that gives one column also lends it the name of its table.
+        const auto is_its = [&name](const Field& one) { return one.table == name; };
+        if (field == nullptr && expr.path.size() == 1 && std::ranges::count_if(at->fields, is_its) == 1) {
+            field = &*std::ranges::find_if(at->fields, is_its);
+            if (field->name != "value") field = nullptr;
+        }
+        if (field == nullptr) continue;
+        if (at->is_out_of_reach && !field->value.is_absent)
+            return lack(expr.token, "0A000",
+                        "a LATERAL subquery is not supported: write a join, or a subquery among the results");
+        return field->value;
+    }
+    return fail(expr.token, "42703",
+                "column " +
+                    (expr.path.size() == 1 ? "\"" + name + "\"" : expr.path[expr.path.size() - 2].text + "." + name) +
+                    " does not exist");
+}
+
+Value Translator::parameter(const Expr& expr) {
+    const std::uint32_t place = number_from<std::uint32_t>(std::string_view(expr.text).substr(1)).value_or(0);
+    if (place == 0 || place > parameters_max) return fail(expr.token, "42P02", "there is no parameter " + expr.text);
+    if (place > parameters_.size()) parameters_.resize(place);
+    const Parameter& given = parameters_[place - 1];
+    Value value = given.value ? text_value(*given.value, Type::unknown) : Value();
+    value.parameter = place;
+    value.token = expr.token;
+    if (given.type == Type::unknown) return value;
+    if (find_type(given.type) == nullptr)
+        return lack(expr.token, "0A000", "the type of parameter " + expr.text + " is not supported");
+    return convert(value, given.type);
+}
+
+Value Translator::choice(const Expr& expr, Scope& scope) {
+    const Values args = expressions(expr.args, scope);
+    Values tests, results;
+    if (expr.has_subject) tests.push_back(args[0]);
+    for (std::size_t i = tests.size(); i + 1 < args.size(); i += 2) {
+        tests.push_back(expr.has_subject ? args[i] : coerce(args[i], Type::boolean));
+        results.push_back(args[i + 1]);
+    }
+    const std::size_t count = results.size();
+    if (expr.has_else) results.push_back(args.back());
+    unify(tests);
+    const Type type = unify(results);
+    std::string sql = expr.has_subject ? "(CASE " + tests[0].sql : "(CASE";
+    for (std::size_t i = 0; i < count; ++i)
+        sql += " WHEN " + tests[i + (expr.has_subject ? 1 : 0)].sql + " THEN " + results[i].sql;
+    return made(sql + (expr.has_else ? " ELSE " + results.back().sql : "") + " END)", type);
+}
+
+Value Translator::subquery(const Expr& expr, Scope& scope) {
+    Selected inner = query(*expr.query, &scope);
+    if (expr.kind == Kind::exists) return truth(inner.is_empty ? "0" : "EXISTS (" + inner.sql() + ")");
+    if (inner.items.size() != 1) return fail(expr.token, "42601", "subquery must return only one column");
+    if (expr.kind == Kind::subquery && inner.is_empty) return absent(inner.items[0].value.type);
+    settle(inner);
+    const Type type = inner.items[0].value.type;
+    if (expr.kind == Kind::subquery) return made("(" + inner.sql() + ")", type);
+    if (inner.is_empty || array_of(type) == Type::unknown) return array({}, type, expr.token);
+    return made("(SELECT json_group_array(c0) FROM (" + inner.sql() + "))", array_of(type));
+}
+
+Value Translator::array(Values elements, Type type, std::size_t token) {
+    if (array_of(type) == Type::unknown)
+        return lack(token, "0A000", "arrays of " + name_of(type) + " are not supported");
+    Values typed = elements;
+    bool is_plain = true;  // it can be written as JSON now, which has no limit on the count of arguments
+    std::string json;
+    for (Value& element : typed) {
+        if (element.parameter == 0 || element.type != Type::unknown) element = convert(element, type);
+        const bool is_text =
+            category_of(type) == 'S' && element.constant &&
+            std::ranges::all_of(*element.constant, [](char c) { return c >= ' ' && c != '"' && c != '\\'; });
+        is_plain = is_plain && element.constant &&
+                   (is_text || (is_integer(type) && number_from<std::int64_t>(*element.constant)));
+        if (is_plain) json += (json.empty() ? "" : ",") + (is_text ? '"' + *element.constant + '"' : *element.constant);
+    }
+    return {
+        .sql = is_plain ? "json(" + syntax::quote_string("[" + json + "]") + ")" : "json_array(" + joined(typed) + ")",
+        .type = array_of(type),
+        .elements = std::move(elements)};
+}
+
+// IN, ANY and ALL
+Value Translator::among(const Expr& expr, Scope& scope) {
+    const bool is_all = expr.kind == Kind::quantified ? expr.text == "all" : expr.is_negated;
+    const bool is_in = expr.kind != Kind::quantified || expr.op == (is_all ? Op::not_equal : Op::equal);
+    const std::string in = is_all ? " NOT IN (" : " IN (";
+    const Expr& sought = expr.args[0]->bare();
+    if (expr.query != nullptr) {
+        Values left = expressions(sought.kind == Kind::row ? sought.args : expr.args, scope);
+        Selected inner = query(*expr.query, &scope);
+        if (inner.items.size() != left.size())
+            return fail(expr.token, "42601", "the subquery has another number of columns");
+        if (inner.is_empty) return truth(is_all ? "1" : "0");
+        if (!is_in)
+            return lack(expr.token, "0A000",
+                        "of a subquery, only = ANY and <> ALL are supported: compare with min() or max()");
+        for (std::size_t i = 0; i < left.size(); ++i) {
+            Values both = {left[i], inner.items[i].value};
+            unify(both);
+            left[i] = both[0];
+            inner.items[i].value = both[1];
+        }
+        return truth("(" + joined(left) + ")" + in + inner.sql() + ")");
+    }
+    Values values = expressions(expr.args, scope);
+    if (expr.kind == Kind::quantified) {
+        Value list = std::move(values.back());
+        values.pop_back();
+        if (list.type == Type::unknown)
+            list = convert(list, array_of(values[0].type == Type::unknown ? Type::text : values[0].type));
+        if (list.is_absent) return absent(Type::boolean);
+        if (!is_array(list.type)) return lack(list.token, "42809", "ANY and ALL need an array or a subquery");
+        if (!list.elements) {
+            values.push_back(from_json("value", element_of(list.type)));
+            unify(values);
+            if (!is_in && list.parameter == 0)
+                return lack(expr.token, "0A000", "of a computed array, only = ANY and <> ALL are supported");
+            if (list.sql == "NULL") return made("NULL", Type::boolean);
+            return truth(values[0].sql + in + "SELECT " + values[1].sql + " FROM json_each(" + list.sql + "))");
+        }
+        for (const Value& element : *list.elements)
+            values.push_back(convert(element, element_of(list.type)));
+    }
+    unify(values);
+    const Value left = values[0];
+    values.erase(values.begin());
+    if (is_in) return truth(left.sql + in + joined(values) + ")");
+    for (Value& value : values)
+        value = binary(expr, {left, value});
+    return truth(values.empty() ? (is_all ? "1" : "0") : joined(values, is_all ? " AND " : " OR "));
+}
+
+Value Translator::no_operator(const Expr& expr, const Value& left, const Value& right) {
+    return lack(expr.token, "42883",
+                "operator does not exist: " + name_of(left.type) + " " + std::string(tree_.tokens[expr.token].text) +
+                    " " + name_of(right.type));
+}
+
+Value Translator::binary(const Expr& expr, Values args) {
+    const Value &left = args[0], &right = args[1];
+    switch (expr.op) {
+        case Op::equal:
+        case Op::not_equal:
+        case Op::less:
+        case Op::less_equal:
+        case Op::greater:
+        case Op::greater_equal:
+        case Op::is:
+            return comparison(expr, std::move(args));
+        case Op::like:
+        case Op::ilike:
+        case Op::regexp:
+        case Op::iregexp:
+            return pattern(expr, std::move(args));
+        case Op::concat:
+            if (left.is_absent || right.is_absent)
+                return absent(is_array(left.type) ? left.type : is_array(right.type) ? right.type : Type::text);
+            if (is_array(left.type) || is_array(right.type) || (is_json(left.type) && category_of(right.type) != 'S'))
+                return lack(expr.token, "0A000", "|| of arrays or of JSON is not supported");
+            for (Value& arg : args)
+                arg = convert(arg, Type::text);
+            if (left.constant && right.constant) return text_value(*left.constant + *right.constant);
+            return made(
+                "(" +
+                    (expr.args[0]->is(Op::concat) && left.sql.starts_with('(') ? left.sql.substr(1, left.sql.size() - 2)
+                                                                               : left.sql) +
+                    " || " + right.sql + ")",
+                Type::text);
+        case Op::member:
+        case Op::member_value:
+            return member(left, {right}, expr.op == Op::member_value, false);
+        case Op::path:
+        case Op::path_value: {
+            const Value path = coerce(right, array_of(Type::text));
+            if (!path.elements && path.parameter == 0)
+                return lack(right.token, "0A000", "a computed path is not supported");
+            return member(left, path.elements.value_or(Values()), expr.op == Op::path_value, true);
+        }
+        case Op::has_member:
+            return truth(coerce(left, Type::jsonb).sql + " ? " + coerce(right, Type::text).sql);
+        case Op::contains:
+        case Op::contained_in:
+            if (const Type type = unify(args); !is_json(type) && !is_array(type)) return no_operator(expr, left, right);
+            return truth(left.sql + (expr.op == Op::contains ? " @> " : " <@ ") + right.sql);
+        default:
+            return arithmetic(expr, left, right);
+    }
+}
+
+Value Translator::comparison(const Expr& expr, Values args) {
+    if (expr.op == Op::is && expr.args[1]->kind == Kind::null)
+        return truth(args[0].sql + (expr.is_negated ? " IS NOT NULL" : " IS NULL"));
+    // A function is its name here, and no function is 0.
+    if (args[0].type == Type::regproc && args[1].constant == "0") args[1] = text_value("-");
+    const char a = category_of(args[0].type), b = category_of(args[1].type);
+    if (a != b && a != 'X' && b != 'X') return no_operator(expr, args[0], args[1]);
+    const bool is_equality = expr.op == Op::equal || expr.op == Op::not_equal;
+    if (is_equality && !args[0].member.empty() && args[1].constant && !is_listed("true false 1 0", *args[1].constant))
+        args[0].sql = "CAST(" + args[0].member + " AS TEXT)";
+    if (is_json(unify(args))) {
+        if (!is_equality && expr.op != Op::is)
+            return lack(expr.token, "0A000", "an order of JSON values is not supported: cast them");
+        for (Value& arg : args)
+            arg.sql = "CAST(json(" + arg.sql + ") AS TEXT)";
+    }
+    return truth(joined(args, expr.op == Op::is ? (expr.is_negated ? " IS NOT " : " IS ")
+                                                : " " + std::string(tree_.tokens[expr.token].text) + " "));
+}
+
+Value Translator::pattern(const Expr& expr, Values args) {
+    if (args.size() == 2) args.push_back(text_value("\\"));
+    for (Value& arg : args)
+        arg = coerce(arg, Type::text);
+    const std::string left = args[0].sql + (expr.is_negated ? " NOT " : " ");
+    if (expr.op == Op::regexp || expr.op == Op::iregexp)
+        return truth(args[0].sql + (expr.is_negated ? " !~" : " ~") + (expr.op == Op::iregexp ? "* " : " ") +
+                     args[1].sql);
+    if (expr.op == Op::ilike)
+        return truth(left + "LIKE " + args[1].sql + (args[2].constant == "" ? "" : " ESCAPE " + args[2].sql));
+    if (args[1].constant && args[2].constant)
+        return truth(left + "GLOB " + syntax::quote_string(glob_of(*args[1].constant, *args[2].constant)));
+    return truth(left + "GLOB " + fill(computed_glob, {args[1].sql, args[2].constant == "" ? "char(4)" : args[2].sql}));
+}
+
+Value Translator::arithmetic(const Expr& expr, Value left, Value right) {
+    const auto is_timely = [](const Value& value) { return is_moment(value.type) || value.type == Type::interval; };
+    if (is_timely(left) || is_timely(right)) return time_arithmetic(expr, std::move(left), std::move(right));
+    if (left.type == Type::unknown && right.type == Type::unknown) left = convert(left, Type::numeric);
+    for (const Value* side : {&left, &right})
+        if (category_of(side->type) != 'N' && side->type != Type::unknown) return no_operator(expr, left, right);
+    Values both = {left, right};
+    const Type type = unify(both);
+    if (expr.op == Op::power) return made("pow(" + joined(both) + ")", type == Type::numeric ? type : Type::float8);
+    if (!is_integer(type) && expr.op == Op::divide)
+        return made(fill("(CAST($1 AS REAL) / $2)", {both[0].sql, both[1].sql}), type);
+    if (!is_integer(type) && expr.op == Op::remainder) return made("mod(" + joined(both) + ")", type);
+    // A long sum would be too deep for SQLite with all of its parentheses.
+    if (expr.op == Op::add && expr.args[0]->is(Op::add) && both[0].sql.starts_with('('))
+        both[0].sql = both[0].sql.substr(1, both[0].sql.size() - 2);
+    return made("(" + joined(both, " " + std::string(tree_.tokens[expr.token].text) + " ") + ")", type);
+}
+
+Value Translator::time_arithmetic(const Expr& expr, Value left, Value right) {
+    const std::string_view mark = tree_.tokens[expr.token].text;
+    const auto result = [&](Type type) { return made(fill("($1 $2 $3)", {left.sql, mark, right.sql}), type); };
+    if ((expr.op == Op::multiply && left.type != Type::interval) ||
+        (expr.op == Op::add && !is_moment(left.type) && is_moment(right.type)))
+        std::swap(left, right);
+    if ((expr.op == Op::multiply || expr.op == Op::divide) && left.type == Type::interval) {
+        right = coerce(right, Type::float8);
+        return result(Type::interval);
+    }
+    if (expr.op != Op::add && expr.op != Op::subtract) return no_operator(expr, left, right);
+    if (right.type == Type::unknown) right = convert(right, expr.op == Op::add ? Type::interval : left.type);
+    if (left.type == Type::unknown) left = convert(left, right.type);
+    if (left.type == Type::interval && right.type == Type::interval) return result(Type::interval);
+    if (left.type == Type::date && is_integer(right.type)) return result(Type::date);
+    if (is_moment(left.type) && right.type == Type::interval) {
+        if (left.type != Type::timestamptz) left = convert(left, Type::timestamp);
+        if (left.type == Type::timestamp || !counts_days(right)) return result(left.type);
+        left.sql = local(left.sql);
+        return made(utc(result(Type::timestamp).sql), Type::timestamptz);
+    }
+    if (!is_moment(left.type) || !is_moment(right.type) || expr.op != Op::subtract)
+        return no_operator(expr, left, right);
+    Values both = {left, right};
+    const Type type = unify(both);
+    return made("(" + joined(both, " - ") + ")", type == Type::date ? Type::int4 : Type::interval);
+}
+
+// In a path, a step that is a number means an element.
+Value Translator::member(const Value& document, const Values& steps, bool as_text, bool is_path) {
+    const Value whole = coerce(document, document.type == Type::json ? Type::json : Type::jsonb);
+    std::string path = "$", computed;
+    for (const Value& given : steps) {
+        const Value step = coerce(given, is_integer(given.type) ? Type::int8 : Type::text);
+        const std::string text = step.constant.value_or("");
+        if (!step.constant)
+            computed += syntax::quote_string(std::exchange(path, "")) +
+                        fill(is_integer(step.type) ? " || iif($1 < 0, '[#', '[') || $1 || ']' || "
+                                                   : " || '.\"' || $1 || '\"' || ",
+                             {step.sql});
+        else if (is_integer(step.type) || (is_path && number_from<std::int32_t>(text)))
+            path += (text.starts_with('-') ? "[#" : "[") + text + "]";
+        else if (!is_path && text.starts_with('$'))
+            path = text;
+        else if (text.find('"') != std::string::npos)
+            return lack(given.token, "0A000", "a key with a double quote is not supported");
+        else
+            path += ".\"" + text + "\"";
+    }
+    path = computed.empty() ? syntax::quote_string(path) : "(" + computed + syntax::quote_string(path) + ")";
+    if (!as_text) return made("(" + whole.sql + " -> " + path + ")", whole.type);
+    Value out = made(fill("(CASE json_type($1, $2) WHEN 'true' THEN 'true' WHEN 'false' THEN 'false' ELSE CAST($1 ->> "
+                          "$2 AS TEXT) END)",
+                          {whole.sql, path}),
+                     Type::text);
+    out.member = "(" + whole.sql + " ->> " + path + ")";
+    return out;
+}
+
+}  // namespace weir::pgsql::detail

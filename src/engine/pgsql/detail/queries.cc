@@ -1,0 +1,329 @@
+// Queries and their clauses, apart from FROM.
+#include "base/ascii.h"
+#include "base/number_text.h"
+#include "pgsql/detail/translator.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace weir::pgsql::detail {
+namespace {
+
+using syntax::Compound;
+using syntax::Kind;
+
+constexpr std::size_t items_max = 500;  // SQLite's limit in our workers
+
+void append_to_list(std::string& list, const std::string& entry) {
+    list += (list.empty() ? "" : ", ") + entry;
+}
+
+// The name that PostgreSQL gives a result. `is_weak`: a cast around it gives the name of its type instead.
+std::string result_name(const syntax::Tree& tree, const Expr& whole, bool& is_weak) {
+    const Expr& expr = whole.bare();
+    is_weak = false;
+    if (expr.kind == Kind::column && expr.path.size() == 1 && expr.path[0].quote == 0 &&
+        (expr.path[0].text == "true" || expr.path[0].text == "false")) {
+        is_weak = true;
+        return "?column?";
+    }
+    if (expr.kind == Kind::column) return expr.path.back().text;
+    if (expr.is_call("trim"))
+        return expr.call_form == syntax::CallForm::leading    ? "ltrim"
+               : expr.call_form == syntax::CallForm::trailing ? "rtrim"
+                                                              : "btrim";
+    if (expr.kind == Kind::call || expr.kind == Kind::clock || expr.kind == Kind::attribute) return expr.text;
+    if (expr.kind == Kind::subscript || expr.kind == Kind::collate) return result_name(tree, *expr.args[0], is_weak);
+    if (expr.kind == Kind::at_time_zone) return "timezone";
+    if (expr.kind == Kind::exists) return "exists";
+    if (expr.kind == Kind::array) return "array";
+    if (expr.kind == Kind::subquery && !expr.query->selects[0]->items.empty()) {
+        const syntax::Item& item = expr.query->selects[0]->items[0];
+        if (item.alias || item.value != nullptr)
+            return item.alias ? *item.alias : result_name(tree, *item.value, is_weak);
+    }
+    if (expr.kind == Kind::cast || (expr.kind == Kind::choice && expr.has_else)) {
+        std::string inner = result_name(tree, *expr.args.back(), is_weak);
+        if (!is_weak) return inner;
+    }
+    is_weak = true;
+    if (const TypeRow* row = expr.kind == Kind::cast ? find_type(written_type(tree, *expr.type)) : nullptr)
+        return std::string(row->name);
+    return expr.kind == Kind::choice ? "case" : expr.kind == Kind::interval ? "interval" : "?column?";
+}
+
+std::vector<Column> columns_of(const Selected& selected, const std::vector<std::string>& names) {
+    std::vector<Column> columns;
+    for (const Field& item : selected.items)
+        columns.push_back({columns.size() < names.size() ? names[columns.size()] : item.name, item.value.type});
+    return columns;
+}
+
+bool reads_table(const syntax::Query& query, const std::string& name) {
+    for (const syntax::Table* table : syntax::tables_of(query.selects.back()->from))
+        if (table->name == name) return true;
+    return false;
+}
+
+}  // namespace
+
+std::string Selected::sql() const {
+    std::string list;
+    for (std::size_t i = 0; i < items.size(); ++i)
+        append_to_list(list, items[i].value.sql + " AS c" + std::to_string(i));
+    return head + (list.empty() ? "NULL" : list) + tail;
+}
+
+void Translator::settle(Selected& selected) {
+    for (Field& item : selected.items)
+        if (item.value.type == Type::unknown) item.value = convert(item.value, Type::text);
+}
+
+Selected Translator::wrapped(Selected inner) {
+    settle(inner);
+    const std::string alias = new_alias();
+    Selected out{.tail = " FROM (" + inner.sql() + ") AS " + alias, .is_empty = inner.is_empty};
+    for (const Field& item : inner.items)
+        out.items.push_back({"", item.name, made(alias + ".c" + std::to_string(out.items.size()), item.value.type)});
+    return out;
+}
+
+Selected Translator::query(const syntax::Query& query, Scope* outer, CommonTable* recursive) {
+    ++depth_;
+    Scope scope{.outer = outer};
+    Selected out;
+    if (is_within_limits(query.span.first, 0)) {
+        const std::string with = with_clause(query, scope);
+        const bool is_single = query.selects.size() == 1 && query.selects[0]->rows.empty();
+        out = is_single ? select(*query.selects[0], &query, &scope) : compound(query, scope, recursive);
+        if (!is_single && !query.order_by.empty()) out.tail += sorts(query.order_by, scope, &out);
+        const auto count = [&](const Expr* expr, const std::string& none) {
+            const Value value = expr == nullptr ? Value() : convert(expression(*expr, scope), Type::int8);
+            if (value.constant && value.constant->starts_with('-'))
+                fail(value.token, "2201W", "LIMIT and OFFSET must not be negative");
+            return value.constant        ? value.sql
+                   : value.sql == "NULL" ? none
+                                         : "coalesce(" + value.sql + ", " + none + ")";
+        };
+        if (query.limit != nullptr || query.offset != nullptr) out.tail += " LIMIT " + count(query.limit, "-1");
+        if (query.offset != nullptr) out.tail += " OFFSET " + count(query.offset, "0");
+        out.head = with + out.head;
+        out.is_plain =
+            is_single && with.empty() && query.order_by.empty() && query.limit == nullptr && query.offset == nullptr;
+    }
+    --depth_;
+    return is_within_limits(query.span.first, out.head.size() + out.tail.size()) ? out : Selected();
+}
+
+std::string Translator::with_clause(const syntax::Query& query, Scope& scope) {
+    std::string list;
+    for (const syntax::CommonTable& written : query.with) {
+        CommonTable table{written.name, syntax::quoted_name("with " + new_alias()), {}};
+        for (const std::string& name : written.columns)
+            table.columns.push_back({name, Type::unknown});
+        const bool is_recursive =
+            query.is_recursive && written.query->selects.size() > 1 && reads_table(*written.query, written.name);
+        if (is_recursive) scope.with.push_back(table);
+        Selected body = this->query(*written.query, &scope, is_recursive ? &scope.with.back() : nullptr);
+        settle(body);
+        if (is_recursive) scope.with.pop_back();
+        table.columns = columns_of(body, written.columns);
+        table.is_empty = body.is_empty;
+        append_to_list(list, table.printed +
+                                 (written.is_materialized.value_or(false) ? " AS MATERIALIZED (" : " AS (") +
+                                 body.sql() + ")");
+        scope.with.push_back(std::move(table));
+        if (!is_within_limits(written.token, list.size())) break;
+    }
+    return list.empty() ? list : (query.is_recursive ? "WITH RECURSIVE " : "WITH ") + list + " ";
+}
+
+Selected Translator::compound(const syntax::Query& query, Scope& scope, CommonTable* recursive) {
+    std::vector<Selected> parts;
+    for (const syntax::Select* written : query.selects) {
+        parts.push_back(select(*written, nullptr, &scope));
+        if (parts.back().items.size() != parts[0].items.size())
+            fail(written->span.first, "42601",
+                 "each query of UNION, INTERSECT or EXCEPT must have the same number of columns");
+        if (error_) return {};
+        if (recursive == nullptr || parts.size() > 1) continue;
+        std::vector<std::string> names;
+        for (const Column& column : recursive->columns)
+            names.push_back(column.name);
+        settle(parts[0]);
+        recursive->columns = columns_of(parts[0], names);
+    }
+    for (std::size_t column = 0; column < parts[0].items.size(); ++column) {
+        Values values;
+        for (const Selected& part : parts)
+            values.push_back(part.items[column].value);
+        unify(values);
+        for (std::size_t i = 0; i < parts.size(); ++i) {
+            parts[i].items[column].value = std::move(values[i]);
+            parts[i].items[column].value.is_absent = false;
+        }
+    }
+    // INTERSECT binds tighter than the others, and in our SQL it does not.
+    const auto add = [&](Selected& left, const Selected& right, Compound how) {
+        left.tail += how == Compound::union_all        ? " UNION ALL "
+                     : how == Compound::union_distinct ? " UNION "
+                     : how == Compound::except         ? " EXCEPT "
+                                                       : " INTERSECT ";
+        left.tail += right.sql();
+        left.is_empty = left.is_empty && right.is_empty;
+        left.is_plain = false;
+    };
+    Selected out;
+    for (std::size_t i = 0; i < parts.size();) {
+        const Compound how = query.selects[i]->compound;
+        Selected term = std::move(parts[i]);
+        for (++i; i < parts.size() && query.selects[i]->compound == Compound::intersect; ++i)
+            add(term, parts[i], Compound::intersect);
+        if (how == Compound::none)
+            out = std::move(term);
+        else
+            add(out, term.is_plain ? term : wrapped(term), how);
+    }
+    return recursive != nullptr || parts.size() == 1 ? out : wrapped(out);
+}
+
+Selected Translator::rows(const syntax::Select& select, Scope& scope) {
+    std::vector<Values> columns(select.rows[0].size());
+    for (const std::vector<const Expr*>& row : select.rows) {
+        if (row.size() != columns.size()) fail(row[0]->span.first, "42601", "VALUES lists must all be the same length");
+        if (error_) return {};
+        for (std::size_t i = 0; i < row.size(); ++i)
+            columns[i].push_back(expression(*row[i], scope));
+    }
+    Selected out;
+    const std::string alias = new_alias();
+    std::vector<std::string> lines(select.rows.size());
+    for (Values& column : columns) {
+        const std::string name = "column" + std::to_string(out.items.size() + 1);
+        out.items.push_back({"", name, made(alias + "." + name, unify(column))});
+        for (std::size_t i = 0; i < lines.size(); ++i)
+            append_to_list(lines[i], column[i].sql);
+    }
+    for (const std::string& line : lines)
+        append_to_list(out.tail, "(" + line + ")");
+    out.tail = " FROM (VALUES " + out.tail + ") AS " + alias;
+    return out;
+}
+
+void Translator::items(const syntax::Select& select, Scope& scope, Selected& out) {
+    scope.takes_rows = true;
+    for (const syntax::Item& item : select.items) {
+        if (bool is_weak = false; item.value != nullptr) {
+            out.items.push_back({"", item.alias ? *item.alias : result_name(tree_, *item.value, is_weak),
+                                 expression(*item.value, scope)});
+        } else {
+            const std::size_t before = out.items.size();
+            for (const Field& field : scope.fields)
+                if (!field.is_hidden &&
+                    (item.table.empty() ? !field.needs_table : same_text(field.table, item.table.back().text)))
+                    out.items.push_back({"", field.name, field.value});
+            if (out.items.size() == before && !item.table.empty())
+                fail(item.span.first, "42P01",
+                     "missing FROM-clause entry for table \"" + item.table.back().text + "\"");
+            if (select.from.empty()) fail(item.span.first, "42601", "SELECT * with no tables specified is not valid");
+        }
+        if (out.items.size() > items_max)
+            fail(item.span.first, "54011", "a query can have at most " + std::to_string(items_max) + " columns");
+        if (error_) break;
+    }
+    scope.takes_rows = false;
+}
+
+Selected Translator::select(const syntax::Select& select, const syntax::Query* sorted_by, Scope* outer) {
+    Scope scope{.outer = outer};
+    if (!select.rows.empty()) return rows(select, scope);
+    const std::optional<Problem> lack_before = lack_;
+    const Source tables = from(select.from, scope);
+    Selected out;
+    items(select, scope, out);
+    std::string sources = tables.sql, keys, windows;
+    if (!scope.returned.empty()) append_to_list(sources, scope.returned);
+    if (!sources.empty()) out.tail = " FROM " + sources;
+    if (select.where != nullptr) out.tail += " WHERE " + condition(*select.where, scope);
+    for (const Expr* expr : select.group_by)
+        append_to_list(keys, key(*expr, out, scope, true));
+    if (!keys.empty() || select.groups_by_all)
+        out.tail += " GROUP BY " + (keys.empty() ? "ALL" : keys) + (select.has_rollup ? " WITH ROLLUP" : "");
+    if (select.having != nullptr) out.tail += " HAVING " + condition(*select.having, scope);
+    for (const syntax::Window* named : select.windows)
+        append_to_list(windows, syntax::quoted_name(named->name) + " AS " + window(*named, scope));
+    if (!windows.empty()) out.tail += " WINDOW " + windows;
+    if (select.qualify != nullptr) out.tail += " QUALIFY " + condition(*select.qualify, scope);
+    if (sorted_by != nullptr) out.tail += sorts(sorted_by->order_by, scope, &out);
+    keys.clear();
+    for (const Expr* expr : select.distinct_on)
+        append_to_list(keys, key(*expr, out, scope, false));
+    if (select.is_distinct || !keys.empty()) out.head += keys.empty() ? "DISTINCT " : "DISTINCT ON (" + keys + ") ";
+    if (!scope.returned.empty() && (scope.has_aggregate || !select.group_by.empty()))
+        lack(select.span.first, "0A000",
+             "a function that returns rows is not supported beside aggregates: call it in FROM");
+    if (!tables.is_empty) return out;
+    lack_ = lack_before;
+    if (scope.has_aggregate && select.group_by.empty()) return out;  // one row, of no rows
+    for (Field& item : out.items)
+        item.value = absent(item.value.type);
+    return {.items = std::move(out.items), .tail = " WHERE 0", .is_empty = true};
+}
+
+// A number or a bare name may mean a result. In GROUP BY, a column of FROM comes first.
+std::string Translator::key(const Expr& whole, const Selected& of, Scope& scope, bool is_group) {
+    const Expr& expr = whole.bare();
+    if (expr.kind == Kind::number) {
+        const std::size_t position = number_from<std::size_t>(expr.text).value_or(0);
+        if (position == 0 || position > of.items.size())
+            fail(expr.token, "42P10", "position " + expr.text + " is not in select list");
+        return expr.text;
+    }
+    if (is_group && (expr.is_call("rollup") || expr.kind == Kind::row)) {
+        std::string keys;
+        for (const Expr* part : expr.args)
+            append_to_list(keys, key(*part, of, scope, true));
+        return expr.kind == Kind::row ? keys : "ROLLUP (" + keys + ")";
+    }
+    if (expr.kind == Kind::column && expr.path.size() == 1 && !(is_group && find_field(expr, scope) != nullptr)) {
+        const std::string& name = expr.path[0].text;
+        auto item = std::ranges::find(of.items, name, &Field::name);
+        if (item == of.items.end())
+            item = std::ranges::find_if(of.items, [&](const Field& one) { return same_text(one.name, name); });
+        if (item != of.items.end()) return std::to_string(item - of.items.begin() + 1);
+    }
+    const Value value = expression(expr, scope);
+    // To SQLite, any whole number would be a position.
+    return value.sql.find_first_not_of("(-0123456789)") == std::string::npos ? "NULL" : value.sql;
+}
+
+std::string Translator::sorts(const std::vector<syntax::Sort>& sorts, Scope& scope, const Selected* of) {
+    std::string list;
+    for (const syntax::Sort& sort : sorts)
+        append_to_list(list,
+                       (of != nullptr ? key(*sort.value, *of, scope, false) : expression(*sort.value, scope).sql) +
+                           (sort.is_descending ? " DESC" : "") +
+                           (sort.has_nulls_first.value_or(sort.is_descending) ? " NULLS FIRST" : " NULLS LAST"));
+    return list.empty() ? list : " ORDER BY " + list;
+}
+
+std::string Translator::window(const syntax::Window& window, Scope& scope) {
+    std::string out = window.base.empty() ? "" : syntax::quoted_name(window.base);
+    if (window.is_bare) return out;
+    if (!window.partition_by.empty()) out += " PARTITION BY " + joined(expressions(window.partition_by, scope));
+    out += sorts(window.order_by, scope) + " " + window.unit + (window.bounds.size() == 2 ? " BETWEEN" : "");
+    for (const syntax::Window::Bound& bound : window.bounds) {
+        if (&bound != window.bounds.data()) out += " AND";
+        if (bound.distance != nullptr) {
+            const Value distance = expression(*bound.distance, scope);
+            out += " " + (distance.type != Type::unknown
+                              ? distance
+                              : convert(distance, window.unit == "RANGE" ? Type::interval : Type::int8))
+                             .sql;
+        }
+        out += " " + bound.words;
+    }
+    return "(" + out + (window.exclude.empty() ? "" : " EXCLUDE " + window.exclude) + ")";
+}
+
+}  // namespace weir::pgsql::detail

@@ -1,0 +1,224 @@
+// FROM: relations, subqueries, functions that return rows, and joins. An inner join with what is empty is empty, and a
+// left join with it is left out.
+#include "base/ascii.h"
+#include "pgsql/detail/lexer.h"
+#include "pgsql/detail/translator.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace weir::pgsql::detail {
+namespace {
+
+using syntax::Join;
+using syntax::Table;
+
+constexpr std::size_t fields_max = 10'000;  // of all tables of one FROM
+
+constexpr std::pair<std::string_view, Type> hidden_fields[] = {
+    {"_partition", Type::int8}, {"_offset", Type::int8},   {"_append_time", Type::timestamptz},
+    {"_key", Type::text},       {"_headers", Type::jsonb}, {"_value", Type::text}};
+
+std::string_view without_schema(std::string_view name) {
+    const std::size_t dot = name.find('.');
+    return dot != std::string_view::npos && is_listed("public sys information_schema", name.substr(0, dot))
+               ? name.substr(dot + 1)
+               : name;
+}
+
+}  // namespace
+
+Source Translator::from(const std::vector<Table>& tables, Scope& scope) {
+    Source out;
+    std::size_t first = scope.fields.size();  // of the tables since the last comma
+    bool has_comma = false;
+    for (const Table& table : tables) {
+        const std::size_t right = scope.fields.size();
+        const Source next = table.form == Table::Form::group ? from(table.tables, scope) : source(table, scope);
+        scope.fields.insert(scope.fields.end(), next.fields.begin(), next.fields.end());
+        if (scope.fields.size() > fields_max) fail(table.span.first, "54011", "the query joins too many columns");
+        if (!is_within_limits(table.span.first, out.sql.size())) break;
+        for (std::size_t i = right; table.form == Table::Form::group && table.alias && i < scope.fields.size(); ++i)
+            scope.fields[i].table = *table.alias;
+        const bool keeps_right = table.join == Join::right || table.join == Join::full;
+        if (table.is_asof || (keeps_right && has_comma))
+            lack(table.join_span.first, "0A000", "this join is not supported here: put it into a subquery");
+        if (table.join == Join::comma) first = right;
+        has_comma = has_comma || (table.join == Join::comma && !out.sql.empty());
+        const std::optional<Problem> lack_before = lack_;
+        const std::string on = join_condition(table, scope, first, right);
+        if (table.join == Join::left && next.is_empty) {
+            lack_ = lack_before;
+            continue;
+        }
+        const bool is_first = out.sql.empty();
+        if (!is_first)
+            out.sql += table.join == Join::left    ? " LEFT JOIN "
+                       : table.join == Join::right ? " RIGHT JOIN "
+                       : table.join == Join::full  ? " FULL JOIN "
+                       : on.empty()                ? ", "
+                                                   : " JOIN ";
+        out.sql += table.form == Table::Form::group && !is_first ? "(" + next.sql + ")" : next.sql;
+        if (!on.empty()) out.sql += " ON " + on;
+        out.is_empty = table.join == Join::right  ? next.is_empty
+                       : table.join == Join::full ? out.is_empty && next.is_empty
+                                                  : out.is_empty || next.is_empty;
+    }
+    return out;
+}
+
+// The fields of the left side begin at `left`, and those of the right side at `right`.
+std::string Translator::join_condition(const Table& table, Scope& scope, std::size_t left, std::size_t right) {
+    if (table.on != nullptr) return condition(*table.on, scope);
+    const auto find = [&scope](std::size_t begin, std::size_t end, const std::string& name) -> Field* {
+        for (std::size_t i = begin; i < end; ++i)
+            if (!scope.fields[i].needs_table && same_text(scope.fields[i].name, name)) return &scope.fields[i];
+        return nullptr;
+    };
+    std::vector<std::string> names = table.using_columns;
+    for (std::size_t i = left; table.is_natural && i < right; ++i)
+        if (const Field& field = scope.fields[i];
+            !field.needs_table && !field.is_hidden && find(right, scope.fields.size(), field.name) != nullptr)
+            names.push_back(field.name);
+    Values equalities;
+    std::vector<Field> merged;
+    for (const std::string& name : names) {
+        Field *a = find(left, right, name), *b = find(right, scope.fields.size(), name);
+        if (a == nullptr || b == nullptr)
+            return fail(table.end, "42703", "column \"" + name + "\" of USING is not in both tables").sql;
+        a->needs_table = b->needs_table = true;
+        Values both = {a->value, b->value};
+        both[1].token = table.end;
+        const Type type = unify(both);
+        equalities.push_back(made(joined(both, " = "), Type::boolean));
+        merged.push_back({"", a->name,
+                          table.join == Join::full ? made("coalesce(" + joined(both) + ")", type)
+                                                   : both[table.join == Join::right ? 1 : 0]});
+    }
+    scope.fields.insert(scope.fields.begin() + static_cast<std::ptrdiff_t>(left), merged.begin(), merged.end());
+    return joined(equalities, " AND ");
+}
+
+Source Translator::source(const Table& table, Scope& scope) {
+    const std::string alias = new_alias();
+    Source out;
+    if (table.form == Table::Form::name) {
+        out = named_source(table, scope, alias);
+    } else if (table.form == Table::Form::query) {
+        // Without LATERAL, it does not see the tables before it.
+        const bool is_lateral = table.span.first > 0 && tree_.tokens[table.span.first - 1].is_word("lateral");
+        Scope beside{
+            .outer = scope.outer, .fields = is_lateral ? scope.fields : std::vector<Field>(), .is_out_of_reach = true};
+        Selected inner = query(*table.query, &beside);
+        settle(inner);
+        out = {"(" + inner.sql() + ")", {}, inner.is_empty};
+        for (const Field& item : inner.items)
+            out.fields.push_back({"", item.name,
+                                  item.value.is_absent
+                                      ? absent(item.value.type)
+                                      : made(alias + ".c" + std::to_string(out.fields.size()), item.value.type)});
+    } else {
+        const Values args = expressions(table.args, scope);
+        std::optional<Source> rows = function_source(table.name, args, alias, table.span.first);
+        if (!rows) {  // any other function gives one row
+            const Value value =
+                call({.kind = syntax::Kind::call, .token = table.span.first, .text = table.name}, args, scope);
+            rows = Source{"json_each(json_array(" + value.sql + "))",
+                          {{"", "", from_json(alias + ".value", value.type)}},
+                          value.is_absent};
+        }
+        out = std::move(*rows);
+        if (out.fields[0].name.empty()) out.fields[0].name = table.alias.value_or(table.name);
+        if (tree_.tokens[table.span.last - 1].is_word("ordinality")) {
+            if (!out.sql.starts_with("json_each") || out.fields.size() > 1)
+                lack(table.span.last - 1, "0A000", "WITH ORDINALITY is supported only for the elements of an array");
+            out.fields.push_back({"", "ordinality", made("(CAST(" + alias + ".key AS INTEGER) + 1)", Type::int8)});
+        }
+        while (out.is_empty && out.fields.size() < table.columns.size())
+            out.fields.push_back({"", "", absent()});
+    }
+    if (table.columns.size() > out.fields.size())
+        lack(table.span.first, "42P10", "the table has fewer columns than its alias names");
+    for (std::size_t i = 0; i < out.fields.size(); ++i) {
+        Field& field = out.fields[i];
+        field.table = table.alias ? *table.alias : without_schema(table.name);
+        if (i < table.columns.size()) field.name = table.columns[i];
+        if (out.is_empty) field.value = absent(field.value.type);
+    }
+    out.sql = (out.is_empty || out.sql.empty() ? "(SELECT 1 WHERE 0)" : out.sql) + " AS " + alias;
+    return out;
+}
+
+Source Translator::named_source(const Table& table, Scope& scope, const std::string& alias) {
+    for (const Scope* at = &scope; at != nullptr; at = at->outer) {
+        const auto common = std::ranges::find(at->with, table.name, &CommonTable::name);
+        if (common == at->with.end()) continue;
+        Source out{common->printed, {}, common->is_empty};
+        for (const Column& column : common->columns)
+            out.fields.push_back(
+                {"", column.name, made(alias + ".c" + std::to_string(out.fields.size()), column.type)});
+        return out;
+    }
+    if (std::optional<Source> catalog = catalog_source(table.name, alias)) return std::move(*catalog);
+    const Relation* relation =
+        find_relation(table.name.starts_with("public.") ? without_schema(table.name) : table.name);
+    if (relation == nullptr) {
+        fail(table.span.first, "42P01", "relation \"" + table.name + "\" does not exist");
+        return {};
+    }
+    Source out{relation->name.starts_with("sys.") ? "sys." + syntax::quoted_name(relation->name.substr(4))
+                                                  : syntax::quoted_name(relation->name)};
+    for (const Column& column : relation->columns)
+        out.fields.push_back({"", column.name, made(alias + "." + syntax::quoted_name(column.name), column.type)});
+    for (const auto& [name, type] : hidden_fields)
+        if (relation->has_hidden_columns)
+            out.fields.push_back({"", std::string(name), made(alias + "." + std::string(name), type), false, true});
+    return out;
+}
+
+// Nothing: it is no function that returns rows. A field without a name gets that of the table.
+std::optional<Source> Translator::function_source(const std::string& name, Values args, const std::string& alias,
+                                                  std::size_t token) {
+    const std::string value = alias + ".value";
+    const bool is_empty = std::ranges::any_of(args, &Value::is_absent);
+    if (name == "generate_series" && (args.size() == 2 || args.size() == 3)) {
+        Values ends = {args[0], args[1]};
+        if (args.size() == 2 && ends[0].type == Type::unknown && ends[1].type == Type::unknown)
+            ends[0] = convert(ends[0], Type::int4);
+        Type type = unify(ends);
+        if (type == Type::date) type = Type::timestamptz;
+        if (!is_moment(type) && category_of(type) != 'N')
+            lack(token, "42883", "generate_series() takes numbers or times");
+        for (Value& end : ends)
+            end = convert(end, type);
+        if (is_integer(type) && args.back().type == Type::numeric) type = Type::numeric;
+        if (args.size() == 3) ends.push_back(coerce(args[2], is_moment(type) ? Type::interval : type));
+        return Source{"generate_series(" + joined(ends) + ")", {{"", "", made(value, type)}}, is_empty};
+    }
+    if (name == "pg_get_keywords") {
+        const std::string words =
+            fill(R"('["' || replace($1, ' ', '","') || '"]')", {syntax::quote_string(reserved_words)});
+        return Source{"json_each(" + words + ")",
+                      {{"", "word", from_json(value, Type::text)}, {"", "catcode", text_value("R", Type::character)}}};
+    }
+    if (args.size() == 1 && name == "unnest" && is_array(args[0].type))
+        return Source{
+            "json_each(" + args[0].sql + ")", {{"", "", from_json(value, element_of(args[0].type))}}, is_empty};
+    if (args.size() != 1 || !name.starts_with("json")) return std::nullopt;
+    const std::string_view what = std::string_view(name).substr(name.find('_') + 1);
+    if (!is_listed("array_elements array_elements_text each each_text object_keys", what)) return std::nullopt;
+    const Value document = coerce(args[0], name.starts_with("jsonb") ? Type::jsonb : Type::json);
+    Source out{"json_each(" + document.sql + ")", {}, is_empty};
+    if (!what.starts_with("array"))
+        out.fields.push_back({"", what == "object_keys" ? "" : "key", from_json(alias + ".key", Type::text)});
+    if (what == "object_keys") return out;
+    const bool as_text = what.ends_with("text");
+    const std::string_view form =
+        as_text ? "(CASE WHEN $1.type IN ('true', 'false') THEN $1.type ELSE CAST($1.value AS TEXT) END)"
+                : "json(CASE WHEN $1.type IN ('true', 'false', 'null') THEN $1.type WHEN $1.type = 'text' THEN "
+                  "json_quote(CAST($1.value AS TEXT)) ELSE CAST($1.value AS TEXT) END)";
+    out.fields.push_back({"", "value", made(fill(form, {alias}), as_text ? Type::text : document.type)});
+    return out;
+}
+
+}  // namespace weir::pgsql::detail

@@ -1,0 +1,203 @@
+// One walk over the tree of a query, which gives each expression its PostgreSQL type and prints it as our SQL.
+//
+// Printed tables are t1, t2 ... and printed columns c0, c1 ..., so no name of the user can be mistaken for another.
+// The walk goes on after an error, with NULL in the place of what failed, and the first error is reported. One that
+// only says what we lack is taken back if the part that has it turns out to read no rows: see Translator::lack().
+#pragma once
+
+#include "pgsql/translate.h"
+#include "syntax/tree.h"
+
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <initializer_list>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+namespace weir::pgsql::detail {
+
+using syntax::Expr;
+
+struct Value {
+    std::string sql = "NULL";                  // one operand: an operation has parentheses
+    Type type = Type::unknown;                 // unknown: a quoted literal, NULL or a parameter, until it meets a type
+    std::optional<std::string> constant = {};  // in PostgreSQL's text format
+    std::uint32_t parameter = 0;               // its number, if it is one
+    bool is_absent = false;                    // always NULL, because it comes from an empty part of the catalog
+    std::size_t token = 0;
+    std::optional<std::vector<Value>> elements = {};  // of an array that is written out
+    std::string member = {};                          // of x ->> y: what scans read fast, but true is 1 there
+};
+using Values = std::vector<Value>;
+
+struct Field {
+    std::string table;  // empty: a result, or the one column that USING makes of two
+    std::string name;
+    Value value;
+    bool needs_table = false;  // USING has taken its name
+    bool is_hidden = false;    // from *
+};
+
+// A SELECT. Its items are printed last, because a UNION may still give them types.
+struct Selected {
+    std::string head = "SELECT ";
+    std::vector<Field> items = {};
+    std::string tail = {};
+    bool is_empty = false;  // it has no rows, whatever the data
+    bool is_plain = true;   // it can be an operand of UNION as it is
+
+    std::string sql() const;
+};
+
+// An entry of FROM, or several that are joined.
+struct Source {
+    std::string sql = {};
+    std::vector<Field> fields = {};
+    bool is_empty = false;
+};
+
+struct CommonTable {
+    std::string name, printed;
+    std::vector<Column> columns;
+    bool is_empty = false;
+};
+
+struct Scope {
+    Scope* outer = nullptr;
+    std::vector<Field> fields = {};
+    std::deque<CommonTable> with = {};
+    bool is_out_of_reach = false;  // for a subquery in FROM, which our engine cannot join laterally
+    bool has_aggregate = false;
+    bool takes_rows = false;    // its items are being read, so a function may return rows
+    std::string returned = {};  // the entry of FROM that stands for such a function
+};
+
+// `form` with $1, $2 ... replaced.
+std::string fill(std::string_view form, std::initializer_list<std::string_view> args);
+std::string joined(const Values& values, std::string_view separator = ", ");
+std::string name_of(Type type);  // for people
+char category_of(Type type);     // 'A' for an array; 'X' if it is unknown
+bool is_integer(Type type);
+bool is_moment(Type type);  // date, timestamp or timestamptz
+bool is_json(Type type);
+Value made(std::string sql, Type type);
+Value text_value(std::string text, Type type = Type::text);
+Value absent(Type type = Type::unknown);
+// The value of type `type` that json_each() or ->> gave.
+Value from_json(const std::string& sql, Type type);
+// By a name of pg_type, or one of SQL's. Unknown: we do not have it.
+Type type_named(std::string_view name);
+Type written_type(const syntax::Tree& tree, const syntax::TypeName& name);
+
+class Translator {
+  public:
+    Translator(const syntax::Tree& tree, const Session& session, std::span<const Parameter> parameters);
+    Translation run(const syntax::Query& root);
+
+  private:
+    // translate.cc
+    Value fail(std::size_t token, std::string_view state, std::string message);
+    // We cannot compute this. Whoever finds that no row needs it restores `lack_`.
+    Value lack(std::size_t token, std::string_view state, std::string message);
+    // Whether the walk may go on. It counts the bytes that were printed.
+    bool is_within_limits(std::size_t token, std::size_t bytes);
+    const std::string* setting(std::string_view name) const;
+    const Relation* find_relation(std::string_view name);
+
+    // queries.cc
+    Selected query(const syntax::Query& query, Scope* outer, CommonTable* recursive = nullptr);
+    std::string with_clause(const syntax::Query& query, Scope& scope);
+    Selected compound(const syntax::Query& query, Scope& scope, CommonTable* recursive);
+    Selected select(const syntax::Select& select, const syntax::Query* sorted_by, Scope* outer);
+    Selected rows(const syntax::Select& select, Scope& scope);
+    void items(const syntax::Select& select, Scope& scope, Selected& out);
+    std::string key(const Expr& expr, const Selected& of, Scope& scope, bool is_group);
+    std::string sorts(const std::vector<syntax::Sort>& sorts, Scope& scope, const Selected* of = nullptr);
+    std::string window(const syntax::Window& window, Scope& scope);
+    void settle(Selected& selected);  // what has no type yet is text
+    Selected wrapped(Selected inner);
+
+    // sources.cc
+    Source from(const std::vector<syntax::Table>& tables, Scope& scope);
+    std::string join_condition(const syntax::Table& table, Scope& scope, std::size_t left, std::size_t right);
+    Source source(const syntax::Table& table, Scope& scope);
+    Source named_source(const syntax::Table& table, Scope& scope, const std::string& alias);
+    std::optional<Source> function_source(const std::string& name, Values args, const std::string& alias,
+                                          std::size_t token);
+    std::string new_alias() { return "t" + std::to_string(++aliases_); }
+
+    // expressions.cc
+    Value expression(const Expr& expr, Scope& scope);
+    Value of_kind(const Expr& expr, Scope& scope);
+    Value operation(const Expr& expr, Values args, Scope& scope);
+    Values expressions(const std::vector<const Expr*>& exprs, Scope& scope);
+    std::string condition(const Expr& expr, Scope& scope);
+    const Field* find_field(const Expr& column, const Scope& scope);
+    Value column(const Expr& expr, Scope& scope);
+    Value parameter(const Expr& expr);
+    Value choice(const Expr& expr, Scope& scope);
+    Value subquery(const Expr& expr, Scope& scope);
+    Value among(const Expr& expr, Scope& scope);
+    Value array(Values elements, Type type, std::size_t token);
+    Value binary(const Expr& expr, Values args);
+    Value comparison(const Expr& expr, Values args);
+    Value pattern(const Expr& expr, Values args);
+    Value arithmetic(const Expr& expr, Value left, Value right);
+    Value time_arithmetic(const Expr& expr, Value left, Value right);
+    Value member(const Value& document, const Values& steps, bool as_text, bool is_path);
+    Value no_operator(const Expr& expr, const Value& left, const Value& right);
+
+    // casts.cc
+    Value cast(const Expr& expr, Scope& scope);
+    Value convert(Value value, Type to);  // as CAST does
+    Value coerce(Value value, Type to);   // only as PostgreSQL does without being asked
+    Type unify(Values& values);           // coerces all to their common type
+    Value literal(const std::string& text, Type type, std::size_t token);
+    std::optional<std::string> time_literal(std::string_view text, Type type) const;
+    Value as_text(const Value& value);
+    // What the clock of a zone shows at a time, and back. Without a zone, the session's.
+    std::string local(const std::string& sql, const std::optional<Value>& zone = {}) const;
+    std::string utc(const std::string& sql, const std::optional<Value>& zone = {}) const;
+    std::string shifted(const std::string& sql, const std::optional<Value>& zone, bool is_to_local) const;
+
+    // calls.cc
+    Value call(const Expr& expr, Values args, Scope& scope);
+    std::optional<Value> listed_call(const Expr& expr, Values& args, Scope& scope);
+    std::optional<Value> own_call(const Expr& expr, Values& args, Scope& scope);
+    std::optional<Value> time_call(const Expr& expr, Values& args);
+    std::optional<Value> text_call(const Expr& expr, Values& args);
+    std::optional<Value> session_call(const Expr& expr, Values& args);
+    std::string printed_call(std::string_view form, const Expr& expr, const Values& args, Scope& scope);
+    Value format(const Expr& expr, const Values& args);
+    Value at_time_zone(Value time, Value zone);
+    bool has_constant(const Value& value);  // if not, and it is no parameter or NULL, that is an error
+
+    // catalog.cc
+    std::optional<Source> catalog_source(std::string_view name, const std::string& alias) const;
+    Value relation_oid(const Value& name, bool must_exist);
+
+    const syntax::Tree& tree_;
+    const Session& session_;
+    std::vector<Parameter> parameters_;
+    std::optional<std::span<const Relation>> relations_;
+    std::deque<Relation> described_;
+    std::optional<Problem> error_, lack_;
+    std::vector<std::pair<std::string, std::string>> settings_;
+    std::size_t aliases_ = 0, depth_ = 0, printed_bytes_ = 0;
+};
+
+// catalog.cc. Each takes SQL and gives SQL.
+std::string quoted_identifier(std::string_view name);
+std::string type_name(std::string_view oid);
+std::string relation_name(std::string_view oid);
+extern const std::string_view reserved_words;
+
+// catalog_columns.cc: "pg_am oid:26 amname:19 ...", the name of a relation and its columns with their types.
+std::span<const std::string_view> catalog_relations();
+
+}  // namespace weir::pgsql::detail

@@ -1,0 +1,128 @@
+#include "pgsql/translate.h"
+
+#include "base/ascii.h"
+#include "base/limits.h"
+#include "pgsql/detail/lexer.h"
+#include "pgsql/detail/translator.h"
+#include "syntax/parser.h"
+
+namespace weir::pgsql {
+namespace {
+
+constexpr std::size_t depth_max = 200;                       // of expressions and queries together
+constexpr std::size_t printed_bytes_max = 32 * limits::mib;  // all parts together, each as often as it is copied
+
+Translation refusal(const Error& error) {
+    const auto says = [&error](std::string_view words) { return error.detail.find(words) != std::string::npos; };
+    return {.error = Problem{says("too deeply")      ? "54001"
+                             : says("not supported") ? "0A000"
+                                                     : "42601",
+                             error.detail, error.position}};
+}
+
+}  // namespace
+
+namespace detail {
+
+Translator::Translator(const syntax::Tree& tree, const Session& session, std::span<const Parameter> parameters)
+    : tree_(tree), session_(session), parameters_(parameters.begin(), parameters.end()) {}
+
+Translation Translator::run(const syntax::Query& root) {
+    Selected whole = query(root, nullptr);
+    settle(whole);
+    const auto is_reference = [](const Field& item) {
+        return item.value.type == Type::regclass || item.value.type == Type::regtype ||
+               item.value.type == Type::regproc;
+    };
+    Translation out;
+    for (Field& item : whole.items) {
+        if (is_reference(item)) item.value = as_text(item.value);
+        out.columns.push_back({item.name, item.value.type});
+    }
+    out.sql = whole.sql();
+    is_within_limits(0, out.sql.size());
+    if (error_ || lack_) return {.error = error_ ? error_ : lack_};
+    for (const Parameter& one : parameters_)
+        out.parameters.push_back(one.type == Type::unknown ? Type::text : one.type);
+    out.settings = std::move(settings_);
+    return out;
+}
+
+Value Translator::fail(std::size_t token, std::string_view state, std::string message) {
+    if (!error_)
+        error_ =
+            Problem{std::string(state), std::move(message), static_cast<std::int64_t>(tree_.tokens[token].position)};
+    return {};
+}
+
+Value Translator::lack(std::size_t token, std::string_view state, std::string message) {
+    if (!lack_)
+        lack_ =
+            Problem{std::string(state), std::move(message), static_cast<std::int64_t>(tree_.tokens[token].position)};
+    return {};
+}
+
+bool Translator::is_within_limits(std::size_t token, std::size_t bytes) {
+    printed_bytes_ += bytes;
+    if (depth_ > depth_max) fail(token, "54001", "the query is nested too deeply");
+    if (bytes > limits::sql_bytes_max || printed_bytes_ > printed_bytes_max)
+        fail(token, "54000",
+             "the query is too long: with its parameters, and as our own SQL, it may have " +
+                 std::to_string(limits::sql_bytes_max) + " bytes");
+    return !error_;
+}
+
+const std::string* Translator::setting(std::string_view name) const {
+    for (const auto& [known, value] : session_.settings)
+        if (same_text(known, name)) return &value;
+    return nullptr;
+}
+
+const Relation* Translator::find_relation(std::string_view name) {
+    if (!relations_) relations_ = session_.relations ? session_.relations() : std::span<const Relation>();
+    for (const Relation& relation : *relations_)
+        if (same_text(relation.name, name)) return &relation;
+    for (const Relation& relation : described_)
+        if (same_text(relation.name, name)) return &relation;
+    std::optional<Relation> described = session_.describe && !error_ ? session_.describe(name) : std::nullopt;
+    return described ? &described_.emplace_back(std::move(*described)) : nullptr;
+}
+
+}  // namespace detail
+
+void add_column(std::vector<Relation>& relations, std::string_view table, std::string_view kind,
+                std::string_view column, std::string_view type) {
+    if (relations.empty() || relations.back().name != table)
+        relations.push_back({std::string(table), {}, kind == "stream"});
+    relations.back().columns.push_back({std::string(column), type_of_column(type)});
+}
+
+Translation translate(std::string_view text, const Session& session, std::span<const Parameter> parameters) {
+    if (text.size() > limits::sql_bytes_max)
+        return {.error = Problem{"54000", "a statement may have " + std::to_string(limits::sql_bytes_max) +
+                                              " bytes, this one has " + std::to_string(text.size())}};
+    std::deque<std::string> texts;
+    const Result<std::vector<syntax::Token>> tokens = detail::read_tokens(text, texts);
+    if (!tokens) return refusal(tokens.error());
+    syntax::Tree tree(tokens.value());
+    const Result<const syntax::Query*> root = syntax::parse_query(tree, syntax::Grammar::postgres);
+    if (!root) return refusal(root.error());
+    return detail::Translator(tree, session, parameters).run(*root.value());
+}
+
+std::string_view state_of_refusal(std::string_view message) {
+    constexpr std::pair<std::string_view, std::string_view> states[] = {
+        {"no such table", "42P01"},     {"no such column", "42703"},
+        {"no such function", "42883"},  {"wrong number of arguments", "42883"},
+        {"misuse of", "42803"},         {"not allowed in", "42803"},
+        {"overflow", "22003"},          {"malformed JSON", "22P02"},
+        {"too many", "54000"},          {"too complex", "54001"},
+        {"too large", "54001"},         {"time zone", "22023"},
+        {"regular expression", "2201B"}};
+    if (message.find("parser stack") != std::string_view::npos) return "54001";
+    for (const auto& [words, state] : states)
+        if (message.find(words) != std::string_view::npos) return state;
+    return "0A000";
+}
+
+}  // namespace weir::pgsql

@@ -1,0 +1,80 @@
+// A query with PostgreSQL's meaning becomes a query with ours. Names and types are known before it runs.
+//
+// This is a pure function of its arguments, bounded in depth and size, so any thread may call it.
+#pragma once
+
+#include "pgsql/types.h"
+
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+namespace weir::pgsql {
+
+struct Column {
+    std::string name;
+    Type type = Type::text;
+};
+
+// A stream, table or view, or a table of `sys`.
+struct Relation {
+    std::string name;  // "access", "sys.streams"
+    std::vector<Column> columns;
+    bool has_hidden_columns = false;  // _offset and the others of a stream
+};
+
+// Run this with our own meaning and the caller's key, and give each row, four texts, to add_column() in order.
+inline constexpr std::string_view relations_query =
+    "SELECT \"table\", kind, \"column\", type FROM sys.columns ORDER BY \"table\", position";
+void add_column(std::vector<Relation>& relations, std::string_view table, std::string_view kind,
+                std::string_view column, std::string_view type);
+
+struct Session {
+    std::string user;
+    std::string database;
+    std::string time_zone = "UTC";  // as AT TIME ZONE takes it in our SQL: Europe/Berlin, +05:30
+    std::int32_t backend_pid = 0;
+    // All that SHOW knows, as name and value, for current_setting() and pg_settings. Names ignore case.
+    std::vector<std::pair<std::string, std::string>> settings = {};
+    // All that the caller may read. It is called only if the query names one. The result must outlive translate().
+    std::function<std::span<const Relation>()> relations = {};
+    // For a name that is not among those, such as a table of `sys` or a stream's dead letters: what DESCRIBE says of
+    // it.
+    std::function<std::optional<Relation>(std::string_view name)> describe = {};
+};
+
+struct Parameter {
+    Type type = Type::unknown;              // the client's. If it is unknown, it takes the type of what it meets
+    bool is_bound = false;                  // false at Parse: the SQL then serves for nothing
+    std::optional<std::string> value = {};  // in PostgreSQL's text format; none: NULL
+};
+
+struct Problem {
+    std::string state;  // SQLSTATE: "42P01"
+    std::string message;
+    std::int64_t position = -1;  // in bytes from 0, in the text; -1: there is none
+};
+
+struct Translation {
+    std::optional<Problem> error;  // if there is one, the rest is empty
+    std::string sql;               // one SELECT without parameters. types.h says what its values are
+    std::vector<Column> columns;   // may be empty (SELECT FROM t): then `sql` has one column that is not to be sent
+    std::vector<Type> parameters;  // $1, $2 ...; none is unknown. Give them back at Bind, and the columns stay the same
+    // What the query asks for with set_config(), as name and value. The caller sets them when it runs the query.
+    std::vector<std::pair<std::string, std::string>> settings;
+    std::vector<std::string> notices;
+};
+
+// `text` is one SELECT, VALUES, WITH or TABLE, also in parentheses, with or without ';'. `parameters` may be fewer
+// than the text uses, unless they are bound.
+Translation translate(std::string_view text, const Session& session, std::span<const Parameter> parameters = {});
+
+// The SQLSTATE for the message with which our engine refuses translated SQL as invalid. Its position means nothing.
+std::string_view state_of_refusal(std::string_view message);
+
+}  // namespace weir::pgsql

@@ -1,0 +1,77 @@
+#include "pgsql/types.h"
+
+namespace weir::pgsql {
+namespace {
+
+constexpr TypeRow type_rows[] = {
+    {Type::boolean, 1000, "bool", "boolean", 1, 'B'},
+    {Type::bytea, 1001, "bytea", "bytea", -1, 'U'},
+    {Type::character, 1002, "char", "\"char\"", 1, 'S'},
+    {Type::name, 1003, "name", "name", 64, 'S'},
+    {Type::int8, 1016, "int8", "bigint", 8, 'N'},
+    {Type::int2, 1005, "int2", "smallint", 2, 'N'},
+    {Type::int4, 1007, "int4", "integer", 4, 'N'},
+    {Type::regproc, 1008, "regproc", "regproc", 4, 'S'},
+    {Type::text, 1009, "text", "text", -1, 'S'},
+    {Type::oid, 1028, "oid", "oid", 4, 'N'},
+    {Type::json, 199, "json", "json", -1, 'U'},
+    {Type::float4, 1021, "float4", "real", 4, 'N'},
+    {Type::float8, 1022, "float8", "double precision", 8, 'N'},
+    {Type::bpchar, 1014, "bpchar", "character", -1, 'S'},
+    {Type::varchar, 1015, "varchar", "character varying", -1, 'S'},
+    {Type::date, 1182, "date", "date", 4, 'D'},
+    {Type::time, 1183, "time", "time without time zone", 8, 'D'},
+    {Type::timestamp, 1115, "timestamp", "timestamp without time zone", 8, 'D'},
+    {Type::timestamptz, 1185, "timestamptz", "timestamp with time zone", 8, 'D'},
+    {Type::interval, 1187, "interval", "interval", 16, 'T'},
+    {Type::numeric, 1231, "numeric", "numeric", -1, 'N'},
+    {Type::regclass, 2210, "regclass", "regclass", 4, 'N'},
+    {Type::regtype, 2211, "regtype", "regtype", 4, 'N'},
+    {Type::nothing, 0, "void", "void", 4, 'P'},
+    {Type::uuid, 2951, "uuid", "uuid", 16, 'U'},
+    {Type::jsonb, 3807, "jsonb", "jsonb", -1, 'U'},
+};
+
+constexpr ColumnType column_type_rows[] = {
+    {"INTEGER", Type::int8}, {"REAL", Type::float8},     {"BOOLEAN", Type::boolean}, {"TIMESTAMP", Type::timestamptz},
+    {"JSON", Type::jsonb},   {"BLOB", Type::bytea},      {"DATE", Type::date},       {"INTERVAL", Type::interval},
+    {"TIME", Type::time},    {"NUMERIC", Type::numeric}, {"DECIMAL", Type::numeric}};
+
+}  // namespace
+
+std::span<const TypeRow> all_types() {
+    return type_rows;
+}
+
+std::span<const ColumnType> column_types() {
+    return column_type_rows;
+}
+
+const TypeRow* find_type(Type type) {
+    for (const TypeRow& row : type_rows)
+        if (row.type == type || (row.array != 0 && Type{row.array} == type)) return &row;
+    return nullptr;
+}
+
+Type array_of(Type element) {
+    const TypeRow* row = find_type(element);
+    return row != nullptr && row->type == element ? Type{row->array} : Type::unknown;
+}
+
+Type element_of(Type array) {
+    const TypeRow* row = find_type(array);
+    return row != nullptr && row->type != array ? row->type : Type::unknown;
+}
+
+std::int16_t size_of(Type type) {
+    const TypeRow* row = find_type(type);
+    return row != nullptr && row->type == type ? row->size : std::int16_t{-1};
+}
+
+Type type_of_column(std::string_view declared) {
+    for (const ColumnType& row : column_type_rows)
+        if (row.declared == declared.substr(0, declared.find('('))) return row.type;
+    return Type::text;
+}
+
+}  // namespace weir::pgsql

@@ -1,0 +1,112 @@
+#include "pgsql/translate.h"
+
+#include <catch2/catch_test_macros.hpp>
+
+#include <string>
+#include <vector>
+
+namespace weir::pgsql {
+namespace {
+
+Translation translated(const std::string& text, const std::vector<Parameter>& parameters = {}) {
+    std::vector<Relation> relations;
+    for (const auto& [column, type] :
+         {std::pair("n", "INTEGER"), {"price", "REAL"}, {"userName", "TEXT"}, {"at", "TIMESTAMP"}, {"doc", "JSON"}})
+        add_column(relations, "orders", "stream", column, type);
+    const Session session{
+        .user = "ann", .database = "weir", .relations = [&relations] { return std::span<const Relation>(relations); }};
+    return translate(text, session, parameters);
+}
+
+std::string type_text(Type type) {
+    return (is_array(type) ? "_" : "") + std::string(find_type(type)->name);
+}
+
+// "name:type name:type", or "SQLSTATE@position".
+std::string described(const std::string& text) {
+    const Translation got = translated(text);
+    if (got.error) return got.error->state + "@" + std::to_string(got.error->position);
+    std::string out;
+    for (const Column& column : got.columns)
+        out += (out.empty() ? "" : " ") + column.name + ":" + type_text(column.type);
+    return out;
+}
+
+std::string parameter_types(const std::string& text) {
+    std::string out;
+    for (const Type type : translated(text).parameters)
+        out += (out.empty() ? "" : " ") + type_text(type);
+    return out;
+}
+
+std::string repeated(const std::string& part, std::size_t count) {
+    std::string out;
+    for (std::size_t i = 0; i < count; ++i)
+        out += part;
+    return out;
+}
+
+TEST_CASE("results have PostgreSQL's names and types before they run") {
+    CHECK(described("TABLE orders") == "n:int8 price:float8 userName:text at:timestamptz doc:jsonb");
+    CHECK(described("SELECT count(*), sum(n), avg(price), max(at)::date, 1, 'a', NULL FROM orders") ==
+          "count:int8 sum:numeric avg:float8 max:date ?column?:int4 ?column?:text ?column?:text");
+    CHECK(described("SELECT USERNAME, _offset, doc->'a', at - at AS d FROM public.orders") ==
+          "username:text _offset:int8 ?column?:jsonb d:interval");
+    CHECK(described("SELECT NULL AS a UNION SELECT 1 UNION SELECT 2.5") == "a:numeric");
+    CHECK(described("SELECT array_agg(n), '1'::pg_catalog.int2 FROM orders") == "array_agg:_int8 int2:int2");
+    CHECK(described("SELECT FROM orders").empty());
+}
+
+TEST_CASE("a parameter takes the type of what it meets") {
+    CHECK(parameter_types("SELECT $5 FROM orders WHERE at > $1 AND n = ANY($2) AND username LIKE $3 LIMIT $4") ==
+          "timestamptz _int8 text int8 text");
+    CHECK(parameter_types("SELECT at + $1, $2::date, date_trunc($3, at) FROM orders") == "interval date text");
+    CHECK(translated("SELECT $1", {{Type::text, true, "it's"}}).sql == "SELECT 'it''s' AS c0");
+    CHECK(translated("SELECT $1", {{Type::int8, true, "1 OR 1"}}).error.value_or(Problem()).state == "22P02");
+}
+
+TEST_CASE("an error has its SQLSTATE and its place") {
+    CHECK(described("SELECT * FROM nothing") == "42P01@14");
+    CHECK(described("SELECT nothing FROM orders") == "42703@7");
+    CHECK(described("SELECT nothing(1)") == "42883@7");
+    CHECK(described("SELECT FROM WHERE") == "42601@12");
+    CHECK(described("SELECT n FROM orders a, orders b") == "42702@7");
+    CHECK(described("SELECT username = 1 FROM orders") == "42883@16");
+    CHECK(described("SELECT 1 FROM orders WHERE at > 'soon'") == "22007@32");
+    CHECK(described("SELECT 1 FROM orders, LATERAL (SELECT n) x") == "0A000@38");
+    CHECK(described("SELECT 1 FOR UPDATE") == "0A000@9");
+}
+
+TEST_CASE("what reads only empty parts of the catalog may use what we lack") {
+    CHECK(translated("SELECT odd(c.oid), 'x'::point FROM pg_class c JOIN pg_index i ON odder(c.oid)").sql ==
+          "SELECT NULL AS c0, NULL AS c1 WHERE 0");
+    CHECK(described("SELECT odd(d.description) FROM pg_class c LEFT JOIN pg_description d ON odder(c.oid)") ==
+          "odd:text");
+    CHECK(described("SELECT odd(c.oid) FROM pg_class c LEFT JOIN pg_description d ON true") == "42883@7");
+    CHECK(described("SELECT nothing FROM pg_index") == "42703@7");
+}
+
+TEST_CASE("depth and growth are bounded") {
+    CHECK(described("SELECT 1" + repeated("+1", 5'000)).starts_with("54001"));
+    CHECK(described("SELECT 1" + repeated("+1", 100'000)).starts_with("54000"));
+    CHECK(described(repeated("(", 5'000) + "SELECT 1" + repeated(")", 5'000)).starts_with("54001"));
+    CHECK(described("SELECT " + repeated("quote_ident(", 40) + "'a'" + repeated(")", 40)).starts_with("54000"));
+    CHECK(described(repeated("SELECT *, * FROM (", 40) + "SELECT 1" + repeated(") t", 40)).starts_with("54011"));
+}
+
+TEST_CASE("every beginning of a query is translated or refused") {
+    const std::string text =
+        "WITH RECURSIVE t(a) AS (VALUES (1) UNION SELECT a + 1 FROM t) SELECT DISTINCT ON (1) E'\\u00e9\\n', $x$'$x$, "
+        "(ARRAY[1, $1])[1], /* /* */ */ "
+        "doc #>> '{a,\"b\"}', TIMESTAMP WITH TIME ZONE '2026-03-01 10:00+01', sum(n) FILTER (WHERE n "
+        "OPERATOR(pg_catalog.>) 1) OVER (ORDER BY at) "
+        "FROM (orders JOIN t ON true), unnest('{1}'::int[]) WITH ORDINALITY u(v, i) OFFSET 1 FETCH FIRST ROW ONLY";
+    CHECK(!translated(text).error);
+    for (std::size_t size = 0; size < text.size(); ++size) {
+        const Translation got = translated(text.substr(0, size));
+        CHECK(got.sql.empty() == got.error.has_value());
+    }
+}
+
+}  // namespace
+}  // namespace weir::pgsql
