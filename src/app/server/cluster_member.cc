@@ -26,6 +26,7 @@ constexpr int member_look_every_ms = 10;
 constexpr int copy_again_after_ms = 1'000;
 constexpr int look_up_again_after_ms = 500;
 constexpr std::chrono::milliseconds copy_piece_max{30'000};
+constexpr std::chrono::milliseconds heal_piece_max{10'000};
 constexpr std::chrono::milliseconds first_entry_max{30'000};
 constexpr std::uint64_t wal_keep_disk_share = 8;
 
@@ -83,6 +84,7 @@ Result<std::unique_ptr<ClusterMember>> ClusterMember::take(const Settings& setti
                                                            const Starting& starting) {
     auto member = std::unique_ptr<ClusterMember>(new ClusterMember(settings, std::move(identity), disk, names));
     const bool is_empty = TRY(member->prepare_directory());
+    if (starting.after) member->history_before_ = starting.after->history;
     TRY(member->connect(is_empty, TRY(member->listen(starting)), clock));
     TRY(member->enter(starting));
     return member;
@@ -154,7 +156,8 @@ Status ClusterMember::connect(bool is_empty, cluster::Listener listener, Clock& 
         .behind =
             [this](LogIndex index) {
                 const shard::LocalShard* shard = shard_;
-                if (shard == nullptr || shard->committed() >= index) return;
+                // Until it can read, its history is not complete.
+                if (shard == nullptr || !shard->can_read() || shard->committed() >= index) return;
                 interrupt(Interruption::Kind::behind,
                           "the leader no longer has the log that this node has missed, or "
                           "this data directory was put back to an older copy",
@@ -162,7 +165,12 @@ Status ClusterMember::connect(bool is_empty, cluster::Listener listener, Clock& 
             },
         .called = [this](cluster::IncomingCall call) { on_call(std::move(call)); },
         .changed = [this] { controller_->wake(); },
-        .shard_status = [this](const cluster::Link& link, std::string_view bytes) { shards_->on_status(link, bytes); }};
+        .shard_status = [this](const cluster::Link& link, std::string_view bytes) { shards_->on_status(link, bytes); },
+        .history =
+            [this] {
+                const shard::LocalShard* shard = shard_;
+                return shard == nullptr ? history_before_ : shard->history();
+            }};
     peers_ = TRY(cluster::Peers::open(std::move(links), std::move(listener), std::move(events), clock));
     const auto removed = [this](std::string why) { interrupt(Interruption::Kind::removed, std::move(why)); };
     shards_ = std::make_unique<cluster::ShardSet>(
@@ -210,7 +218,8 @@ Status ClusterMember::connect(bool is_empty, cluster::Listener listener, Clock& 
 Status ClusterMember::enter(const Starting& starting) {
     using Act = cluster::Decision::Act;
     const bool needs_copy = starting.after && !identity_.cluster_id.empty();
-    const LogIndex at_least = needs_copy ? std::max(TRY(own_log_start()), starting.after->at_least) : LogIndex();
+    const std::optional<LogIndex> log_start = needs_copy ? TRY(own_log_start()) : LogIndex();
+    LogIndex at_least = needs_copy ? std::max(log_start.value_or(LogIndex()), starting.after->at_least) : LogIndex();
     std::string failed_sender, told;
     for (;;) {  // until the process is asked to stop
         const cluster::ShardSet::Layout layout = shards_->layout();
@@ -231,6 +240,15 @@ Status ClusterMember::enter(const Starting& starting) {
                 });
             });
             if (needs_copy && cluster::all_need_copies(others)) return {};  // nobody has better data
+            for (const cluster::SeenNode& node : others) {
+                if (std::string odd = cluster::odd_history(settings_.node_id, others, node.report.members);
+                    !odd.empty())
+                    return Error{Errc::conflict, std::move(odd)};
+                if (!log_start && node.report.leads) at_least = std::max(at_least, node.report.log_end);
+            }
+            // Without its log, only a leader can tell what this node may have acknowledged.
+            const auto leads = [](const cluster::SeenNode& node) { return node.is_reachable && node.report.leads; };
+            if (!log_start && std::ranges::none_of(others, leads)) others.clear();
             waits_for = needs_copy
                             ? "this node needs a copy, and no other node can send one yet"
                             : "the leader has not admitted this node yet. If it is new to the cluster, run `weir "
@@ -239,7 +257,7 @@ Status ClusterMember::enter(const Starting& starting) {
                                   "` against one of the other nodes, or `weir shard add` for a new shard";
             if (const cluster::SeenNode* sender = cluster::choose_sender(others, address(), failed_sender)) {
                 if (identity_.cluster_id.empty()) TRY(change_shard(disk_, settings_.data_dir, shard, identity_));
-                Status copied = copy_from(*sender, at_least, starting);
+                Status copied = copy_from(*sender, at_least, !log_start, starting);
                 if (copied || copied.error().code == Errc::cancelled) return copied;
                 failed_sender = sender->name;
                 waits_for = "the copy from " + sender->name + " failed and is tried again: " + copied.error().detail;
@@ -267,10 +285,13 @@ Status ClusterMember::found(ShardId shard, const cluster::ShardSet::Layout& layo
     return change_shard(disk_, settings_.data_dir, shard, identity_);
 }
 
-// The log holds the node's votes and what it acknowledged, and no copy can bring those back.
-Result<LogIndex> ClusterMember::own_log_start() const {
+// The log holds the node's votes and what it acknowledged, and no copy can bring those back. nullopt: it is damaged,
+// and the file `synced` has them.
+Result<std::optional<LogIndex>> ClusterMember::own_log_start() const {
     const auto own = read_own_log(disk_, settings_.data_dir, identity_.shard);
     if (!own && own.error().code != Errc::corrupt) return own.error();
+    const bool is_lost = !own || own.value().start.incarnation == 0;
+    if (is_lost && log::can_restart_wal(disk_, settings_.data_dir + "/wal")) return std::optional<LogIndex>();
     if (!own) {
         return Error{Errc::corrupt, own.error().detail +
                                         ". To mend it: move the data directory away, start the node "
@@ -278,10 +299,22 @@ Result<LogIndex> ClusterMember::own_log_start() const {
                                         settings_.node_id + "`"};
     }
     TRY(check_log(settings_.node_id, identity_, own.value().start.incarnation));
-    return own.value().start.checkpoint_index;
+    return std::optional(own.value().start.checkpoint_index);
 }
 
-Status ClusterMember::copy_from(const cluster::SeenNode& sender, LogIndex at_least, const Starting& starting) {
+std::vector<shard::AskSender> ClusterMember::senders() {
+    std::vector<shard::AskSender> all;
+    for (const cluster::SeenNode& node : peers_->seen()) {
+        if (!node.is_reachable || node.report.phase != Phase::serving || node.has_other_history) continue;
+        all.emplace_back([this, name = node.name](const shard::CopyRequest& request) {
+            return peers_->ask(name, cluster::link_message(cluster::LinkKind::copy, request.encode()), heal_piece_max);
+        });
+    }
+    return all;
+}
+
+Status ClusterMember::copy_from(const cluster::SeenNode& sender, LogIndex at_least, bool restarts_log,
+                                const Starting& starting) {
     const std::string& data_dir = settings_.data_dir;
     controller_->expect_copy(at_least, sender.report.committed);
     controller_->tell_waiting(Phase::copying, "it is getting a copy from " + sender.name);
@@ -326,6 +359,7 @@ Status ClusterMember::copy_from(const cluster::SeenNode& sender, LogIndex at_lea
         TRY(disk_.sync_dir(data_dir + "/shards"));
         TRY(disk_.remove_tree(data_dir + "/wal"));
     }
+    if (restarts_log) TRY(log::restart_wal(disk_, data_dir + "/wal", identity_.shard, {}));
     TRY(shard::mark_complete(disk_, download.dir, manifest));
     TRY(enter_cluster(disk_, data_dir, shared, hello_.is_empty, identity_));
     TRY(install());
@@ -366,7 +400,16 @@ void ClusterMember::set_up(shard::LocalShardOptions& options, bool may_repair) {
                           const Status& status) { leader_proxy_->on_relayed(relayed, index, status); },
         .term_applied = [this](Term term) { leader_proxy_->on_term(term); },
         .view_built = [this](ObjectId view) { controller_->view_built(view); },
-        .damaged = [this](const Error& error) { interrupt(Interruption::Kind::damaged, error.detail); }};
+        .damaged = [this](const Error& error) { interrupt(Interruption::Kind::damaged, error.detail); },
+        .senders = [this] { return senders(); },
+        .needs_copy =
+            [this](const std::string& why) {
+                // It goes on with the data that it has until a node without damage can send a copy.
+                const std::vector<cluster::SeenNode> others = peers_->seen();
+                const cluster::SeenNode* sender = cluster::choose_sender(others, address(), {});
+                if (sender != nullptr && sender->report.scrub.damaged_files == 0)
+                    interrupt(Interruption::Kind::behind, why);
+            }};
     if (!may_repair) options.replication->damaged = nullptr;
 }
 
@@ -410,8 +453,10 @@ void ClusterMember::on_call(cluster::IncomingCall call) {
 }
 
 void ClusterMember::interrupt(Interruption::Kind kind, std::string why, LogIndex at_least) {
-    if (interruption() == nullptr)
-        interruption_.set(std::make_shared<Interruption>(Interruption{kind, std::move(why), at_least}));
+    if (interruption() != nullptr) return;
+    const shard::LocalShard* shard = shard_;
+    interruption_.set(std::make_shared<Interruption>(
+        Interruption{kind, std::move(why), at_least, shard == nullptr ? log::History() : shard->history()}));
 }
 
 }  // namespace weir::server

@@ -35,7 +35,8 @@ struct Interruption {
     enum class Kind : std::uint8_t { behind, damaged, removed };  // removed: no copy helps
     Kind kind = Kind::behind;
     std::string why;
-    LogIndex at_least = {};  // that the copy must reach
+    LogIndex at_least = {};     // that the copy must reach
+    log::History history = {};  // the node's own: no copy with another one may replace it
 };
 
 // What a start needs of the process that runs it.
@@ -75,8 +76,9 @@ class ClusterMember {
     Status connect(bool is_empty, cluster::Listener listener, Clock& clock);
     Status enter(const Starting& starting);
     Status found(ShardId shard, const cluster::ShardSet::Layout& layout);
-    Result<LogIndex> own_log_start() const;
-    Status copy_from(const cluster::SeenNode& sender, LogIndex at_least, const Starting& starting);
+    Result<std::optional<LogIndex>> own_log_start() const;
+    std::vector<shard::AskSender> senders();
+    Status copy_from(const cluster::SeenNode& sender, LogIndex at_least, bool restarts_log, const Starting& starting);
     Status install();
     void on_call(cluster::IncomingCall call);
     void interrupt(Interruption::Kind kind, std::string why, LogIndex at_least = {});
@@ -93,6 +95,7 @@ class ClusterMember {
     std::atomic<shard::LocalShard*> shard_{nullptr};  // from attach() to stop()
     std::atomic<consensus::NodeId> own_id_{0};
     os::Snapshot<Interruption> interruption_{nullptr};
+    log::History history_before_;  // of the node that ran before in this process, while it waits for a copy
     std::unique_ptr<cluster::Peers> peers_;
     std::unique_ptr<cluster::ShardSet> shards_;
     std::unique_ptr<cluster::Controller> controller_;

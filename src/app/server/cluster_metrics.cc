@@ -45,6 +45,12 @@ void register_cluster_metrics(obs::Metrics& metrics, const std::string& self, co
     by_node(
         "weir_cluster_node_lag_seconds", "Age of the oldest committed entry that a node has not applied.",
         [](const NodeState& node) { return node.lag_ms < 0 ? std::nan("") : static_cast<double>(node.lag_ms) / 1000; });
+    by_node("weir_scrub_damaged_files", "Damaged files of a node that are not healed.",
+            [](const NodeState& node) { return node.scrub.damaged_files; });
+    by_node("weir_scrub_healed_files", "Files that a node has healed since it opened its data.",
+            [](const NodeState& node) { return node.scrub.healed_files; });
+    by_node("weir_scrub_finished_timestamp_seconds", "When the last scrub of a node finished; 0: never.",
+            [](const NodeState& node) { return node.scrub.finished_at_ms / 1000; });
     by_node("weir_cluster_node_clock_offset_seconds", "A node's wall clock minus the cluster's.",
             [](const NodeState& node) { return static_cast<double>(node.clock_offset_ms) / 1000; });
 }

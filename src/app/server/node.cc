@@ -130,7 +130,9 @@ Result<std::unique_ptr<Node>> Node::start(const LoadedSettings& loaded, ReadSett
 
 Status Node::open_directory(Opening& opening) {
     const Settings& settings = opening.settings;
-    disk_ = os::make_real_disk();
+    disk_ = os::make_real_disk([this](const Error& error) {
+        if (shard_) shard_->suspect(error);
+    });
     TRY(disk_->make_dirs(settings.data_dir));
     lock_ = std::make_unique<os::DirLock>(TRY(os::DirLock::take(settings.data_dir)));
     if (TRY(has_only_identity(*disk_, settings.data_dir))) {
@@ -177,6 +179,8 @@ cluster::ClusterState Node::cluster_state() const {
     cluster::ClusterState alone{self_.name, {self_}};
     alone.nodes[0].shard = shard_->id();
     alone.nodes[0].applied = shard_->visible().value;
+    alone.nodes[0].scrub = shard_->scrub_state();
+    if (alone.nodes[0].scrub.damaged_files > 0) alone.nodes[0].problem = shard::damage_problem;
     alone.format = alone.nodes[0].format = shard_->format();
     if (holds_format_ && alone.format < format_newest) alone.format_waits_for = "storage.hold_format is set";
     return alone;
@@ -220,6 +224,7 @@ void Node::make_pools(const Opening& opening) {
     pool.server_tables.push_back(alert::Alerts::table([this]() -> const auto& { return *alerts_; }));
     pool.server_tables.push_back(list_table(pool.server_tables));
     pool.on_damaged_column_file = [this] { compactor_->check_column_files(); };
+    pool.on_damage = [this](const Error& error) { disk_->report_damage(error); };
     queries_ = query::Pool::make(pool);
     pool.workers_max = 1;
     own_queries_ = query::Pool::make(pool);
@@ -245,6 +250,8 @@ Status Node::open_shard(const Opening& opening) {
     shard.memory_bytes = settings.watched_memory_bytes();
     shard.apply_lag_bytes = settings.apply_lag_bytes;
     shard.wal.wal_bytes = settings.wal_bytes;
+    shard.wal.notes_synced = shard.scrubs = true;
+    shard.wal.may_lose_end = member_ != nullptr;
     shard.log_files_max = opening.log_files;
     shard.defers_rows = true;
     shard.incarnation = incarnation_of(identity);
@@ -313,6 +320,7 @@ Status Node::open_doors(Opening& opening) {
     http.cluster_state = doors.cluster_state;
     http.shards = shards();
     if (member_) http.cluster_command = [this](const auto& command) { return shards()->run(command); };
+    http.scrub = [this](shard::ScrubAsk why) { shard_->scrub(why); };
     http.reload = [this] { return reloader_->reload(); };
     http.load_table = std::bind_front(&connect::Connectors::load_table, connectors_.get());
     http.test_connection = [this](const std::string& name) { return connectors_->test(name); };

@@ -52,7 +52,8 @@ query::ServerTable nodes_table(cluster::ReadShards shards) {
     return {"sys.nodes", query::RowsFrom::this_node,
             query::typed_columns("name TEXT, address TEXT, role TEXT, version TEXT, started_at TIMESTAMP, applied "
                                  "INTEGER, problem TEXT, lag_entries INTEGER, lag_ms INTEGER, voter BOOLEAN, format "
-                                 "INTEGER, format_max INTEGER, shard INTEGER, sqlite TEXT"),
+                                 "INTEGER, format_max INTEGER, shard INTEGER, sqlite TEXT, scrubbing BOOLEAN, "
+                                 "scrubbed_at TIMESTAMP, damaged_files INTEGER, healed_files INTEGER, damage TEXT"),
             [shards = std::move(shards)] {
                 std::vector<cluster::NodeState> nodes;
                 for (const cluster::ShardState& shard : shards())
@@ -67,7 +68,11 @@ query::ServerTable nodes_table(cluster::ReadShards shards) {
                                     number_value(node.lag_ms, node.lag_ms >= 0), number_value(node.is_voter ? 1 : 0),
                                     number_value(static_cast<std::int64_t>(node.format), is_known),
                                     number_value(static_cast<std::int64_t>(node.format_max), is_known),
-                                    number_value(node.shard.value), text_or_null(node.sqlite)});
+                                    number_value(node.shard.value), text_or_null(node.sqlite),
+                                    number_value(node.scrub.is_running ? 1 : 0),
+                                    number_value(node.scrub.finished_at_ms, node.scrub.finished_at_ms > 0),
+                                    number_value(node.scrub.damaged_files), number_value(node.scrub.healed_files),
+                                    text_or_null(node.scrub.damage)});
                 }
                 return rows;
             }};

@@ -101,6 +101,11 @@ Status Applier::apply(log::Committed&& committed) {
     }
     applied_ = index;
     applied_term_ = committed.term;
+    if (present_.format >= Format::v4) {
+        if (history_.add(index, applied_term_, committed.is_command ? std::optional(last_append_ms_) : std::nullopt))
+            shown_history_.set(std::make_shared<log::History>(history_));
+        history_end_.store(index.value, std::memory_order_release);
+    }
     if (is_new_term && recovered_ && outputs_.term_began) {  // in line with the answers to statements
         const log::ControlDone tell = [this, term = applied_term_](LogIndex, const Status&) {
             outputs_.term_began(term);
@@ -114,6 +119,13 @@ Status Applier::apply(log::Committed&& committed) {
             view->discard_dirty_rows();
     }
     return held_bytes_ >= flush_bytes ? flush_logs() : Status();
+}
+
+log::History Applier::history() const {
+    const LogIndex end(history_end_.load(std::memory_order_acquire));  // first, so that no epoch up to it is missing
+    log::History history = *shown_history_.get();
+    history.end = std::max(history.end, end);
+    return history;
 }
 
 // What is changed here goes with the entry. That is in the log already: a start applies it before anybody reads.

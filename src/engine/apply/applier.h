@@ -29,6 +29,7 @@
 #include "log/producers.h"
 #include "os/disk.h"
 #include "os/free_memory.h"
+#include "os/snapshot.h"
 #include "record/stream.h"
 #include "store/database.h"
 #include "stream/state_drafts.h"
@@ -190,6 +191,7 @@ class Applier {
     Format format() const { return present_.format; }  // in force as of applied()
     LogIndex applied() const { return applied_; }
     LogIndex visible() const { return LogIndex(visible_.load()); }
+    log::History history() const;  // of what is applied; any thread
     std::int64_t last_append_ms() const { return last_append_ms_; }
     // Of the last entry that came limits::append_gap_ms after the one before it; INT64_MIN: there is none.
     std::int64_t after_gap_ms() const { return after_gap_ms_; }
@@ -280,6 +282,7 @@ class Applier {
     void set_stopped(View& view, const std::string& why);
 
     Status flush_logs();
+    Status add_checksums();
     Status commit_rows(bool durable);
     Status write_rows();
     Status begin_rows();
@@ -358,6 +361,10 @@ class Applier {
     Term applied_term_;
     std::int64_t last_append_ms_ = INT64_MIN, after_gap_ms_ = INT64_MIN;
     std::vector<log::Leap> leaps_;
+    log::History history_;
+    os::Snapshot<log::History> shown_history_{std::make_shared<log::History>()};  // as of its last epoch
+    std::atomic<std::uint64_t> history_end_{0};
+    bool tried_checksums_ = false;  // in view.db, since the start
     std::atomic<std::uint64_t> visible_{0};
     bool recovered_ = false, definitions_changed_ = true;
     std::optional<LogIndex> leader_waits_;

@@ -36,6 +36,7 @@ std::string AppliedRecord::encode() const {
         out.i64(leap.to_ms);
         out.i64(leap.by_ms);
     }
+    if (!history.epochs.empty()) history.encode(out);
     return bytes;
 }
 
@@ -53,6 +54,7 @@ Result<AppliedRecord> AppliedRecord::decode(std::string_view bytes) {
         if (!leap.is_possible()) return Error{Errc::corrupt, "the checkpoint has an impossible leap of its clock"};
         log::remember(record.leaps, leap);
     }
+    record.history = log::History::decode(in);
     const auto known = format_of_file_version(version);
     if (!in.ok() || !known) {
         return Error{Errc::corrupt, "the checkpoint has format " + std::to_string(version) +

@@ -3,7 +3,7 @@
 //
 // What a checkpoint remembers (state store keys; all strings of bytes):
 //   "applied"          index u64 | term u64 | append_time i64 | format u32 | SQLite version | after_gap i64 |
-//                      leap count u32 | {to i64 | by i64}...
+//                      leap count u32 | {to i64 | by i64}... | in format 4: log::History
 //   "s" id(8, big)     a stream: definition, segments, journal, counters, dedup runs (StreamRecord)
 //   "v" id(8, big)     a flow: definition, state (ViewRecord)
 //   "c" id(8, big)     a catalog entry (CatalogRecord)
@@ -20,6 +20,7 @@
 #include "dedup/index.h"
 #include "dedup/known_ids.h"
 #include "log/entry.h"
+#include "log/history.h"
 #include "log/journal.h"
 #include "log/partition.h"
 #include "os/disk.h"
@@ -41,6 +42,7 @@ struct AppliedRecord {
     std::int64_t after_gap_ms = INT64_MIN;  // the last append that came limits::append_gap_ms after the one before
     std::vector<log::Leap> leaps = {};      // of append time, oldest first
     Format format = Format::v2;
+    log::History history = {};  // from format 4 on
     log::Leaps leaps_followed() const { return log::followed(leaps, append_time_ms); }
     std::string encode() const;
     static Result<AppliedRecord> decode(std::string_view bytes);

@@ -76,7 +76,7 @@ Status Applier::begin_checkpoint() {
 
     CheckpointJob job;
     job.applied = {applied_,      applied_term_, last_append_ms_, store::Database::engine_version(),
-                   after_gap_ms_, leaps_,        present_.format};
+                   after_gap_ms_, leaps_,        present_.format, history_};
     job.replaced_runs = std::exchange(replaced_runs_, {});
     job.run_bytes_max = dedup::run_memory(options_.dedup_memory).bytes_max;
     const std::size_t kept_bytes = kept_run_bytes();

@@ -84,6 +84,9 @@ Status Applier::recover() {
         last_append_ms_ = record.append_time_ms;
         after_gap_ms_ = record.after_gap_ms;
         leaps_ = record.leaps;
+        history_ = record.history;
+        shown_history_.set(std::make_shared<log::History>(history_));
+        history_end_ = history_.end.value;
         present_.format = record.format;
         engine = record.engine;
     }

@@ -6,6 +6,7 @@
 #include "apply/tables.h"
 #include "base/check.h"
 #include "base/crc32c.h"
+#include "obs/log.h"
 #include "os/thread.h"
 
 #include <algorithm>
@@ -45,6 +46,7 @@ Status Applier::commit_rows(bool durable) {
         }
         in_transaction_ = false;
         TRY(database_->commit(durable));
+        if (!durable) TRY(add_checksums());
         counters_.row_commits.fetch_add(1, std::memory_order_relaxed);
         visible_ = applied_.value;
     } else if (!writes) {
@@ -74,6 +76,16 @@ Status Applier::commit_rows(bool durable) {
         outputs_.applied(applied_);
         changes_.tell(applied_);
     }
+    return {};
+}
+
+// Version 0.2 would write pages without them. After a failure the next start tries again.
+Status Applier::add_checksums() {
+    if (present_.format < Format::v4 || database_->has_checksums() || std::exchange(tried_checksums_, true)) return {};
+    const std::uint64_t free_bytes = TRY(disk_.free_bytes(options_.dir));
+    Status added = database_->add_checksums(free_bytes - std::min(free_bytes, limits::disk_reserve_bytes));
+    if (added || added.error().code == Errc::corrupt) return added;
+    obs::log(obs::Level::warning, "views_without_checksums", {{"error", added.error().detail}});
     return {};
 }
 

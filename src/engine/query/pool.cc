@@ -74,6 +74,8 @@ class WorkerPool final : public Pool {
         worker->frames.clear();
         release(worker, exchange.reusable);
         if (!exchange.result && ends_worker(exchange.result.error().code)) tell_operator(exchange.result.error());
+        if (!exchange.result && exchange.result.error().code == Errc::corrupt && options_.on_damage)
+            options_.on_damage(exchange.result.error());
         return std::move(exchange.result);
     }
 

@@ -77,6 +77,8 @@ class Disk {
     virtual Status sync_dir(const std::string& dir) = 0;  // makes create, rename, remove in it durable
     virtual Result<bool> exists(const std::string& path) = 0;
     virtual Result<std::uint64_t> free_bytes(const std::string& dir) = 0;  // for unprivileged writers
+    // A reader has found that a file is damaged; the detail names it. Any thread.
+    virtual void report_damage(const Error& /*error*/) {}
 };
 
 // The folder that holds `path`: everything before the last '/', "." where there is none.

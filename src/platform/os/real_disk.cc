@@ -173,7 +173,15 @@ Status sync_folder(const std::string& dir) {
 }
 
 class RealDisk final : public Disk {
+    const std::function<void(const Error&)> on_damage_;
+
   public:
+    explicit RealDisk(std::function<void(const Error&)> on_damage) : on_damage_(std::move(on_damage)) {}
+
+    void report_damage(const Error& error) override {
+        if (on_damage_) on_damage_(error);
+    }
+
     Result<std::unique_ptr<File>> open(const std::string& path, OpenMode mode) override {
         int flags = O_CLOEXEC;
         switch (mode) {
@@ -295,8 +303,8 @@ class RealDisk final : public Disk {
 
 }  // namespace
 
-std::unique_ptr<Disk> make_real_disk() {
-    return std::make_unique<RealDisk>();
+std::unique_ptr<Disk> make_real_disk(std::function<void(const Error&)> on_damage) {
+    return std::make_unique<RealDisk>(std::move(on_damage));
 }
 
 namespace {

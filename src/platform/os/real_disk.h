@@ -3,12 +3,13 @@
 
 #include "os/disk.h"
 
+#include <functional>
 #include <memory>
 #include <string>
 
 namespace weir::os {
 
-std::unique_ptr<Disk> make_real_disk();
+std::unique_ptr<Disk> make_real_disk(std::function<void(const Error&)> on_damage = nullptr);
 
 // An advisory lock on dir/LOCK and on `dir` itself for as long as the object lives: two processes never share a data
 // directory, not either where somebody took LOCK for a leftover and removed it.

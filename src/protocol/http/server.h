@@ -44,12 +44,13 @@ struct Context;
 namespace weir::http {
 
 struct ServerOptions {
-    cluster::ReadState cluster_state;       // empty: this node is alone
-    cluster::RunCommand cluster_command;    // the same
-    cluster::Shards* shards = nullptr;      // null: the same
-    std::string listen = "127.0.0.1:8080";  // host:port, port 0: any
-    int socket = -1;                        // already listens there (starting_server.h); open() duplicates it
-    AccessRules rules;                      // at first
+    cluster::ReadState cluster_state;            // empty: this node is alone
+    cluster::RunCommand cluster_command;         // the same
+    std::function<void(shard::ScrubAsk)> scrub;  // may be null
+    cluster::Shards* shards = nullptr;           // null: the same
+    std::string listen = "127.0.0.1:8080";       // host:port, port 0: any
+    int socket = -1;                             // already listens there (starting_server.h); open() duplicates it
+    AccessRules rules;                           // at first
     bool undeclared_streams = true;
     std::string node_id = "n1";
     std::string version;

@@ -16,12 +16,16 @@ constexpr std::int64_t clock_offset_ms_max = 10'000;
 constexpr std::uint32_t numbers_per_shard = 100'000;
 
 bool is_serving(const SeenNode& node) {
-    return node.is_reachable && node.report.phase == Report::Phase::serving && node.lost_up_to.value == 0;
+    return node.is_reachable && node.report.phase == Report::Phase::serving && node.lost_up_to.value == 0 &&
+           !node.has_other_history;
 }
 
 std::string problem_of(const ClusterView& view, const SeenNode& node) {
     if (!node.is_reachable) return node.why_away;
     if (view.has_other_directory(node)) return "it has lost its data: run `weir node replace " + node.name + "`";
+    if (node.has_other_history)
+        return "its log and the log of " + view.self +
+               " have different events, because a data directory was put back to an older copy";
     if (node.lost_up_to.value != 0 && node.report.phase == Report::Phase::serving)
         return "its data directory was put back to an older copy, so it does not vote until a leader has had it "
                "fetch a new copy";
@@ -130,6 +134,23 @@ const SeenNode* choose_sender(const std::vector<SeenNode>& others, const std::st
 bool all_need_copies(const std::vector<SeenNode>& others) {
     return std::ranges::all_of(
         others, [](const SeenNode& node) { return node.is_reachable && node.report.phase == Report::Phase::copying; });
+}
+
+std::string odd_history(const std::string& self, const std::vector<SeenNode>& others,
+                        const consensus::Membership& members) {
+    std::string names;
+    std::size_t count = 0;
+    for (const SeenNode& node : others) {
+        const auto is_it = [&node](const auto& voter) { return member_name(voter.address) == node.name; };
+        if (!node.has_other_history || !std::ranges::any_of(members.voters, is_it)) continue;
+        names += (count++ == 0 ? "" : " and ") + node.name;
+    }
+    if (count <= members.voters.size() / 2) return {};
+    return "the log of this node has other events than that of " + names +
+           ", because a data directory was put back to an older copy. Its own files are intact, and may be the only "
+           "ones with those events. To continue from them, run `weir node force-reconfigure` on this directory. To "
+           "give them up, move it away, start the node with an empty one, and run `weir node replace " +
+           self + "`";
 }
 
 ClusterView ClusterView::of(SeenNode own, std::vector<SeenNode> others, consensus::Membership latest,
@@ -355,7 +376,8 @@ ClusterState ClusterView::state() const {
                                .kafka = client_address_of(one, report.kafka),
                                .shard = shard,
                                .holds_format = report.holds_format,
-                               .sqlite = report.sqlite});
+                               .sqlite = report.sqlite,
+                               .scrub = report.scrub});
     }
     state.format = std::ranges::max(state.nodes, {}, &NodeState::format).format;
     if (state.format < format_newest) state.format_waits_for = format_waits_for();

@@ -26,8 +26,9 @@ struct SeenNode {
     Report report = {};                                  // the last one
     std::optional<os::HostPort> address = std::nullopt;  // of its links, as it says itself or as this node has it
     std::int64_t clock_offset_ms = 0;                    // its wall clock minus the cluster's
-    LogIndex lost_up_to = {};  // not 0: it once reported this as committed, and its log is shorter now
-    Role role = Role::voter;   // by the roster
+    LogIndex lost_up_to = {};        // not 0: it once reported this as committed, and its log is shorter now
+    Role role = Role::voter;         // by the roster
+    bool has_other_history = false;  // than this node: their logs differ in committed entries
 };
 
 // The node to get a copy from, for the member `address`: one that knows it as a member, is up to date, and if possible
@@ -36,6 +37,10 @@ const SeenNode* choose_sender(const std::vector<SeenNode>& others, const std::st
 
 // Whether all of `others` are waiting for a copy, so that none will ever send one.
 bool all_need_copies(const std::vector<SeenNode>& others);
+
+// Why `self` must stop and keep its data: most voters have another history. "": they do not.
+std::string odd_history(const std::string& self, const std::vector<SeenNode>& others,
+                        const consensus::Membership& members);
 
 struct ClusterView {
     std::string self;

@@ -133,6 +133,7 @@ void Controller::tick() {
         shard->others_applied(cluster_view.others_applied());
         if (shard->raft().leads()) lead(cluster_view);
         stop_if_removed(cluster_view);
+        follow_scrubs(cluster_view);
     }
     update_peers(cluster_view);
     note_links(cluster_view);
@@ -156,6 +157,8 @@ void Controller::update_report() {
     report_.trouble = is_leaving_ ? "it is stopping" : shard.trouble();
     if (report_.trouble.empty() && !cut_off_from_.empty()) report_.trouble = "it cannot reach " + cut_off_from_;
     report_.is_disk_full = shard.disk_full();
+    report_.scrub = shard.scrub_state();
+    report_.history = shard.history();
     report_.leads = shard.raft().leads();
     report_.applied = shard.visible();
     report_.committed = shard.committed();
@@ -196,11 +199,25 @@ void Controller::stop_if_removed(const ClusterView& cluster_view) const {
         options_.removed(forced +
                          " has a newer log of this cluster, since `weir node force-reconfigure`, so this data " +
                          "directory cannot be used any more: " + advice);
+    } else if (std::string odd = odd_history(cluster_view.self, cluster_view.nodes, cluster_view.members);
+               !odd.empty()) {
+        options_.removed(std::move(odd));
     } else if (cluster_view.has_been_removed(shard_.load()->raft().self())) {
         options_.removed(
             "`weir node rm` or `weir node replace` has removed this data directory from the cluster. To "
             "use " +
             cluster_view.self + " again, " + advice);
+    }
+}
+
+// `weir node scrub` is for all nodes of the shard.
+void Controller::follow_scrubs(const ClusterView& cluster_view) {
+    for (const SeenNode& node : cluster_view.nodes) {
+        const std::int64_t asked_at_ms = node.report.scrub.asked_at_ms;
+        if (node.name == cluster_view.self || asked_at_ms <= std::max(scrub_asked_at_ms_, report_.started_at_ms))
+            continue;
+        scrub_asked_at_ms_ = asked_at_ms;
+        shard_.load()->scrub(shard::ScrubAsk::by_peer);
     }
 }
 

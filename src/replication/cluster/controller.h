@@ -98,6 +98,7 @@ class Controller {
     ClusterView take_view() const;
     void note_links(const ClusterView& cluster_view);
     void update_peers(const ClusterView& cluster_view);
+    void follow_scrubs(const ClusterView& cluster_view);
     void stop_if_removed(const ClusterView& cluster_view) const;
     void log_warnings(const ClusterState& state);
     void lead(const ClusterView& cluster_view);
@@ -135,6 +136,7 @@ class Controller {
     bool waits_for_voters_ = false, is_leaving_ = false;
     std::deque<std::pair<LogIndex, std::int64_t>> commits_;  // when each index was first known to be committed
     std::vector<Election> elections_;
+    std::int64_t scrub_asked_at_ms_ = 0;  // the latest on another node
     std::uint64_t election_count_ = 0;
     std::vector<Member> wanted_peers_;
     std::set<std::string> warned_;  // nodes whose warning is in the log

@@ -133,6 +133,8 @@ void Peers::on_report(const Link& link, Report report) {
             if (std::exchange(peer.log, log) != log) peer.had = {};
             peer.had = std::max(peer.had, report.committed);
         }
+        peer.has_other_history =
+            events_.history && report.shard == shard() && report.history.differs_from(events_.history());
         peer.has_reported = true;
         peer.report = std::move(report);
     });
@@ -175,6 +177,7 @@ std::vector<SeenNode> Peers::seen() const {
             node.report = {};
         }
         if (peer != peers->end() && peer->second.has_lost_entries()) node.lost_up_to = peer->second.had;
+        node.has_other_history = peer != peers->end() && peer->second.has_reported && peer->second.has_other_history;
         node.clock_offset_ms = status.is_connected ? status.clock_ahead_ms + agreed_clock_.own_offset_ms() : 0;
         node.is_reachable = status.is_connected && peer != peers->end() && peer->second.has_reported &&
                             status.last_contact_ms < reachable_within_ms;

@@ -78,6 +78,7 @@ class Peers {
         std::function<void(IncomingCall)> called;
         std::function<void()> changed;                                              // a node came or went
         std::function<void(const Link&, std::string_view)> shard_status = nullptr;  // no bytes: the link has ended
+        std::function<log::History()> history = nullptr;                            // this node's own
     };
     // Errors: as Links::open(). Events begin with start().
     static Result<std::unique_ptr<Peers>> open(LinksOptions options, Listener listener, Events events, Clock& clock);
@@ -112,15 +113,16 @@ class Peers {
         bool has_reported = false;  // in this session
         Report report;
         std::string directory_id;
-        std::uint32_t log = 0;  // its number
-        LogIndex had;           // the highest commit index that this directory has reported in that log
+        std::uint32_t log = 0;           // its number
+        LogIndex had;                    // the highest commit index that this directory has reported in that log
+        bool has_other_history = false;  // as of its last report
         bool is_local = false;
         std::optional<ShardId> member_of;  // nullopt: it is in no cluster yet
 
         // It has forgotten what it acknowledged, so it must neither vote nor be voted for.
         bool has_lost_entries() const { return report.phase == Report::Phase::serving && report.log_end < had; }
         bool takes_part() const {
-            return has_reported && report.phase == Report::Phase::serving && !has_lost_entries();
+            return has_reported && report.phase == Report::Phase::serving && !has_lost_entries() && !has_other_history;
         }
     };
     struct Compressed {  // followers mostly get the same message, one after the other

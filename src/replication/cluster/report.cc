@@ -25,6 +25,9 @@ std::string Report::encode() const {
     std::string bytes;
     MessageWriter out(bytes);
     report_fields(out, *this);
+    if (scrub == shard::ScrubState() && history.epochs.empty()) return bytes;
+    scrub.encode(out);
+    history.encode(out);
     return bytes;
 }
 
@@ -32,6 +35,8 @@ Result<Report> Report::decode(std::string_view bytes) {
     MessageReader in(bytes);
     Report report;
     report_fields(in, report);
+    report.scrub = shard::ScrubState::decode(in);
+    report.history = log::History::decode(in);
     TRY(Status(in.status()));
     if (!in.ok() || report.phase > Phase::serving) return Error{Errc::corrupt, "a node's report cannot be read"};
     return report;

@@ -9,6 +9,8 @@
 #include "base/ids.h"
 #include "base/result.h"
 #include "consensus/group.h"
+#include "log/history.h"
+#include "shard/scrub_state.h"
 
 #include <cstdint>
 #include <string>
@@ -46,6 +48,8 @@ struct Report {
     ShardId shard = {};              // that it serves
     // Programs that read up to format 3 end here.
     std::string sqlite = {};  // its version of SQLite
+    shard::ScrubState scrub = {};
+    log::History history = {};
 
     std::string encode() const;
     static Result<Report> decode(std::string_view bytes);  // errors: corrupt

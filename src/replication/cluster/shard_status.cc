@@ -17,6 +17,7 @@ std::string encode_node_state(const NodeState& node) {
     std::string bytes;
     MessageWriter out(bytes);
     node_state_fields(out, node);
+    if (node.scrub != shard::ScrubState()) node.scrub.encode(out);
     return bytes;
 }
 
@@ -24,6 +25,7 @@ Result<NodeState> decode_node_state(std::string_view bytes) {
     MessageReader in(bytes);
     NodeState node;
     node_state_fields(in, node);
+    node.scrub = shard::ScrubState::decode(in);
     if (!in.ok() || !is_node_name(node.name)) return Error{Errc::corrupt, "the state of a node cannot be read"};
     return node;
 }

@@ -4,6 +4,7 @@
 #include "base/format.h"
 #include "base/ids.h"
 #include "base/result.h"
+#include "shard/scrub_state.h"
 
 #include <cstdint>
 #include <functional>
@@ -39,6 +40,7 @@ struct NodeState {
     ShardId shard = {};
     bool holds_format = false;  // storage.hold_format
     std::string sqlite = {};    // its version of SQLite; "": not known
+    shard::ScrubState scrub = {};
 };
 
 struct Election {

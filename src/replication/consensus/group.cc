@@ -81,6 +81,7 @@ RaftGroup::RaftGroup(const GroupOptions& options, std::unique_ptr<raft_core, Fre
       checkpoint_membership_index_(restored.checkpoint_index.value),
       changes_done_up_to_(restored.checkpoint_index.value),
       commit_(restored.checkpoint_index.value),
+      lost_end_(restored.lost_term.value, restored.lost_index.value),
       is_founding_(is_new) {}
 
 Status RaftGroup::begin(const Restored& restored, const std::vector<WireEntry>& entries, std::uint64_t now_ms,
@@ -307,6 +308,7 @@ Effects RaftGroup::persisted(LogIndex index, Term written, std::uint64_t now_ms)
                            trail_.term_at(index.value) == written.value;
     if (is_in_log) {
         is_founding_ = false;
+        if (!is_before_lost_end(written.value, index.value)) lost_end_ = {};
         if (index.value > raft_core_stored(core_.get())) {
             raft_core_update update;
             check_step(raft_core_persisted(core_.get(), now_ms, index.value, &update));

@@ -131,6 +131,10 @@ struct Restored {
     std::vector<Entry> entries;  // contiguous, all above checkpoint_index
     // With neither checkpoint nor entries: another node has founded the group, and this one waits for its entries.
     bool joins = false;
+    // Damage took the end of the log, which had reached this entry. The node may have acknowledged it. So until its log
+    // reaches as far again, it does not stand for election, and votes only for a node whose log does. 0: no damage.
+    Term lost_term = {};
+    LogIndex lost_index = {};
 
     // This node's data is replaced by a copy of another node's, which holds everything up to `index`. Its own term and
     // vote stay, or it could vote twice. So must its entries after `index`, if its entry at `index` has `term`: it may

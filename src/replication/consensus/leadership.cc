@@ -180,7 +180,12 @@ void RaftGroup::continue_transfer(std::uint64_t now_ms, Effects& effects) {
 // ---------------------------------------------------------------------------------------------------------- abstain
 
 bool RaftGroup::abstains() const {
-    return options_.abstains != Abstains::from_nothing && !is_only_voter();
+    const bool lacks_entries = is_before_lost_end(trail_.last_term(), trail_.last());
+    return (options_.abstains != Abstains::from_nothing || lacks_entries) && !is_only_voter();
+}
+
+bool RaftGroup::is_before_lost_end(std::uint64_t last_term, std::uint64_t last_index) const {
+    return std::pair(last_term, last_index) < lost_end_;
 }
 
 Effects RaftGroup::abstain(Abstains from, std::uint64_t now_ms) {

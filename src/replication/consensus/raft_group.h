@@ -18,6 +18,7 @@
 #include <memory>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 namespace weir::consensus {
@@ -109,6 +110,7 @@ class RaftGroup final : public Group {
     void continue_transfer(std::uint64_t now_ms, Effects& effects);
     void notify_commit(std::uint64_t now_ms, Effects& effects);
     bool abstains() const;
+    bool is_before_lost_end(std::uint64_t last_term, std::uint64_t last_index) const;
 
     // members.cc
     bool is_caught_up(NodeId id, std::uint64_t now_ms) const;
@@ -125,6 +127,7 @@ class RaftGroup final : public Group {
     std::uint64_t checkpoint_membership_index_;  // its index, or (after a restart) the checkpoint's
     std::uint64_t changes_done_up_to_;           // changes up to here were reported to the engine as committed
     std::uint64_t commit_;
+    std::pair<std::uint64_t, std::uint64_t> lost_end_;  // term and index, see Restored; zeros once it is reached
     bool was_leader_ = false;
     bool is_founding_;  // entry 1 was made by us and is not durable yet
 

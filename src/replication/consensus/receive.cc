@@ -136,6 +136,7 @@ Effects RaftGroup::receive(NodeId from, std::string_view bytes, std::uint64_t no
                 receive_result(from, m, now_ms, effects);
                 break;
             case MessageType::vote:
+                if (is_before_lost_end(m.last_term, m.last_index)) break;
                 message.type = RAFT_CORE_VOTE;
                 message.vote.last_index = m.last_index;
                 message.vote.last_term = m.last_term;

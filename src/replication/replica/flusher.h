@@ -48,6 +48,7 @@ class Flusher {
 
     // Events are turned away with less than this free, too. Any thread.
     void want_disk_space(std::uint64_t bytes) { disk_space_wanted_ = bytes; }
+    void flush_synced() { wal_->flush_synced(); }  // any thread
     const FlusherCounters& counters() const { return counters_; }
 
   private:

@@ -58,6 +58,8 @@ Result<std::unique_ptr<RaftLoop>> RaftLoop::start(Options options, Clock& clock,
     restored.vote = recovered.start.vote;
     restored.checkpoint_index = recovered.start.checkpoint_index;
     restored.checkpoint_term = recovered.start.checkpoint_term;
+    restored.lost_term = recovered.lost_end.term;
+    restored.lost_index = recovered.lost_end.index;
     if (!recovered.start.membership.empty()) {
         restored.membership = TRY(consensus::Membership::decode(recovered.start.membership));
     }
@@ -228,6 +230,7 @@ void RaftLoop::send_due() {
         } else if (bytes.error().code != Errc::not_leader && bytes.error().code != Errc::not_found) {
             obs::log(obs::Level::error, "log_unreadable_for_peer",
                      {{"peer", std::to_string(message.to)}, {"error", bytes.error().detail}});
+            if (bytes.error().code == Errc::corrupt) outputs_.peers.is_behind(to, committed());
         }
     }
 }

@@ -57,6 +57,7 @@ struct CopyRequest {
         read,      // answer: up to copy_piece_bytes of a file
         close,
         open_with_log,  // as open, and with the entries that the sender does not know to be committed
+        read_segment,   // no copy: up to copy_piece_bytes of the sealed segment with the path `name`, inflated
     };
     Kind kind = Kind::open;
     std::string name;  // of this copy, chosen by the receiver

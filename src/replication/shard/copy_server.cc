@@ -1,5 +1,6 @@
 #include "shard/copy_server.h"
 
+#include "log/segment_file.h"
 #include "obs/log.h"
 #include "shard/new_log.h"
 
@@ -28,6 +29,7 @@ Status CopyServer::clear() {
 }
 
 Result<std::string> CopyServer::answer(const CopyRequest& request) {
+    if (request.kind == CopyRequest::Kind::read_segment) return read_segment(request);
     const auto copy = std::ranges::find(copies_, request.name, &Copy::name);
     if (copy != copies_.end()) copy->asked_us = clock_.monotonic_us();
     if (request.kind == CopyRequest::Kind::open || request.kind == CopyRequest::Kind::open_with_log)
@@ -41,6 +43,27 @@ Result<std::string> CopyServer::answer(const CopyRequest& request) {
     }
     if (!copy->manifest || !*copy->manifest) return Error{Errc::invalid_argument, "the copy is not ready"};
     return read_piece(disk_, dir_of(copy->number), copy->manifest->value(), request);
+}
+
+// The receiver checks the content, because it knows what the segment must hold.
+Result<std::string> CopyServer::read_segment(const CopyRequest& request) {
+    if (!apply::is_shard_path(request.name) || !request.name.starts_with("streams/") || !request.name.ends_with(".log"))
+        return Error{Errc::invalid_argument, "this is not the name of a segment"};
+    const auto file = TRY(log::open_segment(disk_, shard_dir(options_.data_dir, options_.shard) + '/' + request.name));
+    std::string piece(copy_piece_bytes, '\0');
+    piece.resize(TRY(file->read_aside(request.offset, piece)));
+    return piece;
+}
+
+// The error names the shard's own file, not its link in the copy.
+Error CopyServer::refuse_damaged(Error error, const Copy& copy) const {
+    if (error.code != Errc::corrupt || !shard_.damaged) return error;
+    const std::string dir = dir_of(copy.number);
+    if (const std::size_t at = error.detail.find(dir); at != std::string::npos)
+        error.detail.replace(at, dir.size(), shard_dir(options_.data_dir, options_.shard));
+    shard_.damaged(error);
+    error.detail += ". Damaged data is not copied: `weir node ls` says what to do";
+    return error;
 }
 
 Result<std::string> CopyServer::open(Copies::iterator copy, const CopyRequest& request) {
@@ -72,17 +95,24 @@ void CopyServer::laid_out(std::uint64_t number, Result<apply::CopyPoint> point, 
     const auto copy = std::ranges::find(copies_, number, &Copy::number);
     if (copy != copies_.end())
         copy->manifest = point ? list_files(*copy, point.value(), std::move(rest)) : point.error();
+    if (copy != copies_.end() && !*copy->manifest) copy->manifest = refuse_damaged(copy->manifest->error(), *copy);
     if (copy == copies_.end() || !*copy->manifest) (void)disk_.remove_tree(dir_of(number));
 }
 
 // The last segments still grow, so their sizes are fixed here.
-Result<CopyManifest> CopyServer::list_files(const Copy& copy, apply::CopyPoint point,
-                                            std::vector<log::RecoveredEntry> rest) {
+Result<CopyManifest> CopyServer::list_files(Copy& copy, apply::CopyPoint point, std::vector<log::RecoveredEntry> rest) {
     // A majority may have come back since `rest` was listed, and committed some of it, or other entries.
     const auto at_point = std::ranges::find(rest, point.index, &log::RecoveredEntry::index);
     if (at_point != rest.end() && at_point->term == point.term) rest.erase(rest.begin(), at_point + 1);
     if (!rest.empty() && rest.front().index > point.index)
         TRY(write_log_rest(disk_, options_.data_dir + "/wal", rest, dir_of(copy.number)));
+    if (shard_.damaged) {
+        const std::string state_dir = dir_of(copy.number) + "/state";
+        auto listed = apply::list_stored_files(state_dir);
+        if (!listed) return Error{listed.error().code, state_dir + "/data.mdb: " + listed.error().detail};
+        copy.unchecked = std::move(listed).value();
+        TRY(disk_.remove(state_dir + "/lock.mdb"));
+    }
     CopyManifest manifest{point, options_.hash_seed, shard_.members_at(point.index), {}};
     for (std::string& path : TRY(apply::files_below(disk_, dir_of(copy.number)))) {
         const std::uint64_t bytes = TRY(TRY(disk_.open(dir_of(copy.number) + '/' + path, os::OpenMode::read))->size());
@@ -94,6 +124,11 @@ Result<CopyManifest> CopyServer::list_files(const Copy& copy, apply::CopyPoint p
 }
 
 Status CopyServer::sum_piece(Copy& copy) {
+    if (!copy.unchecked.empty()) {
+        const apply::StoredFile next = std::move(copy.unchecked.back());
+        copy.unchecked.pop_back();
+        return apply::check_copied_file(disk_, dir_of(copy.number), next);
+    }
     CopyManifest& manifest = copy.manifest->value();
     CopyManifest::File& file = manifest.files[copy.summed_files];
     if (const auto known = segments_.find(file.path); known != segments_.end() && known->second.bytes == file.bytes) {
@@ -125,7 +160,7 @@ bool CopyServer::step() {
     if (expired != copies_.end()) remove(expired);
     const auto copy = std::ranges::find_if(copies_, &Copy::is_summing);
     if (copy == copies_.end()) return false;
-    if (Status summed = sum_piece(*copy); !summed) copy->manifest = std::move(summed).error();
+    if (Status summed = sum_piece(*copy); !summed) copy->manifest = refuse_damaged(std::move(summed).error(), *copy);
     return true;
 }
 

@@ -1,10 +1,12 @@
-// The sender's side of copies (copy.h): has apply lay the files out in <data>/shards/0.outgoing, computes their
-// checksums, and hands them out piece by piece. Nothing here is durable: after a restart the receiver asks again.
+// The sender's side of copies (copy.h): has apply lay the files out in <data>/shards/0.outgoing, checks their
+// content, computes their checksums, and hands them out piece by piece. Nothing here is durable: after a restart the
+// receiver asks again.
 //
 // A state machine without threads. Owner: the thread weir-copy.
 #pragma once
 
 #include "apply/copy.h"
+#include "apply/stored_files.h"
 #include "base/clock.h"
 #include "shard/copy.h"
 
@@ -33,6 +35,8 @@ class CopyServer {
         std::function<void(std::uint64_t number, apply::CopyOrder&&)> order;
         // The same for a copy with the rest of the log: laid_out() also gets the entries after the commit index.
         std::function<void(std::uint64_t number, apply::CopyOrder&&)> order_with_log = nullptr;
+        // Null: the state store is no file, and the content is not checked.
+        std::function<void(const Error&)> damaged = nullptr;
     };
     CopyServer(Options options, os::Disk& disk, Clock& clock, Shard shard);
 
@@ -51,6 +55,7 @@ class CopyServer {
         std::uint64_t number = 0;
         std::int64_t asked_us = 0;
         std::optional<Result<CopyManifest>> manifest = std::nullopt;  // nullopt: apply is at it
+        std::vector<apply::StoredFile> unchecked = {};
         std::uint32_t summed_files = 0;
         std::uint64_t summed_bytes = 0;  // of the file after those
 
@@ -59,7 +64,9 @@ class CopyServer {
     using Copies = std::list<Copy>;
 
     Result<std::string> open(Copies::iterator copy, const CopyRequest& request);
-    Result<CopyManifest> list_files(const Copy& copy, apply::CopyPoint point, std::vector<log::RecoveredEntry> rest);
+    Result<CopyManifest> list_files(Copy& copy, apply::CopyPoint point, std::vector<log::RecoveredEntry> rest);
+    Result<std::string> read_segment(const CopyRequest& request);
+    Error refuse_damaged(Error error, const Copy& copy) const;
     Status sum_piece(Copy& copy);
     void remember_checksums(const CopyManifest& manifest);
     void remove(Copies::iterator copy);

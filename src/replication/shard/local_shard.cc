@@ -18,6 +18,7 @@
 #include "shard/disk_reserve.h"
 #include "shard/patient_disk.h"
 #include "shard/query_lag.h"
+#include "shard/scrubber.h"
 #include "shard/shard_metrics.h"
 #include "shard/stream_facts.h"
 
@@ -162,6 +163,10 @@ class Shard final : public LocalShard {
     bool can_read() const override { return recovered_; }
     std::int64_t last_append_ms() const override { return last_append_ms_; }
     std::string trouble() const override;
+    log::History history() const override { return applier_->history(); }
+    void scrub(ScrubAsk why) override { scrubber_->ask(why); }
+    void suspect(const Error& error) override { scrubber_->suspect(error.detail); }
+    ScrubState scrub_state() const override { return scrubber_->state(); }
     void ask_for_copy(std::string_view request, const std::function<void(Result<std::string>)>& answer) override;
     void watch(log::Watch&& watch) override { (void)apply_inbox_.post(ApplyMessage(std::move(watch))); }
     std::string data_dir() const override { return dir_; }
@@ -171,6 +176,7 @@ class Shard final : public LocalShard {
     replica::RaftLoop::Outputs raft_outputs();
     apply::Applier::Outputs applier_outputs(
         std::function<void(std::shared_ptr<const apply::Definitions>)> on_definitions);
+    Scrubber::Shard scrubbed_shard();
     void raise_format();
     void admission_thread();
     void drive_raft();
@@ -244,6 +250,7 @@ class Shard final : public LocalShard {
     std::unique_ptr<replica::RaftLoop> raft_;
     std::unique_ptr<apply::Applier> applier_;
     std::unique_ptr<CopyServer> copies_;
+    std::unique_ptr<Scrubber> scrubber_;
     std::uint64_t leadership_id_ = 0;  // that apply was asked about last; the apply thread's
     obs::Histogram flush_seconds_, query_lag_seconds_;
     QueryLag query_lag_;
@@ -269,7 +276,9 @@ Status Shard::open(obs::Metrics& metrics,
             .members_at = [this](LogIndex index) { return raft_->members_at(index); },
             .order = [this](std::uint64_t number, apply::CopyOrder&& order) { order_copy(number, std::move(order)); },
             .order_with_log = [this](std::uint64_t number,
-                                     apply::CopyOrder&& order) { order_copy_with_log(number, order); }});
+                                     apply::CopyOrder&& order) { order_copy_with_log(number, order); },
+            .damaged = [this](const Error& error) { suspect(error); }});
+    scrubber_ = std::make_unique<Scrubber>(scrubbed_shard(), disk_, clock_);
     // A log that lost its end is refused before it is gone on with: what can still be saved of it stands behind that
     // end.
     auto wal =
@@ -515,6 +524,25 @@ replica::Readers Shard::readers_of(ObjectId stream) {
     return at == readers_.end() ? replica::Readers() : at->second;
 }
 
+Scrubber::Shard Shard::scrubbed_shard() {
+    return {
+        .dir = dir_,
+        .can_read = [this] { return recovered_ && visible().value > 0; },
+        .order_copy =
+            [this](apply::CopyOrder&& order) {
+                (void)apply_inbox_.post(std::move(order));
+                apply_inbox_.interrupt();
+            },
+        .trim =
+            [this](const log::Trim& trim, const std::function<void(Status)>& done) {
+                if (const Status allowed = require_format(format_, Format::v3, "giving up events"); !allowed)
+                    return done(allowed);
+                (void)propose({log::encode_section(trim), [done](LogIndex, const Status& status) { done(status); }});
+            },
+        .senders = options_.replication ? options_.replication->senders : nullptr,
+        .needs_copy = options_.replication ? options_.replication->needs_copy : nullptr};
+}
+
 void Shard::raise_format() {
     (void)propose({log::encode_section(log::RaiseFormat{format_newest}),
                    [this](LogIndex, const Status&) { is_raising_format_ = false; }, /*gives_id=*/true});
@@ -545,6 +573,7 @@ void Shard::start() {
     threads_[3] = os::start_thread("weir-raft", [this] { raft_thread(); });
     threads_[4] = os::start_thread("weir-admission", [this] { admission_thread(); });
     threads_[5] = os::start_thread("weir-copy", [this] { copy_thread(); });
+    if (options_.scrubs) scrubber_->start();
 }
 
 void Shard::admission_thread() {
@@ -637,6 +666,7 @@ void Shard::watch_disk() {
 std::string Shard::trouble() const {
     if (is_hung_) return "its disk does not respond";
     if (disk_full()) return "its disk is full";
+    if (scrub_state().damaged_files > 0) return std::string(damage_problem);
     return ids_are_damaged_ ? "it is rebuilding damaged dedup files" : "";
 }
 
@@ -795,6 +825,7 @@ void Shard::checkpoint_thread() {
     std::vector<apply::CheckpointJob> jobs;
     while (!finish_) {
         checkpoint_inbox_.wait_for(std::chrono::seconds(1));
+        flusher_->flush_synced();
         disk_reserve_.keep();
         jobs.clear();
         checkpoint_inbox_.drain(jobs);
@@ -811,6 +842,7 @@ void Shard::checkpoint_thread() {
 void Shard::stop() {
     if (!started_ || stopped_) return;
     stopped_ = true;
+    scrubber_->stop();
     expect_reads();
     (void)apply_inbox_.post(PauseBuilds{});  // entries wait for one that is behind
     // In small steps: the condition is another thread's, and a stop is not a hot path.

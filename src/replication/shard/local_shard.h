@@ -11,11 +11,14 @@
 #include "base/limits.h"
 #include "base/result.h"
 #include "consensus/group.h"
+#include "log/history.h"
 #include "log/wal.h"
 #include "obs/metrics.h"
 #include "os/disk.h"
 #include "replica/raft_loop.h"
+#include "shard/copy.h"
 #include "shard/handle.h"
+#include "shard/scrub_state.h"
 #include "stream/state_store.h"
 
 #include <array>
@@ -25,6 +28,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <vector>
 
 namespace weir::shard {
 
@@ -45,6 +49,9 @@ struct Replication {
     std::function<void(ObjectId)> view_built;  // here; the node decides when the entry "view live" is due
     // Apply met damaged files and has ended: the node needs a copy. Null: the process ends, as a single node's does.
     std::function<void(const Error&)> damaged;
+    // For the scrub: the other nodes that serve now; and that only a copy can heal this node, until that begins.
+    std::function<std::vector<AskSender>()> senders = nullptr;
+    std::function<void(const std::string& why)> needs_copy = nullptr;
 };
 
 struct LocalShardOptions {
@@ -71,6 +78,7 @@ struct LocalShardOptions {
         hold_readers;            // SQLite's log is too long: new queries wait; on the apply thread; may be empty
     bool raises_format = false;  // to the newest, before it is ready; a cluster's controller decides that itself
     std::function<Status(Format)> before_format = {};  // see replica::Flusher::Outputs
+    bool scrubs = false;
 };
 
 class LocalShard : public shard::Handle {
@@ -96,6 +104,11 @@ class LocalShard : public shard::Handle {
     virtual bool can_read() const = 0;                      // it shows at least what it showed before the start
     virtual std::int64_t last_append_ms() const = 0;        // of what it shows; 0: nothing was appended
     virtual std::string trouble() const = 0;                // why another node should lead if one can; "": none
+    virtual log::History history() const = 0;
+    // See Scrubber.
+    virtual void scrub(ScrubAsk why) = 0;
+    virtual void suspect(const Error& error) = 0;
+    virtual ScrubState scrub_state() const = 0;
 };
 
 }  // namespace weir::shard

@@ -413,4 +413,8 @@ Result<std::unique_ptr<JournalReader>> JournalReader::open(os::Disk& disk, std::
         std::make_unique<FileJournalReader>(disk, std::move(dir), bound, from, place));
 }
 
+std::string journal_path(const std::string& dir, LogIndex first_index) {
+    return dir + "/" + journal_name(first_index);
+}
+
 }  // namespace weir::log

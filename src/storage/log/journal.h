@@ -56,6 +56,8 @@ struct JournalState {
     static Result<JournalState> decode(std::string_view bytes);
 };
 
+std::string journal_path(const std::string& dir, LogIndex first_index);
+
 // Where files end decides what retention can cut, so replicas of one log must agree on both.
 struct JournalOptions {
     std::uint64_t file_bytes = 16ull << 20;

@@ -420,6 +420,7 @@ Status SegmentReader::find_segments() {
 
 Result<std::optional<std::string_view>> SegmentReader::next() {
     auto result = step();
+    if (!result && result.error().code == Errc::corrupt && range_.reports_damage) disk_.report_damage(result.error());
     if (!result || !result.value()) {
         done_ = true;
         file_.reset();
@@ -704,6 +705,31 @@ Result<std::unique_ptr<PartitionReader>> PartitionReader::open(os::Disk& disk, s
     auto reader = std::make_unique<SegmentReader>(disk, std::move(dir), bound, range, check_crc);
     TRY(reader->find_segments());
     return std::unique_ptr<PartitionReader>(std::move(reader));
+}
+
+std::string index_path(const std::string& partition_dir, std::int64_t base_offset) {
+    return partition_dir + "/" + index_name(base_offset);
+}
+
+Status check_index(os::Disk& disk, const std::string& path, std::uint64_t bytes) {
+    const auto file = TRY(disk.open(path, os::OpenMode::read));
+    std::string block(1024 * sizeof(IndexEntry), '\0');
+    for (std::uint64_t at = 0; at < bytes;) {
+        const auto wanted = static_cast<std::size_t>(std::min<std::uint64_t>(block.size(), bytes - at));
+        const std::size_t got = TRY(file->read_aside(at, std::span<char>(block.data(), wanted)));
+        if (got < wanted)
+            return Error{Errc::corrupt,
+                         path + " has " + std::to_string(at + got) + " bytes of " + std::to_string(bytes)};
+        for (std::size_t in_block = 0; in_block + sizeof(IndexEntry) <= got; in_block += sizeof(IndexEntry)) {
+            IndexEntry entry;
+            std::memcpy(&entry, block.data() + in_block, sizeof entry);
+            if (entry.crc != entry.computed_crc())
+                return Error{Errc::corrupt, path + ", byte " + std::to_string(at + in_block) +
+                                                ": the entry does not match its checksum"};
+        }
+        at += got;
+    }
+    return {};
 }
 
 Result<std::optional<std::string>> read_value(os::Disk& disk, const std::string& dir, const ReadBound& bound,

@@ -122,6 +122,7 @@ struct ReadRange {
     std::int64_t min_time_ms = INT64_MIN, max_time_ms = INT64_MAX;  // inclusive; batches wholly outside may be skipped
     bool aside = false;                         // leaves the page cache as it is (os::File::read_aside)
     std::size_t block_bytes = 1 * limits::mib;  // read at once, and kept; more where a batch is larger
+    bool reports_damage = true;                 // to os::Disk::report_damage()
 };
 
 // Reads batches in offset order; one object a scan. Uses pread in blocks; each batch it yields has at
@@ -136,6 +137,10 @@ class PartitionReader {
     // the reader is at its end.
     virtual Result<std::optional<std::string_view>> next() = 0;
 };
+
+std::string index_path(const std::string& partition_dir, std::int64_t base_offset);
+// Checks the first `bytes` of an index against the checksums of its entries. Errors: corrupt, not_found, io.
+Status check_index(os::Disk& disk, const std::string& path, std::uint64_t bytes);
 
 // The value of the record at `offset`; nullopt: it is not there any more. Errors: as PartitionReader.
 Result<std::optional<std::string>> read_value(os::Disk& disk, const std::string& dir, const ReadBound& bound,

@@ -4,6 +4,7 @@
 #include "base/limits.h"
 #include "log/detail/wal_format.h"
 #include "log/detail/wal_recovery.h"
+#include "log/detail/wal_synced.h"
 #include "record/json.h"
 
 #include <algorithm>
@@ -99,6 +100,43 @@ class WalFiles final : public Wal {
         return {};
     }
 
+    // Before start(), which writes over the damage. `lost`: see find_lost_end().
+    Status open_synced(Recovery& recovered, const std::optional<SyncedPlace>& lost) {
+        if (!options_.notes_synced && !TRY(disk_.exists(synced_path(dir_)))) return {};
+        auto opened = disk_.open(synced_path(dir_), os::OpenMode::create);
+        if (!opened) return opened.error().code == Errc::disk_full ? Status() : Status(opened.error());
+        synced_file_ = std::move(opened).value();
+        lost_ = TRY(read_place(*synced_file_, lost_at));
+        if (lost && (!lost_ || lost_->last() <= lost->last())) {
+            lost_ = lost;
+        } else if (lost && lost->ballot() > lost_->ballot()) {
+            lost_->term = lost->term;
+            lost_->vote = lost->vote;
+        }
+        if (!lost_) return {};
+        TRY(write_place(*synced_file_, lost_at, *lost_));
+        if (!recovered.shards.empty()) recovered.shards.begin()->second.lost_end = lost_->last();
+        return synced_file_->sync();
+    }
+
+    // A node that forgot its vote could vote twice in a term.
+    Status restore_vote() {
+        if (!lost_ || recovered_.empty()) return {};
+        auto& [shard, found] = *recovered_.begin();
+        const Term term(lost_->term);
+        if (term > found.start.term || (term == found.start.term && found.start.vote == 0)) {
+            found.start.term = term;
+            found.start.vote = lost_->vote;
+            TRY(append_start(shard, found.start));
+            TRY(sync());
+        }
+        return {};
+    }
+
+    void flush_synced() override {
+        if (is_synced_file_dirty_.exchange(false)) (void)synced_file_->sync();  // else it stays behind the log
+    }
+
     const std::map<ShardId, RecoveredShard>& recovered() const override { return recovered_; }
     void forget_recovered() override { recovered_.clear(); }
 
@@ -172,6 +210,7 @@ class WalFiles final : public Wal {
         TRY(sync_file(*file_));
         synced_ = end_;
         is_dirty_ = false;
+        note_synced();
         return {};
     }
 
@@ -185,6 +224,21 @@ class WalFiles final : public Wal {
     }
 
   private:
+    void note_synced() {
+        if (!synced_file_ || shards_.empty()) return;
+        const ShardState& shard = shards_.begin()->second;
+        const SyncedPlace now{files_.back().sequence,  synced_,
+                              shard.start.incarnation, shard.start.term.value,
+                              shard.start.vote,        shard.term_at(shard.last).value_or(Term()).value,
+                              shard.last.value,        {}};
+        // A write that fails leaves the file behind the log, which is safe.
+        (void)write_place(*synced_file_, synced_at, now);
+        if (lost_ && now.last() >= lost_->last() && now.ballot() >= lost_->ballot() &&
+            write_place(*synced_file_, lost_at, {}))
+            lost_.reset();
+        is_synced_file_dirty_ = true;
+    }
+
     // --- opening and closing
 
     Status resume(Recovery& recovered) {
@@ -615,26 +669,80 @@ class WalFiles final : public Wal {
     bool must_roll_ = false;           // a header that names this file's end may be on disk: nothing goes behind it
     bool failed_ = false;
 
+    std::unique_ptr<os::File> synced_file_;  // null: there is none
+    std::optional<SyncedPlace> lost_;
+    std::atomic<bool> is_synced_file_dirty_{false};
+
     std::atomic<std::uint64_t> in_use_{0};
     std::atomic<std::int32_t> pinning_{-1};
 };
 
+Result<std::optional<SyncedPlace>> read_synced(os::Disk& disk, const std::string& dir) {
+    if (!TRY(disk.exists(synced_path(dir)))) return std::optional<SyncedPlace>();
+    return read_place(*TRY(disk.open(synced_path(dir), os::OpenMode::read)), synced_at);
+}
+
+// What was synced, if the log ends before it.
+Result<std::optional<SyncedPlace>> find_lost_end(os::Disk& disk, const std::string& dir, const Recovery& log) {
+    const std::optional<SyncedPlace> synced = TRY(read_synced(disk, dir));
+    using Place = std::pair<std::uint64_t, std::uint64_t>;
+    const bool is_lost = synced && Place(log.header.sequence, log.end) < Place(synced->sequence, synced->offset);
+    return is_lost ? synced : std::nullopt;
+}
+
+std::string describe_lost_end(const std::string& dir, const Recovery& log, const SyncedPlace& synced) {
+    return "write-ahead log " + (log.files.empty() ? dir : slot_path(dir, log.files.back().slot)) + ", offset " +
+           std::to_string(log.end) + ": the log ends here, but it was synced up to index " +
+           std::to_string(synced.last_index) + ", so acknowledged events may be damaged";
+}
+
+Result<std::unique_ptr<Wal>> open_recovered(os::Disk& disk, std::string dir, const WalOptions& options,
+                                            Recovery recovered) {
+    std::optional<SyncedPlace> lost = TRY(find_lost_end(disk, dir, recovered));
+    // The loss of a mark is none.
+    if (lost && !options.may_lose_end && !recovered.shards.empty() &&
+        recovered.shards.begin()->second.last_index() >= lost->last().index)
+        lost.reset();
+    if (lost && !options.may_lose_end) {
+        return Error{Errc::corrupt, describe_lost_end(dir, recovered, *lost) +
+                                        ". To fix it: restore a backup, or go on without them: rm " + synced_path(dir)};
+    }
+    TRY(disk.make_dirs(dir));
+    auto wal = std::make_unique<WalFiles>(disk, std::move(dir), options);
+    TRY(wal->open_synced(recovered, lost));
+    TRY(wal->start(std::move(recovered)));
+    TRY(wal->restore_vote());
+    return std::unique_ptr<Wal>(std::move(wal));
+}
+
 }  // namespace
+
+bool can_restart_wal(os::Disk& disk, const std::string& dir) {
+    const auto synced = read_synced(disk, dir);
+    return synced && synced.value();
+}
+
+Status restart_wal(os::Disk& disk, const std::string& dir, ShardId shard, const WalOptions& options) {
+    const std::optional<SyncedPlace> synced = TRY(read_synced(disk, dir));
+    if (!synced) return Error{Errc::corrupt, synced_path(dir) + " is missing or damaged"};
+    for (const std::string& name : TRY(disk.list(dir)))
+        if (name.ends_with(".wal")) TRY(disk.remove(dir + '/' + name));
+    const auto wal = TRY(open_recovered(disk, dir, options, {}));
+    TRY(wal->append_start(shard, {synced->incarnation, Term(synced->term), synced->vote, {}, {}, {}}));
+    return wal->sync();
+}
 
 Result<std::unique_ptr<Wal>> Wal::open(os::Disk& disk, std::string dir, WalOptions options, const MayStart& may_start) {
     Recovery recovered;
     TRY(recover(disk, dir, os::OpenMode::write, recovered));
     if (may_start) TRY(may_start(recovered.shards));
-    TRY(disk.make_dirs(dir));
-    auto wal = std::make_unique<WalFiles>(disk, std::move(dir), options);
-    TRY(wal->start(std::move(recovered)));
-    return std::unique_ptr<Wal>(std::move(wal));
+    return open_recovered(disk, std::move(dir), options, std::move(recovered));
 }
 
 Status read_wal(os::Disk& disk, const std::string& dir, WalContents& found) {
     Recovery recovered;
     Status whole = recover(disk, dir, os::OpenMode::read, recovered);
-    found = {std::move(recovered.shards), "", false, {}, {}};
+    found = {std::move(recovered.shards), "", "", false, {}, {}};
     TRY(std::move(whole));
     for (const auto& [slot, header] : recovered.damaged_headers)
         found.damaged_headers.push_back(slot_path(dir, slot));
@@ -643,6 +751,9 @@ Status read_wal(os::Disk& disk, const std::string& dir, WalContents& found) {
     }
     if (TRY(ends_broken(recovered)))
         found.broken_at = slot_path(dir, recovered.files.back().slot) + ", offset " + std::to_string(recovered.end);
+    const auto lost = TRY(find_lost_end(disk, dir, recovered));
+    if (lost && (found.shards.empty() || found.shards.begin()->second.last_index() < lost->last().index))
+        found.lost_end = describe_lost_end(dir, recovered, *lost);
     found.closed_in_peace = recovered.closed_in_peace;
     return {};
 }

@@ -11,6 +11,7 @@
 // Torn tail: the log ends at the first record that does not check, in the newest file, unless a mark further on
 //   proves that the record was durable once: then the log is corrupt. A file that is not the newest must check up to
 //   the point at which its successor's header was written, else the log is corrupt.
+// Lost end: where the file `synced` (log/detail/wal_synced.h) says that the log reached further, it is damaged.
 // Reuse: a file is needed while it, or an older one, holds an entry above its shard's checkpoint; once the header of
 //   a newer file that says so is durable it may be used again (at most four spare files are kept).
 //
@@ -23,6 +24,7 @@
 #include "base/result.h"
 #include "os/disk.h"
 
+#include <compare>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -67,9 +69,17 @@ struct RecoveredEntry {
     WalPlace place;
 };
 
+// Ordered as Raft compares logs.
+struct LastEntry {
+    Term term;
+    LogIndex index;
+    friend auto operator<=>(const LastEntry&, const LastEntry&) = default;
+};
+
 struct RecoveredShard {
     ShardStart start;                     // latest hard state and checkpoint
     std::vector<RecoveredEntry> entries;  // contiguous, the first right above the checkpoint
+    LastEntry lost_end = {};  // damage took the end of the log, which had reached this and has not since; 0: no
 
     LogIndex last_index() const { return entries.empty() ? start.checkpoint_index : entries.back().index; }
 };
@@ -78,6 +88,8 @@ struct WalOptions {
     std::uint64_t file_bytes = 64ull << 20;
     std::uint64_t wal_bytes = 1ull << 30;  // above: wants_checkpoint() names a shard
     bool closes_in_peace = true;           // false: the data beside the log is as after a crash (WalContents)
+    bool notes_synced = false;             // makes the file `synced`; one that is there is kept up in any case
+    bool may_lose_end = true;              // false: a log that lost its end is corrupt, because no other node has it
 };
 
 // Says whether a start may go on with what the log holds.
@@ -111,6 +123,8 @@ class Wal {
     virtual Status append_tombstone(ShardId shard) = 0;  // the shard is gone; not_found where it is not there
     // fdatasync of what was written since the last sync. An error must end the process.
     virtual Status sync() = 0;
+    // Makes the file `synced` durable, if it has changed. Any thread, about once a second.
+    virtual void flush_synced() = 0;
 
     virtual std::uint64_t bytes_in_use() const = 0;  // files that may not be reused yet
     virtual bool wants_checkpoint(
@@ -122,6 +136,7 @@ struct WalContents {
     // Where the log ends at a record that was begun and does not check: its file and offset. The write was cut short,
     // or it was whole and is damaged: the bytes do not say which, and the next append after an open() goes over them.
     std::string broken_at;
+    std::string lost_end;          // says where the log ends before what was synced; "": it does not
     bool closed_in_peace = false;  // the last thing in it is its writer's mark that it left everything done
     // Files whose header has one whole copy instead of two. An open() writes both again.
     std::vector<std::string> damaged_headers;
@@ -131,6 +146,12 @@ struct WalContents {
 // For those who only look: reads the log as Wal::open() does, and makes, writes and syncs nothing. None in `dir`, or no
 // `dir`: nothing is found. Errors: corrupt, unsupported, io; then `shards` has what was read before.
 Status read_wal(os::Disk& disk, const std::string& dir, WalContents& found);
+
+// Whether the file `synced` has what restart_wal() needs.
+bool can_restart_wal(os::Disk& disk, const std::string& dir);
+// Replaces a damaged log by one without entries, which keeps the shard's term and vote and has lost its end.
+// Errors: corrupt (see can_restart_wal()), disk_full, io.
+Status restart_wal(os::Disk& disk, const std::string& dir, ShardId shard, const WalOptions& options);
 
 // Reads one entry's payload and checks its CRC. Errors: corrupt, io, not_found (the file was used again).
 Result<std::string> read_entry(os::Disk& disk, const std::string& dir, const WalPlace& place);

@@ -2,6 +2,7 @@
 
 #include "base/check.h"
 #include "base/encodings.h"
+#include "store/detail/checked_vfs.h"
 #include "store/detail/patient_vfs.h"
 #include "store/detail/sqlite.h"
 #include "store/functions.h"
@@ -50,24 +51,37 @@ class SqliteStatement final : public Statement {
     Prepared statement_;
 };
 
+bool reserves_checksums(sqlite3* db) {
+    int reserve_bytes = -1;  // only asks
+    sqlite3_file_control(db, "main", SQLITE_FCNTL_RESERVE_BYTES, &reserve_bytes);
+    return reserve_bytes > 0;
+}
+
+void write_checksums(sqlite3* db) {
+    CHECK(sqlite3_file_control(db, "main", detail::control_write_checksums, nullptr) == SQLITE_OK);
+}
+
 Status write_copy(sqlite3* source, const std::string& path, const std::string& vfs) {
     const Connection target = TRY(detail::open_connection(path, SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE, vfs));
     TRY(detail::execute(target.get(),
                         "PRAGMA locking_mode=EXCLUSIVE; PRAGMA journal_mode=OFF; PRAGMA synchronous=OFF"));
+    if (reserves_checksums(source)) write_checksums(target.get());
     sqlite3_backup* backup = sqlite3_backup_init(target.get(), "main", source, "main");
     if (backup == nullptr) return error_of(target.get(), sqlite3_errcode(target.get()), "copy to " + path);
     const int code = sqlite3_backup_step(backup, -1);
     sqlite3_backup_finish(backup);
+    if (code == SQLITE_CORRUPT)
+        return Error{Errc::corrupt, std::string(sqlite3_db_filename(source, "main")) + ": a page fails its checksum"};
     return code == SQLITE_DONE ? Status() : Status(error_of(target.get(), code, "copy to " + path));
 }
 
 class SqliteDatabase final : public Database {
   public:
-    SqliteDatabase(std::unique_ptr<detail::PatientVfs> vfs, Connection db) : vfs_(std::move(vfs)), db_(std::move(db)) {}
+    SqliteDatabase(std::shared_ptr<detail::CheckedVfs> checked, std::unique_ptr<detail::PatientVfs> vfs, Connection db)
+        : plain_vfs_(std::move(checked)), vfs_(std::move(vfs)), db_(std::move(db)) {}
 
     Status set_up(const DatabaseOptions& options) {
         sqlite3* db = db_.get();
-        plain_vfs_ = options.vfs;
         is_exclusive_ = options.exclusive;
         sqlite3_busy_timeout(db, busy_timeout_ms);
         sqlite3_db_config(db, SQLITE_DBCONFIG_DQS_DML, 0, nullptr);
@@ -89,6 +103,8 @@ class SqliteDatabase final : public Database {
                                 "; PRAGMA journal_size_limit=" + journal_size_limit));
         // The first page is read here, so that what is not a database says so now.
         TRY(detail::execute(db, "SELECT count(*) FROM sqlite_schema"));
+        has_checksums_ = reserves_checksums(db);
+        if (has_checksums_) write_checksums(db);
         Prepared page_size = TRY(detail::prepare_own(db, "PRAGMA page_size"));
         if (sqlite3_step(page_size.get()) == SQLITE_ROW) {
             page_bytes_ = static_cast<std::uint64_t>(sqlite3_column_int64(page_size.get(), 0));
@@ -153,16 +169,35 @@ class SqliteDatabase final : public Database {
 
     Result<std::function<Status()>> pin_copy(const std::string& path) override {
         if (is_exclusive_) {  // there can be no second connection
-            TRY(write_copy(db_.get(), path, plain_vfs_));
+            TRY(write_copy(db_.get(), path, plain_vfs_->name()));
             return std::function<Status()>([] { return Status(); });
         }
         // Through SQLite, because closing any other descriptor of the file would release this process's locks on it.
-        const std::shared_ptr<sqlite3> reader =
-            TRY(detail::open_connection(sqlite3_db_filename(db_.get(), "main"), SQLITE_OPEN_READONLY, plain_vfs_));
+        Connection opened = TRY(
+            detail::open_connection(sqlite3_db_filename(db_.get(), "main"), SQLITE_OPEN_READONLY, plain_vfs_->name()));
+        const std::shared_ptr<sqlite3> reader(opened.release(),
+                                              [vfs = plain_vfs_](sqlite3* db) { sqlite3_close_v2(db); });
         sqlite3_busy_timeout(reader.get(), busy_timeout_ms);
         TRY(detail::execute(reader.get(), "BEGIN; SELECT count(*) FROM sqlite_schema"));
         return std::function<Status()>(
-            [reader, path, vfs = plain_vfs_] { return write_copy(reader.get(), path, vfs); });
+            [reader, path, vfs = plain_vfs_] { return write_copy(reader.get(), path, vfs->name()); });
+    }
+
+    bool has_checksums() const override { return has_checksums_; }
+
+    Status add_checksums(std::uint64_t free_bytes) override {
+        sqlite3* db = db_.get();
+        // A temporary file, the log, and growth.
+        if (free_bytes / 3 < file_bytes_ + growth_bytes())
+            return Error{Errc::disk_full, "the disk needs room for three times the database"};
+        int reserve_bytes = detail::checksum_reserve_bytes;
+        sqlite3_file_control(db, "main", SQLITE_FCNTL_RESERVE_BYTES, &reserve_bytes);
+        Status done = detail::execute(db, "PRAGMA temp_store=FILE; VACUUM");
+        // All frames that the log had before are superseded, so no checkpoint writes a page without the room.
+        has_checksums_ = done.has_value();
+        if (has_checksums_) write_checksums(db);
+        TRY(detail::execute(db, "PRAGMA temp_store=MEMORY"));
+        return done;
     }
 
   private:
@@ -192,10 +227,10 @@ class SqliteDatabase final : public Database {
         return {};
     }
 
-    std::unique_ptr<detail::PatientVfs> vfs_;  // null: nobody waits for room
+    std::shared_ptr<detail::CheckedVfs> plain_vfs_;  // does not wait for room
+    std::unique_ptr<detail::PatientVfs> vfs_;        // null: nobody waits for room
     Connection db_;
-    std::string plain_vfs_;  // does not wait for room
-    bool is_exclusive_ = false;
+    bool is_exclusive_ = false, has_checksums_ = false;
     std::uint64_t page_bytes_ = 4096;
     std::uint64_t file_bytes_ = 0;
 };
@@ -203,12 +238,13 @@ class SqliteDatabase final : public Database {
 }  // namespace
 
 Result<std::unique_ptr<Database>> Database::open(const std::string& path, const DatabaseOptions& options) {
+    auto checked = std::make_shared<detail::CheckedVfs>(options.vfs);
     std::unique_ptr<detail::PatientVfs> vfs;
     if (options.wait_for_disk_space)
-        vfs = std::make_unique<detail::PatientVfs>(options.vfs, options.wait_for_disk_space);
-    Connection db =
-        TRY(detail::open_connection(path, SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE, vfs ? vfs->name() : options.vfs));
-    auto database = std::make_unique<SqliteDatabase>(std::move(vfs), std::move(db));
+        vfs = std::make_unique<detail::PatientVfs>(checked->name(), options.wait_for_disk_space);
+    Connection db = TRY(
+        detail::open_connection(path, SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE, vfs ? vfs->name() : checked->name()));
+    auto database = std::make_unique<SqliteDatabase>(std::move(checked), std::move(vfs), std::move(db));
     TRY(database->set_up(options));
     return std::unique_ptr<Database>(std::move(database));
 }

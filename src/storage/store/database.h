@@ -58,6 +58,11 @@ class Database {
     // without a sync. It may run on another thread, beside later commits; until it is destroyed, SQLite's log cannot be
     // reset. Errors of both: io, disk_full, corrupt.
     virtual Result<std::function<Status()>> pin_copy(const std::string& path) = 0;
+    // Whether its pages have checksums (detail/checked_vfs.h). Reads check them if so.
+    virtual bool has_checksums() const = 0;
+    // Writes the whole database again, with checksums, through SQLite's log. Version 0.2 must not write to it
+    // afterwards. Outside of a transaction. Errors: io, corrupt; disk_full if it needs more than `free_bytes`.
+    virtual Status add_checksums(std::uint64_t free_bytes) = 0;
     static std::string engine_version();  // "3.40.1"
 };
 

@@ -4,6 +4,7 @@
 #include "base/encodings.h"
 #include "base/limits.h"
 #include "store/database.h"
+#include "store/detail/checked_vfs.h"
 #include "store/detail/function_table.h"
 #include "store/detail/source_module.h"
 #include "store/detail/sqlite.h"
@@ -83,11 +84,13 @@ void replace_all(std::string& text, std::string_view from, std::string_view to) 
 // innermost view. A user's `WITH v AS (SELECT * FROM _internal)` looks the same as the view v. So a view v is `SELECT *
 // FROM temp.<random>`, the text lives in the view <random>, and only what is read in that name's context passes.
 class SqliteReader final : public Reader {
+    detail::CheckedVfs vfs_{""};  // first, because it must outlive the connection
+
   public:
     explicit SqliteReader(std::function<std::int64_t()> now_us) : now_us_(std::move(now_us)) {}
 
     Status set_up(const std::string& path) {
-        db_ = TRY(detail::open_connection(path, SQLITE_OPEN_READONLY, ""));
+        db_ = TRY(detail::open_connection(path, SQLITE_OPEN_READONLY, vfs_.name()));
         sqlite3* db = db_.get();
         sqlite3_busy_timeout(db, reader_busy_timeout_ms);
         sqlite3_db_config(db, SQLITE_DBCONFIG_DEFENSIVE, 1, nullptr);

@@ -41,13 +41,13 @@ Errc errc_of(int code, int os_errno) {
     }
 }
 
+}  // namespace
+
 // SQLite counts the bytes that it has allocated, under one lock for the whole process. Nobody asks for the count, and a
 // thread that reads would wait for one that writes and has lost its core meanwhile. Says no once a connection is open.
 void count_no_memory() {
     [[maybe_unused]] static const int configured = sqlite3_config(SQLITE_CONFIG_MEMSTATUS, 0);
 }
-
-}  // namespace
 
 Error error_of(sqlite3* db, int code, std::string_view doing) {
     Error error;

@@ -1,6 +1,8 @@
 // `weir backup create|verify|restore`. A backup is a copy of the shard (shard/copy.h) in a folder of its own.
 // With several shards, the folder has one such backup for each: shard-0, shard-1, and last the file `shards` that
 // lists them.
+#include "apply/look.h"
+#include "apply/stored_files.h"
 #include "cli/client/node_command.h"
 #include "cli/command.h"
 #include "os/clock.h"
@@ -143,6 +145,14 @@ Result<shard::CopyManifest> verify_backup(const Console& console, const std::str
         if (!TRY(shard::file_matches(*disk, path, file)))
             return Error{Errc::corrupt, path + " is missing or does not match its checksum: use another backup"};
         bar.show(done += file.bytes, total);
+    }
+    // An older server copied what it read, and that may have been damaged already.
+    apply::SideCopy side = TRY(apply::SideCopy::make(*disk, dir + "/files"));
+    const auto stored = apply::list_stored_files(TRY(side.state("state")));
+    if (!stored) return side.named(stored.error());
+    for (const apply::StoredFile& file : stored.value()) {
+        const Status checked = apply::check_copied_file(*disk, dir + "/files", file);
+        if (!checked) return Error{checked.error().code, checked.error().detail + ": use another backup"};
     }
     return manifest;
 }

@@ -125,7 +125,9 @@ Result<ClusterReport> parse_cluster(std::string_view body) {
                                  .problem = string_of(member(node, "problem")),
                                  .change = string_of(member(node, "change")),
                                  .warning = string_of(member(node, "warning")),
-                                 .shard = integer_of(member(node, "shard"))});
+                                 .shard = integer_of(member(node, "shard")),
+                                 .damage = string_of(member(node, "damage")),
+                                 .is_scrubbing = member(node, "scrubbing") == true});
     }
     for (const Json& shard : member(said, "shards")) {
         cluster.shards.push_back({integer_of(member(shard, "shard")), string_of(member(shard, "state")),
@@ -160,6 +162,10 @@ std::string format_cluster(const ClusterReport& cluster, int line_width_max) {
         if (!node.problem.empty()) text += printable(node.name) + ": " + printable(node.problem) + "\n";
     for (const ClusterReport::Node& node : cluster.nodes)
         if (!node.warning.empty()) text += "warning: " + printable(node.warning) + "\n";
+    for (const ClusterReport::Node& node : cluster.nodes) {
+        if (!node.damage.empty()) text += printable(node.name) + ": " + printable(node.damage) + "\n";
+        if (node.is_scrubbing) text += printable(node.name) + ": a scrub is running\n";
+    }
     for (const std::string& name : cluster.waiting)
         text += printable(name) + " is waiting to join: weir node add " + printable(name) + "\n";
     return text;
@@ -230,12 +236,13 @@ Exit run_shard_list(const Console& console, Client& client, OutputFormat format)
 void declare_node(Command& weir) {
     Command& node = weir.add("node", "list and manage a cluster's nodes");
     node.help = {
-        "ls | add | rm | replace | transfer-leader | force-reconfigure",
+        "ls | add | rm | replace | transfer-leader | scrub | force-reconfigure",
         "  weir node ls                    roles, lag, and what another failure would do\n"
         "  weir node add n4 n5 --vote      from three voters to five; without --vote: replicas\n"
         "  weir node rm n1\n"
         "  weir node replace n3            after n3 lost its disk or was reinstalled\n"
         "  weir node transfer-leader       before maintenance on the leader's machine\n"
+        "  weir node scrub                 check all stored data now, and heal what is damaged\n"
         "  weir node force-reconfigure --data /var/lib/weir\n",
         "Run these against any node that is up; all but ls need an admin key if the server has keys. A node that is\n"
         "added or replaced copies all data from the others. force-reconfigure is for a cluster that has lost its\n"
@@ -271,6 +278,13 @@ void declare_node(Command& weir) {
     Command& transfer = node.add("transfer-leader", "make another node the leader", Effect::write);
     transfer.optional("NAME", &name, "new leader; default: the most up-to-date follower");
     transfer.asks([&](const Asking& ask) { return run_node_transfer_leader(ask.console, ask.client, name); });
+
+    auto& gives_up = node.keep<bool>();
+    Command& scrub = node.add("scrub", "check all stored data for damage now", Effect::write);
+    scrub.flag("--give-up", &gives_up, "delete a partition's events up to the last damaged one");
+    scrub.asks([&](const Asking& ask) {
+        return change_cluster(ask.console, ask.client, gives_up ? "scrub?give_up=true" : "scrub");
+    });
 
     Command& force =
         node.add("force-reconfigure", "make a stopped node the only voter, after a majority was lost", Effect::destroy);

@@ -28,6 +28,8 @@ struct ClusterReport {
         std::string change = {};  // joining, leaving
         std::string warning = {};
         std::int64_t shard = 0;
+        std::string damage = {};
+        bool is_scrubbing = false;
     };
     struct Shard {
         std::int64_t number = 0;

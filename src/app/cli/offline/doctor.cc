@@ -8,7 +8,6 @@
 #include "apply/recompute.h"
 #include "apply/tables.h"
 #include "apply/tables_check.h"
-#include "base/crc32c.h"
 #include "base/wire.h"
 #include "cli/command.h"
 #include "cli/detail/json.h"
@@ -44,8 +43,6 @@ bool is_large_and_uncompacted(const apply::StreamRecord& stream) {
 }
 
 constexpr std::uint64_t pages_at_once = 256;
-constexpr std::size_t index_entry_bytes = 40;
-constexpr std::size_t index_block_bytes = index_entry_bytes * 1024;
 
 constexpr const char* restore = apply::lost_part_advice;
 // Starts the detail of a not_found error which means that a check has nothing to look at.
@@ -93,7 +90,6 @@ class Doctor {
     Result<std::string> check_checkpoint();
     Result<std::string> check_segments(ObjectId id, const apply::StreamRecord& stream);
     Result<std::string> check_indexes(ObjectId id, const apply::StreamRecord& stream);
-    Status check_index(const std::string& path, std::uint64_t bytes) const;
     Result<std::string> check_journal(ObjectId id, const apply::StreamRecord& stream);
     Result<std::string> check_runs(ObjectId id, const apply::StreamRecord& stream);
     Result<std::string> check_database();
@@ -110,8 +106,9 @@ class Doctor {
     ShardId shard_;
     std::string shard_dir_;
     std::vector<DoctorCheck> checks_;
-    apply::Parts parts_;        // what the first checks found
-    std::string broken_at_;     // of the write-ahead log
+    apply::Parts parts_;     // what the first checks found
+    std::string broken_at_;  // of the write-ahead log
+    std::string lost_end_;
     TempCleaner temp_cleaner_;  // of the copies
     std::optional<apply::SideCopy> copies_;
     std::vector<std::string> damaged_headers_;  // of the write-ahead log's files
@@ -153,6 +150,7 @@ Result<std::string> Doctor::check_wal() {
     log::WalContents wal;
     TRY(log::read_wal(disk_, parts_.wal_dir, wal));
     broken_at_ = wal.broken_at;
+    lost_end_ = wal.lost_end;
     damaged_headers_ = wal.damaged_headers;
     damaged_spares_ = wal.damaged_spares;
     stopped_in_peace_ = wal.closed_in_peace;
@@ -214,28 +212,6 @@ Result<std::string> Doctor::check_checkpoint() {
            " values; SQLite " + records_.applied.engine;
 }
 
-// Every entry's own checksum (log/partition.h).
-Status Doctor::check_index(const std::string& path, std::uint64_t bytes) const {
-    const auto file = TRY(disk_.open(path, os::OpenMode::read));
-    std::string block(index_block_bytes, '\0');
-    for (std::uint64_t at = 0; at < bytes;) {
-        const std::size_t wanted = static_cast<std::size_t>(std::min<std::uint64_t>(block.size(), bytes - at));
-        const std::size_t got = TRY(file->read_aside(at, std::span<char>(block.data(), wanted)));
-        if (got < wanted)
-            return corrupt(path + " has " + std::to_string(at + got) + " bytes of " + std::to_string(bytes));
-        for (std::size_t entry = 0; entry + index_entry_bytes <= got; entry += index_entry_bytes) {
-            le32 crc;
-            std::memcpy(&crc, block.data() + entry + 36, sizeof crc);
-            if (crc32c(0, std::string_view(block.data() + entry, 36)) != crc) {
-                return corrupt(path + ", byte " + std::to_string(at + entry) +
-                               ": the entry does not match its checksum");
-            }
-        }
-        at += got;
-    }
-    return {};
-}
-
 const log::PartitionState& partition_of(const apply::StreamRecord& stream, PartitionNo number) {
     return number == dead_letter_partition ? stream.dead : stream.partitions[static_cast<std::size_t>(number)];
 }
@@ -282,10 +258,8 @@ Result<std::string> Doctor::check_indexes(ObjectId id, const apply::StreamRecord
     for (PartitionNo number = dead_letter_partition; number < partition_count; ++number) {
         for (const log::SegmentState& segment : partition_of(stream, number).segments) {
             if (segment.index_bytes == 0) continue;
-            std::string name = std::to_string(segment.base_offset);
-            name.insert(0, 20 - std::min<std::size_t>(20, name.size()), '0');
-            const Status index =
-                check_index(apply::partition_dir(shard_dir_, id, number) + "/" + name + ".idx", segment.index_bytes);
+            const std::string path = log::index_path(apply::partition_dir(shard_dir_, id, number), segment.base_offset);
+            const Status index = log::check_index(disk_, path, segment.index_bytes);
             // Only an aid. Who removed one that was damaged, as the advice says, hears that it was right.
             const bool is_missing = !index && index.error().code == Errc::not_found;
             if (!index && !is_missing) return index.error();
@@ -515,7 +489,12 @@ std::vector<DoctorCheck> Doctor::examine() {
     }
     // Nearly always what a kill left, which a start puts right: no fault of its own. An entry that is applied already
     // and cannot be read is one, and "parts" finds it.
-    if (!broken_at_.empty()) {
+    if (!lost_end_.empty()) {
+        checks_.push_back(
+            {"end of the log", CheckResult::failed, lost_end_,
+             "keep a copy of " + parts_.wal_dir +
+                 ". A node of a cluster gets the events again when it starts; on a single node, restore a backup"});
+    } else if (!broken_at_.empty()) {
         checks_.push_back({"end of the log", CheckResult::ok,
                            broken_at_ + ": the last record is incomplete or damaged. This is normal after a crash or a "
                                         "power cut, and then it was never acknowledged",

@@ -55,6 +55,7 @@ enum class RouteId : std::uint8_t {
     add_shard,
     remove_shard,
     lead,
+    scrub,
     backup,
     reload,
     test_connection,
@@ -112,7 +113,8 @@ Handler handle_events, handle_event, handle_histogram, handle_resend;
 Handler handle_objects, handle_object, handle_put_object, handle_drop_object;
 Handler handle_dashboard, handle_drop_dashboard, handle_share_dashboard, handle_unshare_dashboard,
     handle_shared_dashboard;
-Handler handle_cluster, handle_add_node, handle_remove_node, handle_replace_node, handle_lead, handle_backup;
+Handler handle_cluster, handle_add_node, handle_remove_node, handle_replace_node, handle_lead, handle_scrub,
+    handle_backup;
 Handler handle_add_shard, handle_remove_shard;
 Handler handle_groups, handle_group, handle_reset_group, handle_drop_group;
 Handler handle_reload, handle_test_connection;
@@ -222,6 +224,8 @@ inline constexpr auto routes = std::to_array<Route>({
      Scope::refused, Place::pool, handle_remove_shard},
     {RouteId::lead, "lead", "POST", "/v1/cluster/nodes/{node}/lead", Permission::admin, Scope::refused, Place::pool,
      handle_lead},
+    {RouteId::scrub, "scrub", "POST", "/v1/cluster/scrub", Permission::admin, Scope::refused, Place::pool,
+     handle_scrub},
     {RouteId::backup, "backup", "POST", "/v1/backup", Permission::admin, Scope::refused, Place::pool, handle_backup,
      limits::kib},
     {RouteId::reload, "reload", "POST", "/v1/config/reload", Permission::admin, Scope::refused, Place::pool,

@@ -69,7 +69,7 @@ void append_shard(std::string& out, const cluster::ShardState& state, const shar
     out += '}';
 }
 
-void append_node(std::string& out, const cluster::NodeState& node) {
+void append_node(std::string& out, const cluster::NodeState& node, bool names_streams) {
     append_comma(out);
     out += '{';
     append_member(out, "name", node.name);
@@ -88,6 +88,10 @@ void append_node(std::string& out, const cluster::NodeState& node) {
     if (!node.problem.empty()) append_member(out, "problem", node.problem);
     if (!node.change.empty()) append_member(out, "change", node.change);
     if (!node.warning.empty()) append_member(out, "warning", node.warning);
+    if (node.scrub.is_running) append_flag(out, "scrubbing", true);
+    if (node.scrub.finished_at_ms > 0)
+        append_member(out, "scrubbed_at", record::format_rfc3339(node.scrub.finished_at_ms));
+    if (names_streams && !node.scrub.damage.empty()) append_member(out, "damage", node.scrub.damage);
     append_member(out, "number", std::int64_t{node.number});
     append_member(out, "shard", node.shard.value);
     out += '}';
@@ -117,7 +121,7 @@ Answer handle_cluster(const RouteContext& context, const Call& call, const Param
     for (const cluster::ShardState& one : shards) {
         is_highly_available = is_highly_available && (one.cluster.is_highly_available || one.state == "forming");
         for (const cluster::NodeState& node : one.cluster.nodes)
-            append_node(out, node);
+            append_node(out, node, !call.caller.streams.is_limited());
     }
     out += ']';
     append_member(out, "node", context.options.node_id);
@@ -200,6 +204,24 @@ Answer handle_replace_node(const RouteContext& context, const Call& call, const 
 
 Answer handle_lead(const RouteContext& context, const Call& call, const Parameters&, Reply&) {
     return run_cluster_command(context, {cluster::Command::Kind::lead, call.parameter});
+}
+
+Answer handle_scrub(const RouteContext& context, const Call&, const Parameters& parameters, Reply&) {
+    if (auto problem = check_known(parameters, {"give_up"})) return answer_of(*problem);
+    const std::string_view give_up = parameter(parameters, "give_up").value_or("false");
+    if (give_up != "true" && give_up != "false") return answer_of(bad_parameter("give_up is true or false"));
+    if (!context.options.scrub) return refused({Errc::conflict, "this server has no scrub"});
+    const cluster::ClusterState state = cluster_state(context);
+    const auto may_heal = [](const cluster::NodeState& node) { return node.scrub.damaged_files == 0; };
+    if (give_up == "true" && state.nodes.size() > 1 &&
+        (state.leader != context.options.node_id || std::ranges::any_of(state.nodes, may_heal)))
+        return refused({Errc::conflict,
+                        "a cluster heals itself. Only if all its nodes stay damaged, run this against the leader"});
+    context.options.scrub(give_up == "true" ? shard::ScrubAsk::to_give_up : shard::ScrubAsk::by_operator);
+    Answer answer{.body = "{"};
+    append_member(answer.body, "message", "the scrub has started; `weir node ls` and sys.nodes show what it finds");
+    answer.body += "}\n";
+    return answer;
 }
 
 // The body and the answer are those of shard::CopyRequest. 202: the copy is being prepared. `node`: whose copy, for a

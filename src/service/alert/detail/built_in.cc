@@ -64,6 +64,23 @@ Findings check_sqlite(const Health& health, const State&) {
     return found;
 }
 
+// Healed damage is reported until the next restart, because a disk that has damaged one file may damage more.
+Findings check_damage(const Health& health, const State&) {
+    Found found;
+    for (const cluster::NodeState& node : health.cluster.nodes) {
+        if (node.scrub.damaged_files > 0) {
+            found.push_back({node.name, "Node " + node.name + " has " +
+                                            people_count_of(node.scrub.damaged_files, "damaged file") + ": " +
+                                            printable(cut_utf8(node.scrub.damage, 1'000)) + "."});
+        } else if (node.scrub.healed_files > 0) {
+            found.push_back({node.name, "Node " + node.name + " has healed " +
+                                            people_count_of(node.scrub.healed_files, "damaged file") +
+                                            ". Nothing is lost. Check its disk; a restart ends this alert."});
+        }
+    }
+    return found;
+}
+
 Findings check_majority(const Health& health, const State&) {
     if (!health.cluster.leader.empty()) return Found();
     std::string away;
@@ -283,6 +300,7 @@ constexpr std::array all_built_in{
     BuiltIn{"sys.node_down", "A node is down", Subject::server, check_nodes},
     BuiltIn{"sys.no_majority", "A node has no majority", Subject::own_node, check_majority},
     BuiltIn{"sys.sqlite_version", "Nodes have different versions of SQLite", Subject::server, check_sqlite},
+    BuiltIn{"sys.damaged_data", "Data on a disk is damaged", Subject::server, check_damage},
     BuiltIn{"sys.disk_space", "A disk will be full", Subject::own_node, check_disk},
     BuiltIn{"sys.certificate", "A certificate expires", Subject::own_node, check_certificate},
     BuiltIn{"sys.query_lag", "Views and queries lag behind ingest", Subject::own_node, check_query_lag},

@@ -115,6 +115,7 @@ Status Runner::claim() {
 }
 
 void Runner::record_failure(const Error& failure) {
+    if (failure.code == Errc::corrupt) parts_.disk.report_damage(failure);
     Progress progress = decode_progress(part(progress_part).text);
     const std::string state = failure.code == Errc::unsupported ? "stopped" : "retrying";
     if (progress.state == state && progress.error == failure.detail) return;

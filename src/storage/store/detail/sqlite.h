@@ -23,6 +23,9 @@ struct FinalizeStatement {
 };
 using Prepared = std::unique_ptr<sqlite3_stmt, FinalizeStatement>;
 
+// Configures SQLite. It must come before anything else that calls SQLite.
+void count_no_memory();
+
 // Opens with no mutex (one owner) and extended result codes. `vfs` empty: the default. Errors: not_found (absent and
 // not to be made), io, disk_full, corrupt.
 Result<Connection> open_connection(const std::string& path, int flags, const std::string& vfs);

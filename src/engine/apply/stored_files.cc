@@ -1,0 +1,135 @@
+#include "apply/stored_files.h"
+
+#include "apply/checkpoint.h"
+#include "apply/tables.h"
+#include "base/limits.h"
+#include "base/wire.h"
+#include "log/segment_file.h"
+#include "record/batch.h"
+#include "stream/state_store.h"
+
+#include <algorithm>
+#include <cstring>
+#include <utility>
+
+namespace weir::apply {
+namespace {
+
+constexpr std::uint64_t checked_pages_at_once = 256;
+constexpr std::uint64_t listing_map_bytes = 64 * limits::gib;
+
+void add_stored_files(ObjectId id, const StreamRecord& stream, std::vector<StoredFile>& files) {
+    using Kind = StoredFile::Kind;
+    const auto add = [&](Kind kind, const std::string& path, std::uint64_t bytes) -> StoredFile& {
+        return files.emplace_back(StoredFile{kind, path.substr(1), id, stream.name, bytes});
+    };
+    for (PartitionNo number = dead_letter_partition; number < std::ssize(stream.partitions); ++number) {
+        const log::PartitionState& state =
+            number == dead_letter_partition ? stream.dead : stream.partitions[static_cast<std::size_t>(number)];
+        for (std::size_t i = 0; i < state.segments.size(); ++i) {
+            const log::SegmentState& segment = state.segments[i];
+            const std::string dir = partition_dir("", id, number);
+            StoredFile& file = add(Kind::segment, log::segment_path(dir, segment.base_offset), segment.log_bytes);
+            file.partition = number;
+            file.is_sealed = i + 1 < state.segments.size();
+            file.bound = {std::max(state.start_offset, segment.base_offset),
+                          file.is_sealed ? state.segments[i + 1].base_offset : state.end_offset, segment.base_offset,
+                          segment.log_bytes};
+            const bool is_sealed = file.is_sealed;
+            if (segment.index_bytes > 0)
+                add(Kind::index, log::index_path(dir, segment.base_offset), segment.index_bytes).is_sealed = is_sealed;
+        }
+    }
+    for (const log::JournalFileState& one : stream.journal.files)
+        add(Kind::journal, log::journal_path(stream_dir("", id) + "/journal", one.first_index), one.bytes).journal =
+            one;
+    for (const auto* runs : {&stream.runs, &stream.past_runs})
+        for (const dedup::RunState& run : *runs)
+            add(Kind::run, dedup::run_path(stream_dir("", id) + "/dedup", run.number), 0).run = run;
+}
+
+// `next`: where to begin, and then the offset behind the last batch that was whole.
+Status read_stored_segment(os::Disk& disk, const std::string& path, const log::ReadBound& bound, std::int64_t& next,
+                           const Pace& pace) {
+    const log::ReadRange range{.from_offset = next, .aside = true, .reports_damage = false};
+    const auto reader = TRY(log::PartitionReader::open(disk, os::parent_of(path), bound, range, true));
+    while (const auto batch = TRY(reader->next())) {
+        next = TRY(record::read_batch(*batch)).next_offset();
+        if (pace) TRY(pace(batch->size()));
+    }
+    return {};
+}
+
+Status read_stored_journal(os::Disk& disk, const std::string& path, const StoredFile& file, const Pace& pace) {
+    const log::JournalState bound{{file.journal}, LogIndex(UINT64_MAX)};
+    const auto reader = TRY(log::JournalReader::open(disk, os::parent_of(path), bound, LogIndex()));
+    for (bool has_more = true; has_more;)
+        has_more = TRY(reader->next()).has_value();
+    return pace ? pace(file.bytes) : Status();
+}
+
+Status read_stored_run(os::Disk& disk, const std::string& path, const StoredFile& file, const Pace& pace) {
+    const auto run = TRY(dedup::Run::open(disk, path, file.run, true));
+    std::vector<dedup::RunEntry> entries;
+    for (std::uint64_t page = 0; page < run->page_count(); page += checked_pages_at_once) {
+        entries.clear();
+        TRY(run->read_pages(page, std::min(checked_pages_at_once, run->page_count() - page), entries));
+        if (pace) TRY(pace(entries.size() * sizeof(dedup::RunEntry)));
+    }
+    return {};
+}
+
+}  // namespace
+
+Result<std::vector<StoredFile>> list_stored_files(const std::string& state_dir) {
+    const auto state = TRY(stream::open_lmdb(state_dir, listing_map_bytes));
+    std::vector<StoredFile> files;
+    Status decoded;
+    TRY(state->scan("", [&](std::string_view key, std::string_view value) {
+        beu64 packed;
+        if (key.size() != 1 + sizeof packed || key[0] != 's') return true;
+        std::memcpy(&packed, key.data() + 1, sizeof packed);
+        const Result<StreamRecord> stream = StreamRecord::decode(value);
+        if (stream)
+            add_stored_files(ObjectId::from_packed(packed), stream.value(), files);
+        else
+            decoded = stream.error();
+        return stream.has_value();
+    }));
+    TRY(std::move(decoded));
+    return files;
+}
+
+Status check_stored_file(os::Disk& disk, const std::string& shard_dir, const StoredFile& file, const Pace& pace) {
+    const std::string path = shard_dir + '/' + file.path;
+    if (file.kind == StoredFile::Kind::index) return log::check_index(disk, path, file.bytes);
+    if (file.kind == StoredFile::Kind::journal) return read_stored_journal(disk, path, file, pace);
+    if (file.kind == StoredFile::Kind::run) return read_stored_run(disk, path, file, pace);
+    std::int64_t next = file.bound.start_offset;
+    return read_stored_segment(disk, path, file.bound, next, pace);
+}
+
+Status check_copied_file(os::Disk& disk, const std::string& dir, const StoredFile& file) {
+    if (file.kind == StoredFile::Kind::index) return {};
+    Status checked = check_stored_file(disk, dir, file);
+    if (checked || checked.error().code != Errc::not_found) return checked;
+    // Missing ids are rebuilt from the events.
+    return file.kind == StoredFile::Kind::run ? Status() : Error{Errc::corrupt, dir + '/' + file.path + " is missing"};
+}
+
+UnreadableOffsets find_unreadable(os::Disk& disk, const std::string& shard_dir, const StoredFile& segment) {
+    const std::string path = shard_dir + '/' + segment.path;
+    UnreadableOffsets lost{segment.bound.start_offset, segment.bound.end_offset};
+    (void)read_stored_segment(disk, path, segment.bound, lost.from, {});
+    // The first offset from which the rest can be read.
+    for (std::int64_t low = lost.from + 1; low < lost.to;) {
+        const std::int64_t middle = low + (lost.to - low) / 2;
+        if (std::int64_t next = middle; read_stored_segment(disk, path, segment.bound, next, {}))
+            lost.to = middle;
+        else
+            low = std::max(middle, next) + 1;
+    }
+    return lost;
+}
+
+}  // namespace weir::apply

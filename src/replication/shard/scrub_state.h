@@ -1,0 +1,43 @@
+// What the scrub (scrubber.h) of a node has found, for status pages and the other nodes.
+#pragma once
+
+#include "base/wire.h"
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+namespace weir::shard {
+
+constexpr std::string_view damage_problem = "it has damaged files";
+
+enum class ScrubAsk : std::uint8_t {
+    by_operator,
+    by_peer,
+    to_give_up,  // by an operator, and the partitions of damaged segments begin behind the damage afterwards
+};
+
+struct ScrubState {
+    bool is_running = false;
+    std::int64_t finished_at_ms = 0;  // 0: never
+    std::uint32_t damaged_files = 0;  // that are not healed
+    std::uint32_t healed_files = 0;   // since the start
+    std::string damage = {};          // of the first damaged file, with what to do
+    std::int64_t asked_at_ms = 0;     // `weir node scrub` on this node; the others follow
+
+    void encode(WireWriter& out) const {
+        out.u8(is_running ? 1 : 0);
+        out.i64(finished_at_ms);
+        out.u32(damaged_files);
+        out.u32(healed_files);
+        out.bytes(damage);
+        out.i64(asked_at_ms);
+    }
+    static ScrubState decode(WireReader& in) {  // older versions end before it
+        if (!in.ok() || in.at_end()) return {};
+        return {in.u8() != 0, in.i64(), in.u32(), in.u32(), std::string(in.bytes()), in.i64()};
+    }
+    bool operator==(const ScrubState&) const = default;
+};
+
+}  // namespace weir::shard

@@ -1,0 +1,352 @@
+#include "shard/scrubber.h"
+
+#include "base/limits.h"
+#include "log/segment_file.h"
+#include "obs/log.h"
+#include "os/priority.h"
+#include "os/thread.h"
+
+#include <algorithm>
+#include <cerrno>
+#include <charconv>
+#include <chrono>
+#include <future>
+#include <memory>
+#include <utility>
+
+namespace weir::shard {
+namespace {
+
+using StoredKind = apply::StoredFile::Kind;
+
+constexpr std::int64_t scrub_every_ms = 7 * std::int64_t{86'400'000};
+constexpr std::int64_t scrub_again_ms = 600'000;  // after one that failed
+constexpr std::uint64_t routine_bytes_per_us = 32, urgent_bytes_per_us = 128;
+constexpr int scrub_nice = 10;
+constexpr std::size_t suspects_max = 16, damaged_files_max = 1'000;
+constexpr std::chrono::milliseconds scrub_idle{60'000}, heal_again{2'000}, scrub_look{50};
+
+Error scrub_cancelled() {
+    return {Errc::cancelled, "the scrub was interrupted"};
+}
+
+bool names_file(const std::string& error, const apply::StoredFile& file) {
+    return error.find(file.path) != std::string::npos;
+}
+
+// For what another thread answers unless the shard stops.
+Status await_status(const std::function<void(std::function<void(Status)>)>& begin, const std::atomic<bool>& stops) {
+    const auto done = std::make_shared<std::promise<Status>>();
+    auto future = done->get_future();
+    begin([done](Status status) { done->set_value(std::move(status)); });
+    while (future.wait_for(scrub_look) != std::future_status::ready)
+        if (stops) return scrub_cancelled();
+    return future.get();
+}
+
+}  // namespace
+
+Scrubber::Scrubber(Shard shard, os::Disk& disk, Clock& clock)
+    : shard_(std::move(shard)),
+      disk_(disk),
+      clock_(clock),
+      scratch_dir_(shard_.dir + ".outgoing/scrub"),  // CopyServer::clear() removes it
+      suspects_(suspects_max),
+      published_(std::make_shared<ScrubState>()) {}
+
+void Scrubber::start() {
+    thread_ = os::start_thread("weir-scrub", [this] {
+        os::lower_thread_priority(scrub_nice);
+        run();
+    });
+}
+
+void Scrubber::stop() {
+    is_stopping_ = true;
+    bell_.ring();
+    if (thread_.joinable()) thread_.join();
+}
+
+void Scrubber::ask(ScrubAsk why) {
+    if (why != ScrubAsk::by_peer) asked_at_ms_ = clock_.wall_ms();
+    if (why == ScrubAsk::to_give_up) gives_up_ = true;
+    is_asked_ = true;
+    bell_.ring();
+}
+
+void Scrubber::suspect(const std::string& error) {
+    const auto names = [&error](const char* part) { return error.find(part) != std::string::npos; };
+    if (!names("/streams/") && !names("/view.db") && !names("/state")) return;
+    if (suspects_.post(std::string(error), 1)) bell_.ring();
+}
+
+ScrubState Scrubber::state() const {
+    const bool is_running = is_asked_ || is_running_;  // first: the result is published before this ends
+    ScrubState state = *published_.get();
+    state.is_running = is_running;
+    state.asked_at_ms = asked_at_ms_;
+    return state;
+}
+
+void Scrubber::run() {
+    while (!is_stopping_ && !shard_.can_read())
+        bell_.wait_for(scrub_look);
+    if (!is_stopping_) read_schedule();
+    std::vector<std::string> suspects;
+    std::int64_t heeds_suspects_us = 0;
+    while (!is_stopping_) {
+        take_suspects(suspects);
+        const bool is_suspected = !suspects.empty() && clock_.monotonic_us() >= heeds_suspects_us;
+        if (is_asked_ || is_suspected || clock_.wall_ms() >= due_ms_) {
+            is_running_ = true;
+            is_routine_ = !is_asked_.exchange(false) && suspects.empty();
+            const bool gives_up = gives_up_.exchange(false);
+            const Status done = scrub(std::exchange(suspects, {}));
+            if (done && gives_up) give_up();
+            if (!done && done.error().code != Errc::cancelled) {
+                obs::log(obs::Level::warning, "scrub_failed", {{"error", done.error().detail}});
+                due_ms_ = clock_.wall_ms() + scrub_again_ms;
+            }
+            is_running_ = false;
+            heeds_suspects_us = clock_.monotonic_us() + heal_again.count() * 1000;
+            continue;
+        }
+        if (std::erase_if(damage_, [this](const Damage& one) { return heal(one); }) > 0) {
+            publish();
+            write_schedule();
+        }
+        bell_.wait_for(damage_.empty() && suspects.empty() ? scrub_idle : heal_again);
+    }
+}
+
+// Damage that is known needs no further scrub.
+void Scrubber::take_suspects(std::vector<std::string>& suspects) {
+    suspects_.drain(suspects);
+    std::erase_if(suspects, [this](const std::string& error) {
+        return std::ranges::any_of(damage_, [&error](const Damage& one) {
+            return one.file ? names_file(error, *one.file) : error.find("/streams/") == std::string::npos;
+        });
+    });
+    if (suspects.size() > suspects_max) suspects.resize(suspects_max);
+}
+
+Status Scrubber::scrub(const std::vector<std::string>& suspects) {
+    std::vector<Damage> found;
+    auto listed = list_files(found);
+    if (!is_stopping_) (void)disk_.remove_tree(scratch_dir_);
+    if (!listed && listed.error().code != Errc::corrupt) return listed.error();
+    if (!listed) found.push_back({std::nullopt, listed.error().detail});
+    std::vector<apply::StoredFile> files = listed ? std::move(listed).value() : std::vector<apply::StoredFile>();
+    std::stable_partition(files.begin(), files.end(), [&suspects](const apply::StoredFile& file) {
+        return std::ranges::any_of(suspects, [&file](const std::string& error) { return names_file(error, file); });
+    });
+    std::vector<Damage> left;
+    // Each is published before it is healed, so that a leader hands over first.
+    const auto act_on_found = [&] {
+        for (Damage& one : std::exchange(found, {})) {
+            obs::log(obs::Level::error, "damage_found", {{"what", one.what}});
+            if (left.size() >= damaged_files_max) continue;
+            damage_.push_back(one);
+            publish();
+            if (heal(one))
+                damage_.pop_back();
+            else
+                left.push_back(std::move(one));
+            publish();
+        }
+    };
+    act_on_found();
+    for (const apply::StoredFile& file : files) {
+        TRY(check(file, found));
+        act_on_found();
+    }
+    damage_ = std::move(left);
+    state_.finished_at_ms = clock_.wall_ms();
+    due_ms_ = state_.finished_at_ms + scrub_every_ms;
+    write_schedule();
+    publish();
+    obs::log(obs::Level::info, "scrub_finished",
+             {{"files", std::to_string(files.size())}, {"damaged", std::to_string(damage_.size())}});
+    return {};
+}
+
+// Files that are missing go to `found`. Later ones may be missing because retention has removed them.
+Result<std::vector<apply::StoredFile>> Scrubber::list_files(std::vector<Damage>& found) {
+    TRY(disk_.remove_tree(scratch_dir_));
+    std::uint64_t wanted_bytes = 2 * limits::disk_reserve_bytes;
+    // Not view.db: closing a descriptor of it would release SQLite's locks.
+    wanted_bytes += TRY(TRY(disk_.open(shard_.dir + "/state/data.mdb", os::OpenMode::read))->size());
+    if (TRY(disk_.free_bytes(shard_.dir)) < wanted_bytes)
+        return Error{Errc::disk_full, "the disk has no room for the copy of the views that a scrub needs"};
+    TRY(disk_.make_dirs(scratch_dir_));
+    const auto order = [this](std::function<void(Status)> done) {
+        shard_.order_copy({&disk_, scratch_dir_, LogIndex(1), [tell = std::move(done)](const auto& point) {
+                               tell(point ? Status() : Status(point.error()));
+                           }});
+    };
+    TRY(await_status(order, is_stopping_));
+    auto listed = apply::list_stored_files(scratch_dir_ + "/state");
+    if (!listed && listed.error().code == Errc::corrupt)
+        return Error{Errc::corrupt, shard_.dir + "/state/data.mdb: " + listed.error().detail};
+    std::vector<apply::StoredFile> files;
+    for (apply::StoredFile& file : TRY(std::move(listed))) {
+        const std::string path = scratch_dir_ + '/' + file.path;
+        if (TRY(disk_.exists(path)) || TRY(disk_.exists(path + std::string(log::compressed_suffix))))
+            files.push_back(std::move(file));
+        else if (file.kind == StoredKind::segment || file.kind == StoredKind::journal)
+            found.push_back(describe(file, {Errc::not_found, shard_.dir + '/' + file.path + " is missing"}));
+    }
+    return files;
+}
+
+Status Scrubber::check(const apply::StoredFile& file, std::vector<Damage>& found) {
+    TRY(pace(0));
+    Status checked =
+        apply::check_stored_file(disk_, shard_.dir, file, [this](std::uint64_t bytes) { return pace(bytes); });
+    if (checked || checked.error().code == Errc::not_found) return {};
+    if (checked.error().code != Errc::corrupt && checked.error().os_errno != EIO) return checked;
+    if (file.kind != StoredKind::index) {
+        found.push_back(describe(file, checked.error()));
+    } else if (file.is_sealed && disk_.remove(shard_.dir + '/' + file.path)) {  // apply still writes to the last one
+        obs::log(obs::Level::warning, "index_removed", {{"why", checked.error().detail}});
+        state_.healed_files++;
+    }
+    return {};
+}
+
+Status Scrubber::pace(std::uint64_t bytes) {
+    const std::int64_t now_us = clock_.monotonic_us();
+    const std::uint64_t rate = is_routine_ ? routine_bytes_per_us : urgent_bytes_per_us;
+    paced_until_us_ = std::max(paced_until_us_, now_us) + static_cast<std::int64_t>(bytes / rate);
+    if (const std::chrono::microseconds ahead(paced_until_us_ - now_us); ahead > scrub_look) bell_.wait_for(ahead);
+    if (is_routine_ && suspects_.bytes() > 0) {
+        std::vector<std::string> suspects;
+        take_suspects(suspects);
+        for (std::string& one : suspects)
+            (void)suspects_.post(std::move(one), 1);
+    }
+    const bool gives_way = is_routine_ && (is_asked_ || suspects_.bytes() > 0);
+    return is_stopping_ || gives_way ? Status(scrub_cancelled()) : Status();
+}
+
+Scrubber::Damage Scrubber::describe(const apply::StoredFile& file, const Error& error) {
+    Damage damage{file, error.detail, error.code == Errc::not_found};
+    if (file.kind != StoredKind::segment) return damage;
+    damage.offsets = apply::find_unreadable(disk_, shard_.dir, file);
+    const std::string last = std::to_string(damage.offsets.to - 1);
+    damage.what += ". Offsets " + std::to_string(damage.offsets.from) + " to " + last + " of " +
+                   (file.partition < 0 ? "the dead letters" : "partition " + std::to_string(file.partition)) +
+                   " of stream " + file.stream_name + " cannot be read";
+    return damage;
+}
+
+// True: the damage is gone.
+bool Scrubber::heal(const Damage& damage) {
+    if (damage.file && !damage.is_missing) {
+        const std::string path = shard_.dir + '/' + damage.file->path;
+        const auto plain = disk_.exists(path), compressed = disk_.exists(path + std::string(log::compressed_suffix));
+        if (plain && compressed && !plain.value() && !compressed.value()) return true;  // it has expired
+    }
+    if (!shard_.senders) return false;
+    if (damage.file && damage.file->kind == StoredKind::segment && damage.file->is_sealed) {
+        bool copy_may_help = false;
+        for (const AskSender& sender : shard_.senders()) {
+            const Status fetched = fetch(*damage.file, sender);
+            (void)disk_.remove_tree(scratch_dir_);
+            if (fetched) {
+                obs::log(obs::Level::warning, "file_healed", {{"file", shard_.dir + '/' + damage.file->path}});
+                state_.healed_files++;
+                return true;
+            }
+            // It has an older version, or its segments end elsewhere.
+            const Errc why = fetched.error().code;
+            copy_may_help = copy_may_help || why == Errc::invalid_argument || why == Errc::not_found;
+        }
+        if (!copy_may_help) return false;
+    }
+    shard_.needs_copy(damage.what);
+    return false;
+}
+
+// The plain form is read where both exist, so the rename alone heals. The compactor compresses it again.
+Status Scrubber::fetch(const apply::StoredFile& segment, const AskSender& sender) {
+    const std::string fetched = scratch_dir_ + '/' + segment.path, own = shard_.dir + '/' + segment.path;
+    if (TRY(disk_.free_bytes(shard_.dir)) < segment.bytes + limits::disk_reserve_bytes)
+        return Error{Errc::disk_full, "the disk has no room for " + own};
+    TRY(disk_.make_dirs(os::parent_of(fetched)));
+    const auto file = TRY(disk_.open(fetched, os::OpenMode::create_new));
+    for (std::uint64_t at = 0; at < segment.bytes;) {
+        if (is_stopping_) return scrub_cancelled();
+        const std::string piece = TRY(sender({CopyRequest::Kind::read_segment, segment.path, {}, 0, at}));
+        if (piece.size() != std::min<std::uint64_t>(segment.bytes - at, copy_piece_bytes))
+            return Error{Errc::not_found, "the sender's " + segment.path + " has another size"};
+        const std::string_view pieces[] = {piece};
+        TRY(file->write_at(at, pieces));
+        at += piece.size();
+    }
+    TRY(file->sync());
+    TRY(apply::check_stored_file(disk_, scratch_dir_, segment));
+    TRY(disk_.rename(fetched, own));
+    TRY(disk_.sync_dir(os::parent_of(own)));
+    (void)disk_.remove(own + std::string(log::compressed_suffix));
+    return {};
+}
+
+void Scrubber::give_up() {
+    for (const Damage& one : damage_) {
+        if (!one.file || one.file->kind != StoredKind::segment) continue;
+        const log::Trim trim{one.file->stream, one.file->partition, one.offsets.to};
+        const Status trimmed = await_status([&](auto done) { shard_.trim(trim, std::move(done)); }, is_stopping_);
+        obs::log(obs::Level::warning, trimmed ? "events_given_up" : "scrub_failed",
+                 {{"what", one.what}, {"error", trimmed ? "" : trimmed.error().detail}});
+        if (trimmed) is_asked_ = true;
+    }
+}
+
+void Scrubber::publish() {
+    std::vector<std::string> paths;  // a scrub that is under way lists known damage again
+    paths.reserve(damage_.size());
+    for (const Damage& one : damage_)
+        paths.push_back(one.file ? one.file->path : "");
+    std::ranges::sort(paths);
+    state_.damaged_files = static_cast<std::uint32_t>(std::unique(paths.begin(), paths.end()) - paths.begin());
+    state_.damage.clear();
+    if (!damage_.empty()) {
+        const Damage& first = damage_.front();
+        state_.damage = first.what + ". ";
+        if (shard_.senders)
+            state_.damage += "It heals as soon as another node can send intact data";
+        else if (first.file && first.file->kind == StoredKind::segment && first.file->partition >= 0)
+            state_.damage +=
+                "Restore a backup, or run `weir node scrub --give-up`, which deletes all events of that "
+                "partition below offset " +
+                std::to_string(first.offsets.to);
+        else
+            state_.damage += "Restore a backup, or stop the server and run `weir doctor`";
+    }
+    published_.set(std::make_shared<ScrubState>(state_));
+}
+
+void Scrubber::read_schedule() {
+    const auto text = os::read_file(disk_, shard_.dir + "/scrubbed", limits::kib);
+    const std::int64_t latest_ms = clock_.wall_ms() + scrub_every_ms;
+    if (text) {
+        const char* const end = text.value().data() + text.value().size();
+        const char* const gap = std::from_chars(text.value().data(), end, state_.finished_at_ms).ptr;
+        if (gap != end) std::from_chars(gap + 1, end, due_ms_);
+        due_ms_ = std::min(due_ms_, latest_ms);
+    } else {
+        due_ms_ = latest_ms;
+        write_schedule();
+    }
+    publish();
+}
+
+// With damage the next start scrubs at once, because it has forgotten which files those were.
+void Scrubber::write_schedule() {
+    const std::string text =
+        std::to_string(state_.finished_at_ms) + ' ' + std::to_string(damage_.empty() ? due_ms_ : 0);
+    (void)os::replace_file(disk_, shard_.dir + "/scrubbed", text + '\n');  // else a start scrubs too early
+}
+
+}  // namespace weir::shard
