@@ -165,6 +165,7 @@ class Process {
             loaded_ = node->settings();
             loaded_.settings.http_listen = node->http_address();  // the same port, also where any was asked for
             if (node->kafka_server() != nullptr) loaded_.settings.kafka.address = node->kafka_server()->address();
+            if (const auto* port = node->postgres_server()) loaded_.settings.postgres.address = port->address();
         }
     }
 
@@ -173,8 +174,10 @@ class Process {
 
     // Until a signal asks for the end (null), or the node cannot go on.
     Result<std::shared_ptr<const server::Interruption>> watch(server::Node& node) {
+        const postgres::Server* port = node.postgres_server();
+        const std::string postgres = port == nullptr ? "" : "  PostgreSQL " + port->address().text() + '\n';
         print_banner(node.settings().settings, node.http_address(),
-                     server::kafka_banner(node.kafka_server()) + server::tcp_banner(node.tcp_server()));
+                     server::kafka_banner(node.kafka_server()) + postgres + server::tcp_banner(node.tcp_server()));
         // Nodes of a cluster wait for each other, so the start of one must not.
         manager_.tell(is_clustered() ? "READY=1\nSTATUS=joining the cluster" : "STATUS=recovering: reading the log");
         const int idle_ms = is_clustered() ? interruption_look_every_ms : watch_every_ms_ > 0 ? watch_every_ms_ : -1;

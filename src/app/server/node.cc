@@ -222,6 +222,7 @@ void Node::make_pools(const Opening& opening) {
     for (query::ServerTable& table : connect::connector_tables(connector_parts()))
         pool.server_tables.push_back(std::move(table));
     pool.server_tables.push_back(alert::Alerts::table([this]() -> const auto& { return *alerts_; }));
+    pool.server_tables.push_back(postgres::sessions_table([this] { return postgres_server(); }));
     pool.server_tables.push_back(list_table(pool.server_tables));
     pool.on_damaged_column_file = [this] { compactor_->check_column_files(); };
     pool.on_damage = [this](const Error& error) { disk_->report_damage(error); };
@@ -306,6 +307,10 @@ Status Node::open_doors(Opening& opening) {
     kafka_ =
         TRY(open_kafka_server(settings, doors, {*catalog_, *metrics_, *disk_, clock(), feed_, ledger_, activity_.get()},
                               *shard_, member_.get()));
+    if (settings.postgres.address)
+        postgres_ = TRY(postgres::Server::open({settings.postgres, doors.certificate, doors.keys, settings.data_dir,
+                                                doors.take_connections(postgres::files_max)},
+                                               *statements_, *metrics_, *disk_));
 
     http::ServerOptions http;
     http.listen = settings.http_listen;
@@ -340,6 +345,7 @@ Status Node::open_doors(Opening& opening) {
 void Node::change_access(const Settings& now) {
     if (tcp_) tcp_->set_certificate(now.door.tls);
     if (kafka_) kafka_->change(now.door.keys, now.door.tls);
+    if (postgres_) postgres_->change(now.door.keys, now.door.tls);
     http_->change(allowing_host(now.door, shown_host_));
 }
 
@@ -361,6 +367,7 @@ Status Node::serve() {
     http_->start();
     if (tcp_) tcp_->start();
     if (kafka_) kafka_->start();
+    if (postgres_) postgres_->start();
     alerts_->start();
     sampler_ = std::make_unique<Sampler>(*history_, clock());
     return {};
@@ -374,6 +381,7 @@ Node::~Node() {
     if (member_) member_->controller().step_down();  // first, so that clients of the other nodes wait for no election
     if (tcp_) tcp_->stop(drain_ms);
     if (kafka_) kafka_->stop(drain_ms);
+    if (postgres_) postgres_->stop(drain_ms);
     if (http_) http_->stop(drain_ms);
     schema_copier_.reset();
     shard_calls_.reset();

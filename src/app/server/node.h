@@ -10,6 +10,7 @@
 #include "os/clock.h"
 #include "os/disk.h"
 #include "os/real_disk.h"
+#include "postgres/server.h"
 #include "query/compactor.h"
 #include "query/pool.h"
 #include "server/activity_writer.h"
@@ -62,6 +63,7 @@ class Node {
     std::string http_address() const { return http_->address(); }
     const tcp::Server* tcp_server() const { return tcp_.get(); }
     const kafka::Server* kafka_server() const { return kafka_.get(); }
+    const postgres::Server* postgres_server() const { return postgres_.get(); }
     void reload() { reloader_->ask(); }  // has the settings read again; the log tells what came of it
 
   private:
@@ -114,6 +116,7 @@ class Node {
     std::unique_ptr<statement::Context> statements_;  // for the doors, alerts and other shards
     std::unique_ptr<tcp::Server> tcp_;                // null: there are no listeners
     std::unique_ptr<kafka::Server> kafka_;            // null: the port is off
+    std::unique_ptr<postgres::Server> postgres_;      // the same
     std::unique_ptr<http::Server> http_;              // the door opens last
     std::shared_ptr<alert::Alerts> alerts_;
     std::unique_ptr<Reloader> reloader_;  // changes the doors' rules

@@ -24,7 +24,7 @@
 namespace weir::cli {
 namespace {
 
-constexpr std::uint16_t usual_port = 8080, usual_kafka_port = 9092;
+constexpr std::uint16_t usual_port = 8080, usual_kafka_port = 9092, usual_postgres_port = 5432;
 constexpr std::int64_t tick_ms = 100;
 constexpr std::int64_t retry_ms = 200;
 constexpr std::int64_t next_node_after_ms = 5'000;  // of silence: a node may be suspended instead of killed
@@ -215,6 +215,7 @@ void Demo::print_banner(const std::string& url, std::size_t leader) const {
         brokers += (i == 0 ? "" : ",") + nodes_[i].kafka_address();
     console_.say("  Page       " + first_screen(url) + "\n  Dashboard  " + url + "/dashboards/" + demo_dashboard_name +
                  "\n  HTTP       " + url + "/v1/streams/requests/events\n  Kafka      " + brokers +
+                 "\n  PostgreSQL psql postgresql://demo@" + nodes_[nodes_.size() - 1].postgres_address() + "/weir" +
                  "\n  Streams    requests, orders\n" +
                  "  Table      countries\n"
                  "  Views      requests_1m, paths_10m, revenue_1m, regions_1m (joins countries), visits (sessions)\n"
@@ -419,10 +420,12 @@ Exit run_demo(const Console& console, const DemoOptions& options) {
     start.http_listen = options.http_listen;
     start.program = options.program;
     start.clock = console.clock;
-    start.kafka_listen = "127.0.0.1:0";
+    start.kafka_listen = start.postgres_listen = "127.0.0.1:0";
     if (start.http_listen.empty()) {
         start.http_listen = "127.0.0.1:" + std::to_string(port_is_free(usual_port) ? usual_port : 0);
         if (port_is_free(usual_kafka_port)) start.kafka_listen = "127.0.0.1:" + std::to_string(usual_kafka_port);
+        if (port_is_free(usual_postgres_port))
+            start.postgres_listen = "127.0.0.1:" + std::to_string(usual_postgres_port);
     }
     Result<OwnNodes> nodes = OwnNodes::start(start, options.nodes);
     if (!nodes) {

@@ -1,0 +1,441 @@
+#include "postgres/command.h"
+
+#include "base/ascii.h"
+#include "base/number_text.h"
+#include "base/utf8.h"
+#include "sql/statement.h"
+
+#include <algorithm>
+#include <initializer_list>
+
+namespace weir::postgres {
+namespace {
+
+using Kind = Command::Kind;
+
+// Tokens by PostgreSQL's rules, as far as commands and the ends of statements depend on them. One is read ahead.
+class Words {
+  public:
+    enum class Sort : std::uint8_t { end, word, name, string, number, mark, unterminated };
+
+    explicit Words(std::string_view text) : text_(text) { next(); }
+    Sort sort() const { return sort_; }
+    std::size_t position() const { return begin_; }
+    bool is(std::string_view word) const { return (sort_ == Sort::word || sort_ == Sort::mark) && value_ == word; }
+    bool is_any(std::initializer_list<std::string_view> words) const {
+        return std::ranges::any_of(words, [this](std::string_view word) { return is(word); });
+    }
+    bool at_end() const { return sort_ == Sort::end || is(";"); }
+
+    // Moves on, and returns the token that it leaves: a word in lower case, and others without their quotes.
+    std::string next();
+    bool take(std::string_view word) { return take_any({word}); }
+    bool take_any(std::initializer_list<std::string_view> words) { return is_any(words) && !next().empty(); }
+    Checked<> expect(std::string_view word) { return take(word) ? Checked<>() : unexpected(); }
+    Checked<std::string> name() {
+        if (sort_ != Sort::word && sort_ != Sort::name) return unexpected();
+        return next();
+    }
+    Checked<std::string> value() {  // a name, a string, or a number with its sign
+        const std::string sign = is_any({"-", "+"}) ? next() : "";
+        if (sort_ == Sort::end || sort_ == Sort::mark || sort_ == Sort::unterminated) return unexpected();
+        return sign + next();
+    }
+    Problem unexpected() const {
+        const std::string near(cut_utf8(text_.substr(begin_, at_ - begin_), 60));
+        return here("42601", near.empty() ? "syntax error at end of input" : "syntax error at or near \"" + near + '"');
+    }
+    Problem here(const char* state, std::string message) const {
+        return {state, std::move(message), static_cast<std::int64_t>(begin_)};
+    }
+
+  private:
+    static bool is_letter(char c) {
+        return (lower_letter(c) >= 'a' && lower_letter(c) <= 'z') || c == '_' || (c & 0x80) != 0;
+    }
+    char ahead(std::size_t by = 0) const { return at_ + by < text_.size() ? text_[at_ + by] : '\0'; }
+    bool skip_blanks();  // false: a comment has no end
+    void read_quoted(Sort sort, bool has_escapes);
+    bool read_dollar_quoted();
+
+    std::string_view text_;
+    std::size_t begin_ = 0, at_ = 0;
+    Sort sort_ = Sort::end;
+    std::string value_;
+};
+
+bool Words::skip_blanks() {
+    std::size_t depth = 0;
+    for (; at_ < text_.size(); ++at_) {
+        if (depth == 0) begin_ = at_;
+        if (ahead() == '/' && ahead(1) == '*') {
+            ++depth;
+            ++at_;
+        } else if (depth > 0) {
+            if (ahead() == '*' && ahead(1) == '/') {
+                --depth;
+                ++at_;
+            }
+        } else if (ahead() == '-' && ahead(1) == '-') {
+            at_ = std::min(text_.find_first_of("\r\n", at_), text_.size() - 1);
+        } else if (ahead() != ' ' && (ahead() < '\t' || ahead() > '\r')) {
+            return true;
+        }
+    }
+    if (depth == 0) begin_ = at_;
+    return depth == 0;
+}
+
+void Words::read_quoted(Sort sort, bool has_escapes) {
+    const char quote = text_[at_++];
+    for (sort_ = Sort::unterminated; at_ < text_.size() && sort_ != sort;) {
+        const char c = text_[at_++];
+        if (c == '\\' && has_escapes && at_ < text_.size()) {
+            const std::size_t known = std::string_view("bfnrt").find(text_[at_++]);
+            value_ += known == std::string_view::npos ? text_[at_ - 1] : "\b\f\n\r\t"[known];
+        } else if (c != quote) {
+            value_ += c;
+        } else if (ahead() == quote) {
+            value_ += text_[at_++];
+        } else {
+            sort_ = sort;
+        }
+    }
+}
+
+bool Words::read_dollar_quoted() {
+    std::size_t size = 1;
+    while (is_letter(ahead(size)) || (size > 1 && is_digit(ahead(size))))
+        ++size;
+    if (ahead(size++) != '$') return false;
+    const std::size_t end = text_.find(text_.substr(at_, size), at_ + size);
+    sort_ = end == std::string_view::npos ? Sort::unterminated : Sort::string;
+    value_ = text_.substr(at_ + size, end - at_ - size);
+    at_ = sort_ == Sort::string ? end + size : text_.size();
+    return true;
+}
+
+std::string Words::next() {
+    std::string left = std::exchange(value_, {});
+    sort_ = skip_blanks() ? Sort::end : Sort::unterminated;
+    if (at_ == text_.size()) return left;
+    const char c = ahead();
+    if (c == '\'' || c == '"') {
+        read_quoted(c == '"' ? Sort::name : Sort::string, false);
+    } else if (lower_letter(c) == 'e' && ahead(1) == '\'') {
+        ++at_;
+        read_quoted(Sort::string, true);
+    } else if (is_letter(c)) {
+        for (sort_ = Sort::word; is_letter(ahead()) || is_digit(ahead()) || ahead() == '$';)
+            value_ += lower_letter(text_[at_++]);
+    } else if (is_digit(c)) {
+        for (sort_ = Sort::number; is_digit(ahead()) || ahead() == '.';)
+            value_ += text_[at_++];
+    } else if (c != '$' || !read_dollar_quoted()) {
+        sort_ = Sort::mark;
+        value_ = text_[at_++];
+    }
+    return left;
+}
+
+class CommandParser {
+  public:
+    explicit CommandParser(std::string_view text) : text_(text), in_(text) {}
+
+    Checked<Command> parse() {
+        if (in_.at_end()) return Command();
+        if (in_.is_any({"select", "with", "values", "table", "("}))
+            return Command{.kind = Kind::query, .tag = "SELECT", .text = std::string(text_)};
+        if (in_.is_any({"update", "merge", "truncate"})) return not_for_writing();
+        if (in_.is_any({"listen", "notify", "prepare", "execute", "grant", "revoke", "vacuum", "analyze", "lock", "do",
+                        "call", "comment", "refresh", "checkpoint", "cluster", "reindex"}))
+            return in_.here("0A000", upper_ascii(Words(in_).next()) + " is not supported");
+        if (in_.sort() != Words::Sort::word) return in_.unexpected();
+        const std::string verb = in_.next();
+        command_.tag = upper_ascii(verb) + (verb == "close" || verb == "declare" ? " CURSOR" : "");
+        TRY(after(verb));
+        if (!in_.at_end()) return in_.unexpected();
+        return std::move(command_);
+    }
+
+  private:
+    Checked<> after(const std::string& verb) {
+        if (verb == "begin" || verb == "start") return begin(verb == "start");
+        if (verb == "commit" || verb == "end") return end(Kind::commit, "COMMIT");
+        if (verb == "rollback" || verb == "abort") return end(Kind::rollback, "ROLLBACK");
+        if (verb == "savepoint") return named(Kind::savepoint, false);
+        if (verb == "release") return named(Kind::release, false, "savepoint");
+        if (verb == "set") return set();
+        if (verb == "reset" || (verb == "show" && !sql::parse(text_))) return variable(verb == "show");
+        if (verb == "declare") return declare();
+        if (verb == "fetch" || verb == "move") return fetch(verb == "move" ? Kind::move : Kind::fetch);
+        if (verb == "close") return named(Kind::close, true);
+        if (verb == "deallocate") return named(Kind::deallocate, true, "prepare");
+        if (verb == "unlisten") return named(Kind::nothing, true);
+        if (verb == "copy") return copy();
+        if (verb != "discard") return own(verb);
+        if (!in_.is_any({"all", "plans", "sequences", "temp", "temporary"})) return in_.unexpected();
+        command_.kind = in_.is("all") ? Kind::discard : Kind::nothing;
+        command_.tag += ' ' + upper_ascii(in_.next());
+        return {};
+    }
+
+    Problem not_for_writing() const {
+        return in_.here("0A000",
+                        "the PostgreSQL port does not write rows; send events over HTTP, TCP or the Kafka port");
+    }
+
+    Checked<> own(const std::string& verb) {
+        const bool is_read = verb == "show" || verb == "explain" || verb == "describe" || verb == "desc";
+        command_.kind = is_read ? Kind::own_read : Kind::own_change;
+        command_.text = text_;
+        command_.is_destructive = verb == "drop" || verb == "alter" || verb == "insert" || verb == "delete";
+        if (in_.take("or")) command_.is_destructive = in_.take("replace");
+        if (verb == "create" || verb == "drop" || verb == "alter") command_.tag += ' ' + upper_ascii(in_.next());
+        if (verb == "insert") command_.tag += " 0";
+        for (; !in_.at_end(); in_.next())
+            command_.has_our_meaning |= in_.is("select");
+        return {};
+    }
+
+    Checked<> named(Kind kind, bool may_be_all, std::string_view optional_word = {}) {
+        command_.kind = kind;
+        in_.take(optional_word);
+        if (kind == Kind::nothing && in_.take("*")) return {};
+        if (may_be_all && in_.take("all"))
+            command_.tag += " ALL";
+        else
+            command_.name = TRY(in_.name());
+        return {};
+    }
+
+    Checked<> begin(bool is_start) {
+        command_.kind = Kind::begin;
+        command_.is_local = true;
+        if (is_start) command_.tag = "START TRANSACTION";
+        in_.take_any({"work", "transaction"});
+        return modes("transaction_");
+    }
+
+    Checked<> modes(const std::string& prefix) {
+        for (; !in_.at_end(); in_.take(",")) {
+            if (in_.take("isolation")) {
+                TRY(in_.expect("level"));
+                std::string level = in_.is_any({"read", "repeatable"}) ? in_.next() + ' ' : "";
+                command_.variables.emplace_back(prefix + "isolation", level + TRY(in_.name()));
+            } else if (in_.take("read")) {
+                if (!in_.is_any({"only", "write"})) return in_.unexpected();
+                command_.variables.emplace_back(prefix + "read_only", in_.next() == "only" ? "on" : "off");
+            } else {
+                command_.variables.emplace_back(prefix + "deferrable", in_.take("not") ? "off" : "on");
+                TRY(in_.expect("deferrable"));
+            }
+        }
+        return {};
+    }
+
+    Checked<> end(Kind kind, const char* tag) {
+        command_.kind = kind;
+        command_.tag = tag;
+        in_.take_any({"work", "transaction"});
+        if (kind == Kind::rollback && in_.take("to")) return named(Kind::rollback_to, false, "savepoint");
+        if (!in_.take("and")) return {};
+        command_.is_chained = !in_.take("no");
+        return in_.expect("chain");
+    }
+
+    Checked<std::string> variable_name() {
+        if (in_.take("time")) {
+            TRY(in_.expect("zone"));
+            return std::string("timezone");
+        }
+        if (in_.take("transaction")) {
+            TRY(in_.expect("isolation"));
+            TRY(in_.expect("level"));
+            return std::string("transaction_isolation");
+        }
+        in_.take("session");
+        if (in_.take("authorization")) return std::string("session_authorization");
+        if (in_.take("names")) return std::string("client_encoding");
+        if (in_.take("schema")) return std::string("search_path");
+        std::string name = TRY(in_.name());
+        while (in_.take("."))
+            name += '.' + TRY(in_.name());
+        return name;
+    }
+
+    Checked<> variable(bool is_show) {
+        command_.kind = is_show ? Kind::show : Kind::set;
+        if (in_.take("all")) return {};
+        command_.name = TRY(variable_name());
+        if (!is_show) command_.variables.emplace_back(*command_.name, std::nullopt);
+        return {};
+    }
+
+    Checked<> set() {
+        command_.kind = Kind::set;
+        command_.is_local = in_.take("local");
+        in_.take("session");
+        if (in_.take("characteristics")) {
+            TRY(in_.expect("as"));
+            TRY(in_.expect("transaction"));
+            return in_.at_end() ? in_.unexpected() : modes("default_transaction_");
+        }
+        if (in_.take("transaction")) {
+            command_.is_local = true;
+            if (in_.is("snapshot"))
+                return in_.here("0A000", "snapshots are not supported: each statement reads the newest data");
+            return in_.at_end() ? in_.unexpected() : modes("transaction_");
+        }
+        std::string name = TRY(variable_name());
+        in_.take_any({"to", "="});
+        std::optional<std::string> value;
+        if (!in_.take("default") && !(name == "timezone" && in_.take("local"))) {
+            std::string list = TRY(in_.value());
+            while (in_.take(","))
+                list += ", " + TRY(in_.value());
+            value = std::move(list);
+        }
+        command_.variables.emplace_back(std::move(name), std::move(value));
+        return {};
+    }
+
+    Checked<> declare() {
+        TRY(named(Kind::declare, false));
+        while (in_.is_any({"binary", "asensitive", "insensitive", "no", "scroll"}))
+            command_.is_binary |= in_.next() == "binary";
+        TRY(in_.expect("cursor"));
+        if (in_.is_any({"with", "without"})) {
+            command_.is_held = in_.next() == "with";
+            TRY(in_.expect("hold"));
+        }
+        TRY(in_.expect("for"));
+        command_.text_position = static_cast<std::int64_t>(in_.position());
+        command_.text = text_.substr(in_.position());
+        in_ = Words({});
+        return {};
+    }
+
+    Checked<> fetch(Kind kind) {
+        Problem only_forward = in_.here("55000", "a cursor can only scan forward, or move to its beginning");
+        if (in_.is_any({"backward", "absolute"})) {
+            const std::string wanted = in_.next() == "backward" ? "all" : "0";
+            if (kind != Kind::move || in_.next() != wanted) return only_forward;
+            command_.count = -1;
+        } else if (!in_.take("next")) {
+            in_.take("forward");
+            if (in_.is_any({"prior", "first", "last", "relative", "-"})) return only_forward;
+            if (in_.take("all"))
+                command_.count = all_rows;
+            else if (in_.sort() == Words::Sort::number)
+                command_.count = number_from<std::int64_t>(in_.next()).value_or(0);
+            if (command_.count == 0) return only_forward;
+        }
+        in_.take_any({"from", "in"});
+        return named(kind, false);
+    }
+
+    // What stands between the parenthesis that was just taken and its partner.
+    Checked<std::string> in_parentheses() {
+        const std::size_t begin = in_.position();
+        for (std::size_t depth = 0; depth > 0 || !in_.is(")"); in_.next()) {
+            if (in_.at_end()) return in_.unexpected();
+            if (in_.is("(")) ++depth;
+            if (in_.is(")")) --depth;
+        }
+        std::string inside(text_.substr(begin, in_.position() - begin));
+        in_.next();
+        return inside;
+    }
+
+    Checked<> copy() {
+        command_.kind = Kind::copy;
+        if (in_.take("(")) {
+            command_.text_position = static_cast<std::int64_t>(in_.position());
+            command_.text = TRY(in_parentheses());
+        } else {
+            const std::size_t begin = in_.position();
+            TRY(in_.name());
+            while (in_.take("."))
+                TRY(in_.name());
+            const std::string table(text_.substr(begin, in_.position() - begin));
+            command_.text_position = -1;
+            command_.text = "SELECT " + (in_.take("(") ? TRY(in_parentheses()) : "*") + " FROM " + table;
+        }
+        if (in_.is("from")) return not_for_writing();
+        TRY(in_.expect("to"));
+        if (!in_.take("stdout")) return in_.here("0A000", "COPY only writes to STDOUT; in psql, use \\copy");
+        command_.copy = TRY(copy_options());
+        return {};
+    }
+
+    Checked<CopyOptions> copy_options() {
+        using Format = CopyOptions::Format;
+        CopyOptions options;
+        std::optional<char> delimiter, escape;
+        std::optional<std::string> null;
+        in_.take("with");
+        const bool is_list = in_.take("(");
+        for (; !in_.at_end() && !in_.is(")"); in_.take(",")) {
+            Problem refused = in_.here("0A000", "this option of COPY, or its value, is not supported");
+            std::string name = TRY(in_.name()), value;
+            in_.take("as");
+            if (name == "force" && in_.take("quote")) name = "force_quote";
+            if (!is_list && (name == "csv" || name == "binary"))
+                value = std::exchange(name, "format");
+            else if (name != "header" || (is_list && !in_.is_any({",", ")"})))
+                value = in_.is("*") ? in_.next() : TRY(in_.value());
+            const std::string word = lower_ascii(value);
+            if (name == "format" && (word == "text" || word == "csv" || word == "binary"))
+                options.format = word == "text" ? Format::text : word == "csv" ? Format::csv : Format::binary;
+            else if (name == "header")
+                options.has_header = word != "false" && word != "off" && word != "0";
+            else if (name == "null")
+                null = value;
+            else if ((name == "delimiter" || name == "escape") && value.size() == 1)
+                (name == "escape" ? escape : delimiter) = value[0];
+            else if (name == "quote" && value.size() == 1)
+                options.quote = value[0];
+            else if (name == "force_quote" && value == "*")
+                options.quotes_all = true;
+            else if (name != "encoding" || (word != "utf8" && word != "utf-8"))
+                return refused;
+        }
+        if (is_list) TRY(in_.expect(")"));
+        const bool is_csv = options.format == Format::csv;
+        options.delimiter = delimiter.value_or(is_csv ? ',' : '\t');
+        options.escape = escape.value_or(options.quote);
+        options.null = null.value_or(is_csv ? "" : "\\N");
+        const char mark = options.delimiter;
+        const bool is_escape = mark == '\\' || mark == '.' || is_digit(mark) || (mark >= 'a' && mark <= 'z');
+        if (mark == '\n' || mark == '\r' || (is_csv ? mark == options.quote : is_escape) || options.null.size() > 100)
+            return Problem{"22023", "COPY cannot use this delimiter or null string"};
+        return options;
+    }
+
+    std::string_view text_;
+    Words in_;
+    Command command_;
+};
+
+}  // namespace
+
+std::size_t statement_size(std::string_view script) {
+    Words in(script);
+    while (!in.at_end())
+        in.next();
+    return std::min(in.position() + 1, script.size());
+}
+
+bool is_blank(std::string_view script) {
+    Words in(script);
+    while (in.is(";"))
+        in.next();
+    return in.at_end();
+}
+
+Checked<Command> parse_command(std::string_view statement) {
+    return CommandParser(statement).parse();
+}
+
+}  // namespace weir::postgres

@@ -1,0 +1,73 @@
+// What a statement asks of a session. A query is only recognised here: pgsql/ reads it. Our own statements pass as they
+// are. Positions count bytes from the statement's beginning.
+#pragma once
+
+#include "postgres/problem.h"
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+namespace weir::postgres {
+
+inline constexpr std::int64_t all_rows = INT64_MAX;
+
+struct CopyOptions {
+    enum class Format : std::uint8_t { text, csv, binary } format = Format::text;
+    bool has_header = false, quotes_all = false;
+    char delimiter = '\t', quote = '"', escape = '"';
+    std::string null = "\\N";
+};
+
+struct Command {
+    enum class Kind : std::uint8_t {
+        empty,
+        query,
+        copy,
+        declare,
+        own_read,  // SHOW STREAMS, EXPLAIN, DESCRIBE
+        own_change,
+        fetch,
+        move,
+        close,
+        begin,
+        commit,
+        rollback,
+        savepoint,
+        release,
+        rollback_to,
+        set,
+        show,
+        discard,
+        deallocate,
+        nothing,  // accepted, and there is nothing to do
+    } kind = Kind::empty;
+    std::string tag = {};                            // of CommandComplete, without a count
+    std::optional<std::string> name = std::nullopt;  // of a cursor, savepoint, statement or variable. nullopt: ALL
+
+    std::string text = {};           // the query, or our own statement
+    std::int64_t text_position = 0;  // -1: the client has not written `text`
+    bool has_our_meaning = false;    // our own statement contains a query
+    bool is_destructive = false;     // a ROLLBACK would be expected to bring something back
+    std::optional<CopyOptions> copy = std::nullopt;
+
+    // Of SET and BEGIN. No value: the default. SET without any is RESET ALL.
+    std::vector<std::pair<std::string, std::optional<std::string>>> variables = {};
+    bool is_local = false, is_chained = false;
+
+    bool is_binary = false, is_held = false;  // of DECLARE
+    std::int64_t count = 1;                   // of FETCH and MOVE; -1: back to the beginning
+
+    bool has_query() const { return kind == Kind::query || kind == Kind::copy || kind == Kind::declare; }
+};
+
+// The size of the first statement, with its semicolon.
+std::size_t statement_size(std::string_view script);
+bool is_blank(std::string_view script);  // it has only white space, comments and semicolons
+Checked<Command> parse_command(std::string_view statement);
+
+}  // namespace weir::postgres

@@ -1,0 +1,241 @@
+#include "postgres/engine.h"
+
+#include "sql/tokens.h"
+#include "statement/execute.h"
+#include "statement/other_shards.h"
+
+#include <functional>
+#include <utility>
+
+namespace weir::postgres {
+namespace {
+
+// Gives each row to a function, which may refuse it. A row that comes in parts is put together first.
+class JobSink final : public query::ResultSink {
+  public:
+    using Columns = std::vector<query::QueryColumn>;
+    using Row = std::vector<store::Value>;
+
+    JobSink(const Job& job, std::function<Checked<>(const Row&)> on_row) : job_(job), on_row_(std::move(on_row)) {}
+
+    bool columns(const Columns& columns) override {
+        width_ = columns.size();
+        if (on_columns) on_columns(columns);
+        return wanted();
+    }
+    bool row(const Row& values) override {
+        if (auto added = on_row_(values); !added) problem = std::move(added.error());
+        return wanted();
+    }
+    bool part(const query::RowPart& part) override {
+        if (part.begins) parts_.emplace_back(part.value, "");
+        parts_.back().second += part.value.text;
+        part_bytes_ += part.value.text.size();
+        if (part_bytes_ > row_bytes_max) problem = {"54000", "a row has more than 16 MiB; read it over HTTP"};
+        if (!part.ends || part.column + 1 < width_ || problem) return wanted();
+        Row values;
+        const auto whole = std::exchange(parts_, {});
+        for (const auto& [value, text] : whole)
+            values.push_back({value.type, value.integer, value.real, text});
+        part_bytes_ = 0;
+        return row(values);
+    }
+    bool wanted() override { return !problem && !job_.is_cancelled && !job_.has_left; }
+
+    std::function<void(const Columns&)> on_columns;
+    std::optional<Problem> problem;
+
+  private:
+    const Job& job_;
+    std::function<Checked<>(const Row&)> on_row_;
+    std::size_t width_ = 0, part_bytes_ = 0;
+    std::vector<std::pair<store::Value, std::string>> parts_;
+};
+
+std::vector<pgsql::Column> typed(const JobSink::Columns& columns) {
+    std::vector<pgsql::Column> result;
+    for (const query::QueryColumn& column : columns)
+        result.push_back({column.name, pgsql::type_of_column(column.type)});
+    return result;
+}
+
+const char* state_of(Errc code) {
+    switch (code) {
+        case Errc::invalid_argument:
+            return "42601";
+        case Errc::not_found:
+            return "42P01";
+        case Errc::already_exists:
+            return "42P07";
+        case Errc::conflict:
+        case Errc::building:
+            return "55000";
+        case Errc::too_large:
+            return "54000";
+        case Errc::overloaded:
+            return "53000";
+        case Errc::disk_full:
+            return "53100";
+        case Errc::not_leader:
+        case Errc::recovering:
+            return "57P03";
+        case Errc::timed_out:
+            return "40003";
+        case Errc::deadline:
+        case Errc::cancelled:
+            return "57014";
+        case Errc::unauthorised:
+        case Errc::forbidden:
+            return "42501";
+        case Errc::unsupported:
+            return "0A000";
+        case Errc::corrupt:
+            return "XX001";
+        case Errc::io:
+            return "58030";
+        case Errc::shutting_down:
+            return "57P01";
+    }
+    return "XX000";
+}
+
+statement::Request request_for(const statement::Context& context, const Job& job, std::string text) {
+    return {.text = std::move(text),
+            .timeout_ms = job.timeout_ms,
+            .rows_max = INT32_MAX,
+            .arrived_us = job.began_us,
+            .committed = context.catalog.home().committed(),
+            .has_own_limits = true};
+}
+
+// Returns the warnings. `is_translated`: the client has not written the request's text.
+Checked<std::vector<std::string>> run_request(const statement::Context& context, const Job& job,
+                                              statement::Request request, JobSink& sink, bool is_translated) {
+    bool is_behind = false;
+    request.on_read = [&](const statement::Freshness& freshness, std::int64_t) { is_behind = !freshness.is_current(); };
+    statement::Outcome outcome = statement::execute(context, job.caller, request, sink);
+    if (outcome.elsewhere) {
+        const Status done = statement::change_in_shard(*context.shards, *outcome.elsewhere, job.caller, request.text);
+        outcome.summary = done ? Result<query::QuerySummary>(query::QuerySummary()) : done.error();
+    }
+    if (sink.problem) return *sink.problem;
+    if (!outcome.summary) {
+        const Error& error = outcome.summary.error();
+        if (error.code == Errc::cancelled && job.is_cancelled) return cancelled_by_client();
+        if (error.code == Errc::deadline) return Problem{"57014", out_of_time().message + ": " + error.detail};
+        if (!is_translated) return Problem{state_of(error.code), error.detail, error.position};
+        const bool is_refusal = error.code == Errc::invalid_argument;
+        return Problem{std::string(is_refusal ? pgsql::state_of_refusal(error.detail) : state_of(error.code)),
+                       error.detail};
+    }
+    query::QuerySummary& summary = outcome.summary.value();
+    if (summary.truncated) return Problem{"54000", "the result has too many rows; add a condition or a LIMIT"};
+    if (is_behind) summary.warnings.emplace_back("this node is behind, so the result may lack the newest events");
+    return std::move(summary.warnings);
+}
+
+// A query that the port needs for itself. False: the node is behind.
+Checked<bool> look_up(const statement::Context& context, const Job& job, std::string text, JobSink& sink,
+                      bool stays_here = false) {
+    statement::Request request = request_for(context, job, std::move(text));
+    request.pool = &context.own_queries;
+    request.stays_here = stays_here;
+    auth::Caller unmetered = job.caller;
+    unmetered.meter = nullptr;
+    const Job own{unmetered, job.memory, job.began_us, job.timeout_ms, job.is_cancelled, job.has_left};
+    return TRY(run_request(context, own, std::move(request), sink, true)).empty();
+}
+
+Checked<pgsql::Relation> describe_relation(const statement::Context& context, const Job& job, std::string_view name) {
+    pgsql::Relation relation{std::string(name), {}};
+    JobSink sink(job, [](const JobSink::Row&) { return Checked<>(); });
+    sink.on_columns = [&relation](const JobSink::Columns& columns) { relation.columns = typed(columns); };
+    const std::string table =
+        name.starts_with("sys.") ? "sys." + sql::quoted_if_needed(name.substr(4)) : sql::quoted_name(name);
+    TRY(look_up(context, job, "SELECT * FROM " + table + " LIMIT 0", sink));
+    return relation;
+}
+
+}  // namespace
+
+Problem cancelled_by_client() {
+    return {"57014", "canceling statement due to user request"};
+}
+
+Problem out_of_time() {
+    return {"57014", "canceling statement due to statement timeout"};
+}
+
+void Engine::begin_turn() {
+    if (context_.shards != nullptr) snapshot_.reset();
+}
+
+Checked<> Engine::read_relations(const Job& job, bool of_this_shard) {
+    const auto snapshot = context_.catalog.snapshot();
+    if (snapshot_.lock() == snapshot && scope_ == job.caller.streams) return {};
+    snapshot_.reset();
+    relations_.clear();
+    JobSink sink(job, [this](const JobSink::Row& row) {
+        pgsql::add_column(relations_, row[0].text, row[1].text, row[2].text, row[3].text);
+        return Checked<>();
+    });
+    const bool is_current = TRY(look_up(context_, job, std::string(pgsql::relations_query), sink, of_this_shard));
+    scope_ = job.caller.streams;
+    if (is_current && !of_this_shard) snapshot_ = snapshot;
+    return {};
+}
+
+Checked<pgsql::Translation> Engine::translate(const Job& job, const std::string& text, pgsql::Session session,
+                                              std::span<const pgsql::Parameter> parameters) {
+    std::optional<Checked<>> read;
+    bool has_own_shard = false;
+    session.relations = [&] {
+        if (!read) {
+            read = read_relations(job, false);
+            // A shard that is down must not stop queries about this one.
+            has_own_shard = !*read && context_.shards != nullptr && read_relations(job, true);
+        }
+        return std::span<const pgsql::Relation>(relations_);
+    };
+    std::optional<Problem> undescribed;
+    session.describe = [&](std::string_view name) -> std::optional<pgsql::Relation> {
+        auto relation = describe_relation(context_, job, name);
+        if (relation) return std::move(relation.value());
+        if (!relation.error().state.starts_with("42") || relation.error().state == "42501")
+            undescribed = relation.error();
+        return std::nullopt;
+    };
+    pgsql::Translation translation = pgsql::translate(text, session, parameters);
+    if (read && !*read) {
+        if (!has_own_shard || translation.error) return read->error();
+        translation.notices.push_back("only the tables of this node's shard are known: " + read->error().message);
+    }
+    if (translation.error) return undescribed.value_or(*translation.error);
+    return translation;
+}
+
+Checked<Answer> Engine::run_query(const Job& job, const std::string& text, const pgsql::Translation& translation) {
+    Answer answer{translation.columns, std::make_shared<Spool>(space_, job.memory, translation.columns.size())};
+    JobSink sink(job, [&answer](const JobSink::Row& row) { return answer.rows->add(row); });
+    statement::Request request = request_for(context_, job, translation.sql);
+    request.logged_text = text;
+    answer.warnings = TRY(run_request(context_, job, std::move(request), sink, true));
+    TRY(answer.rows->end_block());
+    return answer;
+}
+
+Checked<Answer> Engine::run_own(const Job& job, const Command& command) {
+    Answer answer;
+    JobSink sink(job, [&answer](const JobSink::Row& row) { return answer.rows->add(row); });
+    sink.on_columns = [&](const JobSink::Columns& columns) {
+        answer.columns = typed(columns);
+        answer.rows = std::make_shared<Spool>(space_, job.memory, columns.size());
+    };
+    statement::Request request = request_for(context_, job, command.text);
+    request.may_pass = command.kind == Command::Kind::own_change;
+    answer.warnings = TRY(run_request(context_, job, std::move(request), sink, false));
+    if (answer.rows) TRY(answer.rows->end_block());
+    return answer;
+}
+
+}  // namespace weir::postgres

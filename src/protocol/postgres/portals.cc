@@ -1,0 +1,326 @@
+// What each command does in a session.
+#include "postgres/session.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace weir::postgres {
+namespace {
+
+using Columns = std::vector<pgsql::Column>;
+using Verb = Command::Kind;
+
+// With a position in characters of what the client has sent. `text` begins there at `character`.
+template <class T>
+Checked<T> located(Checked<T> checked, std::string_view text, std::int64_t character) {
+    if (checked || checked.error().position < 0) return checked;
+    std::int64_t& position = checked.error().position;
+    position = character < 0 ? -1 : character + count_characters(text.substr(0, static_cast<std::size_t>(position)));
+    return checked;
+}
+
+bool have_same_types(const Columns& a, const Columns& b) {
+    return std::ranges::equal(a, b, {}, &pgsql::Column::type, &pgsql::Column::type);
+}
+
+// Drivers know this text, and prepare the statement again.
+Problem changed_columns() {
+    return {"0A000", "cached plan must not change result type"};
+}
+
+Problem needs_transaction(const std::string& what) {
+    return {"25P01", what + " can only be used in transaction blocks"};
+}
+
+}  // namespace
+
+Checked<std::shared_ptr<Session::Prepared>> Session::prepare(std::string_view text, std::int64_t character) {
+    Command command = TRY(located(parse_command(text), text, character));
+    TRY(check_not_failed(command));
+    const std::int64_t at = command.text_position;
+    character = at < 0 ? -1 : character + count_characters(text.substr(0, static_cast<std::size_t>(at)));
+    Share share = TRY(reserve(sizeof(Prepared) + text.size() + command.variables.size() * 100));
+    return std::make_shared<Prepared>(
+        Prepared{.command = std::move(command), .text_character = character, .share = std::move(share)});
+}
+
+Checked<> Session::check_not_failed(const Command& command) const {
+    const Verb verb = command.kind;
+    if (!has_failed_ || verb == Verb::commit || verb == Verb::rollback || verb == Verb::rollback_to ||
+        verb == Verb::empty)
+        return {};
+    return Problem{"25P02", "current transaction is aborted, commands ignored until end of transaction block"};
+}
+
+Checked<pgsql::Translation> Session::translate(const Prepared& prepared, std::span<const pgsql::Parameter> parameters) {
+    const Job job = TRY(begin_job());
+    const std::string& text = prepared.command.text;
+    pgsql::Session session{variables_.value("session_authorization"), database_, variables_.zone().name, pid_,
+                           variables_.all()};
+    return located(engine_->translate(job, text, std::move(session), parameters), text, prepared.text_character);
+}
+
+Checked<std::optional<Columns>> Session::columns_without_query(const Command& command) {
+    std::optional<Columns> columns;
+    if (command.kind == Verb::fetch) {
+        columns = TRY(find_portal(command.name.value_or("")))->columns;
+    } else if (command.kind == Verb::show) {
+        columns = command.name ? Columns{{TRY(variables_.show(*command.name)).first}}
+                               : Columns{{"name"}, {"setting"}, {"description"}};
+    } else if (command.kind == Verb::own_read && !script_) {
+        // Only its result tells. It is cheap, and changes nothing.
+        const Job job = TRY(begin_job());
+        columns = TRY(located(engine_->run_own(job, command), command.text, 0)).columns;
+    }
+    return columns;
+}
+
+Checked<std::shared_ptr<Session::Portal>> Session::bind(const std::shared_ptr<const Prepared>& prepared,
+                                                        std::span<const pgsql::Parameter> parameters) {
+    const Command& command = prepared->command;
+    pgsql::Translation translation;
+    std::optional<Columns> columns = prepared->columns;
+    if (command.has_query()) {
+        translation = TRY(translate(*prepared, parameters));
+        if (translation.parameters.size() > parameters.size())
+            return Problem{"42P02", "there is no parameter $" + std::to_string(translation.parameters.size())};
+        if (columns && !have_same_types(*columns, translation.columns)) return changed_columns();
+        if (command.kind == Verb::query) columns = translation.columns;
+    } else if (!columns) {
+        columns = TRY(columns_without_query(command));
+    }
+    Share share = TRY(reserve(sizeof(Portal) + translation.sql.size() + (columns ? columns->size() * 160 : 0)));
+    return std::make_shared<Portal>(Portal{.prepared = prepared,
+                                           .share = std::move(share),
+                                           .translation = std::move(translation),
+                                           .columns = std::move(columns),
+                                           .number = ++last_number_});
+}
+
+Checked<std::shared_ptr<Session::Portal>> Session::find_portal(std::string_view name) {
+    if (const auto found = portals_.find(name); found != portals_.end()) return found->second;
+    return Problem{"34000", "cursor \"" + std::string(name) + "\" does not exist"};
+}
+
+Checked<std::shared_ptr<const Session::Prepared>> Session::find_prepared(std::string_view name) {
+    if (const auto found = prepared_.find(name); found != prepared_.end()) return found->second;
+    return Problem{"26000", "prepared statement \"" + std::string(name) + "\" does not exist"};
+}
+
+Checked<> Session::execute(const std::shared_ptr<Portal>& portal, std::int64_t rows_max) {
+    const Command& command = portal->prepared->command;
+    TRY(check_not_failed(command));
+    std::string tag = command.tag;
+    if (portal->has_run && portal->rows == nullptr) return Problem{"55000", "this portal has run already"};
+    if (command.kind == Verb::empty) {
+        put_message(output, 'I');
+        return {};
+    }
+    if (!portal->has_run) {
+        TRY(run(*portal, tag));
+        portal->has_run = true;
+        commons_.statements.add();
+    }
+    if (portal->rows == nullptr)
+        put_texts(output, 'C', {tag});
+    else
+        sending_ = Sending{portal, portal->columns ? rows_max : all_rows};
+    return {};
+}
+
+Checked<> Session::run(Portal& portal, std::string& tag) {
+    const Command& command = portal.prepared->command;
+    switch (command.kind) {
+        case Verb::query:
+        case Verb::copy:
+        case Verb::declare:
+            return run_query(portal);
+        case Verb::own_read:
+        case Verb::own_change:
+            return run_own(portal);
+        case Verb::fetch:
+        case Verb::move:
+            return run_fetch(portal);
+        case Verb::show:
+            return run_show(portal);
+        case Verb::set:
+            return set_variables(command);
+        case Verb::begin:
+        case Verb::commit:
+        case Verb::rollback:
+            return run_transaction(command, tag);
+        case Verb::savepoint:
+        case Verb::release:
+        case Verb::rollback_to:
+            return run_savepoint(command);
+        case Verb::close:
+            if (command.name) TRY(find_portal(*command.name));
+            std::erase_if(portals_, [&](const auto& one) { return !command.name || one.first == *command.name; });
+            break;
+        case Verb::deallocate:
+            if (command.name) TRY(find_prepared(*command.name));
+            std::erase_if(prepared_, [&](const auto& one) { return !command.name || one.first == *command.name; });
+            break;
+        case Verb::discard:
+            if (!savepoints_.empty()) return Problem{"25001", "DISCARD ALL cannot run inside a transaction block"};
+            prepared_.clear();
+            portals_.clear();
+            variables_.reset_all();
+            break;
+        case Verb::empty:
+        case Verb::nothing:
+            break;
+    }
+    return {};
+}
+
+Checked<> Session::run_query(Portal& portal) {
+    const Command& command = portal.prepared->command;
+    const std::string name = command.name.value_or("");
+    if (command.kind == Verb::declare) {
+        if (savepoints_.empty() && !command.is_held) return needs_transaction(command.tag);
+        if (portals_.contains(name)) return Problem{"42P03", "cursor \"" + name + "\" already exists"};
+    }
+    const Job job = TRY(begin_job());
+    Answer answer = TRY(std::exchange(engine_, nullptr)->run_query(job, command.text, portal.translation));
+    began_us_.reset();
+    for (const auto& [variable, value] : portal.translation.settings)
+        TRY(variables_.set(variable, value, false));
+    for (const std::vector<std::string>* notices : {&portal.translation.notices, &answer.warnings})
+        for (const std::string& notice : *notices)
+            notify("NOTICE", "00000", notice);
+    if (command.kind != Verb::declare) {
+        portal.rows = std::move(answer.rows);
+        return {};
+    }
+    Share share = TRY(reserve(sizeof(Portal) + answer.columns.size() * 80));
+    portals_[name] = std::make_shared<Portal>(Portal{.prepared = portal.prepared,
+                                                     .share = std::move(share),
+                                                     .columns = std::move(answer.columns),
+                                                     .binary = {command.is_binary},
+                                                     .rows = std::move(answer.rows),
+                                                     .number = ++last_number_,
+                                                     .has_run = true,
+                                                     .is_cursor = true});
+    return {};
+}
+
+Checked<> Session::run_own(Portal& portal) {
+    const Command& command = portal.prepared->command;
+    const bool is_change = command.kind == Verb::own_change && command.tag != "CANCEL";
+    if (is_change && variables_.value("transaction_read_only") == "on")
+        return Problem{"25006", "cannot execute " + command.tag + " in a read-only transaction"};
+    if (command.is_destructive && caller_.role == auth::Role::reader)
+        return Problem{"42501", "permission denied: a reader's key cannot change anything"};
+    if (command.is_destructive && !savepoints_.empty())
+        return Problem{"25001", command.tag +
+                                    " cannot run inside a transaction block, because ROLLBACK could not undo "
+                                    "it; switch autocommit on"};
+    const Job job = TRY(begin_job());
+    Answer answer = TRY(
+        located(std::exchange(engine_, nullptr)->run_own(job, command), command.text, portal.prepared->text_character));
+    began_us_.reset();
+    if (is_change && !savepoints_.empty())
+        notify("NOTICE", "00000", command.tag + " takes effect at once, and ROLLBACK does not undo it");
+    if (command.has_our_meaning)
+        notify("NOTICE", "00000", "the SELECT in this statement has Weirhouse's meaning, not PostgreSQL's");
+    for (std::string& warning : answer.warnings)
+        notify("NOTICE", "00000", std::move(warning));
+    if (command.kind != Verb::own_read) return {};
+    if (portal.columns && !have_same_types(*portal.columns, answer.columns)) return changed_columns();
+    portal.columns = std::move(answer.columns);
+    portal.rows = std::move(answer.rows);
+    return {};
+}
+
+Checked<> Session::run_show(Portal& portal) {
+    const std::optional<std::string>& wanted = portal.prepared->command.name;
+    const auto rows = std::make_shared<Spool>(commons_.space, memory_, wanted ? 1 : 3);
+    const auto text = [](std::string_view one) { return store::Value::of(one); };
+    if (wanted) {
+        TRY(rows->add({text(variables_.value(*wanted))}));
+    } else {
+        for (const auto& [name, value] : variables_.all())
+            TRY(rows->add({text(name), text(value), text("")}));
+    }
+    TRY(rows->end_block());
+    portal.rows = rows;
+    return {};
+}
+
+Checked<> Session::run_fetch(Portal& portal) {
+    const Command& command = portal.prepared->command;
+    const std::shared_ptr<Portal> cursor = TRY(find_portal(command.name.value_or("")));
+    if (!cursor->has_run && cursor->prepared->command.kind == Verb::query) {
+        TRY(run_query(*cursor));
+        cursor->has_run = true;
+    }
+    if (cursor->rows == nullptr || !cursor->columns) return Problem{"55000", "this portal has no rows to fetch"};
+    if (portal.columns && !have_same_types(*portal.columns, *cursor->columns)) return changed_columns();
+    if (command.count < 0 && !cursor->is_cursor) return Problem{"55000", "this portal can only scan forward"};
+    if (command.count < 0) cursor->rows->rewind();
+    portal.rows = cursor->rows;
+    portal.rows_left = std::max<std::int64_t>(command.count, 0);
+    return {};
+}
+
+Checked<> Session::set_variables(const Command& command) {
+    if (command.kind == Verb::set && command.variables.empty()) variables_.reset_all();
+    for (const auto& [name, value] : command.variables)
+        TRY(variables_.set(name, value, command.is_local));
+    return {};
+}
+
+Checked<> Session::run_transaction(const Command& command, std::string& tag) {
+    if (command.kind == Verb::begin) {
+        if (savepoints_.empty())
+            TRY(add_savepoint(std::nullopt));
+        else
+            notify("WARNING", "25001", "there is already a transaction in progress");
+        return set_variables(command);
+    }
+    if (savepoints_.empty() && command.is_chained) return needs_transaction(tag + " AND CHAIN");
+    if (savepoints_.empty()) notify("WARNING", "25P01", "there is no transaction in progress");
+    const std::string is_read_only = variables_.value("transaction_read_only");
+    if (has_failed_) tag = "ROLLBACK";
+    if (tag == "ROLLBACK" && !savepoints_.empty()) roll_back_to(savepoints_.front());
+    end_transaction();
+    if (!command.is_chained) return {};
+    TRY(add_savepoint(std::nullopt));
+    return variables_.set("transaction_read_only", is_read_only, true);
+}
+
+Checked<> Session::run_savepoint(const Command& command) {
+    if (savepoints_.empty()) return needs_transaction(command.kind == Verb::savepoint ? "SAVEPOINT" : "a savepoint");
+    if (command.kind == Verb::savepoint) return add_savepoint(command.name);
+    if (std::ranges::count(savepoints_, command.name, &Savepoint::name) == 0)
+        return Problem{"3B001", "savepoint \"" + command.name.value_or("") + "\" does not exist"};
+    while (savepoints_.back().name != command.name)
+        savepoints_.pop_back();
+    if (command.kind == Verb::release)
+        savepoints_.pop_back();
+    else
+        roll_back_to(savepoints_.back());
+    return {};
+}
+
+Checked<> Session::add_savepoint(const std::optional<std::string>& name) {
+    Share share = TRY(reserve(sizeof(Savepoint) + variables_.bytes() + (name ? name->size() : 0)));
+    savepoints_.push_back({name, variables_, ++last_number_, std::move(share)});
+    return {};
+}
+
+void Session::roll_back_to(const Savepoint& savepoint) {
+    variables_ = savepoint.variables;
+    std::erase_if(portals_, [&](const auto& one) { return one.second->number > savepoint.number; });
+    has_failed_ = false;
+}
+
+void Session::end_transaction() {
+    savepoints_.clear();
+    variables_.end_transaction();
+    std::erase_if(portals_,
+                  [](const auto& one) { return !one.second->is_cursor || !one.second->prepared->command.is_held; });
+}
+
+}  // namespace weir::postgres

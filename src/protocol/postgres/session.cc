@@ -1,0 +1,294 @@
+#include "postgres/session.h"
+
+#include "postgres/rows.h"
+#include "record/json.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace weir::postgres {
+namespace {
+
+constexpr std::size_t output_bytes_enough = 64 << 10, session_bytes_max = 24 << 20;
+
+Problem out_of_memory() {
+    return {"53200", "prepared statements, cursors and savepoints take too much memory; close some of them"};
+}
+
+Checked<> check_encoding(std::string_view text) {
+    if (record::is_utf8(text)) return {};
+    return Problem{"22021", "invalid byte sequence for encoding \"UTF8\""};
+}
+
+}  // namespace
+
+std::int64_t count_characters(std::string_view text) {
+    return std::ranges::count_if(text, [](char c) { return (c & 0xC0) != 0x80; });
+}
+
+Session::Session(Commons& commons, auth::Caller caller, std::string database, std::int32_t pid, Variables variables)
+    : commons_(commons),
+      caller_(std::move(caller)),
+      database_(std::move(database)),
+      pid_(pid),
+      memory_{session_bytes_max, &commons.memory},
+      variables_(std::move(variables)) {}
+
+Session::Need Session::advance(Engine* engine) {
+    engine_ = engine;
+    std::size_t used = 0;
+    Need need = Need::room;
+    while (need == Need::room && output.size() < output_bytes_enough) {
+        Checked<> done;
+        std::size_t size = 0;
+        if (sending_) {
+            done = send_rows(*sending_);
+        } else if (script_) {
+            done = run_script(*script_);
+        } else if (auto whole = message_size(std::string_view(input).substr(used), true, message_bytes_max); !whole) {
+            put_problem(output, "FATAL", whole.error());
+            need = Need::end;
+        } else if (size = whole.value(); size == 0) {
+            began_us_.reset();
+            need = Need::input;
+        } else if (auto message = parse_message(std::string_view(input).substr(used, size)); !message) {
+            put_problem(output, "FATAL", message.error());
+            need = Need::end;
+        } else if (message.value().type == 'X') {
+            need = Need::end;
+        } else if (!awaits_sync_ || message.value().type == 'S') {
+            done = handle(message.value());
+        }
+        if (!done && done.error().state.empty()) need = Need::engine;
+        if (need != Need::room) break;
+        used += size;
+        if (!done) fail(done.error());
+    }
+    input.erase(0, used);
+    input.shrink_to_fit();
+    return need;
+}
+
+Checked<> Session::handle(const Message& message) {
+    switch (message.type) {
+        case 'Q':
+            prepared_.erase("");
+            script_ = Script{std::string(message.text)};
+            if (is_blank(message.text)) put_message(output, 'I');
+            return check_encoding(message.text);
+        case 'P':
+            return on_parse(message);
+        case 'B':
+            return on_bind(message);
+        case 'D':
+            return on_describe(message);
+        case 'E':
+            return execute(TRY(find_portal(message.portal)), message.rows_max > 0 ? message.rows_max : all_rows);
+        case 'C':
+            if (message.target == 'S') prepared_.erase(std::string(message.statement));
+            if (message.target == 'P') portals_.erase(std::string(message.portal));
+            put_message(output, '3');
+            return {};
+        case 'S':
+            put_ready();
+            return {};
+        case 'F':
+        case 'p':
+            script_ = Script();  // no Sync will follow
+            return Problem{"0A000", "function calls and large objects are not supported"};
+        default:  // Flush, which happens anyway, and the rest of a COPY FROM
+            return {};
+    }
+}
+
+Checked<> Session::run_script(Script& script) {
+    const std::string_view rest = std::string_view(script.text).substr(script.at);
+    if (is_blank(rest)) {
+        put_ready();
+        return {};
+    }
+    if (is_cancelled.exchange(false)) return cancelled_by_client();
+    std::size_t skipped = 0;
+    while (is_blank(rest.substr(skipped, statement_size(rest.substr(skipped)))))
+        skipped += statement_size(rest.substr(skipped));
+    const std::string_view text = rest.substr(skipped, statement_size(rest.substr(skipped)));
+    const std::int64_t character = script.character + count_characters(rest.substr(0, skipped));
+    const std::shared_ptr<Portal> portal = TRY(bind(TRY(prepare(text, character)), {}));
+    const Command& command = portal->prepared->command;
+    if (command.kind == Command::Kind::fetch) portal->binary = TRY(find_portal(command.name.value_or("")))->binary;
+    TRY(execute(portal, all_rows));
+    if (portal->columns && !command.copy) put_columns(output, *portal->columns, portal->binary);
+    script.at += skipped + text.size();
+    script.character = character + count_characters(text);
+    return {};
+}
+
+Checked<> Session::on_parse(const Message& message) {
+    TRY(check_encoding(message.text));
+    if (message.statement.empty()) prepared_.erase("");
+    if (prepared_.contains(message.statement))
+        return Problem{"42P05", "prepared statement \"" + std::string(message.statement) + "\" already exists"};
+    const std::size_t size = statement_size(message.text);
+    if (!is_blank(message.text.substr(size)))
+        return Problem{"42601", "cannot insert multiple commands into a prepared statement"};
+    const std::shared_ptr<Prepared> prepared = TRY(prepare(message.text.substr(0, size), 0));
+    const Command& command = prepared->command;
+    prepared->parameters = message.types;
+    if (command.has_query()) {
+        std::vector<pgsql::Parameter> parameters;
+        for (const pgsql::Type type : message.types)
+            parameters.push_back({type == pgsql::Type{705} ? pgsql::Type::unknown : type});  // the type named unknown
+        pgsql::Translation translation = TRY(translate(*prepared, parameters));
+        prepared->parameters = std::move(translation.parameters);
+        if (command.kind == Command::Kind::query) prepared->columns = std::move(translation.columns);
+    } else if (command.kind != Command::Kind::fetch) {
+        prepared->columns = TRY(columns_without_query(command));
+    }
+    const std::size_t described =
+        prepared->parameters.size() * 4 + (prepared->columns ? prepared->columns->size() * 80 : 0);
+    if (!prepared->share.resize(prepared->share.size() + message.statement.size() + described)) return out_of_memory();
+    prepared_.emplace(message.statement, prepared);
+    put_message(output, '1');
+    return {};
+}
+
+Checked<> Session::on_bind(const Message& message) {
+    const std::shared_ptr<const Prepared> prepared = TRY(find_prepared(message.statement));
+    TRY(check_not_failed(prepared->command));
+    if (message.values.size() != prepared->parameters.size())
+        return Problem{"08P01", "bind message supplies " + std::to_string(message.values.size()) +
+                                    " parameters, but the prepared statement requires " +
+                                    std::to_string(prepared->parameters.size())};
+    if (message.portal.empty()) portals_.erase("");
+    if (portals_.contains(message.portal))
+        return Problem{"42P03", "cursor \"" + std::string(message.portal) + "\" already exists"};
+    std::vector<pgsql::Parameter> parameters;
+    for (std::size_t i = 0; i < message.values.size(); ++i) {
+        parameters.push_back({prepared->parameters[i], true});
+        const std::optional<std::string_view>& bytes = message.values[i];
+        if (!bytes) continue;
+        auto text = parameter_text(prepared->parameters[i], *bytes, is_binary(message.binary_values, i));
+        if (!text) return Problem{text.error().state, text.error().message + " in parameter $" + std::to_string(i + 1)};
+        parameters.back().value = std::move(text.value());
+    }
+    const std::shared_ptr<Portal> portal = TRY(bind(prepared, parameters));
+    if (portal->columns && message.binary_columns.size() > 1 &&
+        message.binary_columns.size() != portal->columns->size())
+        return Problem{"08P01", "bind message has another number of result formats than the query has columns"};
+    if (portal->columns) portal->binary = message.binary_columns;
+    if (!portal->share.resize(portal->share.size() + message.portal.size())) return out_of_memory();
+    portals_.emplace(message.portal, portal);
+    put_message(output, '2');
+    return {};
+}
+
+Checked<> Session::on_describe(const Message& message) {
+    std::optional<std::vector<pgsql::Column>> columns;
+    std::vector<bool> binary;
+    if (message.target == 'P') {
+        const std::shared_ptr<Portal> portal = TRY(find_portal(message.portal));
+        columns = portal->columns;
+        binary = portal->binary;
+    } else {
+        const std::shared_ptr<const Prepared> prepared = TRY(find_prepared(message.statement));
+        const bool is_fetch = prepared->command.kind == Command::Kind::fetch;
+        columns = is_fetch ? TRY(columns_without_query(prepared->command)) : prepared->columns;
+        std::string body;
+        put16(body, static_cast<std::int64_t>(prepared->parameters.size()));
+        for (const pgsql::Type type : prepared->parameters)
+            put32(body, static_cast<std::uint32_t>(type));
+        put_message(output, 't', body);
+    }
+    if (columns)
+        put_columns(output, *columns, binary);
+    else
+        put_message(output, 'n');
+    return {};
+}
+
+Checked<> Session::send_rows(Sending& sending) {
+    if (is_cancelled.exchange(false)) return cancelled_by_client();
+    Portal& portal = *sending.portal;
+    const Command& command = portal.prepared->command;
+    const RowWriter writer{portal.columns ? *portal.columns : portal.translation.columns, portal.binary, command.copy,
+                           variables_.zone()};
+    if (sending.sent == 0) writer.begin_copy(output);
+    std::vector<store::Value> row;
+    const std::int64_t before = sending.sent;
+    bool has_ended = false;
+    do {
+        has_ended = portal.rows_left == 0 || !TRY(portal.rows->next(row));
+        if (has_ended) break;
+        if (command.kind != Command::Kind::move) TRY(writer.put_row(output, row, sending.sent == 0));
+        --portal.rows_left;
+    } while (++sending.sent < sending.rows_max && output.size() < output_bytes_enough);
+    commons_.rows.add(static_cast<double>(sending.sent - before));
+    if (has_ended) {
+        writer.end_copy(output, sending.sent == 0);
+        const std::string tag = portal.is_cursor ? "SELECT" : command.tag;
+        const bool has_count = command.kind != Command::Kind::show && command.kind != Command::Kind::own_read;
+        put_texts(output, 'C', {has_count ? tag + ' ' + std::to_string(sending.sent) : tag});
+        if (!portal.is_cursor) portal.rows = std::make_shared<Spool>(commons_.space, memory_, 0);  // frees the rows
+    } else if (sending.sent == sending.rows_max) {
+        put_message(output, 's');
+    } else {
+        return {};
+    }
+    sending_.reset();
+    return {};
+}
+
+void Session::fail(const Problem& problem) {
+    commons_.errors.add();
+    put_problem(output, "ERROR", problem);
+    has_failed_ = !savepoints_.empty();
+    is_cancelled = false;
+    sending_.reset();
+    awaits_sync_ = true;
+    if (script_) put_ready();
+}
+
+void Session::notify(const char* severity, const char* state, std::string message) {
+    const std::string least = variables_.value("client_min_messages");
+    if (least == "error" || (least == "warning" && std::string_view(severity) == "NOTICE")) return;
+    put_problem(output, severity, {state, std::move(message)});
+}
+
+void Session::put_ready() {
+    script_.reset();
+    began_us_.reset();
+    awaits_sync_ = false;
+    if (savepoints_.empty()) end_transaction();
+    std::vector<Variables::Pair> now = variables_.reported();
+    for (std::size_t i = 0; i < now.size(); ++i)
+        if (reported_.empty() || reported_[i] != now[i]) put_texts(output, 'S', {now[i].first, now[i].second});
+    reported_ = std::move(now);
+    put_message(output, 'Z', savepoints_.empty() ? "I" : has_failed_ ? "E" : "T");
+}
+
+const char* Session::state() const {
+    return savepoints_.empty() ? "idle" : has_failed_ ? "idle in transaction (aborted)" : "idle in transaction";
+}
+
+std::int64_t Session::timeout_ms() const {
+    const std::int64_t asked_ms = variables_.timeout_ms();
+    if (asked_ms == 0) return commons_.timeout_ms;
+    return caller_.role == auth::Role::admin ? asked_ms : std::min(asked_ms, commons_.timeout_ms);
+}
+
+Checked<Job> Session::begin_job() {
+    const std::int64_t now_us = commons_.clock.monotonic_us(), began_us = began_us_.value_or(now_us);
+    began_us_ = began_us;
+    if (is_cancelled) return cancelled_by_client();
+    if (now_us >= deadline_us()) return out_of_time();
+    if (engine_ == nullptr) return Problem();
+    return Job{caller_, memory_, began_us, timeout_ms(), is_cancelled, has_left};
+}
+
+Checked<Share> Session::reserve(std::size_t bytes) {
+    Share share(memory_);
+    if (!share.resize(bytes)) return out_of_memory();
+    return share;
+}
+
+}  // namespace weir::postgres

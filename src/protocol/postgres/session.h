@@ -1,0 +1,155 @@
+// A client's session after its login: messages in, messages out. session.cc has the flow of messages, and portals.cc
+// what each command does.
+//
+// A simple query is a Parse, a Bind, a Describe and an Execute for each of its statements. A cursor is a portal. A
+// transaction is only a state: every statement reads the newest data.
+//
+// Owner: one thread at a time, which may block. The two flags are for any thread.
+#pragma once
+
+#include "auth/authenticator.h"
+#include "base/clock.h"
+#include "obs/metrics.h"
+#include "postgres/engine.h"
+#include "postgres/variables.h"
+#include "postgres/wire.h"
+
+#include <atomic>
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace weir::postgres {
+
+// What all sessions of a port share.
+struct Commons {
+    Clock& clock;
+    SpoolSpace& space;
+    std::int64_t timeout_ms = 0;
+    Budget memory{64 << 20};  // prepared statements, portals, savepoints, and large messages
+    obs::Counter statements = {}, errors = {}, rows = {};
+};
+
+class Session {
+  public:
+    // What it needs to go on.
+    enum class Need : std::uint8_t {
+        input,
+        room,    // the output has to leave first
+        engine,  // or a call without one, after a cancel or the deadline
+        end,
+    };
+
+    Session(Commons& commons, auth::Caller caller, std::string database, std::int32_t pid, Variables variables);
+
+    // Handles the messages in `input`, and removes them. It runs at most one statement on `engine`, which may be null.
+    Need advance(Engine* engine);
+    void put_ready();  // ReadyForQuery
+
+    const auth::Caller& caller() const { return caller_; }
+    std::int64_t deadline_us() const { return began_us_.value_or(0) + timeout_ms() * 1000; }  // with Need::engine
+    const char* state() const;  // while it needs input, as pg_stat_activity names it
+    std::string application() const { return variables_.value("application_name"); }
+    std::size_t portal_count() const { return portals_.size(); }
+
+    std::string input, output;
+    std::atomic<bool> is_cancelled{false}, has_left{false};
+
+  private:
+    struct Prepared {
+        Command command;
+        std::int64_t text_character = 0;  // where the command's text begins in what the client has sent; -1: nowhere
+        std::vector<pgsql::Type> parameters = {};
+        std::optional<std::vector<pgsql::Column>> columns = std::nullopt;  // those that the client may have been told
+        Share share;
+    };
+    struct Portal {
+        std::shared_ptr<const Prepared> prepared;
+        Share share;
+        pgsql::Translation translation = {};
+        std::optional<std::vector<pgsql::Column>> columns = std::nullopt;
+        std::vector<bool> binary = {};
+        std::shared_ptr<Spool> rows = nullptr;  // those of a FETCH are its cursor's
+        std::int64_t rows_left = all_rows;
+        std::uint64_t number = 0;  // counts portals and savepoints in the order of their creation
+        bool has_run = false, is_cursor = false;
+    };
+    struct Savepoint {
+        std::optional<std::string> name;  // none: the transaction's beginning
+        Variables variables;
+        std::uint64_t number = 0;
+        Share share;
+    };
+    struct Sending {
+        std::shared_ptr<Portal> portal;
+        std::int64_t rows_max = 0, sent = 0;
+    };
+    struct Script {  // a simple query
+        std::string text;
+        std::size_t at = 0;
+        std::int64_t character = 0;  // the same place
+    };
+
+    // session.cc
+    Checked<> handle(const Message& message);
+    Checked<> run_script(Script& script);
+    Checked<> on_parse(const Message& message);
+    Checked<> on_bind(const Message& message);
+    Checked<> on_describe(const Message& message);
+    Checked<> send_rows(Sending& sending);
+    void fail(const Problem& problem);
+    void notify(const char* severity, const char* state, std::string message);
+    std::int64_t timeout_ms() const;
+    // Without an engine it fails with an empty problem, and the step is repeated. So call it before changing anything.
+    Checked<Job> begin_job();
+    Checked<Share> reserve(std::size_t bytes);
+
+    // portals.cc
+    Checked<std::shared_ptr<Prepared>> prepare(std::string_view text, std::int64_t character);
+    Checked<pgsql::Translation> translate(const Prepared& prepared, std::span<const pgsql::Parameter> parameters);
+    Checked<std::optional<std::vector<pgsql::Column>>> columns_without_query(const Command& command);
+    Checked<std::shared_ptr<Portal>> bind(const std::shared_ptr<const Prepared>& prepared,
+                                          std::span<const pgsql::Parameter> parameters);
+    Checked<std::shared_ptr<Portal>> find_portal(std::string_view name);
+    Checked<std::shared_ptr<const Prepared>> find_prepared(std::string_view name);
+    Checked<> check_not_failed(const Command& command) const;
+    Checked<> execute(const std::shared_ptr<Portal>& portal, std::int64_t rows_max);
+    Checked<> run(Portal& portal, std::string& tag);
+    Checked<> run_query(Portal& portal);
+    Checked<> run_own(Portal& portal);
+    Checked<> run_show(Portal& portal);
+    Checked<> run_fetch(Portal& portal);
+    Checked<> run_transaction(const Command& command, std::string& tag);
+    Checked<> run_savepoint(const Command& command);
+    Checked<> add_savepoint(const std::optional<std::string>& name);
+    Checked<> set_variables(const Command& command);
+    void roll_back_to(const Savepoint& savepoint);
+    void end_transaction();
+
+    Commons& commons_;
+    const auth::Caller caller_;
+    const std::string database_;
+    const std::int32_t pid_;
+    Budget memory_;
+    Variables variables_;
+    std::vector<Variables::Pair> reported_;
+    std::map<std::string, std::shared_ptr<const Prepared>, std::less<>> prepared_;
+    std::map<std::string, std::shared_ptr<Portal>, std::less<>> portals_;
+    std::vector<Savepoint> savepoints_;  // empty: no transaction is open
+    std::uint64_t last_number_ = 0;
+    bool has_failed_ = false;   // the open transaction
+    bool awaits_sync_ = false;  // after an error in the extended protocol
+    std::optional<Script> script_;
+    std::optional<Sending> sending_;
+    Engine* engine_ = nullptr;              // during advance()
+    std::optional<std::int64_t> began_us_;  // since when the present statement has wanted an engine
+};
+
+std::int64_t count_characters(std::string_view text);
+
+}  // namespace weir::postgres

@@ -1,0 +1,198 @@
+#include "postgres/variables.h"
+
+#include "base/ascii.h"
+#include "record/time.h"
+
+#include <algorithm>
+#include <array>
+#include <initializer_list>
+
+namespace weir::postgres {
+namespace {
+
+constexpr std::size_t variables_bytes_max = 16 << 10;
+
+enum class Rule : std::uint8_t { fixed, any, boolean, encoding, date_style, zone, duration, isolation };
+
+struct Variable {
+    std::string_view name, initial;
+    Rule rule = Rule::any;
+    bool is_reported = false;
+};
+
+constexpr std::array known_variables{
+    Variable{"application_name", "", Rule::any, true},
+    Variable{"block_size", "8192", Rule::fixed},
+    Variable{"bytea_output", "hex", Rule::fixed},
+    Variable{"client_encoding", "UTF8", Rule::encoding, true},
+    Variable{"client_min_messages", "notice"},
+    Variable{"DateStyle", "ISO, MDY", Rule::date_style, true},
+    Variable{"default_transaction_deferrable", "off", Rule::boolean},
+    Variable{"default_transaction_isolation", "read committed", Rule::isolation},
+    Variable{"default_transaction_read_only", "off", Rule::boolean, true},
+    Variable{"enable_seqscan", "on", Rule::boolean},
+    Variable{"extra_float_digits", "1"},
+    Variable{"idle_in_transaction_session_timeout", "0", Rule::duration},
+    Variable{"in_hot_standby", "off", Rule::fixed, true},
+    Variable{"integer_datetimes", "on", Rule::fixed, true},
+    Variable{"IntervalStyle", "postgres", Rule::fixed, true},
+    Variable{"is_superuser", "off", Rule::fixed, true},
+    Variable{"jit", "off", Rule::boolean},
+    Variable{"lc_collate", "C", Rule::fixed},
+    Variable{"lc_ctype", "C", Rule::fixed},
+    Variable{"lc_messages", "C"},
+    Variable{"lc_monetary", "C"},
+    Variable{"lock_timeout", "0", Rule::duration},
+    Variable{"max_identifier_length", "249", Rule::fixed},
+    Variable{"max_index_keys", "32", Rule::fixed},
+    Variable{"role", "none", Rule::fixed},
+    Variable{"row_security", "on", Rule::boolean},
+    Variable{"search_path", "\"$user\", public"},
+    Variable{"server_encoding", "UTF8", Rule::fixed, true},
+    Variable{"server_version", "15.0", Rule::fixed, true},
+    Variable{"server_version_num", "150000", Rule::fixed},
+    Variable{"session_authorization", "", Rule::fixed, true},
+    Variable{"standard_conforming_strings", "on", Rule::fixed, true},
+    Variable{"statement_timeout", "0", Rule::duration},
+    Variable{"synchronous_commit", "on"},
+    Variable{"TimeZone", "UTC", Rule::zone, true},
+    Variable{"transaction_deferrable", "", Rule::boolean},  // these three begin as their default_ is
+    Variable{"transaction_isolation", "", Rule::isolation},
+    Variable{"transaction_read_only", "", Rule::boolean},
+    Variable{"work_mem", "4MB"},
+};
+
+const Variable* find_variable(std::string_view name) {
+    const auto* found =
+        std::ranges::find_if(known_variables, [name](const Variable& one) { return same_text(one.name, name); });
+    return found == known_variables.end() ? nullptr : found;
+}
+
+Problem unknown_variable(std::string_view name) {
+    return {"42704", "unrecognized configuration parameter \"" + std::string(name) + '"'};
+}
+
+bool is_among(std::string_view word, std::initializer_list<std::string_view> words) {
+    return std::ranges::find(words, word) != words.end();
+}
+
+std::optional<std::int64_t> duration_ms(std::string text) {
+    std::erase(text, ' ');
+    if (text.ends_with("min")) text.resize(text.size() - 2);
+    return record::parse_duration_ms(is_digits(text) ? text + "ms" : text);
+}
+
+// As SHOW has it. nullopt: it is not allowed.
+std::optional<std::string> settled_value(Rule rule, const std::string& value, const std::string& present) {
+    std::string word = lower_ascii(value);
+    switch (rule) {
+        case Rule::any:
+            return value;
+        case Rule::fixed:
+            if (same_text(word, present) || (word == "true" && present == "on")) return present;
+            break;
+        case Rule::boolean:
+            if (is_among(word, {"on", "true", "yes", "1", "t"})) return "on";
+            if (is_among(word, {"off", "false", "no", "0", "f"})) return "off";
+            break;
+        case Rule::encoding:
+            std::erase_if(word, [](char c) { return c == '\'' || c == '-' || c == '_'; });
+            if (word == "utf8" || word == "unicode") return "UTF8";
+            if (word == "sqlascii") return "SQL_ASCII";  // which means that nothing is converted
+            break;
+        case Rule::date_style:
+            std::erase(word, ' ');
+            if (is_among(word, {"iso", "mdy", "iso,mdy", "iso,us"})) return "ISO, MDY";
+            if (word == "iso,dmy" || word == "iso,ymd") return "ISO, " + upper_ascii(word.substr(4));
+            break;
+        case Rule::zone:
+            if (TimeZone::parse(value)) return word == "utc" ? "UTC" : value;
+            break;
+        case Rule::duration:
+            if (const auto ms = duration_ms(word); ms && *ms <= INT32_MAX) {
+                const std::string text = *ms == 0 ? "0" : record::format_duration(*ms);
+                return text.ends_with('m') ? text + "in" : text;
+            }
+            break;
+        case Rule::isolation:
+            if (is_among(word, {"read uncommitted", "read committed", "repeatable read", "serializable"})) return word;
+    }
+    return std::nullopt;
+}
+
+}  // namespace
+
+Checked<> Variables::set(std::string_view name, const std::optional<std::string>& value, bool is_local) {
+    const std::string key = lower_ascii(name);
+    const Variable* known = find_variable(key);
+    if (known == nullptr && key.find('.') == std::string::npos) return unknown_variable(name);
+    const std::string initial = initial_.contains(key) ? initial_.at(key) : std::string(known ? known->initial : "");
+    const Rule rule = known != nullptr ? known->rule : Rule::any;
+    const std::optional<std::string> settled = value ? settled_value(rule, *value, initial) : initial;
+    if (!settled && rule == Rule::fixed)
+        return Problem{"55P02", "parameter \"" + key + "\" cannot be changed: it is always " + initial};
+    if (!settled)
+        return Problem{"22023", "invalid or unsupported value for parameter \"" + key + "\": " + value.value_or("")};
+    if (bytes() + key.size() + settled->size() > variables_bytes_max)
+        return Problem{"54000", "a session's parameters can take at most 16 KiB; run RESET ALL"};
+    local_.erase(key);
+    const bool is_of_transaction = known != nullptr && key.starts_with("transaction_");
+    if (value || !is_of_transaction) (is_local || is_of_transaction ? local_ : session_)[key] = *settled;
+    return {};
+}
+
+const std::string* Variables::find(std::string_view key) const {
+    for (const Values* values : {&local_, &session_, &initial_})
+        if (const auto found = values->find(key); found != values->end()) return &found->second;
+    return nullptr;
+}
+
+std::string Variables::value(std::string_view name) const {
+    const std::string key = lower_ascii(name);
+    if (const std::string* found = find(key)) return *found;
+    if (key.starts_with("transaction_")) return value("default_" + key);
+    const Variable* known = find_variable(key);
+    return std::string(known != nullptr ? known->initial : "");
+}
+
+Checked<Variables::Pair> Variables::show(std::string_view name) const {
+    const Variable* known = find_variable(name);
+    if (known == nullptr && find(lower_ascii(name)) == nullptr) return unknown_variable(name);
+    return Pair(known != nullptr ? known->name : name, value(name));
+}
+
+std::vector<Variables::Pair> Variables::all() const {
+    Values own;
+    for (const Values* values : {&local_, &session_, &initial_})
+        own.insert(values->begin(), values->end());
+    std::erase_if(own, [](const auto& one) { return find_variable(one.first) != nullptr; });
+    std::vector<Pair> pairs(own.begin(), own.end());
+    for (const Variable& known : known_variables)
+        pairs.emplace_back(known.name, value(known.name));
+    return pairs;
+}
+
+std::vector<Variables::Pair> Variables::reported() const {
+    std::vector<Pair> pairs;
+    for (const Variable& known : known_variables)
+        if (known.is_reported) pairs.emplace_back(known.name, value(known.name));
+    return pairs;
+}
+
+TimeZone Variables::zone() const {
+    return TimeZone::parse(value("timezone")).value_or(TimeZone());
+}
+
+std::int64_t Variables::timeout_ms() const {
+    return duration_ms(value("statement_timeout")).value_or(0);
+}
+
+std::size_t Variables::bytes() const {
+    std::size_t sum = 0;
+    for (const Values* values : {&local_, &session_, &initial_})
+        for (const auto& [key, text] : *values)
+            sum += 100 + key.size() + text.size();
+    return sum;
+}
+
+}  // namespace weir::postgres
