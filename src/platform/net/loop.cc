@@ -12,6 +12,9 @@
 #include <algorithm>
 #include <csignal>
 #include <deque>
+#include <linux/sockios.h>
+#include <list>
+#include <netinet/tcp.h>
 #include <sys/ioctl.h>
 #include <sys/socket.h>
 #include <unordered_map>
@@ -21,7 +24,6 @@
 namespace weir::net {
 namespace {
 
-constexpr std::uint64_t tick_ms = 100;
 constexpr std::int64_t opening_us_max = 10'000'000;  // for the PROXY header and the TLS handshake together
 constexpr std::int64_t closing_us_max = 2'000'000;
 constexpr unsigned keepalive_s = 60;  // clients may be silent for days, so only this finds those that have vanished
@@ -38,6 +40,13 @@ struct Port {
 struct Watched {
     uv_poll_t poll{};
     std::function<void()> on_readable;
+};
+
+// Bytes as they go to the socket.
+struct Output {
+    std::string bytes = {};
+    std::size_t taken = 0;  // by the socket, before they were queued
+    bool is_of_send = false;
 };
 
 // What the loop shares with its connections.
@@ -81,7 +90,16 @@ class UvConnection final : public Connection {
         return own;
     }
     bool is_open() const override { return state_ == State::open; }
-    std::size_t unsent_bytes() const override { return writing_.size() + to_write_.size(); }
+    std::size_t unsent_bytes() const override {
+        std::size_t bytes = 0;
+        for (const Output& output : queue_)
+            bytes += output.bytes.size();
+        return bytes;
+    }
+    std::size_t untaken_bytes() const override {
+        if (!is_writing_) return unsent_bytes();
+        return unsent_bytes() - queue_.front().bytes.size() + tcp_.write_queue_size;
+    }
 
     void set_reading(bool is_on) override {
         if (is_open()) read_socket(is_on && !has_told_end_);
@@ -91,14 +109,15 @@ class UvConnection final : public Connection {
         if (tls_)
             (void)tls_->write(bytes);  // a session that has failed only has its alert to send
         else
-            to_write_ += bytes;
+            queue(bytes);
         flush();
     }
     void write_owned(std::string&& bytes) override {
-        if (!is_open() || tls_ || !to_write_.empty()) return write(bytes);
-        to_write_ = std::move(bytes);
+        if (!is_open() || tls_ || can_append() || bytes.empty()) return write(bytes);
+        queue_.push_back({std::move(bytes)});
         flush();
     }
+    Sent send(std::string&& bytes) override;
     void end_output() override {
         if (is_open()) ::shutdown(socket(), SHUT_WR);
     }
@@ -108,11 +127,9 @@ class UvConnection final : public Connection {
         begin_closing();
     }
     bool start_tls(std::string_view consent) override;
-    bool has_unread_input() const override {
-        int bytes = 0;
-        return ::ioctl(socket(), FIONREAD, &bytes) == 0 && bytes > 0;
-    }
-    void close() override;
+    bool has_unread_input() const override { return has_bytes(FIONREAD); }
+    bool has_unacknowledged_output() const override { return has_bytes(SIOCOUTQ); }
+    void close_with(Farewell farewell) override;
 
     // For the loop.
     void accept(std::size_t connections, std::size_t connections_max);
@@ -129,6 +146,14 @@ class UvConnection final : public Connection {
         uv_fileno(reinterpret_cast<const uv_handle_t*>(&tcp_), &descriptor);
         return descriptor;
     }
+    bool has_bytes(unsigned long socket_queue) const {
+        int bytes = 0;
+        return ::ioctl(socket(), socket_queue, &bytes) == 0 && bytes > 0;
+    }
+    std::span<char> space_or(std::span<char> buffer) {
+        const std::span<char> space = shared_.protocol.read_space(*this);
+        return space.empty() ? buffer : space;
+    }
     void read_socket(bool is_on);
     void on_read(const char* data, ssize_t size);
     void on_header_bytes(std::string_view bytes);
@@ -141,6 +166,14 @@ class UvConnection final : public Connection {
     }
     void refuse(Refusal reason, const std::string& why);
     void begin_closing();
+    bool can_append() const { return queue_.size() > (is_writing_ ? 1U : 0U) && !queue_.back().is_of_send; }
+    void queue(std::string_view bytes) {
+        if (!bytes.empty()) (can_append() ? queue_.back() : queue_.emplace_back()).bytes += bytes;
+    }
+    int try_write(std::string& bytes) {
+        const uv_buf_t all = uv_buf_init(bytes.data(), static_cast<unsigned>(bytes.size()));
+        return uv_try_write(stream(), &all, 1);
+    }
     void flush();
     void on_written(int status);
 
@@ -155,14 +188,16 @@ class UvConnection final : public Connection {
     std::string header_;                 // an unfinished PROXY header
     std::shared_ptr<tls::Session> tls_;  // in the state handshake, weir-tls may be using it
     bool is_reading_ = false, has_ended_ = false, has_told_end_ = false, can_write_ = true;
-    uv_write_t write_{};              // one at a time
-    std::string writing_, to_write_;  // as they go to the socket
+    bool is_writing_ = false;  // libuv has the first of `queue_`
+    uv_write_t write_{};
+    std::list<Output> queue_;
 };
 
 class UvLoop final : public Loop {
   public:
     UvLoop(Options options, Protocol& protocol, Clock& clock)
         : connections_max_(options.connections_max),
+          tick_ms_(options.tick_ms),
           shared_{protocol, clock, os::Snapshot<tls::Context>(std::move(options.certificate))} {
         tasks_.set_wake([this] { bell_.ring(); });
     }
@@ -177,6 +212,7 @@ class UvLoop final : public Loop {
     void serve(Bound bound, const PortOptions& options) override;
     void watch(int descriptor, std::function<void()> on_readable) override;
     void run() override;
+    std::uint64_t take_id() override { return ++last_id_; }
     void post(std::function<void()> task) override { tasks_.post(std::move(task)); }
     void set_certificate(tls::ContextPtr certificate) override { shared_.certificate.set(std::move(certificate)); }
     void stop(std::int64_t drain_ms) override {
@@ -194,9 +230,11 @@ class UvLoop final : public Loop {
     void on_tick();
     void on_before_sleep();
     void begin_drain(std::int64_t drain_ms);
+    void drain_for(std::uint64_t ms);
     void end_run();
 
     const std::size_t connections_max_;
+    const std::uint64_t tick_ms_;
     Shared shared_;
     os::PollBell bell_;
     os::Inbox<std::function<void()>> tasks_{SIZE_MAX};
@@ -224,7 +262,10 @@ void UvConnection::accept(std::size_t connections, std::size_t connections_max) 
     if (connections > connections_max)
         return refuse(Refusal::connections, "more than " + std::to_string(connections_max) + " connections");
     uv_tcp_nodelay(&tcp_, 1);
-    uv_tcp_keepalive(&tcp_, 1, keepalive_s);
+    if (const unsigned ms = port_.options.unacknowledged_ms_max; ms > 0)
+        ::setsockopt(socket(), IPPROTO_TCP, TCP_USER_TIMEOUT, &ms, sizeof ms);
+    else
+        uv_tcp_keepalive(&tcp_, 1, keepalive_s);
     if (port_.options.has_proxy_header) {
         state_ = State::proxy_header;
         return read_socket(true);
@@ -242,9 +283,11 @@ void UvConnection::read_socket(bool is_on) {
     const int failed = uv_read_start(
         stream(),
         [](uv_handle_t* tcp, std::size_t, uv_buf_t* out) {
-            Shared& shared = static_cast<UvConnection*>(tcp->data)->shared_;
-            const std::size_t size = std::min(shared.protocol.next_read_bytes(), shared.buffer.size());
-            *out = uv_buf_init(shared.buffer.data(), static_cast<unsigned>(size));
+            UvConnection& self = *static_cast<UvConnection*>(tcp->data);
+            Shared& shared = self.shared_;
+            std::span<char> space(shared.buffer.data(), std::min(shared.protocol.next_read_bytes(), read_bytes_max));
+            if (self.is_open() && !self.tls_) space = self.space_or(space);
+            *out = uv_buf_init(space.data(), static_cast<unsigned>(space.size()));
         },
         [](uv_stream_t* tcp, ssize_t size, const uv_buf_t* in) {
             if (size == 0) return;
@@ -306,6 +349,13 @@ bool UvConnection::start_tls(std::string_view consent) {
 
 void UvConnection::on_handshake_bytes(std::string_view bytes) {
     if (tls_ == nullptr) {
+        if (!tls::begins_handshake(bytes)) {
+            if (const std::string answer = shared_.protocol.answer_to_plain_text(); !answer.empty()) {
+                shared_.protocol.on_refused(*this, Refusal::tls, "the client does not speak TLS");
+                queue(answer);
+                return begin_closing();
+            }
+        }
         if (!port_.options.has_proxy_header && begins_proxy_header(bytes))
             return refuse(Refusal::protocol, unexpected_proxy_header);
         shared_.protocol.on_handshake(*this);
@@ -318,7 +368,8 @@ void UvConnection::on_handshake_bytes(std::string_view bytes) {
 
 void UvConnection::on_handshake_step(const Result<bool>& is_complete) {
     if (state_ != State::handshake) return;
-    to_write_ += tls_->take_output();
+    // The end of a good handshake leaves with the first write, or after decrypt().
+    if (!is_complete || !is_complete.value()) queue(tls_->take_output());
     if (!is_complete) {
         shared_.protocol.on_refused(*this, Refusal::tls, is_complete.error().detail);
         tls_.reset();
@@ -337,9 +388,10 @@ void UvConnection::on_handshake_step(const Result<bool>& is_complete) {
 // Decrypts everything at once, so that no plaintext waits in the session while the socket is silent.
 void UvConnection::decrypt() {
     while (is_open() && !has_told_end_) {
-        const Result<std::size_t> size = tls_->read(shared_.plaintext);
+        const std::span<char> space = space_or(shared_.plaintext);
+        const Result<std::size_t> size = tls_->read(space);
         if (size && size.value() > 0) {
-            shared_.protocol.on_bytes(*this, {shared_.plaintext.data(), size.value()});
+            shared_.protocol.on_bytes(*this, {space.data(), size.value()});
             continue;
         }
         if (!size) shared_.protocol.on_refused(*this, Refusal::tls, size.error().detail);
@@ -367,40 +419,57 @@ void UvConnection::begin_closing() {
     flush();
 }
 
+Sent UvConnection::send(std::string&& bytes) {
+    if (!is_open() || !can_write_ || (tls_ && !tls_->write(bytes))) return Sent::ended;
+    if (tls_) bytes = tls_->take_output();
+    const int tried = queue_.empty() ? try_write(bytes) : 0;
+    can_write_ = tried >= 0 || tried == UV_EAGAIN;
+    const auto taken = static_cast<std::size_t>(std::max(tried, 0));
+    if (taken == bytes.size()) return Sent::all;
+    queue_.push_back({std::move(bytes), taken, true});
+    flush();
+    return can_write_ ? Sent::queued : Sent::ended;
+}
+
 void UvConnection::flush() {
     if (state_ == State::closed) return;
-    if (tls_ && state_ != State::handshake) to_write_ += tls_->take_output();
-    if (!can_write_) to_write_.clear();
-    if (!writing_.empty()) return;
-    if (!to_write_.empty()) {
-        writing_ = std::exchange(to_write_, {});
-        const uv_buf_t all = uv_buf_init(writing_.data(), static_cast<unsigned>(writing_.size()));
+    if (tls_ && state_ != State::handshake) queue(tls_->take_output());
+    if (is_writing_) return;
+    if (can_write_ && !queue_.empty()) {
+        Output& first = queue_.front();
+        const uv_buf_t all =
+            uv_buf_init(first.bytes.data() + first.taken, static_cast<unsigned>(first.bytes.size() - first.taken));
         const int failed = uv_write(&write_, stream(), &all, 1, [](uv_write_t* request, int status) {
             static_cast<UvConnection*>(request->data)->on_written(status);
         });
-        if (failed == 0) return;
-        writing_.clear();
-        can_write_ = false;
+        is_writing_ = can_write_ = failed == 0;
+        if (is_writing_) return;
     }
+    queue_.clear();
     if (state_ != State::closing) return;
-    if (has_ended_ || !can_write_ || (shared_.is_draining && !has_unread_input())) return close();
+    const bool hurries = shared_.is_draining && !port_.options.lingers_in_drain;
+    if (has_ended_ || !can_write_ || (hurries && !has_unread_input())) return close();
     ::shutdown(socket(), SHUT_WR);
 }
 
 void UvConnection::on_written(int status) {
-    writing_ = std::string();
+    const bool is_of_send = queue_.front().is_of_send;
+    queue_.pop_front();
+    is_writing_ = false;
     // A client that has closed its socket cannot be answered, but what it sent is still read.
     can_write_ = status == 0;
     if (status == UV_ECONNRESET) shared_.protocol.on_reset(*this);
     flush();
+    if (is_open() && (is_of_send || !can_write_)) shared_.protocol.on_sent(*this, can_write_);
     tell_progress();
 }
 
 void UvConnection::on_tick() {
+    if (is_open()) return;
     const std::int64_t waited_us = shared_.clock.monotonic_us() - since_us_;
     if (state_ == State::closing) return waited_us > closing_us_max ? close() : flush();
     if (waited_us <= opening_us_max) return;
-    if (state_ == State::handshake) refuse(Refusal::tls, "no TLS handshake within 10 s");
+    if (state_ == State::handshake) refuse(Refusal::tls, late_handshake);
     if (state_ == State::proxy_header) refuse(Refusal::protocol, "no PROXY protocol header within 10 s");
 }
 
@@ -409,8 +478,16 @@ void UvConnection::on_drain() {
     if (!is_open()) close();
 }
 
-void UvConnection::close() {
-    if (std::exchange(state_, State::closed) == State::closed) return;
+void UvConnection::close_with(Farewell farewell) {
+    if (state_ == State::closed) return;
+    if (farewell == Farewell::proper && is_open() && tls_ && queue_.empty()) {
+        tls_->close();
+        if (std::string last = tls_->take_output(); !last.empty()) try_write(last);
+    } else if (farewell == Farewell::reset) {
+        const linger none{1, 0};
+        ::setsockopt(socket(), SOL_SOCKET, SO_LINGER, &none, sizeof none);
+    }
+    state_ = State::closed;
     uv_close(reinterpret_cast<uv_handle_t*>(&tcp_), [](uv_handle_t* tcp) {
         UvConnection& connection = *static_cast<UvConnection*>(tcp->data);
         if (connection.is_announced_) connection.shared_.protocol.on_closed(connection);
@@ -467,7 +544,7 @@ void UvLoop::run() {
     pthread_sigmask(SIG_BLOCK, &pipe, nullptr);
     uv_prepare_start(&before_sleep_, [](uv_prepare_t* prepare) { loop_of(prepare).on_before_sleep(); });
     uv_timer_start(
-        &tick_, [](uv_timer_t* timer) { loop_of(timer).on_tick(); }, tick_ms, tick_ms);
+        &tick_, [](uv_timer_t* timer) { loop_of(timer).on_tick(); }, tick_ms_, tick_ms_);
     uv_run(&loop_, UV_RUN_DEFAULT);
 }
 
@@ -481,7 +558,7 @@ void UvLoop::submit_handshake(std::uint64_t id, const std::shared_ptr<tls::Sessi
 }
 
 void UvLoop::on_connection(Port& port) {
-    const std::uint64_t id = ++last_id_;
+    const std::uint64_t id = take_id();
     UvConnection& connection = *(connections_[id] = std::make_unique<UvConnection>(shared_, port, id));
     connection.accept(connections_.size(), connections_max_);
 }
@@ -530,8 +607,16 @@ void UvLoop::begin_drain(std::int64_t drain_ms) {
     for (const auto& [id, connection] : connections_)
         connection->on_drain();
     shared_.protocol.on_drain();
-    uv_timer_start(
-        &drain_, [](uv_timer_t* timer) { loop_of(timer).end_run(); }, static_cast<std::uint64_t>(drain_ms), 0);
+    drain_for(static_cast<std::uint64_t>(drain_ms));
+}
+
+void UvLoop::drain_for(std::uint64_t ms) {
+    const uv_timer_cb on_timeout = [](uv_timer_t* timer) {
+        UvLoop& loop = loop_of(timer);
+        const std::uint64_t more_ms = loop.shared_.protocol.on_drain_timeout();
+        more_ms > 0 ? loop.drain_for(more_ms) : loop.end_run();
+    };
+    uv_timer_start(&drain_, on_timeout, ms, 0);
 }
 
 // uv_run returns when the last handle is closed.

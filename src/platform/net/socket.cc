@@ -2,6 +2,7 @@
 
 #include <cerrno>
 #include <cstring>
+#include <net/if.h>
 #include <netinet/in.h>
 #include <string>
 #include <sys/socket.h>
@@ -24,8 +25,11 @@ Error cannot_listen(const os::HostPort& address, int type, int number) {
 // Sets the port of `address` if it was 0.
 Result<Socket> bound_socket(os::HostPort& address, int type) {
     os::SocketAddress where;
-    if (!os::parse_literal(address, where))
+    const std::size_t zone = address.host.find(':') != std::string::npos ? address.host.find('%') : std::string::npos;
+    if (!os::parse_literal({address.host.substr(0, zone), address.port}, where))
         return Error{Errc::invalid_argument, address.host + " is not an IP address"};
+    if (zone != std::string::npos)  // as in fe80::1%eth0
+        reinterpret_cast<sockaddr_in6*>(&where.bytes)->sin6_scope_id = ::if_nametoindex(&address.host[zone + 1]);
     Socket socket(::socket(where.bytes.ss_family, type | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
     const int fd = socket.descriptor(), on = 1, off = 0;
     if (fd < 0) return cannot_listen(address, type, errno);

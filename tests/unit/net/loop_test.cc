@@ -24,13 +24,16 @@ namespace {
 
 constexpr std::string_view proxy_line = "PROXY TCP4 192.0.2.7 10.0.0.1 4000 514\r\n";
 
+constexpr std::size_t much_bytes = 16 * limits::mib;  // more than a socket takes at once
+
 struct HandClock final : Clock {
     std::int64_t wall_ms() override { return 0; }
     std::int64_t monotonic_us() override { return us; }
     std::atomic<std::int64_t> us{0};
 };
 
-// Greets a client with its address, and sends back what it sends. "TLS?" asks for TLS.
+// Greets a client with its address, and sends back what it sends. "TLS?" asks for TLS, and "much" for two
+// large sends, after which it finishes.
 class Echo final : public Protocol {
   public:
     explicit Echo(PortOptions port = {}, tls::ContextPtr certificate = nullptr) {
@@ -61,8 +64,16 @@ class Echo final : public Protocol {
   private:
     void on_open(Connection& connection) override { connection.write(connection.peer().host_port().host + ' '); }
     void on_bytes(Connection& connection, std::string_view bytes) override {
+        if (bytes == "much") {
+            for (const char letter : {'a', 'b'})
+                queued_ += connection.send(std::string(much_bytes, letter)) == Sent::queued ? 1 : 0;
+            return;
+        }
         if (bytes != "TLS?") return connection.write(bytes);
         if (!connection.start_tls("S")) connection.write("too early ");
+    }
+    void on_sent(Connection& connection, bool is_ok) override {
+        if (is_ok && --queued_ == 0) connection.finish();
     }
     std::size_t next_read_bytes() const override { return read_bytes; }
     void on_end(Connection& connection, bool /*is_cut*/) override { connection.finish(); }
@@ -75,6 +86,7 @@ class Echo final : public Protocol {
     void on_drain() override {}
 
     os::Inbox<std::string> notes_{0};
+    int queued_ = 0;
 };
 
 class Peer {
@@ -141,6 +153,15 @@ TEST_CASE("All that was written arrives before the end, and a stop closes what i
     echo.loop->stop(10);
     echo.thread.join();
     CHECK(idle.rest().empty());
+}
+
+TEST_CASE("Sends that have to wait keep their order, and each is reported") {
+    Echo echo;
+    const Peer peer(echo.address);
+    CHECK(peer.some() == "127.0.0.1 ");
+    peer.send("much");
+    const bool is_whole = peer.rest() == std::string(much_bytes, 'a') + std::string(much_bytes, 'b');
+    CHECK(is_whole);
 }
 
 TEST_CASE("No other program can bind a UDP port that is served") {
