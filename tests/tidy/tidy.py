@@ -16,7 +16,7 @@ GROUPS = ["platform", "storage", "engine", "replication", "service", "protocol",
 
 # Which rooms a third-party header belongs to, and that it stays out of other rooms and out of every room header.
 THIRD_PARTY = {
-    r"uv\.h": {"http", "net"},
+    r"uv\.h": {"net"},
     r"sqlite3\.h|mpfr\.h|md5\.h|sha2\.h": {"store"},
     r"re2/.*": {"store", "schemas"},
     r"google/protobuf/.*": {"schemas"},

@@ -13,6 +13,7 @@
 #include "http/routes/iceberg_route.h"
 #include "http/routes/page_route.h"
 #include "sql/statement.h"
+#include "tls/session.h"
 
 #include <algorithm>
 #include <array>
@@ -155,19 +156,19 @@ void Loop::resume(Connection& c) {
         c.pending.erase(0, std::min(used, c.pending.size()));
         if (c.state == ConnectionState::upgraded) on_socket_bytes(c, std::exchange(c.pending, {}));
     }
-    if (c.is_live && c.half_closed) return close(c);  // as in on_read()
+    if (c.is_live && c.half_closed) return close(c);  // as in on_end()
     const bool waits_for_input = c.state == ConnectionState::idle || c.state == ConnectionState::head ||
                                  c.state == ConnectionState::body || c.state == ConnectionState::discarding;
     if (waits_for_input && c.half_closed) return close(c);
     const bool has_room = hold(c);
-    if (waits_for_input || (c.pending.size() < pending_bytes_max && has_room)) read_on(c);
+    if (waits_for_input || (c.pending.size() < pending_bytes_max && has_room)) c.set_reading(true);
 }
 
 bool Loop::hold(Connection& c) {
     if (c.state == ConnectionState::closed) return true;
     if (c.pending.empty() && c.pending.capacity() > intake::buffer_bytes_free) c.pending.shrink_to_fit();
     std::size_t bytes = c.head_bytes + c.pending.capacity();
-    if (c.tls && c.state == ConnectionState::handshake) bytes += tls::handshake_bytes;
+    if (c.state == ConnectionState::handshake) bytes += tls::handshake_bytes;
     if (c.socket) bytes += c.socket->decoder.held_bytes();
     return budget_.hold_buffers(c.buffers, bytes);
 }
@@ -192,7 +193,7 @@ void Loop::turn_away(Connection& c) {
             return close_socket(c, WsClose::try_again, "too much memory is in use for incomplete messages");
         case ConnectionState::busy:
         case ConnectionState::sending:
-            return pause(c);  // resume() reads on
+            return c.set_reading(false);  // resume() reads on
         case ConnectionState::lingering:
         case ConnectionState::closed:
             return;
@@ -296,7 +297,7 @@ void Loop::on_head(Connection& c) {
     const std::size_t bytes_max = match.route->body_bytes_max;
     if (head.content_length.value_or(0) > bytes_max) return refuse(c, too_large(bytes_max), Refusal::too_large);
     if (match.route->place == Place::ingest && !is_guest && (!c.foreign || c.plan.translate)) {
-        begin_trace(c);
+        metering_.begin_trace(c);
         if (is_over_limit(c)) return;
     }
     c.parser->limit_body(bytes_max);
@@ -324,7 +325,7 @@ void Loop::on_head(Connection& c) {
         c.call->was_passed = is_guest;
         c.call->caller = c.caller;
         c.call->rules = rules_;
-        c.call->who = who(c);
+        c.call->who = c.who();
     }
     c.state = ConnectionState::body;
     if (head.expect.empty() || head.http10) return;
@@ -367,7 +368,7 @@ void Loop::on_complete(Connection& c) {
     CHECK(c.state == ConnectionState::body && c.route != nullptr);
     c.state = ConnectionState::busy;
     c.mark_us = parts_.clock.monotonic_us();
-    if (cluster::is_sharded(options_.shards) && pass_request(c)) return;
+    if (cluster::is_sharded(options_.shards) && passes_.take_request(c)) return;
     switch (c.route->place) {
         case Place::ingest:
             return submit_events(c);
@@ -392,7 +393,7 @@ void Loop::probe(Connection& c) {
         reply.headers = "Vary: Accept\r\n";
         reply.body = home_text;
         const std::string_view placeholder = "http://HOST";
-        const std::string url = (c.tls ? "https://" : "http://") + address_;
+        const std::string url = (rules_->tls ? "https://" : "http://") + address_;
         for (std::size_t at = reply.body.find(placeholder); at != std::string::npos;
              at = reply.body.find(placeholder, at))
             reply.body.replace(at, placeholder.size(), url);
@@ -449,13 +450,13 @@ void Loop::drop_reply(Connection& c, bool is_whole) {
 
 void Loop::drop_line(const Connection& c) {
     if (c.route->method != "GET") return;  // a statement may be a short one
-    for (const auto& call : workers_->take_waiting(who(c), c.route->id))
+    for (const auto& call : workers_->take_waiting(c.who(), c.route->id))
         if (Connection* next = find(call->connection)) drop_reply(*next, true);
 }
 
 void Loop::answer(Connection& c, Answer reply) {
     if (c.state == ConnectionState::closed) return;
-    if (c.trace) end_trace(c, reply.status);
+    metering_.end_trace(c, reply.status);
     if (reply.status == 503 && c.foreign && retries_only_after_close(c.parser->head())) {
         metrics_.answered(RouteId::elastic, 503, static_cast<double>(parts_.clock.monotonic_us() - c.began_us) / 1e6);
         return close(c);
@@ -481,7 +482,8 @@ void Loop::finish(Connection& c) {
         // A response to events says "Connection: close" when this node stops. Its client then sends again what it has
         // pipelined, so the other node must not store that. A pool's response may have promised to keep the connection.
         const bool has_events = c.route != nullptr && c.route->place == Place::ingest;
-        return end_guest(c, c.keep_alive || (draining_ && !has_events) ? PassEnd::done : PassEnd::done_and_close);
+        c.guest->end = c.keep_alive || (draining_ && !has_events) ? PassEnd::done : PassEnd::done_and_close;
+        return close(c);
     }
     const RouteId id = c.route != nullptr ? c.route->id : RouteId::none;
     const std::int64_t now = parts_.clock.monotonic_us();
@@ -507,7 +509,7 @@ void Loop::submit_events(Connection& c) {
     if (is_held_back(c)) return;
     std::string body = c.parser->take_body();
     if (c.foreign && !c.plan.translate) return answer(c, c.foreign->handshake(body));
-    meter_body(c, body.size());
+    metering_.count_body(c, body.size());
     c.ticket = intake_.submit(c.id.value, std::move(c.plan), std::move(body), c.body.take());
 }
 
@@ -520,8 +522,8 @@ void Loop::on_receipts() {
 
 void Loop::on_receipt(Connection& c, const intake::Receipt& receipt) {
     CHECK(c.state == ConnectionState::busy);
-    if (c.guest != nullptr && on_guest_receipt(c, receipt)) return;
-    meter_receipt(c, receipt);
+    if (c.guest != nullptr && guests_.on_receipt(c, receipt)) return;
+    metering_.count_receipt(c, receipt);
     if (auto next = c.foreign ? c.foreign->next_plan(receipt) : std::nullopt) {
         c.ticket = intake_.submit(c.id.value, std::move(*next), {}, budget_.lease(intake::Account::bodies));
         return;
@@ -536,13 +538,6 @@ void Loop::on_receipt(Connection& c, const intake::Receipt& receipt) {
 }
 
 // The answer to the first request with this key is in a file: not for the loop.
-void Loop::replay(Connection& c, const ReadAnswer& kept) {
-    if (workers_->submit(kept)) return;
-    metrics_.refused(Refusal::pool_queue);
-    answer(c, replayed_answer(Error{Errc::overloaded, "too many requests wait"}, c.body_print));
-    resume(c);
-}
-
 void Loop::replay_applied() {
     if (unapplied_.empty()) return;
     const std::int64_t now_us = parts_.clock.monotonic_us();
@@ -550,7 +545,10 @@ void Loop::replay_applied() {
         Connection* c = find(one.kept.connection);
         if (c == nullptr || c->state != ConnectionState::busy) continue;  // given up
         if (one.kept.shard->visible() >= one.kept.index) {
-            replay(*c, one.kept);
+            if (workers_->submit(one.kept)) continue;
+            metrics_.refused(Refusal::pool_queue);
+            answer(*c, replayed_answer(Error{Errc::overloaded, "too many requests wait"}, c->body_print));
+            resume(*c);
         } else if (now_us < one.until_us) {
             one.kept.shard->expect_reads();
             unapplied_.push_back(one);

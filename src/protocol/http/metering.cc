@@ -1,4 +1,6 @@
 // What the loop measures of a request with events: its key's rate limit and usage, and its trace.
+#include "http/detail/metering.h"
+
 #include "auth/meter.h"
 #include "base/text.h"
 #include "http/detail/loop.h"
@@ -58,17 +60,17 @@ bool Loop::is_held_back(Connection& c) {
     return c.is_held_back;
 }
 
-void Loop::meter_body(Connection& c, std::size_t bytes) {
+void Metering::count_body(Connection& c, std::size_t bytes) {
     if (c.caller.meter != nullptr && !c.plan.dry_run) c.caller.meter->charge(0, bytes, c.mark_us);
     if (!c.trace) return;
-    c.trace->received_us = parts_.clock.monotonic_us();
+    c.trace->received_us = clock_.monotonic_us();
     c.trace->bytes = static_cast<std::int64_t>(bytes);
 }
 
-void Loop::meter_receipt(Connection& c, const intake::Receipt& receipt) {
+void Metering::count_receipt(Connection& c, const intake::Receipt& receipt) {
     const replica::IngestOutcome& outcome = receipt.outcome;
     const std::uint32_t events = outcome.accepted + outcome.duplicates + outcome.rejected;
-    if (c.caller.meter != nullptr && !outcome.dry_run) c.caller.meter->charge(events, 0, parts_.clock.monotonic_us());
+    if (c.caller.meter != nullptr && !outcome.dry_run) c.caller.meter->charge(events, 0, clock_.monotonic_us());
     if (!c.trace) return;
     c.trace->stream = receipt.plan.stream;
     c.trace->events += events;
@@ -79,7 +81,7 @@ void Loop::meter_receipt(Connection& c, const intake::Receipt& receipt) {
 }
 
 // The client decides if it sends a `traceparent`.
-void Loop::begin_trace(Connection& c) {
+void Metering::begin_trace(Connection& c) {
     if (!options_.on_trace) return;
     std::optional<obs::TraceParent> parent = obs::parse_traceparent(c.parser->head().traceparent);
     const std::uint32_t one_in = options_.trace_one_in;
@@ -92,10 +94,11 @@ void Loop::begin_trace(Connection& c) {
     c.trace->began_us = c.began_us;
 }
 
-void Loop::end_trace(Connection& c, int status) {
+void Metering::end_trace(Connection& c, int status) {
+    if (!c.trace) return;
     const std::unique_ptr<IngestTrace> trace = std::move(c.trace);
     trace->status = status;
-    trace->answered_us = parts_.clock.monotonic_us();
+    trace->answered_us = clock_.monotonic_us();
     options_.on_trace(std::move(*trace));
 }
 

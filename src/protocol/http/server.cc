@@ -48,7 +48,7 @@ class HttpServer : public Server {
     void stop(std::int64_t drain_ms) override {
         if (std::exchange(stopped_, true)) return;
         if (thread_.joinable()) {
-            mailbox_->post(StopRequested{drain_ms});
+            loop_->stop(drain_ms);
             thread_.join();
         }
         context_.statements.stopping.store(true);  // what the workers still do has no reader any more

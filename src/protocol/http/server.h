@@ -1,5 +1,5 @@
-// The HTTP door: libuv owns every socket, limit and deadline; Boost.Beast parses; the control plane runs on a
-// bounded pool of threads. Bodies of events go to the intake (intake/intake.h).
+// The HTTP door: one loop (net/loop.h) has every socket, limit and deadline; Boost.Beast parses; the control plane runs
+// on a bounded pool of threads. Bodies of events go to the intake (intake/intake.h).
 //
 // Owner: one loop thread that start() makes. start, stop and the constructor are for the main thread.
 #pragma once

@@ -39,7 +39,7 @@ struct Call {
     bool was_passed = false;  // by the node that has the client
     auth::Caller caller;
     std::shared_ptr<const AccessRules> rules;
-    std::string who;              // Loop::who()
+    std::string who;              // Connection::who()
     std::int64_t arrived_us = 0;  // with its whole body; monotonic
     // Of a query of a user: when its time is over, and with it the wait for a thread. Monotonic.
     std::int64_t query_deadline_us = INT64_MAX;

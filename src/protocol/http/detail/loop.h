@@ -1,4 +1,4 @@
-// The loop of the door: every socket, every limit and every deadline of HTTP is here, on one thread.
+// The loop of the door: every limit and every deadline of HTTP is here, on one thread. net::Loop has the sockets.
 //
 // A connection is in one state at a time and handles one request at a time; what arrives behind it is kept,
 // bounded, and reading stops at the bound. States:
@@ -9,16 +9,16 @@
 //     any -> lingering -> closed       the last answer is out; what the client still sends is thrown away for a
 //                                      moment, so that a reset does not take the answer with it
 //
-// Owner: the loop's thread; open() and address() are for the main thread before run().
+// Owner: the loop's thread; open(), address() and stop() are for the main thread.
 #pragma once
 
 #include "auth/authenticator.h"
 #include "base/limits.h"
 #include "base/owned.h"
-#include "base/wire.h"
 #include "http/detail/browser.h"
 #include "http/detail/call.h"
 #include "http/detail/mailbox.h"
+#include "http/detail/metering.h"
 #include "http/detail/parser.h"
 #include "http/detail/routes.h"
 #include "http/detail/server_metrics.h"
@@ -30,24 +30,19 @@
 #include "http/passing/passing.h"
 #include "http/server.h"
 #include "intake/intake.h"
-#include "tls/handshake_thread.h"
-
-#include <uv.h>
+#include "net/loop.h"
 
 #include <cstdint>
-#include <functional>
-#include <map>
+#include <list>
 #include <memory>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
 #include <unordered_map>
-#include <utility>
 #include <vector>
 
 namespace weir::http {
-
-class Loop;
 
 // Kept behind the present request; then reading stops.
 inline constexpr std::size_t pending_bytes_max = 64 * limits::kib;
@@ -71,12 +66,21 @@ enum class ConnectionState : std::uint8_t {
     closed
 };
 
+// A write that waits for the client.
+struct Unsent {
+    bool counts = true;
+    intake::Lease bytes;
+    intake::Lease answer;  // its memory; 0 of a tail
+};
+
 struct Connection {
-    uv_tcp_t tcp{};
-    Loop* loop = nullptr;
+    void set_reading(bool is_on);
+    // Among whom time is shared out fairly: a key and the address that it is used from.
+    std::string who() const;
+
+    net::Connection* link = nullptr;  // its socket, or `guest`. Not to be used in the state closed
     ConnectionId id;
     ConnectionState state = ConnectionState::idle;
-    std::shared_ptr<tls::Session> tls;      // null: plain HTTP. In the state handshake, weir-tls may be using it
     std::unique_ptr<RequestParser> parser;  // made with the first byte
     std::string pending;                    // arrived behind the present request, not looked at
     std::size_t head_bytes = 0;             // of the present request, with the parser
@@ -111,78 +115,77 @@ struct Connection {
     std::string live_parameter;  // of the path, until then
     std::unique_ptr<WebSocket> socket;
     std::vector<std::uint64_t> passes;  // of it, or of its subscriptions, to other shards
-    Guest* guest = nullptr;             // set if another node has the client; `tcp` has no socket then
+    Guest* guest = nullptr;             // set if another node has the client
 
     // Deadlines: since when, and how much had been done then.
     std::int64_t mark_us = 0;
     std::size_t mark_bytes = 0;
-    std::size_t unsent_bytes = 0;  // with libuv
-    std::size_t lingered_bytes = 0;
+    std::list<Unsent> unsent;
+    std::size_t unsent_bytes = 0;  // of those
 };
 
-class Loop {
+class Loop final : private net::Protocol {
   public:
     // Errors: invalid_argument (the address), io (cannot listen; says what to do).
     static Result<std::unique_ptr<Loop>> open(const ServerOptions& options, ServerParts parts,
                                               auth::Authenticator& auth, LiveServer& live,
                                               std::shared_ptr<Mailbox> mailbox);
-    ~Loop();
     const std::string& address() const { return address_; }
-    // Serves until a StopRequested has come and its drain is over. `workers` outlives the call.
+    // Serves until the drain of stop() is over. `workers` outlives the call.
     void run(Workers& workers);
+    void stop(std::int64_t drain_ms);  // does not wait
+
+    // For Passes and Guests
+    bool is_draining() const { return draining_; }
+    Connection* find(ConnectionId id);    // null: it is closed
+    Connection* add_guest(Guest& guest);  // null: there are too many connections
+    std::size_t drive(Connection& c, std::string_view bytes);
+    void resume(Connection& c);
+    void answer(Connection& c, Answer answer);
+    void on(ReplyPart&& mail);
+    // `counts`: the worker or the live thread that sent it hears of it through c.flow.
+    void write(Connection& c, std::string&& bytes, bool counts = true);
+    void close_socket(Connection& c, WsClose code, std::string_view reason);
+    void close(Connection& c);
+    void forget(ConnectionId id);  // once its link is closed, and nothing on the stack uses it
 
   private:
     Loop(const ServerOptions& options, ServerParts parts, auth::Authenticator& auth, LiveServer& live,
          std::shared_ptr<Mailbox> mailbox);
-    Status listen();
 
-    // Sockets
-    Connection& add_connection();
-    void on_connection();
-    void start_ticking();
-    void on_read(Connection& c, const char* data, ssize_t size);
-    static std::span<char> space_for(Connection& c, std::vector<char>& buffer);  // for its next plaintext
-    void on_bytes(Connection& c, std::string_view bytes);                        // plaintext
-    void on_end_of_input(Connection& c);
-    void on_request_bytes(Connection& c, std::string_view bytes);
-    void read_on(Connection& c);
-    void pause(Connection& c);
-    // `counts`: the worker or the live thread that sent it hears of it through c.flow.
-    void write(Connection& c, std::string&& bytes, bool counts = true);
-    // `bytes` go to the socket as they are, and count as `size`, which is less if they were encrypted.
-    void send(Connection& c, std::string&& bytes, std::size_t size, bool counts);
-    void on_written(Connection& c, std::size_t bytes, bool counts, bool ok);
+    // net::Protocol
+    void on_accept(net::Connection& link) override;
+    void on_handshake(net::Connection& link) override;
+    std::string answer_to_plain_text() const override;
+    void on_refused(net::Connection& link, net::Refusal reason, const std::string& why) override;
+    void on_open(net::Connection& link) override;
+    std::span<char> read_space(net::Connection& link) override;
+    void on_bytes(net::Connection& link, std::string_view bytes) override;
+    void on_end(net::Connection& link, bool is_cut) override;
+    void on_sent(net::Connection& link, bool is_ok) override;
+    void on_closed(net::Connection& link) override { forget(ConnectionId(link.id())); }
+    std::optional<std::uint64_t> before_sleep() override;
+    void on_tick() override;
+    void on_drain() override;
+    std::uint64_t on_drain_timeout() override;
+    bool is_idle() const override { return connections_.empty(); }
+
+    // Connections
+    Connection& add_connection(net::Connection& link);
     void repay_memory();  // after many answers have waited
     void linger(Connection& c);
-    void close(Connection& c);
-    void on_closed(ConnectionId id);
-    void on_before_sleep();
-    void on_tick();
-    void return_memory();
     void check_deadlines(Connection& c, std::int64_t now_us);
     std::int64_t stall_us_max(const Connection& c, std::int64_t now_us) const;
 
-    // TLS (https.cc)
-    void on_handshake_bytes(Connection& c, std::string_view bytes);
-    void decrypt(Connection& c);
-    void send_tls_output(Connection& c);
-
     // Requests
-    std::size_t drive(Connection& c, std::string_view bytes);
-    void resume(Connection& c);
     void on_head(Connection& c);
     void on_complete(Connection& c);
     bool hold(Connection& c);  // accounts for its buffers. False: over the budget
     void turn_away(Connection& c);
     void refuse(Connection& c, const Problem& problem, Refusal reason);
     void fail(Connection& c, const Problem& problem, Refusal reason);  // answer and end the connection
-    void answer(Connection& c, Answer answer);
     void finish(Connection& c);
     bool authenticate(Connection& c);  // false: refused
-    static bool may_last(const Connection& c);
-    bool is_welcome(const Connection& c, const AccessRules& before) const;  // still, as it came in under other rules
-    // Among whom time is shared out fairly: a key and the address that it is used from.
-    static std::string who(const Connection& c);
     void probe(Connection& c);
     void start_call(Connection& c);
     void turn_call_away(Connection& c);             // too many wait
@@ -191,71 +194,26 @@ class Loop {
     void submit_events(Connection& c);
     void on_receipts();
     void on_receipt(Connection& c, const intake::Receipt& receipt);
-    void replay(Connection& c, const ReadAnswer& kept);
     void replay_applied();
 
-    // Rate limits, usage and traces of requests with events (metering.cc)
+    // Rate limits of requests with events (metering.cc)
     bool is_over_limit(Connection& c);  // at the head. True: refused
     bool is_held_back(Connection& c);   // with the whole body. True: ask again at the next tick
-    void meter_body(Connection& c, std::size_t bytes);
-    void meter_receipt(Connection& c, const intake::Receipt& receipt);
-    void begin_trace(Connection& c);
-    void end_trace(Connection& c, int status);
 
-    // Connections that stay (socket.cc)
+    // Connections that stay (live/web_socket.cc)
     void start_live(Connection& c);
     void on_socket_bytes(Connection& c, std::string_view bytes);
-    void close_socket(Connection& c, WsClose code, std::string_view reason);
     void end_socket(Connection& c);
     void tick_socket(Connection& c, std::int64_t now_us);
-
-    // Requests for other shards (passing/pass.cc). The first two return false if this shard serves it.
-    bool pass_request(Connection& c);
-    bool pass_message(Connection& c, std::string_view message);
-    void begin_pass(Connection& c, Pass pass, std::string_view head, std::string_view body,
-                    std::string_view message = {});
-    void advance_passes();
-    void open_guest(std::uint64_t number, Pass& pass);
-    void call_guest(std::uint64_t number, const Pass& pass, std::string call);
-    void send_credit(std::uint64_t number, Pass& pass);
-    void pass_hang_up(const Connection& c);
-    void retry_pass(std::uint64_t number, Pass& pass, const Error& error);
-    void fail_pass(std::uint64_t number, const Error& error);
-    std::pair<Pass*, Connection*> find_pass(std::uint64_t number);
-    void end_pass(std::uint64_t number);
-    void stop_passed_tails();
-    void on(StatementElsewhere&& mail);
-    void on(PassRefreshed&& mail);
-    void on(PassAnswered&& mail);
-
-    // Requests from other shards (passing/guest.cc)
-    void serve_guests();
-    void dismiss_guests();
-    Status admit_guest(const GuestId& id, WireReader& in, const cluster::Shards::Done& reply);
-    void identify_guest(Connection& c);
-    bool on_guest_receipt(Connection& c, const intake::Receipt& receipt);
-    void move_guest(Connection& c, std::int32_t shard);
-    void write_to_guest(Connection& c, std::string&& bytes, bool counts);
-    void end_guest(Connection& c, PassEnd end);
-    void drop_guest(const GuestId& id);
-    void answer_guests();
-    void tick_guests(std::int64_t now_us);
-    void on(GuestCalled&& mail);
 
     // Mail
     void on_mail();
     void on(AnswerRead&& mail);
-    void on(ReplyPart&& mail);
     void on(QueryFound&& mail);
     void on(WorkerFree&& mail);
     void on(SocketRoom&& mail);
     void on(TailsWait&& mail);
-    void on(HandshakeStep&& mail);
     void on(RulesChanged&& mail);
-    void on(StopRequested&& mail);
-    void on_drained();
-    void end_run();
-    Connection* find(ConnectionId id);
 
     ThreadOwned owned_;
     const ServerOptions& options_;
@@ -270,31 +228,17 @@ class Loop {
     intake::Budget budget_;
     intake::Intake intake_;
     ShortSql short_sql_;
-    std::unique_ptr<tls::HandshakeThread> handshakes_;  // while run() runs with HTTPS
     ServerMetrics metrics_;
+    Metering metering_;
+    Passes passes_;
+    Guests guests_;
 
-    uv_loop_t loop_{};
-    uv_tcp_t listener_{};
-    uv_poll_t mail_poll_{}, intake_poll_{};
-    uv_prepare_t before_sleep_{};
-    uv_timer_t tick_{};
-    uv_timer_t poll_{};   // ends a wait while something waits for memory or for apply
-    uv_timer_t drain_{};  // the drain time, then a moment for queries that were stopped
-    bool loop_open_ = false, draining_ = false, ended_ = false, ticking_ = false;
+    bool draining_ = false, has_stopped_queries_ = false;
     std::string address_;
     std::string date_;
-    std::vector<char> buffer_;     // what libuv reads into; used up within the read callback
-    std::vector<char> plaintext_;  // what `buffer_` is decrypted into
     std::vector<Mail> mail_;
     std::vector<intake::Receipt> receipts_;
     std::unordered_map<std::uint64_t, std::unique_ptr<Connection>> connections_;
-    std::uint64_t next_id_ = 1;
-    std::unordered_map<std::uint64_t, Pass> passes_;
-    std::vector<std::uint64_t> due_passes_;  // have no call on its way
-    std::uint64_t next_pass_ = 1;
-    std::map<GuestId, Guest> guests_;
-    std::vector<GuestId> ready_guests_;  // may have something for their call
-    std::uint64_t requests_without_parent_ = 0;
     // Lately a body found no room: who holds much must be quick.
     std::int64_t short_since_us_ = 0, short_until_us_ = 0;
     std::int64_t answers_short_us_ = 0;  // until then who holds some must be quick: lately one found no room
@@ -307,6 +251,7 @@ class Loop {
         std::int64_t until_us = 0;
     };
     std::vector<Unapplied> unapplied_;  // retries whose first request is in the log, and not yet in files
+    std::unique_ptr<net::Loop> net_;    // last, because it watches descriptors of the others
 };
 
 }  // namespace weir::http

@@ -47,15 +47,8 @@ struct SocketRoom {  // from the live thread: it has looked at so much that read
 struct TailsWait {            // from the live thread: a tail finds no room for its next page
     std::size_t holders = 0;  // who has more than so many bytes on their way keeps it from that
 };
-struct HandshakeStep {  // from weir-tls
-    ConnectionId connection;
-    Result<bool> is_complete;
-};
 struct RulesChanged {  // from any thread
     std::shared_ptr<const AccessRules> rules;
-};
-struct StopRequested {
-    std::int64_t drain_ms = 0;
 };
 // The next four are of requests for another shard (passing/passing.h).
 struct StatementElsewhere {  // from a worker, in place of an answer
@@ -77,8 +70,8 @@ struct GuestCalled {
     std::string call;
     std::function<void(Result<std::string>)> reply;
 };
-using Mail = std::variant<AnswerRead, ReplyPart, QueryFound, WorkerFree, SocketRoom, TailsWait, HandshakeStep,
-                          RulesChanged, StopRequested, StatementElsewhere, PassRefreshed, PassAnswered, GuestCalled>;
+using Mail = std::variant<AnswerRead, ReplyPart, QueryFound, WorkerFree, SocketRoom, TailsWait, RulesChanged,
+                          StatementElsewhere, PassRefreshed, PassAnswered, GuestCalled>;
 
 class Mailbox {
   public:

@@ -8,22 +8,9 @@
 #include "http/live/live_server.h"
 #include "http/live/ws_handshake.h"
 
-#include <linux/sockios.h>
-#include <sys/ioctl.h>
 #include <utility>
 
 namespace weir::http {
-namespace {
-
-// The system takes megabytes for a slow reader, who comes to a ping behind them in minutes.
-bool has_all(const uv_tcp_t& tcp) {
-    uv_os_fd_t fd = -1;
-    int waiting = 0;
-    if (uv_fileno(reinterpret_cast<const uv_handle_t*>(&tcp), &fd) != 0) return true;
-    return ::ioctl(fd, SIOCOUTQ, &waiting) != 0 || waiting == 0;
-}
-
-}  // namespace
 
 void Loop::start_live(Connection& c) {
     const RequestHead& head = c.parser->head();
@@ -37,7 +24,7 @@ void Loop::start_live(Connection& c) {
     open.last_event_id = head.last_event_id;
     open.headers = c.cors;
     open.headers.append("X-Accel-Buffering: no\r\n").append(interface_lines);
-    open.who = who(c);
+    open.who = c.who();
     open.key = c.caller.name;
     open.peer = c.caller.peer;
     open.streams = c.caller.streams;
@@ -75,7 +62,7 @@ void Loop::on_socket_bytes(Connection& c, std::string_view bytes) {
         if (!put.message) break;
         switch (put.message->opcode) {
             case WsOpcode::text:
-                if (cluster::is_sharded(options_.shards) && pass_message(c, put.message->bytes)) break;
+                if (cluster::is_sharded(options_.shards) && passes_.take_message(c, put.message->bytes)) break;
                 live_.text(c.id, c.flow, std::move(put.message->bytes));
                 break;
             case WsOpcode::ping: {
@@ -94,7 +81,7 @@ void Loop::on_socket_bytes(Connection& c, std::string_view bytes) {
                 return close_socket(c, WsClose::unsupported, "only text messages are supported");
         }
     }
-    if (c.state == ConnectionState::upgraded && c.flow->incoming.load() > Flow::incoming_max) pause(c);
+    if (c.state == ConnectionState::upgraded && c.flow->incoming.load() > Flow::incoming_max) c.set_reading(false);
 }
 
 void Loop::close_socket(Connection& c, WsClose code, std::string_view reason) {
@@ -115,7 +102,8 @@ void Loop::end_socket(Connection& c) {
 
 void Loop::tick_socket(Connection& c, std::int64_t now_us) {
     WebSocket& socket = *c.socket;
-    if (!has_all(c.tcp)) socket.heard_us = now_us;
+    // The system takes megabytes for a slow reader, who comes to a ping behind them in minutes.
+    if (c.link->has_unacknowledged_output()) socket.heard_us = now_us;
     if (now_us - socket.heard_us > socket_silent_us) {
         metrics_.refused(Refusal::idle_time);
         return close(c);
@@ -131,7 +119,7 @@ void Loop::on(SocketRoom&& mail) {
     Connection* c = find(mail.connection);
     if (c == nullptr || c->state != ConnectionState::upgraded || c->reading) return;
     c->socket->heard_us = parts_.clock.monotonic_us();  // it was this end that did not listen
-    read_on(*c);
+    c->set_reading(true);
 }
 
 }  // namespace weir::http

@@ -30,32 +30,65 @@ bool ends_subscription(std::string_view frame) {
 
 }  // namespace
 
-void Loop::serve_guests() {
-    if (options_.shards == nullptr) return;
-    options_.shards->handle(cluster::ShardCall::request, [mailbox = mailbox_](const std::string& node, std::string call,
-                                                                              cluster::Shards::Done reply) {
-        mailbox->post(GuestCalled{node, std::move(call), std::move(reply)});
-    });
+net::Sent Guest::send(std::string&& bytes) {
+    const http::Connection* c = guests.parts_.loop.find(connection);
+    if (c == nullptr) return net::Sent::ended;
+    const bool is_frame = c->state == ConnectionState::upgraded, is_last = is_frame && ends_subscription(bytes);
+    // The client's own node is not stopping, so it must hear neither that nor a closing frame.
+    if (is_frame && (guests.parts_.loop.is_draining() || (bytes[0] & 0x0F) != static_cast<int>(WsOpcode::text)))
+        return net::Sent::ended;
+    status = c->status;
+    uncredited += static_cast<std::int64_t>(bytes.size());
+    if (output.empty())
+        output = std::move(bytes);
+    else
+        output += bytes;
+    memory.resize(output.size());
+    guests.ready_guests_.push_back(key);
+    if (is_last) end = PassEnd::done;
+    return is_last ? net::Sent::ended : net::Sent::all;
 }
 
-// After the loop has ended. Without an answer, the other node could not tell whether its request was done.
-void Loop::dismiss_guests() {
-    if (options_.shards == nullptr) return;
-    options_.shards->handle(cluster::ShardCall::request, nullptr);
-    draining_ = true;
+void Guest::close_with(net::Farewell /*farewell*/) {
+    if (std::exchange(is_closed, true)) return;
+    if (end == PassEnd::more) end = PassEnd::cut;
+    guests.ready_guests_.push_back(key);
+    guests.closed_.push_back(connection);
+}
+
+void Guest::move_to(std::int32_t shard) {
+    moved_to = shard;
+    end = PassEnd::moved;
+    Loop& loop = guests.parts_.loop;
+    loop.close(*loop.find(connection));
+}
+
+void Guests::invite() {
+    if (parts_.options.shards == nullptr) return;
+    parts_.options.shards->handle(
+        cluster::ShardCall::request,
+        [mailbox = parts_.mailbox](const std::string& node, std::string call, cluster::Shards::Done reply) {
+            mailbox->post(GuestCalled{node, std::move(call), std::move(reply)});
+        });
+}
+
+// Without an answer, the other node could not tell whether its request was done.
+void Guests::dismiss() {
+    if (parts_.options.shards == nullptr) return;
+    parts_.options.shards->handle(cluster::ShardCall::request, nullptr);
     std::vector<Mail> late;
-    mailbox_->drain(late);
+    parts_.mailbox->drain(late);
     for (Mail& mail : late)
         if (auto* called = std::get_if<GuestCalled>(&mail)) on(std::move(*called));
-    answer_guests();
+    advance();
 }
 
-void Loop::on(GuestCalled&& mail) {
+void Guests::on(GuestCalled&& mail) {
     WireReader in(mail.call);
     const auto step = static_cast<PassStep>(in.u8());
     const GuestId id{std::move(mail.node), in.u64()};
     if (step == PassStep::open) {
-        if (const Status opened = admit_guest(id, in, mail.reply); !opened) mail.reply(opened.error());
+        if (const Status opened = admit(id, in, mail.reply); !opened) mail.reply(opened.error());
         return;
     }
     const auto found = guests_.find(id);
@@ -66,8 +99,8 @@ void Loop::on(GuestCalled&& mail) {
         guest.called_us = parts_.clock.monotonic_us();
         return ready_guests_.push_back(id);
     }
-    Connection* c = find(guest.connection);
-    if (step == PassStep::close) drop_guest(id);
+    Connection* c = parts_.loop.find(guest.connection);
+    if (step == PassStep::close) drop(id);
     if (step == PassStep::hang_up && c != nullptr && c->flow) c->flow->hung_up.store(true);
     if (step == PassStep::credit && c != nullptr && c->state == ConnectionState::upgraded)
         live_.text(c->id, c->flow,
@@ -76,30 +109,32 @@ void Loop::on(GuestCalled&& mail) {
     mail.reply(std::string());
 }
 
-Status Loop::admit_guest(const GuestId& id, WireReader& in, const cluster::Shards::Done& reply) {
-    if (draining_) return guest_refused();
+Status Guests::admit(const GuestId& id, WireReader& in, const cluster::Shards::Done& reply) {
+    if (parts_.loop.is_draining()) return guest_refused();
     const bool is_placed = in.u8() != 0;
     const std::string_view name = in.bytes();
     auth::Caller caller = TRY(statement::read_caller(in));
     const std::string_view cors = in.bytes(), message = in.bytes(), request = in.take(in.left());
     if (!in.ok()) return statement::malformed_call();
-    if (connections_.size() >= limits::connections_max)
+    drop(id);  // of an attempt whose call was lost
+    Guest& guest = guests_.try_emplace(id, *this, id).first->second;
+    Connection* added = parts_.loop.add_guest(guest);
+    if (added == nullptr) {
+        guests_.erase(id);
         return Error{Errc::overloaded, "the node has too many connections; nothing was done"};
-    drop_guest(id);  // of an attempt whose call was lost
-    Connection& c = add_connection();
-    Guest& guest = guests_.emplace(id, Guest{id, c.id, std::string(name)}).first->second;
-    guest.memory = budget_.lease(intake::Account::unsent);
+    }
+    Connection& c = *added;
+    guest.name = name;
+    guest.memory = parts_.budget.lease(intake::Account::unsent);
     guest.reply = reply;
     guest.called_us = parts_.clock.monotonic_us();
-    c.guest = &guest;
     c.caller = std::move(caller);
     c.cors = cors;
-    start_ticking();
     if (!is_placed && !name.empty() && !statement::has_name(*parts_.catalog.snapshot(), name)) {
-        move_guest(c, -1);
+        guest.move_to(-1);
         return {};
     }
-    (void)drive(c, request);
+    (void)parts_.loop.drive(c, request);
     if (c.state != ConnectionState::upgraded) return {};
     (void)parse_ws_request(message, guest.subscription);
     live_.text(c.id, c.flow, std::string(message));
@@ -107,63 +142,34 @@ Status Loop::admit_guest(const GuestId& id, WireReader& in, const cluster::Shard
 }
 
 // The other node charges events to the key's rate limit. Queries are counted where they run.
-void Loop::identify_guest(Connection& c) {
+void Guests::identify(Connection& c) {
     if (!c.caller.name.empty() && c.route != nullptr && c.route->place != Place::ingest)
         c.caller.meter = &auth_.activity().meter(c.caller.name);
 }
 
-// True: another shard has created the stream first, and the request goes there.
-bool Loop::on_guest_receipt(Connection& c, const intake::Receipt& receipt) {
+bool Guests::on_receipt(Connection& c, const intake::Receipt& receipt) {
     const replica::IngestOutcome& outcome = receipt.outcome;
     if (!outcome.dry_run) c.guest->events = outcome.accepted + outcome.duplicates + outcome.rejected;
     if (outcome.status || outcome.status.error().code != Errc::not_leader) return false;
-    const auto directory = options_.shards->directory();
+    const auto directory = parts_.options.shards->directory();
     const auto* owner = directory->owner(c.guest->name);
-    if (owner == nullptr || owner->shard == options_.shards->own()) return false;
-    move_guest(c, -1);
+    if (owner == nullptr || owner->shard == parts_.options.shards->own()) return false;
+    c.guest->move_to(-1);
     return true;
 }
 
-void Loop::move_guest(Connection& c, std::int32_t shard) {
-    c.guest->moved_to = shard;
-    end_guest(c, PassEnd::moved);
-}
-
-// A WebSocket's handshake and pings do not count: the other node has its own.
-void Loop::write_to_guest(Connection& c, std::string&& bytes, bool counts) {
-    if (!counts) return;
-    Guest& guest = *c.guest;
-    const bool is_frame = c.state == ConnectionState::upgraded, is_last = is_frame && ends_subscription(bytes);
-    // The client's own node is not stopping, so it must hear neither that nor a closing frame.
-    if (is_frame && (draining_ || (bytes[0] & 0x0F) != static_cast<int>(WsOpcode::text))) return close(c);
-    guest.status = c.status;
-    guest.uncredited += static_cast<std::int64_t>(bytes.size());
-    if (guest.output.empty())
-        guest.output = std::move(bytes);
-    else
-        guest.output += bytes;
-    guest.memory.resize(guest.output.size());
-    ready_guests_.push_back(guest.id);
-    if (is_last) end_guest(c, PassEnd::done);
-}
-
-// The guest stays until its output has been fetched.
-void Loop::end_guest(Connection& c, PassEnd end) {
-    Guest& guest = *std::exchange(c.guest, nullptr);
-    guest.end = end;
-    ready_guests_.push_back(guest.id);
-    close(c);
-}
-
-void Loop::drop_guest(const GuestId& id) {
+void Guests::drop(const GuestId& id) {
     const auto found = guests_.find(id);
     if (found == guests_.end()) return;
-    if (Connection* c = find(found->second.connection)) close(*c);
+    if (Connection* c = parts_.loop.find(found->second.connection)) parts_.loop.close(*c);
     if (found->second.reply) found->second.reply(Error{Errc::timed_out, "the request was given up"});
     guests_.erase(found);
 }
 
-void Loop::answer_guests() {
+void Guests::advance() {
+    if (ready_guests_.empty()) return;
+    for (const ConnectionId id : std::exchange(closed_, {}))
+        parts_.loop.forget(id);
     const std::int64_t now_us = parts_.clock.monotonic_us();
     for (const GuestId& id : std::exchange(ready_guests_, {})) {
         const auto found = guests_.find(id);
@@ -182,20 +188,20 @@ void Loop::answer_guests() {
         std::exchange(guest.reply, nullptr)(std::move(bytes));
         if (holds_back) continue;
         guest.memory.resize(0);
-        const Connection* c = find(guest.connection);
+        const Connection* c = parts_.loop.find(guest.connection);
         if (c != nullptr && c->flow) c->flow->credits.post(std::exchange(guest.uncredited, 0));
         if (guest.end != PassEnd::more) guests_.erase(found);
     }
 }
 
-void Loop::tick_guests(std::int64_t now_us) {
+void Guests::tick(std::int64_t now_us) {
     std::vector<GuestId> silent;
     for (const auto& [id, guest] : guests_) {
         if (guest.reply) ready_guests_.push_back(id);
         if (now_us - guest.called_us > guest_silent_us) silent.push_back(id);
     }
     for (const GuestId& id : silent)
-        drop_guest(id);
+        drop(id);
 }
 
 }  // namespace weir::http

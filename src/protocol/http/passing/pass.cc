@@ -5,6 +5,7 @@
 #include "http/detail/loop.h"
 #include "http/detail/media_type.h"
 #include "http/live/live_request.h"
+#include "os/clock.h"
 #include "statement/other_shards.h"
 
 #include <algorithm>
@@ -45,7 +46,11 @@ std::string subscription_frame(std::string_view op, std::uint64_t id, const Erro
 
 }  // namespace
 
-bool Loop::pass_request(Connection& c) {
+// Other nodes may still have guests with the numbers from before a restart.
+Passes::Passes(const PassingParts& parts, ServerMetrics& metrics, Metering& metering)
+    : parts_(parts), metrics_(metrics), metering_(metering), next_pass_(1 + os::random_u64() / 2) {}
+
+bool Passes::take_request(Connection& c) {
     if (c.guest != nullptr || c.foreign) return false;
     const Route& route = *c.route;
     Pass pass{c.id, nullptr};
@@ -58,12 +63,12 @@ bool Loop::pass_request(Connection& c) {
         pass.name = name;
     } else {
         const auto has_it = [&route](std::string_view start) { return route.pattern.starts_with(start); };
-        if (options_.shards->own() == cluster::first_shard || std::ranges::none_of(routes_of_first_shard, has_it))
+        if (parts_.options.shards->own() == cluster::first_shard || std::ranges::none_of(routes_of_first_shard, has_it))
             return false;
         pass.shard = cluster::first_shard;
     }
     const std::string body = c.parser->take_body();
-    if (route.place == Place::ingest) meter_body(c, body.size());
+    if (route.place == Place::ingest) metering_.count_body(c, body.size());
     c.is_live = route.place == Place::live;
     pass.flow = c.flow = std::make_shared<Flow>();
     c.body.resize(2 * body.size());  // the links have a copy
@@ -71,17 +76,17 @@ bool Loop::pass_request(Connection& c) {
     return true;
 }
 
-void Loop::on(StatementElsewhere&& mail) {
-    Connection* c = find(mail.connection);
+void Passes::on(StatementElsewhere&& mail) {
+    Connection* c = parts_.loop.find(mail.connection);
     if (c == nullptr || c->state != ConnectionState::busy) return;
-    if (c->guest != nullptr) return move_guest(*c, mail.shard.value);
+    if (c->guest != nullptr) return c->guest->move_to(mail.shard.value);
     Pass pass{c->id, c->flow};
     pass.is_read = mail.is_read;
     pass.shard = mail.shard;
     begin_pass(*c, std::move(pass), c->parser->head_text(mail.body.size(), false), mail.body);
 }
 
-bool Loop::pass_message(Connection& c, std::string_view message) {
+bool Passes::take_message(Connection& c, std::string_view message) {
     std::uint64_t id = 0;
     const Result<WsRequest> request = parse_ws_request(message, id);
     if (!request) return false;
@@ -101,18 +106,18 @@ bool Loop::pass_message(Connection& c, std::string_view message) {
     if (known == c.passes.end() && c.passes.size() < socket_tails_max) {
         begin_pass(c, {c.id, c.flow, id, subscribe.name, true}, subscription_head, {}, message);
     } else if (c.unsent_bytes > pong_unsent_max) {
-        close_socket(c, WsClose::try_again, "the client does not read its errors");
+        parts_.loop.close_socket(c, WsClose::try_again, "the client does not read its errors");
     } else if (known != c.passes.end()) {
-        write(c, subscription_frame("error", id, {Errc::conflict, "a subscription has this id"}), false);
+        parts_.loop.write(c, subscription_frame("error", id, {Errc::conflict, "a subscription has this id"}), false);
     } else {
         const std::string limit = "one WebSocket takes " + std::to_string(socket_tails_max) + " subscriptions";
-        write(c, subscription_frame("end", id, {Errc::overloaded, limit}), false);
+        parts_.loop.write(c, subscription_frame("end", id, {Errc::overloaded, limit}), false);
     }
     return true;
 }
 
-void Loop::begin_pass(Connection& c, Pass pass, std::string_view head, std::string_view body,
-                      std::string_view message) {
+void Passes::begin_pass(Connection& c, Pass pass, std::string_view head, std::string_view body,
+                        std::string_view message) {
     WireWriter out(pass.request);
     out.bytes(pass.name);
     statement::write_caller(out, c.caller);
@@ -121,7 +126,7 @@ void Loop::begin_pass(Connection& c, Pass pass, std::string_view head, std::stri
     out.raw(head);
     out.raw(body);
     if (!pass.shard) {
-        const auto directory = options_.shards->directory();
+        const auto directory = parts_.options.shards->directory();
         if (const auto* owner = directory->owner(pass.name)) pass.shard = owner->shard;
     }
     const std::uint64_t number = next_pass_++;
@@ -132,9 +137,11 @@ void Loop::begin_pass(Connection& c, Pass pass, std::string_view head, std::stri
 }
 
 // Every call of a pass begins here, when its client has room for more.
-void Loop::advance_passes() {
+void Passes::advance() {
+    if (due_passes_.empty()) return;
     const std::int64_t now_us = parts_.clock.monotonic_us();
-    const bool tails_have_room = budget_.bytes(intake::Account::unsent) < static_cast<std::size_t>(all_unsent_max);
+    const bool tails_have_room =
+        parts_.budget.bytes(intake::Account::unsent) < static_cast<std::size_t>(all_unsent_max);
     for (const std::uint64_t number : std::exchange(due_passes_, {})) {
         const auto [pass, c] = find_pass(number);
         if (pass == nullptr) continue;
@@ -145,20 +152,20 @@ void Loop::advance_passes() {
         } else if (pass->shard) {
             open_guest(number, *pass);
         } else {
-            options_.shards->refresh([mailbox = mailbox_, number](Status status) {
+            parts_.options.shards->refresh([mailbox = parts_.mailbox, number](Status status) {
                 mailbox->post(PassRefreshed{number, std::move(status)});
             });
         }
     }
 }
 
-void Loop::on(PassRefreshed&& mail) {
+void Passes::on(PassRefreshed&& mail) {
     const auto [pass, c] = find_pass(mail.number);
     if (pass == nullptr) return;
-    cluster::Shards& shards = *options_.shards;
+    cluster::Shards& shards = *parts_.options.shards;
     // An unknown name is created where it belongs. For a read, any shard can say that there is none.
     const bool is_known = shards.directory()->owner(pass->name) != nullptr;
-    const bool creates = !pass->subscription && c->route->place == Place::ingest && options_.undeclared_streams;
+    const bool creates = !pass->subscription && c->route->place == Place::ingest && parts_.options.undeclared_streams;
     const Result<ShardId> shard = !is_known && !mail.status ? mail.status.error()
                                   : is_known || creates     ? shards.place(pass->name, {})
                                                             : Result<ShardId>(shards.own());
@@ -168,10 +175,10 @@ void Loop::on(PassRefreshed&& mail) {
     due_passes_.push_back(mail.number);
 }
 
-void Loop::open_guest(std::uint64_t number, Pass& pass) {
+void Passes::open_guest(std::uint64_t number, Pass& pass) {
     const ShardId shard = pass.shard.value_or(cluster::first_shard);
     const Result<std::string> node =
-        shard == options_.shards->own() ? options_.node_id : options_.shards->node_of(shard);
+        shard == parts_.options.shards->own() ? parts_.options.node_id : parts_.options.shards->node_of(shard);
     if (!node) return fail_pass(number, cluster::failed_in(shard, node.error()));
     pass.node = node.value();
     ++pass.attempts;
@@ -179,28 +186,30 @@ void Loop::open_guest(std::uint64_t number, Pass& pass) {
 }
 
 // `number` 0: nobody waits for the answer.
-void Loop::call_guest(std::uint64_t number, const Pass& pass, std::string call) {
-    cluster::Shards::Done done = [mailbox = mailbox_, number](Result<std::string> result) {
+void Passes::call_guest(std::uint64_t number, const Pass& pass, std::string call) {
+    cluster::Shards::Done done = [mailbox = parts_.mailbox, number](Result<std::string> result) {
         if (number != 0) mailbox->post(PassAnswered{number, std::move(result)});
     };
-    if (pass.node == options_.node_id) return mailbox_->post(GuestCalled{pass.node, std::move(call), std::move(done)});
-    options_.shards->call(pass.node, cluster::ShardCall::request, std::move(call), pass_patience, std::move(done));
+    if (pass.node == parts_.options.node_id)
+        return parts_.mailbox->post(GuestCalled{pass.node, std::move(call), std::move(done)});
+    parts_.options.shards->call(pass.node, cluster::ShardCall::request, std::move(call), pass_patience,
+                                std::move(done));
 }
 
-void Loop::send_credit(std::uint64_t number, Pass& pass) {
+void Passes::send_credit(std::uint64_t number, Pass& pass) {
     if (!pass.is_open || pass.credit == 0) return;
     std::string call = pass_call(PassStep::credit, number);
     WireWriter(call).i64(std::exchange(pass.credit, 0));
     call_guest(0, pass, std::move(call));
 }
 
-void Loop::pass_hang_up(const Connection& c) {
+void Passes::hang_up(const Connection& c) {
     for (const std::uint64_t number : c.passes)
         if (const Pass& pass = passes_.at(number); !pass.node.empty())
             call_guest(0, pass, pass_call(PassStep::hang_up, number));
 }
 
-void Loop::on(PassAnswered&& mail) {
+void Passes::on(PassAnswered&& mail) {
     const auto [pass, c] = find_pass(mail.number);
     if (pass == nullptr) return;
     if (!mail.answer) {
@@ -225,7 +234,7 @@ void Loop::on(PassAnswered&& mail) {
         return fail_pass(mail.number, {Errc::not_leader, "its shard keeps changing; nothing was done, send it again"});
     }
     counted.plan.stream = pass->name;
-    if (counted.outcome.accepted > 0) meter_receipt(*c, counted);
+    if (counted.outcome.accepted > 0) metering_.count_receipt(*c, counted);
     pass->is_open = true;
     pass->has_output |= !bytes.empty();
     if (pass->has_output) std::string().swap(pass->request);
@@ -237,18 +246,18 @@ void Loop::on(PassAnswered&& mail) {
         send_credit(mail.number, *pass);
         due_passes_.push_back(mail.number);
     }
-    if (is_subscription) return write(*c, std::move(bytes), false);
+    if (is_subscription) return parts_.loop.write(*c, std::move(bytes), false);
     if (bytes.empty() && !is_last) return;
     std::vector<std::int64_t> credits;  // nobody waits for them
     c->flow->credits.drain(credits);
-    if (is_last && c->trace) end_trace(*c, status);
-    if (end == PassEnd::done_and_close) c->cut_short = c->keep_alive && !draining_;
-    on(ReplyPart{c->id, std::move(bytes), status, is_last, end == PassEnd::done_and_close});
+    if (is_last) metering_.end_trace(*c, status);
+    if (end == PassEnd::done_and_close) c->cut_short = c->keep_alive && !parts_.loop.is_draining();
+    parts_.loop.on(ReplyPart{c->id, std::move(bytes), status, is_last, end == PassEnd::done_and_close});
 }
 
 // After timed_out the guest may have done it. A write is then never sent again: only its client knows whether that is
 // safe.
-void Loop::retry_pass(std::uint64_t number, Pass& pass, const Error& error) {
+void Passes::retry_pass(std::uint64_t number, Pass& pass, const Error& error) {
     const ShardId shard = pass.shard.value_or(cluster::first_shard);
     if (error.code == Errc::timed_out && !pass.is_read)
         return fail_pass(number,
@@ -263,43 +272,48 @@ void Loop::retry_pass(std::uint64_t number, Pass& pass, const Error& error) {
     due_passes_.push_back(number);
 }
 
-void Loop::fail_pass(std::uint64_t number, const Error& error) {
+void Passes::fail_pass(std::uint64_t number, const Error& error) {
     const auto [pass, c] = find_pass(number);
     if (pass == nullptr) return;
     const std::optional<std::uint64_t> subscription = pass->subscription;
     const bool has_output = pass->has_output;
     end_pass(number);
-    if (subscription) return write(*c, subscription_frame("end", *subscription, error), false);
-    if (has_output) return close(*c);
+    if (subscription) return parts_.loop.write(*c, subscription_frame("end", *subscription, error), false);
+    if (has_output) return parts_.loop.close(*c);
     const Problem problem = problem_of(error);
     const bool is_event_source = c->is_live && is_accepted(c->parser->head().accept, "text/event-stream");
     c->flow.reset();
-    answer(*c, tail_refusal(problem, is_event_source));
-    resume(*c);
+    parts_.loop.answer(*c, tail_refusal(problem, is_event_source));
+    parts_.loop.resume(*c);
 }
 
 // Ends a pass whose client waits for it no longer.
-std::pair<Pass*, Connection*> Loop::find_pass(std::uint64_t number) {
+std::pair<Pass*, Connection*> Passes::find_pass(std::uint64_t number) {
     const auto found = passes_.find(number);
     if (found == passes_.end()) return {};
-    Connection* c = find(found->second.connection);
+    Connection* c = parts_.loop.find(found->second.connection);
     if (c != nullptr && c->flow == found->second.flow) return {&found->second, c};
     end_pass(number);
     return {};
 }
 
-void Loop::end_pass(std::uint64_t number) {
+void Passes::end_pass(std::uint64_t number) {
     const auto ended = passes_.extract(number);
     const Pass& pass = ended.mapped();
     if (!pass.node.empty()) call_guest(0, pass, pass_call(PassStep::close, number));
-    std::erase(connections_.at(pass.connection.value)->passes, number);
+    std::erase(parts_.loop.find(pass.connection)->passes, number);  // no pass outlives its connection
+}
+
+void Passes::end_all(const Connection& c) {
+    while (!c.passes.empty())
+        end_pass(c.passes.back());
 }
 
 // A tail would hold up the stop. Its client comes back to another node.
-void Loop::stop_passed_tails() {
+void Passes::stop_tails() {
     std::vector<std::uint64_t> tails;
     for (const auto& [number, pass] : passes_)
-        if (connections_.at(pass.connection.value)->is_live) tails.push_back(number);
+        if (parts_.loop.find(pass.connection)->is_live) tails.push_back(number);
     for (const std::uint64_t number : tails)
         fail_pass(number, {Errc::shutting_down, "this node is leaving"});
 }
