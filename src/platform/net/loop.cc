@@ -238,7 +238,7 @@ class UvLoop final : public Loop {
     Shared shared_;
     os::PollBell bell_;
     os::Inbox<std::function<void()>> tasks_{SIZE_MAX};
-    tls::HandshakeThread handshakes_;
+    std::optional<tls::HandshakeThread> handshakes_;  // from the first handshake on
     uv_loop_t loop_{};
     uv_prepare_t before_sleep_{};
     uv_timer_t tick_{}, wake_{}, drain_{};
@@ -549,7 +549,8 @@ void UvLoop::run() {
 }
 
 void UvLoop::submit_handshake(std::uint64_t id, const std::shared_ptr<tls::Session>& session, std::string_view bytes) {
-    handshakes_.submit(session, std::string(bytes), [this, id](Result<bool> is_complete) {
+    if (!handshakes_) handshakes_.emplace();
+    handshakes_->submit(session, std::string(bytes), [this, id](Result<bool> is_complete) {
         post([this, id, step = std::move(is_complete)] {
             if (const auto found = connections_.find(id); found != connections_.end())
                 found->second->on_handshake_step(step);
