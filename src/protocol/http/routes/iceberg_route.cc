@@ -102,12 +102,12 @@ class IcebergCall {
 
     Result<TextsWithNumbers> select(std::string text) const {
         const statement::Request request{.text = std::move(text),
-                                         .rows_max = INT32_MAX,
                                          .arrived_us = call_.arrived_us,
                                          .committed = call_.committed,
                                          .pool = &context_.own_queries()};
         TextsWithNumbers result;
-        TRY(statement::execute(context_.statements, call_.caller, request, result).summary);
+        if (TRY(statement::execute(context_.statements, call_.caller, request, result).summary).truncated)
+            return Error{Errc::too_large, "the catalog cannot list more than 10,000 sinks"};
         return result;
     }
 
