@@ -35,6 +35,22 @@ void ThreeNodes::make_fault() {
     }
 }
 
+void ThreeNodes::allow_damage() {
+    for (const auto& one : machines_)
+        one->may_be_damaged = true;
+}
+
+// One disk at a time, right before its machine starts.
+void ThreeNodes::watch_damage(std::size_t number) {
+    if (!is_whole_ || fault_chance == 0) return;
+    const std::string what = machine(number).damage(prng_);
+    if (what.empty()) return;
+    tally_[what]++;
+    damaged_ = number;
+    damaged_at_ = LogIndex(machine(number).world.log->end().value + 10);
+    is_whole_ = false;
+}
+
 void ThreeNodes::end_faults() {
     fault_chance = 0;
     network_.heal();

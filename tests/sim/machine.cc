@@ -33,7 +33,8 @@ Machine::Machine(std::size_t number, std::uint64_t seed, std::uint64_t keep_byte
       outputs_(std::move(outputs)) {
     // SQLite's commits are most of what a history costs.
     world.early_rows_chance = 0.01;
-    world.tune = [](replica::AdmissionOptions&, log::WalOptions&, apply::ApplyOptions& apply) {
+    world.tune = [this](replica::AdmissionOptions&, log::WalOptions& wal, apply::ApplyOptions& apply) {
+        wal.notes_synced = may_be_damaged;
         apply.rows_every_us = 400'000;
         apply.checkpoint_every_us = 700'000;
     };
@@ -64,6 +65,7 @@ void Machine::start() {
 
 void Machine::end() {
     // First: what destructors still write must not arrive.
+    lost_power_ = world.power_is_cut();
     world.power_is_cut() ? world.real_disk.crash() : world.real_disk.kill_process();
     world.cut_at = 0;
     node_.reset();
@@ -75,7 +77,56 @@ void Machine::wipe() {
     world.cut_at = 0;
     if (!world.disk.remove_tree(data_dir) || !world.disk.sync_dir(".")) world.fail("the disk cannot be wiped");
     directory_++;
+    older_files_.clear();
     founds_ = false;
+}
+
+// After a power cut the file `synced` may be behind the log, and then damage at its end looks like a torn write.
+std::string Machine::damage(Prng& prng) {
+    if (lost_power_ || own_.is_new || is_behind_) return {};
+    world.cut_at = 0;
+    const Result<std::string> done = spoil_files(prng);
+    was_damaged_ = true;
+    return done ? done.value() : std::string();
+}
+
+Result<std::string> Machine::spoil_files(Prng& prng) {
+    os::SimDisk& disk = world.real_disk;
+    const std::string shard = std::string(shard_dir) + '/';
+    TRY(TRY(disk.open(std::string(wal_dir) + "/synced", os::OpenMode::write))->sync());
+    TRY(disk.sync_dir(wal_dir));
+    std::vector<std::string> files = TRY(apply::files_below(disk, shard_dir));
+    const std::uint64_t dice = prng.below(4);
+    if (dice == 0 && older_files_.empty()) {
+        for (const std::string& path : files)
+            older_files_[shard + path] = TRY(os::read_file(disk, shard + path, SIZE_MAX));
+        return std::string();
+    }
+    if (dice == 0) {
+        TRY(disk.remove_tree(shard_dir));
+        for (const auto& [path, bytes] : std::exchange(older_files_, {})) {
+            TRY(disk.make_dirs(os::parent_of(path)));
+            TRY(os::replace_file(disk, path, bytes));
+        }
+        return std::string("folders put back");
+    }
+    if (dice == 1) {
+        std::erase_if(files,
+                      [](const std::string& path) { return !path.ends_with(".log") && !path.ends_with(".jnl"); });
+        if (files.empty()) return std::string();
+        const auto file = TRY(disk.open(shard + files[prng.below(files.size())], os::OpenMode::write));
+        TRY(file->truncate(prng.below(TRY(file->size()) + 1)));
+        TRY(file->sync());
+        return std::string("cut files");
+    }
+    log::WalContents wal;
+    TRY(log::read_wal(disk, wal_dir, wal));
+    const std::vector<log::RecoveredEntry>& entries = wal.shards[ShardId(0)].entries;
+    if (entries.empty()) return std::string();
+    const log::WalPlace& place = (dice == 2 ? entries.back() : entries[prng.below(entries.size())]).place;
+    disk.flip_bit(std::string(wal_dir) + '/' + std::to_string(place.slot) + ".wal",
+                  place.offset * 8 + prng.below((place.length + std::uint64_t{28}) * 8));
+    return std::string("flipped bits");
 }
 
 void Machine::step(std::uint64_t choice) {
@@ -123,8 +174,11 @@ Status Machine::enter() {
     const bool is_member = TRY(world.disk.exists(member_file));
     own_.is_new = !is_member && !founds_;
     if (!own_.is_new && !is_behind_) {
-        if (is_member) TRY(install());
-        return open_node();
+        Status opened = is_member ? install() : Status();
+        if (opened) opened = open_node();
+        if (opened || opened.error().code != Errc::corrupt || !was_damaged_ || is_ending()) return opened;
+        node_.reset();
+        is_behind_ = true;
     }
     own_.report.phase = Phase::copying;
     own_.report.members = {};
@@ -136,7 +190,7 @@ Status Machine::enter() {
     const Status copied = copy_from(number_of(sender->name));
     if (!copied) {
         counts_.failed_copies++;
-        // The disks damage nothing, so a wrong checksum is a finding.
+        // Only a node that is down is damaged, so a wrong checksum is a finding.
         return copied.error().code == Errc::corrupt || copied.error().code == Errc::conflict ? copied : Status();
     }
     failed_sender_.clear();
@@ -148,7 +202,16 @@ Status Machine::enter() {
 
 Status Machine::copy_from(std::size_t sender) {
     log::WalContents own;
-    TRY(log::read_wal(world.disk, wal_dir, own));
+    const Status read = log::read_wal(world.disk, wal_dir, own);
+    const bool restarts_log = was_damaged_ && !own_.is_new && (!read || own.shards.empty());
+    if (restarts_log) {
+        const auto leads = [](const Peer& peer) { return peer.seen.report.leads; };
+        if (std::ranges::none_of(peers_, leads)) return Error{Errc::not_leader, "no node leads"};
+        for (const Peer& peer : peers_)
+            if (leads(peer)) copy_must_reach_ = std::max(copy_must_reach_, peer.seen.report.committed);
+    } else {
+        TRY(Status(read));
+    }
     const LogIndex at_least = std::max(own.shards[ShardId(0)].start.checkpoint_index, copy_must_reach_);
     own_.report.log_end = at_least;
     own_.report.keep_from = std::max({at_least, peers_[sender].seen.report.committed, LogIndex(1)});
@@ -166,6 +229,7 @@ Status Machine::copy_from(std::size_t sender) {
         TRY(shard::download_copy(world.disk, download, [&](const shard::CopyRequest& request) {
             return outputs_.ask_for_copy(sender, request);
         }));
+    if (restarts_log) TRY(log::restart_wal(world.disk, wal_dir, ShardId(0), small_wal));
     TRY(shard::mark_complete(world.disk, download.dir, manifest));
     if (own_.is_new) TRY(os::replace_file(world.disk, member_file, ""));
     return install();

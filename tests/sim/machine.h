@@ -43,6 +43,8 @@ class Machine {
     }
     void kill() { is_killed_ = true; }  // at its next step; the machine lives on
     void wipe();                        // of a machine that is down
+    // What a disk or an operator can do to a machine that was killed. Returns what it was; "": nothing.
+    std::string damage(Prng& prng);
 
     bool is_up() const { return is_up_; }
     bool is_ending() const { return is_killed_ || world.dead || world.power_is_cut(); }
@@ -54,6 +56,7 @@ class Machine {
 
     World world;
     bool may_be_removed = false;
+    bool may_be_damaged = false;
 
   private:
     using Member = consensus::Membership::Member;
@@ -66,6 +69,7 @@ class Machine {
     void receive();
     Status enter();
     Status copy_from(std::size_t sender);
+    Result<std::string> spoil_files(Prng& prng);
     Status install();
     Status open_node();
     Seat seat();
@@ -83,6 +87,8 @@ class Machine {
     Counts counts_;
     std::uint64_t directory_ = 1;
     bool founds_ = false, is_alone_ = false;
+    bool lost_power_ = false, was_damaged_ = false;
+    std::map<std::string, std::string> older_files_;  // of the shard's folder, by path
 
     // What goes with the process.
     bool is_up_ = false, is_killed_ = false, is_entering_ = false, is_behind_ = false;

@@ -64,7 +64,7 @@ bool ThreeNodes::run_until(const char* what, const std::function<bool()>& condit
 
 void ThreeNodes::step() {
     now_++;
-    if (!is_whole_ && !to_wipe_ && now_ % 64 == 0 && command_chance == 0) is_whole_ = has_three_voters();
+    if (!is_whole_ && !to_wipe_ && !damaged_ && now_ % 64 == 0 && command_chance == 0) is_whole_ = has_three_voters();
     if (prng_.chance(fault_chance)) make_fault();
     if (command_chance > 0) is_whole_ = false;  // no disk is lost while the voters change
     if (command_chance > 0 && prng_.chance(command_chance)) give_command();
@@ -74,7 +74,11 @@ void ThreeNodes::step() {
         one.wipe();
         to_wipe_.reset();
     }
-    if (!one.is_up() && now_ >= down_until_[number] && prng_.chance(0.02)) one.start();
+    if (!one.is_up() && now_ >= down_until_[number] && prng_.chance(0.02)) {
+        if (one.may_be_damaged) watch_damage(number);
+        one.start();
+    }
+    if (damaged_ == number && one.node() != nullptr && one.node()->applier->applied() > damaged_at_) damaged_.reset();
     const std::uint64_t choice = prng_.next();
     const Stall& stall = stalls_[number];
     const bool is_stalled =

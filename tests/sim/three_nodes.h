@@ -44,6 +44,7 @@ class ThreeNodes {
     Tally tally() const;
 
     double fault_chance = 0, command_chance = 0;  // a step
+    void allow_damage();                          // before found()
     std::function<void(std::size_t sender, std::size_t receiver)> on_copy;
 
   private:
@@ -65,6 +66,7 @@ class ThreeNodes {
     std::string check();
     // faults.cc
     void make_fault();
+    void watch_damage(std::size_t number);
     void end_faults();
     void disturb_copy(std::size_t sender, std::size_t receiver);
     void disturb_links(std::size_t number, std::uint64_t until);
@@ -82,6 +84,8 @@ class ThreeNodes {
     std::array<std::uint64_t, machines_count> down_until_{};
     std::array<Stall, machines_count> stalls_;
     std::optional<std::size_t> to_wipe_;
+    std::optional<std::size_t> damaged_;  // until it has applied an entry after damaged_at_
+    LogIndex damaged_at_;
     bool client_rests_ = false;
     bool is_whole_ = false;  // it has had three voters, and none was wiped since
 

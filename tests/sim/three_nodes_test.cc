@@ -109,6 +109,31 @@ TEST_CASE("five nodes: whatever fails while nodes are added and removed, nothing
     }
 }
 
+TEST_CASE("three nodes: flipped bits, cut files and folders that are put back lose nothing") {
+    obs::set_log_level(obs::Level::error);
+    Tally sum;
+    for (std::uint64_t seed = 1, seeds = number_from("WEIR_SEEDS", 6); seed <= seeds; seed++) {
+        ThreeNodes three(seed, seed % 2 == 0 ? limits::mib : little_log_bytes);
+        three.allow_damage();
+        three.found(false);
+        three.run_until("there are three voters", [&] { return three.has_three_voters(); });
+        three.fault_chance = 0.0001;
+        for (std::uint64_t round = 0; round < 12; round++) {
+            three.run(3'000);
+            three.keep_down((seed + round / 6) % cluster::voters_min, 100);
+        }
+        three.finish();
+        INFO("seed " << seed);
+        CHECK(three.violation() == "");
+        for (const auto& [name, count] : three.tally())
+            sum[name] += count;
+    }
+    for (const char* name : {"flipped bits", "cut files", "folders put back"}) {
+        INFO(name);
+        CHECK(sum[name] >= 1);
+    }
+}
+
 TEST_CASE("three nodes: the same seed is the same history") {
     Tally first, second;
     add_history(4711, first);

@@ -6,6 +6,7 @@ import re
 import shutil
 import signal
 import sqlite3
+import struct
 import subprocess
 import tempfile
 
@@ -38,6 +39,22 @@ def flip(path, at):
         byte = file.read(1)[0]
         file.seek(place)
         file.write(bytes([byte ^ 0x10]))
+
+
+def change_rows(path, statement):
+    """Changes view.db as a bug would: its pages keep valid checksums."""
+    database = sqlite3.connect(path)
+    database.execute(statement)
+    database.commit()
+    database.close()
+    with open(path, "r+b") as file:
+        for number in range(os.path.getsize(path) // 4096):
+            first, second = number + 1, 0
+            for one, other in struct.iter_unpack("<II", file.read(4088)):
+                first = (first + one + second) & 0xffffffff
+                second = (second + other + first) & 0xffffffff
+            file.seek(number * 4096 + 4088)
+            file.write(struct.pack(">II", first, second))
 
 
 def filled(folder):
@@ -217,8 +234,8 @@ def test_an_event_that_can_be_saved_stays_where_it_is():
             server.kill()                      # at once: perhaps nothing but the log knows of it
         at = open(path, "rb").read().rindex(b'{"id":"e4"}')
         put(b"[")
-        end = diagnosis(data)["end of the log"]      # as any kill leaves it: worth a word, and no fault
-        assert end["result"] == "ok" and path in end["found"] and "keep a copy" in end["advice"], end
+        end = diagnosis(data)["end of the log"]      # it was synced, so it is not torn
+        assert end["result"] == "failed" and path in end["found"] and "keep a copy" in end["advice"], end
 
 
 def test_doctor_compares_the_tables_of_the_database_with_the_checkpoint():
@@ -255,10 +272,7 @@ def test_doctor_compares_the_tables_of_the_database_with_the_checkpoint():
                               ("UPDATE _journals SET state = x'00' WHERE stream > 0", {"tables": "_journals of s: state is 1 bytes"}),
                               ("UPDATE _ends SET start_offset = 100 WHERE partition = 0", {"tables": "start_offset is 100, the checkpoint says 0"})):
             shutil.copytree(whole, data)
-            database = sqlite3.connect(data + "/shards/0/view.db")
-            database.execute(change)
-            database.commit()
-            database.close()
+            change_rows(data + "/shards/0/view.db", change)
             found = {name: check["found"] for name, check in diagnosis(data).items() if check["result"] == "failed"}
             assert set(found) == set(wants) and all(want in found[name] for name, want in wants.items()), (change, found)
             shutil.rmtree(data)
@@ -360,16 +374,15 @@ def test_doctor_recomputes_views_and_names_the_row_that_differs():
         assert " rows recomputed from " in found["view late"]["found"], found["view late"]
         database = sqlite3.connect(data + "/shards/0/view.db")
         tables = {name: "v%d_%d" % (id >> 48, id & (1 << 48) - 1) for id, name in database.execute("SELECT id, name FROM _objects WHERE kind = 'view'")}
+        database.close()
         for name, change, want in (("plain", "UPDATE {} SET c2 = c2 + 1 WHERE _k = (SELECT max(_k) FROM {})", "n is"),
                                    ("final", "UPDATE {} SET c2 = NULL WHERE _k = (SELECT min(_k) FROM {})", "p is NULL in the view"),
                                    ("late", "DELETE FROM {} WHERE _k = (SELECT min(_k) FROM {})", "the row is missing in the view, but the events produce it"),
                                    ("access_1h", "INSERT INTO {} SELECT CAST(_k || x'00' AS BLOB), c0, 999, c2, c3 FROM {} LIMIT 1", "status = 999: the view has the row, but the events do not produce it")):
-            database.execute(change.replace("{}", tables[name]))
-            database.commit()
+            change_rows(data + "/shards/0/view.db", change.replace("{}", tables[name]))
             check = diagnosis(data)["view " + name]
             assert check["result"] == "failed" and want in check["found"] and "1 row of" in check["found"] and "window_start = 20" in check["found"], check
             assert "DROP and CREATE it" in check["advice"], check
-        database.close()
 
 
 def test_doctor_compares_views_of_an_altered_stream():

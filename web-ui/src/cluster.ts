@@ -14,6 +14,9 @@ export interface ClusterNode {
   problem?: string;
   change?: "joining" | "leaving";
   warning?: string;
+  scrubbing?: boolean;
+  scrubbed_at?: string;
+  damage?: string;
   shard: number;
 }
 export interface Shard {

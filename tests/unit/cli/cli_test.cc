@@ -135,7 +135,7 @@ TEST_CASE("wrong words are refused with what was perhaps meant") {
     refused({"stream", "info"}, "STREAM is required");
     refused({"bench"}, "ingest, e2e, sql, dedup, nexmark, wal, cluster or kafka");
     refused({"bench", "cluster", "--server", "http://127.0.0.1:1"}, "unknown option --server");
-    refused({"node"}, "ls, add, rm, replace, transfer-leader or force-reconfigure");
+    refused({"node"}, "ls, add, rm, replace, transfer-leader, scrub or force-reconfigure");
     refused({"node", "replace"}, "NAME is required");
     refused({"config"}, "check, print, schema or reload");
     refused({"config", "chek"}, "did you mean check?");

@@ -9,6 +9,7 @@
 #include <chrono>
 #include <filesystem>
 #include <fstream>
+#include <iterator>
 
 namespace weir::store {
 namespace {
@@ -25,6 +26,35 @@ std::string one(Database& db, const std::string& sql) {
     auto row = statement.value()->step();
     REQUIRE(row);
     return row.value() ? show(statement.value()->column(0)) : "no row";
+}
+
+TEST_CASE("with checksums a changed byte is an error, in the database, in its log and in a copy") {
+    const test::TempDir dir;
+    const auto change = [&dir](const std::string& name) {
+        std::fstream file(dir.file(name), std::ios::in | std::ios::out | std::ios::binary);
+        const std::string bytes(std::istreambuf_iterator<char>(file), {});
+        file.seekp(static_cast<std::streamoff>(bytes.rfind("1234567")));
+        file.put('7');
+    };
+    const auto is_corrupt = [&dir](const std::string& name) {
+        const Status read = open_ok(dir.file(name))->exec("SELECT max(a) FROM t");
+        return !read && read.error().code == Errc::corrupt;
+    };
+    auto db = open_ok(dir.file("a.db"));
+    REQUIRE(db->exec("CREATE TABLE t(a TEXT); INSERT INTO t VALUES ('1234567')"));
+    CHECK_FALSE(db->has_checksums());
+    REQUIRE(db->add_checksums(1 << 30));
+    // More than the cache holds, so that frames are written again within the transaction.
+    REQUIRE(
+        db->exec("PRAGMA cache_size=10; BEGIN; CREATE TABLE u AS SELECT zeroblob(200000) AS b; "
+                 "UPDATE u SET b = randomblob(200000); UPDATE u SET b = b || 'x'; COMMIT"));
+    REQUIRE(db->pin_copy(dir.file("copy.db")).value()());
+    CHECK((open_ok(dir.file("copy.db"))->has_checksums() && !is_corrupt("copy.db")));
+    CHECK(one(*open_ok(dir.file("copy.db")), "PRAGMA integrity_check") == one(*db, "SELECT 'ok'"));
+    change("copy.db");
+    CHECK(is_corrupt("copy.db"));
+    change("a.db-wal");
+    CHECK(is_corrupt("a.db"));
 }
 
 TEST_CASE("a transaction is whole or not there") {

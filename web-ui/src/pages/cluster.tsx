@@ -115,7 +115,9 @@ function Member({ n, isOwn, sharded, started }: { n: ClusterNode; isOwn: boolean
         {n.role === "away" ? <><dt>Last contact</dt><dd class="num">{n.last_contact_ms >= 0 ? `${about(n.last_contact_ms)} ago` : "none yet"}</dd></> : <><dt>Uptime</dt><dd class="num">{since ? about(serverNow() - since) : "–"}</dd></>}
         <dt>Address</dt><dd>{n.address || "unknown"}</dd>
         <dt>Version</dt><dd>{n.version ? `weir ${n.version}` : "unknown"}</dd>
+        {n.role !== "away" && <><dt>Last scrub</dt><dd class="num">{n.scrubbing ? "running" : n.scrubbed_at ? `${about(Math.max(0, serverNow() - Date.parse(n.scrubbed_at)))} ago` : "none yet"}</dd></>}
         {n.problem && <><dt>Problem</dt><dd>{n.problem}</dd></>}
+        {n.damage && <><dt>Damage</dt><dd>{n.damage}</dd></>}
         {n.warning && <><dt>Warning</dt><dd>{n.warning}</dd></>}
         {n.role === "away" && !n.change && <><dt>What to do</dt><dd>Start it again, and it catches up by itself. If its data is lost, run <code>weir node replace {n.name}</code>.</dd></>}
       </dl>
