@@ -35,8 +35,8 @@ def flip_text(path, text):
 
 def segments(data):
     """Of a stopped node. Where one has both forms, the plain one is read."""
-    found = {path.removesuffix(".zst"): path for path in sorted(glob.glob(data + "/shards/0/streams/*/p0/*.log*"), reverse=True)}
-    return sorted(found.values())
+    paths = sorted(glob.glob(data + "/shards/0/streams/*/p0/*.log*"), reverse=True)
+    return sorted({path.removesuffix(".zst"): path for path in paths}.values())
 
 
 def scrub(node, *words):
@@ -84,7 +84,8 @@ def test_damage_in_the_rows_of_a_view_gives_no_answer():
     with tempfile.TemporaryDirectory(prefix="weir-test-") as folder:
         with Server(data=folder) as server:
             server.sql("CREATE STREAM s (id TEXT)")
-            server.sql("CREATE MATERIALIZED VIEW v AS SELECT window_start, max(id) AS top FROM TUMBLE(s, 1h) GROUP BY window_start")
+            server.sql("CREATE MATERIALIZED VIEW v AS SELECT window_start, max(id) AS top "
+                       "FROM TUMBLE(s, 1h) GROUP BY window_start")
             server.post("s", '{"id":"1234567"}')
             assert server.sql("SELECT top FROM v") == [["1234567"]]
             assert server.stop() == 0

@@ -170,7 +170,8 @@ def test_keys_a_limited_admin_changes_only_its_own_streams():
             assert got[0] == status and ("secret" in statement or "secret" not in got[1]), (statement, got)
         assert ops.sql("SELECT * FROM sys.changes WHERE stream LIKE '%secret%'") == before
         for method, path in (("GET", "/metrics"), ("GET", "/v1/metrics/history"), ("POST", "/v1/backup"),
-                             ("POST", "/v1/config/reload"), ("POST", "/v1/cluster/nodes/n1/lead"), ("POST", "/v1/cluster/scrub"),
+                             ("POST", "/v1/config/reload"), ("POST", "/v1/cluster/nodes/n1/lead"),
+                             ("POST", "/v1/cluster/scrub"),
                              ("POST", "/v1/cluster/nodes/n1/replace"), ("PUT", "/v1/queries/q"),
                              ("DELETE", "/v1/queries/secret_sum")):
             status, answer = shop.ask(method, path)

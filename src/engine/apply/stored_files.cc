@@ -16,7 +16,7 @@ namespace weir::apply {
 namespace {
 
 constexpr std::uint64_t checked_pages_at_once = 256;
-constexpr std::uint64_t listing_map_bytes = 64 * limits::gib;
+constexpr std::uint64_t listing_map_bytes = 64 * limits::mib;  // LMDB maps more if the file is larger
 
 void add_stored_files(ObjectId id, const StreamRecord& stream, std::vector<StoredFile>& files) {
     using Kind = StoredFile::Kind;

@@ -186,23 +186,29 @@ struct CheckedVfs::Vfs : sqlite3_vfs {
 const sqlite3_io_methods CheckedVfs::Vfs::unshared = methods(1);
 const sqlite3_io_methods CheckedVfs::Vfs::shared = methods(2);
 
-CheckedVfs::CheckedVfs(const std::string& base) : vfs_(std::make_unique<Vfs>()) {
+std::shared_ptr<CheckedVfs::Vfs> CheckedVfs::make(const char* base) {
     static std::atomic<std::uint64_t> made{0};
     count_no_memory();
-    sqlite3_vfs* const found = sqlite3_vfs_find(base.empty() ? nullptr : base.c_str());
+    sqlite3_vfs* const found = sqlite3_vfs_find(base);
     CHECK(found != nullptr);
-    static_cast<sqlite3_vfs&>(*vfs_) = *found;
-    vfs_->base = found;
-    vfs_->name = "checked-" + std::to_string(++made);
-    vfs_->szOsFile += static_cast<int>(sizeof(Vfs::File));
-    vfs_->pNext = nullptr;
-    vfs_->zName = vfs_->name.c_str();
-    vfs_->xOpen = &Vfs::open;
-    CHECK(sqlite3_vfs_register(vfs_.get(), 0) == SQLITE_OK);
+    std::shared_ptr<Vfs> vfs(new Vfs(), [](Vfs* unused) {
+        sqlite3_vfs_unregister(unused);
+        delete unused;
+    });
+    static_cast<sqlite3_vfs&>(*vfs) = *found;
+    vfs->base = found;
+    vfs->name = "checked-" + std::to_string(++made);
+    vfs->szOsFile += static_cast<int>(sizeof(Vfs::File));
+    vfs->pNext = nullptr;
+    vfs->zName = vfs->name.c_str();
+    vfs->xOpen = &Vfs::open;
+    CHECK(sqlite3_vfs_register(vfs.get(), 0) == SQLITE_OK);
+    return vfs;
 }
 
-CheckedVfs::~CheckedVfs() {
-    sqlite3_vfs_unregister(vfs_.get());
+CheckedVfs::CheckedVfs(const std::string& base) {
+    static const std::shared_ptr<Vfs> of_system = make(nullptr);  // readers come and go too often for one each
+    vfs_ = base.empty() ? of_system : make(base.c_str());
 }
 
 const std::string& CheckedVfs::name() const {

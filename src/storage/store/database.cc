@@ -61,11 +61,11 @@ void write_checksums(sqlite3* db) {
     CHECK(sqlite3_file_control(db, "main", detail::control_write_checksums, nullptr) == SQLITE_OK);
 }
 
-Status write_copy(sqlite3* source, const std::string& path, const std::string& vfs) {
+Status write_copy(sqlite3* source, const std::string& path, const std::string& vfs, bool has_checksums) {
     const Connection target = TRY(detail::open_connection(path, SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE, vfs));
     TRY(detail::execute(target.get(),
                         "PRAGMA locking_mode=EXCLUSIVE; PRAGMA journal_mode=OFF; PRAGMA synchronous=OFF"));
-    if (reserves_checksums(source)) write_checksums(target.get());
+    if (has_checksums) write_checksums(target.get());
     sqlite3_backup* backup = sqlite3_backup_init(target.get(), "main", source, "main");
     if (backup == nullptr) return error_of(target.get(), sqlite3_errcode(target.get()), "copy to " + path);
     const int code = sqlite3_backup_step(backup, -1);
@@ -169,7 +169,7 @@ class SqliteDatabase final : public Database {
 
     Result<std::function<Status()>> pin_copy(const std::string& path) override {
         if (is_exclusive_) {  // there can be no second connection
-            TRY(write_copy(db_.get(), path, plain_vfs_->name()));
+            TRY(write_copy(db_.get(), path, plain_vfs_->name(), has_checksums_));
             return std::function<Status()>([] { return Status(); });
         }
         // Through SQLite, because closing any other descriptor of the file would release this process's locks on it.
@@ -179,8 +179,9 @@ class SqliteDatabase final : public Database {
                                               [vfs = plain_vfs_](sqlite3* db) { sqlite3_close_v2(db); });
         sqlite3_busy_timeout(reader.get(), busy_timeout_ms);
         TRY(detail::execute(reader.get(), "BEGIN; SELECT count(*) FROM sqlite_schema"));
-        return std::function<Status()>(
-            [reader, path, vfs = plain_vfs_] { return write_copy(reader.get(), path, vfs->name()); });
+        return std::function<Status()>([reader, path, vfs = plain_vfs_, has_checksums = has_checksums_] {
+            return write_copy(reader.get(), path, vfs->name(), has_checksums);
+        });
     }
 
     bool has_checksums() const override { return has_checksums_; }

@@ -24,15 +24,14 @@ constexpr int control_write_checksums = 0x77656972;
 class CheckedVfs {
   public:
     explicit CheckedVfs(const std::string& base);
-    ~CheckedVfs();
-    CheckedVfs(const CheckedVfs&) = delete;
-    CheckedVfs& operator=(const CheckedVfs&) = delete;
 
     const std::string& name() const;
 
   private:
     struct Vfs;
-    std::unique_ptr<Vfs> vfs_;
+    static std::shared_ptr<Vfs> make(const char* base);
+
+    std::shared_ptr<Vfs> vfs_;
 };
 
 }  // namespace weir::store::detail
