@@ -106,11 +106,12 @@ def test_damage_in_a_cluster_heals():
         n1.sql(STREAM)
         send(n1, 12)
         totals = cluster.same_rows(TOTALS)
-        for number, node in enumerate(cluster.nodes):
-            node.stop()
-            flip(segments(node.dir)[number])
-        cluster.start()
-        assert n1.cli("node", "scrub").returncode == 0
+        for number, damage in enumerate((flip, os.remove, lambda path: os.truncate(path, 100))):
+            cluster.nodes[number].stop()
+            damage(segments(cluster.nodes[number].dir)[number])
+        for node in cluster.nodes:
+            node.start()
+        wait_for(lambda: n3.cli("node", "scrub").returncode == 0 and "file_healed" in n1.output(), "a scrub", PATIENCE)
         for node in cluster.nodes:
             node.wait_for_output("file_healed")
         cluster.wait_until_whole()

@@ -105,7 +105,7 @@ def test_a_name_has_one_owner_wherever_create_and_drop_are_killed() -> None:
             create = f"CREATE STREAM s{number} (n INTEGER) SHARD 1"
             if verb == "DROP":
                 succeed(owner, create)
-            with kill_at_sync(watched, nth, "/wal/", victim):
+            with kill_at_sync(watched, nth, ".wal", victim):
                 status = attempt(owner, create if verb == "CREATE" else f"DROP STREAM s{number}")[0]
                 victim.process.wait(PATIENCE)
             answers[f"s{number}"] = verb, status
@@ -198,7 +198,7 @@ def test_shard_add_goes_on_wherever_it_is_killed() -> None:
                 if not node.is_running():
                     node.start()
             wait_for(lambda: len(home.get("/v1/cluster")["waiting"]) == 3, "three waiting nodes", PATIENCE)
-            with kill_at_sync(home, 1, "/wal/"):
+            with kill_at_sync(home, 1, ".wal"):
                 assert home.cli("shard", "add", "n2", "n3", "n4").returncode != 0
                 home.process.wait(PATIENCE)
             for node in nodes[:2]:

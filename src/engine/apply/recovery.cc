@@ -160,6 +160,8 @@ Status Applier::recover_streams() {
             const std::string dir = partition_dir(options_.dir, def->id, p);
             if (state.segments.empty() && !is_there(dir))
                 return log::PartitionLog::begin(disk_, dir, state, partition_options(*def));
+            if (options_.can_get_copy)
+                return log::PartitionLog::open_to_heal(disk_, dir, state, partition_options(*def));
             return log::PartitionLog::open(disk_, dir, state, partition_options(*def));
         };
         for (std::size_t p = 0; p < record.partitions.size(); p++) {

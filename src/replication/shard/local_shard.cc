@@ -91,7 +91,9 @@ class Shard final : public LocalShard {
           dir_(shard_dir(options_.data_dir, options_.shard)),
           wal_dir_(options_.data_dir + "/wal"),
           disk_reserve_(disk, options_.data_dir, options_.disk_reserve_bytes / 3, options_.disk_reserve_bytes),
-          apply_disk_(patient_disk(disk, [this](const Error& full) { return commit_waits(full.detail); })),
+          apply_disk_(patient_disk(
+              disk, [this](const Error& full) { return commit_waits(full.detail); },
+              [this](const Error& error) { suspect(error); })),
           checkpoint_disk_(patient_disk(disk, [this](const Error& full) { return checkpoint_waits(full); })),
           request_inbox_(options_.inbox_bytes_max),
           admission_inbox_(SIZE_MAX),

@@ -48,7 +48,12 @@ class PatientFile final : public os::File {
 
 class PatientDisk final : public os::Disk {
   public:
-    PatientDisk(os::Disk& disk, WaitForDiskSpace wait) : disk_(disk), wait_(std::move(wait)) {}
+    PatientDisk(os::Disk& disk, WaitForDiskSpace wait, std::function<void(const Error&)> on_damage)
+        : disk_(disk), wait_(std::move(wait)), on_damage_(std::move(on_damage)) {}
+
+    void report_damage(const Error& error) override {
+        if (on_damage_) on_damage_(error);
+    }
 
     Result<std::unique_ptr<os::File>> open(const std::string& path, os::OpenMode mode) override {
         auto file = TRY(once_there_is_disk_space(wait_, [&] { return disk_.open(path, mode); }));
@@ -74,6 +79,7 @@ class PatientDisk final : public os::Disk {
   private:
     os::Disk& disk_;
     const WaitForDiskSpace wait_;
+    const std::function<void(const Error&)> on_damage_;
 };
 
 class PatientStore final : public stream::StateStore {
@@ -97,8 +103,9 @@ class PatientStore final : public stream::StateStore {
 
 }  // namespace
 
-std::unique_ptr<os::Disk> patient_disk(os::Disk& disk, WaitForDiskSpace wait) {
-    return std::make_unique<PatientDisk>(disk, std::move(wait));
+std::unique_ptr<os::Disk> patient_disk(os::Disk& disk, WaitForDiskSpace wait,
+                                       std::function<void(const Error&)> on_damage) {
+    return std::make_unique<PatientDisk>(disk, std::move(wait), std::move(on_damage));
 }
 
 std::unique_ptr<stream::StateStore> patient_store(stream::StateStore& store, WaitForDiskSpace wait) {

@@ -17,7 +17,8 @@ namespace weir::shard {
 using WaitForDiskSpace = std::function<bool(const Error& full)>;
 
 // `disk` and `store` must outlive what is made of them.
-std::unique_ptr<os::Disk> patient_disk(os::Disk& disk, WaitForDiskSpace wait);
+std::unique_ptr<os::Disk> patient_disk(os::Disk& disk, WaitForDiskSpace wait,
+                                       std::function<void(const Error&)> on_damage = nullptr);
 std::unique_ptr<stream::StateStore> patient_store(stream::StateStore& store, WaitForDiskSpace wait);
 
 }  // namespace weir::shard

@@ -64,7 +64,7 @@ class SegmentedLog final : public PartitionLog {
         options_ = within_limits(options);
     }
 
-    Status make_real();
+    Status make_real(bool can_heal);
 
     Status append(std::string_view batch, std::int64_t base_offset, std::int32_t count, std::int64_t min_time_ms,
                   std::int64_t max_time_ms, std::int64_t append_ms) override {
@@ -115,6 +115,7 @@ class SegmentedLog final : public PartitionLog {
         void close_index_range(std::uint64_t end);
     };
 
+    Status cut_segment(const SegmentState& segment, bool is_compressed);
     Result<Tail> open_last();
     static PartitionOptions within_limits(PartitionOptions options) {
         options.index_interval = std::min(options.index_interval, index_interval_max);
@@ -162,7 +163,16 @@ Status restore_plain_segment(os::Disk& disk, const std::string& path, std::uint6
     return disk.remove(path + std::string(compressed_suffix));
 }
 
-Status SegmentedLog::make_real() {
+Status SegmentedLog::cut_segment(const SegmentState& segment, bool is_compressed) {
+    const std::string path = segment_path(dir_, segment.base_offset);
+    if (!is_compressed) return detail::cut_file(disk_, path, segment.log_bytes, unsynced_);
+    const std::uint64_t has = TRY(TRY(open_segment(disk_, path))->size());
+    if (has == segment.log_bytes) return {};
+    return detail::corrupt_at(path + std::string(compressed_suffix), has,
+                              "the checkpoint lists " + std::to_string(segment.log_bytes) + " bytes");
+}
+
+Status SegmentedLog::make_real(bool can_heal) {
     std::set<std::int64_t> compressed;
     // Names first, so that a file that a crash brought back is never taken for one that is listed.
     for (const std::string& name : TRY(detail::names_in(disk_, dir_))) {
@@ -187,11 +197,12 @@ Status SegmentedLog::make_real() {
         const std::string path = segment_path(dir_, segment.base_offset);
         if (&segment == &state_.segments.back() && compressed.erase(segment.base_offset) > 0)
             TRY(restore_plain_segment(disk_, path, segment.log_bytes));
-        if (!compressed.contains(segment.base_offset))
-            TRY(detail::cut_file(disk_, path, segment.log_bytes, unsynced_));
-        else if (const std::uint64_t has = TRY(TRY(open_segment(disk_, path))->size()); has != segment.log_bytes)
-            return detail::corrupt_at(path + std::string(compressed_suffix), has,
-                                      "the checkpoint lists " + std::to_string(segment.log_bytes) + " bytes");
+        if (Status whole = cut_segment(segment, compressed.contains(segment.base_offset)); !whole) {
+            if (!can_heal || whole.error().code != Errc::corrupt || &segment == &state_.segments.back()) return whole;
+            // Readers could pass over a file that is missing. An empty one is an error to them.
+            if (!compressed.contains(segment.base_offset)) TRY(disk_.open(path, os::OpenMode::create));
+            disk_.report_damage(whole.error());
+        }
         if (segment.index_bytes == 0) continue;
         const std::string index = dir_ + "/" + index_name(segment.base_offset);
         Status cut = detail::cut_file(disk_, index, segment.index_bytes, unsynced_);
@@ -690,7 +701,15 @@ ReadBound read_bound(const PartitionState& state) {
 Result<std::unique_ptr<PartitionLog>> PartitionLog::open(os::Disk& disk, std::string dir, const PartitionState& state,
                                                          PartitionOptions options) {
     auto log = std::make_unique<SegmentedLog>(disk, std::move(dir), state, options);
-    TRY(log->make_real());
+    TRY(log->make_real(false));
+    return std::unique_ptr<PartitionLog>(std::move(log));
+}
+
+Result<std::unique_ptr<PartitionLog>> PartitionLog::open_to_heal(os::Disk& disk, std::string dir,
+                                                                 const PartitionState& state,
+                                                                 PartitionOptions options) {
+    auto log = std::make_unique<SegmentedLog>(disk, std::move(dir), state, options);
+    TRY(log->make_real(true));
     return std::unique_ptr<PartitionLog>(std::move(log));
 }
 

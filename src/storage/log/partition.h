@@ -71,6 +71,9 @@ class PartitionLog {
     // Errors: corrupt (a file is shorter than listed), io.
     static Result<std::unique_ptr<PartitionLog>> open(os::Disk& disk, std::string dir, const PartitionState& state,
                                                       PartitionOptions options);
+    // The same where another node can heal: a sealed segment that is cut or missing is only reported to `disk`.
+    static Result<std::unique_ptr<PartitionLog>> open_to_heal(os::Disk& disk, std::string dir,
+                                                              const PartitionState& state, PartitionOptions options);
     // The same where `dir` is known not to be there: asks nothing of the disk. `state` lists no segment.
     static std::unique_ptr<PartitionLog> begin(os::Disk& disk, std::string dir, const PartitionState& state,
                                                PartitionOptions options);
