@@ -33,6 +33,46 @@ TEST_CASE("a disk that fails while a stream is defined is no answer: the next st
     CHECK(b.recovered.size() == 1);
 }
 
+TEST_CASE("apply: without room only an entry that frees some is written, and its files go at once") {
+    Bench b;
+    b.settle();
+    const ObjectId id = b.make(log::ObjectKind::stream, "s", stream_sql);
+    REQUIRE(b.add({b.batch(id, 0, 0, 5, t0)}));
+    b.checkpoint();
+    b.tune = [](ApplyOptions& options) { options.disk_min_bytes = UINT64_MAX / 2; };
+    b.reopen_and_replay();
+    REQUIRE(b.add({log::DropStream{id}}));
+    b.settle();
+    CHECK(b.applier->visible() < b.applier->applied());
+    b.applier->make_room(b.applier->applied());
+    b.settle();
+    CHECK(b.applier->visible() == b.applier->applied());
+    CHECK(std::filesystem::exists(stream_dir(b.shard(), id)));
+    b.run_job();
+    b.settle();
+    CHECK_FALSE(std::filesystem::exists(stream_dir(b.shard(), id)));
+    CHECK(b.applier->disk_space_wanted() > 0);
+}
+
+TEST_CASE("apply: rows that nobody reads wait for two seconds at most") {
+    Bench b;
+    b.settle();
+    const ObjectId id = b.make(log::ObjectKind::stream, "s", stream_sql);
+    const auto is_visible_after = [&b](std::int64_t ms) {
+        b.clock.advance_ms(ms);
+        REQUIRE(b.applier->settle(false));
+        return b.applier->visible() == b.applier->applied();
+    };
+    b.applier->defer_rows(true);
+    REQUIRE(b.add({b.batch(id, 0, 0, 5, t0)}));
+    CHECK_FALSE(is_visible_after(1'900));
+    CHECK(is_visible_after(100));
+    REQUIRE(b.add({b.batch(id, 0, 5, 5, t0)}));
+    CHECK_FALSE(is_visible_after(100));
+    b.applier->defer_rows(false);
+    CHECK(is_visible_after(0));
+}
+
 TEST_CASE("apply: a name is taken once; the id is the entry's; an answer comes after the rows are visible") {
     Bench b;
     b.settle();

@@ -354,4 +354,29 @@ TEST_CASE("a tick never joins an entry whose append time is before the one that 
     CHECK(b.entry(b.proposals.size() - 1).append_time_ms >= due_ms);
 }
 
+TEST_CASE("admission lets in only what apply has room for, derived streams counted") {
+    const std::string body = R"({"id":"a"})";
+    std::uint64_t room = body.size() * 7 * 2 - 1;  // the log, the stream and five more: not quite twice
+    AdmissionOptions options;
+    options.disk_room = [&room] { return room; };
+    options.readers_of = [](ObjectId) { return Readers{.streams = 5}; };
+    Bench b(a_stream(), INT64_MIN, options);
+    b.send(body);
+    b.send(R"({"id":"b"})");
+    b.step_and_commit();
+    CHECK(b.outcomes.size() == 1);
+    REQUIRE(b.admission.has_backlog());
+    room -= body.size() * 7;
+    b.admission.on_message(message::AppliedUpTo{b.proposals.back().index});
+    b.step_and_commit();
+    REQUIRE(b.outcomes.size() == 2);
+    REQUIRE_FALSE(b.outcomes[1].status);
+    CHECK(b.outcomes[1].status.error().code == Errc::disk_full);
+    room++;
+    b.clock.advance_ms(100);
+    b.send(R"({"id":"b"})");
+    b.step_and_commit();
+    CHECK(b.outcomes.back().accepted == 1);
+}
+
 }  // namespace weir::replica::test

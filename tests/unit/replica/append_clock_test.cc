@@ -29,6 +29,28 @@ TEST_CASE("rule: append time: starts from the wall clock and runs on the monoton
     CHECK_FALSE(append.alert());
 }
 
+TEST_CASE("rule: append time: a start follows a clock that is far ahead only once others have checked it", "[rule]") {
+    struct CheckedLater final : Clock {
+        std::int64_t wall_ms() override { return wall; }
+        std::int64_t monotonic_us() override { return 0; }
+        bool is_wall_unchecked() override { return is_unchecked; }
+        std::int64_t wall = 108 * day_ms;
+        bool is_unchecked = true;
+    };
+    for (const std::int64_t agreed_ms : {100 * day_ms + 5, 108 * day_ms}) {
+        CheckedLater clock;
+        AppendClock append(clock);
+        append.begin(100 * day_ms);
+        CHECK(append.now_ms() == 100 * day_ms);
+        CHECK(append.expiry_paused());
+        clock.wall = agreed_ms;
+        clock.is_unchecked = false;
+        CHECK(append.now_ms() == agreed_ms);
+        CHECK_FALSE(append.expiry_paused());
+        CHECK(append.older_than(day_ms, agreed_ms) == agreed_ms - day_ms);
+    }
+}
+
 TEST_CASE("rule: append time: a wall clock that jumps is approached by a tenth of what passes", "[rule]") {
     auto f = [](std::int64_t jump_ms, std::int64_t passed_ms, std::int64_t want_ms) {
         os::SimClock clock;

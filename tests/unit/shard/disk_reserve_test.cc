@@ -39,3 +39,34 @@ TEST_CASE("room for a start is kept while there is more, and given up when there
     next.keep();
     CHECK(exists());
 }
+
+TEST_CASE("the reserve gives bytes and inodes in parts, and takes them back") {
+    constexpr std::uint64_t bytes = 16 * os::bytes_per_inode;
+    os::SimDisk disk(1, {});
+    REQUIRE(disk.make_dirs("d"));
+    DiskReserve reserve(disk, "d", bytes, 0);
+    CHECK_FALSE(reserve.give_part());
+    reserve.keep();
+    for (std::uint64_t left = 16; left > 0; left--) {
+        CHECK(disk.used_bytes() == left * os::bytes_per_inode);
+        CHECK(disk.list("d/weir.inodes").value().size() == left);
+        CHECK(reserve.give_part());
+    }
+    CHECK_FALSE(reserve.give_part());
+    reserve.keep();
+    CHECK(disk.used_bytes() == bytes);
+}
+
+TEST_CASE("only an entry that can remove files may use the reserve") {
+    const auto f = [](log::Section section, bool want) {
+        log::Entry entry;
+        entry.sections.push_back(std::move(section));
+        CHECK(frees_disk_space(entry) == want);
+    };
+    f(log::DropStream{}, true);
+    f(log::Retain{{}, 5}, true);
+    f(log::Retain{{}, INT64_MIN, -1, 7}, false);
+    f(log::DefineStream{{}, 2, "s", ""}, true);
+    f(log::DefineStream{{}, 1, "s", ""}, false);
+    f(log::Tick{}, false);
+}

@@ -32,6 +32,16 @@ std::size_t schema_bytes(const apply::ObjectBody& body) {
     return bytes;
 }
 
+// The whole registry, with `versions` and the new schema, is within one key's share: nobody has to count who owns what.
+bool fits_any_share(const apply::ObjectMap& objects, std::size_t versions, const apply::StoredSchema& added) {
+    const apply::CatalogKind& kind = *apply::find_catalog_kind(apply::schema_kind_name);
+    const auto all = apply::objects_of(objects, kind);
+    std::size_t bytes = schema_bytes(added.body());
+    for (const auto& one : all)
+        bytes += schema_bytes(one.second->body);
+    return std::max(versions, all.size()) < kind.count_max / apply::shares && bytes <= kind.bytes_max / apply::shares;
+}
+
 std::string Subject::*member_of(RegistrySetting which) {
     return which == RegistrySetting::compatibility ? &Subject::compatibility : &Subject::mode;
 }
@@ -359,8 +369,10 @@ Result<SubjectVersion> Registry::add(const std::string& name, const SentSchema& 
         return refuse(RegistryCode::not_permitted,
                       subject_text(name) + " has a version " + std::to_string(added.version));
     if (!owner.empty()) {
-        TRY(check_share(candidate, owner, all_subjects()));
-        TRY(check_reserve(candidate));
+        if (!fits_any_share(*objects_, versions, candidate.stored)) {
+            TRY(check_share(candidate, owner, all_subjects()));
+            TRY(check_reserve(candidate));
+        }
         if (catalog_.snapshot()->format >= Format::v4) added.owner = owner;
     }
     added.id = TRY(id_for(candidate, sent.id));

@@ -1,0 +1,67 @@
+"""A full disk always has a way out."""
+import json
+import os
+import subprocess
+
+from harness import Server, wait_for
+from test_main_job import fill, is_allocated, small_disk, turned_away
+
+MIB = 1 << 20
+EVENTS = "\n".join([json.dumps({"text": "x" * 65_000})] * 64)  # 4 MiB
+
+
+def free_bytes(point: str) -> int:
+    info = os.statvfs(point)
+    return info.f_bavail * info.f_frsize
+
+
+def prepare(server: Server, point: str, *names: str) -> None:
+    for name in names:
+        server.sql(f"CREATE STREAM {name} (text TEXT)")
+        for _ in range(2):
+            assert server.post(name, EVENTS)[0] == 200
+        assert server.sql(f"SELECT count(*) FROM {name}") == [[128]]
+    wait_for(lambda: is_allocated(os.path.join(point, "d", "weir.reserve")), "the reserve")
+
+
+def test_full_disk_drop_and_retain_work_while_others_take_every_free_byte() -> None:
+    with small_disk("320m") as point, Server(data=point) as server:
+        prepare(server, point, "short", "gone", "kept")
+        for statement in "DROP STREAM gone", "ALTER STREAM short SET RETAIN 1s":
+            os.rename(fill(point), os.path.join(point, statement))
+            wait_for(lambda: turned_away(server, "kept"), "503 disk_full")
+            server.sql(statement)
+            wait_for(lambda: free_bytes(point) >= 7 * MIB, "the room that it makes", 60)
+        server.kill()
+        server.start()
+        assert server.sql("SELECT name FROM sys.streams ORDER BY name") == [["kept"], ["short"]]
+        assert server.sql("SELECT count(text) FROM kept UNION ALL SELECT count(*) FROM short") == [[128], [0]]
+
+
+def test_full_disk_drop_works_without_inodes() -> None:
+    with small_disk("320m") as point, Server(data=point) as server:
+        prepare(server, point, "gone", "kept")
+        info = os.statvfs(point)
+        subprocess.run(["mount", "-o", f"remount,nr_inodes={info.f_files - info.f_ffree + 50}", point], check=True)
+        for number in range(os.statvfs(point).f_ffree):
+            os.mkdir(os.path.join(point, str(number)))
+        wait_for(lambda: turned_away(server, "kept"), "503 disk_full")
+        before = free_bytes(point)
+        server.sql("DROP STREAM gone")
+        wait_for(lambda: free_bytes(point) >= before + 7 * MIB and os.statvfs(point).f_ffree > 0, "room", 60)
+        assert server.sql("SELECT count(text) FROM kept") == [[128]]
+
+
+def test_full_disk_admission_counts_derived_streams() -> None:
+    with small_disk("320m") as point, Server(data=point) as server:
+        prepare(server, point, "s")
+        for number in range(5):
+            server.sql(f"CREATE STREAM d{number} AS SELECT text FROM {'d0' if number > 2 else 's'}")
+            wait_for(lambda: server.sql(f"SELECT count(*) FROM d{number}") == [[128]], "its build", 60)
+        stored = 128
+        while (answer := server.post("s", "\n".join([EVENTS] * 3)))[0] == 200:
+            stored += answer[1]["accepted"]
+        assert answer[1]["code"] == "disk_full" and stored > 128, answer
+        wait_for(lambda: server.sql("SELECT count(*) FROM d4") == [[stored]], "all that was accepted", 60)
+        assert free_bytes(point) >= 16 * MIB
+        server.sql("DROP STREAM d0 CASCADE")
