@@ -42,6 +42,15 @@ def test_resend_stores_each_letter_once_also_after_a_crash():
         assert resend(server, *fix) == (0, {"stored": 1})
 
 
+def test_resend_goes_in_order_of_id_whatever_the_condition():
+    with Server() as server:
+        server.sql(CREATE)
+        server.post("shop_log", wrong(10))
+        body = json.dumps({**FIX, "where": "id = 7 OR offset < 2 OR id IN (9, 3)", "after": 0})
+        page = json.loads(server.request("POST", PATH, body, {"Content-Type": "application/json"})[2])
+        assert [letter["id"] for letter in page["letters"]] == [1, 3, 7, 9], page
+
+
 def test_resend_marks_duplicates_and_refuses_bad_requests():
     with Server() as server:
         server.sql("CREATE STREAM shop_log (n INTEGER, status INTEGER, DEDUP KEY (n) WITHIN 1h)")

@@ -25,10 +25,11 @@ struct ConnectorStatus {
     std::int64_t dead_letters = 0;
 };
 
-// Of a sink that reads a stream.
-Status measure_lag(const Parts& parts, const record::Stream& stream, ConnectorStatus& status) {
+// Of a sink that reads a stream. `reader` is opened by the first sink that needs it.
+Status measure_lag(const Parts& parts, std::unique_ptr<store::Reader>& reader, const record::Stream& stream,
+                   ConnectorStatus& status) {
     const std::string shard_dir = parts.catalog.home().data_dir();
-    const auto reader = TRY(store::Reader::open(shard_dir + "/view.db", [] { return std::int64_t{0}; }));
+    if (!reader) reader = TRY(store::Reader::open(shard_dir + "/view.db", [] { return std::int64_t{0}; }));
     std::int64_t events = 0, kept = 0, bytes = 0;
     TRY(reader->begin_snapshot());
     TRY(
@@ -67,6 +68,7 @@ Status measure_lag(const Parts& parts, const record::Stream& stream, ConnectorSt
 std::vector<ConnectorStatus> statuses(const Parts& parts, bool of_sources, bool with_lag) {
     const auto present = parts.catalog.snapshot();
     std::vector<ConnectorStatus> all;
+    std::unique_ptr<store::Reader> reader;
     for (Definition& definition : definitions_in(*present->objects)) {
         if (definition.said.is_source != of_sources) continue;
         Progress progress =
@@ -82,8 +84,8 @@ std::vector<ConnectorStatus> statuses(const Parts& parts, bool of_sources, bool 
         status.dead_letters = std::ssize(dead_letters_of(*present->objects, status.definition));
         if (of_sources || status.definition.is_keyed)
             status.lag = status.progress.lag;
-        else if (with_lag && reads_stream)
-            (void)measure_lag(parts, *stream, status);  // or it stays unknown
+        else if (with_lag && reads_stream && !measure_lag(parts, reader, *stream, status))
+            reader.reset();  // the lag stays unknown
         all.push_back(std::move(status));
     }
     return all;
