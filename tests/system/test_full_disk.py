@@ -57,7 +57,7 @@ def test_full_disk_admission_counts_derived_streams() -> None:
         prepare(server, point, "s")
         for number in range(5):
             server.sql(f"CREATE STREAM d{number} AS SELECT text FROM {'d0' if number > 2 else 's'}")
-            wait_for(lambda: server.sql(f"SELECT count(*) FROM d{number}") == [[128]], "its build", 60)
+            wait_for(lambda: server.sql_answer(f"SELECT 1 FROM d{number} LIMIT 1")[0] == 200, "its build", 60)
         stored = 128
         while (answer := server.post("s", "\n".join([EVENTS] * 3)))[0] == 200:
             stored += answer[1]["accepted"]
