@@ -24,7 +24,7 @@ THIRD_PARTY = {
     r"simdjson\.h": {"record"},
     r"zstd\.h|lz4\w*\.h|zlib\.h|snappy[-\w]*\.h": {"record", "cli"},
     r"xxhash\.h": {"record", "stream"},
-    r"httplib\.h": {"connection", "cli"},
+    r"httplib\.h": {"connection"},
     r"boost/.*": {"http"},
     r"libpq-fe\.h|mongoc/.*|hiredis/.*|librdkafka/.*": {"target"},
     r"nlohmann/.*": {"base", "target", "connect", "alert", "apply", "intake", "http", "server", "cli"},

@@ -11,7 +11,7 @@ room(cli LEVEL 11
           completion.cc man_page.cc cli.cc port_holder.cc serve.cc
   DECODERS config_command.cc client/pipe.cc client/raw_json.cc produce/access_log.cc produce/json_events.cc produce/event_format.cc client/event_stream.cc client/tail.cc
   USES ${cli_uses}
-  LIBS cpp-httplib json cli11 zlib libzstd libedit)
+  LIBS json cli11 zlib libzstd libedit)
 # CLI11 throws, and only this file knows it.
 set_source_files_properties(parse.cc PROPERTIES COMPILE_OPTIONS -fexceptions)
 # A debug build's commands run once: to optimise them costs more than it brings, and this is the largest room.

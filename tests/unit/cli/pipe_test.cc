@@ -51,6 +51,31 @@ TEST_CASE("answers are cut out of any pieces") {
     }
 }
 
+TEST_CASE("a body is read in pieces, with its trailers or up to the end of the connection") {
+    const std::string bytes =
+        "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\nX-Warning: a\r\n\r\n3\r\nabc\r\n2\r\nde\r\n0\r\n"
+        "X-Truncated: true\r\nX-Warning: b\r\n\r\n"
+        "HTTP/1.1 200 OK\r\nContent-Type: text/csv\r\n\r\nfgh";
+    for (std::size_t step = 1; step <= bytes.size(); ++step) {
+        INFO(step);
+        AnswerParser parser;
+        std::string seen;
+        for (std::size_t at = 0; at < bytes.size(); at += step) {
+            parser.feed(std::string_view(bytes).substr(at, step));
+            while (parser.read_head().value()) {
+                const std::string_view piece = parser.read_piece().value();
+                seen += piece;
+                if (piece.empty() && parser.is_in_body()) break;
+                if (!parser.is_in_body() && parser.head().truncated) seen += "|" + parser.head().warnings;
+            }
+        }
+        CHECK(seen == "abcde|a\nb\nfgh");
+        CHECK(parser.head().type == "text/csv");
+        CHECK(parser.head().closes);
+        CHECK(parser.ends_with_connection());
+    }
+}
+
 TEST_CASE("what is not HTTP/1.1 is refused") {
     for (const char* bytes :
          {"SSH-2.0-OpenSSH\r\n", "HTTP/2 200\r\n\r\n", "HTTP/1.1 abc\r\n\r\n",

@@ -8,14 +8,10 @@
 #include "server/settings.h"
 #include "tls/context.h"
 
-#include <httplib.h>
-
 #include <algorithm>
-#include <charconv>
-#include <limits>
+#include <cerrno>
 #include <optional>
 #include <poll.h>
-#include <strings.h>
 #include <utility>
 
 namespace weir::cli {
@@ -26,156 +22,10 @@ constexpr std::int64_t read_timeout_ms_default = 60'000;
 constexpr std::size_t refused_bytes_max = limits::mib;
 constexpr std::size_t whole_answer_bytes_max = 1024 * limits::mib;
 constexpr const char* answer_lost = "the connection was lost, or the answer took too long";
-constexpr std::size_t to_the_end = std::numeric_limits<std::size_t>::max();
 
 bool looks_like_json(std::string_view body) {
     const std::size_t first = body.find_first_not_of(" \t\r\n");
     return first != std::string_view::npos && (body[first] == '{' || body[first] == '[');
-}
-
-// Until `fd` is ready. Errors: deadline, cancelled (`stop_fd` is readable; -1: nothing stops it).
-Status wait_for(int fd, short events, std::int64_t silence_ms, int stop_fd) {
-    pollfd waits[2] = {{fd, events, 0}, {stop_fd, POLLIN, 0}};
-    const int timeout_ms = static_cast<int>(std::min<std::int64_t>(silence_ms, 1 << 30));
-    if (::poll(waits, 2, timeout_ms) == 0) return Error{Errc::deadline, "the server is silent"};
-    if (waits[1].revents != 0) return Error{Errc::cancelled, "cancelled"};
-    return {};
-}
-
-// The bytes of one answer, as they come.
-class AnswerBytes {
-  public:
-    AnswerBytes(Pipe& pipe, std::int64_t silence_ms, int stop_fd)
-        : pipe_(pipe), silence_ms_(silence_ms), stop_fd_(stop_fd) {}
-
-    // At least one byte and at most `bytes_max`, good until the next call; none: the connection has ended. Errors: io,
-    // deadline, cancelled.
-    Result<std::string_view> piece(std::size_t bytes_max) {
-        while (at_ == block_.size()) {
-            TRY(wait_for(pipe_.fd(), POLLIN, silence_ms_, stop_fd_));
-            block_.clear();
-            at_ = 0;
-            if (!TRY(pipe_.read(block_))) return std::string_view();
-        }
-        const std::string_view out = std::string_view(block_).substr(at_, bytes_max);
-        at_ += out.size();
-        return out;
-    }
-
-    // Without its CRLF. Errors: also corrupt (longer than a head may be).
-    Result<std::string> line() {
-        std::string out;
-        while (!out.ends_with('\n')) {
-            const std::string_view byte = TRY(piece(1));
-            if (byte.empty()) return Error{Errc::io, "closed by the server"};
-            if (out.size() > limits::header_bytes_max) return Error{Errc::corrupt, "a line without an end"};
-            out += byte;
-        }
-        out.pop_back();
-        if (out.ends_with('\r')) out.pop_back();
-        return out;
-    }
-
-  private:
-    Pipe& pipe_;
-    std::int64_t silence_ms_;
-    int stop_fd_;
-    std::string block_;
-    std::size_t at_ = 0;
-};
-
-struct AnswerHead {
-    Answer answer;  // without a body
-    std::string type;
-    bool is_chunked = false;
-    bool closes = false;
-    std::size_t body_bytes = to_the_end;
-};
-
-// Those in front of a body, and those behind one.
-Status read_fields(AnswerBytes& bytes, AnswerHead& head) {
-    for (std::size_t read = 0; read <= limits::header_bytes_max;) {
-        const std::string line = TRY(bytes.line());
-        if (line.empty()) return {};
-        read += line.size();
-        const std::size_t colon = std::min(line.find(':'), line.size());
-        const std::string name = line.substr(0, colon);
-        const std::string value = line.substr(std::min(line.find_first_not_of(" \t", colon + 1), line.size()));
-        const auto is = [&](const char* wanted) { return ::strcasecmp(name.c_str(), wanted) == 0; };
-        const auto read_number = [&](auto& out) { std::from_chars(value.data(), value.data() + value.size(), out); };
-        if (is("Content-Type")) head.type = value;
-        if (is("Content-Length")) read_number(head.body_bytes);
-        if (is("Transfer-Encoding")) head.is_chunked = ::strcasecmp(value.c_str(), "chunked") == 0;
-        if (is("Connection") && ::strcasecmp(value.c_str(), "close") == 0) head.closes = true;
-        if (is("Retry-After")) read_number(head.answer.retry_after_s);
-        if (is("Weir-Stale-Ms")) read_number(head.answer.stale_ms);
-        if (is("X-Truncated")) head.answer.truncated = value == "true";
-        if (is("X-Warning")) head.answer.warnings += value + "\n";
-        if (is("X-Behind")) head.answer.behind = value == "true";
-    }
-    return Error{Errc::corrupt, "the head is too large"};
-}
-
-Result<AnswerHead> read_head(AnswerBytes& bytes) {
-    AnswerHead head;
-    while (head.answer.status < 200) {  // 100 Continue and its like come before the answer
-        const std::string line = TRY(bytes.line());
-        head = {};
-        if (line.starts_with("HTTP/1.") && line.size() >= 12)
-            std::from_chars(line.data() + 9, line.data() + 12, head.answer.status);
-        if (head.answer.status < 100) return Error{Errc::corrupt, "no status line"};
-        head.closes = line.starts_with("HTTP/1.0");
-        TRY(read_fields(bytes, head));
-    }
-    if (head.answer.status == 204 || head.answer.status == 304) head.body_bytes = 0;
-    if (!head.is_chunked && head.body_bytes == to_the_end) head.closes = true;
-    return head;
-}
-
-// False: `take` wants no more.
-Result<bool> take_bytes(AnswerBytes& bytes, std::size_t left, const Client::Take& take) {
-    const bool is_open_end = left == to_the_end;
-    while (left > 0) {
-        const std::string_view piece = TRY(bytes.piece(left));
-        if (piece.empty() && is_open_end) return true;
-        if (piece.empty()) return Error{Errc::io, "closed by the server"};
-        if (!take(piece)) return false;
-        if (!is_open_end) left -= piece.size();
-    }
-    return true;
-}
-
-// The same for a whole body. What is said behind it comes into `head`.
-Result<bool> take_body(AnswerBytes& bytes, AnswerHead& head, const Client::Take& take) {
-    if (!head.is_chunked) return take_bytes(bytes, head.body_bytes, take);
-    while (true) {
-        const std::string line = TRY(bytes.line());
-        std::size_t size = 0;
-        const auto [end, failure] = std::from_chars(line.data(), line.data() + line.size(), size, 16);
-        if (failure != std::errc() || size == to_the_end) return Error{Errc::corrupt, "no size of a chunk"};
-        if (size == 0) {
-            TRY(read_fields(bytes, head));
-            return true;
-        }
-        if (!TRY(take_bytes(bytes, size, take))) return false;
-        if (!TRY(bytes.line()).empty()) return Error{Errc::corrupt, "no end of a chunk"};
-    }
-}
-
-Status send_all(Pipe& pipe, std::string_view bytes, std::int64_t silence_ms, int stop_fd) {
-    while (!bytes.empty()) {
-        bytes.remove_prefix(TRY(pipe.write(bytes)));
-        if (!bytes.empty()) TRY(wait_for(pipe.fd(), POLLOUT, silence_ms, stop_fd));
-    }
-    return {};
-}
-
-// httplib does not say why it could not connect, so this asks the kernel again.
-std::string why_unanswered(const ServerAddress& address, httplib::Error error) {
-    if (error == httplib::Error::Write) return "the connection was lost while sending";
-    if (error == httplib::Error::ConnectionTimeout) return "no answer within 5 seconds";
-    const Result<Pipe> again = Pipe::connect(address, client_connect_ms);
-    return again ? httplib::to_string(error) : again.error().detail;
 }
 
 // Of a question whose answer has not come, or not as a whole.
@@ -349,8 +199,7 @@ struct Client::State {
     ServerChoice choice;
     std::int64_t read_timeout_ms = read_timeout_ms_default;
     int stop_fd = -1;
-    std::optional<Pipe> idle{};                // kept from the last request
-    std::unique_ptr<httplib::Client> plain{};  // the same, for ask_plain()
+    std::optional<Pipe> idle{};  // kept from the last request
 
     // Sends the request on `idle` or a new connection, and leaves that in `pipe`. False: no answer can come.
     bool send(const std::string& request, int stop, std::optional<Pipe>& pipe, Outcome& out) {
@@ -361,12 +210,14 @@ struct Client::State {
         if (!pipe) {
             Result<Pipe> made = Pipe::connect(choice.address, client_connect_ms);
             if (!made) {
-                out.problem = cannot_reach(choice.address, made.error().detail);
+                out.problem =
+                    cannot_reach(choice.address, made.error().os_errno == ETIMEDOUT ? "no answer within 5 seconds"
+                                                                                    : made.error().detail);
                 return false;
             }
             pipe.emplace(std::move(made).value());
         }
-        const Status sent = send_all(*pipe, request, read_timeout_ms, stop);
+        const Status sent = pipe->send_all(request, {read_timeout_ms, stop});
         // A server that refuses a body answers and closes before it has read all of it: that answer is worth reading.
         if (sent) return true;
         out.problem = unanswered(sent.error(), cannot_reach(choice.address, "the connection was lost while sending"));
@@ -383,13 +234,14 @@ struct Client::State {
         };
         std::optional<Pipe> pipe;
         if (!send(request, stop, pipe, out) || !pipe) return out;
-        AnswerBytes bytes(*pipe, read_timeout_ms, stop);
-        Result<AnswerHead> head = read_head(bytes);
-        if (!head) return out.problem.exit == Exit::unreachable ? out : lost(head.error(), answer_lost);
+        AnswerParser parser;
+        if (const Status read = pipe->receive_head(parser, {read_timeout_ms, stop}); !read)
+            return out.problem.exit == Exit::unreachable ? out : lost(read.error(), answer_lost);
+        const Answer& head = parser.head();
         out.problem = {};
-        out.answer = head.value().answer;
+        out.answer = head;
         const bool is_good = out.answer.status >= 200 && out.answer.status < 300;
-        if (is_good && !head.value().type.starts_with(wanted_type)) {
+        if (is_good && !parser.head().type.starts_with(wanted_type)) {
             out.answered = true;
             out.is_weir = false;
             out.problem = not_weir(choice.address, out.answer);
@@ -401,8 +253,8 @@ struct Client::State {
             return body.size() <= (is_good ? whole_answer_bytes_max : refused_bytes_max);
         };
         const bool is_streamed = is_good && take != nullptr;
-        const Result<bool> taken = take_body(bytes, head.value(), is_streamed ? *take : keep);
-        out.answer = head.value().answer;
+        const Result<bool> taken = pipe->receive_body(parser, {read_timeout_ms, stop}, is_streamed ? *take : keep);
+        out.answer = head;  // with its trailers
         out.answer.body = std::move(body);
         if (!taken) {
             return lost(taken.error(), is_streamed ? "the result is incomplete: the query failed or timed out while it "
@@ -415,52 +267,13 @@ struct Client::State {
         }
         out.answered = true;
         if (!is_streamed) judge(choice.address, wants_json, out);
-        if (taken.value() && !head.value().closes) idle = std::move(pipe);
+        if (taken.value() && !parser.head().closes) idle = std::move(pipe);
         return out;
     }
 
-    Outcome ask_plain(std::string_view method, const std::string& path, std::string_view type, const std::string& body,
-                      bool wants_json) {
-        if (!plain) {
-            plain = std::make_unique<httplib::Client>(choice.address.host, choice.address.port);
-            plain->set_connection_timeout(std::chrono::milliseconds(client_connect_ms));
-            plain->set_keep_alive(true);
-            plain->set_tcp_nodelay(true);
-            plain->set_url_encode(false);
-        }
-        plain->set_read_timeout(std::chrono::milliseconds(read_timeout_ms));
-        httplib::Request request;
-        request.method = method;
-        request.path = choice.address.prefix + path;
-        request.body = body;
-        if (!type.empty()) request.set_header("Content-Type", std::string(type));
-        if (!choice.api_key.empty()) request.set_header("Authorization", "Bearer " + choice.api_key);
-        const httplib::Result result = plain->send(request);
-        Outcome out;
-        if (!result) {
-            out.problem = result.error() == httplib::Error::Read
-                              ? Problem{Exit::timeout, 0, "", choice.address.text() + ": " + answer_lost, -1}
-                              : cannot_reach(choice.address, why_unanswered(choice.address, result.error()));
-            return out;
-        }
-        out.answered = true;
-        out.answer.status = result->status;
-        out.answer.body = result->body;
-        for (const auto& [name, number] :
-             {std::pair("Retry-After", &out.answer.retry_after_s), std::pair("Weir-Stale-Ms", &out.answer.stale_ms)}) {
-            const std::string value = result->get_header_value(name);
-            std::from_chars(value.data(), value.data() + value.size(), *number);
-        }
-        judge(choice.address, wants_json, out);
-        return out;
-    }
-
-    // httplib takes whole answers over plain HTTP. Over https they go through Pipe, as streamed ones do, so that
-    // certificates are verified in one place.
     Outcome ask(std::string_view method, const std::string& path, std::string_view type, const std::string& body) {
         const bool is_text = path == "/readyz" || path == "/metrics";
         return on_any_server([&] {
-            if (!choice.address.trust) return ask_plain(method, path, type, body, !is_text);
             return exchange(request_head(choice, path, type, body.size(), method) + body, "", nullptr, !is_text);
         });
     }
@@ -480,7 +293,6 @@ struct Client::State {
     void turn_to_next() {
         choice.address.turn_to_next();
         idle.reset();
-        plain.reset();
     }
 };
 

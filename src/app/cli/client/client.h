@@ -49,8 +49,8 @@ struct Answer {
     std::string body;
     std::int64_t retry_after_s = -1;  // -1: not said
     std::int64_t stale_ms = -1;       // Weir-Stale-Ms, from a node without a majority; -1: not said
-    bool truncated = false;           // X-Truncated, of post_streamed() alone
-    bool behind = false;              // X-Behind, likewise
+    bool truncated = false;           // X-Truncated
+    bool behind = false;              // X-Behind
     std::string warnings = {};        // X-Warning, one a line
 };
 

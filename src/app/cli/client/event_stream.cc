@@ -2,10 +2,6 @@
 
 #include "base/limits.h"
 
-#include <array>
-#include <charconv>
-#include <cstring>
-#include <poll.h>
 #include <utility>
 
 namespace weir::cli {
@@ -13,15 +9,6 @@ namespace {
 
 constexpr std::size_t event_bytes_max = 64 * limits::mib;
 constexpr std::size_t refusal_bytes_max = limits::mib;
-
-enum class Waited : std::uint8_t { ready, timeout, stopped };
-
-Waited wait_for(int fd, short events, int stop_fd, std::int64_t timeout_ms) {
-    std::array<pollfd, 2> fds{{{fd, events, 0}, {stop_fd, POLLIN, 0}}};
-    const int ready = ::poll(fds.data(), fds.size(), static_cast<int>(timeout_ms));
-    if (ready <= 0) return Waited::timeout;
-    return fds[1].revents != 0 ? Waited::stopped : Waited::ready;
-}
 
 std::string request_of(const ServerChoice& choice, const std::string& path, const std::string& last_id) {
     const ServerAddress& address = choice.address;
@@ -31,12 +18,6 @@ std::string request_of(const ServerChoice& choice, const std::string& path, cons
     if (!choice.api_key.empty()) out += "Authorization: Bearer " + choice.api_key + "\r\n";
     if (!last_id.empty()) out += "Last-Event-ID: " + last_id + "\r\n";
     return out + "\r\n";
-}
-
-// Appends what is there. False: the connection has ended.
-bool receive(Pipe& pipe, std::string& bytes) {
-    const Result<bool> is_open = pipe.read(bytes);
-    return is_open && is_open.value();
 }
 
 }  // namespace
@@ -86,44 +67,25 @@ Result<std::optional<ServerEvent>> ServerEventParser::next() {
 Result<EventStream> EventStream::open(const ServerChoice& choice, const std::string& path, const std::string& last_id,
                                       int stop_fd, std::int64_t timeout_ms, std::optional<Problem>& refused) {
     EventStream stream(TRY(Pipe::connect(choice.address, timeout_ms)));
-    const auto waited = [&](short events) -> Status {
-        switch (wait_for(stream.pipe_.fd(), events, stop_fd, timeout_ms)) {
-            case Waited::ready:
-                return {};
-            case Waited::stopped:
-                return Error{Errc::cancelled, "stopped"};
-            case Waited::timeout:
-                break;
-        }
-        return Error{Errc::deadline, choice.address.text() + " does not answer"};
-    };
-    std::string request = request_of(choice, path, last_id);
-    while (!request.empty()) {
-        request.erase(0, TRY(stream.pipe_.write(request)));
-        if (!request.empty()) TRY(waited(POLLOUT));
+    const Patience patience{timeout_ms, stop_fd};
+    AnswerParser response;
+    Status asked = stream.pipe_.send_all(request_of(choice, path, last_id), patience);
+    if (asked) asked = stream.pipe_.receive_head(response, patience);
+    if (!asked) {
+        const Errc code = asked.error().code;
+        if (code != Errc::deadline && code != Errc::io) return asked.error();
+        return Error{code, choice.address.text() + (code == Errc::io ? " closed the connection" : " does not answer")};
     }
-    std::string bytes;
-    std::size_t end = 0;
-    bool open = true;
-    while ((end = bytes.find("\r\n\r\n")) == std::string::npos) {
-        if (!open || bytes.size() > limits::header_bytes_max)
-            return Error{open ? Errc::corrupt : Errc::io, choice.address.text() + " closed the connection"};
-        TRY(waited(POLLIN));
-        open = receive(stream.pipe_, bytes);
-    }
-    Answer answer;
-    const bool is_http = bytes.starts_with("HTTP/1.") && bytes.size() > 12;
-    if (is_http) std::from_chars(bytes.data() + 9, bytes.data() + 12, answer.status);
-    if (answer.status == 200 && bytes.find("text/event-stream") < end) {
+    Answer answer = static_cast<const Answer&>(response.head());
+    if (answer.status == 200 && response.head().type.starts_with("text/event-stream")) {
         if (!last_id.empty()) stream.parser_.feed("id: " + last_id + "\n\n");  // until the server says another
-        stream.parser_.feed(std::string_view(bytes).substr(end + 4));
+        stream.parser_.feed(TRY(response.read_piece()));
         return stream;
     }
-    while (open && bytes.size() < refusal_bytes_max) {
-        TRY(waited(POLLIN));
-        open = receive(stream.pipe_, bytes);
-    }
-    answer.body = bytes.substr(end + 4);
+    const Result<bool> taken = stream.pipe_.receive_body(response, patience, [&answer](std::string_view piece) {
+        return (answer.body += piece).size() < refusal_bytes_max;
+    });
+    if (!taken && taken.error().code != Errc::io) return taken.error();
     refused = problem_of(choice.address, answer);
     return stream;
 }
@@ -136,7 +98,8 @@ Result<EventStream::Next> EventStream::next(ServerEvent& event) {
             return Next::event;
         }
         std::string bytes;
-        open = receive(pipe_, bytes);
+        const Result<bool> read = pipe_.read(bytes);
+        open = read && read.value();
         if (open && bytes.empty()) return Next::quiet;
         heard_ |= !bytes.empty();
         parser_.feed(bytes);

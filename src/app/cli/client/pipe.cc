@@ -24,7 +24,6 @@ namespace weir::cli {
 namespace {
 
 constexpr std::size_t answer_body_bytes_max = 16 * limits::mib;
-constexpr std::size_t chunk_line_bytes_max = 4096;
 constexpr std::size_t pipe_block_bytes = 64 * limits::kib;  // received, or encrypted, at once
 
 Error not_http(const char* what) {
@@ -83,113 +82,113 @@ void AnswerParser::feed(std::string_view bytes) {
     // What was parsed goes once it is the larger part, so that each byte moves at most about once.
     if (at_ > 0 && at_ >= buffer_.size() / 2) {
         buffer_.erase(0, at_);
-        chunk_at_ -= std::min(chunk_at_, at_);
         at_ = 0;
     }
     buffer_ += bytes;
 }
 
-void AnswerParser::reset() {
-    *this = AnswerParser();
+// `body` becomes the part with which the body begins.
+Status AnswerParser::read_field(std::string_view line, Part& body) {
+    const std::size_t colon = line.find(':');
+    if (colon == std::string_view::npos) return not_http("a header without a colon");
+    const std::string_view value = trimmed_field(line.substr(colon + 1));
+    const auto is = [name = line.substr(0, colon)](const char* wanted) { return same_text(name, wanted); };
+    if (is("content-length") && body != Part::chunk_size) {
+        if (!parse_number(value, left_)) return not_http("Content-Length");
+        body = Part::counted;
+    }
+    if (is("transfer-encoding")) {
+        if (!same_text(value, "chunked")) return not_http("Transfer-Encoding");
+        body = Part::chunk_size;
+    }
+    if (is("connection") && same_text(value, "close")) answer_.closes = true;
+    if (is("content-type")) answer_.type = value;
+    if (is("retry-after")) parse_number(value, answer_.retry_after_s);
+    if (is("weir-stale-ms")) parse_number(value, answer_.stale_ms);
+    if (is("x-truncated")) answer_.truncated = value == "true";
+    if (is("x-behind")) answer_.behind = value == "true";
+    if (is("x-warning")) answer_.warnings.append(value).append("\n");
+    return {};
 }
 
-Result<bool> AnswerParser::take_head(PipeAnswer& /*out*/) {
-    const std::string_view rest = std::string_view(buffer_).substr(at_);
-    const std::size_t end = rest.find("\r\n\r\n");
-    if (end == std::string_view::npos) {
-        if (rest.size() > limits::header_bytes_max) return not_http("no end of the head");
-        if (rest.size() >= 5 && !rest.starts_with("HTTP/")) return not_http("no status line");
-        return false;
-    }
-    if (end > limits::header_bytes_max) return not_http("the head is too large");
-    std::string_view head = rest.substr(0, end + 2);
-    const std::string_view status_line = head.substr(0, head.find("\r\n"));
-    head_ = PipeAnswer();
-    const bool is_1_0 = status_line.starts_with("HTTP/1.0 ");
-    if ((!is_1_0 && !status_line.starts_with("HTTP/1.1 ")) || status_line.size() < 12 ||
-        !parse_number(status_line.substr(9, 3), head_.status) || head_.status < 100) {
-        return not_http("no status line");
-    }
-    head_.closes = is_1_0;
-    bool has_length = false;
-    is_chunked_ = false;
-    body_bytes_ = 0;
-    head.remove_prefix(status_line.size() + 2);
-    while (!head.empty()) {
-        const std::size_t line_end = head.find("\r\n");
-        const std::string_view line = head.substr(0, line_end);
-        head.remove_prefix(line_end + 2);
-        const std::size_t colon = line.find(':');
-        if (colon == std::string_view::npos) return not_http("a header without a colon");
-        const std::string_view name = line.substr(0, colon);
-        const std::string_view value = trimmed_field(line.substr(colon + 1));
-        if (same_text(name, "content-length")) {
-            if (!parse_number(value, body_bytes_)) return not_http("Content-Length");
-            has_length = true;
-        } else if (same_text(name, "transfer-encoding")) {
-            if (!same_text(value, "chunked")) return not_http("Transfer-Encoding");
-            is_chunked_ = true;
-        } else if (same_text(name, "connection")) {
-            if (same_text(value, "close")) head_.closes = true;
-        } else if (same_text(name, "retry-after")) {
-            parse_number(value, head_.retry_after_s);
+Result<bool> AnswerParser::read_head() {
+    while (part_ == Part::head) {
+        const std::string_view rest = std::string_view(buffer_).substr(at_);
+        const std::size_t end = rest.find("\r\n\r\n");
+        if (end == std::string_view::npos) {
+            if (rest.size() > limits::header_bytes_max) return not_http("no end of the head");
+            if (rest.size() >= 5 && !rest.starts_with("HTTP/")) return not_http("no status line");
+            return false;
         }
+        if (end > limits::header_bytes_max) return not_http("the head is too large");
+        answer_ = PipeAnswer();
+        answer_.closes = rest.starts_with("HTTP/1.0 ");
+        if ((!answer_.closes && !rest.starts_with("HTTP/1.1 ")) || end < 12 ||
+            !parse_number(rest.substr(9, 3), answer_.status) || answer_.status < 100)
+            return not_http("no status line");
+        Part body = Part::rest;
+        for (std::size_t at = rest.find("\r\n"); at < end;) {
+            const std::size_t begin = at + 2;
+            at = rest.find("\r\n", begin);
+            TRY(read_field(rest.substr(begin, at - begin), body));
+        }
+        at_ += end + 4;
+        if (answer_.status < 200) continue;  // 100 Continue and its like
+        const bool has_body = answer_.status != 204 && answer_.status != 304;
+        part_ = has_body ? body : Part::counted;
+        if (!has_body || body != Part::counted) left_ = 0;
+        if (part_ == Part::rest) answer_.closes = true;
+        trailer_bytes_ = 0;
     }
-    if (body_bytes_ > answer_body_bytes_max) return not_http("the body is too large");
-    const bool has_no_body = head_.status < 200 || head_.status == 204 || head_.status == 304;
-    if (!has_length && !is_chunked_ && !has_no_body) return not_http("a body without a length");
-    if (has_no_body) {
-        is_chunked_ = false;
-        body_bytes_ = 0;
-    }
-    at_ += end + 4;
-    chunk_at_ = at_;
-    has_head_ = true;
     return true;
 }
 
-Result<bool> AnswerParser::take_chunked(PipeAnswer& out) {
-    for (;;) {
-        const std::string_view rest = std::string_view(buffer_).substr(chunk_at_);
-        const std::size_t line_end = rest.find("\r\n");
-        if (line_end == std::string_view::npos) {
-            if (rest.size() > chunk_line_bytes_max) return not_http("chunk size");
-            return false;
-        }
-        std::string_view size_text = rest.substr(0, line_end);
-        size_text = trimmed_field(size_text.substr(0, size_text.find(';')));
-        std::size_t size = 0;
-        if (!parse_number(size_text, size, 16)) return not_http("chunk size");
-        if (size > answer_body_bytes_max - head_.body.size()) return not_http("the body is too large");
-        if (size == 0) {
-            // Trailers are not used by anybody we talk to: only the empty line may follow.
-            if (rest.size() < line_end + 4) return false;
-            if (rest.substr(line_end + 2, 2) != "\r\n") return not_http("trailers");
-            at_ = chunk_at_ + line_end + 4;
-            out = std::move(head_);
-            has_head_ = false;
-            return true;
-        }
-        if (rest.size() < line_end + 2 + size + 2) return false;
-        head_.body += rest.substr(line_end + 2, size);
-        if (rest.substr(line_end + 2 + size, 2) != "\r\n") return not_http("the end of a chunk");
-        chunk_at_ += line_end + 2 + size + 2;
-        at_ = chunk_at_;
+Status AnswerParser::read_chunk_line(std::string_view line) {
+    if (part_ == Part::chunk_size) {
+        if (!parse_number(trimmed_field(line.substr(0, line.find(';'))), left_, 16)) return not_http("chunk size");
+        part_ = left_ == 0 ? Part::trailers : Part::chunk;
+    } else if (line.empty()) {
+        part_ = part_ == Part::chunk_end ? Part::chunk_size : Part::head;
+    } else {
+        trailer_bytes_ += line.size();
+        if (trailer_bytes_ > limits::header_bytes_max) return not_http("the trailers are too large");
+        Part body = Part::chunk_size;
+        return read_field(line, body);
     }
+    return {};
+}
+
+Result<std::string_view> AnswerParser::read_piece() {
+    std::string_view rest = std::string_view(buffer_).substr(at_);
+    while (part_ == Part::chunk_size || part_ == Part::chunk_end || part_ == Part::trailers) {
+        const std::size_t end = rest.find("\r\n");
+        if (part_ == Part::chunk_end && rest.size() >= 2 && end != 0) return not_http("the end of a chunk");
+        if (std::min(end, rest.size()) > limits::header_bytes_max) return not_http("a line is too long");
+        if (end == rest.npos) return std::string_view();
+        TRY(read_chunk_line(rest.substr(0, end)));
+        rest.remove_prefix(end + 2);
+        at_ += end + 2;
+    }
+    if (part_ != Part::rest) {
+        rest = rest.substr(0, left_);
+        left_ -= rest.size();
+        if (left_ == 0) part_ = part_ == Part::chunk ? Part::chunk_end : Part::head;
+    }
+    at_ += rest.size();
+    return rest;
 }
 
 Result<bool> AnswerParser::next(PipeAnswer& out) {
-    for (;;) {
-        if (!has_head_ && !TRY(take_head(out))) return false;
-        if (head_.status >= 200) break;
-        has_head_ = false;  // 100 Continue and its like
+    if (!TRY(read_head())) return false;
+    if (ends_with_connection()) return not_http("a body without a length");
+    while (is_in_body()) {
+        const std::string_view piece = TRY(read_piece());
+        const std::size_t room = answer_body_bytes_max - answer_.body.size();
+        if (piece.size() > room || left_ > room - piece.size()) return not_http("the body is too large");
+        if (piece.empty() && is_in_body()) return false;
+        answer_.body += piece;
     }
-    if (is_chunked_) return take_chunked(out);
-    if (buffer_.size() - at_ < body_bytes_) return false;
-    head_.body.assign(buffer_, at_, body_bytes_);
-    at_ += body_bytes_;
-    has_head_ = false;
-    out = std::move(head_);
+    out = std::move(answer_);
     return true;
 }
 
@@ -319,6 +318,47 @@ Result<bool> Pipe::read_into(AnswerParser& parser) {
     if (!TRY(read(bytes))) return Error{Errc::io, "closed by the server"};
     parser.feed(bytes);
     return !bytes.empty();
+}
+
+Status Pipe::wait_for(short events, Patience patience) const {
+    std::array<pollfd, 2> waits{{{fd_, events, 0}, {patience.stop_fd, POLLIN, 0}}};
+    const int timeout_ms = static_cast<int>(std::min<std::int64_t>(patience.silence_ms, 1 << 30));
+    if (::poll(waits.data(), waits.size(), timeout_ms) == 0) return Error{Errc::deadline, "the server does not answer"};
+    if (waits[1].revents != 0) return Error{Errc::cancelled, "cancelled"};
+    return {};
+}
+
+Status Pipe::send_all(std::string_view bytes, Patience patience) {
+    while (!bytes.empty()) {
+        bytes.remove_prefix(TRY(write(bytes)));
+        if (!bytes.empty()) TRY(wait_for(POLLOUT, patience));
+    }
+    return {};
+}
+
+Status Pipe::receive_head(AnswerParser& parser, Patience patience) {
+    while (!TRY(parser.read_head())) {
+        TRY(wait_for(POLLIN, patience));
+        TRY(read_into(parser));
+    }
+    return {};
+}
+
+Result<bool> Pipe::receive_body(AnswerParser& parser, Patience patience, const Client::Take& take) {
+    while (parser.is_in_body()) {
+        const std::string_view piece = TRY(parser.read_piece());
+        if (!piece.empty() && !take(piece)) return false;
+        if (!piece.empty() || !parser.is_in_body()) continue;
+        TRY(wait_for(POLLIN, patience));
+        std::string bytes;
+        if (TRY(read(bytes))) {
+            parser.feed(bytes);
+            continue;
+        }
+        if (parser.ends_with_connection()) break;
+        return Error{Errc::io, "closed by the server"};
+    }
+    return true;
 }
 
 std::string request_head(const ServerChoice& choice, const std::string& path, std::string_view content_type,

@@ -18,38 +18,52 @@ class Session;
 
 namespace weir::cli {
 
-struct PipeAnswer {
-    int status = 0;
-    std::int64_t retry_after_s = -1;  // -1: not said
-    bool closes = false;              // the server takes nothing more on this connection (RFC 9112 9.6)
-    std::string body;
+struct PipeAnswer : Answer {
+    std::string type;     // Content-Type
+    bool closes = false;  // the server takes nothing more on this connection (RFC 9112 9.6)
 };
 
-// Bytes in, answers out. Content-Length and chunked bodies; 1xx answers are skipped. Bounded: heads up to 64 KiB,
-// bodies up to 16 MiB.
+// Bytes in, answers out: whole by next(), or in pieces by read_head() and read_piece(). 1xx answers are skipped. A head
+// may have 64 KiB. Errors: corrupt (the peer does not speak HTTP/1.1).
 class AnswerParser {
   public:
     void feed(std::string_view bytes);
-    // True: `out` is the next whole answer. False: more bytes are needed. Errors: corrupt (the peer does not speak
-    // HTTP/1.1).
+    // True: `out` is the next whole answer, whose body has a length or chunks, and at most 16 MiB. False: more bytes
+    // are needed.
     Result<bool> next(PipeAnswer& out);
-    void reset();
-    bool is_between_answers() const { return at_ == buffer_.size(); }
+
+    // True: head() is that of the next answer. False: more bytes are needed.
+    Result<bool> read_head();
+    const PipeAnswer& head() const { return answer_; }  // has the trailers too, once the body is read
+    // A piece of the body, valid until feed(). Empty: more bytes are needed, unless is_in_body() is false now.
+    Result<std::string_view> read_piece();
+    bool is_in_body() const { return part_ != Part::head; }
+    bool ends_with_connection() const { return part_ == Part::rest; }
+
+    void reset() { *this = AnswerParser(); }
+    bool is_between_answers() const { return !is_in_body() && at_ == buffer_.size(); }
 
   private:
-    Result<bool> take_head(PipeAnswer& out);
-    Result<bool> take_chunked(PipeAnswer& out);
+    enum class Part : std::uint8_t { head, counted, rest, chunk_size, chunk, chunk_end, trailers };
+
+    Status read_field(std::string_view line, Part& body);
+    Status read_chunk_line(std::string_view line);
 
     std::string buffer_;
     std::size_t at_ = 0;  // parsed up to here
-    bool has_head_ = false;
-    bool is_chunked_ = false;
-    std::size_t body_bytes_ = 0;  // Content-Length
-    std::size_t chunk_at_ = 0;    // where the next chunk's head starts
-    PipeAnswer head_;
+    Part part_ = Part::head;
+    std::size_t left_ = 0;  // bytes of the counted body, or of the chunk
+    std::size_t trailer_bytes_ = 0;
+    PipeAnswer answer_;
 };
 
-// One connection that never blocks after it is made.
+// How long a call may wait for the server.
+struct Patience {
+    std::int64_t silence_ms = 0;
+    int stop_fd = -1;  // readable: give up. -1: none
+};
+
+// One connection, on a socket that does not block.
 class Pipe {
   public:
     // Connects within `timeout_ms`, and waits as long for each step of a TLS handshake; the name look-up has no limit.
@@ -70,9 +84,15 @@ class Pipe {
     // end).
     Result<bool> read_into(AnswerParser& parser);
 
+    // These wait. Errors: io, deadline, cancelled, and those of the parser.
+    Status send_all(std::string_view bytes, Patience patience);
+    Status receive_head(AnswerParser& parser, Patience patience);
+    Result<bool> receive_body(AnswerParser& parser, Patience patience, const Client::Take& take);  // false: by `take`
+
   private:
     explicit Pipe(int fd);
     Status shake_hands(const ServerAddress& address, std::int64_t timeout_ms);
+    Status wait_for(short events, Patience patience) const;
     Status send_ciphertext();
     Status decrypt(std::string& into);
 
