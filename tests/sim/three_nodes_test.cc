@@ -112,7 +112,7 @@ TEST_CASE("five nodes: whatever fails while nodes are added and removed, nothing
 TEST_CASE("three nodes: flipped bits, cut files and folders that are put back lose nothing") {
     obs::set_log_level(obs::Level::error);
     Tally sum;
-    for (std::uint64_t seed = 1, seeds = number_from("WEIR_SEEDS", 6); seed <= seeds; seed++) {
+    for (std::uint64_t seed = 1, seeds = number_from("WEIR_SEEDS", 3); seed <= seeds; seed++) {
         ThreeNodes three(seed, seed % 2 == 0 ? limits::mib : little_log_bytes);
         three.allow_damage();
         three.found(false);

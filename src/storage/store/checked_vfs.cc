@@ -108,6 +108,7 @@ struct CheckedVfs::Vfs : sqlite3_vfs {
         // SQLite would take zeros for what a cut file lacks. Only the first page of a new database is not there.
         if (code == SQLITE_IOERR_SHORT_READ && offset > 0 && file.has_checksums) return SQLITE_CORRUPT;
         if (code != SQLITE_OK || !file.has_checksums) return code;
+        if (offset == 0 && std::memcmp(page, "SQLite", 6) != 0) return code;  // SQLite refuses it as no database
         const PageSum stored = load_page_sum(page + size - sizeof(StoredPageSum));
         return stored == sum_of_page(page, size, offset) ? SQLITE_OK : SQLITE_CORRUPT;
     }
