@@ -12,12 +12,18 @@ namespace {
 constexpr std::size_t depth_max = 200;                       // of expressions and queries together
 constexpr std::size_t printed_bytes_max = 32 * limits::mib;  // all parts together, each as often as it is copied
 
+Translation refusal(Problem problem) {
+    Translation out;
+    out.error = std::move(problem);
+    return out;
+}
+
 Translation refusal(const Error& error) {
     const auto says = [&error](std::string_view words) { return error.detail.find(words) != std::string::npos; };
-    return {.error = Problem{says("too deeply")      ? "54001"
-                             : says("not supported") ? "0A000"
-                                                     : "42601",
-                             error.detail, error.position}};
+    return refusal(Problem{says("too deeply")      ? "54001"
+                           : says("not supported") ? "0A000"
+                                                   : "42601",
+                           error.detail, error.position});
 }
 
 }  // namespace
@@ -41,7 +47,8 @@ Translation Translator::run(const syntax::Query& root) {
     }
     out.sql = whole.sql();
     is_within_limits(0, out.sql.size());
-    if (error_ || lack_) return {.error = error_ ? error_ : lack_};
+    if (error_) return refusal(*error_);
+    if (lack_) return refusal(*lack_);
     for (const Parameter& one : parameters_)
         out.parameters.push_back(one.type == Type::unknown ? Type::text : one.type);
     out.settings = std::move(settings_);
@@ -99,15 +106,23 @@ void add_column(std::vector<Relation>& relations, std::string_view table, std::s
 
 Translation translate(std::string_view text, const Session& session, std::span<const Parameter> parameters) {
     if (text.size() > limits::sql_bytes_max)
-        return {.error = Problem{"54000", "a statement may have " + std::to_string(limits::sql_bytes_max) +
-                                              " bytes, this one has " + std::to_string(text.size())}};
+        return refusal(Problem{"54000", "a statement may have " + std::to_string(limits::sql_bytes_max) +
+                                            " bytes, this one has " + std::to_string(text.size())});
     std::deque<std::string> texts;
     const Result<std::vector<syntax::Token>> tokens = detail::read_tokens(text, texts);
     if (!tokens) return refusal(tokens.error());
     syntax::Tree tree(tokens.value());
     const Result<const syntax::Query*> root = syntax::parse_query(tree, syntax::Grammar::postgres);
     if (!root) return refusal(root.error());
-    return detail::Translator(tree, session, parameters).run(*root.value());
+    Translation first = detail::Translator(tree, session, parameters).run(*root.value());
+    // In SELECT $1, n = $1 the first result learns its type only from the second.
+    std::vector<Parameter> typed(parameters.begin(), parameters.end());
+    typed.resize(first.parameters.size());
+    bool has_learned = false;
+    for (std::size_t i = 0; i < typed.size(); ++i)
+        if (std::exchange(typed[i].type, first.parameters[i]) == Type::unknown) has_learned = true;
+    if (!has_learned) return first;
+    return detail::Translator(tree, session, typed).run(*root.value());
 }
 
 std::string_view state_of_refusal(std::string_view message) {

@@ -2,6 +2,8 @@
 #include "base/ascii.h"
 #include "base/crc32c.h"
 #include "query/catalog_reader.h"
+#include "query/stored_tables.h"
+#include "sql/tokens.h"
 
 namespace weir::query {
 namespace {
@@ -45,6 +47,15 @@ Result<OwnedRows> CatalogReader::column_rows() {
         for (std::size_t i = 0; i < table.shape.columns.size() - table.shape.hidden; ++i)
             add_column_row(rows, name, kind, table.shape.columns[i].first, table.shape.columns[i].second,
                            !table.object.is_view && table.stream->schema.columns[i].not_null);
+    }
+    // A plain view has the columns that it had when it was created, each as a name, a type and a comma.
+    constexpr std::size_t types_column = 5;
+    for (const std::vector<OwnedValue>& view :
+         TRY(plain_views_in_scope(find_stored_table("sys.plain_views")->select))) {
+        const std::vector<sql::Token> tokens = TRY(sql::tokenize(view[types_column].text));
+        for (std::size_t i = 0; i + 2 < tokens.size(); i += 3)
+            add_column_row(rows, view[0].text, "view", sql::token_value(tokens[i]), std::string(tokens[i + 1].text),
+                           false);
     }
     return rows;
 }

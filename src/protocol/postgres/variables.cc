@@ -28,6 +28,7 @@ constexpr std::array known_variables{
     Variable{"client_min_messages", "notice"},
     Variable{"DateStyle", "ISO, MDY", Rule::date_style, true},
     Variable{"default_transaction_deferrable", "off", Rule::boolean},
+    Variable{"default_table_access_method", "heap", Rule::fixed},
     Variable{"default_transaction_isolation", "read committed", Rule::isolation},
     Variable{"default_transaction_read_only", "off", Rule::boolean, true},
     Variable{"enable_seqscan", "on", Rule::boolean},

@@ -251,7 +251,7 @@ class Parser {
     bool touches() const { return peek().position == tree_.tokens[at_ - 1].end(); }
     bool sees_query() const {
         std::size_t open = 0;
-        while (sees("(", open) && (open == 0 || is_postgres_) && open <= nesting_max)
+        while (sees("(", open) && (open == 0 || is_postgres_))
             ++open;
         if (open == 0 || !(sees("SELECT", open) || sees("WITH", open) || sees("VALUES", open) ||
                            (is_postgres_ && sees("TABLE", open))))
@@ -754,6 +754,7 @@ class Parser {
         Expr node = begun(Kind::array);
         ++at_;
         if (take("[")) {
+            if (is_postgres_ && sees("[")) fail(at_, "an array of several dimensions is not supported");
             if (!sees("]")) list(node.args);
             expect("]");
         } else {

@@ -61,6 +61,7 @@ TEST_CASE("a parameter takes the type of what it meets") {
     CHECK(parameter_types("SELECT $5 FROM orders WHERE at > $1 AND n = ANY($2) AND username LIKE $3 LIMIT $4") ==
           "timestamptz _int8 text int8 text");
     CHECK(parameter_types("SELECT at + $1, $2::date, date_trunc($3, at) FROM orders") == "interval date text");
+    CHECK(described("SELECT $1 AS a, n = $1 AS b FROM orders") == "a:int8 b:bool");
     CHECK(translated("SELECT $1", {{Type::text, true, "it's"}}).sql == "SELECT 'it''s' AS c0");
     CHECK(translated("SELECT $1", {{Type::int8, true, "1 OR 1"}}).error.value_or(Problem()).state == "22P02");
 }
@@ -74,6 +75,7 @@ TEST_CASE("an error has its SQLSTATE and its place") {
     CHECK(described("SELECT username = 1 FROM orders") == "42883@16");
     CHECK(described("SELECT 1 FROM orders WHERE at > 'soon'") == "22007@32");
     CHECK(described("SELECT 1 FROM orders, LATERAL (SELECT n) x") == "0A000@38");
+    CHECK(described("SELECT ARRAY[1] && ARRAY[2]") == "0A000@16");
     CHECK(described("SELECT 1 FOR UPDATE") == "0A000@9");
 }
 

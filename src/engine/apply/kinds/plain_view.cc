@@ -19,7 +19,8 @@ CatalogKind plain_view_kind() {
             .members = {{.name = "sql", .bytes_max = text_bytes_max, .is_required = true},
                         {.name = "columns", .bytes_max = text_bytes_max},
                         {.name = "reads", .bytes_max = text_bytes_max},
-                        {.name = "revision", .bytes_max = limits::kib}},
+                        {.name = "revision", .bytes_max = limits::kib},
+                        {.name = "types", .bytes_max = text_bytes_max}},
             .count_max = 1'000,
             .bytes_max = 8 * limits::mib,
             .may_follow = [](const ObjectBody* present, const ObjectBody& next) {
@@ -29,7 +30,7 @@ CatalogKind plain_view_kind() {
 }
 
 ObjectBody PlainView::body() const {
-    return {sql, columns, reads, std::to_string(revision)};
+    return {sql, columns, reads, std::to_string(revision), ""};  // the types are known once it has been bound
 }
 
 std::optional<PlainView> find_plain_view(const ObjectMap& objects, std::string_view name) {

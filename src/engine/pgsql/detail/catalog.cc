@@ -125,9 +125,9 @@ const std::string_view reserved_words =
     "using values varchar variadic verbose when where window with";
 
 std::string quoted_identifier(std::string_view name) {
-    return fill(
-        R"((CASE WHEN $1 ~ '^[a-z_][a-z0-9_]*$' AND instr(' $2 ', ' ' || $1 || ' ') = 0 THEN $1 ELSE '"' || replace($1, '"', '""') || '"' END))",
-        {name, reserved_words});
+    return fill(R"((CASE WHEN $1 ~ '^[a-z_][a-z0-9_]*$' AND instr(' $2 ', ' ' || $1 || ' ') = 0 THEN $1 )"
+                R"(ELSE '"' || replace($1, '"', '""') || '"' END))",
+                {name, reserved_words});
 }
 
 std::string type_name(std::string_view oid) {
@@ -156,11 +156,10 @@ Value Translator::relation_oid(const Value& name, bool must_exist) {
             return fail(name.token, "42P01", "relation \"" + plain + "\" does not exist");
         sql = syntax::quote_string(plain);
     }
-    return made(
-        fill(
-            R"((SELECT r.oid FROM sys.columns AS r WHERE r.position = 1 AND lower(replace($1, '"', '')) IN (lower(r."table"), 'public.' || lower(r."table"))))",
-            {sql}),
-        Type::regclass);
+    return made(fill(R"((SELECT r.oid FROM sys.columns AS r WHERE r.position = 1 AND lower(replace($1, '"', '')) )"
+                     R"(IN (lower(r."table"), 'public.' || lower(r."table"))))",
+                     {sql}),
+                Type::regclass);
 }
 
 std::optional<Source> Translator::catalog_source(std::string_view name, const std::string& alias) const {
@@ -184,11 +183,13 @@ std::optional<Source> Translator::catalog_source(std::string_view name, const st
             out.sql += (out.sql.empty() ? "(SELECT " : ", ") + fill(value, {database, user}) + " AS " + printed;
     }
     if (out.is_empty) return out;
-    std::string settings = "(VALUES ('max_index_keys', '32')";
+    std::string settings;
     for (const auto& [key, value] : session_.settings)
-        if (key != "max_index_keys")
-            settings += ", (" + syntax::quote_string(key) + ", " + syntax::quote_string(value) + ")";
-    out.sql += " FROM " + fill(rows->from, {type_table(), fill(of_columns, {column_type_oid()}), settings + ")"}) + ")";
+        settings += ", (" + syntax::quote_string(key) + ", " + syntax::quote_string(value) + ")";
+    out.sql += " FROM " +
+               fill(rows->from, {type_table(), fill(of_columns, {column_type_oid()}),
+                                 "(VALUES " + (settings.empty() ? "(NULL, NULL)" : settings.substr(2)) + ")"}) +
+               ")";
     return out;
 }
 

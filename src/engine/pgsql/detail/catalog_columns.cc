@@ -5,7 +5,7 @@
 namespace weir::pgsql::detail {
 namespace {
 
-// NOLINTBEGIN(bugprone-suspicious-missing-comma)
+// NOLINTBEGIN(bugprone-suspicious-missing-comma): a relation with many columns takes several lines
 constexpr std::string_view relation_lines[] = {
     "information_schema.administrable_role_authorizations grantee:19 role_name:19 is_grantable:1043",
     "information_schema.applicable_roles grantee:19 role_name:19 is_grantable:1043",

@@ -16,6 +16,8 @@ using syntax::TokenKind;
 constexpr std::string_view only_our_keywords =
     "add alter autoincrement commit delete drop glob index indexed insert match nothing regexp set transaction update";
 constexpr std::string_view operator_marks = "+-*/<>=~!@#%^&|`?";
+constexpr std::string_view known_marks =
+    "( ) , . ; : :: [ ] + - * / % ^ = <> != < <= > >= || ~ !~ ~* !~* & | << >> -> ->> #> #>> ? @> <@";
 
 class Lexer {
   public:
@@ -27,6 +29,9 @@ class Lexer {
             from_ = at_;
             if (at_ == text_.size()) break;
             TRY(token());
+            if (const syntax::Token& last = tokens_.back();
+                last.kind == TokenKind::op && !is_listed(known_marks, last.text))
+                return fault("the operator " + std::string(last.text) + " is not supported");
             shorten();
         }
         tokens_.push_back({TokenKind::end, text_.size(), {}});

@@ -54,6 +54,18 @@ Result<bool> sees_view(const Run& run, const std::string& name) {
     return TRY(read_rows(run, run.context.own_queries, text, none)).rows > 0;
 }
 
+// The rows of DESCRIBE, for sys.columns: "who" TEXT, "n" INTEGER
+struct DescribedColumns final : query::ResultSink {
+    bool columns(const std::vector<query::QueryColumn>&) override { return true; }
+    bool row(const std::vector<store::Value>& values) override {
+        const std::string_view type = values[1].text.substr(0, values[1].text.find_first_of("( "));
+        list += (list.empty() ? "" : ", ") + sql::quoted_name(values[0].text) + " " +
+                std::string(type.empty() ? "ANY" : type);
+        return true;
+    }
+    std::string list;
+};
+
 const apply::CatalogKind& kind_of_plain_views() {
     return *apply::find_catalog_kind(apply::plain_view_kind_name);
 }
@@ -181,14 +193,16 @@ Outcome perform(const Run& run, const sql::CreatePlainView& create) {
     for (const std::string& table : table_names(view.sql))
         view.reads += (view.reads.empty() ? "" : " ") + table;
 
-    IgnoredRows rows;
+    DescribedColumns rows;
     auto described = read_rows(run, run.context.own_queries, "DESCRIBE " + sql::quoted_name(view.name), rows, &view);
     if (!described) {
         Error error = std::move(described).error();
         if (error.position >= 0) error.position += create.query_position;
         return {std::move(error)};
     }
-    Outcome outcome = changed(run, run.context.catalog.put_object(kind_of_plain_views(), view.name, view.body()));
+    apply::ObjectBody body = view.body();
+    body.back() = std::move(rows.list);
+    Outcome outcome = changed(run, run.context.catalog.put_object(kind_of_plain_views(), view.name, std::move(body)));
     if (outcome.summary) outcome.summary.value().warnings = std::move(described.value().warnings);
     return outcome;
 }
