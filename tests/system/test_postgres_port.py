@@ -2,6 +2,7 @@
 import datetime
 import decimal
 import hashlib
+import importlib
 import json
 import os
 import re
@@ -9,6 +10,7 @@ import signal
 import socket
 import struct
 import subprocess
+import sys
 import tempfile
 import threading
 from collections.abc import Sequence
@@ -50,11 +52,13 @@ def port_in(log: str) -> int:
 
 
 def driver() -> Any:
+    sys.path.append("/usr/lib/python3/dist-packages")  # Debian's psycopg is pure Python, so any python3 can use it
     try:
-        import psycopg
+        return importlib.import_module("psycopg")
     except ImportError:
         raise Skip("psycopg 3 is not installed (Debian: python3-psycopg)") from None
-    return psycopg
+    finally:
+        sys.path.pop()
 
 
 def connect(port: int, user: str = "ann", autocommit: bool = True, **more: Any) -> Any:
@@ -177,7 +181,7 @@ def test_postgres_port_spools_whole_results_and_holds_no_worker() -> None:
             cursors = [session.cursor(f"c{i}") for i in range(5)]  # more than there are threads
             for cursor in cursors:
                 assert len(cursor.execute(MANY).fetchmany(10)) == 10
-            assert state(other, MANY + ", numbers c") == "53400"
+            assert state(other, MANY.replace("x", "x" * 10)) == "53400"
             assert len({row[0] for row in cursors[0].fetchall()}) == 150 * 150 - 10
             wait_for(lambda: server.sql("SELECT state, cursors FROM sys.postgres_sessions ORDER BY pid") == [
                 ["idle in transaction", 5], ["idle", 0]], "both sessions in their table", PATIENCE)

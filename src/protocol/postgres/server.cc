@@ -218,7 +218,7 @@ void Port::step(Client& client) {
         if (!client.session) return client.has_ended ? connection.finish() : connection.set_reading(true);
     }
     const bool is_here = client.place == Client::Place::loop;
-    if (is_here) client.session->input += std::exchange(client.input, {});
+    if (is_here && client.need == Session::Need::input) client.session->input += std::exchange(client.input, {});
     const std::size_t held = (is_here ? client.session->input.size() : 0) + connection.unsent_bytes();
     if (is_here && !client.buffers.resize(held > free_buffer_bytes ? held : 0))
         return end(client, {"53200", "large messages of all sessions take too much memory; try again later"});
@@ -231,8 +231,7 @@ void Port::step(Client& client) {
         }
     }
     const bool waits_for_client = is_here && connection.unsent_bytes() > 0;
-    connection.set_reading(!waits_for_client && client.input.size() < read_ahead_bytes &&
-                           (!is_here || client.session->input.size() < read_ahead_bytes));
+    connection.set_reading(!waits_for_client && client.input.size() < read_ahead_bytes);
     if (!is_here || waits_for_client) return;
     client.since_us = clock_.monotonic_us();
     if (client.need == Session::Need::end) return connection.finish();

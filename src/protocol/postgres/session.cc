@@ -72,6 +72,7 @@ Session::Need Session::advance(Engine* engine) {
 Checked<> Session::handle(const Message& message) {
     switch (message.type) {
         case 'Q':
+            portals_.erase("");
             prepared_.erase("");
             script_ = Script{std::string(message.text)};
             if (is_blank(message.text)) put_message(output, 'I');

@@ -55,7 +55,7 @@ class Session {
     std::int64_t deadline_us() const { return began_us_.value_or(0) + timeout_ms() * 1000; }  // with Need::engine
     const char* state() const;  // while it needs input, as pg_stat_activity names it
     std::string application() const { return variables_.value("application_name"); }
-    std::size_t portal_count() const { return portals_.size(); }
+    std::size_t portal_count() const { return portals_.size() - portals_.count(""); }  // those with a name
 
     std::string input, output;
     std::atomic<bool> is_cancelled{false}, has_left{false};
