@@ -61,13 +61,14 @@ struct Problem {
 };
 
 struct Translation {
-    std::optional<Problem> error;  // if there is one, the rest is empty
-    std::string sql;               // one SELECT without parameters. types.h says what its values are
-    std::vector<Column> columns;   // may be empty (SELECT FROM t): then `sql` has one column that is not to be sent
-    std::vector<Type> parameters;  // $1, $2 ...; none is unknown. Give them back at Bind, and the columns stay the same
+    std::optional<Problem> error;   // if there is one, the rest is empty
+    std::string sql{};              // one SELECT without parameters. types.h says what its values are
+    std::vector<Column> columns{};  // may be empty (SELECT FROM t): then `sql` has one column that is not to be sent
+    std::vector<Type>
+        parameters{};  // $1, $2 ...; none is unknown. Give them back at Bind, and the columns stay the same
     // What the query asks for with set_config(), as name and value. The caller sets them when it runs the query.
-    std::vector<std::pair<std::string, std::string>> settings;
-    std::vector<std::string> notices;
+    std::vector<std::pair<std::string, std::string>> settings{};
+    std::vector<std::string> notices{};
 };
 
 // `text` is one SELECT, VALUES, WITH or TABLE, also in parentheses, with or without ';'. `parameters` may be fewer
