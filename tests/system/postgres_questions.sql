@@ -127,3 +127,10 @@ SELECT id FROM kinds WHERE "userName" LIKE 'a%' ORDER BY id;
 
 SELECT column_name, data_type, is_nullable FROM information_schema.columns WHERE table_name = 'kinds' ORDER BY
   ordinal_position;
+
+SELECT doc['b']['c'] AS c, doc['b'] ->> 'c' AS text, doc['a'][0] AS first FROM kinds ORDER BY id;
+
+SELECT d #>> '{404,1}', d #> '{404,-2}', d #>> '{404,2}', jsonb_extract_path_text(d, '404', '0', '7') FROM (SELECT
+  '{"404": [{"7": true}, "b"]}'::jsonb AS d) k;
+
+SELECT trunc(0.29, 2), trunc(-8.2, 2), trunc(1.159, 2), trunc(1234, -2);

@@ -71,3 +71,20 @@ def test_postgres_dialect_lists_streams_tables_and_views() -> None:
         assert session.execute('SELECT "bought at" FROM dear').fetchall() == []
         assert session.execute("SELECT count(*) FROM sys.streams WHERE name LIKE 'shop%'").fetchall() == [(1,)]
         assert state(session, "SELECT 'nothing'::regclass") == "42P01"
+
+
+def test_postgres_dialect_finds_a_type_by_a_parameter() -> None:
+    """SQLAlchemy asks psycopg for hstore whenever it connects."""
+    with PostgresServer() as server, connect(server.postgres) as session:
+        question = "SELECT typname FROM pg_type t WHERE t.oid = to_regtype(%s)"
+        assert session.execute(question, ["hstore"]).fetchall() == []
+        assert session.execute(question, ["bigint"]).fetchall() == [("int8",)]
+
+
+def test_postgres_dialect_does_not_call_a_local_time_utc() -> None:
+    with PostgresServer() as server, connect(server.postgres) as session:
+        question = "SELECT to_char(TIMESTAMPTZ '2026-01-01 10:00Z', '{}')"
+        assert session.execute(question.format("HH24OF")).fetchall() == [("10+00",)]
+        session.execute("SET TIME ZONE 'Europe/Berlin'")
+        assert [state(session, question.format(letters)) for letters in ("HH24OF", "HH24 tz")] == ["0A000"] * 2
+        assert session.execute(question.format('HH24 "of" DD')).fetchall() == [("11 of 01",)]

@@ -42,7 +42,9 @@ constexpr Call calls[] = {
     {"random", "", Type::float8, "(abs(random() % 9007199254740992) / 9007199254740992.0)"},
     {"log", "f", Type::float8, "log10($1)"},
     {"round", "ni", Type::numeric},
-    {"trunc", "ni", Type::numeric, "(trunc($1 * pow(10, $2)) / pow(10, $2))"},
+    // As a double, 0.29 * 100 is less than 29.
+    {"trunc", "ni", Type::numeric,
+     "(CASE WHEN round($1, $2) = $1 THEN $1 ELSE trunc($1 * pow(10, $2)) / pow(10, $2) END)"},
     {"div", "nn", Type::numeric, "trunc(CAST($1 AS REAL) / $2)"},
     {"width_bucket", "fffi", Type::int4,
      "max(min(CAST(floor(($1 - $2) * 1.0 * $4 / ($3 - $2)) AS INTEGER) + 1, $4 + 1), 0)"},
@@ -188,6 +190,16 @@ std::optional<std::string> formatted_time(std::string_view text, std::string_vie
         rest.remove_prefix(field->first.size());
     }
     return out;
+}
+
+// Whether a format of to_char() has TZ or OF outside of quotes.
+bool asks_for_zone(std::string_view format) {
+    bool is_quoted = false;
+    for (std::size_t i = 0; i < format.size(); ++i) {
+        if (format[i] == '"') is_quoted = !is_quoted;
+        if (!is_quoted && is_listed("tz of", lower_ascii(format.substr(i, 2)))) return true;
+    }
+    return false;
 }
 
 }  // namespace
@@ -352,10 +364,13 @@ std::optional<Value> Translator::time_call(const Expr& expr, Values& args) {
                          {time.sql, origin.sql, "CAST(" + stride.sql + " AS INTEGER)"}),
                     type);
     }
-    if (name == "to_char" && args.size() == 2)
-        return made(fill("to_char($1, $2)", {category_of(args[0].type) == 'N' ? args[0].sql : wall(args[0]),
-                                             coerce(args[1], Type::text).sql}),
-                    Type::text);
+    if (name == "to_char" && args.size() == 2) {
+        const std::string shown = category_of(args[0].type) == 'N' ? args[0].sql : wall(args[0]);
+        const Value letters = coerce(args[1], Type::text);
+        if (args[0].type == Type::timestamptz && shown != args[0].sql && asks_for_zone(letters.constant.value_or("")))
+            return lack(args[1].token, "0A000", "TZ and OF are supported only in UTC: cast the time to text");
+        return made(fill("to_char($1, $2)", {shown, letters.sql}), Type::text);
+    }
     if (name == "to_date" || name == "to_timestamp") {
         const Type type = name == "to_date" ? Type::date : Type::timestamptz;
         const Value text = coerce(args[0], Type::text), letters = coerce(args[1], Type::text);
@@ -451,9 +466,11 @@ std::optional<Value> Translator::session_call(const Expr& expr, Values& args) {
     if (name == "pg_typeof") return text_value(name_of(args[0].type));
     if (name == "format_type") return made(type_name(coerce(args[0], Type::oid).sql), Type::text);
     if (name == "to_regclass") return relation_oid(coerce(args[0], Type::text), false);
-    if (name == "to_regtype" && has_constant(args[0]))
-        return type_named(*args[0].constant) == Type::unknown ? made("NULL", Type::regtype)
-                                                              : convert(args[0], Type::regtype);
+    if (name == "to_regtype") {
+        const Value text = coerce(args[0], Type::text);
+        return has_constant(text) && type_named(*text.constant) != Type::unknown ? convert(text, Type::regtype)
+                                                                                 : made("NULL", Type::regtype);
+    }
     if (name == "current_schemas")
         return literal(coerce(args[0], Type::boolean).sql == "true" ? "{pg_catalog,public}" : "{public}",
                        array_of(Type::name), expr.token);

@@ -159,8 +159,8 @@ Value Translator::operation(const Expr& expr, Values args, Scope& scope) {
         }
         case Kind::subscript:
             if (args[0].is_absent) return absent(element_of(args[0].type));
-            if (!is_array(args[0].type))
-                return lack(expr.token, "42804", "only arrays have subscripts: for JSON, write ->");
+            if (is_json(args[0].type)) return member(args[0], {args[1]}, false, false);
+            if (!is_array(args[0].type)) return lack(expr.token, "42804", "only arrays and JSON have subscripts");
             return from_json(fill("json_extract($1, '$[' || (CASE WHEN $2 > 0 THEN $2 - 1 END) || ']')",
                                   {args[0].sql, coerce(args[1], Type::int4).sql}),
                              element_of(args[0].type));
@@ -470,20 +470,25 @@ Value Translator::time_arithmetic(const Expr& expr, Value left, Value right) {
     return made("(" + joined(both, " - ") + ")", type == Type::date ? Type::int4 : Type::interval);
 }
 
-// In a path, a step that is a number means an element.
+// In a path, a step that is a number means an element of an array, or a key of an object.
 Value Translator::member(const Value& document, const Values& steps, bool as_text, bool is_path) {
     const Value whole = coerce(document, document.type == Type::json ? Type::json : Type::jsonb);
     std::string path = "$", computed;
     for (const Value& given : steps) {
         const Value step = coerce(given, is_integer(given.type) ? Type::int8 : Type::text);
         const std::string text = step.constant.value_or("");
+        const std::string element = (text.starts_with('-') ? "[#" : "[") + text + "]";
+        if (!is_within_limits(given.token, computed.size())) return {};
         if (!step.constant)
             computed += syntax::quote_string(std::exchange(path, "")) +
                         fill(is_integer(step.type) ? " || iif($1 < 0, '[#', '[') || $1 || ']' || "
                                                    : " || '.\"' || $1 || '\"' || ",
                              {step.sql});
-        else if (is_integer(step.type) || (is_path && number_from<std::int32_t>(text)))
-            path += (text.starts_with('-') ? "[#" : "[") + text + "]";
+        else if (is_integer(step.type))
+            path += element;
+        else if (is_path && number_from<std::int32_t>(text))
+            computed = fill(R"($2 || iif(json_type($1, $2) = 'object', '."$3"', '$4') || )",
+                            {whole.sql, computed + syntax::quote_string(std::exchange(path, "")), text, element});
         else if (!is_path && text.starts_with('$'))
             path = text;
         else if (text.find('"') != std::string::npos)
