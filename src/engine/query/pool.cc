@@ -74,8 +74,11 @@ class WorkerPool final : public Pool {
         worker->frames.clear();
         release(worker, exchange.reusable);
         if (!exchange.result && ends_worker(exchange.result.error().code)) tell_operator(exchange.result.error());
-        if (!exchange.result && exchange.result.error().code == Errc::corrupt && options_.on_damage)
-            options_.on_damage(exchange.result.error());
+        if (!exchange.result && options_.on_damage) {
+            const Error& error = exchange.result.error();
+            const bool lacks_file = error.code == Errc::io && error.os_errno == ENOENT;
+            if (error.code == Errc::corrupt || lacks_file) options_.on_damage(error);
+        }
         return std::move(exchange.result);
     }
 

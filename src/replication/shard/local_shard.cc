@@ -24,6 +24,7 @@
 
 #include <algorithm>
 #include <atomic>
+#include <cerrno>
 #include <cstdlib>
 #include <deque>
 #include <map>
@@ -724,8 +725,8 @@ void Shard::apply_thread() {
     const Status ended = run_apply();
     // At a stop on a full disk the next start replays the log.
     if (ended || (ended.error().code == Errc::disk_full && finish_)) return;
-    if (ended.error().code != Errc::corrupt || !options_.replication || !options_.replication->damaged)
-        end_process("apply", ended.error());
+    const bool is_damage = ended.error().code == Errc::corrupt || ended.error().os_errno == ENOENT;
+    if (!is_damage || !options_.replication || !options_.replication->damaged) end_process("apply", ended.error());
     apply_has_ended_ = true;
     options_.replication->damaged(ended.error());
 }

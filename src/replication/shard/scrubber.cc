@@ -173,6 +173,8 @@ Status Scrubber::scrub(const std::vector<std::string>& suspects) {
 // Files that are missing go to `found`. Later ones may be missing because retention has removed them.
 Result<std::vector<apply::StoredFile>> Scrubber::list_files(std::vector<Damage>& found) {
     TRY(disk_.remove_tree(scratch_dir_));
+    for (const char* name : {"/view.db", "/state/data.mdb"})
+        if (!TRY(disk_.exists(shard_.dir + name))) return Error{Errc::corrupt, shard_.dir + name + " is missing"};
     std::uint64_t wanted_bytes = 2 * limits::disk_reserve_bytes;
     // Not view.db: closing a descriptor of it would release SQLite's locks.
     wanted_bytes += TRY(TRY(disk_.open(shard_.dir + "/state/data.mdb", os::OpenMode::read))->size());

@@ -375,6 +375,7 @@ class SegmentReader final : public PartitionReader {
 
   private:
     Result<std::optional<std::string_view>> step();
+    Status check_none_is_missing();
     Result<bool> next_range();
     Status open_segment();
     Status plan_ranges(std::uint64_t log_bytes);
@@ -426,6 +427,23 @@ Status SegmentReader::find_segments() {
         return Error{Errc::not_found, dir_ + ": the segment of offset " + std::to_string(range_.from_offset) +
                                           " was removed while it was being read"};
     segments_.erase(segments_.begin(), first - 1);
+    const bool skips_by_time = range_.min_time_ms != INT64_MIN || range_.max_time_ms != INT64_MAX;
+    return skips_by_time ? check_none_is_missing() : Status();
+}
+
+// A read by time passes over the ends of segments, and so sees no gap. An index without its segment shows one.
+Status SegmentReader::check_none_is_missing() {
+    for (const std::string& name : TRY(disk_.list(dir_))) {
+        const auto number = detail::parse_numbered_name(name, ".idx");
+        if (!number) continue;
+        const auto base = static_cast<std::int64_t>(*number);
+        if (base < segments_.front() || base >= range_.to_offset || std::ranges::binary_search(segments_, base))
+            continue;
+        // Retention removes the oldest first. Then the read fails when it opens that one.
+        const std::string oldest = dir_ + "/" + log_name(segments_.front());
+        if (!TRY(disk_.exists(oldest)) && !TRY(disk_.exists(oldest + std::string(compressed_suffix)))) return {};
+        return Error{Errc::corrupt, dir_ + "/" + log_name(base) + " is missing"};
+    }
     return {};
 }
 
@@ -526,6 +544,12 @@ Result<bool> SegmentReader::next_range() {
     while (at_range_ == ranges_.size()) {
         bool dense = reached_end_;
         std::int64_t end = expected_offset_;
+        if (dense && at_segment_ + 1 < segments_.size() && end != segments_[at_segment_ + 1] &&
+            std::min(end, segments_[at_segment_ + 1]) < range_.to_offset)
+            return detail::corrupt_at(path_, position_ + at_,
+                                      "the segment ends with offset " + std::to_string(end - 1) +
+                                          ", but the next one begins with " +
+                                          std::to_string(segments_[at_segment_ + 1]));
         // The bound of the scan may lie before the end of the segment.
         if (at_segment_ + 1 == segments_.size() || segments_[at_segment_ + 1] >= range_.to_offset) {
             if (dense && at_segment_ + 1 == segments_.size() && end != bound_.end_offset)
@@ -535,10 +559,6 @@ Result<bool> SegmentReader::next_range() {
             return false;
         }
         at_segment_++;
-        if (dense && end != segments_[at_segment_])
-            return detail::corrupt_at(path_, position_ + at_,
-                                      "the segment ends with offset " + std::to_string(end - 1) +
-                                          ", but the next one begins with " + std::to_string(segments_[at_segment_]));
         TRY(open_segment());
     }
     const ByteRange& range = ranges_[at_range_];
