@@ -305,7 +305,7 @@ bool Translator::has_constant(const Value& value) {
     return value.constant.has_value();
 }
 
-Value Translator::at_time_zone(Value time, Value zone) {
+Value Translator::at_time_zone(const Value& time, Value zone) {
     zone = coerce(zone, Type::text);
     if (time.type == Type::timestamp) return made(utc(time.sql, zone), Type::timestamptz);
     return made(local(coerce(time, Type::timestamptz).sql, zone), Type::timestamp);

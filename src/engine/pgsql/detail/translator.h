@@ -174,7 +174,7 @@ class Translator {
     std::optional<Value> session_call(const Expr& expr, Values& args);
     std::string printed_call(std::string_view form, const Expr& expr, const Values& args, Scope& scope);
     Value format(const Expr& expr, const Values& args);
-    Value at_time_zone(Value time, Value zone);
+    Value at_time_zone(const Value& time, Value zone);
     bool has_constant(const Value& value);  // if not, and it is no parameter or NULL, that is an error
 
     // catalog.cc
