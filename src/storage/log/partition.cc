@@ -433,15 +433,20 @@ Status SegmentReader::find_segments() {
 
 // A read by time passes over the ends of segments, and so sees no gap. An index without its segment shows one.
 Status SegmentReader::check_none_is_missing() {
+    const auto is_there = [this](std::int64_t base) -> Result<bool> {
+        const std::string path = dir_ + "/" + log_name(base);
+        if (TRY(disk_.exists(path))) return true;
+        return disk_.exists(path + std::string(compressed_suffix));
+    };
     for (const std::string& name : TRY(disk_.list(dir_))) {
         const auto number = detail::parse_numbered_name(name, ".idx");
         if (!number) continue;
         const auto base = static_cast<std::int64_t>(*number);
         if (base < segments_.front() || base >= range_.to_offset || std::ranges::binary_search(segments_, base))
             continue;
+        if (TRY(is_there(base))) continue;  // begun since the segments were listed
         // Retention removes the oldest first. Then the read fails when it opens that one.
-        const std::string oldest = dir_ + "/" + log_name(segments_.front());
-        if (!TRY(disk_.exists(oldest)) && !TRY(disk_.exists(oldest + std::string(compressed_suffix)))) return {};
+        if (!TRY(is_there(segments_.front()))) return {};
         return Error{Errc::corrupt, dir_ + "/" + log_name(base) + " is missing"};
     }
     return {};
