@@ -164,6 +164,7 @@ TEST_CASE("every route x every role: 401, 403 or an answer") {
                                               {RouteId::remove_shard, "a"},
                                               {RouteId::replace_node, "a"},
                                               {RouteId::lead, "a"},
+                                              {RouteId::scrub, "a"},
                                               {RouteId::backup, "a"},
                                               {RouteId::groups, "r"},
                                               {RouteId::group, "r"},

@@ -143,7 +143,8 @@ TEST_CASE("Answers that clients do not take have a budget, and small ones need n
     REQUIRE(refused.status == 503);
     CHECK(has(refused.body, "\"code\":\"overloaded\""));
     CHECK_FALSE(refused.field("Retry-After").empty());
-    CHECK(has(door.ask(request("GET", "/metrics")).body, "weir_http_refused_total{reason=\"answer_memory\"}"));
+    CHECK_FALSE(has(door.metrics.text(), "weir_http_refused_total{reason=\"answer_memory\"} 0\n"));
+    CHECK(has(door.metrics.text(), "weir_http_refused_total{reason=\"answer_memory\"}"));
     CHECK(door.ask(post("clicks", "{}")).status == 200);
     const Response late = unread.reader.receive();
     CHECK(late.whole);

@@ -234,7 +234,7 @@ Exit run_shard_list(const Console& console, Client& client, OutputFormat format)
 }  // namespace
 
 void declare_node(Command& weir) {
-    Command& node = weir.add("node", "list and manage a cluster's nodes");
+    Command& node = weir.add("node", "manage a cluster's nodes");
     node.help = {
         "ls | add | rm | replace | transfer-leader | scrub | force-reconfigure",
         "  weir node ls                    roles, lag, and what another failure would do\n"
