@@ -255,7 +255,7 @@ Status Applier::spill_views() {
     checkpoint_wanted_ = true;
     if (writes_rows()) TRY(begin_rows());
     for (auto& [id, view] : views_) {
-        if (!view->op && !view->stream_join && view->timelines.empty()) continue;
+        if (!view->stateful() && view->timelines.empty()) continue;
         if (writes_rows()) {
             if (view->touched) TRY(write_view_rows(*view));
         } else if (!view->build || view->table) {
@@ -292,7 +292,7 @@ Status Applier::apply_tick(Stream& stream, std::int64_t append_ms) {
     for (auto* view : stream.views) {
         if (view->build || view->stopped()) continue;
         for (std::size_t input = 0; input < view->inputs.size(); input++)
-            if (view->inputs[input] == &stream) Flows::tick(*view, input, view->arrivals(stream), append_ms);
+            if (view->inputs[input] == &stream) view->tick(input, view->arrivals(stream), append_ms);
         flows_->make_due(*view);
     }
     touch(stream);
@@ -312,8 +312,7 @@ void Applier::pass_leap(std::int64_t append_ms) {
 }
 
 Status Applier::apply_flush(View& view) {
-    if (!view.op && !view.stream_join)
-        return Error{Errc::conflict, view.name + " has no windows, so there is nothing to FLUSH"};
+    if (!view.stateful()) return Error{Errc::conflict, view.name + " has no windows, so there is nothing to FLUSH"};
     if (view.build) {
         return Error{Errc::building, "view " + view.name + " is being built; FLUSH it when it is live"};
     }
@@ -324,8 +323,7 @@ Status Applier::apply_flush(View& view) {
         for (const log::SegmentState& segment : partition->state().segments)
             highest_ms = std::max(highest_ms, segment.max_time_ms);
     }
-    if (view.op) flush_view(*view.op, view.plan.aggregation, highest_ms);
-    if (view.stream_join) flush_join(*view.stream_join, view.inputs[0]->def->schema, view.inputs[1]->def->schema);
+    view.flush(highest_ms);
     flows_->make_due(view);
     touch(stream);
     return {};
@@ -338,14 +336,8 @@ void Applier::tell_needs(Stream& stream) {
     const bool keep = Flows::build_that_needs(stream) != nullptr;
     for (const auto* view : stream.views) {
         if (view->build || view->stopped()) continue;
-        for (std::size_t input = 0; view->stream_join && input < view->inputs.size(); input++) {
-            if (view->inputs[input] != &stream) continue;
-            due_ms = std::min(due_ms, join_tick_due_ms(view->stream_join->watermarks(input), stream.def->schema,
-                                                       view->arrivals(stream)));
-        }
-        if (!view->op) continue;
-        due_ms = std::min(due_ms, tick_due_ms(*view->op, view->plan.aggregation, view->arrivals(stream),
-                                              stream.def->schema.idle_after_ms));
+        for (std::size_t input = 0; input < view->inputs.size(); input++)
+            if (view->inputs[input] == &stream) due_ms = std::min(due_ms, view->next_tick_ms(input));
     }
     if (due_ms != INT64_MAX && stream.last_tick_ms != INT64_MIN)
         due_ms = std::max(due_ms, stream.last_tick_ms + tick_every_ms);
@@ -412,13 +404,13 @@ void Applier::drop_late_rows(const Stream& stream, PartitionNo partition, std::i
     }
     for (const auto* view : stream.views) {
         // A join's rows say which of its streams they are of.
-        const bool is_of_one = view->stream_join && view->inputs[0] != view->inputs[1];
+        const bool is_of_one = view->inputs[0] != view->inputs.back();
         const std::int64_t input = view->inputs[0] == &stream ? 0 : 1;
         std::erase_if(late_, [&](const auto& row) {
             return row.view == view && row.partition == partition && row.offset < start_offset &&
                    (!is_of_one || row.window_start_ms == input);
         });
-        if (!writes_rows() || (!view->op && !view->stream_join)) continue;
+        if (!writes_rows() || !view->stateful()) continue;
         row_changes_.emplace_back(
             [this, sql = "DELETE FROM " + store::quote_name(late_table(view->id)) + " WHERE partition = " +
                          std::to_string(partition) + " AND \"offset\" < " + std::to_string(start_offset) +

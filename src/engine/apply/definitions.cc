@@ -234,8 +234,8 @@ Status Applier::alter_stream(Stream& stream, const log::DefineStream& define) {
         view->has_one_delay = view->has_one_delay && !times_change;
         view->changed = true;
         view->touched = view->touched || times_change;
-        for (std::size_t input = 0; times_change && view->stream_join && input < view->inputs.size(); input++) {
-            if (view->inputs[input] == &stream) view->stream_join->watermarks(input).set_delay(schema.delay_ms);
+        for (std::size_t input = 0; times_change && view->waiting && input < view->inputs.size(); input++) {
+            if (view->inputs[input] == &stream) view->waiting->watermarks(input).set_delay(schema.delay_ms);
             flows_->make_due(*view);
         }
         if (view->plan.aggregation.delay_ms == schema.delay_ms) continue;

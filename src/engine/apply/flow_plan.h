@@ -52,6 +52,8 @@ struct FlowPlan {
     ProjectionPlan projection;                            // of a derived stream, and of a table that a stream feeds
     ViewPlan view;                                        // of a view; a table has its columns here
     std::vector<sql::Printed> printed;                    // its expressions
+
+    bool events_wait() const { return stream_join.has_value(); }  // in a stream::EventOperator
 };
 
 // `statement` is settled. Errors: not_found, invalid_argument, forbidden, unsupported; with a position in the text that

@@ -271,10 +271,10 @@ Status Applier::write_flow_counts(View& view) {
     put_view_->bind(2, number(view.table ? view.table->rows() : view.output->counters.stored));
     put_view_->bind(3, number(counts.seen));
     put_view_->bind(4, number(counts.filtered));
-    const std::uint64_t late = view.stream_join ? view.stream_join->counts().late : 0;
+    const std::uint64_t late = view.waiting ? view.waiting->counts().late : 0;
     put_view_->bind(5, number(counts.seen - counts.filtered - late));
     put_view_->bind(6, number(late));
-    put_view_->bind(7, number(view.stream_join ? view.stream_join->waiting() : 0));
+    put_view_->bind(7, number(view.waiting ? view.waiting->waiting() : 0));
     TRY(put_view_->step());
     return {};
 }
@@ -284,21 +284,21 @@ Status Applier::write_view_rows(View& view) {
     if ((view.op && view.op->has_dirty_rows()) || (view.table && view.table->has_dirty_rows()))
         TRY(write_dirty_rows(view));
     if (!view.is_plain_view()) TRY(write_flow_counts(view));
-    // `marks`: an Operator, or one side of a join.
-    const auto write_watermarks = [this, &view](const auto& marks, const Stream& input, std::int64_t first) -> Status {
+    for (std::size_t i = 0; view.stateful() && i < view.inputs.size(); i++) {
+        const stream::InputWatermarks& marks = view.stateful()->watermarks(i);
+        const Stream& input = *view.inputs[i];
         const auto& partitions = marks.partitions();
         for (std::size_t p = 0; p < partitions.size(); p++) {
             const auto partition = static_cast<PartitionNo>(p);
             put_watermark_->bind(1, number(view.id.packed()));
-            put_watermark_->bind(2, number(first + partition));
+            put_watermark_->bind(2, number(i * right_partitions_from + p));
             const std::int64_t watermark_ms = marks.watermark_ms(partition);
             put_watermark_->bind(3, watermark_ms == INT64_MIN ? Value::null() : number(watermark_ms));
             put_watermark_->bind(4, partitions[p].any ? number(partitions[p].max_event_time_ms) : Value::null());
             put_watermark_->bind(5, number(idle_from_ms(input.arrivals, partition, input.def->schema.idle_after_ms)));
             TRY(put_watermark_->step());
         }
-        return {};
-    };
+    }
     if (view.op) {
         TRY(remove_old_rows(view));
         const auto counts = view.op->counts();
@@ -310,12 +310,7 @@ Status Applier::write_view_rows(View& view) {
         put_view_->bind(6, number(counts.late));
         put_view_->bind(7, number(view.op->open_groups()));
         TRY(put_view_->step());
-        TRY(write_watermarks(*view.op, *streams_.at(view.stream), 0));
         TRY(write_windows(view));
-    }
-    if (view.stream_join) {
-        TRY(write_watermarks(view.stream_join->watermarks(stream::left_side), *view.inputs[0], 0));
-        TRY(write_watermarks(view.stream_join->watermarks(stream::right_side), *view.inputs[1], right_partitions_from));
     }
     if (view.state_changed) {
         view.state_changed = false;
@@ -378,7 +373,7 @@ Result<std::string> Applier::digest() {
                 crc = crc32c(crc, *batch);
             all += "segments of " + view->name + ": " + std::to_string(crc) + "\n";
         }
-        if (view->op || view->stream_join)
+        if (view->stateful())
             TRY(add_table("SELECT * FROM " + store::quote_name(late_table(id)) + " ORDER BY 1, 2, 3"));
         if (view->kind == FlowKind::stream) continue;
         TRY(add_table("SELECT * FROM " + store::quote_name(view_table(id)) + " ORDER BY _k"));

@@ -140,7 +140,7 @@ class Applier::Sections {
         if (view == nullptr) return answer(Error{Errc::not_found, "the view was dropped"});
         TRY(self_.flush_logs());  // their segments tell the highest event time
         // Else it is refused, and the build must not find it.
-        const bool is_built = !view->build && (view->op || view->stream_join);
+        const bool is_built = !view->build && view->stateful();
         Status flushed = self_.apply_flush(*view);
         if (is_built) {  // stopped or not: look_ahead() may have stopped it, and a replay does not
             add_record(find_stream(view->stream), log::JournalKind::flush)

@@ -1,6 +1,7 @@
 #include "apply/tables_check.h"
 
 #include "apply/detail/ticks.h"
+#include "apply/flows/join_deriver.h"
 #include "apply/object_store.h"
 #include "apply/recompute.h"
 #include "apply/tables.h"
@@ -219,9 +220,7 @@ class Comparison {
         std::int64_t idle_after_ms = -1;
         std::int64_t first_partition = 0;  // in _watermarks
     };
-    // `marks`: an Operator, or one side of a join.
-    template <class Watermarked>
-    void add_watermarks(WantedTable& table, ObjectId id, const Watermarked& marks,
+    void add_watermarks(WantedTable& table, ObjectId id, const stream::InputWatermarks& marks,
                         const WatermarkedInput& input) const {
         const ViewRecord& view = records_.views.at(id);
         for (std::size_t p = 0; p < marks.partitions().size(); ++p) {
@@ -244,16 +243,16 @@ class Comparison {
             if (view.kind != FlowKind::view) {
                 const FlowCounts& counts = view.history.counts;
                 std::uint64_t late = 0, waiting = 0;
-                if (const FlowPlan flow = TRY(recorded_plan(id, view, records_.streams)).flow; flow.stream_join) {
-                    const auto join = TRY(stream::IntervalJoin::open(*flow.stream_join, state_, object_key('o', id)));
-                    for (const std::size_t side : {stream::left_side, stream::right_side}) {
-                        const record::Stream& input = *flow.inputs[side];
-                        add_watermarks(watermarks, id, join->watermarks(side),
+                const FlowPlan flow = TRY(recorded_plan(id, view, records_.streams)).flow;
+                if (const auto op = TRY(open_event_operator(flow, {}, state_, object_key('o', id)))) {
+                    for (std::size_t i = 0; i < flow.inputs.size(); ++i) {
+                        const record::Stream& input = *flow.inputs[i];
+                        add_watermarks(watermarks, id, op->watermarks(i),
                                        {records_.streams.at(input.id), input.schema.idle_after_ms,
-                                        side == stream::left_side ? 0 : right_partitions_from});
+                                        static_cast<std::int64_t>(i) * right_partitions_from});
                     }
-                    late = join->counts().late;
-                    waiting = join->waiting();
+                    late = op->counts().late;
+                    waiting = op->waiting();
                 }
                 views.rows[{field(id)}] = {any_value,
                                            field(counts.seen),

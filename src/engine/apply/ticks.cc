@@ -52,10 +52,8 @@ std::int64_t idle_from_ms(const Arrivals& arrivals, PartitionNo partition, std::
 
 namespace {
 
-// `view`: an Operator, or one side of a join.
-template <class Watermarked>
-void raise_watermarks(Watermarked& view, std::int64_t delay_ms, const Arrivals& arrivals, std::int64_t idle_after_ms,
-                      std::int64_t append_ms) {
+void raise_watermarks(stream::InputWatermarks& view, std::int64_t delay_ms, const Arrivals& arrivals,
+                      std::int64_t idle_after_ms, std::int64_t append_ms) {
     const auto& partitions = view.partitions();
     const auto count = static_cast<PartitionNo>(partitions.size());
     std::int64_t least_ms = INT64_MAX;
@@ -102,8 +100,7 @@ std::int64_t highest_event_ms(const std::vector<stream::PartitionWatermark>& par
     return highest_ms;
 }
 
-template <class Watermarked>
-void flush_to(Watermarked& view, std::int64_t highest_ms, std::int64_t delay_ms) {
+void flush_to(stream::InputWatermarks& view, std::int64_t highest_ms, std::int64_t delay_ms) {
     if (highest_ms == INT64_MIN) return;
     for (PartitionNo p = 0; p < static_cast<PartitionNo>(view.partitions().size()); p++)
         view.raise_watermark(p, minus(highest_ms, delay_ms));
@@ -115,22 +112,22 @@ void flush_view(stream::Operator& view, const stream::AggregationPlan& plan, std
     flush_to(view, std::max(stream_highest_ms, highest_event_ms(view.partitions())), plan.delay_ms);
 }
 
-void tick_join(stream::IntervalJoin& join, std::size_t input, const record::Schema& schema, const Arrivals& arrivals,
-               std::int64_t append_ms) {
-    stream::JoinWatermarks& side = join.watermarks(input);
-    stream::JoinWatermarks::Anchor* anchor = schema.idle_after_ms < 0 ? nullptr : side.anchor();
+void tick_input(stream::Stateful& op, std::size_t input, const record::Schema& schema, const Arrivals& arrivals,
+                std::int64_t append_ms) {
+    stream::InputWatermarks& side = op.watermarks(input);
+    stream::InputWatermarks::Anchor* anchor = schema.idle_after_ms < 0 ? nullptr : side.anchor();
     if (anchor == nullptr) return raise_watermarks(side, schema.delay_ms, arrivals, schema.idle_after_ms, append_ms);
-    if (anchor->append_ms == INT64_MIN)
-        *anchor = {highest_event_ms(join.watermarks(stream::left_side).partitions()), append_ms};
+    if (anchor->append_ms == INT64_MIN) *anchor = {highest_event_ms(op.watermarks(0).partitions()), append_ms};
     const std::int64_t quiet_ms = minus(silence_ms(arrivals, anchor->append_ms, append_ms), schema.idle_after_ms);
     if (quiet_ms >= 0) flush_to(side, std::min(plus(anchor->event_time_ms, quiet_ms), append_ms), schema.delay_ms);
 }
 
-void flush_join(stream::IntervalJoin& join, const record::Schema& left, const record::Schema& right) {
-    const std::int64_t highest_ms = std::max(highest_event_ms(join.watermarks(stream::left_side).partitions()),
-                                             highest_event_ms(join.watermarks(stream::right_side).partitions()));
-    flush_to(join.watermarks(stream::left_side), highest_ms, left.delay_ms);
-    flush_to(join.watermarks(stream::right_side), highest_ms, right.delay_ms);
+void flush_inputs(stream::Stateful& op, const std::vector<const record::Schema*>& schemas) {
+    std::int64_t highest_ms = INT64_MIN;
+    for (std::size_t input = 0; input < schemas.size(); input++)
+        highest_ms = std::max(highest_ms, highest_event_ms(op.watermarks(input).partitions()));
+    for (std::size_t input = 0; input < schemas.size(); input++)
+        flush_to(op.watermarks(input), highest_ms, schemas[input]->delay_ms);
 }
 
 namespace {
@@ -144,8 +141,7 @@ std::int64_t removes_at_ms(const stream::Operator& view, const stream::Aggregati
 }
 
 // The earliest append time at which a tick would bring the least watermark to `target_ms`.
-template <class Watermarked>
-std::int64_t reaches_at_ms(const Watermarked& view, std::int64_t target_ms, std::int64_t delay_ms,
+std::int64_t reaches_at_ms(const stream::InputWatermarks& view, std::int64_t target_ms, std::int64_t delay_ms,
                            const Arrivals& arrivals, std::int64_t idle_after_ms) {
     // Minus infinity: any watermark is news.
     if (view.least_watermark_ms() == INT64_MIN) target_ms = INT64_MIN + 1;
@@ -188,8 +184,8 @@ std::int64_t tick_due_ms(const stream::Operator& view, const stream::Aggregation
     return std::min(view.rows_due_at_ms(), watermarks_due_ms(view, plan, arrivals, idle_after_ms));
 }
 
-std::int64_t join_tick_due_ms(stream::JoinWatermarks& side, const record::Schema& schema, const Arrivals& arrivals) {
-    if (const stream::JoinWatermarks::Anchor* anchor = schema.idle_after_ms < 0 ? nullptr : side.anchor()) {
+std::int64_t input_tick_due_ms(stream::InputWatermarks& side, const record::Schema& schema, const Arrivals& arrivals) {
+    if (const stream::InputWatermarks::Anchor* anchor = schema.idle_after_ms < 0 ? nullptr : side.anchor()) {
         if (anchor->append_ms == INT64_MIN) return 0;  // at once, to set it
         const std::int64_t event_time_ms = plus(side.next_close_ms(), schema.delay_ms);
         const std::int64_t missing_ms = std::max<std::int64_t>(minus(event_time_ms, anchor->event_time_ms), 0);

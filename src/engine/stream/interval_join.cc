@@ -53,7 +53,7 @@ AggregationPlan lateness_plan(std::int64_t lateness_ms) {
     return plan;
 }
 
-struct JoinSide final : JoinWatermarks {
+struct JoinSide final : InputWatermarks {
     // A partner's time minus the event's own is from `from` to `to`.
     JoinSide(const record::Schema& schema, std::int64_t from, std::int64_t to, std::int64_t lateness)
         : from_ms(from),
@@ -90,7 +90,7 @@ struct JoinSide final : JoinWatermarks {
     Anchor first_silence;
 };
 
-class TimelineJoin final : public IntervalJoin {
+class TimelineJoin final : public EventOperator {
   public:
     TimelineJoin(IntervalJoinPlan plan, std::string prefix)
         : plan_(std::move(plan)),
@@ -163,7 +163,7 @@ class TimelineJoin final : public IntervalJoin {
         return had;
     }
 
-    JoinWatermarks& watermarks(std::size_t side) override { return sides_.at(side); }
+    InputWatermarks& watermarks(std::size_t side) override { return sides_.at(side); }
 
     Status collect_checkpoint(StateChanges& changes) override {
         TRY(timelines_.collect_checkpoint(changes));
@@ -391,14 +391,14 @@ class TimelineJoin final : public IntervalJoin {
 
 }  // namespace
 
-Result<std::unique_ptr<IntervalJoin>> IntervalJoin::open(IntervalJoinPlan plan, StateReader& state,
-                                                         std::string prefix) {
+Result<std::unique_ptr<EventOperator>> open_interval_join(IntervalJoinPlan plan, StateReader& state,
+                                                          std::string prefix) {
     CHECK(!plan.sides[left_side].keys.empty());
     CHECK(plan.sides[left_side].keys.size() == plan.sides[right_side].keys.size());
     CHECK(plan.columns.size() == plan.joined.columns.size());
     auto join = std::make_unique<TimelineJoin>(std::move(plan), std::move(prefix));
     TRY(join->load(state));
-    return std::unique_ptr<IntervalJoin>(std::move(join));
+    return std::unique_ptr<EventOperator>(std::move(join));
 }
 
 }  // namespace weir::stream

@@ -8,6 +8,7 @@
 #include "record/columns.h"
 #include "store/value.h"
 #include "stream/state_drafts.h"
+#include "stream/stateful.h"
 
 #include <cstddef>
 #include <cstdint>
@@ -54,21 +55,15 @@ struct ViewCounts {
     std::uint64_t seen = 0, filtered = 0, windowed = 0, late = 0;
 };
 
-struct PartitionWatermark {
-    bool any = false;  // a record was seen
-    std::int64_t max_event_time_ms = INT64_MIN;
-    std::int64_t raised_ms = INT64_MIN;  // the highest that raise_watermark() asked for; INT64_MIN: never
-};
-
 // A row as the view's table is to have it: keys, aggregates, then computed columns, in plan order. `encoded_key` sorts
 // like (window_start, keys...) and is the row's identity. Values are valid inside the call only.
 using OnRow = std::function<Status(std::string_view encoded_key, const std::vector<store::Value>& row)>;
 // The table is to have no row under this key; it may have none.
 using OnGone = std::function<Status(std::string_view encoded_key)>;
 
-class Operator {
+class Operator : public Stateful, public InputWatermarks {
   public:
-    virtual ~Operator() = default;
+    InputWatermarks& watermarks(std::size_t) final { return *this; }
 
     // Late rows are appended to `late`. Append times never go back. Errors, after which nothing is counted or appended:
     // overloaded (of so many rows at once what expressions make of them is too much: feed fewer), corrupt (state
@@ -85,13 +80,6 @@ class Operator {
     virtual void remove_before(std::int64_t start_ms) = 0;
     virtual std::int64_t removed_before_ms() const = 0;  // as far as it went since it was opened; INT64_MIN: nowhere
     virtual std::int64_t rows_from_ms() const = 0;       // with KEEP: earlier windows have no rows; INT64_MAX: none has
-
-    // A watermark that the log moved without a record (a tick for a partition without one, FLUSH, idleness): it never
-    // falls, and what is at or below the present one changes nothing.
-    virtual void raise_watermark(PartitionNo partition, std::int64_t watermark_ms) = 0;
-
-    // DELAY is another from here on. No watermark falls; a smaller DELAY raises them at once.
-    virtual void set_delay(std::int64_t delay_ms) = 0;
 
     // The log came to this append time without a record of the stream (process() says its own). True: rows that EMIT
     // CHANGES EVERY held back became due.
@@ -113,24 +101,8 @@ class Operator {
     // Forgets what the two above would say (replay below the rows' index).
     virtual void discard_dirty_rows() = 0;
 
-    // What changed since the last checkpoint, as changes for the state store (dropped groups too). The changes count as
-    // stored only when checkpoint_done() follows; until then their groups stay in memory, and the next collect says
-    // them again. Between the two, process() goes on as usual. The rows must be taken, and be durable, before: a
-    // restart from this checkpoint does not make them again. Errors: as of StateDrafts::add().
-    virtual Status collect_checkpoint(StateChanges& changes) = 0;
-    virtual void checkpoint_done() = 0;
-    // The same of groups and values alone, at once and in between: they leave memory, and the next checkpoint takes
-    // them from the drafts. `drafts`: what it was opened with. Errors: as of StateDrafts::add(); nothing is lost.
-    virtual Status spill(StateDrafts& drafts) = 0;
-    virtual std::uint64_t dirty_bytes() const = 0;  // state to write at the next checkpoint
-    virtual std::size_t group_bytes() const = 0;    // of a group's numbers, in memory
-
+    virtual std::size_t group_bytes() const = 0;  // of a group's numbers, in memory
     virtual ViewCounts counts() const = 0;
-    virtual std::int64_t watermark_ms(PartitionNo partition) const = 0;  // INT64_MIN: none yet
-    virtual const std::vector<PartitionWatermark>& partitions() const = 0;
-    virtual std::int64_t least_watermark_ms() const = 0;  // over all partitions
-    // The next least watermark that makes an open window final or drops its state; INT64_MAX: no window is open.
-    virtual std::int64_t next_close_ms() const = 0;
     virtual std::uint64_t open_groups() const = 0;
     virtual std::uint64_t distinct_values() const = 0;  // of open groups
     virtual std::uint64_t state_bytes() const = 0;      // of groups and values, in memory or not

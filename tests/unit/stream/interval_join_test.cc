@@ -40,7 +40,7 @@ struct JoinRun {
         join.reset();
         drafts = std::make_unique<StateDrafts>(*state);
         plan.drafts = drafts.get();
-        join = IntervalJoin::open(plan, *drafts, "j/").value();
+        join = open_interval_join(plan, *drafts, "j/").value();
     }
     void restart() {
         StateChanges changes(drafts.get());
@@ -92,7 +92,7 @@ struct JoinRun {
     IntervalJoinPlan plan;
     std::unique_ptr<StateStore> state = make_memory_store();
     std::unique_ptr<StateDrafts> drafts;
-    std::unique_ptr<IntervalJoin> join;
+    std::unique_ptr<EventOperator> join;
     std::int64_t offset = 0;
     std::vector<LateRow> late;
     std::vector<std::string> rows;

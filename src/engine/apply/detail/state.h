@@ -141,10 +141,11 @@ struct Applier::View {
     ViewPlan plan;
     std::unique_ptr<stream::Operator> op;  // of a view
     std::vector<Stream*> inputs, tables;
-    Stream* output = nullptr;                           // null for a view
-    std::unique_ptr<Joins> joins;                       // null: it has none
-    std::unique_ptr<stream::IntervalJoin> stream_join;  // of two inputs, else null
-    std::unique_ptr<Deriver> deriver;                   // null for a view and a declared table
+    Stream* output = nullptr;                        // null for a view
+    std::unique_ptr<Joins> joins;                    // null: it has none
+    std::unique_ptr<stream::EventOperator> waiting;  // of a derived stream whose events wait, else null
+    bool reorders = false;                           // its events leave the order of their times
+    std::unique_ptr<Deriver> deriver;                // null for a view and a declared table
     std::unique_ptr<Table> table;
     std::map<ObjectId, std::unique_ptr<stream::Timeline>> overlays;  // by table, while it is built
     std::vector<stream::Timeline*> timelines;                        // of `table` and `overlays`
@@ -168,6 +169,13 @@ struct Applier::View {
     std::size_t chain_length() const;      // of the longest chain of flows that ends in it
     bool is_out_of_order() const;          // its events come from a join of two streams
     std::string dependencies_sql() const;  // writes its rows of _flows and _sources
+
+    stream::Stateful* stateful() const;  // its operator; null: it has none, so no watermarks and no late events
+
+    // Of its watermarks (ticks.h). `highest_ms`: as for flush_view().
+    void tick(std::size_t input, const Arrivals& seen, std::int64_t append_ms);
+    void flush(std::int64_t highest_ms = INT64_MIN);
+    std::int64_t next_tick_ms(std::size_t input) const;
 
     // As those of stream::Operator, for all its state.
     void discard_dirty_rows();

@@ -4,7 +4,7 @@
 //   a partition with records, where IDLE AFTER i is declared, to  min(E + max(0, a - last append - i), a) - delay;
 //     a leap of append time since the last append is no silence
 //   a partition without one, 30 s after the stream's first record, to the least watermark of those that have records
-//   the right side of a LEFT JOIN without any record, as if its anchor (stream/interval_join.h) were one
+//   the right side of a LEFT JOIN without any record, as if its anchor (stream/stateful.h) were one
 // A watermark never falls. A tick is also how the log comes to the next cut of EMIT CHANGES EVERY, and it removes the
 // rows that KEEP keeps no longer: of windows that ended more than KEEP before the least watermark. Nothing but log
 // content decides: a stands in the entry, the rest follows from entries before it.
@@ -12,8 +12,9 @@
 
 #include "base/ids.h"
 #include "log/entry.h"
+#include "record/schema.h"
 #include "stream/aggregation.h"
-#include "stream/interval_join.h"
+#include "stream/stateful.h"
 
 #include <cstddef>
 #include <cstdint>
@@ -48,12 +49,12 @@ void flush_view(stream::Operator& view, const stream::AggregationPlan& plan,
 std::int64_t tick_due_ms(const stream::Operator& view, const stream::AggregationPlan& plan, const Arrivals& arrivals,
                          std::int64_t idle_after_ms);
 
-// The same for one side of a join, whose stream has this schema. FLUSH moves both sides to the highest event time of
-// either, so that it also ends the wait for a stream that is quiet as a whole.
-void tick_join(stream::IntervalJoin& join, std::size_t input, const record::Schema& schema, const Arrivals& arrivals,
-               std::int64_t append_ms);
-void flush_join(stream::IntervalJoin& join, const record::Schema& left, const record::Schema& right);
-std::int64_t join_tick_due_ms(stream::JoinWatermarks& side, const record::Schema& schema, const Arrivals& arrivals);
+// The same for one input of an EventOperator, whose stream has this schema. FLUSH moves all inputs to the highest event
+// time of any, so that it also ends the wait for a stream that is quiet as a whole.
+void tick_input(stream::Stateful& op, std::size_t input, const record::Schema& schema, const Arrivals& arrivals,
+                std::int64_t append_ms);
+void flush_inputs(stream::Stateful& op, const std::vector<const record::Schema*>& schemas);
+std::int64_t input_tick_due_ms(stream::InputWatermarks& side, const record::Schema& schema, const Arrivals& arrivals);
 
 // The append time from which on a tick counts the partition as idle, unless a record comes; 0: none does.
 std::int64_t idle_from_ms(const Arrivals& arrivals, PartitionNo partition, std::int64_t idle_after_ms);

@@ -115,10 +115,10 @@ Status Applier::Build::feed_index(LogIndex index) {
             } else if (record.kind == log::JournalKind::tick && i < view_.inputs.size()) {
                 input.arrivals.first_ms = stream.arrivals.first_ms;  // retention may have taken the record that it was
                 input.arrivals.leaps = stream.arrivals.leaps;
-                Flows::tick(view_, i, input.arrivals, record.append_time_ms);
-            } else if (record.kind == log::JournalKind::flush && view_.op && !record.batches.empty() &&
+                view_.tick(i, input.arrivals, record.append_time_ms);
+            } else if (record.kind == log::JournalKind::flush && !record.batches.empty() &&
                        record.batches[0].base_offset == static_cast<std::int64_t>(view_.id.packed())) {
-                flush_view(*view_.op, view_.plan.aggregation);
+                view_.flush();
             }
         }
     }

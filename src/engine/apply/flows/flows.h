@@ -69,7 +69,6 @@ class Applier::Flows {
     void make_due(const View& view) { due_.insert(view.id); }
     Status end_entry(std::int64_t append_ms);  // runs the step of each flow that is due
     Status step(View& view, Entry& entry);
-    static void tick(View& view, std::size_t input, const Arrivals& arrivals, std::int64_t append_ms);
     Status fit(View& view);
     Result<std::int64_t> run_builds();
     Status make_live(View& view);

@@ -16,7 +16,7 @@ namespace {
 
 class JoinDeriver final : public Deriver {
   public:
-    JoinDeriver(std::unique_ptr<Projection> projection, bool keeps_bytes, stream::IntervalJoin& join,
+    JoinDeriver(std::unique_ptr<Projection> projection, bool keeps_bytes, stream::EventOperator& join,
                 std::vector<stream::LateRow>& late)
         : projection_(std::move(projection)), keeps_bytes_(keeps_bytes), join_(join), late_(late) {}
 
@@ -37,6 +37,7 @@ class JoinDeriver final : public Deriver {
     Status end_entry(DerivedLog& log, FlowCounts& counts) override {
         excess_ = TRY(join_.end_entry(writer(log)));
         counts.unmatched = join_.counts().unmatched;
+        counts.filtered = join_.counts().filtered;
         return {};
     }
 
@@ -89,7 +90,7 @@ class JoinDeriver final : public Deriver {
 
     std::unique_ptr<Projection> projection_;
     bool keeps_bytes_;
-    stream::IntervalJoin& join_;
+    stream::EventOperator& join_;
     std::vector<stream::LateRow>& late_;
     std::string excess_;
     std::vector<record::Record> origins_;
@@ -97,7 +98,18 @@ class JoinDeriver final : public Deriver {
 
 }  // namespace
 
-Result<std::unique_ptr<Deriver>> open_join_deriver(const FlowPlan& plan, stream::IntervalJoin& join,
+Result<std::unique_ptr<stream::EventOperator>> open_event_operator(const FlowPlan& plan,
+                                                                   const stream::StateBudget& budget,
+                                                                   stream::StateReader& state, std::string prefix) {
+    if (!plan.stream_join) return std::unique_ptr<stream::EventOperator>();
+    stream::IntervalJoinPlan join = *plan.stream_join;
+    join.waiting_max = budget.items_max;
+    join.shared_cache = budget.shared_cache;
+    join.drafts = budget.drafts;
+    return stream::open_interval_join(std::move(join), state, std::move(prefix));
+}
+
+Result<std::unique_ptr<Deriver>> open_join_deriver(const FlowPlan& plan, stream::EventOperator& join,
                                                    std::vector<stream::LateRow>& late) {
     auto projection = TRY(Projection::open(plan.joins.schema, plan.projection));
     return std::unique_ptr<Deriver>(

@@ -61,8 +61,9 @@ Status Applier::Flows::check_inputs(const View& view, const FlowPlan& plan) cons
                 return Error{Errc::building,
                              source->name + " is being built: send the statement again when it is live"};
             if (feeder->stopped()) return Error{Errc::conflict, source->name + " has " + feeder->state};
-            const bool has_lateness = plan.stream_join || (view.kind == FlowKind::view &&
-                                                           plan.view.aggregation.lateness_ms != stream::never_late_ms);
+            const bool has_lateness =
+                plan.events_wait() ||
+                (view.kind == FlowKind::view && plan.view.aggregation.lateness_ms != stream::never_late_ms);
             if (has_lateness && !source->is_table() && feeder->is_out_of_order()) {
                 return Error{Errc::conflict, "the events of " + source->name +
                                                  " come from a join of two streams and are out of order, so what reads "
@@ -97,14 +98,12 @@ Status Applier::Flows::open(View& view, FlowPlan plan) {
         aggregation.drafts = &self_.drafts_;
         view.op =
             TRY(stream::open_aggregation(plan.joins.schema, aggregation, self_.drafts_, object_key('o', view.id)));
-    } else if (plan.stream_join) {
-        plan.stream_join->waiting_max = self_.options_.groups_max;
-        plan.stream_join->shared_cache = self_.view_cache_;
-        plan.stream_join->drafts = &self_.drafts_;
-        view.stream_join = TRY(stream::IntervalJoin::open(*plan.stream_join, self_.drafts_, object_key('o', view.id)));
-        view.deriver = TRY(open_join_deriver(plan, *view.stream_join, view.late));
     } else if (!plan.inputs.empty()) {
-        view.deriver = TRY(open_deriver(plan, joins.get()));
+        const stream::StateBudget budget{self_.options_.groups_max, self_.view_cache_, &self_.drafts_};
+        auto waiting = TRY(open_event_operator(plan, budget, self_.drafts_, object_key('o', view.id)));
+        view.deriver = TRY(waiting ? open_join_deriver(plan, *waiting, view.late) : open_deriver(plan, joins.get()));
+        view.waiting = std::move(waiting);
+        view.reorders = plan.stream_join.has_value();
     }
     unlink(view);
     view.joins = std::move(joins);
@@ -212,7 +211,7 @@ Result<Applier::View*> Applier::Flows::add(std::unique_ptr<View> made, bool is_b
 void Applier::Flows::add_stream_rows(View& view) {
     view.state_changed = true;
     self_.tell_view(view);
-    if (view.stream_join && self_.writes_rows())
+    if (view.waiting && self_.writes_rows())
         self_.row_changes_.emplace_back([this, id = view.id] { return self_.database_->exec(join_late_ddl(id)); });
     if (!view.table || !self_.writes_rows()) return;
     std::vector<std::size_t> key;
@@ -242,7 +241,7 @@ Status Applier::Flows::alter(Stream& stream, const record::StreamPtr& def, const
     const sql::CreateStream before = TRY(stored_stream(*stream.def));
     if (create.query && before.query && sql::query_text(*create.query) != sql::query_text(*before.query)) {
         FlowPlan plan = TRY(plan_flow(create, find));
-        if (own->stream_join || plan.stream_join) {
+        if (own->waiting || plan.events_wait()) {
             return Error{Errc::conflict, "a join of two streams cannot be replaced, or replace another SELECT: drop " +
                                              def->name + " and create it again"};
         }

@@ -30,17 +30,21 @@ struct ReplayedInput {
 };
 
 // The ticks and flushes of an index, which come before its events.
-void move_watermarks(stream::IntervalJoin& join, ObjectId id, std::vector<ReplayedInput>& inputs) {
+void move_watermarks(stream::Stateful& op, ObjectId id, std::vector<ReplayedInput>& inputs) {
+    std::vector<const record::Schema*> schemas;
+    schemas.reserve(inputs.size());
+    for (const ReplayedInput& from : inputs)
+        schemas.push_back(&from.stream->schema);
     for (std::size_t side = 0; side < inputs.size(); ++side) {
         ReplayedInput& from = inputs[side];
         for (const log::JournalRecord& record : from.records) {
             if (record.kind == log::JournalKind::tick)
-                tick_join(join, side, from.stream->schema, from.arrivals, record.append_time_ms);
+                tick_input(op, side, from.stream->schema, from.arrivals, record.append_time_ms);
             for (const log::JournalBatch& batch : record.batches) {
                 if (batch.partition >= 0) from.arrivals.on_records(batch.partition, record.append_time_ms);
                 if (record.kind == log::JournalKind::flush &&
                     batch.base_offset == static_cast<std::int64_t>(id.packed()))
-                    flush_join(join, inputs[0].stream->schema, inputs[1].stream->schema);
+                    flush_inputs(op, schemas);
             }
         }
     }
@@ -53,12 +57,8 @@ Status compare_events(os::Disk& disk, const RecomputeInput& input, const Recorde
     const auto state_of = [&own](PartitionNo p) -> const log::PartitionState& {
         return p == dead_letter_partition ? own.dead : own.partitions.at(static_cast<std::size_t>(p));
     };
-    std::unique_ptr<stream::IntervalJoin> join;
+    const auto join = TRY(open_event_operator(recorded.flow, {.drafts = &drafts}, drafts, "j"));
     std::vector<stream::LateRow> late;
-    if (std::optional<stream::IntervalJoinPlan> plan = recorded.flow.stream_join) {
-        plan->drafts = &drafts;
-        join = TRY(stream::IntervalJoin::open(std::move(*plan), drafts, "j"));
-    }
     const std::unique_ptr<Deriver> deriver =
         TRY(join ? open_join_deriver(recorded.flow, *join, late) : open_deriver(recorded.flow, replay.joins()));
     StoredBatches stored(disk, input.shard_dir, own.partitions.size());
@@ -238,7 +238,7 @@ Result<RecomputedView> recompute_derived(os::Disk& disk, store::Database& view_d
     if (recorded.own->is_table()) needed.push_back(recorded.own);
     found.why_not = input.view.history.was_replaced ? "it was replaced: earlier events came from another SELECT"
                                                     : replay.missing(needed);
-    if (plan.stream_join && !input.view.has_one_delay)
+    if (plan.events_wait() && !input.view.has_one_delay)
         found.why_not = "one of its streams was altered: the DELAY that applied to each event is unknown";
     if (!found.why_not.empty()) return found;
     TRY(replay.open(plan));

@@ -48,12 +48,6 @@ Status Applier::Flows::end_entry(std::int64_t append_ms) {
     return {};
 }
 
-void Applier::Flows::tick(View& view, std::size_t input, const Arrivals& arrivals, std::int64_t append_ms) {
-    if (view.stream_join) tick_join(*view.stream_join, input, view.inputs[input]->def->schema, arrivals, append_ms);
-    if (!view.op) return;
-    tick_view(*view.op, view.plan.aggregation, arrivals, view.inputs[input]->def->schema.idle_after_ms, append_ms);
-}
-
 Status Applier::Flows::step(View& view, Entry& entry) {
     if (view.stopped()) return {};
     view.changed = view.touched = true;
@@ -225,7 +219,7 @@ Status Applier::Flows::derive(View& view, Entry& entry) {
     }
     TRY(view.deriver->end_entry(log, view.history.counts));
     TRY(log.end_batches());
-    if (view.stream_join && view.first_ms == INT64_MAX) view.first_ms = entry.append_ms;
+    if (view.waiting && view.first_ms == INT64_MAX) view.first_ms = entry.append_ms;
     if (!view.deriver->excess().empty() && !std::exchange(view.is_at_limit, true)) {
         obs::log(obs::Level::warning, "view_at_limit",
                  {{"view", view.name},
@@ -236,7 +230,7 @@ Status Applier::Flows::derive(View& view, Entry& entry) {
     view.touched = true;
     // What waits on one side decides when the other needs a tick.
     for (Stream* input : view.inputs)
-        if (view.stream_join) self_.touch(*input);
+        if (view.waiting) self_.touch(*input);
     if (written.batches.empty()) return {};
     for (const View* reader : output.views)
         make_due(*reader);

@@ -45,10 +45,43 @@ std::size_t Applier::View::chain_length() const {
 }
 
 bool Applier::View::is_out_of_order() const {
-    const View* flow = this;
-    while (flow != nullptr && !flow->stream_join)
-        flow = flow->inputs.empty() ? nullptr : flow->inputs[0]->flow;
-    return flow != nullptr;
+    for (std::set<const View*> level{this}; !level.empty();) {
+        std::set<const View*> feeders;
+        for (const View* view : level) {
+            if (view->reorders) return true;
+            for (const Stream* input : view->inputs)
+                if (input->flow != nullptr) feeders.insert(input->flow);
+        }
+        level = std::move(feeders);
+    }
+    return false;
+}
+
+stream::Stateful* Applier::View::stateful() const {
+    if (op) return op.get();
+    return waiting.get();
+}
+
+void Applier::View::tick(std::size_t input, const Arrivals& seen, std::int64_t append_ms) {
+    const record::Schema& schema = inputs[input]->def->schema;
+    if (op) tick_view(*op, plan.aggregation, seen, schema.idle_after_ms, append_ms);
+    if (waiting) tick_input(*waiting, input, schema, seen, append_ms);
+}
+
+void Applier::View::flush(std::int64_t highest_ms) {
+    if (op) flush_view(*op, plan.aggregation, highest_ms);
+    if (!waiting) return;
+    std::vector<const record::Schema*> schemas;
+    schemas.reserve(inputs.size());
+    for (const Stream* input : inputs)
+        schemas.push_back(&input->def->schema);
+    flush_inputs(*waiting, schemas);
+}
+
+std::int64_t Applier::View::next_tick_ms(std::size_t input) const {
+    const Stream& from = *inputs[input];
+    if (op) return tick_due_ms(*op, plan.aggregation, arrivals(from), from.def->schema.idle_after_ms);
+    return waiting ? input_tick_due_ms(waiting->watermarks(input), from.def->schema, arrivals(from)) : INT64_MAX;
 }
 
 std::string Applier::View::dependencies_sql() const {
@@ -70,26 +103,23 @@ void Applier::View::discard_dirty_rows() {
 Status Applier::View::collect_checkpoint(stream::StateChanges& changes) {
     for (stream::Timeline* timeline : timelines)
         TRY(timeline->collect_checkpoint(changes));
-    if (stream_join) TRY(stream_join->collect_checkpoint(changes));
-    return op ? op->collect_checkpoint(changes) : Status();
+    return stateful() ? stateful()->collect_checkpoint(changes) : Status();
 }
 
 void Applier::View::checkpoint_done() {
     for (stream::Timeline* timeline : timelines)
         timeline->checkpoint_done();
-    if (stream_join) stream_join->checkpoint_done();
-    if (op) op->checkpoint_done();
+    if (stateful()) stateful()->checkpoint_done();
 }
 
 Status Applier::View::spill(stream::StateDrafts& drafts) {
     for (stream::Timeline* timeline : timelines)
         TRY(timeline->spill(drafts));
-    if (stream_join) TRY(stream_join->spill(drafts));
-    return op ? op->spill(drafts) : Status();
+    return stateful() ? stateful()->spill(drafts) : Status();
 }
 
 std::uint64_t Applier::View::dirty_bytes() const {
-    std::uint64_t bytes = op ? op->dirty_bytes() : stream_join ? stream_join->dirty_bytes() : 0;
+    std::uint64_t bytes = stateful() ? stateful()->dirty_bytes() : 0;
     for (const stream::Timeline* timeline : timelines)
         bytes += timeline->dirty_bytes();
     return bytes;
