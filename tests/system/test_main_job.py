@@ -448,11 +448,16 @@ def turned_away(server, stream):
     return status == 503 and answer["code"] == "disk_full"
 
 
+def wait_until_full(server):
+    """A request that does not fit is refused at once; the node as a whole is full at its next look at the disk."""
+    wait_for(lambda: turned_away(server, "t") and server.request("GET", "/readyz")[0] == 503, "503 disk_full", 10)
+
+
 def test_a_full_disk_is_503_and_heals():
     with small_disk("320m") as point, Server(data=point) as server:
         assert server.post("t", '{"event_id":"before"}')[0] == 200
         ballast = fill(point)
-        wait_for(lambda: turned_away(server, "t"), "503 disk_full", 10)
+        wait_until_full(server)
         status, headers, body = server.request("GET", "/readyz")    # ready means: for reads and for writes
         assert status == 503 and json.loads(body)["code"] == "disk_full" and "retry-after" in headers, body
         assert server.sql("SELECT count(*) FROM t")[0][0] >= 1      # reads go on
@@ -518,7 +523,7 @@ def test_a_start_on_a_full_disk_serves_reads_and_heals():
             end()
             ballast = fill(point)
             server.start()
-            wait_for(lambda: turned_away(server, "t"), "503 disk_full", 10)
+            wait_until_full(server)
             assert turned_away(server, "new")
             status, headers, body = server.request("GET", "/readyz")
             assert status == 503 and json.loads(body)["code"] == "disk_full" and "retry-after" in headers, body
@@ -564,7 +569,7 @@ def test_a_start_without_any_room_waits_for_it_or_says_how_much():
         server.start()
         wait_for(lambda: server.sql_answer("SELECT 1")[0] == 200, "reads", 10)
         assert sorted(server.sql("SELECT event_id FROM t")) == [["a"], ["b"]]
-        wait_for(lambda: turned_away(server, "t"), "503 disk_full", 10)
+        wait_until_full(server)
         os.unlink(ballast)
         wait_for(lambda: server.request("GET", "/readyz")[0] == 200, "room again", 10)
 
