@@ -1,5 +1,6 @@
 import fs from "node:fs";
 import http from "node:http";
+import net from "node:net";
 import os from "node:os";
 import path from "node:path";
 import test from "node:test";
@@ -50,6 +51,28 @@ test("a refused row is skipped, shown with its data, and sent again", async (t) 
   isStrict = false;
   await page.getByRole("button", { name: "Resend the dead letters of calls" }).click();
   await refused.waitFor({ state: "detached" });
+  noFaults(page);
+  await page.context().close();
+});
+
+test("a PostgreSQL session is listed while it lasts, and the Iceberg catalog names its tables", async (t) => {
+  const folder = fs.mkdtempSync(path.join(os.tmpdir(), "weir-sink-"));
+  t.after(() => fs.rmSync(folder, { recursive: true }));
+  const node = await Node.start({ args: ["--postgres", "127.0.0.1:0"], env: { WEIR_CONNECTIONS: `{ lake = { url = "file://${folder}" } }` } });
+  await node.sql("CREATE STREAM orders (id TEXT)");
+  await node.sql("CREATE SINK history FROM orders INTO lake('history') FORMAT ICEBERG");
+  await node.sql("CREATE SINK files FROM orders INTO lake('format iceberg')");
+  const startup = Buffer.from("\0\0\0\0\0\x03\0\0user\0analyst\0application_name\0<b>report\0\0");
+  startup.writeInt32BE(startup.length);
+  const session = net.connect(Number(/PostgreSQL +127\.0\.0\.1:(\d+)/.exec(node.said)[1]), "127.0.0.1").resume();
+  session.write(startup);
+  const page = await tab(`${node.url}/connectors`);
+  await page.getByText(`find lake.history at ${node.url}/iceberg`).waitFor();
+  const sessions = page.getByRole("region", { name: "PostgreSQL sessions" });
+  await sessions.getByText("<b>report").waitFor();
+  await looks(page, "connectors-readers");
+  session.destroy();
+  await sessions.waitFor({ state: "detached" });
   noFaults(page);
   await page.context().close();
 });

@@ -44,6 +44,7 @@ export class Node {
       node.child.stderr.on("data", hear);
       node.child.once("exit", (code) => reject(new Error(`weir ended with ${code}: ${said}`)));
     });
+    node.said = said;
     ends.push(() => node.end());
     return node;
   }

@@ -1,6 +1,7 @@
 // Sinks, sources and their connections: state, lag, what was refused, and pausing.
 import { useSignal } from "@preact/signals";
 import { ident, Problem, rows, sql, text, useResource } from "../api.ts";
+import { IcebergCatalog, PostgresSessions, type Session } from "../connectors/readers.tsx";
 import * as f from "../format.ts";
 import { parse } from "../json.ts";
 import { Link } from "../router.tsx";
@@ -42,6 +43,7 @@ export default function Connectors() {
     connectors: await rows<Connector>(statement, { signal }),
     refused: await rows<Refusal>(refusals, { signal }),
     connections: await rows<Connection>("SELECT * FROM sys.connections ORDER BY name", { signal }),
+    sessions: await rows<Session>("SELECT * FROM sys.postgres_sessions ORDER BY started_at DESC", { signal }),
   }), 2_000);
   return (
     <>
@@ -51,7 +53,7 @@ export default function Connectors() {
         <CopyAs forms={() => ({ curl: curlOf("/v1/sql", { sql: "SHOW SINKS" }), cli: cliOf("sql 'SHOW SINKS'"), sql: "SHOW SINKS" })} />
       </div>
       <Shown of={all} what="The list of connectors">
-        {({ connectors, refused, connections }) => (
+        {({ connectors, refused, connections, sessions }) => (
           <>
             {connectors.length > 0 ? <List connectors={connectors} reload={all.reload} /> : (
               <Empty title="No sinks or sources yet" icon="send">
@@ -60,6 +62,8 @@ export default function Connectors() {
               </Empty>
             )}
             {refused.length > 0 && <Refused refused={refused} />}
+            <IcebergCatalog sinks={connectors} />
+            <PostgresSessions all={sessions} />
             {connections.length > 0 && (
               <section class="panel">
                 <div class="panel-head"><h2>Connections</h2><span class="dim">from this node's settings</span></div>
