@@ -12,16 +12,16 @@ bool Page::is_sound() const {
     if (bytes_.size() < head_bytes || count() == 0 || values_at() > bytes_.size()) return false;
     for (std::uint32_t i = 0; i < count(); ++i) {
         const std::uint32_t end = slots()[i].end;
-        if (end < begin_of(i) || (level() > 0 && end - begin_of(i) != sizeof(le64))) return false;
+        if (end < begin_of(i) || (level() > 0 && end - begin_of(i) < sizeof(le64))) return false;
     }
     return values_at() + begin_of(count()) == bytes_.size();
 }
 
-std::uint32_t Page::lower_bound(Moment wanted) const {
+std::uint32_t Page::lower_bound(Moment wanted, const std::optional<std::string>& wanted_name) const {
     std::uint32_t low = 0, high = count();
     while (low < high) {
         const std::uint32_t middle = low + (high - low) / 2;
-        if (moment(middle) < wanted) {
+        if (std::is_lt(compare(middle, wanted, wanted_name))) {
             low = middle + 1;
         } else {
             high = middle;
@@ -30,11 +30,11 @@ std::uint32_t Page::lower_bound(Moment wanted) const {
     return low;
 }
 
-std::uint32_t Page::child_for(Moment wanted) const {
+std::uint32_t Page::child_for(Moment wanted, const std::optional<std::string>& wanted_name) const {
     std::uint32_t low = 1, high = count();
     while (low < high) {
         const std::uint32_t middle = low + (high - low) / 2;
-        if (moment(middle) <= wanted) {
+        if (std::is_lteq(compare(middle, wanted, wanted_name))) {
             low = middle + 1;
         } else {
             high = middle;

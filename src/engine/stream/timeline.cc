@@ -50,16 +50,17 @@ Result<bool> Timeline::descend(std::string_view key, Moment moment) {
     CachedPage* cached = TRY(pages_->find(name_));
     if (cached == nullptr) return false;
     while (Page(cached->bytes).level() > 0) {
-        path_.push_back({cached, Page(cached->bytes).child_for(moment)});
+        path_.push_back({cached, Page(cached->bytes).child_for(moment, item_name_)});
         cached = TRY(child(path_.back()));
     }
-    path_.push_back({cached, Page(cached->bytes).lower_bound(moment)});
+    path_.push_back({cached, Page(cached->bytes).lower_bound(moment, item_name_)});
     return true;
 }
 
 Result<CachedPage*> Timeline::child(const Step& parent) {
     const Page page(parent.page->bytes);
-    name_.assign(1, page_letter).append(page.value(parent.index));
+    const std::string_view value = page.value(parent.index);
+    name_.assign(1, page_letter).append(value.substr(value.size() - sizeof(beu64)));
     CachedPage* cached = TRY(pages_->find(name_));
     if (cached == nullptr || Page(cached->bytes).level() + 1 != page.level())
         return Error{Errc::corrupt, "a page is missing in the state of a flow"};
@@ -92,12 +93,13 @@ Result<bool> Timeline::seek(std::string_view key, Moment moment) {
 
 Timeline::Item Timeline::current() const {
     const Page leaf(path_.back().page->bytes);
-    return {leaf.moment(path_.back().index), leaf.value(path_.back().index)};
+    const std::string_view name = item_name_ ? leaf.name(path_.back().index) : std::string_view();
+    return {leaf.moment(path_.back().index), leaf.value(path_.back().index).substr(name.size()), name};
 }
 
 bool Timeline::is_at(Moment moment) const {
     const Page leaf(path_.back().page->bytes);
-    return path_.back().index < leaf.count() && leaf.moment(path_.back().index) == moment;
+    return path_.back().index < leaf.count() && std::is_eq(leaf.compare(path_.back().index, moment, item_name_));
 }
 
 Result<std::optional<Timeline::Item>> Timeline::at_or_before(std::string_view key, Moment moment) {
@@ -114,14 +116,14 @@ Result<std::optional<Timeline::Item>> Timeline::at_or_after(std::string_view key
     return TRY(seek(key, moment)) ? std::optional(current()) : std::nullopt;
 }
 
-Status Timeline::for_each(std::string_view key, Moment from, const std::function<Result<bool>(const Item&)>& on_item) {
+Status Timeline::for_each(std::string_view key, Moment from, const OnItem& on_item) {
     // A seek for each leaf: those that were read may leave memory in between.
     while (TRY(seek(key, from))) {
         const Page leaf(path_.back().page->bytes);
         for (; path_.back().index < leaf.count(); ++path_.back().index)
             if (!TRY(on_item(current()))) return {};
         if (!TRY(move_to_neighbour(true))) break;
-        from = current().moment;
+        from = item_name_ ? aim_at(current().name) : current().moment;
     }
     return {};
 }
@@ -140,7 +142,7 @@ Result<bool> Timeline::put(std::string_view key, Moment moment, std::string_view
         bytes_ += stored_item_bytes + key.size() + value.size();
         leaf.insert(path_.back().index, moment, value);
     } else {
-        bytes_ = bytes_ - current().value.size() + value.size();
+        bytes_ = bytes_ - leaf.value(path_.back().index).size() + value.size();
         leaf.replace(path_.back().index, value);
     }
     is_changed_ = true;
@@ -162,11 +164,14 @@ void Timeline::split_full_pages() {
     for (;; path_.pop_back()) {
         CachedPage& cached = *path_.back().page;
         Page page(cached.bytes);
-        if (cached.bytes.size() <= page_bytes_max || page.count() < 2) return pages_->on_changed(cached);
+        // With long names, pages of two children would make the tree as high as it has items.
+        const std::uint32_t count_min = page.level() > 0 ? 4 : 2;
+        if (cached.bytes.size() <= page_bytes_max || page.count() < count_min) return pages_->on_changed(cached);
         // Items mostly come in order: then the page stays full.
         const std::uint32_t cut = path_.back().index + 1 == page.count() ? page.count() - 1 : page.count() / 2;
         const Moment boundary = page.moment(cut);
-        const std::string right = add_page(page.split(cut));
+        std::string right(item_name_ ? page.name(cut) : std::string_view());
+        right += add_page(page.split(cut));
         cached.bytes.shrink_to_fit();
         if (path_.size() == 1) {
             // The root keeps its name, so what is left of it moves down.
@@ -185,13 +190,14 @@ void Timeline::split_full_pages() {
 Result<bool> Timeline::erase(std::string_view key, Moment moment) {
     if (!TRY(descend(key, moment)) || !is_at(moment)) return false;
     --items_;
-    bytes_ -= stored_item_bytes + key.size() + current().value.size();
+    bytes_ -= stored_item_bytes + key.size() + current().name.size() + current().value.size();
     Page(path_.back().page->bytes).erase(path_.back().index);
     remove_empty_pages();
     return true;
 }
 
 Status Timeline::erase_all(std::string_view key) {
+    if (item_name_) item_name_->clear();
     while (TRY(descend(key, first_moment))) {
         const Page leaf(path_.back().page->bytes);
         items_ -= leaf.count();
@@ -213,6 +219,41 @@ void Timeline::remove_empty_pages() {
         if (!is_empty || path_.empty()) return;
         Page(path_.back().page->bytes).erase(path_.back().index);
     }
+}
+
+// ---- By names
+
+Moment Timeline::aim_at(std::string_view name) {
+    item_name_ = name;
+    std::uint64_t first = 0;
+    for (std::size_t i = 0; i < sizeof first; ++i)
+        first = first << 8 | (i < name.size() ? static_cast<std::uint8_t>(name[i]) : 0u);
+    return {static_cast<std::int64_t>(first ^ std::uint64_t{1} << 63), name.size()};
+}
+
+Result<std::optional<Timeline::Item>> Timeline::at_or_before_name(std::string_view key, std::string_view name) {
+    return at_or_before(key, aim_at(name));
+}
+
+Result<std::optional<Timeline::Item>> Timeline::at_or_after_name(std::string_view key, std::string_view name) {
+    return at_or_after(key, aim_at(name));
+}
+
+Result<bool> Timeline::put_name(std::string_view key, std::string_view name, std::string_view value) {
+    return put(key, aim_at(name), std::string(name).append(value));
+}
+
+Result<bool> Timeline::erase_name(std::string_view key, std::string_view name) {
+    return erase(key, aim_at(name));
+}
+
+Status Timeline::for_each_name(std::string_view key, std::string_view from, const OnItem& on_item) {
+    return for_each(key, aim_at(from), on_item);
+}
+
+Result<std::optional<std::string_view>> Timeline::get_name(std::string_view key, std::string_view name) {
+    const Moment moment = aim_at(name);
+    return TRY(descend(key, moment)) && is_at(moment) ? std::optional(current().value) : std::nullopt;
 }
 
 // ---- Checkpoints

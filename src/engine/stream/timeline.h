@@ -1,5 +1,7 @@
 // Operator state that is ordered by time within each key: sessions, versions of a row, events that wait for a partner.
 //
+// Or ordered by bytes: then an item has a name in the place of its moment. One timeline has only one of the two kinds.
+//
 // Each key has a B-tree. Its pages are records of the state store, so a seek needs only point reads, through memory,
 // drafts and LMDB alike. Most keys have one page. Pages are never merged: one goes when its last item does.
 //
@@ -48,7 +50,9 @@ class Timeline {
     struct Item {
         Moment moment;
         std::string_view value;
+        std::string_view name = {};
     };
+    using OnItem = std::function<Result<bool>(const Item& item)>;
 
     // `state` must outlive it. Errors, here and below: corrupt, io.
     static Result<std::unique_ptr<Timeline>> open(Options options, StateReader& state);
@@ -63,8 +67,16 @@ class Timeline {
     Result<bool> erase(std::string_view key, Moment moment);
 
     // In order, from `from` on, while on_item answers true. on_item must not call this timeline.
-    Status for_each(std::string_view key, Moment from, const std::function<Result<bool>(const Item& item)>& on_item);
+    Status for_each(std::string_view key, Moment from, const OnItem& on_item);
     Status erase_all(std::string_view key);
+
+    // The same by names.
+    Result<std::optional<Item>> at_or_before_name(std::string_view key, std::string_view name);
+    Result<std::optional<Item>> at_or_after_name(std::string_view key, std::string_view name);
+    Result<bool> put_name(std::string_view key, std::string_view name, std::string_view value);
+    Result<bool> erase_name(std::string_view key, std::string_view name);
+    Status for_each_name(std::string_view key, std::string_view from, const OnItem& on_item);
+    Result<std::optional<std::string_view>> get_name(std::string_view key, std::string_view name);
 
     // In memory or not. They depend on the items alone, so limits may.
     std::uint64_t items() const { return items_; }
@@ -86,6 +98,8 @@ class Timeline {
 
     Timeline(Options options, StateReader& state);
 
+    Moment aim_at(std::string_view name);
+
     Result<bool> descend(std::string_view key, Moment moment);
     Result<detail::CachedPage*> child(const Step& parent);
     Result<bool> move_to_neighbour(bool forward);
@@ -101,7 +115,9 @@ class Timeline {
     std::uint64_t items_ = 0, bytes_ = 0, last_page_ = 0;
     bool is_changed_ = false, is_in_flight_ = false;
     std::vector<Step> path_;  // from the root to a leaf
-    std::string name_;        // of the page that is looked up
+    // Of the item that is looked for, in a timeline that is ordered by bytes.
+    std::optional<std::string> item_name_;
+    std::string name_;  // of the page that is looked up
 };
 
 }  // namespace weir::stream

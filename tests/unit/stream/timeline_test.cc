@@ -164,5 +164,37 @@ TEST_CASE("timeline: a damaged or missing page is corrupt") {
     CHECK(run.timeline->at_or_after("b", {}).error().code == Errc::corrupt);
 }
 
+TEST_CASE("a timeline of names equals a map, also with long names that begin alike") {
+    TimelineRun run(20'000);
+    std::map<std::string, std::string> wanted;
+    Prng prng(7);
+    for (int i = 0; i < 4000; ++i) {
+        const std::uint64_t n = prng.below(600);
+        const std::string name = std::string(n % 50 == 0 ? 5000 : n % 12, n % 2 == 0 ? '\0' : '\xff') +
+                                 (n % 7 == 0 ? "" : std::to_string(n));
+        if (prng.below(3) == 0) {
+            REQUIRE(run.timeline->erase_name("k", name).value() == (wanted.erase(name) == 1));
+        } else if (prng.below(2) == 0) {
+            const std::string value(prng.below(90), 'v');
+            REQUIRE(run.timeline->put_name("k", name, value).value() == wanted.insert_or_assign(name, value).second);
+        }
+        const auto after = wanted.upper_bound(name);
+        const auto found = run.timeline->at_or_before_name("k", name).value();
+        REQUIRE((found ? found->name : "none") == (after == wanted.begin() ? "none" : std::prev(after)->first));
+        if (i % 500 != 499) continue;
+        run.collect();
+        run.commit();
+        run.open();
+    }
+    std::vector<std::pair<const std::string, std::string>> all;
+    REQUIRE(run.timeline->for_each_name("k", "", [&](const Timeline::Item& item) -> Result<bool> {
+        all.emplace_back(item.name, item.value);
+        return true;
+    }));
+    CHECK(all == decltype(all)(wanted.begin(), wanted.end()));
+    REQUIRE(run.timeline->erase_all("k"));
+    CHECK(run.timeline->bytes() == 0);
+}
+
 }  // namespace
 }  // namespace weir::stream

@@ -4,13 +4,17 @@
 //
 // Level 0 holds the timeline's items. Above it a value is a child's page number (8 bytes), and the moment is the least
 // that the child may hold. That of the first child is not looked at. A page without items has no bytes.
+//
+// Where items have names, the time is the name's first 8 bytes, the tie is its length, and it stands before the value.
 #pragma once
 
 #include "base/wire.h"
 #include "stream/timeline.h"
 
+#include <compare>
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -32,10 +36,17 @@ class Page {
     std::string_view value(std::uint32_t index) const {
         return {bytes_.data() + values_at() + begin_of(index), slots()[index].end - begin_of(index)};
     }
+    std::string_view name(std::uint32_t index) const { return value(index).substr(0, slots()[index].tie); }
+    // Of the item with the one that is wanted. `wanted_name` is set where items have names.
+    std::strong_ordering compare(std::uint32_t index, Moment wanted,
+                                 const std::optional<std::string>& wanted_name) const {
+        const Moment own = moment(index);
+        return wanted_name && own.time_ms == wanted.time_ms ? name(index).compare(*wanted_name) <=> 0 : own <=> wanted;
+    }
     // The first item that is not before the moment; count(): there is none.
-    std::uint32_t lower_bound(Moment wanted) const;
+    std::uint32_t lower_bound(Moment wanted, const std::optional<std::string>& wanted_name) const;
     // Above level 0: the child whose range holds the moment.
-    std::uint32_t child_for(Moment wanted) const;
+    std::uint32_t child_for(Moment wanted, const std::optional<std::string>& wanted_name) const;
 
     void insert(std::uint32_t index, Moment at, std::string_view bytes);
     void replace(std::uint32_t index, std::string_view bytes);
