@@ -1,6 +1,7 @@
-// The key of a table's row in view.db (`_k`), as values: for those who are told of a deleted row only by that key.
+// The key of a table's row in view.db (`_k`), for readers that are told of a deleted row or look one up.
 #pragma once
 
+#include "record/columns.h"
 #include "record/stream.h"
 #include "store/value.h"
 
@@ -15,5 +16,7 @@ namespace weir::apply {
 // of this table.
 bool table_key_values(const record::Stream& table, std::string_view key, std::vector<store::Value>& values,
                       std::deque<std::string>& scratch);
+// The other way: the key of the first row of `changes`. Empty: no row can have it.
+std::string table_row_key(const record::Stream& table, const record::ColumnBatch& changes);
 
 }  // namespace weir::apply

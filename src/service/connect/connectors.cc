@@ -76,7 +76,7 @@ class Connectors::Supervisor {
                 runner->ask_to_stop();
         }
         for (const Definition& definition : definitions_) {
-            if (definition.is_paused || runners_.contains(definition.id)) continue;
+            if ((definition.is_paused && definition.slot.empty()) || runners_.contains(definition.id)) continue;
             runners_[definition.id] =
                 std::make_unique<Runner>(parts, shard_, is_closing, definition, connection_of(definition));
         }
@@ -126,7 +126,17 @@ void Connectors::stop() {
 }
 
 Result<catalog::Changed> Connectors::change(const sql::ChangeConnector& statement) {
-    Result<catalog::Changed> changed = change_connector(supervisor_->parts, statement);
+    const Parts& parts = supervisor_->parts;
+    const auto ask = [&](const std::string& connection, Message order) -> Result<std::string> {
+        const auto connections = parts.connections();
+        const connection::Connection* const found = connections->find(connection);
+        if (found == nullptr) return connection::no_connection(connection);
+        order.texts.insert(order.texts.begin(), {found->url, found->secret, found->ca_file});
+        const Result<Message> end = supervisor_->ask_worker(order, parts.clock.monotonic_us() + test_us_max);
+        if (!end) return end.error().code == Errc::cancelled ? Error{Errc::io, "no answer within 45 s"} : end.error();
+        return end.value().text(0).empty() ? end.value().text(1) : outcome_of(end.value(), *found);
+    };
+    Result<catalog::Changed> changed = change_connector(parts, ask, statement);
     supervisor_->bell.ring();
     return changed;
 }

@@ -17,6 +17,9 @@ Result<std::string> work(const Channel& channel, const FileReaders& readers) {
     connection.secret = order.text(1);
     connection.ca_file = order.text(2);
     if (order.kind == Message::Kind::test) return target::test_connection(connection);
+    if (order.kind == Message::Kind::describe)
+        return describe_postgres_source(connection, order.text(3), !order.text(4).empty());
+    if (order.kind == Message::Kind::drop_slot) return drop_postgres_slot(connection, order.text(3));
     if (order.kind == Message::Kind::table) {
         connection.reader_key_id = order.text(4);
         connection.reader_secret = order.text(5);
@@ -25,6 +28,7 @@ Result<std::string> work(const Channel& channel, const FileReaders& readers) {
     Job job(channel, std::move(connection), order);
     TRY(job.begin());
     if (!job.definition.said.is_source) return run_sink(job);
+    if (!job.definition.slot.empty()) return run_postgres_source(job);
     if (job.definition.said.follows) return run_follow_source(job, readers);
     return job.connection.kind == connection::Kind::kafka ? run_kafka_source(job) : run_file_source(job, readers);
 }

@@ -1,5 +1,6 @@
 #include "target/target.h"
 
+#include "target/postgres_reader.h"
 #include "target/sinks/sinks.h"
 
 #include <sstream>
@@ -76,7 +77,7 @@ std::unique_ptr<Target> make_target(const Sink& sink) {
 Result<std::string> test_connection(const connection::Connection& connection) {
     switch (connection.kind) {
         case Kind::postgresql:
-            return test_postgres(connection);
+            return test_postgres_uses(connection);
         case Kind::mongodb:
             return test_mongo(connection);
         case Kind::redis:

@@ -123,12 +123,14 @@ Result<std::unique_ptr<Table>> Table::open(record::StreamPtr changes, Timeline::
     return table;
 }
 
-bool Table::add_to_key(TableKey& key, std::size_t part, const store::Value& value) const {
+namespace {
+
+bool add_to_table_key(const record::Stream& table, TableKey& key, std::size_t part, const store::Value& value) {
     if (part == 0) {
         key.bytes.clear();
         key.moment = {};
     }
-    const ColumnType type = changes_->schema.columns[static_cast<std::size_t>(changes_->primary_key[part])].type;
+    const ColumnType type = table.schema.columns[static_cast<std::size_t>(table.primary_key[part])].type;
     if (value.type == store::ValueType::null) return false;
     if (value.type == store::ValueType::real && !std::isfinite(value.real)) return false;
     if (record::is_sliced(type)) {
@@ -154,11 +156,27 @@ bool Table::add_to_key(TableKey& key, std::size_t part, const store::Value& valu
         if (number.real != std::floor(number.real) || std::abs(number.real) >= 9.2e18) return false;
         number.integer = static_cast<std::int64_t>(number.real);
     }
-    if (type == ColumnType::timestamp && part + 1 == changes_->primary_key.size())
+    if (type == ColumnType::timestamp && part + 1 == table.primary_key.size())
         key.moment.time_ms = number.integer;
     else
         append_key_integer(key.bytes, number.integer);
     return true;
+}
+
+}  // namespace
+
+bool Table::add_to_key(TableKey& key, std::size_t part, const store::Value& value) const {
+    return add_to_table_key(*changes_, key, part, value);
+}
+
+std::string table_row_key(const record::Stream& table, const record::ColumnBatch& changes) {
+    TableKey key;
+    std::string scratch;
+    for (std::size_t part = 0; part < table.primary_key.size(); ++part) {
+        const auto c = static_cast<std::size_t>(table.primary_key[part]);
+        if (!add_to_table_key(table, key, part, cell_value(table.schema.columns[c], changes, c, 0, scratch))) return {};
+    }
+    return whole_key(key);
 }
 
 // Into key_ and item_. False: its key is NULL.

@@ -296,6 +296,19 @@ Findings check_sink_dead_letters(const Health& health, const State&) {
     return found;
 }
 
+Findings check_slots(const Health& health, const State&) {
+    Found found;
+    for (const Consumer& one : health.consumers) {
+        if (one.slot_bytes <= one.slot_limit) continue;
+        found.push_back(
+            {one.name,
+             "PostgreSQL keeps " + people_bytes(static_cast<double>(one.slot_bytes)) + " of WAL for source " +
+                 one.name +
+                 ", which can fill its disk. Resume or drop the source, or end the oldest transaction in PostgreSQL."});
+    }
+    return found;
+}
+
 constexpr std::array all_built_in{
     BuiltIn{"sys.node_down", "A node is down", Subject::server, check_nodes},
     BuiltIn{"sys.no_majority", "A node has no majority", Subject::own_node, check_majority},
@@ -318,6 +331,7 @@ constexpr std::array all_built_in{
     BuiltIn{"sys.sink_retention", "A sink is about to miss events", Subject::server,
             check_retention<Consumer::Kind::sink>},
     BuiltIn{"sys.sink_dead_letters", "A sink's target has refused rows", Subject::server, check_sink_dead_letters},
+    BuiltIn{"sys.source_slot", "PostgreSQL keeps much WAL for a source", Subject::server, check_slots},
     BuiltIn{"sys.connector_failing", "A sink or source fails", Subject::server, check_connectors},
 };
 

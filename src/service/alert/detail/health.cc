@@ -117,6 +117,8 @@ void add_connectors(const query::ServerTable& table, Consumer::Kind kind, std::v
         const std::string state = cell("state").text;
         if (state == "retrying" || state == "stopped") connector.error = state + ": " + cell("error").text;
         connector.dead_letters = cell("dead_letters").integer;
+        connector.slot_bytes = cell("slot_bytes").integer;
+        connector.slot_limit = cell("slot_limit").integer;
         consumers.push_back(std::move(connector));
     }
 }

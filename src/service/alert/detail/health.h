@@ -48,9 +48,10 @@ struct Consumer {
     enum class Kind : std::uint8_t { group, sink, source } kind = Kind::group;
     std::string name, relation;
     std::int64_t lag_ms = 0;
-    double retain_used = 0;         // share of RETAIN or MAX
-    std::string error = {};         // why a connector is retrying or stopped
-    std::int64_t dead_letters = 0;  // of a sink
+    double retain_used = 0;                       // share of RETAIN or MAX
+    std::string error = {};                       // why a connector is retrying or stopped
+    std::int64_t dead_letters = 0;                // of a sink
+    std::int64_t slot_bytes = 0, slot_limit = 0;  // of a PostgreSQL source
 };
 
 struct Health {

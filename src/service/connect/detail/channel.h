@@ -5,6 +5,8 @@
 //   kind    from      texts                                           answer
 //   test    server    url, secret, ca_file                            -
 //   table   server    the same, target, reader's key id and secret    -
+//   describe  server  the same, table, "table" if it needs a key      -
+//   drop_slot server  the same, slot                                  -
 //   run     server    the same, definition, shard's folder, run       -
 //   load    process   part                                            its text
 //   save    process   part, text                                      (once it is in the log)
@@ -14,6 +16,7 @@
 //   letters process   -                                               number and text of each dead letter
 //   keep    process   number, text of a dead letter, "new" or ""      "" once it is in the log, or why it cannot be
 //   forget  process   numbers of dead letters                         (once they are gone)
+//   settle  process   -                                               (once view.db has all that it has stored)
 //   wait    process   milliseconds at most                            keys of changed rows; or kind `gap`
 //   end     process   Errc as a number ("": success), text            -
 #pragma once
@@ -32,6 +35,8 @@ namespace weir::connect {
 struct Message {
     enum class Kind : std::uint8_t {
         test,
+        describe,
+        drop_slot,
         run,
         load,
         save,
@@ -40,6 +45,7 @@ struct Message {
         letters,
         keep,
         forget,
+        settle,
         wait,
         end,
         answer,

@@ -22,7 +22,7 @@ void members_of_definition(D& d, const Visit& visit) {
     visit("overwrites", d.said.overwrites), visit("stops_on_error", d.said.stops_on_error);
     visit("checks_target", d.checks_target), visit("skip_revision", d.skip_revision);
     visit("resend_until", d.resend_until), visit("discard_until", d.discard_until);
-    visit("created_in", d.created_in);
+    visit("created_in", d.created_in), visit("slot", d.slot);
 }
 
 template <class P, class Visit>
@@ -32,6 +32,13 @@ void members_of_progress(P& p, const Visit& visit) {
     visit("are_numbers", p.are_numbers), visit("followed", p.followed);
     visit("warning", p.warning), visit("refused_in_a_row", p.refused_in_a_row), visit("skip_revision", p.skip_revision);
     visit("has_begun", p.has_begun);
+}
+
+template <class S, class Visit>
+void members_of_slot(S& s, const Visit& visit) {
+    visit("system", s.system), visit("lsn", s.lsn), visit("commit", s.commit), visit("changes", s.changes);
+    visit("copied", s.copied), visit("slot_bytes", s.bytes), visit("slot_limit", s.bytes_limit);
+    visit("lag_ms", s.lag_ms);
 }
 
 template <class R, class Visit>
@@ -122,6 +129,7 @@ std::vector<Definition> definitions_in(const apply::ObjectMap& objects) {
 std::string encode_progress(const Progress& progress) {
     Json json;
     members_of_progress(progress, PutMember{json});
+    if (progress.slot != SlotPosition()) members_of_slot(progress.slot, PutMember{json});
     json["position"] = progress.position.text();
     if (progress.start) json["start"] = progress.start->text();
     json["file"] = percent_encoded(progress.file, "/");  // a file's name need not be UTF-8
@@ -138,6 +146,7 @@ Progress decode_progress(std::string_view text) {
     };
     Progress progress;
     members_of_progress(progress, GetMember{json});
+    members_of_slot(progress.slot, GetMember{json});
     progress.position = target::Position::parse(member("position")).value_or(target::Position());
     progress.start = target::Position::parse(member("start"));
     progress.file = percent_decoded(member("file"));

@@ -47,6 +47,7 @@ struct Definition {
     bool is_keyed = false;             // it reads a view or table
     std::vector<std::string> columns;  // of the relation, at CREATE
     Format created_in = Format::v3;    // the data format that was in force then
+    std::string slot;                  // of a PostgreSQL source: the name of its replication slot and publication
     // As of the last FROM. It begins an epoch, in which earlier positions do not count.
     std::string epoch;
     std::uint64_t relation_id = 0;  // packed
@@ -65,22 +66,35 @@ std::string encode_definition(const Definition& definition);
 Definition decode_definition(std::string_view text);
 std::vector<Definition> definitions_in(const apply::ObjectMap& objects);  // by name
 
+// Of a PostgreSQL source.
+struct SlotPosition {
+    std::string system;        // PostgreSQL's identifier
+    std::uint64_t lsn = 0;     // the commits before it are stored; 0: the source needs a new slot
+    std::uint64_t commit = 0;  // the LSN of the last commit that was begun
+    std::int64_t changes = 0;  // of that commit that are stored
+    std::uint32_t copied = 0;  // a checksum of the table's definition at the last copy; 0: none is complete
+    std::int64_t bytes = 0, bytes_limit = 0;  // as in target::PostgresSlot
+    std::int64_t lag_ms = 0;
+    bool operator==(const SlotPosition&) const = default;
+};
+
 struct Progress {
     std::string state = "running";  // or retrying, stopped
     std::string error;
     std::string node;
     std::int64_t revision = 0;  // of the definition that it ran under
     std::string epoch;
-    std::optional<target::Position> start;    // of a sink's epoch
-    target::Position position;                // where a target stores the position itself, this may be a second older
-    bool has_begun = false;                   // a target that stores the position has had one of this epoch
-    std::int64_t until = 0;                   // above position.passed: the end of the range that is being sent
-    std::int64_t lag = 0;                     // of views and sources
-    std::string file, version;                // that a source is reading; position.passed counts its events
-    std::string followed;                     // the position of a source with FOLLOW (connect/follower.h)
-    std::vector<std::int64_t> offsets;        // of a Kafka source, by partition
+    std::optional<target::Position> start;  // of a sink's epoch
+    target::Position position;              // where a target stores the position itself, this may be a second older
+    bool has_begun = false;                 // a target that stores the position has had one of this epoch
+    std::int64_t until = 0;                 // above position.passed: the end of the range that is being sent
+    std::int64_t lag = 0;                   // of views and sources
+    std::string file, version;              // that a source is reading; position.passed counts its events
+    std::string followed;                   // the position of a source with FOLLOW (connect/follower.h)
+    std::vector<std::int64_t> offsets;      // of a Kafka source, by partition
+    SlotPosition slot;
     std::map<std::string, bool> are_numbers;  // a view's columns without a type, once they were sampled
-    std::string warning;                      // of a sink's target
+    std::string warning;                      // of a sink's target, or of a source's columns
     std::int64_t refused_in_a_row = 0;
     std::int64_t skip_revision = 0;  // of the last SKIP that was used, or was not needed
     bool operator==(const Progress&) const = default;

@@ -3,6 +3,7 @@
 #include "base/limits.h"
 #include "base/number_text.h"
 #include "base/text.h"
+#include "base/utf8.h"
 #include "connect/detail/dead_letter.h"
 #include "intake/lines.h"
 #include "obs/log.h"
@@ -84,7 +85,9 @@ void Runner::keep_running() {
     while (!is_stopping_) {
         state_.clear();
         const Progress last = decode_progress(part(progress_part).text);
-        const bool is_stopped = last.state == "stopped" && last.revision == definition_.revision;
+        // The process of a PostgreSQL source then only watches its slot.
+        const bool is_stopped =
+            last.state == "stopped" && last.revision == definition_.revision && definition_.slot.empty();
         std::int64_t wait_ms = is_stopped ? pause_ms_max : pause_ms_min;
         if (!is_stopped && claim()) {
             const Error failure = run_once();
@@ -103,7 +106,7 @@ void Runner::keep_running() {
 Status Runner::claim() {
     Progress progress = decode_progress(part(progress_part).text);
     if (progress.epoch != definition_.epoch) progress = {};
-    if (progress.state == "stopped") {
+    if (progress.state == "stopped" && progress.revision != definition_.revision) {
         progress.state = "running";
         progress.error.clear();
     }
@@ -191,6 +194,13 @@ Result<Message> Runner::answer(Message& question, News& news) {
         TRY(save(question.texts[0], std::move(question.texts[1])));
     } else if (question.kind == Message::Kind::store) {
         return store(std::move(question.texts[0]), std::move(question.texts[1]), question.texts[2]);
+    } else if (question.kind == Message::Kind::settle) {
+        const LogIndex index = TRY(save(progress_part, part(progress_part).text));
+        while (!shard_.wait_visible(index, look_at_stop))
+            if (is_stopping_) return runner_stopped();
+        if (find_object(*parts_.catalog.snapshot()->objects, definition_kind, definition_.said.name).id !=
+            definition_.id)
+            return runner_stopped();
     } else if (question.kind == Message::Kind::hold) {
         const auto bytes = static_cast<std::size_t>(question.number(0));
         reply.texts = {std::to_string(parts_.memory->change(std::exchange(held_bytes_, bytes), bytes))};
@@ -285,6 +295,14 @@ Result<Message> Runner::store(std::string progress, std::string events, const st
     if (!request) {
         TRY(save(progress_part, std::move(progress)));
         return Message();
+    }
+    if (!definition_.slot.empty() && stream->is_table() && !request->events->rejected.empty()) {
+        const record::Rejection& first = request->events->rejected.front();
+        const std::string_view row = std::string_view(request->body).substr(first.raw.offset, first.raw.size);
+        return Error{Errc::unsupported,
+                     printable("table " + stream->name + " rejects a row: " + first.message + ". The row begins with " +
+                               std::string(cut_utf8(row, 100)) + ". Correct the row or the table, then RESUME SOURCE " +
+                               definition_.said.name + " FROM BEGINNING")};
     }
     const Revised before = part(progress_part);
     request->source = std::make_unique<replica::SourcePosition>(

@@ -40,8 +40,8 @@ Status check_endpoint(const Change& said, Kind kind) {
     const auto is_format = [&said](std::initializer_list<std::string_view> formats) {
         return said.format.empty() || std::ranges::count(formats, said.format) > 0;
     };
-    if (said.is_source && !has_files(kind) && kind != Kind::kafka)
-        return invalid_connector(of_kind + " cannot be a source: sources read files or Kafka");
+    if (said.is_source && !has_files(kind) && kind != Kind::kafka && kind != Kind::postgresql)
+        return invalid_connector(of_kind + " cannot be a source: sources read files, Kafka or PostgreSQL");
     if (said.follows && kind != Kind::folder)
         return invalid_connector("FOLLOW is only for files in a folder, and " + of_kind + " has none");
     if (kind == Kind::webhook && !said.target.empty())
@@ -63,8 +63,9 @@ Status check_endpoint(const Change& said, Kind kind) {
 }
 
 // Begins an epoch, with the relation as it is now.
-Status bind_relation(const Parts& parts, Kind kind, Definition& definition) {
+Status bind_relation(const Parts& parts, const AskPostgres& ask, Kind kind, Definition& definition) {
     Change& said = definition.said;
+    if (said.is_source && kind == Kind::postgresql) TRY(prepare_postgres_source(parts, ask, definition));
     shard::Handle& home = parts.catalog.home();
     definition.index = TRY(home.read_index(leader_patience)).value;
     definition.log = current_log(home.logs());
@@ -103,7 +104,7 @@ Result<Kind> kind_of_endpoint(const Parts& parts, const Change& said) {
     return found->kind;
 }
 
-Result<Definition> new_definition(const Parts& parts, const Change& said) {
+Result<Definition> new_definition(const Parts& parts, const AskPostgres& ask, const Change& said) {
     const Kind kind = TRY(kind_of_endpoint(parts, said));
     if (said.follows) TRY(require_format(parts.catalog.snapshot()->format, Format::v4, "FOLLOW"));
     Definition definition;
@@ -111,7 +112,7 @@ Result<Definition> new_definition(const Parts& parts, const Change& said) {
     definition.id = random_id();
     definition.created_in = parts.catalog.snapshot()->format;
     if (has_files(kind) && !said.is_source && said.every_ms == 0) definition.said.every_ms = every_ms_default;
-    TRY(bind_relation(parts, kind, definition));
+    TRY(bind_relation(parts, ask, kind, definition));
     if (said.is_source || kind == Kind::webhook) return definition;
     TRY(target::check_names(kind, said.target, definition.columns));
     definition.checks_target = !said.overwrites;
@@ -140,7 +141,7 @@ Status check_final(const sql::CreateView& view) {
                              " must be a view over TUMBLE or HOP with EMIT FINAL, and without LATENESS");
 }
 
-Result<catalog::Changed> change_connector(const Parts& parts, const Change& statement) {
+Result<catalog::Changed> change_connector(const Parts& parts, const AskPostgres& ask, const Change& statement) {
     const apply::CatalogKind& kind = *apply::find_catalog_kind(definition_kind);
     TRY(parts.catalog.home().catch_up(leader_patience));
     const auto catalog = parts.catalog.snapshot();
@@ -152,13 +153,15 @@ Result<catalog::Changed> change_connector(const Parts& parts, const Change& stat
         if (exists && statement.is_optional) return catalog::Changed{};
         if (present.revision > 0)
             return Error{Errc::already_exists, definition.noun() + ' ' + statement.name + " already exists"};
-        definition = TRY(new_definition(parts, statement));
+        definition = TRY(new_definition(parts, ask, statement));
     } else if (!exists) {
         if (statement.is_optional) return catalog::Changed{};
         return Error{Errc::not_found, std::string("there is no ") + (statement.is_source ? "source" : "sink") +
                                           " named " + statement.name};
     } else if (statement.verb == Change::Verb::drop) {
-        return parts.catalog.drop_object(kind, statement.name);
+        const catalog::Changed dropped = TRY(parts.catalog.drop_object(kind, statement.name));
+        if (!definition.slot.empty()) TRY(drop_slot_of(ask, definition));
+        return dropped;
     } else if (statement.verb == Change::Verb::resend || statement.verb == Change::Verb::discard) {
         const std::vector<StoredLetter> letters = dead_letters_of(*catalog->objects, definition);
         if (letters.empty()) return catalog::Changed{};
@@ -167,7 +170,7 @@ Result<catalog::Changed> change_connector(const Parts& parts, const Change& stat
     } else if (statement.from != Change::From::unsaid) {
         definition.said.from = statement.from;
         definition.said.from_ms = statement.from_ms;
-        TRY(bind_relation(parts, TRY(kind_of_endpoint(parts, definition.said)), definition));
+        TRY(bind_relation(parts, ask, TRY(kind_of_endpoint(parts, definition.said)), definition));
     }
     if (statement.verb == Change::Verb::pause) definition.is_paused = true;
     if (statement.verb == Change::Verb::resume) definition.is_paused = false;

@@ -23,6 +23,10 @@ struct ConnectorStatus {
     std::optional<std::int64_t> lag = {}, lag_ms = {};
     std::optional<double> retain_used = {};
     std::int64_t dead_letters = 0;
+
+    std::optional<std::int64_t> of_slot(std::int64_t bytes) const {
+        return progress.slot.bytes_limit > 0 ? std::optional(bytes) : std::nullopt;
+    }
 };
 
 // Of a sink that reads a stream. `reader` is opened by the first sink that needs it.
@@ -78,11 +82,18 @@ std::vector<ConnectorStatus> statuses(const Parts& parts, bool of_sources, bool 
             progress.state = definition.is_paused ? "paused" : "running";
             progress.error = progress.node = "";
         }
+        const bool has_slot = !definition.slot.empty();
+        const bool has_copied = definition.said.from == sql::ChangeConnector::From::now ? progress.slot.lsn != 0
+                                                                                        : progress.slot.copied != 0;
+        if (has_slot && !has_copied && progress.state == "running") progress.state = "copying";
         const record::StreamPtr stream = present->stream(definition.said.relation);
         const bool reads_stream = stream && stream->id.packed() == definition.relation_id && progress.start;
         ConnectorStatus status{std::move(definition), std::move(progress)};
         status.dead_letters = std::ssize(dead_letters_of(*present->objects, status.definition));
-        if (of_sources || status.definition.is_keyed)
+        if (has_slot)
+            status.lag_ms =
+                status.progress.state == "running" ? std::optional(status.progress.slot.lag_ms) : std::nullopt;
+        else if (of_sources || status.definition.is_keyed)
             status.lag = status.progress.lag;
         else if (with_lag && reads_stream && !measure_lag(parts, reader, *stream, status))
             reader.reset();  // the lag stays unknown
@@ -98,6 +109,9 @@ query::ServerTable status_table(const Parts& parts, bool of_sources) {
     if (!of_sources) columns.emplace_back("retain_used", "REAL");
     columns.insert(columns.end(), {{"error", "TEXT"}, {"statement", "TEXT"}});
     if (!of_sources) columns.insert(columns.end(), {{"dead_letters", "INTEGER"}, {"warning", "TEXT"}});
+    if (of_sources)
+        columns.insert(columns.end(),
+                       {{"warning", "TEXT"}, {"slot", "TEXT"}, {"slot_bytes", "INTEGER"}, {"slot_limit", "INTEGER"}});
     const auto rows_now = [parts, of_sources] {
         query::OwnedRows rows;
         for (const ConnectorStatus& one : statuses(parts, of_sources, true)) {
@@ -116,6 +130,10 @@ query::ServerTable status_table(const Parts& parts, bool of_sources) {
                                {}});
             row.insert(row.end(), {text_or_null(progress.error), text_or_null(one.definition.statement())});
             if (!of_sources) row.insert(row.end(), {number_or_null(one.dead_letters), text_or_null(progress.warning)});
+            if (of_sources)
+                row.insert(row.end(), {text_or_null(progress.warning), text_or_null(one.definition.slot),
+                                       number_or_null(one.of_slot(progress.slot.bytes)),
+                                       number_or_null(one.of_slot(progress.slot.bytes_limit))});
         }
         return rows;
     };
@@ -238,7 +256,7 @@ void register_connector_metrics(const Parts& parts) {
     for (const bool of_sources : {false, true}) {
         add(of_sources, "up", "1 while the connector is running or paused; 0 while it is retrying or stopped.",
             [](const ConnectorStatus& s) {
-                return Sampled(s.progress.state == "running" || s.progress.state == "paused");
+                return Sampled(s.progress.state != "retrying" && s.progress.state != "stopped");
             });
         add(of_sources, "written_total", "Rows that the connector has written.",
             [](const ConnectorStatus& s) { return Sampled(s.progress.position.written); });
@@ -246,16 +264,21 @@ void register_connector_metrics(const Parts& parts) {
             [](const ConnectorStatus& s) { return Sampled(s.progress.position.refused); });
         add(of_sources, "lag", "Events, changed rows or files that are waiting.",
             [](const ConnectorStatus& s) { return Sampled(s.lag); });
+        add(of_sources, "lag_seconds", "Age of the oldest event that is waiting.", [](const ConnectorStatus& s) {
+            return s.lag_ms ? Sampled(static_cast<double>(*s.lag_ms) / 1000) : Sampled();
+        });
     }
     parts.metrics.on_scrape(
         "weir_sinks_memory_bytes", "Memory in which sinks hold rows that are not written yet.", false,
         [memory = parts.memory] {
             return std::vector<obs::Metrics::Sample>{{{}, static_cast<double>(memory->held_bytes())}};
         });
+    add(true, "slot_bytes", "WAL that PostgreSQL keeps for the source's replication slot.",
+        [](const ConnectorStatus& s) { return Sampled(s.of_slot(s.progress.slot.bytes)); });
+    add(true, "slot_limit_bytes", "PostgreSQL's max_wal_size, or half of its max_slot_wal_keep_size if that is less.",
+        [](const ConnectorStatus& s) { return Sampled(s.of_slot(s.progress.slot.bytes_limit)); });
     add(false, "dead_letters", "Rows that the target has refused, and that the sink keeps.",
         [](const ConnectorStatus& s) { return Sampled(s.dead_letters); });
-    add(false, "lag_seconds", "Age of the oldest event that is waiting.",
-        [](const ConnectorStatus& s) { return s.lag_ms ? Sampled(static_cast<double>(*s.lag_ms) / 1000) : Sampled(); });
     add(false, "retain_used_ratio",
         "Share of the stream's RETAIN or MAX that the backlog has used; at 1, events are lost.",
         [](const ConnectorStatus& s) { return s.retain_used; });

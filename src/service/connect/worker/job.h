@@ -84,5 +84,10 @@ Error run_sink(Job& job);
 Error run_file_source(Job& job, const FileReaders& readers);
 Error run_follow_source(Job& job, const FileReaders& readers);
 Error run_kafka_source(Job& job);
+Error run_postgres_source(Job& job);
+// Returns the columns and the key of a mirror, as CREATE TABLE takes them.
+Result<std::string> describe_postgres_source(const connection::Connection& connection, const std::string& target,
+                                             bool needs_key);
+Result<std::string> drop_postgres_slot(const connection::Connection& connection, const std::string& slot);
 
 }  // namespace weir::connect

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <array>
 #include <libpq-fe.h>
+#include <poll.h>
 #include <utility>
 
 namespace weir::target {
@@ -27,10 +28,11 @@ Errc errc_of_sqlstate(std::string_view state, bool names_constraint) {
 }  // namespace
 
 PostgresClient::~PostgresClient() {
+    if (received_ != nullptr) CLIENT(PQfreemem)(received_);
     if (link_ != nullptr) CLIENT(PQfinish)(link_);
 }
 
-Status PostgresClient::connect(const connection::Connection& to) {
+Status PostgresClient::connect(const connection::Connection& to, bool replicates) {
     TRY(load_client("libpq.so.5", "libpq5"));
     // What the URL says overrides what stands before it. Empty values are ignored.
     const std::vector<std::pair<const char*, const char*>> options{{"connect_timeout", "10"},
@@ -41,6 +43,7 @@ Status PostgresClient::connect(const connection::Connection& to) {
                                                                    {"sslmode", to.ca_file.empty() ? "" : "verify-full"},
                                                                    {"dbname", to.url.c_str()},
                                                                    {"password", to.secret.c_str()},
+                                                                   {"replication", replicates ? "database" : ""},
                                                                    {"application_name", "weir"},
                                                                    {"client_encoding", "UTF8"},
                                                                    {nullptr, nullptr}};
@@ -79,10 +82,29 @@ Status PostgresClient::end_copy() {
     return ended ? Status() : ended.error();
 }
 
+Status PostgresClient::flush() {
+    return CLIENT(PQflush)(link_) == 0 ? Status() : failure(nullptr);
+}
+
+Result<std::optional<std::string_view>> PostgresClient::receive(int timeout_ms) {
+    if (received_ != nullptr) CLIENT(PQfreemem)(std::exchange(received_, nullptr));
+    int size = 0;
+    while ((size = CLIENT(PQgetCopyData)(link_, &received_, timeout_ms < 0 ? 0 : 1)) == 0) {
+        pollfd socket{CLIENT(PQsocket)(link_), POLLIN, 0};
+        if (::poll(&socket, 1, timeout_ms) <= 0) break;
+        if (CLIENT(PQconsumeInput)(link_) == 0) return failure(nullptr);
+    }
+    if (size >= 0) return std::optional(std::string_view(received_, static_cast<std::size_t>(size)));
+    if (size != -1) return failure(nullptr);
+    TRY(finish(CLIENT(PQgetResult)(link_)));
+    return std::optional<std::string_view>();
+}
+
 Result<PostgresClient::Texts> PostgresClient::finish(PGresult* result) {
     const ExecStatusType status = CLIENT(PQresultStatus)(result);
     Result<Texts> outcome = Texts();
-    if (status != PGRES_COMMAND_OK && status != PGRES_TUPLES_OK && status != PGRES_COPY_IN) outcome = failure(result);
+    const bool copies = status == PGRES_COPY_IN || status == PGRES_COPY_OUT || status == PGRES_COPY_BOTH;
+    if (status != PGRES_COMMAND_OK && status != PGRES_TUPLES_OK && !copies) outcome = failure(result);
     for (int row = 0; status == PGRES_TUPLES_OK && row < CLIENT(PQntuples)(result); row++)
         for (int column = 0; column < CLIENT(PQnfields)(result); column++)
             outcome.value().emplace_back(CLIENT(PQgetvalue)(result, row, column));

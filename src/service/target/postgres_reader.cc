@@ -1,0 +1,251 @@
+#include "target/postgres_reader.h"
+
+#include "base/encodings.h"
+#include "base/number_text.h"
+#include "base/wire.h"
+#include "target/detail/postgres_client.h"
+#include "target/sinks/sinks.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <utility>
+
+namespace weir::target {
+namespace {
+
+// With row_security off, a policy makes the copy fail. Otherwise it would hide rows whose changes still arrive.
+constexpr const char* reader_settings =
+    "SET DateStyle = ISO; SET TimeZone = UTC; SET IntervalStyle = iso_8601; SET bytea_output = hex; "
+    "SET extra_float_digits = 3; SET row_security = off; SET statement_timeout = 0; SET jit = off; "
+    "SET idle_in_transaction_session_timeout = 0; SET application_name = ";
+
+// The table $1, or its partitions. pg_partition_tree() would wait for their locks.
+constexpr const char* with_leaves = R"sql(
+WITH RECURSIVE tree(id) AS (
+  SELECT $1::oid UNION ALL
+  SELECT inhrelid FROM tree JOIN pg_inherits ON inhparent = id JOIN pg_class c ON c.oid = inhrelid WHERE relispartition),
+leaves AS (SELECT c.* FROM tree JOIN pg_class c ON c.oid = id WHERE relkind <> 'p') )sql";
+
+// A partition must log the key of its table $1, whose REPLICA IDENTITY is $2.
+constexpr const char* select_unsafe_leaves = R"sql(
+SELECT l.oid::regclass FROM leaves l WHERE relreplident <> 'f' AND NOT EXISTS (
+  SELECT FROM pg_index WHERE indrelid = l.oid AND indimmediate AND indisvalid AND
+    CASE relreplident WHEN 'd' THEN indisprimary AND $2 <> 'i' WHEN 'i' THEN indisreplident AND $2 = 'i' END) LIMIT 1)sql";
+
+// Columns after INCLUDE are no part of a key. Rows may swap a deferrable key, so that one identifies nothing.
+constexpr const char* select_source_columns = R"sql(
+SELECT attname, atttypid, atttypmod, attnum, attgenerated <> '', EXISTS (
+  SELECT FROM pg_index WHERE indrelid = attrelid AND indimmediate AND attnum = ANY ((indkey::int2[])[:indnkeyatts - 1])
+    AND CASE $2 WHEN 'i' THEN indisreplident ELSE indisprimary END)
+FROM pg_attribute WHERE attrelid = $1 AND attnum > 0 AND NOT attisdropped ORDER BY attnum)sql";
+
+// The type below domains; of an array, "_" and that of its elements. An array of boxes has no commas, and stays text.
+constexpr const char* select_base_type = R"sql(
+WITH RECURSIVE t(id, prefix, depth) AS (
+  SELECT $1::oid, '', 0 UNION ALL
+  SELECT CASE typtype WHEN 'd' THEN typbasetype ELSE typelem END, CASE typtype WHEN 'd' THEN prefix ELSE prefix || '_' END, depth + 1
+  FROM t JOIN pg_type p ON p.oid = id WHERE typtype = 'd' OR (typoutput = 'array_out'::regproc AND typdelim = ','))
+SELECT prefix || CASE WHEN typnamespace = 'pg_catalog'::regnamespace AND typelem = 0 THEN typname::text ELSE 'text' END
+FROM t JOIN pg_type p ON p.oid = id ORDER BY depth DESC LIMIT 1)sql";
+
+// Older versions lack some of these columns and settings.
+constexpr const char* select_slot = R"sql(
+SELECT to_jsonb(s) ->> 'wal_status' IS DISTINCT FROM 'lost' AND to_jsonb(s) ->> 'invalidation_reason' IS NULL,
+  confirmed_flush_lsn, pg_current_wal_lsn() - restart_lsn,
+  (SELECT min(setting::bigint * CASE name WHEN 'max_wal_size' THEN 1048576 ELSE 524288 END) FROM pg_settings
+   WHERE name IN ('max_wal_size', 'max_slot_wal_keep_size') AND setting <> '-1'),
+  (SELECT min(prrelid::bigint) FROM pg_publication p JOIN pg_publication_rel ON prpubid = p.oid WHERE pubname = $1)
+FROM pg_replication_slots s WHERE slot_name = $1)sql";
+
+}  // namespace
+
+PostgresReader::PostgresReader(connection::Connection connection, std::string slot, std::uint64_t run)
+    : connection_(std::move(connection)),
+      slot_(std::move(slot)),
+      application_("weir " + slot_.substr(slot_.rfind('_') + 1) + ' ' + to_hex(bytes_of(beu64(run)))) {}
+
+PostgresReader::~PostgresReader() = default;
+
+Result<std::unique_ptr<PostgresReader>> PostgresReader::open(const connection::Connection& connection, std::string slot,
+                                                             std::uint64_t run) {
+    std::unique_ptr<PostgresReader> reader(new PostgresReader(connection, std::move(slot), run));
+    reader->sql_ = TRY(reader->connect(false));
+    return reader;
+}
+
+Result<std::unique_ptr<PostgresClient>> PostgresReader::connect(bool replicates) const {
+    auto client = std::make_unique<PostgresClient>();
+    TRY(client->connect(connection_, replicates));
+    TRY(client->run_script(reader_settings + in_sql_quotes(application_, '\'')));
+    return client;
+}
+
+Result<PostgresTable> PostgresReader::describe(const std::string& target) {
+    const std::size_t dot = target.find('.');
+    PostgresTable table;
+    if (dot != std::string::npos) table.name = in_sql_quotes(target.substr(0, dot), '"') + '.';
+    table.name += in_sql_quotes(target.substr(dot + 1), '"');
+    const auto found = TRY(sql_->run(
+        "SELECT oid, relkind, relreplident, relpersistence FROM pg_class WHERE oid = to_regclass($1)", {table.name}));
+    if (found.empty()) return Error{Errc::not_found, "PostgreSQL has no table " + table.name};
+    table.id = leading_number<std::uint32_t>(found[0]);
+    table.is_partitioned = found[1] == "p";
+    if ((found[1] != "r" && !table.is_partitioned) || found[3] != "p")
+        return Error{Errc::unsupported, "PostgreSQL cannot replicate " + table.name + ": it is no logged table"};
+    const auto cells = TRY(sql_->run(select_source_columns, {found[0], found[2]}));
+    for (std::size_t at = 0; at + 6 <= cells.size(); at += 6) {
+        const auto type_id = leading_number<std::uint32_t>(cells[at + 1]);
+        const bool is_generated = cells[at + 4] == "t", is_key = cells[at + 5] == "t";
+        if (is_generated && is_key)
+            return Error{Errc::unsupported, "PostgreSQL does not replicate the generated key column " + cells[at] +
+                                                ": choose another key with REPLICA IDENTITY USING INDEX"};
+        if (is_generated)
+            table.generated.push_back(cells[at]);
+        else
+            table.columns.push_back({cells[at], type_id, leading_number<std::int32_t>(cells[at + 2]),
+                                     TRY(type_name(type_id)), is_key, leading_number<std::int32_t>(cells[at + 3])});
+    }
+    auto unsafe = TRY(sql_->run(std::string(with_leaves) + select_unsafe_leaves, {found[0], found[2]}));
+    if (found[2] != "f" && std::ranges::none_of(table.columns, &PostgresColumn::is_key)) unsafe = {table.name};
+    if (!unsafe.empty())
+        return Error{Errc::unsupported, unsafe[0] +
+                                            " has no key that PostgreSQL replicates, so publishing it would make its "
+                                            "UPDATEs fail. Add a primary key, or set its REPLICA IDENTITY to an index "
+                                            "or to FULL"};
+    if (table.is_partitioned)
+        table.partitions = TRY(sql_->run(
+            std::string(with_leaves) + "SELECT array_agg(relfilenode ORDER BY oid) FROM leaves", {found[0]}))[0];
+    return table;
+}
+
+Result<std::string> PostgresReader::type_name(std::uint32_t type_id) {
+    if (const auto known = type_names_.find(type_id); known != type_names_.end()) return known->second;
+    const auto found = TRY(sql_->run(select_base_type, {std::to_string(type_id)}));
+    return type_names_[type_id] = found.empty() ? "text" : found[0];  // it may have been dropped since
+}
+
+Result<PostgresSlot> PostgresReader::slot() {
+    const auto found = TRY(sql_->run(select_slot, {slot_}));
+    if (found.empty()) return PostgresSlot();
+    return PostgresSlot{true,
+                        found[0] == "t",
+                        lsn_of_text(found[1]),
+                        leading_number<std::int64_t>(found[2]),
+                        leading_number<std::int64_t>(found[3]),
+                        leading_number<std::uint32_t>(found[4])};
+}
+
+Status PostgresReader::end_earlier_runs() {
+    const std::string earlier =
+        " FROM pg_stat_activity WHERE left(application_name, -16) = left($1, -16) AND "
+        "application_name COLLATE \"C\" < $1";
+    // Their slot is free only when they have ended.
+    for (int tries = 0; tries < 100; tries++) {
+        if (TRY(sql_->run("SELECT pg_terminate_backend(pid), pg_sleep(0.05)" + earlier, {application_})).empty())
+            return {};
+    }
+    return Error{Errc::conflict, "PostgreSQL has not closed an earlier connection of this source yet"};
+}
+
+Status PostgresReader::drop_slot() {
+    TRY(sql_->run("SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots WHERE slot_name = $1",
+                  {slot_}));
+    TRY(sql_->run("DROP PUBLICATION IF EXISTS " + slot_));
+    return {};
+}
+
+Result<PostgresReader::Server> PostgresReader::connect_replication() {
+    const std::string level = TRY(sql_->run("SHOW wal_level"))[0];
+    if (level != "logical")
+        return Error{Errc::forbidden,
+                     "PostgreSQL's wal_level is " + level + ": set it to logical, and restart PostgreSQL"};
+    auto client = connect(true);
+    if (!client && TRY(sql_->run("SELECT rolsuper OR rolreplication FROM pg_roles WHERE rolname = user"))[0] != "t")
+        return Error{Errc::forbidden, "the user may not replicate: ALTER ROLE ... REPLICATION"};
+    replication_ = TRY(std::move(client));
+    const auto found = TRY(replication_->run_script("IDENTIFY_SYSTEM"));
+    if (found.size() < 3) return Error{Errc::io, "PostgreSQL has not identified itself"};
+    return Server{found[0], lsn_of_text(found[2])};
+}
+
+Status PostgresReader::publish(const PostgresTable& table) {
+    TRY(sql_->run("CREATE PUBLICATION " + slot_ + " FOR TABLE ONLY " + table.name +
+                  (table.is_partitioned ? " WITH (publish_via_partition_root)" : "")));
+    return {};
+}
+
+Result<std::uint64_t> PostgresReader::take_snapshot(const PostgresTable& table, bool keeps_slot) {
+    constexpr int failover_since = 170'000;
+    const bool fails_over = leading_number<int>(TRY(sql_->run("SHOW server_version_num"))[0]) >= failover_since;
+    std::string temporary = application_;
+    std::ranges::replace(temporary, ' ', '_');
+    const auto made = TRY(replication_->run_script(
+        "CREATE_REPLICATION_SLOT " + (keeps_slot ? temporary + " TEMPORARY" : slot_) + " LOGICAL pgoutput " +
+        (fails_over && !keeps_slot ? "(SNAPSHOT 'export', FAILOVER)" : "EXPORT_SNAPSHOT")));
+    if (made.size() < 3) return Error{Errc::io, "PostgreSQL has not exported a snapshot"};
+    TRY(sql_->run_script("BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY; SET TRANSACTION SNAPSHOT " +
+                         in_sql_quotes(made[2], '\'') + "; SELECT FROM " + table.name + " LIMIT 0"));
+    if (keeps_slot) TRY(replication_->run_script("DROP_REPLICATION_SLOT " + temporary));
+    // That SELECT keeps ALTER TABLE out. If one came before it, the table may look empty in the snapshot.
+    const auto rewritten = TRY(sql_->run(
+        std::string(with_leaves) + "SELECT 1 FROM leaves WHERE relfilenode IS DISTINCT FROM pg_relation_filenode(oid)",
+        {std::to_string(table.id)}));
+    if (!rewritten.empty()) return Error{Errc::conflict, table.name + " was rewritten while its copy began"};
+    return lsn_of_text(made[1]);
+}
+
+Result<std::int64_t> PostgresReader::begin_copy(const PostgresTable& table) {
+    const auto now = TRY(sql_->run("SELECT floor(extract(epoch FROM now()) * 1000)::bigint"));
+    std::string names;
+    for (const PostgresColumn& column : table.columns)
+        names += (names.empty() ? "" : ", ") + in_sql_quotes(column.name, '"');
+    TRY(sql_->run("COPY (SELECT " + names + (table.is_partitioned ? " FROM " : " FROM ONLY ") + table.name +
+                  ") TO STDOUT"));
+    return leading_number<std::int64_t>(now[0]);
+}
+
+Result<bool> PostgresReader::next_row(PostgresRow& row) {
+    const auto line = TRY(sql_->receive(-1));
+    if (line) parse_copy_line(*line, row, scratch_);
+    return line.has_value();
+}
+
+Status PostgresReader::end_snapshot() {
+    TRY(sql_->run("COMMIT"));
+    return {};
+}
+
+Status PostgresReader::begin_changes(std::uint64_t lsn) {
+    TRY(replication_->run_script("START_REPLICATION SLOT " + slot_ + " LOGICAL " + lsn_text(lsn) +
+                                 " (proto_version '1', publication_names '" + slot_ + "')"));
+    return {};
+}
+
+Result<bool> PostgresReader::next_message(int timeout_ms, WalMessage& message) {
+    const auto bytes = TRY(replication_->receive(timeout_ms));
+    if (!bytes) return Error{Errc::io, "PostgreSQL has ended the replication"};
+    if (!bytes->empty()) TRY(parse_wal_message(*bytes, message));
+    return !bytes->empty();
+}
+
+Status PostgresReader::confirm(std::uint64_t lsn, bool wants_reply) {
+    replication_->send(wal_confirmation(lsn, wants_reply));
+    return replication_->flush();
+}
+
+void PostgresReader::end_changes() {
+    replication_.reset();
+}
+
+Result<std::string> test_postgres_uses(const connection::Connection& connection) {
+    const Result<std::string> of_sinks = test_postgres(connection);
+    if (!of_sinks && of_sinks.error().code != Errc::forbidden) return of_sinks.error();
+    const auto reader = PostgresReader::open(connection, "test", 0);
+    const auto of_sources = reader ? reader.value()->connect_replication() : reader.error();
+    const std::string more = of_sources ? "" : "; sources cannot use it: " + of_sources.error().detail;
+    if (of_sinks) return of_sinks.value() + more;
+    if (of_sources) return "only for sources; sinks cannot use it: " + of_sinks.error().detail;
+    return Error{Errc::forbidden, of_sinks.error().detail + more};
+}
+
+}  // namespace weir::target
