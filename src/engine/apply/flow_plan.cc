@@ -1,6 +1,7 @@
 #include "apply/flow_plan.h"
 
 #include "apply/flows/join_plan.h"
+#include "apply/flows/over_plan.h"
 #include "base/limits.h"
 #include "sql/rewrite.h"
 #include "sql/tokens.h"
@@ -38,18 +39,6 @@ std::string both(const std::string& first, const std::string& second) {
     return "(" + first + "\n) AND (" + second + "\n)";
 }
 
-// A table finds a key by its bytes, so a collation would be ignored.
-Status refuse_collation(const sql::Placed& value) {
-    for (sql::Token token = sql::next_token(value.sql, 0); token.kind != sql::TokenKind::end;
-         token = sql::next_token(value.sql, token.end())) {
-        if (!token.is_word("COLLATE")) continue;
-        return refusal_at(sql::origin_of(value.places, static_cast<std::int64_t>(token.position)),
-                          "the key of a table is compared exactly, so COLLATE cannot apply: store the keys in lower "
-                          "case, and join on lower(x)");
-    }
-    return {};
-}
-
 // Plans the expressions of one statement, and notes which columns they read.
 class FlowPlanner {
   public:
@@ -67,14 +56,7 @@ class FlowPlanner {
 
     Result<sql::BoundExpression> bind(const sql::Placed& bound, sql::Role role) {
         use(bound.sql);
-        sql::BoundExpression made = TRY(expressions_.bind(bound, shape_, role));
-        const auto semantics = static_cast<store::Semantics>(expressions_.semantics());
-        Status sound = store::check_constants(row_.schema(), made.text.sql, store::Use::again, semantics);
-        if (sound) return made;
-        Error error = std::move(sound).error();
-        error.position = sql::origin_of(made.text.places, error.position);
-        sql::explain_hidden_column(error);
-        return error;
+        return bind_checked(expressions_, bound, row_.schema(), shape_, role);
     }
 
     Result<std::string> expression(const sql::Placed& bound, sql::Role role = sql::Role::value) {
@@ -164,7 +146,10 @@ class FlowPlanner {
                                       row_.schema().columns[column].name + (is_time ? " <= a time" : " = a value") +
                                       " from the event, joined by AND");
             }
-            TRY(refuse_collation(given->right));
+            // A table finds a key by its bytes.
+            TRY(refuse_collation(given->right,
+                                 "the key of a table is compared exactly, so COLLATE cannot apply: store the keys in "
+                                 "lower case, and join on lower(x)"));
             planned.is_strict = given->op == "<";
             planned.probes.push_back(TRY(input(given->right)));
             conditions.erase(gives);
@@ -180,9 +165,8 @@ class FlowPlanner {
     sql::TableShape shape_;
 };
 
-Status plan_projection(const sql::CreateStream& statement, const sql::JoinedRow& row, FlowPlan& plan,
-                       sql::FlowExpressions& expressions) {
-    const sql::FlowQuery& query = *statement.query;
+Status plan_projection(const sql::CreateStream& statement, const sql::FlowQuery& query, const sql::JoinedRow& row,
+                       FlowPlan& plan, sql::FlowExpressions& expressions) {
     FlowPlanner planner(row, plan, expressions);
     ProjectionPlan& projection = plan.projection;
     const record::StreamPtr joined = query.joins.empty() ? nullptr : row.sources()[1].stream;
@@ -194,8 +178,8 @@ Status plan_projection(const sql::CreateStream& statement, const sql::JoinedRow&
     } else {
         projection.where_sql = TRY(planner.plan_joins(query.joins));
     }
-    if (query.lateness_ms && !plan.stream_join)
-        return refusal_at(query.lateness_position, "LATENESS belongs to a join of two streams, or to a view");
+    if (query.lateness_ms && !plan.events_wait())
+        return refusal_at(query.lateness_position, "LATENESS belongs to a join of two streams, to OVER, or to a view");
     if (!query.where.sql.empty())
         projection.where_sql =
             both(projection.where_sql, TRY(planner.expression(TRY(row.bind(query.where)), sql::Role::condition)));
@@ -205,7 +189,7 @@ Status plan_projection(const sql::CreateStream& statement, const sql::JoinedRow&
         return {};
     }
     projection.columns = statement.schema.columns;
-    projection.checks_integers = query.semantics >= 4;
+    projection.checks_integers = expressions.semantics() >= 4;
     projection.is_token.resize(projection.columns.size());
     for (std::size_t c = 0; c < std::min(query.items.size(), projection.columns.size()); ++c)
         TRY(planner.plan_column(TRY(row.bind(query.items[c].value)), c));
@@ -254,12 +238,8 @@ record::Column item_column(const std::string& name, const sql::Placed& bound, in
     } else if (query.semantics < 4) {
         column = sql::member_column(name, sql::computed_type(bound.sql, row.schema()));
     } else {
-        const std::string type = sql::stored_type(sql::FlowExpressions(query.semantics, query.printed)
-                                                      .type_of(bound.sql, sql::stream_shape("", row.schema())));
-        types::set_type(column, type == sql::real_duration ? types::Type::interval
-                                : type == sql::some_text   ? types::Type::text
-                                : type.ends_with('?')      ? types::Type::any
-                                                           : types::type_named(type).value_or(types::Type::any));
+        sql::FlowExpressions expressions(query.semantics, query.printed);
+        types::set_type(column, column_type(expressions.type_of(bound.sql, sql::stream_shape("", row.schema()))));
     }
     return column;
 }
@@ -277,10 +257,12 @@ void keep_column_types(sql::CreateStream& statement, const sql::CreateStream& pr
     }
 }
 
-Status settle_columns(sql::CreateStream& statement, const record::Schema& source, const sql::JoinedRow& row) {
-    sql::FlowQuery& query = *statement.query;
+Status settle_columns(sql::CreateStream& statement, const record::Schema& source, sql::JoinedRow row) {
+    statement.query->items = TRY(without_stars(statement.query->items, row));
+    sql::FlowQuery query = *statement.query;
+    sql::FlowExpressions expressions(query.semantics, query.printed);
+    TRY(plan_over(query, row, expressions));
     record::Schema& schema = statement.schema;
-    query.items = TRY(without_stars(query.items, row));
     schema = {};
     schema.partitions = source.partitions;
     for (const sql::FlowItem& item : query.items) {
@@ -296,7 +278,7 @@ Status settle_columns(sql::CreateStream& statement, const record::Schema& source
         schema.columns.push_back(item_column(item.name, bound, plain, row, query));
     }
     if (!statement.is_table) return {};
-    for (const sql::Placed& key : std::exchange(query.primary_key, {})) {
+    for (const sql::Placed& key : std::exchange(statement.query->primary_key, {})) {
         const int column = schema.column(key.sql);
         if (column < 0 || std::ranges::count(statement.primary_key, column) > 0) {
             return refusal_at(sql::origin_of(key.places, 0),
@@ -323,6 +305,100 @@ void take_whole_schema(record::Schema& schema, const record::Schema& source) {
     }
 }
 
+// Whether events of both can be read by the columns of either.
+bool have_one_layout(const record::Schema& a, const record::Schema& b) {
+    const auto layout = [](const record::Schema& source) {
+        sql::CreateStream bare;
+        take_whole_schema(bare.schema, source);
+        bare.schema = {.columns = bare.schema.columns,
+                       .event_time = source.event_time,
+                       .on_error = source.on_error,
+                       .lenient = source.lenient};
+        return sql::canonical(bare);
+    };
+    return layout(a) == layout(b);
+}
+
+// Widens `column` so that it also holds the values of `other`. False: no type holds both.
+bool unite_types(record::Column& column, const record::Column& other) {
+    using types::Type;
+    const Type a = types::type_of(column), b = types::type_of(other);
+    const auto is_number = [](Type type) { return type == Type::integer || type == Type::real; };
+    const auto is_plain = [&](Type type) { return is_number(type) || type == Type::text || type == Type::any; };
+    if (a == b) return true;
+    types::set_type(column, is_number(a) && is_number(b) ? Type::real : Type::any);
+    return (is_number(a) && is_number(b)) || (is_plain(a) && is_plain(b) && (a == Type::any || b == Type::any));
+}
+
+// Adds a later SELECT of a UNION ALL to the settled ones before it. `is_null`: by column, it is NULL in all of those.
+Status unite_columns(sql::CreateStream& statement, sql::FlowQuery& select, const record::Schema& source,
+                     const sql::JoinedRow& row, std::vector<bool>& is_null) {
+    record::Schema& schema = statement.schema;
+    select.items = TRY(without_stars(select.items, row));
+    if (select.items.size() != schema.columns.size()) {
+        return refusal_at(select.items[0].position, "the first SELECT has " + std::to_string(schema.columns.size()) +
+                                                        " columns, and this one has " +
+                                                        std::to_string(select.items.size()) +
+                                                        ": add NULL for those that one lacks");
+    }
+    select.semantics = statement.query->semantics;
+    for (std::size_t c = 0; c < select.items.size(); ++c) {
+        const sql::Placed bound = TRY(row.bind(select.items[c].value));
+        const int plain = row.column_of(bound.sql);
+        if (schema.event_time == static_cast<int>(c) && (plain < 0 || plain != source.event_time || source.lenient))
+            schema.event_time = -1;
+        if (sql::same_word(bound.sql, "NULL")) continue;
+        const record::Column own = item_column(schema.columns[c].name, bound, plain, row, select);
+        if (is_null[c]) schema.columns[c] = own;
+        is_null[c] = false;
+        const std::string before = schema.columns[c].declared_type();
+        if (unite_types(schema.columns[c], own)) continue;
+        return refusal_at(select.items[c].position, "column " + own.name + " is " + own.declared_type() +
+                                                        " here, and " + before +
+                                                        " in an earlier SELECT: CAST one of them");
+    }
+    return {};
+}
+
+// The columns and partitions of a derived stream or a table. Answers the stream whose DELAY and RETAIN it starts with:
+// of a UNION ALL, the longest of each.
+Result<record::Stream> settle_selects(sql::CreateStream& statement, const sql::FindStream& find) {
+    sql::FlowQuery& query = *statement.query;
+    record::Stream model = *TRY(source_of(query, find));
+    bool keeps_bytes = !statement.is_table;
+    for (const sql::FlowQuery* select : query.selects())
+        keeps_bytes = keeps_bytes && select->is_whole_event() &&
+                      (select == &query || have_one_layout(model.schema, TRY(source_of(*select, find))->schema));
+    std::vector<bool> is_null;
+    for (sql::FlowQuery* select : query.selects()) {
+        const record::StreamPtr source = TRY(source_of(*select, find));
+        const record::Schema& own = source->schema;
+        const sql::JoinedRow row = TRY(sql::JoinedRow::make(select->stream, own, select->alias, select->joins, find));
+        TRY(sql::write_members(*select, row));
+        if (select == &query) {
+            if (keeps_bytes) take_whole_schema(statement.schema, own);
+            if (!keeps_bytes) TRY(settle_columns(statement, own, row));
+            for (const sql::FlowItem& item : query.items)
+                is_null.push_back(sql::same_word(item.value.sql, "NULL"));
+            continue;
+        }
+        if (!keeps_bytes) TRY(unite_columns(statement, *select, own, row, is_null));
+        statement.schema.partition_by = -1;  // a key is now in one partition of each input
+        statement.schema.partitions += own.partitions;
+        if (statement.schema.partitions > limits::partitions_max)
+            return refusal_at(select->stream_position,
+                              "the streams of a UNION ALL can have at most 256 partitions in all");
+        record::Schema& times = model.schema;
+        times.delay_ms = std::max(times.delay_ms, own.delay_ms);
+        times.max_future_ms = std::max(times.max_future_ms, own.max_future_ms);
+        times.idle_after_ms = std::min(times.idle_after_ms, own.idle_after_ms) < 0
+                                  ? -1
+                                  : std::max(times.idle_after_ms, own.idle_after_ms);
+        model.retain_ms = std::max(model.retain_ms, source->retain_ms);
+    }
+    return model;
+}
+
 // A definition as the server shows it can be sent again, with its columns.
 Status keep_stated_columns(sql::CreateStream& statement, const record::Schema& stated) {
     std::vector<record::Column>& columns = statement.schema.columns;
@@ -347,16 +423,35 @@ Result<FlowPlan> plan_flow(const sql::CreateStream& statement, const sql::FindSt
             {column.name, column.is_untyped ? "" : std::string(record::type_name(column.type)), c});
     }
     if (!statement.query) return plan;
-    const sql::FlowQuery& query = *statement.query;
+    sql::FlowQuery query = *statement.query;
     plan.inputs.push_back(TRY(source_of(query, find)));
     const record::Schema& source = plan.inputs[0]->schema;
-    if (source.partitions != statement.schema.partitions)
-        return refusal_at(query.stream_position, statement.name + " must have as many partitions as " + query.stream);
-    const sql::JoinedRow row = TRY(sql::JoinedRow::make(query.stream, source, query.alias, query.joins, find));
+    sql::JoinedRow row = TRY(sql::JoinedRow::make(query.stream, source, query.alias, query.joins, find));
     sql::FlowExpressions expressions(std::max(query.semantics, 3), query.printed);
-    TRY(plan_projection(statement, row, plan, expressions));
+    plan.over = TRY(plan_over(query, row, expressions));
+    TRY(plan_projection(statement, query, row, plan, expressions));
+    PartitionNo partitions = source.partitions;
+    for (const sql::FlowQuery& select : query.unions) {
+        FlowPlan branch;
+        const record::StreamPtr input = branch.inputs.emplace_back(TRY(source_of(select, find)));
+        expressions.set_select(plan.inputs.size());
+        TRY(plan_projection(statement, select,
+                            TRY(sql::JoinedRow::make(select.stream, input->schema, select.alias, {}, find)), branch,
+                            expressions));
+        branch.projection.first_partition = std::exchange(partitions, partitions + input->schema.partitions);
+        plan.inputs.push_back(input);
+        plan.unions.push_back(std::move(branch.projection));
+    }
+    if (partitions != statement.schema.partitions)
+        return refusal_at(query.stream_position, statement.name + " must have as many partitions as " + query.stream);
     plan.printed = expressions.used();
-    if (plan.stream_join) TRY(keep_columns(*plan.stream_join, row, plan.projection));
+    if (plan.stream_join)
+        plan.stream_join->columns = TRY(kept_columns(row, plan.stream_join->condition_sql, plan.projection));
+    if (!plan.over) return plan;
+    plan.joins.schema = plan.over->joined;
+    plan.over->columns = TRY(kept_columns(row, "", plan.projection));
+    for (std::size_t c = source.columns.size(); c < plan.over->columns.size(); ++c)
+        plan.over->columns[c] = {stream::right_side, 0};
     return plan;
 }
 
@@ -396,27 +491,21 @@ Result<sql::CreateStream> settled_as(int semantics, sql::CreateStream statement,
     query.semantics = semantics;
     // The expressions that stay keep their meaning, also those of an earlier SEMANTICS.
     query.printed = replaces && semantics >= 4 ? TRY(plan_flow(*present, find)).printed : std::vector<sql::Printed>();
-    const record::StreamPtr source = TRY(source_of(query, find));
-    const sql::JoinedRow row = TRY(sql::JoinedRow::make(query.stream, source->schema, query.alias, query.joins, find));
-    TRY(sql::write_members(query, row));
-    if (query.is_whole_event() && !statement.is_table) {
-        take_whole_schema(statement.schema, source->schema);
-    } else {
-        TRY(settle_columns(statement, source->schema, row));
-        if (replaces && semantics >= 4) keep_column_types(statement, *present);
-    }
+    const record::Stream source = TRY(settle_selects(statement, find));
+    if (replaces && semantics >= 4 && (statement.is_table || !query.is_whole_event()))
+        keep_column_types(statement, *present);
     statement.check_places.clear();
     statement.default_places.clear();
 
     const bool states_columns = !sent.schema.columns.empty();
     if (states_columns) TRY(keep_stated_columns(statement, sent.schema));
     const sql::CreateStream* model = states_columns ? &sent : present;
-    const record::Schema& times = model != nullptr ? model->schema : source->schema;
+    const record::Schema& times = model != nullptr ? model->schema : source.schema;
     statement.schema.delay_ms = times.delay_ms;
     statement.schema.idle_after_ms = times.idle_after_ms;
     statement.schema.max_future_ms = times.max_future_ms;
     if (model != nullptr && times.event_time < 0) statement.schema.event_time = -1;
-    statement.retain_ms = std::exchange(query.retain_ms, {}).value_or(model ? model->retain_ms : source->retain_ms);
+    statement.retain_ms = std::exchange(query.retain_ms, {}).value_or(model ? model->retain_ms : source.retain_ms);
     statement.retain_bytes = std::exchange(query.retain_bytes, {}).value_or(model ? model->retain_bytes : -1);
     if (replaces) query.from_now = present->query->from_now;
     TRY(plan_flow(statement, find));

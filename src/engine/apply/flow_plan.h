@@ -9,6 +9,7 @@
 #include "sql/statement.h"
 #include "stream/aggregation.h"
 #include "stream/interval_join.h"
+#include "stream/over.h"
 
 #include <cstddef>
 #include <optional>
@@ -40,8 +41,9 @@ struct ProjectionPlan {
     std::shared_ptr<const record::RegisteredSchemas> registered;  // with it, an encoded event is kept as its JSON
     std::vector<stream::Input> values;                            // else one for each of `columns`
     std::vector<record::Column> columns;
-    std::vector<bool> is_token;    // by column: its type is ANY, and its value is JSON that the event takes as it is
-    bool checks_integers = false;  // a value beyond an INTEGER column makes a dead letter
+    std::vector<bool> is_token;       // by column: its type is ANY, and its value is JSON that the event takes as it is
+    bool checks_integers = false;     // a value beyond an INTEGER column makes a dead letter
+    PartitionNo first_partition = 0;  // of the output, for the input's partition 0
 };
 
 struct FlowPlan {
@@ -50,10 +52,12 @@ struct FlowPlan {
     JoinsPlan joins;
     std::optional<stream::IntervalJoinPlan> stream_join;  // of its two inputs; then `joins` has only the schema
     ProjectionPlan projection;                            // of a derived stream, and of a table that a stream feeds
+    std::optional<stream::OverPlan> over;                 // then `joins` has only the schema
+    std::vector<ProjectionPlan> unions;                   // of the inputs after the first, over their schemas
     ViewPlan view;                                        // of a view; a table has its columns here
     std::vector<sql::Printed> printed;                    // its expressions
 
-    bool events_wait() const { return stream_join.has_value(); }  // in a stream::EventOperator
+    bool events_wait() const { return stream_join || over; }  // in a stream::EventOperator
 };
 
 // `statement` is settled. Errors: not_found, invalid_argument, forbidden, unsupported; with a position in the text that

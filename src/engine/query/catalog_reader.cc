@@ -36,12 +36,13 @@ ObjectId id_of(const Value& value) {
     return ObjectId::from_packed(static_cast<std::uint64_t>(value.integer));
 }
 
-// The two streams that a derived stream with this definition joins; nothing: it is no such stream.
+// The first and the last stream of a derived stream with this definition; nothing: it has no late events.
 std::optional<std::pair<std::string, std::string>> joined_streams(const std::string& statement) {
     const auto parsed = sql::parse(statement);
     const auto* create = parsed ? std::get_if<sql::CreateStream>(&parsed.value()) : nullptr;
     if (create == nullptr || !create->query || !create->query->lateness_ms) return std::nullopt;
-    return std::pair(create->query->stream, create->query->joins.at(0).name);
+    return std::pair(create->query->stream,
+                     create->query->joins.empty() ? create->query->stream : create->query->joins[0].name);
 }
 
 // "access" for "access_late"; empty: another kind of name.

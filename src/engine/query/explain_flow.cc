@@ -26,6 +26,17 @@ void explain_stream_join(const std::string& name, const sql::FlowQuery& query, c
                     sql::quoted_if_needed(name));
 }
 
+void explain_over(const std::string& name, const sql::FlowQuery& query, const std::vector<store::Value>& counts,
+                  std::vector<std::string>& lines) {
+    lines.push_back(
+        "OVER: an event is written, in the order of event times, when every partition has passed it by "
+        "DELAY plus LATENESS " +
+        record::format_duration(query.lateness_ms.value_or(0)));
+    lines.push_back("state: " + std::to_string(counts[0].integer) + " events wait; late " +
+                    std::to_string(counts[1].integer) + " (in " + name + "_late)");
+    lines.push_back("the last events of a quiet stream wait: give " + query.stream + " IDLE AFTER");
+}
+
 }  // namespace
 
 Status CatalogReader::explain_joins(ObjectId id, const std::vector<sql::Join>& joins, std::vector<std::string>& lines) {
@@ -56,8 +67,14 @@ Result<std::vector<std::string>> CatalogReader::explain_flow(const Table& table)
     std::string head = flow.name + ": " + flow.state;
     if (flow.state == "building") head += " (" + std::to_string(static_cast<int>(flow.progress * 100)) + " %)";
     head += create->is_table ? ", a table" : ", a derived stream";
-    std::vector<std::string> lines{head + (create->query ? " over stream " + create->query->stream : ""),
-                                   flow.statement};
+    if (create->query) {
+        for (const sql::FlowQuery* select : create->query->selects())
+            head += (select == &*create->query ? " over stream " : " and stream ") + select->stream;
+    }
+    std::vector<std::string> lines{head, flow.statement};
+    if (create->query && !create->query->unions.empty())
+        lines.push_back("UNION ALL: each SELECT has its own share of the " + std::to_string(create->schema.partitions) +
+                        " partitions, in this order, so a quiet stream holds back the watermark of all");
     if (create->is_table) {
         std::string key;
         for (const int column : create->primary_key)
@@ -84,7 +101,10 @@ Result<std::vector<std::string>> CatalogReader::explain_flow(const Table& table)
         TRY(reader_.query_internal(
             "SELECT open_groups, late, unmatched FROM main._views JOIN main._flows ON id = view WHERE id = " +
                 std::to_string(flow.id.packed()),
-            [&](const std::vector<store::Value>& row) { explain_stream_join(flow.name, *create->query, row, lines); }));
+            [&](const std::vector<store::Value>& row) {
+                (create->query->joins.empty() ? explain_over : explain_stream_join)(flow.name, *create->query, row,
+                                                                                    lines);
+            }));
         return lines;
     }
     if (create->query) TRY(explain_joins(flow.id, create->query->joins, lines));

@@ -12,6 +12,18 @@ bool FlowQuery::is_whole_event() const {
     return items[0].name.empty() ? joins.empty() : same_word(items[0].name, alias.empty() ? stream : alias);
 }
 
+std::vector<FlowQuery*> FlowQuery::selects() {
+    std::vector<FlowQuery*> all{this};
+    for (FlowQuery& select : unions)
+        all.push_back(&select);
+    return all;
+}
+
+std::vector<const FlowQuery*> FlowQuery::selects() const {
+    const std::vector<FlowQuery*> all = const_cast<FlowQuery*>(this)->selects();
+    return {all.begin(), all.end()};
+}
+
 std::string joins_text(const std::string& alias, const std::vector<Join>& joins) {
     std::string out = alias.empty() ? "" : " AS " + quoted_if_needed(alias);
     for (const Join& join : joins) {
@@ -38,16 +50,19 @@ std::string semantics_text(int semantics, const std::vector<Printed>& printed) {
 }
 
 std::string query_text(const FlowQuery& query) {
-    std::string out = " AS SELECT ";
-    for (const FlowItem& item : query.items) {
-        if (&item != query.items.data()) out += ", ";
-        if (item.is_star)
-            out += item.name.empty() ? "*" : quoted_if_needed(item.name) + ".*";
-        else
-            out += item.value.sql + " AS " + quoted_if_needed(item.name);
+    std::string out;
+    for (const FlowQuery* select : query.selects()) {
+        out += select == &query ? " AS SELECT " : " UNION ALL SELECT ";
+        for (const FlowItem& item : select->items) {
+            if (&item != select->items.data()) out += ", ";
+            if (item.is_star)
+                out += item.name.empty() ? "*" : quoted_if_needed(item.name) + ".*";
+            else
+                out += item.value.sql + (item.name.empty() ? "" : " AS " + quoted_if_needed(item.name));
+        }
+        out += " FROM " + quoted_if_needed(select->stream) + joins_text(select->alias, select->joins);
+        if (!select->where.sql.empty()) out += " WHERE " + select->where.sql;
     }
-    out += " FROM " + quoted_if_needed(query.stream) + joins_text(query.alias, query.joins);
-    if (!query.where.sql.empty()) out += " WHERE " + query.where.sql;
     for (const Placed& key : query.primary_key)
         out += (&key == query.primary_key.data() ? " PRIMARY KEY (" : ", ") + quoted_if_needed(key.sql);
     if (!query.primary_key.empty()) out += ")";

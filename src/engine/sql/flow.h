@@ -27,6 +27,7 @@ struct Printed {
 };
 
 constexpr std::size_t joins_max = 8;
+constexpr std::size_t selects_max = 16;  // of a UNION ALL
 
 // The last column of a table's stream of changes. It is no column of the table's rows.
 constexpr std::string_view deleted_column = "_deleted";
@@ -53,8 +54,9 @@ struct FlowQuery {
     std::string alias;  // empty: none
     std::int64_t stream_position = -1;
     std::vector<Join> joins;
-    Placed where;        // empty: all
-    Placed delete_when;  // of a table; empty: never
+    Placed where;                   // empty: all
+    std::vector<FlowQuery> unions;  // the SELECTs after UNION ALL, which have only the members above
+    Placed delete_when;             // of a table; empty: never
     std::optional<std::int64_t> lateness_ms;
     std::int64_t lateness_position = -1;
     bool from_now = false;
@@ -66,6 +68,9 @@ struct FlowQuery {
 
     // SELECT * of the first stream, and nothing else: events keep their bytes.
     bool is_whole_event() const;
+    // This one, then `unions`.
+    std::vector<FlowQuery*> selects();
+    std::vector<const FlowQuery*> selects() const;
 };
 
 // " o LEFT JOIN products p ON ...": what follows the first source.

@@ -99,7 +99,7 @@ class MemberWriter {
 
 Result<BoundExpression> FlowExpressions::bind(const Placed& text, const TableShape& shape, Role role) {
     constexpr auto prefixes = std::to_array<std::string_view>({"", "WHERE ", "DISTINCT ", "JSON "});
-    const std::string written = std::string(prefixes.at(static_cast<std::size_t>(role))) + text.sql;
+    const std::string written = select_ + std::string(prefixes.at(static_cast<std::size_t>(role))) + text.sql;
     BoundExpression bound;
     if (const auto stored = std::ranges::find(stored_, written, &Printed::written); stored != stored_.end()) {
         bound = {{stored->sql, text.places}, stored->type};

@@ -106,6 +106,13 @@ Result<JoinedRow> JoinedRow::make(const std::string& stream, const record::Schem
     return row;
 }
 
+Status JoinedRow::add_column(record::Column column) {
+    if (schema_.column(column.name) >= 0)
+        return Error{Errc::invalid_argument, "the stream has a column called " + column.name + ", which is reserved"};
+    schema_.columns.push_back(std::move(column));
+    return {};
+}
+
 std::size_t JoinedRow::source_of(std::size_t column) const {
     std::size_t source = sources_.size() - 1;
     while (sources_[source].first > column)

@@ -34,6 +34,9 @@ class JoinedRow {
     static Result<JoinedRow> make(const std::string& stream, const record::Schema& schema, const std::string& alias,
                                   const std::vector<Join>& joins, const FindStream& find);
 
+    // A column of no source, which * leaves out. Errors: invalid_argument (its name is taken).
+    Status add_column(record::Column column);
+
     const record::Schema& schema() const { return schema_; }  // time and partitions are those of the first source
     const std::vector<Source>& sources() const { return sources_; }
     std::string_view own_name(std::size_t column) const;  // without the alias

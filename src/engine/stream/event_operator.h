@@ -21,6 +21,12 @@ namespace weir::stream {
 
 constexpr std::size_t left_side = 0, right_side = 1;
 
+// Of the joined row.
+struct JoinedColumn {
+    std::size_t side = left_side;
+    int column = -1;  // of that side, with the same type; -1: nobody reads it, and it is NULL
+};
+
 // What an operator may hold, and where.
 struct StateBudget {
     std::uint64_t items_max = limits::open_groups_max;  // of waiting events, and of keys

@@ -10,14 +10,12 @@
 #include "base/check.h"
 #include "base/wire.h"
 #include "store/expression.h"
-#include "stream/detail/compiled_plan.h"
 #include "stream/detail/distinct.h"
 #include "stream/detail/joined_batch.h"
-#include "stream/detail/picked_rows.h"
 #include "stream/detail/time.h"
 #include "stream/detail/timelines.h"
 #include "stream/detail/view_meta.h"
-#include "stream/detail/watermarks.h"
+#include "stream/detail/waiting_input.h"
 
 #include <algorithm>
 #include <numeric>
@@ -28,45 +26,20 @@ namespace weir::stream {
 
 namespace {
 
+using detail::column_value;
+using detail::moment_of;
+using detail::partition_of;
 using detail::saturating_add;
-
-constexpr int offset_bits = 50;  // of a moment's tie
-static_assert(limits::partitions_max <= 1 << (64 - offset_bits));
-constexpr std::size_t keyed_rows_max = 1024;  // whose keys are evaluated at once
-
-Moment moment_of(std::int64_t time_ms, PartitionNo partition, std::int64_t offset) {
-    return {time_ms, static_cast<std::uint64_t>(partition) << offset_bits | static_cast<std::uint64_t>(offset)};
-}
-PartitionNo partition_of(Moment moment) {
-    return static_cast<PartitionNo>(moment.tie >> offset_bits);
-}
 
 Error malformed_join() {
     return {Errc::corrupt, "the state of a join does not match the join's definition"};
 }
 
-// What decides about lateness is that of sessions.
-AggregationPlan lateness_plan(std::int64_t lateness_ms) {
-    AggregationPlan plan;
-    plan.windows.size = 1;
-    plan.lateness_ms = lateness_ms;
-    return plan;
-}
-
-struct JoinSide final : InputWatermarks {
+struct JoinSide final : detail::WaitingInput {
     // A partner's time minus the event's own is from `from` to `to`.
     JoinSide(const record::Schema& schema, std::int64_t from, std::int64_t to, std::int64_t lateness)
-        : from_ms(from),
-          to_ms(to),
-          lateness_ms(lateness),
-          marks(schema.partitions, schema.delay_ms),
-          picked(lateness_plan(lateness), nullptr, {true, false}) {}
+        : WaitingInput(schema, lateness, nullptr), from_ms(from), to_ms(to), lateness_ms(lateness) {}
 
-    void raise_watermark(PartitionNo partition, std::int64_t at_ms) override { marks.raise(partition, at_ms); }
-    void set_delay(std::int64_t delay_ms) override { marks.set_delay(delay_ms); }
-    std::int64_t watermark_ms(PartitionNo partition) const override { return marks.of(partition); }
-    const std::vector<PartitionWatermark>& partitions() const override { return marks.all(); }
-    std::int64_t least_watermark_ms() const override { return marks.least(); }
     std::int64_t next_close_ms() const override {
         return other->first_ms == INT64_MAX ? INT64_MAX : saturating_add(other->waits_until_ms(other->first_ms), 1);
     }
@@ -80,8 +53,6 @@ struct JoinSide final : InputWatermarks {
     }
 
     std::int64_t from_ms, to_ms, lateness_ms;
-    detail::Watermarks marks;
-    detail::PickedRows picked;
     std::unique_ptr<store::Expression> keys;  // those that are no columns; null: all are
     Timeline *events = nullptr, *order = nullptr;
     std::int64_t first_ms = INT64_MAX;  // of the events that wait
@@ -98,7 +69,7 @@ class TimelineJoin final : public EventOperator {
           sides_{JoinSide(plan_.sides[left_side].schema, plan_.lower_ms, plan_.upper_ms, plan_.lateness_ms),
                  JoinSide(plan_.sides[right_side].schema, -plan_.upper_ms, -plan_.lower_ms, plan_.lateness_ms)},
           timelines_({prefix_, plan_.cache_bytes, plan_.shared_cache}, plan_.drafts),
-          batch_(plan_) {}
+          batch_(plan_.joined, plan_.columns) {}
 
     Status load(StateReader& state) {
         for (const std::size_t s : {left_side, right_side}) {
@@ -108,12 +79,7 @@ class TimelineJoin final : public EventOperator {
             side.events = TRY(timelines_.open(s == left_side ? 'l' : 'r', state));
             side.order = TRY(timelines_.open(s == left_side ? 'a' : 'b', state));
             TRY(find_first(side));
-            std::vector<std::string> expressions;
-            for (const Input& key : plan_.sides[s].keys)
-                if (key.column < 0) expressions.push_back(key.sql);
-            if (expressions.empty()) continue;
-            side.keys = TRY(store::Expression::compile(plan_.sides[s].schema, expressions, store::Use::again,
-                                                       {SIZE_MAX, detail::evaluated_bytes_max}, plan_.semantics));
+            side.keys = TRY(detail::compile_inputs(plan_.sides[s].schema, plan_.sides[s].keys, plan_.semantics));
         }
         if (!plan_.condition_sql.empty()) {
             condition_ = TRY(store::Expression::compile(plan_.joined, {"(" + plan_.condition_sql + "\n) IS TRUE"},
@@ -125,22 +91,10 @@ class TimelineJoin final : public EventOperator {
 
     Status process(const JoinInput& input, std::vector<LateRow>& late, const OnJoined& on_joined) override {
         JoinSide& side = sides_.at(input.side);
-        ViewCounts counted;
-        TRY(side.picked.pick(input.rows, side.marks, side.marks.at(input.rows.partition), counted, late));
-        counts_.seen += counted.seen;
-        counts_.late += counted.late;
-        const std::span<const std::uint32_t> rows = side.picked.rows;
-        for (std::size_t from = 0, step = keyed_rows_max; from < rows.size();) {
-            const auto some = rows.subspan(from, std::min(step, rows.size() - from));
-            Status evaluated = side.keys ? side.keys->evaluate(*input.rows.columns, some, evaluated_) : Status();
-            if (!evaluated && evaluated.error().code == Errc::overloaded) {
-                step = (some.size() + 1) / 2;
-                continue;
-            }
-            TRY(std::move(evaluated));
-            for (std::size_t i = 0; i < some.size(); ++i, ++from)
-                TRY(add_event(input, from, key_of(input, some[i], i), on_joined));
-        }
+        TRY(side.pick(input.rows, counts_, late));
+        TRY(side.for_each_picked(input.rows, side.keys.get(), evaluated_, [&](std::size_t at, std::size_t i) {
+            return add_event(input, at, key_of(input, side.picked.rows[at], i), on_joined);
+        }));
         return write_pairs(on_joined);
     }
 
@@ -207,17 +161,6 @@ class TimelineJoin final : public EventOperator {
             }
         }
         return writer_.key().substr(detail::window_bytes);
-    }
-
-    static store::Value column_value(const record::Schema& schema, const record::ColumnBatch& batch, int column,
-                                     std::uint32_t row) {
-        const auto c = static_cast<std::size_t>(column);
-        const record::ColumnType type = schema.columns[c].type;
-        if (batch.columns[c].present[row] == 0) return store::Value::null();
-        if (type == record::ColumnType::real) return store::Value::of(batch.real(c, row));
-        if (type == record::ColumnType::blob) return store::Value::of_blob(batch.text(c, row));
-        return record::is_sliced(type) ? store::Value::of(batch.text(c, row))
-                                       : store::Value::of(batch.columns[c].number[row]);
     }
 
     // The side's picked row `at`.
@@ -354,7 +297,7 @@ class TimelineJoin final : public EventOperator {
         for (const std::uint64_t count : {counts_.seen, counts_.late, counts_.over_limit, counts_.unmatched})
             writer.u64(count);
         for (const JoinSide& side : sides_)
-            writer.bytes(detail::encode_meta({}, {{}, 0, {}, side.picked.closed_before_ms}, side.marks, false));
+            writer.bytes(side.encode());
         writer.i64(sides_[right_side].first_silence.event_time_ms);
         writer.i64(sides_[right_side].first_silence.append_ms);
         return out;
@@ -363,11 +306,8 @@ class TimelineJoin final : public EventOperator {
     Status decode_meta(std::string_view bytes) {
         WireReader reader(bytes);
         counts_ = {reader.u64(), reader.u64(), reader.u64(), reader.u64()};
-        for (JoinSide& side : sides_) {
-            detail::ViewMeta meta;
-            if (!detail::decode_meta(reader.bytes(), {}, false, meta, side.marks)) return malformed_join();
-            side.picked.closed_before_ms = meta.closed_before_ms;
-        }
+        for (JoinSide& side : sides_)
+            if (!side.decode(reader.bytes())) return malformed_join();
         if (!reader.at_end()) sides_[right_side].first_silence = {reader.i64(), reader.i64()};
         return {};
     }

@@ -28,18 +28,13 @@ struct IntervalJoinPlan {
         record::Schema schema;    // with its partitions and its delay
         std::vector<Input> keys;  // as many on both sides. 1 equals 1.0, and NULL equals nothing
     };
-    // Of the joined row.
-    struct Column {
-        std::size_t side = left_side;
-        int column = -1;  // of that side, with the same type; -1: nobody reads it, and it is NULL
-    };
     std::array<Side, 2> sides;
     std::int64_t lower_ms = 0, upper_ms = 0;  // the right event's time minus the left one's, both included
     bool is_left_join = false;
     std::int64_t lateness_ms = 0;
     record::Schema joined;
-    std::vector<Column> columns;  // one for each of `joined`
-    std::string condition_sql;    // the rest of ON, over `joined`; empty: none
+    std::vector<JoinedColumn> columns;  // one for each of `joined`
+    std::string condition_sql;          // the rest of ON, over `joined`; empty: none
     store::Semantics semantics = store::present_semantics;
 
     std::uint64_t partners_max = 10'000;  // that an event finds when it arrives, by key and time

@@ -9,12 +9,12 @@ namespace weir::stream::detail {
 void JoinedBatch::encode(std::size_t side, const record::ColumnBatch& batch, std::uint32_t row,
                          std::string& out) const {
     WireWriter writer(out);
-    for (std::size_t c = 0; c < plan_.columns.size(); ++c) {
-        if (plan_.columns[c].side != side || plan_.columns[c].column < 0) continue;
-        const auto from = static_cast<std::size_t>(plan_.columns[c].column);
+    for (std::size_t c = 0; c < sources_.size(); ++c) {
+        if (sources_[c].side != side || sources_[c].column < 0) continue;
+        const auto from = static_cast<std::size_t>(sources_[c].column);
         writer.u8(batch.columns[from].present[row]);
         if (batch.columns[from].present[row] == 0) continue;
-        if (record::is_sliced(plan_.joined.columns[c].type)) {
+        if (record::is_sliced(joined_.columns[c].type)) {
             writer.bytes(batch.text(from, row));
         } else {
             writer.i64(batch.columns[from].number[row]);
@@ -29,13 +29,13 @@ Status JoinedBatch::add(PartitionNo partition, std::int64_t time_ms, std::string
     left_[batch_.rows].partition = partition;
     left_[batch_.rows].envelope.assign(readers[left_side].bytes());
     if (right) readers[right_side].bytes();
-    for (std::size_t c = 0; c < plan_.columns.size(); ++c) {
-        const IntervalJoinPlan::Column& from = plan_.columns[c];
+    for (std::size_t c = 0; c < sources_.size(); ++c) {
+        const JoinedColumn& from = sources_[c];
         WireReader& reader = readers[from.side];
         const bool is_present = from.column >= 0 && (from.side == left_side || right) && reader.u8() != 0;
         record::ColumnData& column = batch_.columns[c];
         column.present.push_back(is_present ? 1 : 0);
-        if (record::is_sliced(plan_.joined.columns[c].type)) {
+        if (record::is_sliced(joined_.columns[c].type)) {
             const std::string_view text = is_present ? reader.bytes() : std::string_view();
             column.slice.push_back(
                 {static_cast<std::uint32_t>(batch_.bytes.size()), static_cast<std::uint32_t>(text.size())});
@@ -56,7 +56,7 @@ Status JoinedBatch::add(PartitionNo partition, std::int64_t time_ms, std::string
 
 void JoinedBatch::clear() {
     if (bytes_ >= bytes_max) left_.clear();
-    batch_.reset(plan_.joined);
+    batch_.reset(joined_);
     bytes_ = 0;
 }
 

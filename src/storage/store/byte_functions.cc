@@ -1,9 +1,10 @@
-// PostgreSQL's md5(), sha256() and encode() (SEMANTICS 4). Text counts as its UTF-8. The hashes are libmd's, because
-// OpenSSL reads files when it is first used, and a query's process may not.
+// PostgreSQL's md5(), sha256() and encode(), and inet() (SEMANTICS 4). Text counts as its UTF-8. The hashes are
+// libmd's, because OpenSSL reads files when it is first used, and a query's process may not.
 #include "base/ascii.h"
 #include "base/encodings.h"
 #include "store/detail/function_table.h"
 
+#include <arpa/inet.h>
 #include <cstdint>
 #include <md5.h>
 #include <sha2.h>
@@ -48,11 +49,22 @@ void encode_bytes(sqlite3_context* context, int count, sqlite3_value** arguments
     give_string(context, out + to_base64(bytes));
 }
 
+// 16 bytes that sort as the addresses do. An IPv4 address becomes ::ffff:a.b.c.d.
+void address_bytes(sqlite3_context* context, int count, sqlite3_value** arguments) {
+    if (has_null(count, arguments)) return;
+    const std::string text(argument_text(arguments[0]));
+    if (text.find('\0') != std::string::npos) return;
+    std::string bytes(16, '\0');
+    bytes[10] = bytes[11] = '\xff';
+    if (inet_pton(AF_INET, text.c_str(), &bytes[12]) == 1 || inet_pton(AF_INET6, text.c_str(), bytes.data()) == 1)
+        set_result(context, Value::of_blob(bytes), false);
+}
+
 }  // namespace
 
 Status register_byte_functions(sqlite3* db) {
     constexpr ScalarFunction functions[] = {
-        {"encode", 2, encode_bytes}, {"md5", 1, md5_in_hex}, {"sha256", 1, sha256_bytes}};
+        {"encode", 2, encode_bytes}, {"inet", 1, address_bytes}, {"md5", 1, md5_in_hex}, {"sha256", 1, sha256_bytes}};
     return register_scalars(db, functions, nullptr);
 }
 

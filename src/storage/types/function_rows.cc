@@ -91,6 +91,7 @@ constexpr Function all[] = {
     {"format", many(0, of(format, formatted)), to_text, since_1, "format, ...", "the same as printf()"},
     {"glob", of(text, text), to_boolean, since_1, "pattern, text", "text GLOB pattern"},
     {"hex", of(text), to_text, since_1, "bytes", "the bytes in hexadecimal capitals"},
+    {"inet", of(text), to_blob, since_4, "text", "an IPv4 or IPv6 address as 16 bytes that sort; NULL if it is none"},
     {"initcap", of(text), to_text, since_4, "text", "each word with a capital, and the rest in lower case"},
     {"instr", of(text, text), to_integer, since_1, "text, part", "where the part begins, from 1; 0 if nowhere"},
     {"length", of(text), to_integer, since_1, "text", "the number of characters, or of a BLOB's bytes"},

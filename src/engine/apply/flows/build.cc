@@ -104,7 +104,7 @@ Status Applier::Build::feed_index(LogIndex index) {
     for (std::size_t i = 0; i < inputs_.size(); i++) {
         Input& input = inputs_[i];
         const Stream& stream = *input.stream;
-        const bool is_repeated = i > 0 && input.stream == inputs_[0].stream;  // a stream that is joined with itself
+        const bool is_repeated = &*std::ranges::find(inputs_, input.stream, &Input::stream) != &input;  // read twice
         for (const log::JournalRecord& record :
              TRY(input.journal.take(applier_.disk_, stream.journal->state(), index))) {
             entry.append_ms = record.append_time_ms;

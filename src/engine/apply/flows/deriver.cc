@@ -13,17 +13,18 @@ namespace {
 
 constexpr std::size_t projected_rows_max = 1024;  // at once
 
-// A derived stream that reads one stream, and perhaps tables.
+// A derived stream that reads one stream and perhaps tables, or unites several streams.
 class RowDeriver final : public Deriver {
   public:
-    RowDeriver(std::unique_ptr<Projection> projection, Joins* joins)
-        : projection_(std::move(projection)), joins_(joins) {}
+    RowDeriver(std::vector<std::unique_ptr<Projection>> projections, Joins* joins)
+        : projections_(std::move(projections)), joins_(joins) {}
 
     Status process(const InputRows& input, DerivedLog& log, FlowCounts& counts) override {
         const stream::PartitionRows& events = input.rows;
+        Projection& projection = *projections_[input.input];
         std::size_t passed = 0;
         if (joins_ == nullptr)
-            passed = TRY(projection_->write(*events.columns, events.rows, {}, input.records, events.partition, log));
+            passed = TRY(projection.write(*events.columns, events.rows, {}, input.records, events.partition, log));
         for (std::size_t from = 0; joins_ != nullptr && from < events.rows.size();) {
             const Result<std::size_t> joined = joins_->join(*events.columns, events.rows.subspan(from));
             if (!joined && joined.error().code != Errc::too_large) return joined.error();
@@ -32,8 +33,8 @@ class RowDeriver final : public Deriver {
                 ++passed;
                 continue;
             }
-            passed += TRY(projection_->write(joins_->batch(), joins_->rows(), joins_->events(),
-                                             input.records.subspan(from), events.partition, log));
+            passed += TRY(projection.write(joins_->batch(), joins_->rows(), joins_->events(),
+                                           input.records.subspan(from), events.partition, log));
             counts.unmatched += joins_->unmatched();
             from += joined.value();
         }
@@ -42,18 +43,23 @@ class RowDeriver final : public Deriver {
         return {};
     }
 
-    void set_schemas(const record::Schema& source) override { projection_->set_schemas(source); }
+    void set_schemas(std::size_t input, const record::Schema& source) override {
+        projections_[input]->set_schemas(source);
+    }
 
   private:
-    std::unique_ptr<Projection> projection_;
+    std::vector<std::unique_ptr<Projection>> projections_;  // by input
     Joins* joins_;
 };
 
 }  // namespace
 
 Result<std::unique_ptr<Deriver>> open_deriver(const FlowPlan& plan, Joins* joins) {
-    auto projection = TRY(Projection::open(plan.joins.schema, plan.projection));
-    return std::unique_ptr<Deriver>(std::make_unique<RowDeriver>(std::move(projection), joins));
+    std::vector<std::unique_ptr<Projection>> projections;
+    projections.push_back(TRY(Projection::open(plan.joins.schema, plan.projection)));
+    for (const ProjectionPlan& select : plan.unions)
+        projections.push_back(TRY(Projection::open(plan.inputs[projections.size()]->schema, select)));
+    return std::unique_ptr<Deriver>(std::make_unique<RowDeriver>(std::move(projections), joins));
 }
 
 Result<std::unique_ptr<Projection>> Projection::open(const record::Schema& schema, ProjectionPlan plan) {
@@ -110,12 +116,13 @@ void Projection::add_event(const record::ColumnBatch& batch, std::size_t i, std:
     for (std::size_t v = 0; v < members_.size() && events_.size() - before <= limits::event_bytes_max; ++v) {
         events_ += members_[v];
         const auto from = static_cast<std::size_t>(plan_.values[v].column);
+        const record::Column& column = plan_.columns[v];
         // Its token, so that an element which is an object stays one.
-        if (plan_.values[v].column >= 0 && schema_.columns[from].is_untyped && batch.columns[from].present[row] != 0) {
+        if (plan_.values[v].column >= 0 && column.is_untyped && schema_.columns[from].is_untyped &&
+            batch.columns[from].present[row] != 0) {
             events_ += batch.text(from, row);
             continue;
         }
-        const record::Column& column = plan_.columns[v];
         const store::Value value = values_.at(i, v);
         if (plan_.checks_integers && column.type == record::ColumnType::integer && value.type == store::ValueType::real)
             overflowed_ = column.name;
@@ -145,8 +152,8 @@ Status Projection::end_origin(const record::Record& origin, PartitionNo partitio
     std::size_t begin = 0;
     for (const std::size_t end : ends_) {
         const std::string_view event = std::string_view(events_).substr(begin, end - begin);
-        TRY(event.empty() ? log.add(partition, origin, origin.value, origin.reader)
-                          : log.add(partition, origin, event, record::ReaderVersion::third));
+        TRY(event.empty() ? log.add(plan_.first_partition + partition, origin, origin.value, origin.reader)
+                          : log.add(plan_.first_partition + partition, origin, event, record::ReaderVersion::third));
         begin = end;
     }
     events_.clear();

@@ -31,10 +31,10 @@ class Deriver {
     virtual ~Deriver() = default;
     // Errors: those of the log; corrupt, io.
     virtual Status process(const InputRows& input, DerivedLog& log, FlowCounts& counts) = 0;
-    // Once an entry of the log was fed whole.
+    // Once an entry of the log was fed whole. Errors: also too_large (the flow stops).
     virtual Status end_entry(DerivedLog&, FlowCounts&) { return {}; }
     // An input has a new definition, perhaps with more versions of its subject.
-    virtual void set_schemas(const record::Schema&) {}
+    virtual void set_schemas(std::size_t /* input */, const record::Schema&) {}
     // What its state had too much of at the end of the last entry; empty: nothing.
     virtual std::string_view excess() const { return {}; }
 };

@@ -35,13 +35,16 @@ class JoinDeriver final : public Deriver {
     }
 
     Status end_entry(DerivedLog& log, FlowCounts& counts) override {
-        excess_ = TRY(join_.end_entry(writer(log)));
+        Result<std::string> had = join_.end_entry(writer(log));
         counts.unmatched = join_.counts().unmatched;
         counts.filtered = join_.counts().filtered;
+        excess_ = TRY(std::move(had));
         return {};
     }
 
-    void set_schemas(const record::Schema& source) override { projection_->set_schemas(source); }
+    void set_schemas(std::size_t input, const record::Schema& source) override {
+        if (input == stream::left_side) projection_->set_schemas(source);
+    }
     std::string_view excess() const override { return excess_; }
 
   private:
@@ -101,6 +104,7 @@ class JoinDeriver final : public Deriver {
 Result<std::unique_ptr<stream::EventOperator>> open_event_operator(const FlowPlan& plan,
                                                                    const stream::StateBudget& budget,
                                                                    stream::StateReader& state, std::string prefix) {
+    if (plan.over) return stream::open_over(*plan.over, budget, state, std::move(prefix));
     if (!plan.stream_join) return std::unique_ptr<stream::EventOperator>();
     stream::IntervalJoinPlan join = *plan.stream_join;
     join.waiting_max = budget.items_max;

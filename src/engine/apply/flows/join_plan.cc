@@ -26,14 +26,6 @@ struct ShiftedTime {
     std::int64_t by_ms = 0;
 };
 
-std::optional<std::int64_t> constant_ms(const std::string& text) {
-    const auto rewritten = sql::rewrite_expression(text, {});
-    const auto literal = rewritten ? store::constant_literal(rewritten.value()) : rewritten;
-    if (!literal) return std::nullopt;
-    const std::optional<std::int64_t> ms = number_from<std::int64_t>(literal.value());
-    return ms && *ms >= -interval_ms_max && *ms <= interval_ms_max ? ms : std::nullopt;
-}
-
 bool is_number_type(ColumnType type) {
     return !record::is_sliced(type);
 }
@@ -209,29 +201,67 @@ class StreamJoinPlanner {
 
 }  // namespace
 
+Result<sql::BoundExpression> bind_checked(sql::FlowExpressions& expressions, const sql::Placed& bound,
+                                          const record::Schema& schema, const sql::TableShape& shape, sql::Role role) {
+    sql::BoundExpression made = TRY(expressions.bind(bound, shape, role));
+    const auto semantics = static_cast<store::Semantics>(expressions.semantics());
+    Status sound = store::check_constants(schema, made.text.sql, store::Use::again, semantics);
+    if (sound) return made;
+    Error error = std::move(sound).error();
+    error.position = sql::origin_of(made.text.places, error.position);
+    sql::explain_hidden_column(error);
+    return error;
+}
+
+Status refuse_collation(const sql::Placed& value, const char* why) {
+    for (sql::Token token = sql::next_token(value.sql, 0); token.kind != sql::TokenKind::end;
+         token = sql::next_token(value.sql, token.end())) {
+        if (!token.is_word("COLLATE")) continue;
+        return Error{Errc::invalid_argument, why, 0,
+                     sql::origin_of(value.places, static_cast<std::int64_t>(token.position))};
+    }
+    return {};
+}
+
+types::Type column_type(const std::string& bound_type) {
+    const std::string type = sql::stored_type(bound_type);
+    if (type == sql::real_duration) return types::Type::interval;
+    if (type == sql::some_text) return types::Type::text;
+    return type.ends_with('?') ? types::Type::any : types::type_named(type).value_or(types::Type::any);
+}
+
+std::optional<std::int64_t> constant_ms(const std::string& text) {
+    const auto rewritten = sql::rewrite_expression(text, {});
+    const auto literal = rewritten ? store::constant_literal(rewritten.value()) : rewritten;
+    if (!literal) return std::nullopt;
+    const std::optional<std::int64_t> ms = number_from<std::int64_t>(literal.value());
+    return ms && *ms >= -interval_ms_max && *ms <= interval_ms_max ? ms : std::nullopt;
+}
+
 Result<stream::IntervalJoinPlan> plan_stream_join(const sql::FlowQuery& query, const record::Schema& left,
                                                   const sql::JoinedRow& row, const PlanExpression& expression) {
     return StreamJoinPlanner(query, left, row, expression).plan();
 }
 
 // SQLite says which they are, so a column that a source gains later cannot change how events are stored.
-Status keep_columns(stream::IntervalJoinPlan& join, const sql::JoinedRow& row, const ProjectionPlan& projection) {
-    std::vector<std::string> expressions{"1", join.condition_sql, projection.where_sql};
+Result<std::vector<stream::JoinedColumn>> kept_columns(const sql::JoinedRow& row, const std::string& condition_sql,
+                                                       const ProjectionPlan& projection) {
+    std::vector<std::string> expressions{"1", condition_sql, projection.where_sql};
     for (const stream::Input& value : projection.values)
         expressions.push_back(value.sql);
     std::erase(expressions, std::string());
     std::vector<bool> used =
-        TRY(store::Expression::compile(join.joined, expressions, store::Use::again, {}, join.semantics))
+        TRY(store::Expression::compile(row.schema(), expressions, store::Use::again, {}, store::Semantics::fourth))
             ->columns_used();
     for (const stream::Input& value : projection.values)
         if (value.column >= 0) used[static_cast<std::size_t>(value.column)] = true;
-    join.columns.resize(join.joined.columns.size());
-    for (const std::size_t side : {stream::left_side, stream::right_side}) {
+    std::vector<stream::JoinedColumn> columns(row.schema().columns.size());
+    for (std::size_t side = 0; side < row.sources().size(); ++side) {
         const sql::JoinedRow::Source& source = row.sources()[side];
         for (std::size_t c = 0; c < source.count; ++c)
-            if (used[source.first + c]) join.columns[source.first + c] = {side, static_cast<int>(c)};
+            if (used[source.first + c]) columns[source.first + c] = {side, static_cast<int>(c)};
     }
-    return {};
+    return columns;
 }
 
 }  // namespace weir::apply

@@ -1,26 +1,43 @@
-// From a derived stream's JOIN with another stream to the plan of its operator. Private to the room.
+// From a derived stream's JOIN with another stream to the plan of its operator, and what the planners of flows share.
+// Private to the room.
 #pragma once
 
 #include "apply/flow_plan.h"
 #include "base/result.h"
 #include "sql/flow.h"
+#include "sql/flow_expressions.h"
 #include "sql/joined_row.h"
 #include "stream/interval_join.h"
+#include "types/type.h"
 
 #include <functional>
+#include <optional>
 #include <string>
+#include <vector>
 
 namespace weir::apply {
+
+// Binds it, and refuses constants that would make it fail for every event. Errors: invalid_argument with a position.
+Result<sql::BoundExpression> bind_checked(sql::FlowExpressions& expressions, const sql::Placed& bound,
+                                          const record::Schema& schema, const sql::TableShape& shape, sql::Role role);
+// Errors: invalid_argument with `why`, at its COLLATE.
+Status refuse_collation(const sql::Placed& value, const char* why);
+// Of a column that holds values of this type of the binder.
+types::Type column_type(const std::string& bound_type);
+// Of a duration or a number. Nothing: it is no such constant, or beyond a century.
+std::optional<std::int64_t> constant_ms(const std::string& text);
 
 // Makes a bound expression ready for SQLite.
 using PlanExpression = std::function<Result<std::string>(const sql::Placed& bound, sql::Role role)>;
 
-// The query's first join is with a stream, and `left` is the schema of its first source. keep_columns() must follow.
-// Errors: invalid_argument with a position, and those of `expression`.
+// The query's first join is with a stream, and `left` is the schema of its first source. Its `columns` are left to
+// kept_columns(). Errors: invalid_argument with a position, and those of `expression`.
 Result<stream::IntervalJoinPlan> plan_stream_join(const sql::FlowQuery& query, const record::Schema& left,
                                                   const sql::JoinedRow& row, const PlanExpression& expression);
 
-// Waiting events keep the columns that ON and the projection read, and no others. Errors: as Expression::compile().
-Status keep_columns(stream::IntervalJoinPlan& join, const sql::JoinedRow& row, const ProjectionPlan& projection);
+// Waiting events keep the columns that `condition_sql` and the projection read, and no others. Errors: as
+// Expression::compile().
+Result<std::vector<stream::JoinedColumn>> kept_columns(const sql::JoinedRow& row, const std::string& condition_sql,
+                                                       const ProjectionPlan& projection);
 
 }  // namespace weir::apply

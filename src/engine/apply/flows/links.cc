@@ -236,14 +236,17 @@ Status Applier::Flows::alter(Stream& stream, const record::StreamPtr& def, const
         if (!plan) return Error{Errc::conflict, reader->name + " would no longer work: " + plan.error().detail};
     }
     for (const View* reader : stream.views)
-        if (reader->deriver && reader->inputs[0] == &stream) reader->deriver->set_schemas(def->schema);
+        for (std::size_t input = 0; reader->deriver && input < reader->inputs.size(); input++)
+            if (reader->inputs[input] == &stream) reader->deriver->set_schemas(input, def->schema);
     if (own == nullptr) return {};
     const sql::CreateStream before = TRY(stored_stream(*stream.def));
     if (create.query && before.query && sql::query_text(*create.query) != sql::query_text(*before.query)) {
         FlowPlan plan = TRY(plan_flow(create, find));
-        if (own->waiting || plan.events_wait()) {
-            return Error{Errc::conflict, "a join of two streams cannot be replaced, or replace another SELECT: drop " +
-                                             def->name + " and create it again"};
+        if (own->waiting || plan.events_wait() || own->inputs.size() > 1 || plan.inputs.size() > 1) {
+            return Error{
+                Errc::conflict,
+                "a join of two streams, a UNION ALL or OVER cannot be replaced, or replace another SELECT: drop " +
+                    def->name + " and create it again"};
         }
         TRY(check_inputs(*own, plan));
         TRY(open(*own, std::move(plan)));

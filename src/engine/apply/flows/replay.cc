@@ -240,6 +240,7 @@ Result<RecomputedView> recompute_derived(os::Disk& disk, store::Database& view_d
                                                     : replay.missing(needed);
     if (plan.events_wait() && !input.view.has_one_delay)
         found.why_not = "one of its streams was altered: the DELAY that applied to each event is unknown";
+    if (plan.over && input.view.history.stopped.value != 0) found.why_not = "it has stopped";
     if (!found.why_not.empty()) return found;
     TRY(replay.open(plan));
     if (!plan.inputs.empty()) TRY(compare_events(disk, input, recorded, replay, drafts, found));

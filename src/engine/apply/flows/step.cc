@@ -217,14 +217,18 @@ Status Applier::Flows::derive(View& view, Entry& entry) {
                      return view.deriver->process({i, rows, records}, log, view.history.counts);
                  }));
     }
-    TRY(view.deriver->end_entry(log, view.history.counts));
+    if (Status ended = view.deriver->end_entry(log, view.history.counts); !ended) {
+        if (ended.error().code != Errc::too_large) return ended;
+        view.history.stopped = entry.index;
+        self_.stop_view(view, ended.error().detail);
+    }
     TRY(log.end_batches());
     if (view.waiting && view.first_ms == INT64_MAX) view.first_ms = entry.append_ms;
     if (!view.deriver->excess().empty() && !std::exchange(view.is_at_limit, true)) {
         obs::log(obs::Level::warning, "view_at_limit",
                  {{"view", view.name},
                   {"has", "more than " + std::string(view.deriver->excess())},
-                  {"what", "its oldest events are forgotten, and their possible partners are late"},
+                  {"what", "its oldest events wait no longer, and the events that they waited for are late"},
                   {"try", "a shorter interval or LATENESS, or IDLE AFTER on a quiet stream"}});
     }
     view.touched = true;

@@ -3,6 +3,7 @@
 #include "base/ascii.h"
 #include "base/limits.h"
 #include "record/stream.h"
+#include "sql/detail/edits.h"
 #include "sql/detail/parse_stream.h"
 #include "sql/detail/view_aggregates.h"
 
@@ -101,17 +102,18 @@ class FlowParser {
 
     Result<FlowQuery> parse() {
         if (cursor_.sees({"WITH"})) return refuse("WITH", "derive one stream from another");
-        TRY(cursor_.expect({"SELECT"}));
-        if (cursor_.sees({"DISTINCT"})) return refuse("DISTINCT", "use a materialized view with GROUP BY");
-        do {
-            TRY(item());
-        } while (cursor_.accept_op(","));
-        if (!cursor_.accept({"FROM"})) return cursor_.unexpected({"FROM", "','"});
-        if (cursor_.peek(1).is("(")) return refuse("a window", "use CREATE MATERIALIZED VIEW");
-        query_.stream_position = static_cast<std::int64_t>(cursor_.peek().position);
-        query_.stream = TRY(parse_source_name(cursor_, "a stream after FROM"));
-        TRY(parse_joins(cursor_, query_.stream, query_.alias, query_.joins));
-        if (cursor_.accept({"WHERE"})) query_.where = TRY(expression("the condition after WHERE"));
+        TRY(select(query_));
+        while (cursor_.sees({"UNION"})) {
+            if (is_table_) return refuse("UNION", "unite the streams in a derived stream, and read that");
+            if (!cursor_.sees({"UNION", "ALL"}))
+                return refuse("UNION without ALL", "write UNION ALL, which keeps duplicates");
+            if (query_.unions.size() + 1 == selects_max)
+                return refuse("more than 16 SELECTs", "unite several derived streams");
+            cursor_.accept({"UNION", "ALL"});
+            cursor_.require_fourth_format();
+            TRY(select(query_.unions.emplace_back()));
+        }
+        TRY(check_union());
         while (cursor_.peek().kind != TokenKind::end && !cursor_.peek().is(";")) {
             const Token& word = cursor_.peek();
             const std::string name = lower_ascii(word.text);
@@ -130,15 +132,72 @@ class FlowParser {
                                                        " cannot have " + what + ": " + instead);
     }
 
-    Result<TokenSpan> span_without_aggregates(std::string_view what) {
+    Status select(FlowQuery& into) {
+        TRY(cursor_.expect({"SELECT"}));
+        if (cursor_.sees({"DISTINCT"})) return refuse("DISTINCT", "use a materialized view with GROUP BY");
+        do {
+            TRY(item(into));
+        } while (cursor_.accept_op(","));
+        if (!cursor_.accept({"FROM"})) return cursor_.unexpected({"FROM", "','"});
+        if (cursor_.peek(1).is("(")) return refuse("a window", "use CREATE MATERIALIZED VIEW");
+        into.stream_position = static_cast<std::int64_t>(cursor_.peek().position);
+        into.stream = TRY(parse_source_name(cursor_, "a stream after FROM"));
+        TRY(parse_joins(cursor_, into.stream, into.alias, into.joins));
+        if (cursor_.accept({"WHERE"})) into.where = TRY(expression("the condition after WHERE"));
+        for (bool more = cursor_.accept({"WINDOW"}); more; more = cursor_.accept_op(","))
+            TRY(window(into));
+        return {};
+    }
+
+    // `name AS (...)`. The items get its text in the place of its name.
+    Status window(FlowQuery& into) {
+        const std::string name = TRY(cursor_.name("a name after WINDOW"));
+        TRY(cursor_.expect({"AS"}));
+        const std::string text = cursor_.text(TRY(cursor_.parenthesised("the window's definition")));
+        for (FlowItem& item : into.items) {
+            const std::string& sql = item.value.sql;
+            std::vector<Edit> edits;
+            for (Token token = next_token(sql, 0); token.kind != TokenKind::end; token = next_token(sql, token.end())) {
+                if (!token.is_word("OVER")) continue;
+                const Token next = next_token(sql, token.end());
+                const Token used = next.is("(") ? next_token(sql, next.end()) : next;
+                if (used.is_name() && same_word(token_value(used), name))
+                    edits.push_back(
+                        {Edit::Order::opens, used.position, used.end(), next.is("(") ? text : "(" + text + ")"});
+            }
+            Places places;
+            item.value.sql = apply_edits(sql, 0, sql.size(), edits, &places);
+            item.value.places = through(places, item.value.places);
+            if (item.value.sql.size() > limits::sql_bytes_max) return refuse("so long a WINDOW", "shorten it");
+        }
+        return {};
+    }
+
+    Status check_union() {
+        if (query_.unions.empty()) return {};
+        const auto refusal = [](std::int64_t position, const std::string& what) {
+            return Error{
+                Errc::unsupported,
+                "a UNION ALL cannot have " + what + ": use another derived stream for it, before or after the union", 0,
+                position};
+        };
+        for (const FlowQuery* one : query_.selects())
+            if (!one->joins.empty()) return refusal(one->joins[0].position, "a join");
+        return over_position_ < 0 ? Status() : refusal(over_position_, "OVER");
+    }
+
+    Result<TokenSpan> span_without_aggregates(std::string_view what, bool is_item = false) {
         const syntax::Expr* value = TRY(cursor_.tree(what));
+        if (const Token* over = find_over(cursor_, *value)) {
+            over_position_ = static_cast<std::int64_t>(over->position);
+            cursor_.require_fourth_format();
+            if (is_item && !is_table_) return value->span;
+            cursor_.back_to(static_cast<std::size_t>(over - &cursor_.token(0)));
+            return refuse(is_table_ ? "OVER" : "OVER in WHERE", "select it in a derived stream, and read that");
+        }
         if (const syntax::Expr* call = TRY(find_aggregate(cursor_, *value))) {
             cursor_.back_to(call->token);
             return refuse("an aggregate", "use CREATE MATERIALIZED VIEW");
-        }
-        if (const Token* over = find_over(cursor_, *value)) {
-            cursor_.back_to(static_cast<std::size_t>(over - &cursor_.token(0)));
-            return refuse("OVER", "use it when you query");
         }
         return value->span;
     }
@@ -147,10 +206,10 @@ class FlowParser {
         return placed_span(cursor_, TRY(span_without_aggregates(what)));
     }
 
-    Status item() {
+    Status item(FlowQuery& into) {
         const Token& where = cursor_.peek();
-        if (query_.items.size() == limits::columns_max) return cursor_.error(where, "a stream has at most 200 columns");
-        FlowItem& added = query_.items.emplace_back();
+        if (into.items.size() == limits::columns_max) return cursor_.error(where, "a stream has at most 200 columns");
+        FlowItem& added = into.items.emplace_back();
         added.position = static_cast<std::int64_t>(where.position);
         if (where.is_name() && cursor_.peek(1).is(".") && cursor_.peek(2).is("*")) {
             added.name = TRY(cursor_.name("an alias"));
@@ -158,7 +217,7 @@ class FlowParser {
         }
         added.is_star = cursor_.accept_op("*");
         if (added.is_star) return {};
-        const TokenSpan span = TRY(span_without_aggregates("an expression after SELECT"));
+        const TokenSpan span = TRY(span_without_aggregates("an expression after SELECT", true));
         added.value = placed_span(cursor_, span);
         const Token& last = cursor_.token(span.last - 1);
         const bool is_followed = cursor_.peek(1).is(",") || cursor_.peek(1).is_word("FROM");
@@ -166,7 +225,8 @@ class FlowParser {
             added.name = TRY(cursor_.name("a name after AS"));
         else if (last.is_name() && (span.last == span.first + 1 || is_qualified_name(cursor_, span)))
             added.name = token_value(last);
-        if (added.name.empty()) return cursor_.error(where, "this column needs a name: add AS name");
+        if (added.name.empty() && &into == &query_)
+            return cursor_.error(where, "this column needs a name: add AS name");
         if (added.name.size() > limits::name_bytes_max)
             return cursor_.error(where, "a column's name has at most 249 bytes");
         return {};
@@ -204,8 +264,13 @@ class FlowParser {
             if (query_.semantics >= 4) query_.printed = TRY(parse_printed(cursor_));
         } else if (cursor_.sees({"GROUP"}) || cursor_.sees({"HAVING"}) || cursor_.sees({"EMIT"})) {
             return refuse("GROUP BY, HAVING or EMIT", "use CREATE MATERIALIZED VIEW");
-        } else if (cursor_.sees({"ORDER"}) || cursor_.sees({"LIMIT"}) || cursor_.sees({"UNION"})) {
-            return refuse("ORDER BY, LIMIT or UNION", "use them when you query");
+        } else if (cursor_.sees({"ORDER"}) || cursor_.sees({"LIMIT"})) {
+            return refuse("ORDER BY or LIMIT", "use CREATE MATERIALIZED VIEW");
+        } else if (cursor_.sees({"UNION"})) {
+            return cursor_.error(where,
+                                 "UNION ALL follows FROM or WHERE; the other clauses come after the last SELECT");
+        } else if (cursor_.sees({"QUALIFY"})) {
+            return refuse("QUALIFY", "select the value, and filter it in a second derived stream");
         } else if (cursor_.sees({"PARTITIONS"})) {
             return refuse("PARTITIONS", "its events keep the partitions of their source");
         } else {
@@ -217,7 +282,8 @@ class FlowParser {
     Cursor& cursor_;
     const bool is_table_;
     FlowQuery query_;
-    std::vector<std::string> said_;  // the first words of the clauses so far
+    std::int64_t over_position_ = -1;  // of the last OVER
+    std::vector<std::string> said_;    // the first words of the clauses so far
 };
 
 }  // namespace

@@ -6,7 +6,7 @@
 
 #include "base/result.h"
 #include "record/columns.h"
-#include "stream/interval_join.h"
+#include "stream/event_operator.h"
 
 #include <cstddef>
 #include <cstdint>
@@ -19,8 +19,11 @@ namespace weir::stream::detail {
 
 class JoinedBatch {
   public:
-    // `plan` must outlive it.
-    explicit JoinedBatch(const IntervalJoinPlan& plan) : plan_(plan) { clear(); }
+    // Both must outlive it.
+    JoinedBatch(const record::Schema& joined, const std::vector<JoinedColumn>& sources)
+        : joined_(joined), sources_(sources) {
+        clear();
+    }
 
     // Appends the columns of an event, behind its envelope.
     void encode(std::size_t side, const record::ColumnBatch& batch, std::uint32_t row, std::string& out) const;
@@ -38,7 +41,8 @@ class JoinedBatch {
     static constexpr std::size_t rows_max = 1024;
     static constexpr std::size_t bytes_max = 4u << 20;
 
-    const IntervalJoinPlan& plan_;
+    const record::Schema& joined_;
+    const std::vector<JoinedColumn>& sources_;
     record::ColumnBatch batch_;
     std::vector<JoinedRows::Left> left_;  // may be longer than the batch, so that envelopes keep their memory
     std::size_t bytes_ = 0;

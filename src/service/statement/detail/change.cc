@@ -175,8 +175,8 @@ Outcome changed(const Run& run, const Result<catalog::Changed>& change) {
 
 Outcome perform(const Run& run, const sql::CreateStream& as_written) {
     sql::CreateStream create = as_written;
-    if (create.query)
-        if (auto absent = check_sources(run, create.query->stream, create.query->joins)) return std::move(*absent);
+    for (sql::FlowQuery* select : create.query ? create.query->selects() : std::vector<sql::FlowQuery*>())
+        if (auto absent = check_sources(run, select->stream, select->joins)) return std::move(*absent);
     if (auto refused = check_new_name(run, create.name, false)) return std::move(*refused);
     if (const Status known = check_shard_of(run, create); !known) return {known.error()};
     catalog::Catalog& catalog = run.context.catalog;
@@ -188,7 +188,9 @@ Outcome perform(const Run& run, const sql::CreateStream& as_written) {
     if (!allowed) return {allowed.error()};
     if (const Status known = check_subject(run, create.schema.subject); writes && !known) return {known.error()};
     Outcome outcome = changed(run, catalog.create(create));
-    if (as_written.query) warn_of_members(run, *as_written.query, outcome);
+    if (!as_written.query) return outcome;
+    for (const sql::FlowQuery* select : as_written.query->selects())
+        warn_of_members(run, *select, outcome);
     return outcome;
 }
 

@@ -106,7 +106,12 @@ class ChangePlacer {
         : run_(run), shards_(*run.context.shards), refreshed_(shards_.refresh()), names_(run) {}
 
     Result<ShardId> operator()(const sql::CreateStream& create) const {
-        if (create.query) return for_flow(create.name, create.shard, create.query->stream, create.query->joins);
+        if (create.query) {
+            std::vector<sql::Join> others = create.query->joins;
+            for (const sql::FlowQuery& select : create.query->unions)
+                others.emplace_back().name = select.stream;
+            return for_flow(create.name, create.shard, create.query->stream, others);
+        }
         if (!run_.caller.streams.has(create.name)) return shards_.own();  // which refuses it
         // Only its own shard knows whether a view is hidden, so a taken name must come first for a limited key.
         const bool is_taken = run_.caller.streams.is_limited() && names_.find(create.name);

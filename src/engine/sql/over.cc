@@ -1,0 +1,88 @@
+#include "sql/over.h"
+
+#include "sql/detail/cursor.h"
+#include "sql/detail/edits.h"
+#include "sql/tokens.h"
+#include "syntax/parser.h"
+
+#include <algorithm>
+#include <string_view>
+#include <utility>
+
+namespace weir::sql {
+namespace {
+
+bool has_over(const syntax::Expr& expr) {
+    return expr.over != nullptr;
+}
+
+// Empty: a flow can compute it.
+std::string_view over_fault(const syntax::Expr& call) {
+    const syntax::Window& over = *call.over;
+    const auto nests = [](const syntax::Expr* part) { return contains(*part, has_over); };
+    if (std::ranges::any_of(parts_of(call), nests))
+        return "OVER cannot be inside another OVER: compute the inner one in a derived stream of its own";
+    if (!over.base.empty()) return "there is no window of this name: define it with WINDOW name AS (...) after WHERE";
+    if (call.is_distinct || !call.order_by.empty())
+        return "a call with OVER cannot have DISTINCT or an ORDER BY of its own: use a materialized view with GROUP BY";
+    if (over.order_by.size() != 1 || over.order_by[0].is_descending)
+        return "OVER in a derived stream needs ORDER BY the event time alone, ascending. For a total or a ranking that "
+               "later events change, use CREATE MATERIALIZED VIEW";
+    const bool looks_ahead = !over.bounds.empty() && over.bounds[0].words.ends_with("FOLLOWING");
+    if (over.unit == "GROUPS" || !over.exclude.empty() || looks_ahead ||
+        (over.bounds.size() > 1 && over.bounds[1].words != "CURRENT ROW"))
+        return "the frame must end at the current row: write ROWS 9 PRECEDING or RANGE 5m PRECEDING";
+    return {};
+}
+
+OverCall over_call(const Cursor& cursor, const syntax::Expr& expr, const Places& places) {
+    const auto part = [&](const syntax::Expr* of) {
+        return of == nullptr ? Placed() : Placed{cursor.text(of->span), through(cursor.places(of->span), places)};
+    };
+    const syntax::Window& over = *expr.over;
+    OverCall call;
+    call.text = cursor.text(expr.span);
+    call.function = expr.text;
+    for (const syntax::Expr* argument : expr.args)
+        call.arguments.push_back(part(argument));
+    for (const syntax::Expr* key : over.partition_by)
+        call.keys.push_back(part(key));
+    call.filter = part(expr.filter);
+    call.order = part(over.order_by[0].value);
+    call.is_range = over.unit != "ROWS";
+    if (!over.bounds.empty())
+        call.preceding = over.bounds[0].words == "CURRENT ROW" ? Placed{"0"} : part(over.bounds[0].distance);
+    return call;
+}
+
+}  // namespace
+
+std::string over_column(std::size_t call) {
+    return "(over " + std::to_string(call + 1) + ")";
+}
+
+Result<Placed> take_over_calls(const Placed& expression, std::vector<OverCall>& calls) {
+    const auto parsed = syntax::read_expression(expression.sql, syntax::Grammar::weir);
+    if (!parsed || parsed.value().tree.windows.empty()) return expression;
+    const syntax::Tree& tree = parsed.value().tree;
+    const Cursor cursor(parsed.value().tokens);
+    std::vector<Edit> edits;
+    for (const syntax::Expr& expr : tree.exprs) {
+        if (!has_over(expr)) continue;
+        const std::int64_t position = origin_of(expression.places, static_cast<std::int64_t>(tree.begin(expr.span)));
+        if (const std::string_view why = over_fault(expr); !why.empty())
+            return Error{Errc::unsupported, std::string(why), 0, position};
+        OverCall call = over_call(cursor, expr, expression.places);
+        call.position = position;
+        const auto at = static_cast<std::size_t>(std::ranges::find(calls, call.text, &OverCall::text) - calls.begin());
+        if (at == over_calls_max)
+            return Error{Errc::unsupported, "a statement has at most 32 calls with OVER", 0, position};
+        if (at == calls.size()) calls.push_back(std::move(call));
+        edits.push_back(replacing(tree, expr.span, quoted_name(over_column(at))));
+    }
+    Places places;
+    std::string text = apply_edits(expression.sql, 0, expression.sql.size(), edits, &places);
+    return Placed{std::move(text), through(places, expression.places)};
+}
+
+}  // namespace weir::sql
