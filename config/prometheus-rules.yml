@@ -125,6 +125,14 @@ groups:
           summary: "Source {{ $labels.source }} is not running."
           description: "sys.sources has its error."
 
+      - alert: WeirSourceHoldsWal
+        expr: max by (job, source) (weir_source_slot_bytes > weir_source_slot_limit_bytes)
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "PostgreSQL keeps much WAL for source {{ $labels.source }}."
+          description: "Its disk can fill. Resume or drop the source, or end the oldest transaction in PostgreSQL."
+
       - alert: WeirSinkWillMissEvents
         expr: max by (job, sink) (weir_sink_retain_used_ratio) > 0.5
         for: 5m

@@ -62,7 +62,7 @@ start_neighbours() {
   done
   command -v mongod > /dev/null || command -v micromamba > /dev/null ||
     fail "mongod is missing, and so is micromamba, which would download it; see $here/README.md"
-  for port in 18000 18017 1808{1..3} 1809{0..3} 18379 1840{1..3} 18432; do
+  for port in 18000 18017 1808{1..3} 1809{1..3} 18379 1840{1..3} 18432; do
     ! (: < "/dev/tcp/127.0.0.1/$port") 2> /dev/null || fail "port $port is in use"
   done
   work=$(mktemp -d -t weir-pipeline.XXXXXX)
@@ -71,8 +71,6 @@ start_neighbours() {
   trap 'exit 130' INT TERM
 
   download python python_packages 'confluent-kafka[avro]==2.16.1' pymongo==4.20.3
-  download debezium jars org.slf4j:slf4j-simple:2.0.17 org.apache.kafka:connect-{runtime,json}:4.3.1 \
-    io.debezium:debezium-connector-postgres:3.6.1.Final
   download spark jars org.apache.spark:spark-sql_2.13:4.0.1 org.apache.iceberg:iceberg-spark-runtime-4.0_2.13:1.10.0
   command -v mongod > /dev/null || download mongodb micromamba create -y -c conda-forge -p "$downloads/mongodb" mongodb
 
@@ -87,11 +85,6 @@ start_neighbours() {
   start redis redis-server --bind 127.0.0.1 --port 18379
   start webhook python "$here/webhook.py" 18000
   expect "PostgreSQL is up" 1 pg 'SELECT 1'
-}
-
-start_debezium() {
-  start debezium "${java[@]}" -cp "$downloads/debezium/lib/*" org.apache.kafka.connect.cli.ConnectStandalone \
-    "$here/debezium.properties" "$here/debezium.properties"
 }
 
 # Each of these prints CSV.

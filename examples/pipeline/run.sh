@@ -32,8 +32,7 @@ expect "the cluster is highly available" true cluster highly_available
 step "Create the pipeline. Watch it at http://127.0.0.1:18083/pipeline"
 weir schema register orders-value "$here/order.avsc"
 weir sql -f "$here/shop.sql"
-start_debezium
-expect "Debezium has copied the customers" "$(customers)" rows 'SELECT * FROM customers ORDER BY id'
+expect "the source has copied the customers" "$(customers)" rows 'SELECT * FROM customers ORDER BY id'
 
 step "Morning: trade, and kill the leader in the middle of it"
 trade "$here/order.avsc" &
@@ -50,10 +49,10 @@ jq '.fields += [{name: "coupon", type: ["null", "string"], default: null}]' "$he
 weir schema register orders-value order-v2.avsc
 weir sql "ALTER STREAM orders ADD COLUMN coupon TEXT;
           CREATE OR REPLACE STREAM sales AS
-            SELECT o.id, o.ts, o.cents, CAST(c.country AS TEXT) AS country, o.coupon
+            SELECT o.id, o.ts, o.cents, c.country, o.coupon
             FROM orders o LEFT JOIN customers c ON c.id = o.customer_id"
 pg "UPDATE customers SET country = 'FR' WHERE id <= 10"
-expect "Debezium has sent the moves" "$(customers)" rows 'SELECT * FROM customers ORDER BY id'
+expect "the source has read the moves" "$(customers)" rows 'SELECT * FROM customers ORDER BY id'
 
 step "Afternoon: $leader returns, and the checkout fails now and then"
 start_node "$leader"

@@ -1,4 +1,4 @@
--- In: clicks over HTTP, orders as Avro from a Kafka client, and customers from PostgreSQL through Debezium.
+-- In: clicks over HTTP, orders as Avro from a Kafka client, and customers as a mirror of a PostgreSQL table.
 CREATE STREAM clicks (
   id TEXT, customer_id INTEGER, page TEXT, status INTEGER, ts TIMESTAMP,
   EVENT TIME ts DELAY 1m, DEDUP KEY (id) WITHIN 1d
@@ -7,14 +7,11 @@ CREATE STREAM orders (
   id TEXT, customer_id INTEGER, cents INTEGER, ts TIMESTAMP,
   EVENT TIME ts DELAY 1m, DEDUP KEY (id) WITHIN 7d
 ) SCHEMA 'orders-value';
-CREATE STREAM "shop.public.customers" (op TEXT, before JSON, after JSON, ts_ms TIMESTAMP, EVENT TIME ts_ms) PARTITIONS 1;
+CREATE SOURCE customers_cdc FROM postgres('public.customers') INTO customers;
 
 -- Enrich: an event gets the country that its customer has when it arrives.
-CREATE TABLE customers AS
-  SELECT coalesce(after ->> 'id', before ->> 'id') AS id, after ->> 'country' AS country
-  FROM "shop.public.customers" PRIMARY KEY (id) DELETE WHEN op = 'd';
 CREATE STREAM sales AS
-  SELECT o.id, o.ts, o.cents, CAST(c.country AS TEXT) AS country
+  SELECT o.id, o.ts, o.cents, c.country
   FROM orders o LEFT JOIN customers c ON c.id = o.customer_id;
 
 -- Count by the minute.

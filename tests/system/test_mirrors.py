@@ -1,0 +1,377 @@
+"""A PostgreSQL source against a real PostgreSQL. Cases that need no restart share one, and run side by side."""
+import concurrent.futures
+import json
+import os
+import shutil
+import subprocess
+
+from harness import Server, wait_for
+from targets import becomes, settings
+from test_export import Postgres
+from three_nodes import PATIENCE, Cluster
+
+CHANGES = "(op TEXT, before JSON, after JSON, unchanged JSON, ts_ms TIMESTAMP, EVENT TIME ts_ms) PARTITIONS 1"
+LARGE = "(SELECT string_agg(md5(n::text), E'\"\\n') FROM generate_series(1, 300) n)"  # PostgreSQL stores it apart
+
+
+class LogicalPostgres(Postgres):
+    def __init__(self, level="logical"):
+        self.level = level
+        super().__init__()
+        self.url = f"postgresql://postgres@/postgres?host={self.folder}"
+
+    def start(self):
+        self.run("pg_ctl", "start", "-l", "log", "-o",
+                 f"-c listen_addresses= -c fsync=off -k {self.folder} -c wal_level={self.level} -c max_wal_senders=40 "
+                 "-c max_replication_slots=40 -c timezone=Asia/Tokyo -c datestyle=German -c bytea_output=escape")
+
+    def table(self, query):
+        return json.loads("".join(self.rows(f"SELECT coalesce(json_agg(q), '[]') FROM ({query}) q")),
+                          object_pairs_hook=lambda pairs: [value for _, value in pairs])
+
+
+class Case:
+    """A table of PostgreSQL, a source and its relation, all of one name."""
+
+    def __init__(self, postgres, server, name):
+        self.postgres, self.server, self.name = postgres, server, name
+
+    def there(self, statements):
+        return self.postgres.rows(statements.replace("@", self.name))
+
+    def here(self, statement):
+        return self.server.sql(statement.replace("@", self.name))
+
+    def source(self, columns):
+        return self.here(f"SELECT {columns} FROM sys.sources WHERE name = '@'")[0]
+
+    def is_in(self, state, *words):
+        def read():
+            now, error = self.source("state, error")
+            return now == state and all(word in error for word in words) or (now, error)
+        becomes(read, True, f"source {self.name} is {state} with {words}")
+
+    def begin(self, clauses=""):
+        self.here("CREATE SOURCE @ FROM pg('public.@') INTO @ " + clauses)
+        self.is_in("running")
+
+    def is_refused(self, *words, statement="CREATE SOURCE @ FROM pg('@') INTO @"):
+        status, _, answer = self.server.sql_answer(statement.replace("@", self.name))
+        assert status in (400, 409) and all(word in answer.decode() for word in words), answer
+
+    def agrees(self, query="SELECT * FROM @ ORDER BY 1, 2"):
+        want = self.postgres.table(query.replace("@", self.name))
+        becomes(lambda: self.here(query), want, f"the mirror {self.name}")
+
+    def events(self):
+        found = [json.loads(event) for event, in self.here("SELECT _value FROM @ ORDER BY _offset")]
+        return [tuple(value for name, value in event.items() if name != "ts_ms") for event in found]
+
+    def has_events(self, *want):
+        becomes(self.events, list(want), f"the events of {self.name}")
+
+    def pause(self):
+        self.here("PAUSE SOURCE @")
+        slot, = self.source("slot")
+        becomes(lambda: self.there(f"SELECT active FROM pg_replication_slots WHERE slot_name = '{slot}'"), ["f"], slot)
+        return slot
+
+
+def side_by_side(postgres, server, *cases):
+    with concurrent.futures.ThreadPoolExecutor(4) as pool:
+        for done in [pool.submit(case, Case(postgres, server, case.__name__)) for case in cases]:
+            done.result()
+
+
+def keys_and_truncate(t):
+    t.there("CREATE TABLE @ (a int, b text, v text, PRIMARY KEY (b, a) INCLUDE (v));"
+            "INSERT INTO @ VALUES (1, 'x', E'tab\\t\\\\N\\n'), (2, '', NULL), (3, 'x', 'ü'); "
+            "CREATE TABLE @_child () INHERITS (@); INSERT INTO @_child VALUES (9, 'not', 'ours')")
+    t.begin()
+    t.there("UPDATE @_child SET a = 8; DROP TABLE @_child; UPDATE @ SET a = 7 WHERE a = 1; DELETE FROM @ WHERE a = 3")
+    t.agrees()
+    t.there("INSERT INTO @ VALUES (4, 'y', ''); TRUNCATE @; INSERT INTO @ VALUES (2, '', 'again')")
+    t.agrees()
+    t.is_refused("already the mirror", statement="CREATE SOURCE second FROM pg('@') INTO @")
+
+
+def stream_of_changes(t):
+    t.there(f"CREATE TABLE @ (id int PRIMARY KEY, n int, doc text); INSERT INTO @ VALUES (1, 0, {LARGE})")
+    t.here("CREATE STREAM @ " + CHANGES)
+    t.begin()
+    doc = t.postgres.table(f"SELECT {LARGE}")[0][0]
+    t.there("UPDATE @ SET n = 1; UPDATE @ SET id = 2; DELETE FROM @; INSERT INTO @ VALUES (3); TRUNCATE @;"
+            "ALTER TABLE @ REPLICA IDENTITY FULL; INSERT INTO @ VALUES (4); UPDATE @ SET n = 5")
+    empty = {"n": None, "doc": None}
+    t.has_events(("r", None, {"id": 1, "n": 0, "doc": doc}), ("u", None, {"id": 1, "n": 1}, ["doc"]),
+                 ("d", {"id": 1}, None), ("c", None, {"id": 2, "n": 1}, ["doc"]), ("d", {"id": 2}, None),
+                 ("c", None, {"id": 3, **empty}), ("t", None, None), ("c", None, {"id": 4, **empty}),
+                 ("u", {"id": 4, **empty}, {"id": 4, "n": 5, "doc": None}))
+
+
+def unchanged_values(t):
+    row = f"0, {LARGE}, to_jsonb({LARGE}), {LARGE}::bytea, string_to_array({LARGE}, 'a')"
+    t.there("CREATE TABLE @ (id int PRIMARY KEY, n int, t text, j jsonb, b bytea, a text[]);"
+            f"INSERT INTO @ VALUES (1, {row}), (2, {row})")
+    t.begin()
+    read = "SELECT t, j, b, a FROM @ ORDER BY id"
+    becomes(lambda: len(t.here(read)), 2, "the copy")
+    first = t.here(read)[0]
+    t.there(f"INSERT INTO @ VALUES (3, {row}); UPDATE @ SET n = 1 WHERE id = 3; UPDATE @ SET id = 4 WHERE id = 1;"
+            "UPDATE @ SET n = n + 1; UPDATE @ SET id = 1 WHERE id = 4")
+    t.agrees("SELECT id, n, t FROM @ ORDER BY id")
+    assert t.here(read) == [first] * 3 and None not in first
+    t.pause()
+    t.server.post(t.name, '{"id": 2, "_deleted": true}')
+    t.there("UPDATE @ SET n = 9 WHERE id = 2")
+    t.here("RESUME SOURCE @")
+    t.is_in("stopped", '{"id":2}', "FROM BEGINNING")
+
+
+def no_key(t):
+    t.is_refused("has no table")
+    t.there("CREATE TABLE @ (id int); INSERT INTO @ VALUES (1)")
+    t.is_refused("REPLICA IDENTITY")
+    t.there("ALTER TABLE @ ADD CONSTRAINT k PRIMARY KEY (id) DEFERRABLE")
+    t.is_refused("REPLICA IDENTITY")
+    t.there("UPDATE @ SET id = 2; ALTER TABLE @ DROP CONSTRAINT k, REPLICA IDENTITY FULL")
+    t.is_refused("into a stream")
+    t.is_refused("FROM BEGINNING", statement="CREATE SOURCE @ FROM pg('@') INTO @ FROM NOW")
+    t.here("CREATE STREAM @ " + CHANGES)
+    t.begin("FROM NOW")
+    t.there("DELETE FROM @")
+    t.has_events(("d", {"id": 2}, None))
+
+
+def partitions(t):
+    t.there("CREATE TABLE @ (id int PRIMARY KEY, v text) PARTITION BY RANGE (id);"
+            "CREATE TABLE @_a PARTITION OF @ FOR VALUES FROM (0) TO (10);"
+            "CREATE TABLE @_b (v text, id int NOT NULL); ALTER TABLE @ ATTACH PARTITION @_b DEFAULT;"
+            "INSERT INTO @ VALUES (1, 'a'), (2, 'b'), (11, 'c'); ALTER TABLE @_a REPLICA IDENTITY NOTHING")
+    t.is_refused("partitions_a has no key")
+    t.there("ALTER TABLE @_a REPLICA IDENTITY DEFAULT")
+    t.begin()
+    for change in "UPDATE @ SET id = 12 WHERE id = 2; INSERT INTO @_b VALUES ('d', 13)", "TRUNCATE @_a":
+        t.there(change)
+        t.agrees()
+
+
+def new_columns(t):
+    t.there("CREATE TABLE @ (id int PRIMARY KEY, twice int GENERATED ALWAYS AS (id * 2) STORED);"
+            "INSERT INTO @ VALUES (1), (2)")
+    t.here("CREATE TABLE @ (id INTEGER PRIMARY KEY, tier TEXT)")
+    t.begin()
+    assert t.source("warning") == ["column tier gets no values from PostgreSQL; "
+                                   "column twice is left out, because it is generated"]
+    t.there("ALTER TABLE @ ADD COLUMN tier text DEFAULT 'gold', ADD COLUMN more int DEFAULT 7")
+    t.agrees("SELECT id, tier FROM @ ORDER BY id")
+    assert "column more is left out" in t.source("warning")[0]
+    t.here("DROP TABLE @")
+    t.here("RESUME SOURCE @ FROM BEGINNING")
+    t.agrees("SELECT id, tier, more FROM @ ORDER BY id")
+
+
+def stream_misses_nothing(t):
+    t.there("CREATE TABLE @ (id int PRIMARY KEY, v text); INSERT INTO @ VALUES (1), (2), (3, repeat('x', 34000000))")
+    t.here("CREATE STREAM @ " + CHANGES)
+    t.here("CREATE SOURCE @ FROM pg('@') INTO @")
+    t.is_in("stopped", "32 MiB")
+    t.there("DELETE FROM @ WHERE id > 1; ALTER TABLE @ DROP COLUMN v")
+    t.here("RESUME SOURCE @")
+    seen = [("d", {"id": 2}, None), ("d", {"id": 3}, None), ("r", None, {"id": 1})]
+    t.has_events(*seen)
+    t.pause()
+    t.there("INSERT INTO @ VALUES (4); ALTER TABLE @ ADD COLUMN n int DEFAULT 7; DELETE FROM @ WHERE id = 1")
+    t.here("RESUME SOURCE @")
+    seen += [("c", None, {"id": 4}), ("d", {"id": 1}, None), ("r", None, {"id": 4, "n": 7})]
+    t.has_events(*seen)
+    t.there("UPDATE @ SET n = 8")
+    t.has_events(*seen, ("u", None, {"id": 4, "n": 8}))
+
+
+def rejected_rows(t):
+    """They also interrupt a copy and a large transaction at a known place."""
+    def insert(first, last):
+        t.there(f"INSERT INTO @ SELECT n, repeat('x', 1000), {last} - n FROM generate_series({first}, {last}) n")
+    t.there("CREATE TABLE @ (id int PRIMARY KEY, v text, n int)")
+    insert(1, 1500)
+    t.here("CREATE TABLE @ (id INTEGER PRIMARY KEY, v TEXT, n INTEGER CHECK (n <> 0))")
+    t.here("CREATE SOURCE @ FROM pg('@') INTO @")
+    t.is_in("stopped", "rejects a row", '{"id":1500,')
+    assert t.here("SELECT count(*) > 100 FROM @") == [[1]]
+    t.there("DELETE FROM @ WHERE id <= 100 OR n = 0")
+    t.here("RESUME SOURCE @")
+    t.is_in("running")
+    t.agrees("SELECT count(*), sum(id) FROM @")
+    insert(2001, 7000)
+    stored = 'SELECT count(*), count(DISTINCT id) FROM "@ (changes)" WHERE id > 2000'
+    t.is_in("stopped", '{"id":7000,')
+    (count, distinct), = t.here(stored)
+    assert 0 < count == distinct < 5000
+    t.here("RESUME SOURCE @")
+    t.is_in("stopped", '{"id":7000,')
+    assert t.here(stored) == [[count, count]] and t.here("SELECT count(*) FROM @_dead_letters") == [[0]]
+
+
+def values_of_types(t):
+    t.there("CREATE DOMAIN @_cents AS bigint; CREATE TYPE @_mood AS ENUM ('ok');"
+            "CREATE TABLE @ (id numeric, at timestamptz, n numeric(30, 2), f float8, ts timestamp, d date, ok bool,"
+            "a text[], m @_cents[], j json, b bytea, e @_mood, i interval, PRIMARY KEY (id, at))")
+    row = """INSERT INTO @ VALUES (1234567890123456789012345{}, '2026-03-05 09:15:00.123456+01',
+        1234567890123456789012345678.91, 0.1, '2026-03-05 08:15:00.000001', '2026-03-05', true,
+        ARRAY['a "b"', NULL, 'NULL', ''], '[0:1][1:1]={{{{9007199254740993}},{{NULL}}}}', E'{{"a":\\n1}}', '\\x00ff',
+        'ok', '1 day 2 hours')"""
+    t.there(row.format(1))
+    t.begin()
+    t.there(row.format(2))
+    want = ('{"id":1234567890123456789012345%d,"at":"2026-03-05T08:15:00.123456Z","n":1234567890123456789012345678.91,'
+            '"f":0.1,"ts":"2026-03-05T08:15:00.000001Z","d":"2026-03-05","ok":true,"a":["a \\"b\\"",null,"NULL",""],'
+            '"m":[[9007199254740993],[null]],"j":{"a": 1},"b":"AP8=","e":"ok","i":"P1DT2H"}')
+    becomes(lambda: t.here('SELECT _value FROM "@ (changes)" ORDER BY _offset'), [[want % 1], [want % 2]], "the rows")
+    assert t.here('SELECT id, at FROM @ ORDER BY id') == [
+        [f"1234567890123456789012345{last}", "2026-03-05T08:15:00.123456Z"] for last in (1, 2)]
+    t.there("""UPDATE @ SET ts = 'infinity', f = 'NaN'""")
+    t.is_in("stopped", "rejects a row")
+    for key, state in ("REAL", ["stopped", "id must be TEXT"]), ("TEXT", ["running"]):
+        t.here('DROP TABLE @')
+        t.here(f'CREATE TABLE @ (id {key}, at TEXT, f TEXT, ts TEXT, PRIMARY KEY (id, at))')
+        t.here('RESUME SOURCE @ FROM BEGINNING')
+        t.is_in(*state)
+    assert t.here('SELECT f, ts FROM @') == [["NaN", "infinity"]] * 2
+
+
+def lost_slots(t):
+    def copies_again(*words):
+        t.is_in("stopped", *words, "RESUME SOURCE lost_slots FROM BEGINNING")
+        t.here("RESUME SOURCE @ FROM BEGINNING")
+        t.is_in("running")
+        t.agrees()
+    t.there("CREATE TABLE @ (id int PRIMARY KEY, v int); INSERT INTO @ VALUES (1), (2), (3)")
+    t.begin()
+    for row, call, words in [(1, "pg_drop_replication_slot('{}')", "is gone"),
+                             (2, "pg_replication_slot_advance('{}', pg_current_wal_lsn())", "is ahead")]:
+        slot = t.pause()
+        t.there(f"DELETE FROM @ WHERE id = {row}")
+        t.there("SELECT " + call.format(slot))
+        t.here("RESUME SOURCE @")
+        copies_again(words)
+    t.there("DROP TABLE @; CREATE TABLE @ (id int PRIMARY KEY, v int); INSERT INTO @ VALUES (4)")
+    copies_again("was replaced")
+    t.here("DROP SOURCE @")
+    assert t.there(f"SELECT 1 FROM pg_replication_slots WHERE slot_name = '{slot}' UNION "
+                   f"SELECT 1 FROM pg_publication WHERE pubname = '{slot}'") == []
+
+
+def test_mirrors_keep_every_row_and_value():
+    with LogicalPostgres() as postgres, Server(env=settings(None, pg=postgres.url)) as server:
+        side_by_side(postgres, server, lost_slots, stream_misses_nothing, rejected_rows, new_columns, values_of_types,
+                     keys_and_truncate, stream_of_changes, unchanged_values, no_key, partitions)
+
+
+def test_mirrors_watch_the_wal_and_notice_a_restore():
+    with LogicalPostgres("replica") as postgres, \
+            Server(env={"WEIR_ALERTS_EVERY": "200ms", **settings(
+                None, pg=postgres.url, plain=postgres.url.replace("postgres@", "plain@"))}) as server:
+        def tested(connection):
+            done = server.cli("connection", "test", connection)
+            return (done.stdout + done.stderr).decode()
+
+        def while_stopped(change):
+            t.pause()
+            postgres.run("pg_ctl", "stop")
+            change()
+            postgres.start()
+            t.here("RESUME SOURCE @")
+        t, data = Case(postgres, server, "t"), os.path.join(postgres.folder, "data")
+        t.there("CREATE TABLE @ (id int PRIMARY KEY, v int); INSERT INTO @ VALUES (1); CREATE ROLE plain LOGIN")
+        assert "works: PostgreSQL" in tested("pg") and "wal_level is replica" in tested("pg")
+        t.is_refused("wal_level")
+        postgres.level = "logical"
+        postgres.run("pg_ctl", "stop")
+        postgres.start()
+        assert "cannot" not in tested("pg") and "REPLICATION" in tested("plain")
+        t.there("ALTER ROLE plain REPLICATION")
+        assert "works" in tested("plain") and "sources cannot" not in tested("plain")
+
+        t.begin()
+        t.there("CREATE TABLE other AS SELECT 1")
+        end, = t.there("SELECT pg_current_wal_lsn()")
+        becomes(lambda: t.there(f"SELECT confirmed_flush_lsn >= '{end}' FROM pg_replication_slots"), ["t"],
+                "the slot of a quiet table")
+
+        while_stopped(lambda: subprocess.run(["cp", "-a", data, data + ".old"], check=True))
+        t.there("SELECT pg_switch_wal(); INSERT INTO @ VALUES (2)")
+        t.agrees()
+        while_stopped(lambda: (shutil.rmtree(data), os.rename(data + ".old", data)))
+        t.is_in("stopped", "was restored")
+        t.here("RESUME SOURCE @ FROM BEGINNING")
+        t.is_in("running")
+        t.agrees()
+
+        t.pause()
+        t.there("ALTER SYSTEM SET max_slot_wal_keep_size = '16MB'")
+        t.there("SELECT pg_reload_conf()")
+        for row in 3, 4, 5:
+            t.there(f"INSERT INTO @ VALUES ({row}); SELECT pg_switch_wal()")
+        becomes(lambda: t.here("SELECT object FROM sys.alerts WHERE name = 'sys.source_slot' AND state = 'firing'"),
+                [["t"]], "the alert")
+        assert server.metric('weir_source_slot_bytes{source="t"}') > t.source("slot_limit")[0] == 8 << 20
+        t.there("CHECKPOINT")
+        t.here("RESUME SOURCE @")
+        t.is_in("stopped", "invalidated")
+
+        def replace():
+            shutil.rmtree(data)
+            postgres.run("initdb", "--no-sync", "--auth=trust", "--username=postgres")
+        while_stopped(replace)
+        t.is_in("stopped", "another PostgreSQL")
+        postgres.crash()
+        t.is_refused("was dropped, but", "pg_drop_replication_slot", statement="DROP SOURCE @")
+        assert t.here("SHOW SOURCES") == []
+
+
+def test_mirrors_equal_their_tables_after_a_leader_and_postgres_fail_under_pgbench():
+    """rule: a source's position is in the entry of its events: each change of PostgreSQL is stored once"""
+    def pgbench(*words):
+        return subprocess.Popen([os.path.join(postgres.programs, "pgbench"), *words, postgres.address],
+                                stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+
+    def goes_on():
+        before = history.source("written")[0]
+        wait_for(lambda: history.source("written")[0] > before + 20, "changes arrive", PATIENCE)
+
+    with LogicalPostgres() as postgres, Cluster(env=settings(None, pg=postgres.url)) as cluster:
+        assert pgbench("-i", "-I", "dtp").wait() == 0
+        postgres.rows("INSERT INTO pgbench_branches VALUES (1, 0); ALTER TABLE pgbench_history REPLICA IDENTITY FULL;"
+                      "INSERT INTO pgbench_tellers SELECT generate_series(1, 10), 1, 0;"
+                      "INSERT INTO pgbench_accounts SELECT n, n % 7, 0 FROM generate_series(1, 100000, 20) n")
+        cluster.start()
+        leader, follower, _ = cluster.roles()
+        accounts, tellers, history = (Case(postgres, follower, "pgbench_" + name)
+                                      for name in ("accounts", "tellers", "history"))
+        history.here("CREATE STREAM @ " + CHANGES)
+        load = pgbench("-n", "-T", "600", "-R", "200")
+        try:
+            for one in accounts, tellers, history:
+                one.begin()
+            goes_on()
+            leader.kill()
+            cluster.start()
+            goes_on()
+            postgres.run("pg_ctl", "stop")
+            load.wait()
+            postgres.start()
+            load = pgbench("-n", "-T", "600", "-R", "200")
+            goes_on()
+        finally:
+            load.kill()
+            load.wait()
+        becomes(lambda: postgres.rows("SELECT 1 FROM pg_stat_activity WHERE application_name = 'pgbench'"), [],
+                "pgbench has ended")
+        accounts.agrees("SELECT aid, bid, abalance FROM @ ORDER BY aid")
+        tellers.agrees("SELECT tid, tbalance FROM @ ORDER BY tid")
+        becomes(lambda: history.here("SELECT count(*), sum(after ->> 'delta') FROM @"),
+                postgres.table("SELECT count(*), sum(delta) FROM pgbench_history"), "each change once")
+        for one in accounts, tellers, history:
+            one.here("DROP SOURCE @")
+        assert postgres.rows("SELECT slot_name FROM pg_replication_slots") == []
