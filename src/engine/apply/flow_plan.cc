@@ -126,30 +126,42 @@ class FlowPlanner {
 
     Status plan_look_up(const Join& join, std::size_t source, JoinPlan& planned) {
         const record::Stream& table = *planned.source.stream;
-        const auto last_key = static_cast<std::size_t>(table.primary_key.back());
-        if (join.is_asof && table.schema.columns[last_key].type != record::ColumnType::timestamp) {
-            return refusal_at(join.position, "ASOF needs a table whose PRIMARY KEY ends in a TIMESTAMP, and that of " +
-                                                 table.name + " ends in " + table.schema.columns[last_key].name);
+        const record::Column& last_key = table.schema.columns[static_cast<std::size_t>(table.primary_key.back())];
+        const bool is_by_time = last_key.type == record::ColumnType::timestamp;
+        if (join.is_asof && !is_by_time && expressions_.semantics() < 4)
+            return refusal_at(join.position, "ASOF on a key that is no TIMESTAMP needs SEMANTICS 4");
+        if (join.is_asof && last_key.type == record::ColumnType::json) {
+            return refusal_at(join.position, "ASOF needs a PRIMARY KEY that ends in a column with an order, and " +
+                                                 last_key.name + " is " + last_key.declared_type() +
+                                                 ": CAST it in the definition of " + table.name);
         }
         std::vector<sql::Placed> conditions = sql::conjuncts(TRY(row_.bind(join.on, source + 1)));
         for (const int key : table.primary_key) {
             const std::size_t column = planned.source.first + static_cast<std::size_t>(key);
-            const bool is_time = join.is_asof && key == table.primary_key.back();
+            const bool is_bound = join.is_asof && key == table.primary_key.back();
             std::optional<sql::Comparison> given;
             const auto gives = std::ranges::find_if(conditions, [&](const sql::Placed& condition) {
                 given = key_comparison(condition, source, column);
-                return given && given->op[0] == (is_time ? '<' : '=');
+                return given && given->op[0] == (is_bound ? '<' : '=');
             });
             if (gives == conditions.end() || !given) {
-                return refusal_at(sql::origin_of(join.on.places, 0),
-                                  "ON must give the whole PRIMARY KEY of " + table.name + ": add " +
-                                      row_.schema().columns[column].name + (is_time ? " <= a time" : " = a value") +
-                                      " from the event, joined by AND");
+                return refusal_at(sql::origin_of(join.on.places, 0), "ON must give the whole PRIMARY KEY of " +
+                                                                         table.name + ": add " +
+                                                                         row_.schema().columns[column].name +
+                                                                         (!is_bound    ? " = a value"
+                                                                          : is_by_time ? " <= a time"
+                                                                                       : " <= a value") +
+                                                                         " from the event, joined by AND");
             }
             // A table finds a key by its bytes.
             TRY(refuse_collation(given->right,
                                  "the key of a table is compared exactly, so COLLATE cannot apply: store the keys in "
                                  "lower case, and join on lower(x)"));
+            if (is_bound && last_key.type == record::ColumnType::blob &&
+                expressions_.type_of(given->right.sql, shape_) != "BLOB") {
+                return refusal_at(sql::origin_of(given->right.places, 0),
+                                  last_key.name + " is a BLOB, and this is none: for an address, write inet(x)");
+            }
             planned.is_strict = given->op == "<";
             planned.probes.push_back(TRY(input(given->right)));
             conditions.erase(gives);

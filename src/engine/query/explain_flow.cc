@@ -47,7 +47,7 @@ Status CatalogReader::explain_joins(ObjectId id, const std::vector<sql::Join>& j
             continue;
         }
         looks_up = true;
-        lines.push_back("joins " + join.name + (join.is_asof ? " (its latest row up to the given time)" : "") +
+        lines.push_back("joins " + join.name + (join.is_asof ? " (its last row up to the given value)" : "") +
                         "; an event without a partner " +
                         (join.kind == sql::Join::Kind::left ? "gets NULLs" : "is filtered"));
     }

@@ -50,6 +50,16 @@ Result<CachedPage*> PageCache::find(const std::string& name) {
     return page.exists ? &page : nullptr;
 }
 
+Status PageCache::list(char letter, const std::function<void(std::string_view)>& on_name) {
+    for (const auto& [name, page] : pages_)
+        if (page.exists && name[0] == letter) on_name(std::string_view(name).substr(1));
+    if (count_in_memory_ == count_) return {};
+    return state_.scan(options_.prefix + letter, [&](std::string_view key, std::string_view) {
+        on_name(key.substr(options_.prefix.size() + 1));
+        return true;
+    });
+}
+
 CachedPage& PageCache::create(const std::string& name) {
     const auto place = pages_.try_emplace(name).first;
     place->second.name = &place->first;

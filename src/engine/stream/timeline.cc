@@ -40,6 +40,10 @@ Result<std::unique_ptr<Timeline>> Timeline::open(Options options, StateReader& s
     return timeline;
 }
 
+Status Timeline::for_each_key(const std::function<void(std::string_view key)>& on_key) {
+    return pages_->list(root_letter, on_key);
+}
+
 // ---- Seeking
 
 // To the leaf whose range holds the moment. False: the key has no items.
@@ -102,9 +106,9 @@ bool Timeline::is_at(Moment moment) const {
     return path_.back().index < leaf.count() && std::is_eq(leaf.compare(path_.back().index, moment, item_name_));
 }
 
-Result<std::optional<Timeline::Item>> Timeline::at_or_before(std::string_view key, Moment moment) {
+Result<std::optional<Timeline::Item>> Timeline::at_or_before(std::string_view key, Moment moment, bool is_strict) {
     if (!TRY(descend(key, moment))) return std::optional<Item>();
-    if (is_at(moment)) return std::optional(current());
+    if (!is_strict && is_at(moment)) return std::optional(current());
     if (path_.back().index > 0) {
         --path_.back().index;
         return std::optional(current());
@@ -231,8 +235,9 @@ Moment Timeline::aim_at(std::string_view name) {
     return {static_cast<std::int64_t>(first ^ std::uint64_t{1} << 63), name.size()};
 }
 
-Result<std::optional<Timeline::Item>> Timeline::at_or_before_name(std::string_view key, std::string_view name) {
-    return at_or_before(key, aim_at(name));
+Result<std::optional<Timeline::Item>> Timeline::at_or_before_name(std::string_view key, std::string_view name,
+                                                                  bool is_strict) {
+    return at_or_before(key, aim_at(name), is_strict);
 }
 
 Result<std::optional<Timeline::Item>> Timeline::at_or_after_name(std::string_view key, std::string_view name) {

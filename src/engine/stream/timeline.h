@@ -58,8 +58,8 @@ class Timeline {
     static Result<std::unique_ptr<Timeline>> open(Options options, StateReader& state);
     ~Timeline();
 
-    // Cost of each: O(log items of the key).
-    Result<std::optional<Item>> at_or_before(std::string_view key, Moment moment);
+    // Cost of each: O(log items of the key). `is_strict`: only before.
+    Result<std::optional<Item>> at_or_before(std::string_view key, Moment moment, bool is_strict = false);
     Result<std::optional<Item>> at_or_after(std::string_view key, Moment moment);
     // True: the item is new. Else its value was replaced.
     Result<bool> put(std::string_view key, Moment moment, std::string_view value);
@@ -69,9 +69,11 @@ class Timeline {
     // In order, from `from` on, while on_item answers true. on_item must not call this timeline.
     Status for_each(std::string_view key, Moment from, const OnItem& on_item);
     Status erase_all(std::string_view key);
+    // In no order. Some may come twice, or have no items any more. on_key must not read any state. Cost: all keys.
+    Status for_each_key(const std::function<void(std::string_view key)>& on_key);
 
     // The same by names.
-    Result<std::optional<Item>> at_or_before_name(std::string_view key, std::string_view name);
+    Result<std::optional<Item>> at_or_before_name(std::string_view key, std::string_view name, bool is_strict = false);
     Result<std::optional<Item>> at_or_after_name(std::string_view key, std::string_view name);
     Result<bool> put_name(std::string_view key, std::string_view name, std::string_view value);
     Result<bool> erase_name(std::string_view key, std::string_view name);

@@ -80,6 +80,12 @@ void Joins::look_up_in(ObjectId id, Table& table, stream::Timeline* overlay) {
     }
 }
 
+Status Joins::order_tables(stream::StateDrafts& drafts) {
+    for (const Stage& stage : stages_)
+        if (stage.plan->is_asof) TRY(stage.table->order_keys(drafts));
+    return {};
+}
+
 // What is too much for one event is too much for any run of events around it, so steps do not show in the result.
 Result<std::size_t> Joins::join(const record::ColumnBatch& batch, std::span<const std::uint32_t> events) {
     events_a_step_ = std::min(2 * events_a_step_ + 64, joined_events_max);
@@ -146,12 +152,15 @@ Status Joins::look_up(Stage& stage) {
     record::ColumnData& partner = batch_.columns[planned.source.partner_column()];
     for (std::size_t row = 0; row < batch_.rows; ++row) {
         bool has_key = is_dropped_[row] == 0;
-        for (std::size_t part = 0; part < planned.probes.size() && has_key; ++part)
+        const std::size_t equal_parts = planned.probes.size() - (planned.is_asof ? 1 : 0);
+        for (std::size_t part = 0; part < equal_parts && has_key; ++part)
             has_key = stage.table->add_to_key(key_, part, stage.probes.at(row, part));
-        if (has_key && planned.is_strict)
-            has_key = !__builtin_sub_overflow(key_.moment.time_ms, 1, &key_.moment.time_ms);
-        const std::string_view cells =
-            has_key ? TRY(stage.table->find(key_, planned.is_asof, stage.overlay)) : std::string_view();
+        std::string_view cells;
+        if (has_key) {
+            cells = TRY(planned.is_asof ? stage.table->find_up_to(key_, stage.probes.at(row, equal_parts),
+                                                                  planned.is_strict, stage.overlay)
+                                        : stage.table->find(key_, false, stage.overlay));
+        }
         TRY(stage.table->append_cells(cells, batch_, planned.source.first, plan_.used));
         partner.present.push_back(cells.empty() ? 0 : 1);
         partner.number.push_back(1);

@@ -25,6 +25,8 @@ class Joins {
     static Result<std::unique_ptr<Joins>> open(JoinsPlan plan);
     // For each table of the plan, before join(). Both outlive their use; `overlay` null: the table as it is now.
     void look_up_in(ObjectId id, Table& table, stream::Timeline* overlay);
+    // Once all tables are known, and before any of them changes. Errors: corrupt, io, disk_full.
+    Status order_tables(stream::StateDrafts& drafts);
 
     // Joins the first events of `events`, at least one, and answers how many.
     // Errors: too_large (json_each makes too much of the first one), corrupt, io.

@@ -147,7 +147,9 @@ Status Applier::Flows::link(View& view) {
             return Error{Errc::corrupt, view.name + " joins " + table->def->name + ", which has no rows"};
         table->joined_by.push_back(&view);
         view.joins->look_up_in(table->def->id, *table->flow->table, nullptr);
+        table->flow->changed = true;  // it may get an index
     }
+    if (view.joins) TRY(view.joins->order_tables(self_.drafts_));
     if (view.kind == FlowKind::view || view.output != nullptr) return {};
     view.output = self_.streams_.at(view.id).get();
     view.output->flow = &view;

@@ -177,7 +177,7 @@ Status Replay::open(const FlowPlan& plan) {
     joins_ = TRY(Joins::open(plan.joins));
     for (const record::StreamPtr& changes : plan.tables)
         joins_->look_up_in(changes->id, *TRY(add_table(changes))->table, nullptr);
-    return {};
+    return joins_->order_tables(drafts_);
 }
 
 Status Replay::read(const record::Stream& stream, const log::JournalRecord& record, bool wants_records,

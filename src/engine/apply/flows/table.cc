@@ -25,6 +25,7 @@ constexpr char row_item = 'r', deleted_item = 'd';
 constexpr std::string_view no_item = "n";
 constexpr std::size_t item_head_bytes = 29;
 constexpr std::string_view deletions_queue = "q";  // the other keys of that Timeline begin with deleted_item
+constexpr std::uint64_t ordered_rows_bytes = 32 * limits::mib;  // of rows whose keys order_keys() sorts at once
 constexpr std::uint64_t key_sign_bit = std::uint64_t{1} << 63;
 
 struct ChangePlace {
@@ -120,6 +121,8 @@ Result<std::unique_ptr<Table>> Table::open(record::StreamPtr changes, Timeline::
     table->rows_ = TRY(Timeline::open(options, state));
     options.prefix.back() = deleted_item;
     table->deleted_ = TRY(Timeline::open(options, state));
+    options.prefix.back() = 'x';
+    table->order_ = TRY(Timeline::open(options, state));
     return table;
 }
 
@@ -130,6 +133,7 @@ bool add_to_table_key(const record::Stream& table, TableKey& key, std::size_t pa
         key.bytes.clear();
         key.moment = {};
     }
+    key.last_at = key.bytes.size();
     const ColumnType type = table.schema.columns[static_cast<std::size_t>(table.primary_key[part])].type;
     if (value.type == store::ValueType::null) return false;
     if (value.type == store::ValueType::real && !std::isfinite(value.real)) return false;
@@ -222,8 +226,10 @@ bool Table::wins_over(std::string_view old) const {
            std::tie(before.time_ms, before.partition, before.offset);
 }
 
-Status Table::store_change(bool was_deleted) {
+Status Table::store_change(bool was_deleted, bool has_overlays) {
     dirty_.insert(whole_key(key_));
+    if (order_->items() > 0 && item_[0] == row_item) TRY(order_->put_name({}, in_order(key_.bytes), {}));
+    if (order_->items() > 0 && item_[0] != row_item && !has_overlays) TRY(order_->erase_name({}, in_order(key_.bytes)));
     if (item_[0] == row_item) {
         if (was_deleted) TRY(deleted_->erase(deleted_item + key_.bytes, key_.moment));
         TRY(rows_->put(key_.bytes, key_.moment, item_));
@@ -245,7 +251,7 @@ Status Table::apply(const stream::PartitionRows& changes, std::span<Timeline* co
         const std::string_view old = TRY(item_of_change());
         for (Timeline* overlay : overlays)
             if (!TRY(item_at(*overlay, key_.bytes, key_.moment))) TRY(overlay->put(key_.bytes, key_.moment, old));
-        if (wins_over(old)) TRY(store_change(old[0] == deleted_item));
+        if (wins_over(old)) TRY(store_change(old[0] == deleted_item, !overlays.empty()));
     }
     return {};
 }
@@ -282,6 +288,60 @@ Status Table::end_entry(std::int64_t append_ms, std::uint64_t keys_max) {
 Result<std::string_view> Table::find(const TableKey& key, bool is_asof, Timeline* overlay) {
     if (overlay != nullptr && overlay->items() > 0) return find_in_overlay(key, is_asof, *overlay);
     return cells_of(TRY(is_asof ? rows_->at_or_before(key.bytes, key.moment) : item_at(*rows_, key.bytes, key.moment)));
+}
+
+// From a key to its name in the index, and back: the bits of negative REALs sort the wrong way round.
+std::string Table::in_order(std::string_view key) const {
+    std::string name(key);
+    if (last_key_type() != ColumnType::real || name.size() < sizeof(beu64)) return name;
+    const std::size_t at = name.size() - sizeof(beu64);
+    for (std::size_t i = at; static_cast<std::uint8_t>(name[at]) < 0x80 && i < name.size(); ++i)
+        name[i] = static_cast<char>(name[i] ^ (i == at ? 0x7f : 0xff));
+    return name;
+}
+
+Status Table::order_keys(stream::StateDrafts& drafts) {
+    if (last_key_type() == ColumnType::timestamp || order_->items() > 0) return {};
+    TRY(order_->put_name("in use", "x", {}));
+    // The state cannot change while its keys are listed, so each pass takes a share of them that fits in memory.
+    const std::uint64_t passes = rows_->bytes() / ordered_rows_bytes + 1;
+    for (std::uint64_t pass = 0; pass < passes; ++pass) {
+        std::set<std::string> names;
+        TRY(rows_->for_each_key([&](std::string_view key) {
+            if (std::hash<std::string_view>()(key) % passes == pass) names.insert(in_order(key));
+        }));
+        for (const std::string& name : names) {
+            if (TRY(item_at(*rows_, in_order(name), {}))) TRY(order_->put_name({}, name, {}));
+            if (order_->dirty_bytes() > ordered_rows_bytes / 4) TRY(order_->spill(drafts));
+        }
+    }
+    return {};
+}
+
+Result<std::string_view> Table::find_up_to(TableKey& key, store::Value bound, bool is_strict, Timeline* overlay) {
+    const ColumnType type = last_key_type();
+    if (!record::is_sliced(type) && type != ColumnType::real && type != ColumnType::timestamp) {
+        bound = key_number(bound, type);
+        const bool is_between = bound.type == store::ValueType::real && bound.real != std::floor(bound.real);
+        if (is_between) bound = store::Value::of(std::floor(bound.real));
+        is_strict = is_strict && !is_between;
+        if (bound.type == store::ValueType::real && bound.real >= 9.2e18) bound = store::Value::of(INT64_MAX);
+    }
+    if (!add_to_key(key, changes_->primary_key.size() - 1, bound)) return std::string_view();
+    if (type == ColumnType::timestamp) {
+        if (is_strict && __builtin_sub_overflow(key.moment.time_ms, 1, &key.moment.time_ms)) return std::string_view();
+        return find(key, true, overlay);
+    }
+    std::string until = in_order(key.bytes);
+    const std::string others = key.bytes.substr(0, key.last_at);
+    // Ends: each turn goes back to an earlier name.
+    for (;; is_strict = true) {
+        const auto listed = TRY(order_->at_or_before_name({}, until, is_strict));
+        if (!listed || !listed->name.starts_with(others)) return std::string_view();
+        until = listed->name;
+        key.bytes = in_order(until);
+        if (const std::string_view cells = TRY(find(key, false, overlay)); !cells.empty()) return cells;
+    }
 }
 
 Result<std::string_view> Table::find_in_overlay(const TableKey& key, bool is_asof, Timeline& overlay) {

@@ -1,6 +1,8 @@
 // The latest row of each key of a table, made from its stream of changes. Owner: the apply thread.
 //
 // Rows are items of a Timeline. If the key ends in a TIMESTAMP, that is the item's time, so that ASOF is one seek.
+// For ASOF on another type, the table gets an index of its keys when the first such flow joins it. It may list keys
+// that are deleted, because a build may still see their rows.
 // A table that a stream feeds also remembers deleted keys, in a second Timeline with a queue to forget them by.
 //
 //   item   kind u8: 'r' row, 'd' deleted, 'n' none | event time i64 | partition i32 | offset i64 | append time i64 |
@@ -32,6 +34,7 @@ constexpr std::int64_t deleted_key_ms = 7LL * 86'400'000;  // of append time
 struct TableKey {
     std::string bytes;
     stream::Moment moment;
+    std::size_t last_at = 0;  // where its last column begins in `bytes`
 };
 
 class Table {
@@ -50,6 +53,11 @@ class Table {
     // The row's cells, valid until the next call; empty: there is none. `is_asof`: the latest up to the key's time.
     // `overlay` null: as the table is now.
     Result<std::string_view> find(const TableKey& key, bool is_asof, stream::Timeline* overlay);
+    // As find(), for ASOF: `key` lacks its last column, and the row is the one with the greatest value there that is
+    // below `bound`, or equal to it unless `is_strict`. order_keys() must have been called.
+    Result<std::string_view> find_up_to(TableKey& key, store::Value bound, bool is_strict, stream::Timeline* overlay);
+    // From now on. Cost of the first call: all rows. `drafts`: what it was opened with.
+    Status order_keys(stream::StateDrafts& drafts);
     // Appends what find() gave, or NULLs, to those of the batch's columns from `first` on that are `used`.
     Status append_cells(std::string_view cells, record::ColumnBatch& batch, std::size_t first,
                         const std::vector<bool>& used) const;
@@ -61,7 +69,7 @@ class Table {
     void make_dirty(std::string_view row_key) { dirty_.emplace(row_key); }  // at least 8 bytes
 
     std::uint64_t rows() const { return rows_->items(); }
-    std::vector<stream::Timeline*> timelines() const { return {rows_.get(), deleted_.get()}; }
+    std::vector<stream::Timeline*> timelines() const { return {rows_.get(), deleted_.get(), order_.get()}; }
 
   private:
     explicit Table(record::StreamPtr changes) : changes_(std::move(changes)) {}
@@ -69,11 +77,15 @@ class Table {
     bool read_change(const stream::PartitionRows& changes, std::size_t i);
     Result<std::string_view> item_of_change();
     bool wins_over(std::string_view old) const;
-    Status store_change(bool was_deleted);
+    Status store_change(bool was_deleted, bool has_overlays);
+    record::ColumnType last_key_type() const {
+        return changes_->schema.columns[static_cast<std::size_t>(changes_->primary_key.back())].type;
+    }
+    std::string in_order(std::string_view key) const;
     Result<std::string_view> find_in_overlay(const TableKey& key, bool is_asof, stream::Timeline& overlay);
 
     record::StreamPtr changes_;
-    std::unique_ptr<stream::Timeline> rows_, deleted_;
+    std::unique_ptr<stream::Timeline> rows_, deleted_, order_;
     std::set<std::string> dirty_;  // keys of the SQL table: TableKey::bytes, then the time
     // The change that is being applied.
     TableKey key_;

@@ -9,7 +9,9 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <string>
+#include <string_view>
 #include <unordered_map>
 #include <vector>
 
@@ -50,6 +52,9 @@ class PageCache {
     void trim() {
         if (clean_.bytes > allowed_bytes_) evict();
     }
+
+    // The names of pages that begin with the letter, without it. Some may come twice, or be deleted.
+    Status list(char letter, const std::function<void(std::string_view)>& on_name);
 
     Status collect(StateChanges& changes);
     void checkpoint_done();
