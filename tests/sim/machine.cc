@@ -1,5 +1,7 @@
 #include "sim/machine.h"
 
+#include "apply/stored_files.h"
+
 #include <algorithm>
 #include <utility>
 
@@ -96,7 +98,7 @@ Result<std::string> Machine::spoil_files(Prng& prng) {
     TRY(TRY(disk.open(std::string(wal_dir) + "/synced", os::OpenMode::write))->sync());
     TRY(disk.sync_dir(wal_dir));
     std::vector<std::string> files = TRY(apply::files_below(disk, shard_dir));
-    const std::uint64_t dice = prng.below(4);
+    const std::uint64_t dice = prng.below(6);
     if (dice == 0 && older_files_.empty()) {
         for (const std::string& path : files)
             older_files_[shard + path] = TRY(os::read_file(disk, shard + path, SIZE_MAX));
@@ -110,23 +112,49 @@ Result<std::string> Machine::spoil_files(Prng& prng) {
         }
         return std::string("folders put back");
     }
-    if (dice == 1) {
+    if (dice == 1 || dice == 4) {
         std::erase_if(files,
                       [](const std::string& path) { return !path.ends_with(".log") && !path.ends_with(".jnl"); });
         if (files.empty()) return std::string();
-        const auto file = TRY(disk.open(shard + files[prng.below(files.size())], os::OpenMode::write));
-        TRY(file->truncate(prng.below(TRY(file->size()) + 1)));
+        const std::string path = shard + files[prng.below(files.size())];
+        const auto file = TRY(disk.open(path, os::OpenMode::write));
+        const std::uint64_t bytes = TRY(file->size());
+        if (bytes == 0) return std::string();
+        if (dice == 1) TRY(file->truncate(prng.below(bytes)));
         TRY(file->sync());
-        return std::string("cut files");
+        if (dice == 1) return std::string("cut files");
+        disk.flip_bit(path, prng.below(bytes * 8));
+        return std::string("flipped bits in segments and journals");
     }
     log::WalContents wal;
     TRY(log::read_wal(disk, wal_dir, wal));
     const std::vector<log::RecoveredEntry>& entries = wal.shards[ShardId(0)].entries;
     if (entries.empty()) return std::string();
     const log::WalPlace& place = (dice == 2 ? entries.back() : entries[prng.below(entries.size())]).place;
-    disk.flip_bit(std::string(wal_dir) + '/' + std::to_string(place.slot) + ".wal",
-                  place.offset * 8 + prng.below((place.length + std::uint64_t{28}) * 8));
+    const std::string path = std::string(wal_dir) + '/' + std::to_string(place.slot) + ".wal";
+    if (dice == 5) {
+        TRY(disk.remove(path));
+        TRY(disk.sync_dir(wal_dir));
+        return std::string("deleted logs");
+    }
+    disk.flip_bit(path, place.offset * 8 + prng.below((place.length + std::uint64_t{28}) * 8));
     return std::string("flipped bits");
+}
+
+Status Machine::spoil_open_log(bool cuts) {
+    for (const std::string& name : TRY(world.real_disk.list(wal_dir))) {
+        const std::string path = std::string(wal_dir) + '/' + name;
+        if (!name.ends_with(".wal")) continue;
+        TRY(cuts ? TRY(world.real_disk.open(path, os::OpenMode::write))->truncate(100) : world.real_disk.remove(path));
+    }
+    return {};
+}
+
+// What shard::Scrubber does with a thread. Here a copy heals whatever it finds.
+Status Machine::scrub() {
+    for (const apply::StoredFile& file : TRY(apply::list_stored_files(*node_->state)))
+        TRY(apply::check_copied_file(world.disk, shard_dir, file));
+    return {};
 }
 
 void Machine::step(std::uint64_t choice) {
@@ -176,6 +204,7 @@ Status Machine::enter() {
     if (!own_.is_new && !is_behind_) {
         Status opened = is_member ? install() : Status();
         if (opened) opened = open_node();
+        if (opened && was_damaged_) opened = scrub();
         if (opened || opened.error().code != Errc::corrupt || !was_damaged_ || is_ending()) return opened;
         node_.reset();
         is_behind_ = true;

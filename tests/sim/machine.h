@@ -45,6 +45,7 @@ class Machine {
     void wipe();                        // of a machine that is down
     // What a disk or an operator can do to a machine that was killed. Returns what it was; "": nothing.
     std::string damage(Prng& prng);
+    Status spoil_open_log(bool cuts);  // deletes or cuts all its files
 
     bool is_up() const { return is_up_; }
     bool is_ending() const { return is_killed_ || world.dead || world.power_is_cut(); }
@@ -70,6 +71,7 @@ class Machine {
     Status enter();
     Status copy_from(std::size_t sender);
     Result<std::string> spoil_files(Prng& prng);
+    Status scrub();
     Status install();
     Status open_node();
     Seat seat();

@@ -118,7 +118,11 @@ Status Node::open() {
         replica::Flusher::Outputs{[this](ShardId, replica::message::Persisted&& p) { to_raft.push_back(std::move(p)); },
                                   [this](bool full) { to_admission.push_back(replica::message::DiskState{full}); },
                                   [this](ShardId) { applier->want_checkpoint(); }, nullptr,
-                                  [this](const Error& error) { world.on_error("write-ahead log", error); }});
+                                  [this](const Error& error) { world.on_error("write-ahead log", error); }, nullptr,
+                                  [this] {
+                                      to_raft.push_back(replica::message::DropKept{});
+                                      applier->want_checkpoint();
+                                  }});
     apply_options.last_at_start = raft->last_at_start();
     apply_options.readable_from = raft->readable_from();
     apply_options.may_lead_later = true;

@@ -128,10 +128,30 @@ TEST_CASE("three nodes: flipped bits, cut files and folders that are put back lo
         for (const auto& [name, count] : three.tally())
             sum[name] += count;
     }
-    for (const char* name : {"flipped bits", "cut files", "folders put back"}) {
+    for (const char* name :
+         {"flipped bits", "flipped bits in segments and journals", "cut files", "deleted logs", "folders put back"}) {
         INFO(name);
         CHECK(sum[name] >= 1);
     }
+}
+
+TEST_CASE("three nodes: logs that are deleted or cut on all running nodes heal") {
+    obs::set_log_level(obs::Level::error);
+    ThreeNodes three(1, limits::mib);
+    three.allow_damage();
+    three.found(false);
+    three.run_until("there are three voters", [&] { return three.has_three_voters(); });
+    three.run(2'000);
+    for (std::size_t number = 0; number < cluster::voters_min; number++) {
+        Machine& machine = three.machine(number);
+        REQUIRE(machine.spoil_open_log(number == 1));
+        three.run_until("the log has healed", [&] { return machine.node()->flusher->counters().healed_files > 0; });
+    }
+    for (std::size_t number = 0; number < cluster::voters_min; number++)
+        three.machine(number).cut_power_after(0);
+    three.run(2'000);
+    three.finish();
+    CHECK(three.violation() == "");
 }
 
 TEST_CASE("three nodes: the same seed is the same history") {

@@ -1,6 +1,7 @@
 """Damage at rest: it is found, never copied, and healed in a cluster."""
 import glob
 import os
+import re
 import shutil
 import subprocess
 import tempfile
@@ -62,7 +63,7 @@ def test_damage_on_a_single_node_is_named_and_not_copied():
             assert server.cli("backup", "create", folder + "/good").returncode == 0
             assert server.cli("backup", "verify", folder + "/good").returncode == 0
             assert server.stop() == 0
-        damaged = segments(data)[0]
+        damaged = segments(data)[1]
         flip(damaged)
         with Server(data=folder) as server:
             backup = server.cli("backup", "create", folder + "/bad")
@@ -70,10 +71,11 @@ def test_damage_on_a_single_node_is_named_and_not_copied():
             wait_for(lambda: server.sql("SELECT damaged_files FROM sys.nodes") == [[1]], "it is found", PATIENCE)
             (damage,), = server.sql("SELECT damage FROM sys.nodes")
             assert "of partition 0 of stream s cannot be read" in damage and "--give-up" in damage, damage
-            first = int(damage.split()[-1])
+            first, last = map(int, re.search(r"Offsets (\d+) to (\d+)", damage).groups())
             scrub(server, "--give-up")
             wait_for(lambda: server.sql("SELECT damaged_files FROM sys.nodes") == [[0]], "it is gone", PATIENCE)
-            assert 0 < first < 400 and server.sql(TOTALS) == [[400 - first, sum(range(first, 400))]]
+            left = [n for n in range(400) if not first <= n <= last]
+            assert 0 < first <= last < 399 and server.sql(TOTALS) == [[len(left), sum(left)]]
             server.post("s", '{"id":"the last one"}')
             server.kill()
         flip_text(data + "/wal/0.wal", b"the last one")

@@ -38,8 +38,9 @@ def test_shard_faults_a_missing_shard_is_named_and_a_wrong_clock_expires_nothing
         assert count == 2 and abs(seconds - time.time()) < 3600, (count, seconds)
 
         other.stop()
-        with open(os.path.join(other.dir, "weir.identity"), "a") as identity:
-            identity.write("x")
+        for name in "weir.identity", "wal/identity":
+            with open(os.path.join(other.dir, name), "a") as identity:
+                identity.write("x")
         other.start()
         other.wait_for_refusal("weir node replace n2")
 

@@ -394,7 +394,12 @@ void ClusterMember::set_up(shard::LocalShardOptions& options, bool may_repair) {
                   .is_contradicted =
                       [this] { interrupt(Interruption::Kind::removed, contradicted(settings_.node_id)); },
                   .is_congested = [this](const Member& to) { return peers_->is_congested(to); }},
-        .check_log = [this](std::uint64_t incarnation) { return check_log(settings_.node_id, identity_, incarnation); },
+        .check_log = [this](std::uint64_t incarnation) -> Status {
+            const std::string wal_dir = settings_.data_dir + "/wal";
+            if (incarnation == 0 && !identity_.cluster_id.empty() && log::can_restart_wal(disk_, wal_dir))
+                return Error{Errc::corrupt, "the files of the write-ahead log " + wal_dir + " are missing or empty"};
+            return check_log(settings_.node_id, identity_, incarnation);
+        },
         .start = hello_.start,
         .relayed = [this](const log::Relayed& relayed, LogIndex index,
                           const Status& status) { leader_proxy_->on_relayed(relayed, index, status); },

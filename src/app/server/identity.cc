@@ -2,6 +2,7 @@
 
 #include "base/check.h"
 #include "base/crc32c.h"
+#include "obs/log.h"
 #include "os/clock.h"
 #include "shard/copy.h"
 
@@ -44,8 +45,22 @@ std::string with_checksum(const std::string& text) {
     return text + line;
 }
 
+std::string identity_copy(const std::string& data_dir) {
+    return data_dir + "/wal/identity";
+}
+
+// "": it is missing or damaged.
+std::string intact_identity(os::Disk& disk, const std::string& path) {
+    const Result<std::string> text = os::read_file(disk, path, 4096);
+    const bool is_intact = text && text.value() == with_checksum(text.value().substr(0, text.value().rfind("crc32c ")));
+    return is_intact ? text.value() : "";
+}
+
+// The copy first, so that it is never the older one.
 Status save(os::Disk& disk, const std::string& data_dir, const Identity& identity) {
-    return os::replace_file(disk, identity_file(data_dir), with_checksum(identity_text(identity)));
+    const std::string text = with_checksum(identity_text(identity));
+    if (TRY(disk.exists(identity_copy(data_dir)))) TRY(os::replace_file(disk, identity_copy(data_dir), text));
+    return os::replace_file(disk, identity_file(data_dir), text);
 }
 
 // The value of the line `name`, "" if there is none.
@@ -119,6 +134,20 @@ Result<Identity> load_identity(os::Disk& disk, const std::string& data_dir, cons
     return Error{Errc::corrupt,
                  path + " is not what was written there (its checksum differs), or not readable by this version: " +
                      advice + "; with another hash_seed the dedup index would know no event"};
+}
+
+Status restore_identity(os::Disk& disk, const std::string& data_dir) {
+    const std::string copy = intact_identity(disk, identity_copy(data_dir));
+    if (copy.empty() || !intact_identity(disk, identity_file(data_dir)).empty()) return {};
+    TRY(os::replace_file(disk, identity_file(data_dir), copy));
+    obs::log(obs::Level::warning, "file_healed", {{"file", identity_file(data_dir)}});
+    return {};
+}
+
+Status copy_identity(os::Disk& disk, const std::string& data_dir) {
+    const std::string text = intact_identity(disk, identity_file(data_dir));
+    if (text.empty() || text == intact_identity(disk, identity_copy(data_dir))) return {};
+    return TRY(disk.exists(data_dir + "/wal")) ? os::replace_file(disk, identity_copy(data_dir), text) : Status();
 }
 
 Status allow_format(os::Disk& disk, const std::string& data_dir, Format format, Identity& identity) {

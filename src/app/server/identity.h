@@ -6,6 +6,8 @@
 //   weirhouse data directory, format 3 | id | hash_seed | directory, cluster, shard, home, where it has them | crc32c
 // A directory changes from format 1 to 2 at its first start as a node of a cluster. It says format 3 before anything of
 // that format is written to it, so that an older program refuses it.
+//
+// <data>/wal/identity is a second copy. It is beside the log because it must not outlive the votes that it names.
 #pragma once
 
 #include "base/format.h"
@@ -36,6 +38,11 @@ struct Identity {
 // identity), unsupported (a newer format), io, disk_full.
 // `cluster_node`: the name of this node if it is in a cluster, for the advice in errors.
 Result<Identity> load_identity(os::Disk& disk, const std::string& data_dir, const std::string& cluster_node = "");
+
+// Replace one of the two copies by the other: the first if weir.identity is missing or damaged, the second if the log
+// exists and its copy differs. Errors: io, disk_full.
+Status restore_identity(os::Disk& disk, const std::string& data_dir);
+Status copy_identity(os::Disk& disk, const std::string& data_dir);
 
 // Gives a directory that is in no cluster a directory_id that fits its log (`incarnation`; 0: it has none yet). Call it
 // before the node answers any other node. The change is durable when the call returns, also that of enter_cluster().

@@ -135,6 +135,7 @@ Status Node::open_directory(Opening& opening) {
     });
     TRY(disk_->make_dirs(settings.data_dir));
     lock_ = std::make_unique<os::DirLock>(TRY(os::DirLock::take(settings.data_dir)));
+    TRY(restore_identity(*disk_, settings.data_dir));
     if (TRY(has_only_identity(*disk_, settings.data_dir))) {
         obs::log(obs::Level::warning, "data_missing",
                  {{"data", settings.data_dir},
@@ -265,12 +266,17 @@ Status Node::open_shard(const Opening& opening) {
             return allow_format(disk, dir, format, stored);
         };
     }
+    shard.heal_identity = [&disk = *disk_, dir = settings.data_dir]() -> Status {
+        TRY(restore_identity(disk, dir));
+        return copy_identity(disk, dir);
+    };
     if (member_) member_->set_up(shard, opening.starting.may_repair);
     shard_ = TRY(shard::LocalShard::open(std::move(shard), *disk_, clock(), *metrics_,
                                          [this, all = shards()](std::shared_ptr<const apply::Definitions> definitions) {
                                              if (all != nullptr) all->on_definitions(definitions);
                                              catalog_->on_definitions(std::move(definitions));
                                          }));
+    (void)copy_identity(*disk_, settings.data_dir);  // on a full disk, a later scrub does it
     if (member_) member_->attach(*shard_);
     catalog_->attach(member_ ? member_->port() : *shard_);
     compactor_ = start_compactor(*shard_, *disk_, clock_, *metrics_);

@@ -142,7 +142,7 @@ Status Applier::begin_checkpoint() {
 void Applier::begin_copy(CheckpointJob& job) {
     CopyOrder order = std::move(copy_orders_.front());
     copy_orders_.pop_front();
-    auto write_rows = database_->pin_copy(order.dir + "/view.db");
+    auto write_rows = order.has_rows ? database_->pin_copy(order.dir + "/view.db") : std::function<Status()>();
     if (!write_rows) return order.done(write_rows.error());
     job.afterwards = [order, write_rows = std::move(write_rows).value(), dir = options_.dir,
                       point = CopyPoint{applied_, applied_term_, last_append_ms_, present_.format}] {

@@ -43,7 +43,7 @@ Result<std::vector<std::string>> files_below(os::Disk& disk, const std::string& 
 
 Status lay_out_copy(const CopyOrder& order, const std::string& shard_dir, const std::function<Status()>& write_rows) {
     os::Disk& disk = *order.disk;
-    TRY(write_rows());
+    if (order.has_rows) TRY(write_rows());
     TRY(disk.make_dir(order.dir + "/state"));
     TRY(os::copy_file(disk, shard_dir + state_file, order.dir + state_file));  // only checkpoints write to it
     const std::string from = shard_dir + "/streams/", to = order.dir + "/streams/";

@@ -30,6 +30,7 @@ struct CopyOrder {
     LogIndex at_least;         // committed already
     // On the thread that runs the checkpoint. Nothing in `dir` is synced. Errors: disk_full, io, corrupt.
     std::function<void(Result<CopyPoint>)> done;
+    bool has_rows = true;  // false: without view.db
 };
 
 // The part of an order that runs right after its checkpoint, before anything that the checkpoint lists can be unlinked.

@@ -4,6 +4,7 @@
 #include "apply/tables.h"
 #include "base/limits.h"
 #include "base/wire.h"
+#include "log/blank.h"
 #include "log/segment_file.h"
 #include "record/batch.h"
 #include "stream/state_store.h"
@@ -35,9 +36,11 @@ void add_stored_files(ObjectId id, const StreamRecord& stream, std::vector<Store
             file.bound = {std::max(state.start_offset, segment.base_offset),
                           file.is_sealed ? state.segments[i + 1].base_offset : state.end_offset, segment.base_offset,
                           segment.log_bytes};
-            const bool is_sealed = file.is_sealed;
+            const bool has_tail = !file.is_sealed && state.open_index.position < segment.log_bytes;
+            file.tail = has_tail ? state.open_index : log::OpenIndexRange{0, segment.log_bytes, segment.min_time_ms};
+            const log::ReadBound bound = file.bound;
             if (segment.index_bytes > 0)
-                add(Kind::index, log::index_path(dir, segment.base_offset), segment.index_bytes).is_sealed = is_sealed;
+                add(Kind::index, log::index_path(dir, segment.base_offset), segment.index_bytes).bound = bound;
         }
     }
     for (const log::JournalFileState& one : stream.journal.files)
@@ -82,10 +85,13 @@ Status read_stored_run(os::Disk& disk, const std::string& path, const StoredFile
 }  // namespace
 
 Result<std::vector<StoredFile>> list_stored_files(const std::string& state_dir) {
-    const auto state = TRY(stream::open_lmdb(state_dir, listing_map_bytes));
+    return list_stored_files(*TRY(stream::open_lmdb(state_dir, listing_map_bytes)));
+}
+
+Result<std::vector<StoredFile>> list_stored_files(stream::StateStore& state) {
     std::vector<StoredFile> files;
     Status decoded;
-    TRY(state->scan("", [&](std::string_view key, std::string_view value) {
+    TRY(state.scan("", [&](std::string_view key, std::string_view value) {
         beu64 packed;
         if (key.size() != 1 + sizeof packed || key[0] != 's') return true;
         std::memcpy(&packed, key.data() + 1, sizeof packed);
@@ -129,6 +135,32 @@ UnreadableOffsets find_unreadable(os::Disk& disk, const std::string& shard_dir, 
         else
             low = std::max(middle, next) + 1;
     }
+    return lost;
+}
+
+Result<std::int64_t> blank_segment(os::Disk& disk, const std::string& shard_dir, const StoredFile& segment,
+                                   const std::vector<StoredFile>& files, const std::string& scratch_path) {
+    const std::string path = shard_dir + '/' + segment.path;
+    log::DamagedSegment damaged{os::parent_of(path), segment.bound, segment.tail, {}};
+    log::JournalState journal{{}, LogIndex(UINT64_MAX)};
+    for (const StoredFile& file : files)
+        if (file.kind == StoredFile::Kind::journal && file.stream == segment.stream)
+            journal.files.push_back(file.journal);
+    const std::string journal_dir = stream_dir(shard_dir, segment.stream) + "/journal";
+    const auto records = TRY(log::JournalReader::open(disk, journal_dir, journal, LogIndex()));
+    while (const auto record = TRY(records->next())) {
+        for (const log::JournalBatch& batch : record->batches)
+            if (batch.partition == segment.partition && batch.base_offset >= segment.bound.last_segment &&
+                batch.base_offset < segment.bound.end_offset)
+                damaged.batch_starts.push_back(batch.base_offset);
+    }
+    // Apply has the newest segment open. A sealed one may be compressed, or be linked into a copy.
+    const auto out = TRY(disk.open(segment.is_sealed ? scratch_path : path, os::OpenMode::create));
+    const std::int64_t lost = TRY(log::blank_damage(disk, damaged, *out, !segment.is_sealed));
+    TRY(out->sync());
+    if (segment.is_sealed) TRY(disk.rename(scratch_path, path));
+    TRY(disk.sync_dir(damaged.dir));
+    (void)disk.remove(path + std::string(log::compressed_suffix));
     return lost;
 }
 

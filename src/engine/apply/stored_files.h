@@ -8,6 +8,7 @@
 #include "log/journal.h"
 #include "log/partition.h"
 #include "os/disk.h"
+#include "stream/state_store.h"
 
 #include <cstdint>
 #include <functional>
@@ -27,6 +28,7 @@ struct StoredFile {
     PartitionNo partition = 0;
     log::ReadBound bound = {};
     bool is_sealed = false;
+    log::OpenIndexRange tail = {};  // the part without an index entry; if that is empty, the segment's least time
     log::JournalFileState journal = {};
     dedup::RunState run = {};
 };
@@ -34,6 +36,7 @@ struct StoredFile {
 // Reads, and so checks, every value of the state store in `state_dir`, which nobody else may have open.
 // Errors: corrupt, io.
 Result<std::vector<StoredFile>> list_stored_files(const std::string& state_dir);
+Result<std::vector<StoredFile>> list_stored_files(stream::StateStore& state);
 
 // Is told of bytes that were read. It may pause, and its error ends the check.
 using Pace = std::function<Status(std::uint64_t bytes)>;
@@ -48,5 +51,8 @@ struct UnreadableOffsets {
     std::int64_t from = 0, to = 0;
 };
 UnreadableOffsets find_unreadable(os::Disk& disk, const std::string& shard_dir, const StoredFile& segment);
+// See log/blank.h. `files`: at least the journal of its stream. `scratch_path`: on the same file system.
+Result<std::int64_t> blank_segment(os::Disk& disk, const std::string& shard_dir, const StoredFile& segment,
+                                   const std::vector<StoredFile>& files, const std::string& scratch_path);
 
 }  // namespace weir::apply

@@ -324,9 +324,25 @@ class QueryWorker {
         reader_->set_clock({request.now_ms, request.append_ms});
         TRY(reader_->begin_snapshot());
         auto result = run_in_snapshot(request, deadline_us);
+        const bool lacks_segment =
+            !result && result.error().code == Errc::deadline && result.error().os_errno == ENOENT;
+        const std::string starts = lacks_segment ? log_starts() : "";
         reader_->end_snapshot();
         reader_->clear_names();
-        return result;
+        if (!lacks_segment) return result;
+        // Retention and DROP change the rows before they remove a file.
+        TRY(reader_->begin_snapshot());
+        const bool was_deleted = log_starts() == starts;
+        reader_->end_snapshot();
+        const std::string& detail = result.error().detail;
+        return was_deleted ? Error{Errc::corrupt, detail.substr(detail.find(": ") + 2)} : result.error();
+    }
+
+    std::string log_starts() {
+        std::string all;
+        (void)reader_->query_internal("SELECT stream || ' ' || start_offset || ' ' FROM main._ends",
+                                      [&all](const std::vector<store::Value>& row) { all += row[0].text; });
+        return all;
     }
 
     // EXPLAIN's answer: lines of text.

@@ -15,6 +15,7 @@ namespace {
 constexpr std::int64_t watch_every_us = 250'000;
 constexpr std::uint64_t watch_every_bytes = 16ull << 20;
 constexpr std::int64_t retry_full_us = 100'000;
+constexpr std::int64_t full_check_every_us = 2'000'000;
 
 }  // namespace
 
@@ -33,7 +34,7 @@ void Flusher::on_job(FlushJob&& job) {
 
 void Flusher::watch_disk() {
     const std::int64_t now_us = clock_.monotonic_us();
-    if (now_us < next_watch_us_ && bytes_since_watch_ < watch_every_bytes) return;
+    if (now_us < next_watch_us_ && bytes_since_watch_ < watch_every_bytes && !is_checking_log()) return;
     next_watch_us_ = now_us + watch_every_us;
     bytes_since_watch_ = 0;
     // A file whose name is gone can still be written to and synced, for nobody who comes later.
@@ -43,6 +44,7 @@ void Flusher::watch_disk() {
             {Errc::io, wal_dir + " is gone: the data directory was removed or replaced while the server was running"});
         return;
     }
+    heal_log();
     const auto free_bytes = disk_.free_bytes(data_dir_);
     if (!free_bytes) return;
     const std::uint64_t reserve_bytes = std::max(disk_reserve_bytes_, disk_space_wanted_.load());
@@ -53,6 +55,33 @@ void Flusher::watch_disk() {
     obs::log(full ? obs::Level::error : obs::Level::info, full ? "disk_full" : "disk_has_room",
              {{"free_bytes", std::to_string(free_bytes.value())}, {"reserve_bytes", std::to_string(reserve_bytes)}});
     outputs_.disk_full(full);
+}
+
+// What a damaged file held is still in memory, or applied. So the next checkpoint saves it.
+void Flusher::heal_log() {
+    std::vector<log::WalDamage> checks;
+    const std::size_t held = checks_.drain_held(checks);
+    const auto before = damage_.get();
+    checks.push_back(*before);
+    const bool checks_all = held > 0 || clock_.monotonic_us() >= next_full_check_us_;
+    if (checks_all) next_full_check_us_ = clock_.monotonic_us() + full_check_every_us;
+    const log::WalDamage damage =
+        wal_->find_damage(*std::ranges::max_element(checks, {}, &log::WalDamage::sequence), checks_all);
+    if (damage.sequence > before->sequence) {
+        obs::log(obs::Level::error, "damage_found", {{"what", damage.what}});
+        damage_.set(std::make_shared<log::WalDamage>(damage));
+    }
+    checks_.release(held);
+    if (damage.sequence == 0 && before->sequence == 0) return;
+    const Result<bool> is_gone = wal_->leave_files(damage_.get()->sequence);
+    if (!is_gone && is_gone.error().code != Errc::disk_full) return outputs_.fatal(is_gone.error());
+    if (is_gone && is_gone.value()) {
+        obs::log(obs::Level::warning, "file_healed", {{"file", data_dir_ + "/wal"}});
+        counters_.healed_files++;
+        damage_.set(std::make_shared<log::WalDamage>());
+    } else if (outputs_.log_is_damaged) {
+        outputs_.log_is_damaged();
+    }
 }
 
 Status Flusher::announce_format(const FlushJob::Item& item) {

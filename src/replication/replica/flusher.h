@@ -8,6 +8,8 @@
 #include "base/format.h"
 #include "log/wal.h"
 #include "os/disk.h"
+#include "os/inbox.h"
+#include "os/snapshot.h"
 #include "replica/raft_loop.h"
 
 #include <atomic>
@@ -23,6 +25,7 @@ namespace weir::replica {
 struct FlusherCounters {
     std::atomic<std::uint64_t> flushes{0}, bytes{0}, flush_us{0}, wal_bytes{0};
     std::atomic<bool> disk_full{false};
+    std::atomic<std::uint32_t> healed_files{0};
 };
 
 class Flusher {
@@ -36,6 +39,8 @@ class Flusher {
         std::function<void(const Error&)> fatal;
         // Called before an entry that raises the format is written. Empty: entries are not searched for one.
         std::function<Status(Format)> before_format = {};
+        // A file of the log is damaged: a checkpoint must cover it, and none of it may be kept. Repeated until then.
+        std::function<void()> log_is_damaged = {};
     };
     // `wal` is <data_dir>/wal.
     Flusher(std::unique_ptr<log::Wal> wal, os::Disk& disk, std::string data_dir, std::uint64_t disk_reserve_bytes,
@@ -49,10 +54,15 @@ class Flusher {
     // Events are turned away with less than this free, too. Any thread.
     void want_disk_space(std::uint64_t bytes) { disk_space_wanted_ = bytes; }
     void flush_synced() { wal_->flush_synced(); }  // any thread
+    // Any thread: makes the next step look at all files of the log. `found`: by a scrub.
+    void check_log(log::WalDamage found = {}) { (void)checks_.post(std::move(found), 1); }
+    bool is_checking_log() const { return checks_.bytes() > 0; }
+    std::string log_damage() const { return damage_.get()->what; }  // "": none. Any thread
     const FlusherCounters& counters() const { return counters_; }
 
   private:
     void watch_disk();
+    void heal_log();
     Status announce_format(const FlushJob::Item& item);
 
     std::unique_ptr<log::Wal> wal_;
@@ -67,6 +77,9 @@ class Flusher {
     bool full_ = false;
     std::int64_t next_watch_us_ = 0;
     std::uint64_t bytes_since_watch_ = 0;
+    std::int64_t next_full_check_us_ = 0;
+    os::Inbox<log::WalDamage> checks_{SIZE_MAX};
+    os::Snapshot<log::WalDamage> damage_{std::make_shared<log::WalDamage>()};
 };
 
 }  // namespace weir::replica

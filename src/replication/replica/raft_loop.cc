@@ -294,7 +294,9 @@ Result<std::string> RaftLoop::payload_at(LogIndex index) const {
             return Error{Errc::not_found, "the entry is not in the log any more"};
         place = &kept_[kept_.size() - 1 - back].place;
     }
-    return log::read_entry(disk_, wal_dir_, *place);
+    auto payload = log::read_entry(disk_, wal_dir_, *place);
+    if (!payload && payload.error().code == Errc::corrupt) disk_.report_damage(payload.error());
+    return payload;
 }
 
 void RaftLoop::deliver_committed(LogIndex up_to) {
@@ -381,6 +383,7 @@ void RaftLoop::cut_log(Term checkpointed_term) {
         term = checkpointed_term;
     }
     const auto is_spare = [&] {
+        if (to < damaged_up_to_) return true;
         if (keep_from_.value != 0 && to >= keep_from_) return kept_.size() > kept_for_copy_max;
         return kept_bytes_ > options_.keep_bytes || kept_.size() > kept_max;
     };
@@ -484,6 +487,10 @@ void RaftLoop::on_message(RaftMessage&& any) {
                 entries.push_back({flight.index, flight.term, static_cast<std::uint8_t>(flight.type), flight.place});
             }
             m.done(self.committed(), std::move(entries));
+        }
+        void operator()(message::DropKept&&) const {
+            self.damaged_up_to_ = self.in_flight_.empty() ? self.committed() : self.in_flight_.back().index;
+            if (self.options_.keep_bytes > 0) self.cut_log({});
         }
         void operator()(message::GiveUp&&) const { self.give_up(); }
         void operator()(message::Abstain&& m) const {

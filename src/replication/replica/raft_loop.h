@@ -96,6 +96,7 @@ struct KeepLog {              // for peers that come back
     std::uint64_t bytes = 1;  // in the place of Options::keep_bytes; above 0
     LogIndex from;            // and everything after this, for a node that gets a copy; 0: there is none
 };
+struct DropKept {};    // the log is damaged: nothing that it has now is kept for peers
 struct GiveUp {};      // no majority is in reach: clients that wait for an entry are told that its outcome is unknown
 struct Checkpointed {  // apply: everything up to here is in the checkpoint
     LogIndex index;
@@ -103,9 +104,10 @@ struct Checkpointed {  // apply: everything up to here is in the checkpoint
 };
 }  // namespace message
 
-using RaftMessage = std::variant<message::Propose, message::WaitOn, message::Persisted, message::Checkpointed,
-                                 message::FromPeer, message::Confirm, message::HandOver, message::Abstain,
-                                 message::Change, message::KeepLog, message::GiveUp, message::ListUncommitted>;
+using RaftMessage =
+    std::variant<message::Propose, message::WaitOn, message::Persisted, message::Checkpointed, message::FromPeer,
+                 message::Confirm, message::HandOver, message::Abstain, message::Change, message::KeepLog,
+                 message::DropKept, message::GiveUp, message::ListUncommitted>;
 
 // The group as the raft loop saw it a few milliseconds ago, for other threads.
 struct RaftView {
@@ -242,7 +244,7 @@ class RaftLoop {
     std::uint64_t view_due_ms_ = 0;
     consensus::NodeId self_ = 1;
     LogIndex last_at_start_, readable_from_;
-    LogIndex keep_from_;
+    LogIndex keep_from_, damaged_up_to_;
     LogIndex checkpointed_;  // by apply; the log goes back to start_.checkpoint_index
     std::uint64_t leadership_id_ = 0;
     std::atomic<std::uint64_t> committed_{0}, term_{0}, leader_{0};

@@ -168,8 +168,8 @@ class Shard final : public LocalShard {
     std::string trouble() const override;
     log::History history() const override { return applier_->history(); }
     void scrub(ScrubAsk why) override { scrubber_->ask(why); }
-    void suspect(const Error& error) override { scrubber_->suspect(error.detail); }
-    ScrubState scrub_state() const override { return scrubber_->state(); }
+    void suspect(const Error& error) override { scrubber_->suspect(error); }
+    ScrubState scrub_state() const override;
     void ask_for_copy(std::string_view request, const std::function<void(Result<std::string>)>& answer) override;
     void watch(log::Watch&& watch) override { (void)apply_inbox_.post(ApplyMessage(std::move(watch))); }
     std::string data_dir() const override { return dir_; }
@@ -193,6 +193,9 @@ class Shard final : public LocalShard {
     void apply_thread();
     Status run_apply();
     void checkpoint_thread();
+    Status check_databases();
+    void fail(const char* what, const Error& error);
+    bool give_room();
     void look_for_room(const replica::FlushJob::Item& item);
     bool makes_room() const { return frees_at_ > checkpointed().value; }
     replica::Readers readers_of(ObjectId stream);
@@ -237,7 +240,8 @@ class Shard final : public LocalShard {
     std::atomic<bool> ids_are_damaged_{false}, apply_has_ended_{false};
     std::atomic<Format> format_{Format::v2};
     std::atomic<bool> is_raising_format_{false};
-    LogIndex applied_before_;  // this start
+    LogIndex applied_before_;        // this start
+    std::uint64_t state_bytes_ = 0;  // of data.mdb, which never shrinks; the checkpoint thread's
     Logs logs_;
     os::Bell raft_bell_, flusher_bell_;
     os::Progress visible_;
@@ -353,7 +357,13 @@ Status Shard::open(obs::Metrics& metrics,
             .wants_checkpoint = [this](ShardId) { (void)apply_inbox_.post(WantCheckpoint{}); },
             .flushed = [this](std::int64_t us) { flush_seconds_.observe(static_cast<double>(us) / 1e6); },
             .fatal = [](const Error& error) { end_process("write-ahead log", error); },
-            .before_format = options_.before_format});
+            .before_format = options_.before_format,
+            .log_is_damaged =
+                [this] {
+                    tell(replica::message::DropKept{});
+                    (void)apply_inbox_.post(WantCheckpoint{});
+                    apply_inbox_.interrupt();
+                }});
 
     apply::ApplyOptions apply;
     apply.shard = options_.shard;
@@ -542,6 +552,12 @@ Scrubber::Shard Shard::scrubbed_shard() {
                     return done(allowed);
                 (void)propose({log::encode_section(trim), [done](LogIndex, const Status& status) { done(status); }});
             },
+        .check_node_files = [this](const apply::Pace& pace) -> Status {
+            if (options_.heal_identity) TRY(options_.heal_identity());
+            flusher_->check_log(TRY(log::scrub_wal(disk_, wal_dir_, pace)));
+            flusher_bell_.ring();
+            return {};
+        },
         .senders = options_.replication ? options_.replication->senders : nullptr,
         .needs_copy = options_.replication ? options_.replication->needs_copy : nullptr};
 }
@@ -650,7 +666,7 @@ void Shard::drive_flusher() {
         if (!flusher_->has_jobs())
             flushing_bytes_ = 0;
         else if (makes_room())
-            (void)disk_reserve_.give_part();
+            (void)give_room();
     });
 }
 
@@ -664,6 +680,15 @@ void Shard::watch_disk() {
              {{"what", is_hung ? "a write takes too long: another node should lead" : ""}});
     if (is_hung) (void)raft_inbox_.post(replica::message::HandOver{});
     (void)raft_inbox_.post(replica::message::Abstain{is_hung});
+}
+
+ScrubState Shard::scrub_state() const {
+    ScrubState state = scrubber_->state();
+    state.is_running = state.is_running || flusher_->is_checking_log();
+    if (const std::string damage = flusher_->log_damage(); !damage.empty() && state.damaged_files++ == 0)
+        state.damage = damage + ". It heals with the next checkpoint: keep the server running";
+    state.healed_files += flusher_->counters().healed_files;
+    return state;
 }
 
 std::string Shard::trouble() const {
@@ -725,10 +750,14 @@ void Shard::apply_thread() {
     const Status ended = run_apply();
     // At a stop on a full disk the next start replays the log.
     if (ended || (ended.error().code == Errc::disk_full && finish_)) return;
-    const bool is_damage = ended.error().code == Errc::corrupt || ended.error().os_errno == ENOENT;
-    if (!is_damage || !options_.replication || !options_.replication->damaged) end_process("apply", ended.error());
+    fail("apply", ended.error());
+}
+
+void Shard::fail(const char* what, const Error& error) {
+    const bool is_damage = error.code == Errc::corrupt || error.os_errno == ENOENT;
+    if (!is_damage || !options_.replication || !options_.replication->damaged) end_process(what, error);
     apply_has_ended_ = true;
-    options_.replication->damaged(ended.error());
+    options_.replication->damaged(error);
 }
 
 Status Shard::run_apply() {
@@ -799,6 +828,13 @@ Status Shard::run_apply() {
     return applier_->finish();
 }
 
+// For an entry that frees disk space. Column files go after the reserve, because they can be written again.
+bool Shard::give_room() {
+    if (disk_reserve_.give_part()) return true;
+    const auto has_columns = disk_.exists(dir_ + "/columns");
+    return has_columns && has_columns.value() && disk_.remove_tree(dir_ + "/columns");
+}
+
 // In the midst of something that cannot begin anew. False: the shard stops.
 bool Shard::wait_for_disk_space(const char* who, const std::string& why) {
     if (const std::int64_t now_us = clock_.monotonic_us(); now_us >= next_disk_space_log_us_) {
@@ -807,7 +843,7 @@ bool Shard::wait_for_disk_space(const char* who, const std::string& why) {
     }
     os::Progress never;
     for (bool has_room = false; !has_room && !finish_;) {
-        if (makes_room() && disk_reserve_.give_part()) break;
+        if (makes_room() && give_room()) break;
         (void)never.wait_for(1, std::chrono::milliseconds(100));
         const auto free_bytes = disk_.free_bytes(dir_);
         has_room = makes_room() || !free_bytes || free_bytes.value() >= disk_min_bytes();
@@ -823,9 +859,21 @@ bool Shard::commit_waits(const std::string& why) {
     return wait_for_disk_space("apply_waits_for_disk", why);
 }
 
+// A checkpoint into a deleted file would succeed, and the log would drop what no start can find. LMDB reads through a
+// memory map, so a cut file would end the process by SIGBUS.
+Status Shard::check_databases() {
+    if (!options_.scrubs) return {};
+    for (const char* name : {"/view.db", "/state/data.mdb"})
+        if (!TRY(disk_.exists(dir_ + name))) return Error{Errc::corrupt, dir_ + name + " is missing"};
+    const std::uint64_t bytes = TRY(TRY(disk_.open(dir_ + "/state/data.mdb", os::OpenMode::read))->size());
+    if (std::exchange(state_bytes_, bytes) > bytes) return Error{Errc::corrupt, dir_ + "/state/data.mdb was cut"};
+    return {};
+}
+
 void Shard::checkpoint_thread() {
     const auto state = patient_store(*state_, [this](const Error& full) { return checkpoint_waits(full); });
     std::vector<apply::CheckpointJob> jobs;
+    (void)check_databases();
     while (!finish_) {
         checkpoint_inbox_.wait_for(std::chrono::seconds(1));
         flusher_->flush_synced();
@@ -833,9 +881,11 @@ void Shard::checkpoint_thread() {
         jobs.clear();
         checkpoint_inbox_.drain(jobs);
         for (auto& job : jobs) {
+            if (const Status whole = check_databases(); !whole) return fail("checkpoint", whole.error());
             auto done = apply::run_checkpoint(*checkpoint_disk_, *state, std::move(job));
             if (!done && done.error().code == Errc::disk_full && finish_) return;  // the next start replays the log
-            if (!done) end_process("checkpoint", done.error());
+            if (!done) return fail("checkpoint", done.error());
+            (void)check_databases();  // notes the new size
             (void)apply_inbox_.post(CheckpointFinished{std::move(done).value()});
             apply_inbox_.interrupt();
         }
@@ -866,7 +916,12 @@ void Shard::stop() {
             },
             drain_max);
         (void)apply_inbox_.post(WantCheckpoint{.is_last = true});
-        wait_until([this] { return last_checkpoint_made_ || waits_for_disk_space_; }, final_checkpoint_max);
+        const auto cannot_go_on = [this] { return waits_for_disk_space_ || apply_has_ended_; };
+        wait_until([&] { return last_checkpoint_made_ || cannot_go_on(); }, final_checkpoint_max);
+        flusher_->check_log();
+        flusher_bell_.ring();
+        wait_until([&] { return (!flusher_->is_checking_log() && flusher_->log_damage().empty()) || cannot_go_on(); },
+                   drain_max);
     }
     finish_ = true;
     admission_inbox_.interrupt();

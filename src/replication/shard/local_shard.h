@@ -79,6 +79,7 @@ struct LocalShardOptions {
     bool raises_format = false;  // to the newest, before it is ready; a cluster's controller decides that itself
     std::function<Status(Format)> before_format = {};  // see replica::Flusher::Outputs
     bool scrubs = false;
+    std::function<Status()> heal_identity = {};  // a scrub calls it
 };
 
 class LocalShard : public shard::Handle {

@@ -14,7 +14,7 @@ constexpr std::string_view damage_problem = "it has damaged files";
 enum class ScrubAsk : std::uint8_t {
     by_operator,
     by_peer,
-    to_give_up,  // by an operator, and the partitions of damaged segments begin behind the damage afterwards
+    to_give_up,  // by an operator, and events that cannot be read are given up afterwards
 };
 
 struct ScrubState {

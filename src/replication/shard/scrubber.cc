@@ -22,6 +22,7 @@ using StoredKind = apply::StoredFile::Kind;
 constexpr std::int64_t scrub_every_ms = 7 * std::int64_t{86'400'000};
 constexpr std::int64_t scrub_again_ms = 600'000;  // after one that failed
 constexpr std::uint64_t routine_bytes_per_us = 32, urgent_bytes_per_us = 128;
+constexpr std::uint64_t scrub_free_bytes_min = limits::disk_reserve_bytes / 4;  // checkpoints need a sixth
 constexpr int scrub_nice = 10;
 constexpr std::size_t suspects_max = 16, damaged_files_max = 1'000;
 constexpr std::chrono::milliseconds scrub_idle{60'000}, heal_again{2'000}, scrub_look{50};
@@ -74,10 +75,10 @@ void Scrubber::ask(ScrubAsk why) {
     bell_.ring();
 }
 
-void Scrubber::suspect(const std::string& error) {
-    const auto names = [&error](const char* part) { return error.find(part) != std::string::npos; };
-    if (!names("/streams/") && !names("/view.db") && !names("/state")) return;
-    if (suspects_.post(std::string(error), 1)) bell_.ring();
+void Scrubber::suspect(const Error& error) {
+    const auto names = [&error](const char* part) { return error.detail.find(part) != std::string::npos; };
+    if (!names("/streams/") && !names("/view.db") && !names("/state") && !names("/wal/")) return;
+    if (suspects_.post(Error(error), 1)) bell_.ring();
 }
 
 ScrubState Scrubber::state() const {
@@ -121,9 +122,20 @@ void Scrubber::run() {
 
 // Damage that is known needs no further scrub.
 void Scrubber::take_suspects(std::vector<std::string>& suspects) {
-    suspects_.drain(suspects);
+    std::vector<Error> errors;
+    suspects_.drain(errors);
+    for (Error& error : errors) {
+        // A slow read misses a segment that retention removes. If later reads miss it too, it was deleted.
+        if (error.code == Errc::not_found) {
+            if (std::exchange(missing_, error.detail) != error.detail) missing_since_us_ = clock_.monotonic_us();
+            if (clock_.monotonic_us() - missing_since_us_ < heal_again.count() * 1000) continue;
+        }
+        suspects.push_back(std::move(error.detail));
+    }
     std::erase_if(suspects, [this](const std::string& error) {
         return std::ranges::any_of(damage_, [&error](const Damage& one) {
+            // The read names the folder of a missing file, or its neighbour.
+            if (one.file && one.is_missing) return error.find(os::parent_of(one.file->path)) != std::string::npos;
             return one.file ? names_file(error, *one.file) : error.find("/streams/") == std::string::npos;
         });
     });
@@ -132,7 +144,7 @@ void Scrubber::take_suspects(std::vector<std::string>& suspects) {
 
 Status Scrubber::scrub(const std::vector<std::string>& suspects) {
     std::vector<Damage> found;
-    auto listed = list_files(found);
+    auto listed = list_files(found, suspects);
     if (!is_stopping_) (void)disk_.remove_tree(scratch_dir_);
     if (!listed && listed.error().code != Errc::corrupt) return listed.error();
     if (!listed) found.push_back({std::nullopt, listed.error().detail});
@@ -160,7 +172,11 @@ Status Scrubber::scrub(const std::vector<std::string>& suspects) {
         TRY(check(file, found));
         act_on_found();
     }
+    TRY(shard_.check_node_files([this](std::uint64_t bytes) { return pace(bytes); }));
     damage_ = std::move(left);
+    journals_.clear();
+    for (const apply::StoredFile& file : files)
+        if (file.kind == StoredKind::journal && !damage_.empty()) journals_.push_back(file);
     state_.finished_at_ms = clock_.wall_ms();
     due_ms_ = state_.finished_at_ms + scrub_every_ms;
     write_schedule();
@@ -170,30 +186,47 @@ Status Scrubber::scrub(const std::vector<std::string>& suspects) {
     return {};
 }
 
-// Files that are missing go to `found`. Later ones may be missing because retention has removed them.
-Result<std::vector<apply::StoredFile>> Scrubber::list_files(std::vector<Damage>& found) {
+Status Scrubber::lay_out(bool has_rows) {
     TRY(disk_.remove_tree(scratch_dir_));
-    for (const char* name : {"/view.db", "/state/data.mdb"})
-        if (!TRY(disk_.exists(shard_.dir + name))) return Error{Errc::corrupt, shard_.dir + name + " is missing"};
-    std::uint64_t wanted_bytes = 2 * limits::disk_reserve_bytes;
+    std::uint64_t wanted_bytes = has_rows ? 2 * limits::disk_reserve_bytes : scrub_free_bytes_min;
     // Not view.db: closing a descriptor of it would release SQLite's locks.
     wanted_bytes += TRY(TRY(disk_.open(shard_.dir + "/state/data.mdb", os::OpenMode::read))->size());
     if (TRY(disk_.free_bytes(shard_.dir)) < wanted_bytes)
-        return Error{Errc::disk_full, "the disk has no room for the copy of the views that a scrub needs"};
+        return Error{Errc::disk_full, "the disk has no room for the copy of the state that a scrub needs"};
     TRY(disk_.make_dirs(scratch_dir_));
-    const auto order = [this](std::function<void(Status)> done) {
-        shard_.order_copy({&disk_, scratch_dir_, LogIndex(1), [tell = std::move(done)](const auto& point) {
-                               tell(point ? Status() : Status(point.error()));
-                           }});
+    const auto order = [this, has_rows](std::function<void(Status)> done) {
+        const auto laid_out = [tell = std::move(done)](const auto& point) {
+            tell(point ? Status() : Status(point.error()));
+        };
+        shard_.order_copy({&disk_, scratch_dir_, LogIndex(1), laid_out, has_rows});
     };
-    TRY(await_status(order, is_stopping_));
+    return await_status(order, is_stopping_);
+}
+
+// Files that are missing go to `found`. Later ones may be missing because retention has removed them.
+Result<std::vector<apply::StoredFile>> Scrubber::list_files(std::vector<Damage>& found,
+                                                            const std::vector<std::string>& suspects) {
+    for (const char* name : {"/view.db", "/state/data.mdb"})
+        if (!TRY(disk_.exists(shard_.dir + name))) return Error{Errc::corrupt, shard_.dir + name + " is missing"};
+    if (const Status whole = lay_out(true); !whole) {
+        if (whole.error().code != Errc::disk_full) return whole.error();
+        TRY(lay_out(false));
+        obs::log(obs::Level::warning, "scrub_skips_views", {{"why", "the disk has no room for a copy of view.db"}});
+        // What reads and earlier scrubs have found in it stands.
+        const auto known = std::ranges::find_if(damage_, [](const Damage& one) { return !one.file; });
+        const auto named = std::ranges::find_if(
+            suspects, [](const std::string& error) { return error.find("/view.db") != std::string::npos; });
+        if (known != damage_.end() || named != suspects.end())
+            found.push_back({std::nullopt, known != damage_.end() ? known->what : *named});
+    }
     auto listed = apply::list_stored_files(scratch_dir_ + "/state");
     if (!listed && listed.error().code == Errc::corrupt)
         return Error{Errc::corrupt, shard_.dir + "/state/data.mdb: " + listed.error().detail};
     std::vector<apply::StoredFile> files;
     for (apply::StoredFile& file : TRY(std::move(listed))) {
         const std::string path = scratch_dir_ + '/' + file.path;
-        if (TRY(disk_.exists(path)) || TRY(disk_.exists(path + std::string(log::compressed_suffix))))
+        if (file.kind == StoredKind::index || TRY(disk_.exists(path)) ||
+            TRY(disk_.exists(path + std::string(log::compressed_suffix))))
             files.push_back(std::move(file));
         else if (file.kind == StoredKind::segment || file.kind == StoredKind::journal)
             found.push_back(describe(file, {Errc::not_found, shard_.dir + '/' + file.path + " is missing"}));
@@ -205,12 +238,15 @@ Status Scrubber::check(const apply::StoredFile& file, std::vector<Damage>& found
     TRY(pace(0));
     Status checked =
         apply::check_stored_file(disk_, shard_.dir, file, [this](std::uint64_t bytes) { return pace(bytes); });
-    if (checked || checked.error().code == Errc::not_found) return {};
-    if (checked.error().code != Errc::corrupt && checked.error().os_errno != EIO) return checked;
+    if (checked) return {};
+    const Error& error = checked.error();
+    if (error.code != Errc::corrupt && error.code != Errc::not_found && error.os_errno != EIO) return checked;
+    const std::string path = shard_.dir + '/' + file.path;
     if (file.kind != StoredKind::index) {
-        found.push_back(describe(file, checked.error()));
-    } else if (file.is_sealed && disk_.remove(shard_.dir + '/' + file.path)) {  // apply still writes to the last one
-        obs::log(obs::Level::warning, "index_removed", {{"why", checked.error().detail}});
+        if (error.code != Errc::not_found) found.push_back(describe(file, error));
+    } else if (log::rebuild_index(disk_, os::parent_of(path), file.bound,
+                                  file.bytes)) {  // else its segment is gone or damaged
+        obs::log(obs::Level::warning, "file_healed", {{"file", path}});
         state_.healed_files++;
     }
     return {};
@@ -225,7 +261,7 @@ Status Scrubber::pace(std::uint64_t bytes) {
         std::vector<std::string> suspects;
         take_suspects(suspects);
         for (std::string& one : suspects)
-            (void)suspects_.post(std::move(one), 1);
+            (void)suspects_.post({Errc::corrupt, std::move(one)}, 1);
     }
     const bool gives_way = is_routine_ && (is_asked_ || suspects_.bytes() > 0);
     return is_stopping_ || gives_way ? Status(scrub_cancelled()) : Status();
@@ -273,7 +309,7 @@ bool Scrubber::heal(const Damage& damage) {
 // The plain form is read where both exist, so the rename alone heals. The compactor compresses it again.
 Status Scrubber::fetch(const apply::StoredFile& segment, const AskSender& sender) {
     const std::string fetched = scratch_dir_ + '/' + segment.path, own = shard_.dir + '/' + segment.path;
-    if (TRY(disk_.free_bytes(shard_.dir)) < segment.bytes + limits::disk_reserve_bytes)
+    if (TRY(disk_.free_bytes(shard_.dir)) < segment.bytes + scrub_free_bytes_min)
         return Error{Errc::disk_full, "the disk has no room for " + own};
     TRY(disk_.make_dirs(os::parent_of(fetched)));
     const auto file = TRY(disk_.open(fetched, os::OpenMode::create_new));
@@ -294,9 +330,26 @@ Status Scrubber::fetch(const apply::StoredFile& segment, const AskSender& sender
     return {};
 }
 
+bool Scrubber::can_blank(const apply::StoredFile& segment) const {
+    return !shard_.senders && segment.partition >= 0 && !not_blanked_.contains(segment.path);
+}
+
+// Where blanking fails, the operator is told what a trim deletes, and has to ask again.
 void Scrubber::give_up() {
     for (const Damage& one : damage_) {
         if (!one.file || one.file->kind != StoredKind::segment) continue;
+        if (can_blank(*one.file)) {
+            (void)disk_.make_dirs(scratch_dir_);
+            const auto lost = apply::blank_segment(disk_, shard_.dir, *one.file, journals_, scratch_dir_ + "/blanked");
+            (void)disk_.remove_tree(scratch_dir_);
+            obs::log(obs::Level::warning, lost ? "events_given_up" : "scrub_failed",
+                     {{"what", one.what},
+                      {lost ? "events" : "error", lost ? std::to_string(lost.value()) : lost.error().detail}});
+            if (lost) (void)disk_.remove_tree(shard_.dir + "/columns/" + one.file->stream.file_text());
+            if (!lost && lost.error().code != Errc::disk_full) not_blanked_.insert(one.file->path);
+            is_asked_ = true;
+            continue;
+        }
         const log::Trim trim{one.file->stream, one.file->partition, one.offsets.to};
         const Status trimmed = await_status([&](auto done) { shard_.trim(trim, std::move(done)); }, is_stopping_);
         obs::log(obs::Level::warning, trimmed ? "events_given_up" : "scrub_failed",
@@ -318,6 +371,8 @@ void Scrubber::publish() {
         state_.damage = first.what + ". ";
         if (shard_.senders)
             state_.damage += "It heals as soon as another node can send intact data";
+        else if (first.file && first.file->kind == StoredKind::segment && can_blank(*first.file))
+            state_.damage += "Restore a backup, or run `weir node scrub --give-up`, which leaves those events empty";
         else if (first.file && first.file->kind == StoredKind::segment && first.file->partition >= 0)
             state_.damage +=
                 "Restore a backup, or run `weir node scrub --give-up`, which deletes all events of that "

@@ -2,10 +2,12 @@
 // week, when an operator asks, and when a read has met damage.
 //
 // It begins as a copy does (apply/copy.h). Making that checks every page of view.db, and gives a state store that
-// stands still. The store lists all other files, which are then read in place at a limited rate.
+// stands still. The store lists all other files, which are then read in place at a limited rate. On a nearly full
+// disk view.db is left out.
 //
 //   a sealed segment   is fetched from another node, checked, and renamed into place
-//   its index          is removed, because reads work without it
+//   an index           is written again from its segment
+//   the log            is replaced by a checkpoint (replica/flusher.h)
 //   anything else      needs a copy of the whole shard
 //
 // <shard>/scrubbed has two numbers: when the last scrub finished, and when the next is due, in ms of the epoch.
@@ -27,6 +29,7 @@
 #include <cstdint>
 #include <functional>
 #include <optional>
+#include <set>
 #include <string>
 #include <thread>
 #include <vector>
@@ -40,6 +43,7 @@ class Scrubber {
         std::function<bool()> can_read;
         std::function<void(apply::CopyOrder&&)> order_copy;
         std::function<void(const log::Trim&, std::function<void(Status)>)> trim;
+        std::function<Status(const apply::Pace&)> check_node_files;  // those outside `dir`; it heals them too
         // Both null on a single node. See Replication.
         std::function<std::vector<AskSender>()> senders;
         std::function<void(const std::string& why)> needs_copy;
@@ -50,7 +54,7 @@ class Scrubber {
     void stop();
 
     void ask(ScrubAsk why);
-    void suspect(const std::string& error);  // a read failed with this detail
+    void suspect(const Error& error);  // a read failed with it
     ScrubState state() const;
 
   private:
@@ -64,13 +68,16 @@ class Scrubber {
     void run();
     void take_suspects(std::vector<std::string>& suspects);
     Status scrub(const std::vector<std::string>& suspects);
-    Result<std::vector<apply::StoredFile>> list_files(std::vector<Damage>& found);
+    Result<std::vector<apply::StoredFile>> list_files(std::vector<Damage>& found,
+                                                      const std::vector<std::string>& suspects);
+    Status lay_out(bool has_rows);
     Status check(const apply::StoredFile& file, std::vector<Damage>& found);
     Status pace(std::uint64_t bytes);
     Damage describe(const apply::StoredFile& file, const Error& error);
     bool heal(const Damage& damage);
     Status fetch(const apply::StoredFile& segment, const AskSender& sender);
     void give_up();
+    bool can_blank(const apply::StoredFile& segment) const;
     void publish();
     void read_schedule();
     void write_schedule();
@@ -80,13 +87,17 @@ class Scrubber {
     Clock& clock_;
     const std::string scratch_dir_;
     os::Bell bell_;
-    os::Inbox<std::string> suspects_;
+    os::Inbox<Error> suspects_;
     os::Snapshot<ScrubState> published_;
     std::atomic<bool> is_stopping_{false}, is_asked_{false}, is_running_{false}, gives_up_{false};
     std::atomic<std::int64_t> asked_at_ms_{0};
 
     ScrubState state_;
     std::vector<Damage> damage_;
+    std::vector<apply::StoredFile> journals_;  // as of the last scrub
+    std::set<std::string> not_blanked_;        // paths of segments where that failed
+    std::string missing_;                      // the last read that found no segment, and when it was first seen
+    std::int64_t missing_since_us_ = 0;
     std::int64_t due_ms_ = 0;
     bool is_routine_ = false;  // nobody waits for the scrub at hand
     std::int64_t paced_until_us_ = 0;

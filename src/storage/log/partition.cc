@@ -11,6 +11,7 @@
 
 #include <algorithm>
 #include <array>
+#include <cerrno>
 #include <cstring>
 #include <optional>
 #include <set>
@@ -45,6 +46,22 @@ std::string log_name(std::int64_t base) {
 }
 std::string index_name(std::int64_t base) {
     return detail::numbered_name(static_cast<std::uint64_t>(base), ".idx");
+}
+
+// The open range ends at `end` of the log: it becomes one more of `entries`.
+void close_index_range(OpenIndexRange& range, std::uint64_t end, std::string& entries) {
+    if (range.position == end) return;
+    CHECK(range.position < end && end - range.position <= UINT32_MAX);
+    IndexEntry entry;
+    entry.base_offset = range.base_offset;
+    entry.position = range.position;
+    entry.min_time_ms = range.min_time_ms;
+    entry.max_time_ms = range.max_time_ms;
+    entry.bytes = static_cast<std::uint32_t>(end - range.position);
+    entry.crc = entry.computed_crc();
+    entries.append(bytes_of(entry));
+    range = OpenIndexRange{};
+    range.position = end;
 }
 
 // ---- PartitionLog ---------------------------------------------------------------------------------------------------
@@ -110,9 +127,6 @@ class SegmentedLog final : public PartitionLog {
         std::uint64_t hinted_bytes = 0;        // of the log: write-back was asked for up to here
         std::vector<std::string_view> pieces;
         std::string entries;
-
-        // The open range ends at `end` of the log: it becomes an entry.
-        void close_index_range(std::uint64_t end);
     };
 
     Status cut_segment(const SegmentState& segment, bool is_compressed);
@@ -138,21 +152,6 @@ class SegmentedLog final : public PartitionLog {
     bool has_folder_ = false;  // for certain
     Unsynced unsynced_;
 };
-
-void SegmentedLog::Tail::close_index_range(std::uint64_t end) {
-    if (open_index.position == end) return;
-    CHECK(open_index.position < end && end - open_index.position <= UINT32_MAX);
-    IndexEntry entry;
-    entry.base_offset = open_index.base_offset;
-    entry.position = open_index.position;
-    entry.min_time_ms = open_index.min_time_ms;
-    entry.max_time_ms = open_index.max_time_ms;
-    entry.bytes = static_cast<std::uint32_t>(end - open_index.position);
-    entry.crc = entry.computed_crc();
-    entries.append(bytes_of(entry));
-    open_index = OpenIndexRange{};
-    open_index.position = end;
-}
 
 // A build that stopped can seal a segment between two checkpoints of one index. If a crash leads back to the first, the
 // last segment may be compressed, and must be written to again.
@@ -208,9 +207,7 @@ Status SegmentedLog::make_real(bool can_heal) {
         Status cut = detail::cut_file(disk_, index, segment.index_bytes, unsynced_);
         if (cut) continue;
         if (cut.error().code != Errc::corrupt) return cut;
-        // All that it says stands in the log as well: reads look at more of that.
-        segment.index_bytes = 0;
-        if (TRY(disk_.exists(index))) TRY(disk_.remove(index));
+        disk_.report_damage(cut.error());  // reads work without it, and a scrub writes it again
     }
     return {};
 }
@@ -265,7 +262,7 @@ Status SegmentedLog::write(Tail& tail) {
     if (tail.segment.index_bytes == 0)
         tail.index = TRY(open_empty(index));
     else if (!tail.index)
-        tail.index = TRY(disk_.open(dir_ + "/" + index, os::OpenMode::write));
+        tail.index = TRY(disk_.open(dir_ + "/" + index, os::OpenMode::create));  // it may have been deleted
     detail::note_written(unsynced_, tail.index);
     std::string_view entries = tail.entries;
     TRY(tail.index->write_at(tail.segment.index_bytes, std::span(&entries, 1)));
@@ -286,7 +283,7 @@ Status SegmentedLog::flush() {
                       (tail_bytes + queued.batch.size() > options_.segment_bytes ||
                        detail::is_aged(tail->segment.first_append_ms, queued.append_ms, options_.segment_ms)))) {
             if (tail) {
-                tail->close_index_range(tail_bytes);  // a segment that is not the last has a complete index
+                close_index_range(tail->open_index, tail_bytes, tail->entries);  // a sealed segment's index is whole
                 TRY(write(*tail));
                 written.push_back(tail->segment);
             }
@@ -304,7 +301,8 @@ Status SegmentedLog::flush() {
         tail->pieces.push_back(queued.batch);
         tail_bytes += queued.batch.size();
         added_bytes += queued.batch.size();
-        if (tail_bytes - tail->open_index.position >= options_.index_interval) tail->close_index_range(tail_bytes);
+        if (tail_bytes - tail->open_index.position >= options_.index_interval)
+            close_index_range(tail->open_index, tail_bytes, tail->entries);
     }
     TRY(write(*tail));
     written.push_back(tail->segment);
@@ -360,6 +358,7 @@ std::int64_t SegmentedLog::offset_before(std::int64_t append_ms) const {
 struct ByteRange {
     std::uint64_t begin = 0, end = 0;
     std::int64_t base_offset = 0;  // of the batch at `begin`
+    bool is_wanted = true;         // false: it is only read to see where the segment ends
 };
 
 class SegmentReader final : public PartitionReader {
@@ -375,11 +374,10 @@ class SegmentReader final : public PartitionReader {
 
   private:
     Result<std::optional<std::string_view>> step();
-    Status check_none_is_missing();
+    Error missing(const std::string& what);
     Result<bool> next_range();
     Status open_segment();
     Status plan_ranges(std::uint64_t log_bytes);
-    Result<std::vector<IndexEntry>> read_index(std::uint64_t log_bytes);
     Status fill(std::size_t wanted);
 
     bool wants_index() const {
@@ -424,32 +422,16 @@ Status SegmentReader::find_segments() {
     std::erase_if(segments_, [this](std::int64_t base) { return base > bound_.last_segment; });
     auto first = std::ranges::upper_bound(segments_, range_.from_offset);
     if (first == segments_.begin() || segments_.back() != bound_.last_segment)
-        return Error{Errc::not_found, dir_ + ": the segment of offset " + std::to_string(range_.from_offset) +
-                                          " was removed while it was being read"};
+        return missing(dir_ + ": the segment of offset " + std::to_string(range_.from_offset));
     segments_.erase(segments_.begin(), first - 1);
-    const bool skips_by_time = range_.min_time_ms != INT64_MIN || range_.max_time_ms != INT64_MAX;
-    return skips_by_time ? check_none_is_missing() : Status();
+    return {};
 }
 
-// A read by time passes over the ends of segments, and so sees no gap. An index without its segment shows one.
-Status SegmentReader::check_none_is_missing() {
-    const auto is_there = [this](std::int64_t base) -> Result<bool> {
-        const std::string path = dir_ + "/" + log_name(base);
-        if (TRY(disk_.exists(path))) return true;
-        return disk_.exists(path + std::string(compressed_suffix));
-    };
-    for (const std::string& name : TRY(disk_.list(dir_))) {
-        const auto number = detail::parse_numbered_name(name, ".idx");
-        if (!number) continue;
-        const auto base = static_cast<std::int64_t>(*number);
-        if (base < segments_.front() || base >= range_.to_offset || std::ranges::binary_search(segments_, base))
-            continue;
-        if (TRY(is_there(base))) continue;  // begun since the segments were listed
-        // Retention removes the oldest first. Then the read fails when it opens that one.
-        if (!TRY(is_there(segments_.front()))) return {};
-        return Error{Errc::corrupt, dir_ + "/" + log_name(base) + " is missing"};
-    }
-    return {};
+// Only who has a newer bound can tell whether retention did that.
+Error SegmentReader::missing(const std::string& what) {
+    Error error{Errc::not_found, what + " is missing", ENOENT};
+    if (range_.reports_damage) disk_.report_damage(error);
+    return error;
 }
 
 Result<std::optional<std::string_view>> SegmentReader::next() {
@@ -463,9 +445,10 @@ Result<std::optional<std::string_view>> SegmentReader::next() {
 }
 
 // The index entries that check, form one run from the start of the log and end within `log_bytes` of it.
-Result<std::vector<IndexEntry>> SegmentReader::read_index(std::uint64_t log_bytes) {
+Result<std::vector<IndexEntry>> read_index(os::Disk& disk, const std::string& dir, std::int64_t base_offset,
+                                           std::uint64_t log_bytes) {
     std::vector<IndexEntry> entries;
-    auto file = disk_.open(dir_ + "/" + index_name(segments_[at_segment_]), os::OpenMode::read);
+    auto file = disk.open(dir + "/" + index_name(base_offset), os::OpenMode::read);
     if (!file) {
         if (file.error().code == Errc::not_found) return entries;
         return file.error();
@@ -477,7 +460,7 @@ Result<std::vector<IndexEntry>> SegmentReader::read_index(std::uint64_t log_byte
         0, std::span(reinterpret_cast<char*>(entries.data()), entries.size() * sizeof(IndexEntry))));
     entries.resize(got / sizeof(IndexEntry));
     std::uint64_t covered = 0;
-    std::int64_t offset = segments_[at_segment_];
+    std::int64_t offset = base_offset;
     std::size_t good = 0;
     for (; good < entries.size(); good++) {
         const IndexEntry& entry = entries[good];
@@ -494,7 +477,7 @@ Result<std::vector<IndexEntry>> SegmentReader::read_index(std::uint64_t log_byte
 
 Status SegmentReader::plan_ranges(std::uint64_t log_bytes) {
     std::vector<IndexEntry> entries;
-    if (wants_index()) entries = TRY(read_index(log_bytes));
+    if (wants_index()) entries = TRY(read_index(disk_, dir_, segments_[at_segment_], log_bytes));
     auto add = [&](std::uint64_t begin, std::uint64_t end, std::int64_t base_offset) {
         if (!ranges_.empty() && ranges_.back().end == begin)
             ranges_.back().end = end;
@@ -510,7 +493,12 @@ Status SegmentReader::plan_ranges(std::uint64_t log_bytes) {
         add(entry.position, entry.position + entry.bytes, entry.base_offset);
     }
     std::uint64_t covered = entries.empty() ? 0 : entries.back().position + entries.back().bytes;
-    if (covered == log_bytes) return {};
+    if (covered == log_bytes) {
+        // A read by time that passed over the end of a segment would not see that the next one is missing.
+        if (at_segment_ + 1 < segments_.size() && (ranges_.empty() || ranges_.back().end < log_bytes))
+            ranges_.push_back({entries.back().position, log_bytes, entries.back().base_offset, false});
+        return {};
+    }
     // The first offset of the part without an entry is known only when the range before it is read: -1 says so.
     add(covered, log_bytes, covered == 0 ? segments_[at_segment_] : -1);
     return {};
@@ -521,7 +509,7 @@ Status SegmentReader::open_segment() {
     auto file = log::open_segment(disk_, path_);
     if (!file) {
         if (file.error().code != Errc::not_found) return file.error();
-        return Error{Errc::not_found, path_ + " was removed while it was being read"};
+        return missing(path_);
     }
     file_ = std::move(file).value();
     std::uint64_t bytes = TRY(file_->size());
@@ -639,7 +627,7 @@ Result<std::optional<std::string_view>> SegmentReader::step() {
                                           std::to_string(next_offset - 1) + " does not belong here");
         at_ += bytes;
         expected_offset_ = next_offset;
-        if (next_offset <= range_.from_offset) continue;
+        if (next_offset <= range_.from_offset || !ranges_[at_range_].is_wanted) continue;
         if (header.base_offset >= range_.to_offset) return std::optional<std::string_view>();
         if (check_crc_) {
             auto good = record::check_crc(view.value());
@@ -774,6 +762,43 @@ Status check_index(os::Disk& disk, const std::string& path, std::uint64_t bytes)
         at += got;
     }
     return {};
+}
+
+Result<std::vector<OpenIndexRange>> indexed_ranges(os::Disk& disk, const std::string& dir, const ReadBound& segment) {
+    std::vector<OpenIndexRange> ranges;
+    for (const IndexEntry& entry : TRY(read_index(disk, dir, segment.last_segment, segment.last_bytes)))
+        ranges.push_back({entry.base_offset, entry.position, entry.min_time_ms, entry.max_time_ms});
+    return ranges;
+}
+
+Status rebuild_index(os::Disk& disk, const std::string& dir, ReadBound segment, std::uint64_t bytes,
+                     std::uint32_t index_interval) {
+    segment.start_offset = segment.last_segment;
+    const auto batches = TRY(PartitionReader::open(disk, dir, segment, {.aside = true, .reports_damage = false}, true));
+    std::string entries;
+    OpenIndexRange range;
+    std::uint64_t end = 0;
+    while (const auto next = TRY(batches->next())) {
+        const record::BatchView batch = TRY(record::read_batch(*next));
+        if (range.position == end) range.base_offset = batch.header.base_offset;
+        auto records = TRY(record::RecordIterator::open(batch, limits::batch_bytes_max));
+        for (record::Record one; TRY(records.next(one));) {
+            range.min_time_ms = std::min(range.min_time_ms, one.timestamp_ms);
+            range.max_time_ms = std::max(range.max_time_ms, one.timestamp_ms);
+        }
+        end += next->size();
+        if (end - range.position >= index_interval) close_index_range(range, end, entries);
+    }
+    close_index_range(range, end, entries);
+    IndexEntry empty{};  // readers stop at it. A segment with blanks may need fewer entries than it had
+    empty.crc = empty.computed_crc();
+    while (entries.size() < bytes)
+        entries.append(bytes_of(empty));
+    const auto file = TRY(disk.open(index_path(dir, segment.last_segment), os::OpenMode::create));
+    const std::string_view pieces[] = {std::string_view(entries).substr(0, bytes)};
+    TRY(file->write_at(0, pieces));
+    TRY(file->sync());
+    return disk.sync_dir(dir);
 }
 
 Result<std::optional<std::string>> read_value(os::Disk& disk, const std::string& dir, const ReadBound& bound,

@@ -136,14 +136,19 @@ class PartitionReader {
                                                          const ReadRange& range, bool check_crc);
     virtual ~PartitionReader() = default;
     // The next batch that may hold records of the range; nullopt at the end. The view is valid until the next call.
-    // Errors: corrupt (file, position), io, not_found (a segment was unlinked: the read was too slow). After an error
-    // the reader is at its end.
+    // Errors: corrupt (file, position), io, not_found with ENOENT (a segment was unlinked: the read was too slow, or
+    // somebody deleted it). After an error the reader is at its end.
     virtual Result<std::optional<std::string_view>> next() = 0;
 };
 
 std::string index_path(const std::string& partition_dir, std::int64_t base_offset);
 // Checks the first `bytes` of an index against the checksums of its entries. Errors: corrupt, not_found, io.
 Status check_index(os::Disk& disk, const std::string& path, std::uint64_t bytes);
+// `segment`, here and below, is the bound of a partition that has only that segment. The intact entries of its index.
+Result<std::vector<OpenIndexRange>> indexed_ranges(os::Disk& disk, const std::string& dir, const ReadBound& segment);
+// Writes the first `bytes` of its index again, in place, so apply may append meanwhile. Errors: as PartitionReader.
+Status rebuild_index(os::Disk& disk, const std::string& dir, ReadBound segment, std::uint64_t bytes,
+                     std::uint32_t index_interval = PartitionOptions().index_interval);
 
 // The value of the record at `offset`; nullopt: it is not there any more. Errors: as PartitionReader.
 Result<std::optional<std::string>> read_value(os::Disk& disk, const std::string& dir, const ReadBound& bound,

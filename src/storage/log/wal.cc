@@ -134,7 +134,38 @@ class WalFiles final : public Wal {
     }
 
     void flush_synced() override {
-        if (is_synced_file_dirty_.exchange(false)) (void)synced_file_->sync();  // else it stays behind the log
+        if (!is_synced_file_dirty_.exchange(false)) return;
+        // By name, because the flusher may replace synced_file_. After an error the file stays behind the log.
+        if (const auto file = disk_.open(synced_path(dir_), os::OpenMode::write)) (void)file.value()->sync();
+    }
+
+    WalDamage find_damage(WalDamage known, bool in_all_files) override {
+        if (in_all_files && synced_file_) (void)restore_synced();
+        if (known.sequence < files_.front().sequence) known = {};
+        for (auto live = files_.rbegin(); live != files_.rend() && live->sequence > known.sequence; ++live) {
+            const std::string path = slot_path(dir_, live->slot);
+            const auto file = disk_.open(path, os::OpenMode::read);
+            const auto size = file ? file.value()->size() : file.error();
+            if (size ? size.value() < live->bytes : size.error().code == Errc::not_found)
+                return {live->sequence, "write-ahead log " + path + (size ? " was cut" : " is missing")};
+            if (!in_all_files) break;
+        }
+        return known;
+    }
+
+    Result<bool> leave_files(std::uint64_t sequence) override {
+        TRY(check_alive());
+        damaged_up_to_ = sequence;
+        const bool is_needed = std::ranges::any_of(files_, [&](const LiveFile& file) {
+            ShardId ignored;
+            return file.sequence <= sequence && is_needed_by(file, ignored);
+        });
+        if (files_.front().sequence <= sequence && (files_.back().sequence <= sequence || !is_needed)) {
+            TRY(roll(0));
+            note_synced();
+            publish();
+        }
+        return files_.front().sequence > sequence;
     }
 
     const std::map<ShardId, RecoveredShard>& recovered() const override { return recovered_; }
@@ -224,6 +255,14 @@ class WalFiles final : public Wal {
     }
 
   private:
+    Status restore_synced() {
+        if (TRY(disk_.exists(synced_path(dir_)))) return {};
+        synced_file_ = TRY(disk_.open(synced_path(dir_), os::OpenMode::create));
+        if (lost_) TRY(write_place(*synced_file_, lost_at, *lost_));
+        note_synced();
+        return disk_.sync_dir(dir_);
+    }
+
     void note_synced() {
         if (!synced_file_ || shards_.empty()) return;
         const ShardState& shard = shards_.begin()->second;
@@ -375,6 +414,10 @@ class WalFiles final : public Wal {
     };
 
     Result<Opened> open_next(std::uint64_t bytes) {
+        std::erase_if(spares_, [this](const SpareFile& one) {
+            const auto is_there = disk_.exists(slot_path(dir_, one.slot));
+            return is_there && !is_there.value();
+        });
         auto spare = std::ranges::find_if(spares_, [&](const SpareFile& s) { return s.bytes >= bytes; });
         if (spare != spares_.end()) {
             Opened opened{*spare, TRY(disk_.open(slot_path(dir_, spare->slot), os::OpenMode::write))};
@@ -453,7 +496,8 @@ class WalFiles final : public Wal {
         zeroed_ = is_new ? head.size() : next.slot.bytes;
         files_.push_back({next.slot.slot, header.sequence, next.slot.bytes, {}});
         while (files_.front().sequence < header.oldest_sequence) {
-            TRY(fatal(keep_or_remove({files_.front().slot, files_.front().bytes})));
+            const LiveFile& old = files_.front();
+            TRY(fatal(keep_or_remove({old.slot, old.bytes, old.sequence <= damaged_up_to_})));
             files_.pop_front();
         }
         return {};
@@ -653,6 +697,7 @@ class WalFiles final : public Wal {
     std::vector<SpareFile> spares_;
     std::uint32_t slots_ = 0;  // the next new file's
     std::uint64_t sequence_max_ = 0;
+    std::uint64_t damaged_up_to_ = 0;  // files up to this sequence are not used again
     std::uint64_t boot_ = 0;
     std::uint64_t marks_ = 0;  // made since the opening
 
@@ -716,6 +761,11 @@ Result<std::unique_ptr<Wal>> open_recovered(os::Disk& disk, std::string dir, con
 }
 
 }  // namespace
+
+Result<WalDamage> scrub_wal(os::Disk& disk, const std::string& dir, const std::function<Status(std::uint64_t)>& pace) {
+    const std::optional<SyncedPlace> synced = TRY(read_synced(disk, dir));
+    return synced ? check_files(disk, dir, synced->sequence, synced->offset, pace) : WalDamage();
+}
 
 bool can_restart_wal(os::Disk& disk, const std::string& dir) {
     const auto synced = read_synced(disk, dir);

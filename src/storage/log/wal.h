@@ -12,6 +12,7 @@
 //   proves that the record was durable once: then the log is corrupt. A file that is not the newest must check up to
 //   the point at which its successor's header was written, else the log is corrupt.
 // Lost end: where the file `synced` (log/detail/wal_synced.h) says that the log reached further, it is damaged.
+// Damage while it is open: the log goes on in another file, and drops the damaged one once a checkpoint covers it.
 // Reuse: a file is needed while it, or an older one, holds an entry above its shard's checkpoint; once the header of
 //   a newer file that says so is durable it may be used again (at most four spare files are kept).
 //
@@ -92,6 +93,11 @@ struct WalOptions {
     bool may_lose_end = true;              // false: a log that lost its end is corrupt, because no other node has it
 };
 
+struct WalDamage {
+    std::uint64_t sequence = 0;  // of the newest damaged file; 0: there is none
+    std::string what = {};
+};
+
 // Says whether a start may go on with what the log holds.
 using MayStart = std::function<Status(const std::map<ShardId, RecoveredShard>& recovered)>;
 
@@ -126,6 +132,13 @@ class Wal {
     // Makes the file `synced` durable, if it has changed. Any thread, about once a second.
     virtual void flush_synced() = 0;
 
+    // The newest file of the log that was deleted or cut, or that `known` names. Without `in_all_files` it looks only
+    // at the one that it writes to. Makes the file `synced` again if that was deleted.
+    virtual WalDamage find_damage(WalDamage known, bool in_all_files) = 0;
+    // Appends nothing more to the files up to `sequence`. True: they are removed, and a start does not miss them.
+    // False: that needs a later checkpoint. Errors: as append().
+    virtual Result<bool> leave_files(std::uint64_t sequence) = 0;
+
     virtual std::uint64_t bytes_in_use() const = 0;  // files that may not be reused yet
     virtual bool wants_checkpoint(
         ShardId& which) const = 0;  // bytes_in_use() > wal_bytes: the shard that pins the oldest file
@@ -146,6 +159,10 @@ struct WalContents {
 // For those who only look: reads the log as Wal::open() does, and makes, writes and syncs nothing. None in `dir`, or no
 // `dir`: nothing is found. Errors: corrupt, unsupported, io; then `shards` has what was read before.
 Status read_wal(os::Disk& disk, const std::string& dir, WalContents& found);
+
+// Checks the records of a log that is open, up to its last sync. A file that is reused during the check may be named
+// as damaged, so pass the result to Wal::find_damage(). `pace` is told of bytes read. Errors: io, and those of `pace`.
+Result<WalDamage> scrub_wal(os::Disk& disk, const std::string& dir, const std::function<Status(std::uint64_t)>& pace);
 
 // Whether the file `synced` has what restart_wal() needs.
 bool can_restart_wal(os::Disk& disk, const std::string& dir);

@@ -446,7 +446,9 @@ class SqliteReader final : public Reader {
             if (from_source.code == Errc::not_found)
                 return Error{Errc::deadline,
                              "retention removed a part of the log while the query read it; query a smaller range, or "
-                             "newer events"};
+                             "newer events: " +
+                                 from_source.detail,
+                             from_source.os_errno};
             return from_source;
         }
         if (error.detail == "no such function: generate_series") error.detail += "; write it in FROM, like a table";

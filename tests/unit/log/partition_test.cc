@@ -2,6 +2,7 @@
 
 #include "base/limits.h"
 #include "base/prng.h"
+#include "log/blank.h"
 #include "os/sim_disk.h"
 #include "record/batch.h"
 #include "support/ok.h"
@@ -106,6 +107,15 @@ struct MadePartition {
     std::string segment(std::size_t i, const char* suffix) const {
         std::string digits = std::to_string(log->state().segments[i].base_offset);
         return partition_dir + "/" + std::string(20 - digits.size(), '0') + digits + suffix;
+    }
+    ReadBound bound_of(std::size_t i) const {
+        const auto& segments = log->state().segments;
+        const std::int64_t end = i + 1 < segments.size() ? segments[i + 1].base_offset : log->end_offset();
+        return {segments[i].base_offset, end, segments[i].base_offset, segments[i].log_bytes};
+    }
+    void rebuild_index(std::size_t i) {
+        ok(log::rebuild_index(disk, partition_dir, bound_of(i), log->state().segments[i].index_bytes,
+                              small_options.index_interval));
     }
 };
 
@@ -356,25 +366,66 @@ TEST_CASE("opening reports a log that is missing or shorter than listed") {
     CHECK(missing.error().code == Errc::corrupt);
 }
 
-TEST_CASE("an index that is missing or shorter than listed is done without") {
+TEST_CASE("an index that is missing or shorter than listed is done without, and written again") {
     for (const bool is_removed : {false, true}) {
         MadePartition m;
+        std::vector<std::pair<std::size_t, std::string>> indexes;
         for (const std::size_t segment : {std::size_t{1}, m.log->state().segments.size() - 1}) {
             const std::string path = m.segment(segment, ".idx");
             if (!ok(m.disk.exists(path))) continue;  // the last one may have none yet
+            indexes.emplace_back(segment, ok(os::read_file(m.disk, path, limits::mib)));
             if (is_removed)
                 ok(m.disk.remove(path));
             else
                 ok(ok(m.disk.open(path, os::OpenMode::write))->truncate(1));
         }
         m.log = ok(PartitionLog::open(m.disk, partition_dir, m.log->state(), small_options));
-        CHECK(m.log->state().segments[1].index_bytes == 0);
         for (const std::int64_t from : {0, 17, 70})
             CHECK(ok(read_batches(m.disk, m.bound(), {.from_offset = from})) ==
                   join(m.batches, m.batches.size(), from));
-        // The next checkpoint says so, and the log grows on.
-        ok(PartitionLog::open(m.disk, partition_dir, ok(PartitionState::decode(m.log->state().encode())),
-                              small_options));
+        for (const auto& [segment, bytes] : indexes) {
+            m.rebuild_index(segment);
+            CHECK(ok(os::read_file(m.disk, m.segment(segment, ".idx"), limits::mib)) == bytes);
+        }
+    }
+}
+
+TEST_CASE("blanking keeps every intact batch, and all offsets and positions") {
+    for (std::uint64_t seed = 1; seed <= 60; seed++) {
+        INFO("seed " << seed);
+        MadePartition m;
+        Prng prng(seed);
+        const PartitionState& state = m.log->state();
+        const std::size_t number = prng.below(state.segments.size());
+        const ReadBound bound = m.bound_of(number);
+        const std::string path = m.segment(number, ".log");
+        log::DamagedSegment damaged{partition_dir, bound, {0, bound.last_bytes, 0}, {}};
+        if (number + 1 == state.segments.size()) damaged.tail = state.open_index;
+        for (const Batch& batch : m.batches)
+            damaged.batch_starts.push_back(batch.base);
+        const auto file = ok(m.disk.open(path, os::OpenMode::write));
+        if (seed % 3 == 0)
+            ok(file->truncate(prng.below(bound.last_bytes - 1)));
+        else
+            m.disk.flip_bit(path, prng.below(bound.last_bytes * 8));
+        if (seed % 6 == 0) (void)m.disk.remove(m.segment(number, ".idx"));
+        const std::string before = ok(os::read_file(m.disk, path, limits::mib));
+
+        const std::int64_t blanked = ok(log::blank_damage(m.disk, damaged, *file, true));
+        if (seed % 6 == 0) m.rebuild_index(number);
+        std::int64_t lost = 0;
+        for (const Batch& batch : m.batches) {
+            const std::string now = ok(read_batches(m.disk, m.bound(), {batch.base, batch.base + 1}));
+            const record::BatchView view = ok(record::read_batch(now));
+            CHECK(view.header.base_offset == batch.base);
+            CHECK(view.next_offset() == batch.next());
+            ok(record::validate(view, limits::mib));
+            if (view.header.leader_epoch != -1) continue;
+            lost += batch.count;
+            CHECK(before.find(batch.bytes) == std::string::npos);
+        }
+        CHECK(lost == blanked);
+        CHECK(ok(read_batches(m.disk, m.bound())).size() == m.log->bytes());
     }
 }
 
@@ -403,6 +454,12 @@ TEST_CASE("a reader tells a removed segment from a damaged log") {
     SECTION("a gap") {
         ok(m.disk.remove(m.segment(1, ".log")));
         CHECK(code_of(read_batches(m.disk, bound)) == Errc::corrupt);
+    }
+    SECTION("a gap without an index, in a read by time") {
+        ok(m.disk.remove(m.segment(2, ".log")));
+        ok(m.disk.remove(m.segment(2, ".idx")));
+        const std::int64_t time_ms = m.log->state().segments[2].max_time_ms;
+        CHECK(code_of(read_batches(m.disk, bound, {.min_time_ms = time_ms, .max_time_ms = time_ms})) == Errc::corrupt);
     }
     SECTION("a sealed segment cut at a batch") {
         auto file = ok(m.disk.open(m.segment(1, ".log"), os::OpenMode::write));

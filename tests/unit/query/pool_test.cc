@@ -265,7 +265,7 @@ TEST_CASE("pool: a caller that goes away while its query computes or waits") {
     CHECK(run(*pool, "SELECT 1") == "1");
 }
 
-TEST_CASE("pool: what retention removes under a query ends it as too slow, not as unknown") {
+TEST_CASE("pool: a segment that retention has not removed is named as missing") {
     PoolShard s;
     auto pool = Pool::make(options_for(s.shard.dir()));
     for (const auto& file : std::filesystem::recursive_directory_iterator(s.shard.dir() + "/streams"))
@@ -275,8 +275,8 @@ TEST_CASE("pool: what retention removes under a query ends it as too slow, not a
     Sink sink;
     const auto ran = pool->run(request_for("SELECT count(path) FROM access"), sink);
     REQUIRE_FALSE(ran);
-    CHECK(ran.error().code == Errc::deadline);
-    CHECK(ran.error().detail.find("retention removed") != std::string::npos);
+    CHECK(ran.error().code == Errc::corrupt);
+    CHECK(ran.error().detail.ends_with(".log is missing"));
     CHECK(run(*pool, "SELECT count(*) FROM nowhere") == "not_found");
 }
 

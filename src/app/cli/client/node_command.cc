@@ -281,7 +281,7 @@ void declare_node(Command& weir) {
 
     auto& gives_up = node.keep<bool>();
     Command& scrub = node.add("scrub", "check all stored data for damage now", Effect::write);
-    scrub.flag("--give-up", &gives_up, "delete a partition's events up to the last damaged one");
+    scrub.flag("--give-up", &gives_up, "go on without the events that cannot be read");
     scrub.asks([&](const Asking& ask) {
         return change_cluster(ask.console, ask.client, gives_up ? "scrub?give_up=true" : "scrub");
     });

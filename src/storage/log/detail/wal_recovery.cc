@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <array>
+#include <cerrno>
 #include <charconv>
 #include <functional>
 #include <optional>
@@ -452,6 +453,37 @@ Status read_files(std::map<std::uint64_t, OnDisk>& by_sequence, Recovery& out) {
 }
 
 }  // namespace
+
+Result<WalDamage> check_files(os::Disk& disk, const std::string& dir, std::uint64_t sequence, std::uint64_t end,
+                              const std::function<Status(std::uint64_t)>& pace) {
+    std::map<std::uint64_t, OnDisk> by_sequence;
+    for (const std::string& name : TRY(disk.list(dir))) {
+        auto file = slot_of(name) ? disk.open(dir + '/' + name, os::OpenMode::read) : Error{Errc::not_found, name};
+        if (!file && file.error().code == Errc::not_found) continue;
+        OnDisk found;
+        found.path = dir + '/' + name;
+        found.file = TRY(std::move(file));
+        found.bytes = TRY(found.file->size());
+        if (const auto state = read_header(found); state && state.value() == HeaderState::valid)
+            by_sequence.try_emplace(found.header.sequence, std::move(found));
+    }
+    for (std::uint64_t oldest = 1; sequence >= oldest;) {
+        const auto at = by_sequence.find(sequence);
+        if (at == by_sequence.end())
+            return WalDamage{sequence, "write-ahead log " + dir + ": a file is missing, or has lost its header"};
+        const OnDisk& from = at->second;
+        from.file->drop_cache(0, 0);  // the disk is checked, not the page cache
+        const auto got = scan(from, end, UINT32_MAX, [&pace](const Record& one) { return pace(one.header.length); });
+        from.file->drop_cache(0, 0);
+        if (!got && got.error().os_errno != EIO) return got.error();
+        if (!got || got.value().offset != end || from.damaged)
+            return WalDamage{sequence, "write-ahead log " + from.path + " fails its checksums"};
+        oldest = std::max<std::uint64_t>(oldest, from.header.oldest_sequence);
+        sequence = from.header.previous_sequence;
+        end = from.header.previous_end;
+    }
+    return WalDamage();
+}
 
 Result<bool> ends_broken(const Recovery& log) {
     if (log.file == nullptr) return false;

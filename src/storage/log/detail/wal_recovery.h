@@ -10,6 +10,7 @@
 
 #include <compare>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <string>
@@ -58,6 +59,9 @@ struct Recovery {
 // Opens the files in `mode` (read or write); a folder that is not there holds no log. Errors: corrupt, unsupported, io;
 // then `shards` of `out`, which comes empty, has what was read before.
 Status recover(os::Disk& disk, const std::string& dir, os::OpenMode mode, Recovery& out);
+// See scrub_wal(). The log ends in the file `sequence`, at `end`.
+Result<WalDamage> check_files(os::Disk& disk, const std::string& dir, std::uint64_t sequence, std::uint64_t end,
+                              const std::function<Status(std::uint64_t)>& pace);
 // Whether something was written behind the last record that checks. Errors: io.
 Result<bool> ends_broken(const Recovery& log);
 
